@@ -16,7 +16,9 @@ export interface StorageSubject<T> {
   /** Closes the storage and opens it again on the same data. */
   readonly reopen?: () => Promise<Storage<T>>;
   readonly dispose?: () => Promise<void>;
-  /** For a storage that keeps snapshots itself: brings one to the disk, so that it may be named. */
+  /**
+   * For a storage that keeps snapshots itself: writes one to disk, so that the log may refer to it.
+   */
   readonly writeSnapshot?: (snapshotIdx: number) => Promise<void>;
 }
 
@@ -128,7 +130,7 @@ export function storageContract<T>(options: StorageContractOptions<T>): void {
       append(storage, 0, [1, 2, 3]);
       storage.submit([{ kind: 'setDecidedIdx', idx: 2 }]);
       const before = storage.state();
-      // Beyond the log, below what is decided (decided entries never change), and empty.
+      // These appends are invalid: beyond the log's end, below the decided index, and empty.
       expect(() => append(storage, 4, [9])).toThrow();
       expect(() => append(storage, 1, [9])).toThrow();
       expect(() => storage.submit([])).toThrow();

@@ -158,7 +158,7 @@ it('confines a writer to its prefix, and rejects it on both ends once it is revo
 describe('a replacement', () => {
   const [early, late] = [newHost(), newHost()];
 
-  it('shuts the old node out, which exits with 78 and stays out', async () => {
+  it('locks out the old node, which exits with 78 and cannot rejoin', async () => {
     await joinAsNode(early);
     await joinAsNode(late, '--replace', '3');
     await late.ok('start', ...PATIENT);

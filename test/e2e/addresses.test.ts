@@ -58,7 +58,7 @@ async function untilPage(host: Host, url: string, text: string): Promise<void> {
 }
 
 describe.skipIf(lacksHosts())('a node whose address does not exist yet', () => {
-  it('waits for its name, its IP address and that of its HTTP port, and says so', async () => {
+  it('waits for its host name, its IP address and its HTTP address, and says so', async () => {
     hosts = await Hosts.create(['db1']);
     const host = hosts.get('db1');
     await host.ok('init', '--nodes', '1', '--listen', 'late:16664');

@@ -1,6 +1,4 @@
-/**
- * A backup of a running cluster, and what can be made of it: real nodes, real crashes.
- */
+/** Backing up a running cluster and restoring from the backup, with real nodes and real crashes. */
 
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -46,7 +44,7 @@ function leftovers(): readonly string[] {
 }
 
 describe('omnikv backup', () => {
-  it('holds every write acknowledged before it began: under load, twice, after new leaders', async () => {
+  it('contains every write acknowledged before it began, under load and after leader changes', async () => {
     let isOver = false;
     const acknowledged = Array.from({ length: WRITERS }, () => 0);
     const writers = acknowledged.map(async (_, writer) => {
@@ -76,7 +74,7 @@ describe('omnikv backup', () => {
     expect(leftovers()).toEqual([]);
   });
 
-  it('never replaces anything, and names what is wrong with a place', async () => {
+  it('never overwrites a file, and says what is wrong with the target path', async () => {
     writeFileSync(cluster.path('taken'), 'mine');
     mkdirSync(cluster.path('folder'));
     const cases = [
@@ -96,7 +94,7 @@ describe('omnikv backup', () => {
     expect(leftovers()).toEqual([]);
   });
 
-  it('leaves nothing on a disk that has no room', async ({ skip }) => {
+  it('leaves no partial file on a full disk', async ({ skip }) => {
     const place = cluster.path('small');
     mkdirSync(place);
     const mount = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'none', place]);
@@ -117,7 +115,7 @@ describe('omnikv backup', () => {
     }
   });
 
-  it('leaves nothing behind without a quorum, on Ctrl-C, and where there is no cluster', async () => {
+  it('leaves nothing behind without a quorum, on Ctrl-C, or without a cluster', async () => {
     await cluster.ok('pause', 'all');
     const child = spawn(process.execPath, [RUN_JS, 'backup', 'cut'], {
       cwd: cluster.directory,
@@ -141,7 +139,7 @@ describe('omnikv backup', () => {
 });
 
 describe('omnikv restore', () => {
-  it('makes a cluster that serves, crashes, recovers, and can itself be saved and restored', async () => {
+  it('creates a cluster that serves, crashes, recovers, and can itself be backed up and restored', async () => {
     const { version } = await cluster.json('put', 'first', '1');
     expect(version).toBeLessThan(FIRST_RESTORED);
     await cluster.ok('backup', 'state');
@@ -168,7 +166,7 @@ describe('omnikv restore', () => {
     expect(last.version).toBeGreaterThan(Number(put.version));
   });
 
-  it('touches no cluster that is there, and says what helps', async () => {
+  it('leaves an existing cluster untouched, and says what to do', async () => {
     const exists = await cluster.json('restore', 'state');
     expect(exists).toMatchObject({ ok: false, error: { code: 'OMNIKV_CLUSTER_EXISTS' } });
     const runs = await cluster.json('restore', 'state', '--force');
@@ -182,7 +180,7 @@ describe('omnikv restore', () => {
     expect(readdirSync(cluster.directory)).not.toContain('none');
   });
 
-  it('--from brings back what one node holds, when the other directories are gone', async () => {
+  it("--from restores one node's data when the other directories are gone", async () => {
     // From now on its log names a snapshot.
     await cluster.ok('backup', 'named');
     await cluster.ok('put', 'newest', '7');
@@ -201,7 +199,7 @@ describe('omnikv restore', () => {
 });
 
 describe('omnikv export', () => {
-  it('gives lines that import stores in another cluster: every kind of value, any key', async () => {
+  it('writes lines that import loads into another cluster, for every kind of value and any key', async () => {
     const keys = [
       'a b',
       "it's",

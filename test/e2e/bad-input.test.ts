@@ -72,7 +72,7 @@ const CASES: readonly Case[] = [
   { args: ['crash', 'leader'], code: 'OMNIKV_NO_QUORUM', status: 69 },
 ];
 
-// Each case is a process of its own and no node runs: several at once.
+// Each case is a separate process and needs no node, so they run concurrently.
 describe('bad input', () => {
   it.concurrent.each(CASES)('$args → $code', async ({ args, code, status, says }) => {
     const plain = await cluster.run(args.filter((word) => word !== '--json'));
@@ -103,7 +103,7 @@ describe('bad input', () => {
     }
   });
 
-  it('suggests a near command and runs nothing', async () => {
+  it('suggests a similar command and runs nothing', async () => {
     const near = await cluster.run(['destory', '--yes']);
     expect(near.stderr).toContain('try: omnikv destroy');
     expect(near.status).toBe(64);
@@ -115,7 +115,7 @@ async function runShared(args: readonly string[], options: CliOptions): Promise<
   return await runCli(args, { process: 'shared', ...options });
 }
 
-describe('a directory that is no cluster', () => {
+describe('a directory that is not a cluster', () => {
   let root: string;
   beforeAll(() => {
     root = mkdtempSync(join(tmpdir(), 'omnikv-none-'));
@@ -125,7 +125,7 @@ describe('a directory that is no cluster', () => {
   });
 
   it.each([['status'], ['get', 'key'], ['destroy', '--yes'], ['verify', '--files'], ['config']])(
-    'is said to be none: %s %s',
+    'is reported as such: %s %s',
     async (...args) => {
       const result = await runShared(args, { cwd: root });
       expect(result.status).toBe(64);
@@ -146,7 +146,7 @@ describe('a directory that is no cluster', () => {
     expect(missing.stderr).toContain('OMNIKV_NOT_A_CLUSTER');
   });
 
-  it('may hold other files when init makes a cluster in it, and destroy leaves them', async () => {
+  it('may contain other files when init creates a cluster in it, and destroy leaves them', async () => {
     writeFileSync(join(root, 'mine.txt'), 'mine');
     expect((await runShared(['init', '--nodes', '1'], { cwd: root })).status).toBe(0);
     expect((await runShared(['destroy', '--yes'], { cwd: root })).status).toBe(0);

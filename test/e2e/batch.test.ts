@@ -1,5 +1,5 @@
 /**
- * omnikv batch on real nodes: what it answers, its exit statuses, its streams, faults under way.
+ * `omnikv batch` on real nodes: its results, exit statuses and streams, and faults during a run.
  */
 
 import { spawn } from 'node:child_process';
@@ -41,7 +41,7 @@ function spawnBatch(args: readonly string[] = []) {
 }
 
 describe('omnikv batch', () => {
-  it('answers every operation in the order of the lines, words and objects alike', async () => {
+  it('prints a result for every operation in input order, for both words and JSON objects', async () => {
     const lines = [
       'put b1 18446744073709551615',
       '# a comment, and a blank line',
@@ -71,7 +71,7 @@ describe('omnikv batch', () => {
     expect(answers[11]).toMatchObject({ value: null, default: 'X' });
   });
 
-  it('goes on behind what fails, and has the status of it', async () => {
+  it('continues after a failed operation, and exits with its status', async () => {
     const missing = await batch('get none\nput c 1\nget nothing\n');
     expect(missing.status).toBe(4);
     expect(missing.answers.map(({ ok }) => ok)).toEqual([false, true, false]);
@@ -91,7 +91,7 @@ describe('omnikv batch', () => {
     expect(good.answers[1]).toEqual({ ok: true, operations: 1, done: 1, failed: 0, unknown: 0 });
   });
 
-  it('reads a file, and says so where there is none', async () => {
+  it('reads a file, and reports a missing one', async () => {
     writeFileSync(cluster.path('many.txt'), 'incr many\n'.repeat(300));
     expect((await cluster.run(['batch', 'many.txt', '--concurrency', '256'])).status).toBe(0);
     expect(await cluster.ok('get', 'many')).toBe('300');
@@ -123,7 +123,7 @@ describe('omnikv batch', () => {
     await cluster.ok('recover');
   });
 
-  it('works with values that together are more than a connection holds', async () => {
+  it("handles values whose total size exceeds a connection's buffer", async () => {
     const keys = Array.from({ length: 12 }, (_, at) => `large${at}`);
     const value = 'x'.repeat(1_000_000);
     const puts = keys.map((key) => `put ${key} ${value} --text\n`);
@@ -148,14 +148,14 @@ describe('omnikv batch', () => {
         if (stdout.includes('\n')) resolve();
       });
     });
-    // Standard input stays open: only the signal ends it.
+    // Standard input stays open, so only the signal can end the command.
     child.kill('SIGINT');
     expect(await ended).toBe(130);
     expect(stderr).toContain('OMNIKV_INTERRUPTED 1 of 1 operations done');
     expect(stdout).toContain('"ok":true');
   });
 
-  it('ends where the reader of its answers goes away, and does not say that all was done', async () => {
+  it('stops when its output is closed, and does not report success', async () => {
     writeFileSync(cluster.path('long.txt'), 'get e\n'.repeat(200_000));
     const script = `"${process.execPath}" "${RUN_JS}" batch long.txt | head -1`;
     const child = spawn('bash', ['-o', 'pipefail', '-c', script], {
@@ -169,7 +169,7 @@ describe('omnikv batch', () => {
     expect(stderr).toMatch(/OMNIKV_INTERRUPTED \d+ of \d+ operations done/);
   });
 
-  it('does not go through a million lines while no cluster answers', async () => {
+  it('gives up early on a million lines if the cluster does not respond', async () => {
     await cluster.ok('stop');
     const input = 'get e\n'.repeat(50_000);
     const { status, stdout, stderr } = await cluster.run(['batch'], { input, process: 'own' });

@@ -15,7 +15,7 @@ describe('omnikv bench', () => {
 
   const brief = ['--concurrency', '8', '--keys', '20', '--duration', '200ms'];
 
-  it.each(['put', 'get', 'incr', 'mixed'])('%s: answers with rate and latencies', async (op) => {
+  it.each(['put', 'get', 'incr', 'mixed'])('%s: reports the rate and latencies', async (op) => {
     const answer = await cluster.json('bench', '--op', op, ...brief);
     expect(answer).toMatchObject({ ok: true, operation: op, errors: 0, unknown: 0 });
     const { p50Ms, p99Ms, p999Ms, maxMs, opsPerSecond } = answer as unknown as Record<
@@ -29,17 +29,17 @@ describe('omnikv bench', () => {
     );
   });
 
-  it('counts what it says: the counters hold as many increments', async () => {
+  it('reports as many increments as the counters hold', async () => {
     await cluster.ok('del', ...Array.from({ length: 20 }, (_, i) => `bench-count-${i}`));
     const answer = await cluster.json('bench', '--op', 'incr', ...brief);
     const scan = await cluster.json('scan', 'bench-count-');
     const items = scan.items as { readonly value: { readonly value: string } }[];
     const sum = items.reduce((total, item) => total + Number(item.value.value), 0);
-    // Each of the eight callers makes one call before the measuring.
+    // Each of the eight callers makes one warm-up call.
     expect(sum).toBe((answer.operations as number) + 8);
   });
 
-  it('prints a table for people', async () => {
+  it('prints a human-readable table', async () => {
     const table = await cluster.ok('bench', '--value-size', '100', ...brief);
     expect(table).toMatch(/^operations +\d+$/m);
     expect(table).toMatch(/^p99\.9 +\d+\.\d\d ms$/m);
@@ -56,7 +56,7 @@ describe('omnikv bench', () => {
     expect((await cluster.json('bench', flag, value)).status).toBe(64);
   });
 
-  it('says that nothing runs rather than that nothing was measured', async () => {
+  it('exits with 69 on a stopped cluster instead of reporting an empty measurement', async () => {
     await cluster.ok('stop');
     const answer = await cluster.json('bench', ...brief, '--timeout', '1s');
     expect(answer.status).toBe(69);

@@ -1,6 +1,6 @@
 /**
- * Files that were edited, swapped, damaged or lost: each has its error within seconds, and what was
- * acknowledged is there once the damage is undone.
+ * Files that were edited, swapped, damaged or lost. Each causes a specific error within seconds,
+ * and acknowledged data is present once the damage is undone.
  */
 
 import { execFileSync } from 'node:child_process';
@@ -45,7 +45,7 @@ function lastSegment(pid: number): string {
   return `${directory}/${segments.sort().at(-1)}`;
 }
 
-/** Where the written part of a segment ends: the rest is zeros. */
+/** The end of the written part of a segment. The rest is zeros. */
 function writtenBytes(bytes: Buffer): number {
   let end = bytes.length;
   while (end > 0 && bytes[end - 1] === 0) end -= 1;
@@ -53,7 +53,7 @@ function writtenBytes(bytes: Buffer): number {
 }
 
 async function expectRefused(pid: number, code: RegExp, status: number): Promise<void> {
-  // Its own error, not that of a deadline: this one is longer than a test may take.
+  // The timeout exceeds the test's own, so the error cannot come from the deadline.
   const refused = await cluster.json('recover', String(pid), '--timeout', '1h');
   expect(refused.error?.code).toMatch(code);
   expect(refused.status).toBe(status);
@@ -84,7 +84,7 @@ describe('configuration', () => {
     await heal();
   });
 
-  it('edited while a node runs shows in status, with the command that takes it up', async () => {
+  it('edited while a node runs shows in status, with the command that applies it', async () => {
     const path = cluster.path('config', 'node2.toml');
     edit(path, (text) => `${text}\n# a comment changes nothing\n`);
     expect((await cluster.run(['status'])).stderr).not.toContain('restart');
@@ -97,7 +97,7 @@ describe('configuration', () => {
 
   it('with another membership over existing data is refused', async () => {
     await cluster.ok('stop', '2');
-    // In all files: they agree with each other, and no longer with the data.
+    // Edits all files, so that they agree with each other but no longer with the data.
     const setId = (id: number): void => {
       for (const pid of [1, 2, 3]) {
         edit(cluster.path('config', `node${pid}.toml`), (text) =>
@@ -144,7 +144,7 @@ describe('data', () => {
     await cluster.ok('verify', '--files');
   });
 
-  it('a torn last record is cut, kept beside, and caught up', async () => {
+  it('a torn last record is truncated and saved separately, and the node catches up', async () => {
     await cluster.ok('crash', '3');
     const path = lastSegment(3);
     const bytes = readFileSync(path);
@@ -174,13 +174,13 @@ describe('data', () => {
   });
 });
 
-/** Bytes as half a record would leave them: not zero, and nothing that checks out. */
+/** Bytes that look like half a record: not zero, and without a valid checksum. */
 function garbageRecord(): Buffer {
   return Buffer.from(Array.from({ length: 40 }, (_, index) => 0x11 + index));
 }
 
 describe('the socket', () => {
-  it('that receives garbage closes that connection and serves on', async () => {
+  it('closes a connection that sends garbage, and keeps serving', async () => {
     for (const garbage of ['GET / HTTP/1.1\r\n\r\n', '\0'.repeat(100_000), 'x']) {
       await sendGarbage(cluster.path('run', 'node1.sock'), garbage);
     }
@@ -203,7 +203,7 @@ async function sendGarbage(path: string, garbage: string): Promise<void> {
 }
 
 describe('two commands at once', () => {
-  it('start makes each node once, and both succeed', async () => {
+  it('two starts spawn each node once, and both succeed', async () => {
     await cluster.ok('stop');
     const start = async () => await cluster.run(['start'], { process: 'own' });
     const results = await Promise.all([start(), start()]);

@@ -1,6 +1,6 @@
 /**
- * Clients that ask for much and read nothing, or send half a request: what they hold of a node's
- * memory is bounded for all of them together, and the node serves on (R9).
+ * Clients that request much and read nothing, or send half a request, together hold only a bounded
+ * part of a node's memory, and the node keeps serving (R9).
  */
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -17,7 +17,7 @@ import type { Client } from '../support/handle.js';
 const MiB = 1024 * 1024;
 const CLIENTS = 250;
 const LARGE = { kind: 'bytes', value: new Uint8Array(MiB) } as const;
-/** A collection comes when there is as much garbage again; and the store itself. */
+/** An allowance for uncollected garbage and for the store itself. */
 const SPARE_BYTES = 150 * MiB;
 
 let directory: string;
@@ -47,7 +47,7 @@ function memoryBytes(): number {
   return 1024 * Number(/^VmRSS:\s+(\d+)/m.exec(status)?.[1]);
 }
 
-/** A client that has shaken hands, says this, and reads nothing. */
+/** Opens a client that completes the handshake, sends these bytes, and reads nothing. */
 async function say(bytes: readonly Uint8Array[]): Promise<void> {
   const socket = createConnection(cluster.layout.socketPath(1));
   sockets.push(socket);
@@ -63,18 +63,18 @@ async function say(bytes: readonly Uint8Array[]): Promise<void> {
 }
 
 describe('the memory of a node', () => {
-  it('holds a bounded part of the answers that 250 clients do not read (R9)', async () => {
+  it('stays bounded when 250 clients do not read their responses (R9)', async () => {
     const body = { kind: 'get', key: 'large', consistency: 'linearizable' } as const;
     const request = encodeClientRequest({ id: 1, deadlineMs: 5_000, body });
     const before = memoryBytes();
     for (let at = 0; at < CLIENTS; at++) await say([request, request, request, request]);
-    // Behind all of theirs.
+    // This request is handled after all of theirs.
     await client.put('key', 5n);
     expect((await client.get('key'))?.value).toEqual({ kind: 'u64', value: 5n });
     expect(memoryBytes() - before).toBeLessThan(MAX_UNREAD_ANSWER_BYTES + SPARE_BYTES);
   });
 
-  it('holds a bounded part of 250 requests that do not end, and large ones go on (R9)', async () => {
+  it('stays bounded with 250 incomplete requests, and large requests still succeed (R9)', async () => {
     const operation = { kind: 'put', key: 'half', value: LARGE, condition: undefined } as const;
     const command = { kind: 'oneShot', nonce: new Uint8Array(16), floorIdx: 0, operation } as const;
     const body = { kind: 'execute', command } as const;
@@ -83,7 +83,7 @@ describe('the memory of a node', () => {
     for (let at = 0; at < CLIENTS; at++) await say([request.subarray(0, -1)]);
     await client.put('key', 5n);
     expect(memoryBytes() - before).toBeLessThan(MAX_RECEIVING_BYTES + SPARE_BYTES);
-    // More than there are places for, of which those who do not go on lose theirs.
+    // More requests remain than the node has slots for, so the stalled ones lose theirs.
     for (const socket of sockets.splice(70)) socket.destroy();
     await client.put('large', LARGE);
     expect(await client.get('half')).toBeUndefined();

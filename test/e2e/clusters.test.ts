@@ -1,4 +1,4 @@
-/** `omnikv clusters` finds what runs, from anywhere, also where the directory has gone. */
+/** `omnikv clusters` finds running clusters from any directory, even if theirs has been moved. */
 
 import { renameSync } from 'node:fs';
 import { afterAll, expect, it } from 'vitest';

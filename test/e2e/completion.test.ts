@@ -1,6 +1,4 @@
-/**
- * The tab key: what a shell is offered for a line as far as it is typed, and that bash takes it.
- */
+/** Tab completion: the candidates for a partly typed line, and their use in bash. */
 
 import { execFile } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
@@ -52,12 +50,12 @@ describe('omnikv complete', () => {
     ["omnikv get 'us", []],
     ['omnikv nonsense ', []],
     ['', expect.any(Array)],
-  ])('answers %j', async (line, words) => {
-    // Keys that do not come within a quarter of a second are not waited for.
+  ])('completes %j', async (line, words) => {
+    // Completion waits only a quarter of a second for keys, so the test retries.
     await vi.waitFor(async () => expect(await offered(line)).toEqual(words), 60_000);
   });
 
-  it('says nothing where no cluster is, or where none of its nodes runs', async () => {
+  it('offers nothing without a cluster, or if none of its nodes runs', async () => {
     expect(await offered('omnikv get ', '/')).toEqual([]);
     await cluster.ok('stop');
     expect(await offered('omnikv get ')).toEqual([]);
@@ -67,7 +65,10 @@ describe('omnikv complete', () => {
 });
 
 describe('omnikv completion bash', () => {
-  /** What readline puts in the place of the word behind the last of its break characters. */
+  /**
+   * The completions for `replaced`, which is the part of the word after readline's last break
+   * character.
+   */
   async function replies(line: string, replaced: string): Promise<string> {
     const script = `source <(omnikv completion bash)
       COMP_LINE=$1 COMP_POINT=\${#1}; _omnikv omnikv "$2"; printf '%s\\n' "\${COMPREPLY[@]}"`;
@@ -76,7 +77,7 @@ describe('omnikv completion bash', () => {
     return (await run('bash', ['-c', script, 'bash', line, replaced], options)).stdout;
   }
 
-  it('hands on what there is, quoted, without what readline keeps', async () => {
+  it('returns quoted candidates without the prefix that readline keeps', async () => {
     const lines = [
       ['omnikv get user:', '', '1\n22\n'],
       ['omnikv get hel', 'hel', 'hello\\ world\n'],

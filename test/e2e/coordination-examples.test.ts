@@ -22,7 +22,10 @@ function start(name: string, ...args: string[]) {
   return { child, lineCount: () => text.split('\n').length - 1 };
 }
 
-/** Runs all programs at once. The kills begin when they are at work, and go on until all have ended. */
+/**
+ * Runs all programs at once. The kills start once they are working, and continue until all have
+ * exited.
+ */
 async function runAll() {
   const kv = await cluster.connect();
   const config = start('live-config.mjs');

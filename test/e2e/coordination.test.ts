@@ -135,7 +135,7 @@ describe('omnikv watch', () => {
     ]);
   });
 
-  it('ends after --count changes, among which the current keys do not count', async () => {
+  it('exits after --count changes, not counting the current keys', async () => {
     await kv.put('c:a', 1n);
     const watch = omnikv('watch', 'c:', '--state', '--count', '2');
     await watch.printed('synced');

@@ -1,5 +1,5 @@
 /**
- * `omnikv dashboard` without a browser: its address, its commands on real nodes, and how it ends.
+ * `omnikv dashboard` without a browser: its address, its commands on real nodes, and how it exits.
  */
 
 import { spawn, type ChildProcess } from 'node:child_process';
@@ -78,7 +78,7 @@ class Run {
     return await this.ask('GET', '/api/scenes');
   }
 
-  /** The first scene of which this is true. */
+  /** The first scene that satisfies the predicate. */
   async scene(isWanted: (scene: Scene) => boolean): Promise<Scene> {
     return await until(async () => (await this.scenes()).scenes.find(isWanted), 'a scene');
   }
@@ -135,7 +135,7 @@ describe('the dashboard', () => {
     await until(async () => 'keys' in (await list()), 'the keys are listed again');
   });
 
-  it('has writers that are bound to their nodes, and takes their keys along', async () => {
+  it('has writers that are bound to their nodes, and removes their keys afterwards', async () => {
     const run = new Run(['--no-open']);
     await run.ask('POST', '/api/writers', { nodes: [1, 2] });
     const keys = ['omnikv.dashboard/1', 'omnikv.dashboard/2'];
@@ -151,7 +151,7 @@ describe('the dashboard', () => {
     expect(await cluster.ok('scan', 'omnikv.dashboard/', '--keys')).toBe('');
   });
 
-  it('killed, it leaves the cluster as it is, and comes back where its page looks for it', async () => {
+  it('leaves the cluster running when it is killed, and restarts at the same address', async () => {
     const run = new Run(['--no-open']);
     await run.ask('POST', '/api/writers', { nodes: [3] });
     await run.scene(({ writers }) => writers.some(({ outcomes }) => outcomes.includes('done')));
@@ -161,18 +161,18 @@ describe('the dashboard', () => {
     expect(statSync(cluster.path('run/dashboard.json')).mode & 0o777).toBe(0o600);
     const next = new Run(['--no-open']);
     expect(await next.url()).toBe(url);
-    // What the writer left behind goes now.
+    // The restart deletes the key that the writer left behind.
     await until(async () => (await cluster.ok('scan', 'omnikv.dashboard/')) === '', 'no key');
   });
 
-  it('is one a cluster: a second one says where the first one is', async () => {
+  it('runs once per cluster: a second one prints the address of the first', async () => {
     const url = await new Run(['--no-open']).url();
     const second = await cluster.json('dashboard', '--no-open');
     expect(second.error).toMatchObject({ code: 'OMNIKV_DASHBOARD_RUNS', exit: 73 });
     expect(second.error?.message).toContain(url);
   });
 
-  it('takes another port if its own is taken, and none but the one that was asked for', async () => {
+  it('uses another port if its default is in use, but never if a port was requested', async () => {
     const { port } = JSON.parse(readFileSync(cluster.path('run/dashboard.json'), 'utf8')) as {
       readonly port: number;
     };
@@ -187,7 +187,7 @@ describe('the dashboard', () => {
     }
   });
 
-  it('opens a browser with an address that works once, or says that there is none', async () => {
+  it('opens a browser with a single-use address, or says that there is no browser', async () => {
     mkdirSync(cluster.path('bin'));
     const opener = cluster.path('bin/xdg-open');
     writeFileSync(opener, `#!/bin/sh\necho "$1" > '${cluster.path('opened')}'\n`);
@@ -209,7 +209,7 @@ describe('the dashboard', () => {
     await until(() => bare.stderr.includes('no browser was opened: there is no display'), 'a note');
   });
 
-  it('tells under --json where it is as soon as it is there, and ends with an answer', async () => {
+  it('prints its address under --json as soon as it listens, and a result when it exits', async () => {
     const run = new Run(['--no-open', '--json']);
     const url = await run.url();
     expect(await run.end('SIGTERM')).toBe(0);

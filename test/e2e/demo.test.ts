@@ -1,5 +1,5 @@
 /**
- * `omnikv demo`: whoever presses what the page says sees what it promises, and nothing is left of it.
+ * `omnikv demo`: each step of the tour shows what it promises, and the demo leaves nothing behind.
  */
 
 import { spawn, type ChildProcess } from 'node:child_process';
@@ -39,7 +39,7 @@ async function startDemo(): Promise<{ readonly url: string; readonly directory: 
 }
 
 it.each(['SIGINT', 'SIGTERM', 'SIGKILL'] as const)(
-  'leaves nothing behind, ended by %s',
+  'leaves nothing behind when stopped by %s',
   async (signal) => {
     const { directory } = await startDemo();
     child?.kill(signal);

@@ -21,7 +21,7 @@ it.runIf(hasCompiler).each([
   // Without WebAssembly there is no memory for direct writes.
   ['fdatasync', '--jitless'],
 ])(
-  'a node whose %s fails exits 74; the others go on; it comes back with everything (D17)',
+  'a node whose %s fails exits with 74, the others continue, and it recovers all data (D17)',
   async (_way, nodeOptions) => {
     const directory = mkdtempSync(join(tmpdir(), 'omnikv-eio-'));
     const library = join(directory, 'failing-disk.so');

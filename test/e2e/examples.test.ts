@@ -29,7 +29,7 @@ const manifest = JSON.parse(readFileSync(manifestPath, 'utf8')) as {
 };
 const commands = Object.values(manifest.commands);
 
-/** What an example needs first, and how it ends where that is not 0. */
+/** The setup that an example needs, and its exit status if that is not 0. */
 const SPECIAL: Readonly<Record<string, { before?: readonly string[][]; status?: number }>> = {
   'omnikv put key 6 --if-version 12': { status: 5 },
   'omnikv del key --if-version 12': { before: [['del', 'key']], status: 5 },
@@ -77,10 +77,10 @@ afterAll(async () => {
   await cluster.dispose();
 });
 
-/** What the last example may have left otherwise than the next one needs it. */
+/** The commands whose examples may change the state that the next example needs. */
 const CHANGES_NODES = /^(crash|cut|destroy|init|link|pause|scenario|stop)$/;
 const CHANGES_KEYS = /^(cas|del|expire|put)$/;
-/** Other examples speak of nodes 1 to 3. */
+/** Other examples refer to nodes 1 to 3. */
 const CHANGES_MEMBERS = /^member:(?!list)/;
 /** These share a cluster of their own, which listens on a port. */
 const NEEDS_NETWORK = /^(invite|join|access:.*)$/;
@@ -89,7 +89,7 @@ let areMembersReady = true;
 let areNodesReady = false;
 let areKeysReady = false;
 
-/** Three running nodes and the keys that the examples speak of. */
+/** Ensures three running nodes and the keys that the examples use. */
 async function prepare(): Promise<void> {
   if (!areMembersReady) {
     await cluster.ok('destroy', '--yes');
@@ -111,9 +111,9 @@ async function prepare(): Promise<void> {
   areKeysReady = true;
 }
 
-/** A line that no shell needs to read: words and quotes, one command that ends by itself. */
+/** A line that needs no shell: one command with words and quotes, which exits by itself. */
 const PLAIN_LINE = /^omnikv (?!.*--foreground|dashboard|demo|redis|run )[^|&;<>$"]*$/;
-/** What a command says that goes on until Ctrl-C, once it is up. */
+/** What a long-running command prints once it is ready. */
 const IS_UP = /nodes run|"event":"started"|Ctrl-C stops the (?:dashboard|gateway)/;
 
 /** The port that an example names may be in use on this machine. */
@@ -144,7 +144,7 @@ async function runShell(line: string): Promise<{ status: number | null; output: 
   const isEndless = /--foreground|dashboard|demo|omnikv (?:redis|run )/.test(line);
   const child = spawn('sh', ['-c', isEndless ? `exec ${line}` : line], {
     cwd: cluster.directory,
-    // No browser is opened where there is no display.
+    // Without a display, no browser is opened.
     env: cliEnvironment({
       PATH: `${bin}:${process.env.PATH ?? ''}`,
       DISPLAY: '',
@@ -156,7 +156,7 @@ async function runShell(line: string): Promise<{ status: number | null; output: 
   const collect = (chunk: Buffer): void => {
     const wasUp = IS_UP.test(output);
     output += chunk.toString();
-    // Ctrl-C once: a second one would not wait for the nodes.
+    // Send Ctrl-C only once, because a second one would not wait for the nodes.
     if (isEndless && !wasUp && IS_UP.test(output)) child.kill('SIGINT');
   };
   child.stdout.on('data', collect);
@@ -192,7 +192,7 @@ async function runNetworkExample(line: string) {
   return await networked.run(filled.split(' ').slice(1));
 }
 
-// What is hidden is the old name of something.
+// Hidden commands are old names of other commands.
 describe.each(commands.filter(({ hidden }) => hidden !== true))('$id', (command) => {
   const examples = (command.examples ?? []).map((example) =>
     example.replaceAll('<%= config.bin %>', 'omnikv'),
@@ -221,7 +221,7 @@ describe.each(commands.filter(({ hidden }) => hidden !== true))('$id', (command)
       areKeysReady = !CHANGES_KEYS.test(command.id);
       for (const args of special.before ?? []) await cluster.ok(...args);
       const expected = special.status ?? 0;
-      // What only looks may find an election, or links that are still coming up.
+      // A read-only command may hit an election, or links that are still connecting.
       const isLook = /^omnikv (status|why|get) /.test(`${example} `);
       const { status, output } = await until(async () => {
         const result = await runExample(await withFreePort(shortened(example)));

@@ -1,6 +1,6 @@
 /**
- * Faults as commands on five real nodes: pause, resume, chaos; check and verify say that nothing came
- * of it.
+ * The fault commands pause, resume and chaos on five real nodes. `check` and `verify` confirm that
+ * they did no harm.
  */
 
 import { spawn, type ChildProcess } from 'node:child_process';
@@ -40,11 +40,11 @@ const ALL_RUN = 'running running running running running';
 interface Running {
   readonly child: ChildProcess;
   readonly ended: Promise<number | null>;
-  /** Resolves when standard output holds it. */
+  /** Resolves when standard output contains the text. */
   readonly shows: (text: string) => Promise<void>;
 }
 
-/** A process of its own, for signals and pipes. */
+/** Starts the command in its own process, for tests of signals and pipes. */
 function begin(...args: readonly string[]): Running {
   const options = { cwd: cluster.directory, env: cliEnvironment() };
   const child = spawn(process.execPath, [RUN_JS, ...args], { ...options, stdio: 'pipe' });
@@ -72,7 +72,7 @@ describe('pause and resume', () => {
   it('U7: show in status, as state and as links, and are undone by one command', async () => {
     expect(await cluster.ok('pause', '2')).toMatch(/^node 2 paused \(process \d+\)$/);
     expect((await cluster.run(['pause', '2'])).stderr).toMatch(/already paused/);
-    // Node 2 may have been the leader: until there is another one, status says no quorum.
+    // Node 2 may have been the leader, and status reports no quorum until another is elected.
     const degraded = await vi.waitFor(async () => {
       const answer = await cluster.json('status');
       expect(answer.status).toBe(3);
@@ -92,7 +92,7 @@ describe('pause and resume', () => {
     expect(await cluster.ok('verify')).toMatch(/^5 nodes have applied/);
   });
 
-  it('S3: a leader that was paused leads nobody afterwards, and reads nothing stale', async () => {
+  it('S3: a resumed leader has lost its ballot, and serves no stale read', async () => {
     await cluster.ok('put', 'seen', '1');
     const before = await ballotN();
     const paused = await cluster.ok('pause', 'leader');
@@ -101,11 +101,11 @@ describe('pause and resume', () => {
     await cluster.ok('resume', leader);
     expect(await cluster.ok('get', 'seen', '--node', leader)).toBe('2');
     await cluster.ok('wait', '--for', 'leader');
-    // It may have been elected anew, on a busy machine.
+    // On a busy machine the same node may have been elected again.
     expect(await ballotN()).toBeGreaterThan(before);
   });
 
-  it('is over after its time, and at once at Ctrl-C', async () => {
+  it('a timed pause ends after its duration, or at once on Ctrl-C', async () => {
     expect(await cluster.ok('pause', '1', '3', '--for', '50ms')).toMatch(/node 3 resumed$/);
     for (const signal of ['SIGINT', 'SIGTERM'] as const) {
       const pause = begin('pause', '4', '--for', '1m');
@@ -117,7 +117,7 @@ describe('pause and resume', () => {
     expect(await statesOf()).toBe(ALL_RUN);
   });
 
-  it('refuses what cannot be paused, and pauses nothing then', async () => {
+  it('pause rejects a node that cannot be paused, and then pauses none', async () => {
     await cluster.ok('crash', '5');
     const refused = await cluster.json('pause', '1', '5');
     expect(refused).toMatchObject({ status: 69, error: { code: 'OMNIKV_NODE_DOWN' } });
@@ -147,7 +147,7 @@ describe('restart', () => {
 
 describe('chaos', () => {
   it.runIf(IS_WHOLE_SWEEP)(
-    'under load loses nothing and leaves every node running, with one state',
+    'under load loses nothing, and leaves all nodes running with equal states',
     async () => {
       const load = ['bench', '--op', 'mixed', '--concurrency', '8', '--record', 'h.ndjson'];
       const [bench, chaos] = await Promise.all([
@@ -173,7 +173,7 @@ describe('chaos', () => {
     },
   );
 
-  it('puts everything right, also when it is interrupted or its reader goes away', async () => {
+  it('undoes its faults even if it is interrupted or its output is closed', async () => {
     const interrupted = begin('chaos', '--mix', 'pause', '--seed', '7');
     await interrupted.shows('pause node');
     interrupted.child.kill('SIGTERM');
@@ -196,7 +196,7 @@ describe('chaos', () => {
     expect((await cluster.json('chaos', flag, value)).status).toBe(64);
   });
 
-  it('is not for a cluster that no node can be spared of', async () => {
+  it('needs --quorum-loss on a cluster that cannot spare a node', async () => {
     await cluster.ok('init', '--nodes', '1', '--dir', 'alone');
     await cluster.ok('start', '--dir', 'alone');
     expect((await cluster.json('chaos', '--dir', 'alone')).error).toMatchObject({
@@ -211,7 +211,7 @@ describe('chaos', () => {
 });
 
 describe('verify', () => {
-  it('says that there is nothing to compare rather than that all is equal', async () => {
+  it('says that there is nothing to compare instead of reporting equal states', async () => {
     await cluster.ok('stop', '2,3,4,5');
     const answer = await cluster.json('verify');
     expect(answer).toMatchObject({ status: 69, error: { code: 'OMNIKV_UNREACHABLE' } });

@@ -1,5 +1,6 @@
 /**
- * Nodes that may open few files (`ulimit -n`): clients get what the log does not need (R9).
+ * Nodes with a low open-file limit (`ulimit -n`): clients get only the descriptors that the log
+ * does not need (R9).
  */
 
 import { fork, type ChildProcess } from 'node:child_process';
@@ -14,7 +15,7 @@ import { ServerCluster, type ServerProcess } from '../support/server-process.js'
 
 const GREEDY = fileURLToPath(new URL('../support/greedy-clients.js', import.meta.url));
 const OPEN_FILES = 320;
-/** More than a node may open files. */
+/** More than a node's open-file limit. */
 const CLIENTS_PER_PROCESS = 350;
 const SEGMENT_BYTES = 65_536;
 
@@ -37,7 +38,7 @@ function spawnWith(openFiles: number, pid: number): ServerProcess {
   return cluster.spawnUnder(['bash', '-c', `ulimit -n ${openFiles}; exec "$@"`, 'bash'], pid);
 }
 
-/** Idle connections to a node, as many as it takes; how each attempt ended. */
+/** Opens as many idle connections as the node accepts, and returns the outcome of each attempt. */
 async function occupy(pid: number): Promise<readonly string[]> {
   const count = String(CLIENTS_PER_PROCESS);
   const child = fork(GREEDY, [
@@ -58,7 +59,7 @@ function segmentCount(pid: number): number {
   return names.filter((name) => name.endsWith('.seg')).length;
 }
 
-it('idle clients take no file from the log: segments change, and all nodes stay (R9)', async () => {
+it('idle clients cannot starve the log of descriptors: segments rotate, and no node exits (R9)', async () => {
   for (const pid of cluster.pids) {
     const path = cluster.layout.nodeConfigFile(pid);
     const text = readFileSync(path, 'utf8');
@@ -84,7 +85,7 @@ it('idle clients take no file from the log: segments change, and all nodes stay 
   expect(nodes.map(({ child }) => child.exitCode ?? child.signalCode)).toEqual([null, null, null]);
 }, 300_000);
 
-it('a node that may open too few files does not start, and says how many it needs (R9)', async () => {
+it('a node whose open-file limit is too low does not start, and says how many it needs (R9)', async () => {
   expect(await spawnWith(200, 1).ended).toBe(74);
   expect(cluster.failure(1)).toMatchObject({
     code: 'OMNIKV_PROCESS_LIMIT',

@@ -1,4 +1,4 @@
-/** `start --foreground`: nodes that end with the command that shows them (S4). */
+/** `start --foreground`: the nodes exit together with the command (S4). */
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
@@ -53,7 +53,7 @@ async function untilAllDown(): Promise<void> {
 }
 
 describe('a cluster in the foreground', () => {
-  it('serves, stops at Ctrl-C, and the command ends well', async () => {
+  it('serves, stops on Ctrl-C, and the command exits successfully', async () => {
     const child = startInForeground();
     const end = ended(child);
     await waitFor(cluster, { condition: { kind: 'synced' }, timeoutMs: 30_000 });
@@ -65,7 +65,7 @@ describe('a cluster in the foreground', () => {
     await untilAllDown();
   });
 
-  it('fails when its nodes have failed, for whoever starts it again then', async () => {
+  it('exits with 1 when its nodes have failed, so that a supervisor can restart it', async () => {
     const child = startInForeground();
     const end = ended(child);
     await waitFor(cluster, { condition: { kind: 'leader' }, timeoutMs: 30_000 });

@@ -97,7 +97,7 @@ describe('three nodes with one list and one token', () => {
     expect(await stranger.stop('SIGTERM')).toBe(0);
   });
 
-  it('take no write before all have entered, and form one cluster although they are killed', async () => {
+  it('accept no write before all have joined, and form one cluster although they are killed', async () => {
     const neverJoining = await answerEmptyAt(addresses[2]!);
     try {
       await running.get(0)!.logged('founding');
@@ -125,7 +125,7 @@ describe('three nodes with one list and one token', () => {
     expect(await ask(2, 'scan')).toBe('key\t"kept"');
   });
 
-  it('keep the first node from founding again while the others are away, and then replace it', async () => {
+  it('keep the first node from founding a second cluster while the others are down, and then replace it', async () => {
     const clusterId = clusterIdOf(0);
     await Promise.all([1, 2].map((host) => running.get(host)!.stop()));
     await loseDisk(0);
@@ -148,12 +148,12 @@ describe('three nodes with one list and one token', () => {
     expect(search).toThrow(expect.objectContaining({ status: 1 }));
   });
 
-  it('reject the directory of another entry, but follow a list in which all have moved', async () => {
+  it('reject the directory of another member, but accept a list in which all addresses have changed', async () => {
     await Promise.all([...running.values()].map((node) => node.stop()));
     const [first, second, third] = addresses as [string, string, string];
     addresses = [second, first, third];
     expect(await start(0).ended).toBe(78);
-    // Two nodes take over the old address of another one.
+    // Two nodes each take over another node's old address.
     addresses = [second, third, `127.0.0.1:${(await freePorts(1))[0]}`];
     for (const host of [0, 1, 2]) start(host);
     await allReady();

@@ -73,7 +73,7 @@ describe.skipIf(!isMounted)('a full disk', () => {
     expect(await cluster.ok('get', 'key')).toBe('5');
   });
 
-  it('takes deletes, and they free it (D19)', async () => {
+  it('accepts deletes, which free space (D19)', async () => {
     const value = cluster.path('value');
     writeFileSync(value, Buffer.alloc(MiB, 'x'));
     const keys = Array.from({ length: 40 }, (_, i) => `large:${i}`);
@@ -88,22 +88,22 @@ describe.skipIf(!isMounted)('a full disk', () => {
         await cluster.ok('get', 'key');
       });
     };
-    // The reserve has room for the snapshot that the values have brought.
+    // Wait until the reserve covers a snapshot of the new values.
     await until(async () => (await lookAtDisk()).reserveBytes > 30 * MiB, 'a snapshot');
-    // Log comes and goes behind it, and nodes look at their disk once a second.
+    // Log segments are still created and removed, and nodes check their disk once a second.
     await untilLater();
     const { freeBytes, reserveBytes } = await lookAtDisk();
     const fill = cluster.path('fill');
     writeFileSync(fill, Buffer.alloc(freeBytes - reserveBytes + 4 * MiB));
     await putUntil(74);
-    // No snapshot takes the room meanwhile that would free nothing.
+    // Meanwhile, no snapshot that would free nothing may use up the remaining space.
     await untilLater();
     await cluster.ok('del', ...keys);
     await putUntil(0);
     for (const file of [fill, value]) rmSync(file);
   });
 
-  it('keeps nobody from stopping and destroying, which may be what frees it (S8)', async () => {
+  it('does not prevent stop and destroy, which may be the way to free it (S8)', async () => {
     const fill = openSync(cluster.path('fill'), 'w');
     expect(() => {
       for (;;) writeSync(fill, Buffer.alloc(4_096));
@@ -116,7 +116,7 @@ describe.skipIf(!isMounted)('a full disk', () => {
     expect(readdirSync(cluster.directory)).toEqual(['fill']);
   });
 
-  it('is not filled by a new node, which says so, waits, and joins once there is room (X13)', async () => {
+  it('is not filled by a new node, which reports it, waits, and joins once there is space (X13)', async () => {
     const [value, fill] = [cluster.path('value'), cluster.path('fill')];
     rmSync(fill, { force: true });
     await cluster.ok('init', '--nodes', '1');
@@ -124,7 +124,7 @@ describe.skipIf(!isMounted)('a full disk', () => {
     writeFileSync(value, Buffer.alloc(MiB, 'x'));
     for (let i = 0; i < 30; i++) await cluster.ok('put', `large:${i}`, '--file', value);
     await cluster.ok('backup', `${cluster.root}/backup`);
-    // Then nothing is left to be removed.
+    // After the restart, no old files remain that could free space later.
     await cluster.ok('restart');
     await cluster.ok('put', 'key', '5');
     const { bavail, bsize } = statfsSync(cluster.directory);

@@ -1,6 +1,6 @@
 /**
- * The lead moves between real processes while clients write: by `leader move`, and when the leader is
- * stopped (E8, S1).
+ * Leadership moves between real processes while clients write: by `leader move`, and when the
+ * leader is stopped (E8, S1).
  */
 
 import { readFileSync } from 'node:fs';
@@ -63,7 +63,7 @@ async function whileWriting(key: string, work: () => Promise<void>): Promise<voi
 }
 
 describe('leader move', () => {
-  it('E8: moves the lead again and again under load, and loses and doubles no write', async () => {
+  it('E8: moves leadership repeatedly under load, and neither loses nor duplicates a write', async () => {
     const before = countOf('took-over');
     let moves = 0;
     await whileWriting('moved', async () => {
@@ -84,7 +84,7 @@ describe('leader move', () => {
     expect(countOf('took-over') - before).toBeGreaterThanOrEqual(moves);
   });
 
-  it('takes whoever can, says who leads already, and knows its nodes', async () => {
+  it('picks a successor if none is named, accepts the current leader, and rejects unknown nodes', async () => {
     const first = await leader();
     const { outcome, from, leader: second } = await cluster.json('leader', 'move');
     expect({ outcome, from }).toEqual({ outcome: 'moved', from: first });
@@ -124,7 +124,7 @@ describe('stop', () => {
     expect(countOf('took-over')).toBeGreaterThan(before);
   });
 
-  it('ends a whole cluster, and tells with exit 69 that nobody leads', async () => {
+  it('stops a whole cluster, after which the leader commands exit with 69', async () => {
     await cluster.ok('stop');
     expect((await cluster.run(['leader'])).status).toBe(69);
     expect((await cluster.run(['leader', 'move'])).status).toBe(69);
@@ -133,7 +133,7 @@ describe('stop', () => {
 });
 
 describe('status', () => {
-  it('R8: tells how late the event loop of each node was', async () => {
+  it('R8: reports the event loop delay of each node', async () => {
     const { nodes } = await cluster.json('status');
     for (const { loopDelay } of nodes as { loopDelay: { p99Ms: number; maxMs: number } }[]) {
       expect(loopDelay.p99Ms).toBeGreaterThanOrEqual(0);

@@ -40,7 +40,7 @@ describe.skipIf(lacksHosts())('a cluster on three hosts', () => {
     cluster.hosts.heal();
   });
 
-  it('serves a client that cannot reach the leader, and does not tell it that none leads', async () => {
+  it('serves a client that cannot reach the leader, and does not report that there is none', async () => {
     const { leader } = await cluster.healthy();
     cluster.hosts.cut('app', `db${leader}`);
     const status = await cluster.statusOnce((now) => now.leader !== null);

@@ -1,6 +1,6 @@
 /**
- * What nodes and commands take over from whoever starts them, and what is taken from under them
- * (S10, S11): variables, open files, directories, names, signals.
+ * What nodes and commands inherit from their parent process, and what can vanish while they run
+ * (S10, S11): variables, open files, directories, user names and signals.
  */
 
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
@@ -42,7 +42,7 @@ function osPidOf(pid: number): number {
   return file.osPid;
 }
 
-/** Over TCP, as a debugger does. */
+/** Whether the process listens on TCP, as a debugger does. */
 function isListening(osPid: number): boolean {
   const tables = ['tcp', 'tcp6'].map((name) => readFileSync(`/proc/${osPid}/net/${name}`, 'utf8'));
   const rows = tables.flatMap((table) => table.split('\n')).map((row) => row.trim().split(/\s+/));
@@ -54,7 +54,7 @@ function isListening(osPid: number): boolean {
   });
 }
 
-/** Empty where the file was closed meanwhile. */
+/** Returns an empty string if the file has been closed in the meantime. */
 function targetOf(link: string): string {
   try {
     return readlinkSync(link);
@@ -63,8 +63,8 @@ function targetOf(link: string): string {
   }
 }
 
-describe('a node takes over nothing that was meant for the command (S10)', () => {
-  it('no options of Node, no lock of a script, and no directory that goes away', () => {
+describe('a node inherits nothing that was meant for the command (S10)', () => {
+  it("neither Node options, nor a script's lock, nor a temporary directory", () => {
     writeFileSync(cluster.path('loaded.cjs'), 'require("fs").appendFileSync("loaded", "x");');
     mkdirSync(cluster.path('here'));
     const script = [
@@ -76,9 +76,9 @@ describe('a node takes over nothing that was meant for the command (S10)', () =>
     const options = { cwd: cluster.directory, stdio: 'ignore' } as const;
     execFileSync('bash', ['-c', script, 'bash', ...OMNIKV], options);
     expect(cluster.livingProcesses().map(isListening)).toEqual([false, false, false]);
-    // By the command alone.
+    // Only the command has loaded the preload script.
     expect(readFileSync(cluster.path('loaded'), 'utf8')).toBe('x');
-    // The portable adapters leave this to Node, which hands no file on where they are needed.
+    // The portable adapters rely on Node, which passes on no open files on their systems.
     if (systemKind() === 'linux') {
       execFileSync('flock', ['--nonblock', cluster.path('lock'), 'true']);
     }
@@ -86,7 +86,7 @@ describe('a node takes over nothing that was meant for the command (S10)', () =>
 });
 
 describe('a log that was moved (S11)', () => {
-  it('is opened anew at SIGHUP; neither that nor SIGUSR1 ends a node or opens a port', async () => {
+  it('is reopened on SIGHUP, and neither SIGHUP nor SIGUSR1 stops a node or opens a port', async () => {
     await cluster.ok('start');
     const osPid = osPidOf(1);
     const log = cluster.path('logs', 'node1.log');
@@ -124,7 +124,7 @@ describe.skipIf(!isRoot)('in a container', () => {
     expect(existsSync(cluster.path('lab', 'data'))).toBe(false);
   });
 
-  it('SIGTERM ends process 1: a cluster in the foreground in good order, others at once', async () => {
+  it('SIGTERM stops process 1: a foreground cluster gracefully, and other commands at once', async () => {
     const start = await inContainer('start', '--foreground');
     await vi.waitFor(() => expect(start.output()).toContain('3 of 3 nodes running'), WAIT);
     process.kill(start.osPid, 'SIGTERM');
@@ -141,7 +141,7 @@ describe.skipIf(!isRoot)('in a container', () => {
 });
 
 interface ProcessOne {
-  /** As this test sees it. */
+  /** The pid in this test's namespace. */
   readonly osPid: number;
   readonly ended: Promise<number | null>;
   readonly output: () => string;

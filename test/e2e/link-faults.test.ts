@@ -1,6 +1,6 @@
 /**
- * The commands that break links, on three real nodes: what they write, say and refuse. That frames
- * really stop is tested where the transport is.
+ * The link fault commands on three real nodes: what they write, print and reject. The transport
+ * tests check that frames really stop.
  */
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -33,7 +33,7 @@ function links(): string {
     .join(' ');
 }
 
-/** Links that were just healed may still change who leads. */
+/** The leader may still change just after links were healed. */
 async function leader(): Promise<number> {
   return await vi.waitFor(async () => {
     const { leader: pid } = await cluster.json('status');
@@ -42,7 +42,7 @@ async function leader(): Promise<number> {
   }, 60_000);
 }
 
-/** What node `from` says of itself. */
+/** Whether node `from` itself reports the link as cut. */
 async function isCutBy(from: number, to: number): Promise<boolean | undefined> {
   const { nodes } = await cluster.json('status');
   const node = (nodes as NodeJson[]).find(({ pid }) => pid === from);
@@ -50,7 +50,7 @@ async function isCutBy(from: number, to: number): Promise<boolean | undefined> {
 }
 
 describe('cut and heal', () => {
-  it('U7: a cut stands in run/links.json, and heal takes it away, as often as it is said', async () => {
+  it('U7: cut is recorded in run/links.json, heal removes it, and both are idempotent', async () => {
     expect(await cluster.ok('cut', '1-3')).toBe('node 1 - node 3: cut');
     expect(links()).toBe('1>3 3>1');
     expect(await cluster.ok('cut', '2>3')).toBe('node 2 > node 3: cut');
@@ -62,7 +62,7 @@ describe('cut and heal', () => {
     expect(links()).toBe('');
   });
 
-  it('names nodes by their roles; wait knows at once that such a leader leads no more', async () => {
+  it('cut accepts roles as node names, and wait does not count a cut-off leader', async () => {
     await cluster.ok('cut', 'leader>followers');
     const cutOff = Number(links()[0]);
     const others = [1, 2, 3].filter((other) => other !== cutOff);
@@ -71,7 +71,7 @@ describe('cut and heal', () => {
     expect(await leader()).not.toBe(cutOff);
   });
 
-  it('outlives crash and recover of the nodes', async () => {
+  it('a cut survives a crash and recovery of the nodes', async () => {
     await cluster.ok('cut', '1>3');
     await cluster.ok('crash', '1', '3');
     expect(links()).toBe('1>3');
@@ -80,7 +80,7 @@ describe('cut and heal', () => {
     expect(links()).toBe('1>3 3>1');
   });
 
-  it('expires by itself, and is gone from the file with the next command', async () => {
+  it('a timed cut expires, and the next command removes it from the file', async () => {
     const cut = await cluster.json('cut', '1>2', '--for', '1ms');
     expect(cut.faults).toEqual([expect.objectContaining({ from: 1, to: 2, isCut: true })]);
     const next = await cluster.json('cut', '2>3', '--for', '30s');
@@ -98,13 +98,13 @@ describe('cut and heal', () => {
     ]);
   });
 
-  it('works over a file that somebody damaged', async () => {
+  it('cut works even if the file is damaged', async () => {
     writeFileSync(cluster.path('run', 'links.json'), '{"faults":[{"from":1');
     await cluster.ok('cut', '1>2');
     expect(links()).toBe('1>2');
   });
 
-  it('names a node that is paused and has not heard of it; resume tells the node', async () => {
+  it('cut names a paused node that has not applied it, and resume makes the node apply it', async () => {
     for (const [command, isCut] of [
       ['cut', true],
       ['heal', undefined],
@@ -123,7 +123,7 @@ describe('cut and heal', () => {
 });
 
 describe('cut and link', () => {
-  it('cut takes all links of a node, and all between groups', async () => {
+  it('cut accepts all links of a node, and all links between groups', async () => {
     expect(await cluster.ok('cut', '2-others', '--for', '30s')).toMatch(
       /^node 1 - node 2: cut, heals in 30 s\nnode 2 - node 3: cut, heals in 30 s$/,
     );
@@ -132,7 +132,7 @@ describe('cut and link', () => {
     expect(links()).toBe('1>3 2>3 3>1 3>2');
   });
 
-  it('link makes slow and lossy, keeps a cut, and is replaced by the next one', async () => {
+  it('link adds delay and loss, keeps a cut, and is replaced by the next link command', async () => {
     const line = 'node 1 - node 3: delay 50 ms ± 10 ms, drop 5 %';
     expect(
       await cluster.ok('link', '1-3', '--delay', '50ms', '--jitter', '10ms', '--drop', '5%'),
@@ -146,10 +146,10 @@ describe('cut and link', () => {
 });
 
 describe('scenario', () => {
-  it('says whom it chose and why, and heal undoes it', async () => {
+  it('says which nodes it chose and why, and heal undoes it', async () => {
     await leader();
     const text = await cluster.ok('scenario', 'chained');
-    // Who leads now: on a busy machine that may be another one than a moment ago.
+    // On a busy machine the leader may have changed since the last check.
     const chosen = /leader: node (\d) \(serves now; loses only its link to node (\d)/.exec(text);
     const [, pid, last] = chosen ?? [];
     expect(last).toBe(pid === '3' ? '2' : '3');
@@ -160,11 +160,11 @@ describe('scenario', () => {
     expect(restored.changed).toHaveLength(2);
   });
 
-  it('constrained takes everything from the leader, and leaves the rest to the hub', async () => {
+  it('constrained isolates the leader, and leaves the other nodes connected only to the hub', async () => {
     await leader();
     await cluster.ok('link', 'all-all', '--delay', '1ms');
     const answer = await cluster.json('scenario', 'constrained', '--for', '1m');
-    // Who leads now: on a busy machine that may be another one than a moment ago.
+    // On a busy machine the leader may have changed since the last check.
     expect(answer.roles).toMatchObject([{ role: 'leader' }, { role: 'hub' }]);
     const [{ pid } = { pid: 0 }] = answer.roles as readonly { readonly pid: number }[];
     const isOfLeader = (link: string) => link.split('>').includes(String(pid));
@@ -197,7 +197,7 @@ describe('bad input', () => {
     expect(links()).toBe('');
   });
 
-  it('a scenario begins with a whole cluster', async () => {
+  it('a scenario is rejected while a node is down', async () => {
     await cluster.ok('crash', '2');
     const refused = await cluster.json('scenario', 'chained');
     expect(refused.error?.code).toBe('OMNIKV_NODE_DOWN');
@@ -206,8 +206,8 @@ describe('bad input', () => {
   });
 });
 
-describe('the file', () => {
-  it('goes with the cluster, and is not there in the one that init makes in its place', async () => {
+describe('run/links.json', () => {
+  it('is removed with the cluster, and is absent from the one that init creates in its place', async () => {
     await cluster.ok('cut', '1-2');
     await cluster.ok('stop');
     await cluster.ok('init', '--nodes', '3', '--force');

@@ -51,7 +51,7 @@ function samplesOf(frameKind: number): readonly Sample[] {
   return corpus.filter(({ codec }) => codec.frameKind === frameKind);
 }
 
-/** A body that its decoder refuses, in a frame that is in order: what N10 speaks of. */
+/** A valid frame around a body that its decoder rejects, which is the case that N10 covers. */
 function refusedFrame(samples: readonly Sample[]): Uint8Array {
   for (;;) {
     const sample = random.pick(samples);
@@ -120,21 +120,24 @@ it.each([
   ['as a client', () => [hello('client'), refusedFrame(samplesOf(FRAME_KIND.clientRequest))]],
   ['as a node', () => [hello('peer'), refusedFrame(samplesOf(FRAME_KIND.peerMessage))]],
   ['as noise', () => [hello(random.pick(['peer', 'client'])), noiseBytes()]],
-])('%s: every malformed frame closes its connection, and the node serves on', async (_, frames) => {
-  const osPid = node.child.pid ?? 0;
-  const [filesBefore, kibBefore] = [openFiles(osPid), residentKib(osPid)];
-  await flood(frames);
-  expect((await client.get('key'))?.value).toEqual({ kind: 'u64', value: 5n });
-  await client.put('key', { kind: 'u64', value: 5n });
-  expect((await client.status(1)).osPid).toBe(osPid);
-  expect((await client.status(1)).links['2']?.state).toBe('connected');
-  await vi.waitFor(() => expect(openFiles(osPid)).toBeLessThanOrEqual(filesBefore), {
-    timeout: 10_000,
-  });
-  expect(residentKib(osPid) - kibBefore).toBeLessThan(MAX_GROWTH_KIB);
-});
+])(
+  '%s: every malformed frame closes its connection, and the node keeps serving',
+  async (_, frames) => {
+    const osPid = node.child.pid ?? 0;
+    const [filesBefore, kibBefore] = [openFiles(osPid), residentKib(osPid)];
+    await flood(frames);
+    expect((await client.get('key'))?.value).toEqual({ kind: 'u64', value: 5n });
+    await client.put('key', { kind: 'u64', value: 5n });
+    expect((await client.status(1)).osPid).toBe(osPid);
+    expect((await client.status(1)).links['2']?.state).toBe('connected');
+    await vi.waitFor(() => expect(openFiles(osPid)).toBeLessThanOrEqual(filesBefore), {
+      timeout: 10_000,
+    });
+    expect(residentKib(osPid) - kibBefore).toBeLessThan(MAX_GROWTH_KIB);
+  },
+);
 
-/** Long enough for a header: fewer bytes are a frame that has only begun. */
+/** At least as long as a header, because fewer bytes would be just an incomplete frame. */
 function noiseBytes(): Uint8Array {
   return Uint8Array.from({ length: random.int(12, 2_000) }, () => random.int(0, 255));
 }

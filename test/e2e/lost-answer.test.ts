@@ -1,5 +1,6 @@
 /**
- * The exit status where the answer does not arrive (U10): what was done must never look undone.
+ * The exit status when the output cannot be delivered (U10): completed work must never look as if
+ * it had failed.
  */
 
 import { spawnSync } from 'node:child_process';
@@ -16,7 +17,7 @@ beforeAll(async () => {
   await cluster.ok('put', 'n', '1');
 });
 
-/** `omnikv` in the script is the command line. */
+/** Runs a shell script in which `omnikv` is the CLI. */
 function shell(script: string) {
   const omnikv = `omnikv() { "${process.execPath}" "${RUN_JS}" "$@"; }`;
   const { status, stdout, stderr } = spawnSync('bash', ['-c', `${omnikv}\n${script}`], {
@@ -28,14 +29,14 @@ function shell(script: string) {
   return { status, stdout, stderr };
 }
 
-describe('an answer that cannot be written', () => {
+describe('when the output cannot be written', () => {
   it.each([
     ['in its plain form', 'omnikv incr n'],
     ['under --json', 'omnikv incr n --json'],
     ['with other flags', 'omnikv incr n --timeout 20s'],
     ['from a shell', "omnikv shell -c 'incr n'"],
     ['where standard error is full as well', 'omnikv incr n 2>/dev/full'],
-  ])('a change %s ends with 75, for it was done', async (_how, command) => {
+  ])('a write %s exits with 75, because it took effect', async (_how, command) => {
     const before = BigInt(await cluster.ok('get', 'n'));
     const { status, stderr } = shell(`${command} >/dev/full`);
     expect(status).toBe(75);
@@ -43,7 +44,7 @@ describe('an answer that cannot be written', () => {
     expect(BigInt(await cluster.ok('get', 'n'))).toBe(before + 1n);
   });
 
-  it('a command on the cluster ends with 75, and does all that it does', async () => {
+  it('a cluster command completes its work, and exits with 75', async () => {
     expect(shell('omnikv crash 2 >/dev/full').status).toBe(75);
     await cluster.statusOnce(3);
     const { status, stderr } = shell('omnikv recover >/dev/full');
@@ -52,7 +53,7 @@ describe('an answer that cannot be written', () => {
   });
 
   it.each(['get n', 'get n --json', 'get n --meta', 'scan', 'status', 'explain', 'put --help'])(
-    '%s only reads, and ends with 74',
+    '%s only reads, and exits with 74',
     (command) => {
       const { status, stderr } = shell(`omnikv ${command} >/dev/full`);
       expect([status, stderr]).toEqual([74, expect.stringContaining('OMNIKV_OUTPUT')]);
@@ -72,7 +73,7 @@ describe('an answer that cannot be written', () => {
     expect(shell('omnikv get none >&- 2>&-').status).toBe(4);
   });
 
-  // The short run meets it when the file is closed, the long one while answers come in.
+  // The short run hits the error when it closes the file, and the long one while it is recording.
   it.each(['100ms', '1h'])(
     'a history that cannot be recorded ends a run of %s with 74 and no stack',
     (duration) => {
@@ -81,7 +82,7 @@ describe('an answer that cannot be written', () => {
     },
   );
 
-  it('a file that takes only a part of the answer is no success', async () => {
+  it('a partial write to the output file is reported as a failure', async () => {
     writeFileSync(cluster.path('large'), Buffer.alloc(1_000_000, 'x'));
     await cluster.ok('put', 'large', '--file', 'large');
     const { status, stderr } = shell('ulimit -f 100; omnikv get large >part');
@@ -94,18 +95,18 @@ describe('an answer that cannot be written', () => {
   });
 });
 
-it('a directory that was removed under a shell hides no cluster above it', async () => {
+it('a removed working directory does not hide the cluster above it', async () => {
   const { status, stdout } = shell('mkdir gone; cd gone; rmdir ../gone; omnikv get n');
   expect([status, stdout.trim()]).toEqual([0, await cluster.ok('get', 'n')]);
 });
 
-describe('a reader that goes away', () => {
-  it('is no error of a command that reads', () => {
+describe('a closed output pipe', () => {
+  it('is not an error for a command that only reads', () => {
     const { stdout, stderr } = shell('omnikv get large | head -c 1; echo " ${PIPESTATUS[0]}"');
     expect([stdout, withoutProgress(stderr)]).toEqual(['x 0\n', '']);
   });
 
-  it('does not keep a change from its end, also where it read what goes on', async () => {
+  it('does not stop a command from completing its change, even if progress goes to that pipe', async () => {
     await cluster.ok('crash', '2,3');
     const { stdout } = shell('omnikv recover 2>&1 | true; echo "${PIPESTATUS[0]}"');
     expect(stdout).toBe('0\n');

@@ -11,10 +11,10 @@ const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());
 
 const COUNT = 1_500;
-/** Blanks, quotes, line breaks: what a shell and xargs take apart. */
+/** Spaces, quotes and line breaks, which a shell or xargs would split. */
 const ODD = ['k a', "k'", 'k"', 'k\n1', 'k\t2', 'k\\t2', '-k'];
 
-/** A test that deletes none says so. */
+/** A test that deletes no key sets this, so that the next one can skip the setup. */
 let areKeysLeft = false;
 beforeAll(async () => {
   await cluster.ok('init', '--nodes', '1');
@@ -41,7 +41,7 @@ function shell(script: string): string {
 }
 
 describe('del', () => {
-  it('takes what scan lists, exactly, whatever the keys hold', async () => {
+  it('accepts exactly what scan lists, whatever characters the keys contain', async () => {
     const left = ODD.length - 1;
     expect(shell('omnikv scan k --keys --null | omnikv del --stdin --null')).toBe(
       `${COUNT + left}\n`,
@@ -49,14 +49,14 @@ describe('del', () => {
     expect(await cluster.ok('scan', '--keys')).toBe('-k\nother');
   });
 
-  it('takes more keys on its command line than one request', async () => {
+  it('accepts more keys on its command line than fit in one request', async () => {
     const keys = Array.from({ length: COUNT }, (_, at) => `k${at}`);
     expect(await cluster.ok('del', ...keys)).toBe(String(COUNT));
     expect(await cluster.json('del', ...keys)).toMatchObject({ ok: true, count: 0 });
     expect(await cluster.ok('get', 'other')).toBe('1');
   });
 
-  it('takes a prefix, and never an empty one', async () => {
+  it('accepts a prefix, but never an empty one', async () => {
     expect((await cluster.run(['del', '--prefix', ''])).status).toBe(64);
     expect(await cluster.json('del', '--prefix', 'k')).toMatchObject({
       ok: true,
@@ -65,7 +65,7 @@ describe('del', () => {
     expect(await cluster.ok('scan', '--keys')).toBe('-k\nother');
   });
 
-  it('reads standard input only where it is told to (U6), and lines as they are', async () => {
+  it('reads standard input only on request (U6), and uses its lines verbatim', async () => {
     expect((await cluster.run(['del'], { input: 'k1\n' })).status).toBe(64);
     expect((await cluster.run(['del', '-'], { input: 'k1\n' })).stdout).toBe('0\n');
     const { stdout } = await cluster.run(['del', '--stdin'], { input: 'k1\r\nk a\nnone\n' });
@@ -81,7 +81,7 @@ describe('del', () => {
     ['del', 'other', '--json=k1'],
     ['del', 'k1', '--json', 'true'],
     ['', 'del', 'k1'],
-  ])('refuses flags that make no sense together: %s %s %s', async (...args) => {
+  ])('rejects conflicting flags: %s %s %s', async (...args) => {
     expect((await cluster.run(args)).status).toBe(64);
     expect(await cluster.ok('get', 'k1')).toBe('1');
     areKeysLeft = true;

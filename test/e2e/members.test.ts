@@ -1,5 +1,6 @@
 /**
- * Members that come and go in a running cluster: real nodes, lost disks, commands that die.
+ * Adding and removing members of a running cluster, with real nodes, lost disks and killed
+ * commands.
  */
 
 import { spawn } from 'node:child_process';
@@ -20,7 +21,7 @@ const READS = 500;
 let cluster: TempCluster;
 let load: Load;
 
-/** Writers of a new key each time: all that was acknowledged must stay. */
+/** Writers that use a new key for each write. Every acknowledged key must survive. */
 class Load {
   readonly acknowledged = Array.from({ length: WRITERS }, () => 0);
   readonly #client: Client;
@@ -37,7 +38,7 @@ class Load {
     await until(() => before.every((count, i) => this.acknowledged[i]! > count), 'writes go on');
   }
 
-  /** So much that every node makes a snapshot. */
+  /** Writes enough data that every node takes a snapshot. */
   async fill(): Promise<void> {
     const value = { kind: 'bytes', value: new Uint8Array(1_000_000) } as const;
     for (let i = 0; i < 24; i++) await this.#client.put(`large${i}`, value);
@@ -94,7 +95,7 @@ function nodeLogs(): string {
   return names.map((name) => readFileSync(cluster.path('logs', name), 'utf8')).join('');
 }
 
-/** Of its session; undefined where the system has none. */
+/** The priority of the process's session, or undefined if the system has none. */
 function priorityOf(osPid: number): string | undefined {
   const path = `/proc/${osPid}/autogroup`;
   return existsSync(path) ? /nice .*/.exec(readFileSync(path, 'utf8'))?.[0] : undefined;
@@ -126,17 +127,17 @@ describe('omnikv member', () => {
       removed: [{ pid: 2 }],
     });
     await load.hasGoneOn();
-    // The new node is as good as any: without it there is no quorum now.
+    // The new node is a full member: once node 1 is down, the quorum needs it.
     await cluster.ok('crash', '1');
     await load.hasGoneOn();
-    // It gave way only while it learned (S13).
+    // The new node had a low priority only while it was a learner (S13).
     await cluster.ok('restart', '4');
     expect(new Set(cluster.livingProcesses().map(priorityOf)).size).toBe(1);
     await load.end();
     expect((await cluster.statusOnce(3)).health).toBe('degraded');
   });
 
-  it('replaces several, those that are down first, so that others may still fail meanwhile', async () => {
+  it('replaces several nodes, those that are down first, to keep tolerating failures meanwhile', async () => {
     await begin(3);
     await cluster.ok('crash', '2');
     const killed = spawn(process.execPath, [RUN_JS, 'member', 'replace', '1', '2'], {
@@ -145,7 +146,7 @@ describe('omnikv member', () => {
     await until(() => readdirSync(cluster.path('data')).includes('node5'), 'one is replaced');
     killed.kill('SIGKILL');
     expect(await members()).toEqual([1, 3, 4]);
-    // The same command goes on, although one of them has left already.
+    // The same command resumes, although one of the nodes has already left.
     const { members: after, removed } = await cluster.json('member', 'replace', '1', '2');
     expect(after).toEqual([3, 4, 5]);
     expect(removed).toMatchObject([{ pid: 1 }, { pid: 2 }]);
@@ -154,7 +155,7 @@ describe('omnikv member', () => {
     expect((await cluster.statusOnce(0)).health).toBe('healthy');
   });
 
-  it('knows a node whose configuration file is gone, stops it, and replaces it', async () => {
+  it('finds a node whose configuration file is gone, stops it, and replaces it', async () => {
     await begin(3);
     rmSync(cluster.path('config/node2.toml'));
     expect(await cluster.ok('status', '--detail')).toMatch(/^2 +\d+/m);
@@ -168,7 +169,7 @@ describe('omnikv member', () => {
     await load.end();
   });
 
-  it('grows a single node to three and five and back, the leader among those who go', async () => {
+  it('grows from one node to three and five and shrinks again, removing the leader too', async () => {
     await begin(1);
     await cluster.ok('member', 'add', '--count', '2');
     expect(await members()).toEqual([1, 2, 3]);
@@ -213,7 +214,7 @@ describe('omnikv member', () => {
       const [[status], stderr] = (await ended) as [[number], string];
       if (who === 'the leader') expect(status, stderr).toBe(0);
       else {
-        // It ends with its new node, as it would at a power cut.
+        // The command is killed together with its new node, as in a power cut.
         expect(stderr).toContain('omnikv member replace 2 resumes the change');
         await cluster.ok('member', 'replace', '2');
       }
@@ -226,7 +227,7 @@ describe('omnikv member', () => {
     },
   );
 
-  it('proposes nothing that would leave no quorum, and says when its time is over (M6)', async () => {
+  it('proposes no change that would lose the quorum, and reports its timeout (M6)', async () => {
     await begin(3);
     await cluster.ok('leader', 'move', '1');
     await cluster.ok('crash', '2');
@@ -240,7 +241,7 @@ describe('omnikv member', () => {
     await load.end();
   });
 
-  it('goes on where a killed command ended, and where the leader or all nodes died meanwhile', async () => {
+  it('resumes after a killed command, even if the leader or all nodes died meanwhile', async () => {
     await begin(3);
     const killed = spawn(process.execPath, [RUN_JS, 'member', 'replace', '3'], {
       ...{ cwd: cluster.directory, env: cliEnvironment(), stdio: 'ignore' },

@@ -27,7 +27,7 @@ async function expectExplained(cause: string, remedy: string): Promise<void> {
   }
 }
 
-it('goes on writing, into new segments too, after the directory was renamed', async () => {
+it('keeps writing, also to new segments, after the directory was renamed', async () => {
   const moved = `${cluster.directory}-moved`;
   const segments = () => readdirSync(`${moved}/data/node1/log`).sort().join();
   renameSync(cluster.directory, moved);
@@ -44,7 +44,7 @@ it('goes on writing, into new segments too, after the directory was renamed', as
   }
 });
 
-it('tells a kill from a stop', async () => {
+it('distinguishes a kill from a stop', async () => {
   for (const osPid of cluster.livingProcesses()) process.kill(osPid, 'SIGKILL');
   await vi.waitFor(() => expect(cluster.livingProcesses()).toEqual([]), 60_000);
   await expectExplained('node 1 died: it was killed by a signal', 'omnikv ');

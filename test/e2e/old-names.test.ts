@@ -1,6 +1,4 @@
-/**
- * Commands that were renamed or merged: what a script says since then is still done.
- */
+/** Commands that were renamed or merged still work in existing scripts. */
 
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { TempCluster } from '../support/temp-cluster.js';
@@ -16,7 +14,7 @@ beforeEach(async () => {
 });
 afterAll(async () => await cluster.dispose());
 
-/** Every command of 0.1.0, with the flags of its own that have another name or place now. */
+/** Every command of 0.1.0, with those of its flags that have since been renamed or moved. */
 const NAMES =
   `batch; bench; cas; chaos; check; config show; config validate; crash; cut; del; destroy;
   explain; get; heal; incr; init; isolate; leader; leader move; link; log show; log verify; logs; pause;
@@ -38,12 +36,12 @@ it.each([
   ['status --watch --for 100ms', { ok: true }],
   ['why leader --timeout 5s', { hasQuorum: true, followCount: 3 }],
   ['why stuck --timeout 5s', { isStuck: false, areWritesRefused: false, stranded: [] }],
-  // Behind these some nodes are cut off, and for a moment nobody leads.
+  // After these commands some nodes are cut off, and there is briefly no leader.
   ['isolate 1 2 --for 30s --reset', { changed: [1, 2, 3, 3].map((from) => ({ from })) }],
   ['split 1,2 / 3 --for 30s', { changed: [1, 2, 3, 3].map((from) => ({ from })) }],
   ['isolate leader', { ok: true }],
   ['scenario restore --for 1s --reset', { scenario: 'restore', roles: [], faults: [] }],
-])('%s answers as it did', async (line, answer) => {
+])('%s gives the same result as before', async (line, answer) => {
   const result = await cluster.run([...line.split(' '), '--json']);
   expect(result.status, result.stdout).toBe(0);
   expect(JSON.parse(result.stdout.trimEnd().split('\n').at(-1) ?? '')).toMatchObject(answer);

@@ -1,6 +1,6 @@
 /**
- * A cluster where there is no /proc, no abstract socket and no direct write: what other systems than
- * Linux lack is taken away, and everybody who asks for it is written down.
+ * A cluster without /proc, abstract sockets or direct writes. The test disables these Linux
+ * features, and records every attempt to use them.
  */
 
 import { existsSync, readFileSync, rmSync } from 'node:fs';
@@ -21,7 +21,7 @@ afterEach(async () => {
   await cluster.dispose();
 });
 
-/** Command and nodes alike. */
+/** The environment of both the command and the nodes. */
 function environment(platform: string): Readonly<Record<string, string>> {
   const options = `--require ${NO_LINUX}`;
   return {
@@ -42,7 +42,7 @@ function asked(): string {
   return existsSync(cluster.path('asked')) ? readFileSync(cluster.path('asked'), 'utf8') : '';
 }
 
-it('a cluster starts, loses its leader, recovers and stops without what Linux alone has', async () => {
+it('a cluster starts, loses its leader, recovers and stops without Linux-only features', async () => {
   await ok('init', '--nodes', '3');
   await ok('start');
   await ok('put', 'key', '5');
@@ -53,8 +53,7 @@ it('a cluster starts, loses its leader, recovers and stops without what Linux al
   expect(await ok('get', 'key')).toBe('6');
   await cluster.statusOnce(0);
   expect(await ok('status')).toContain('leads');
-  // Nodes are found without their files, too.
-  // The nodes make files in it meanwhile.
+  // Nodes must be found even without their run files. Retry, because they recreate files meanwhile.
   rmSync(cluster.path('run'), { recursive: true, maxRetries: 10 });
   await ok('stop');
   expect(cluster.livingProcesses()).toEqual([]);
@@ -63,7 +62,7 @@ it('a cluster starts, loses its leader, recovers and stops without what Linux al
   expect(asked()).toBe('');
 });
 
-it('who asks for it is noticed', async () => {
+it("the test's guard detects a use of /proc", async () => {
   await cluster.run(['init', '--nodes', '1'], { environment: environment('') });
   expect(asked()).toContain('/proc');
 });

@@ -41,7 +41,7 @@ const PROJECTS = [
   ['commonjs', 'nodenext', 'nodenext'],
   ['commonjs', 'bundler', 'preserve'],
 ] as const;
-/** What `preserve` leaves is for a bundler. */
+/** The output of `preserve` needs a bundler. */
 const RUNNABLE = PROJECTS.filter(([, , module]) => module !== 'preserve');
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-packaging-'));
@@ -77,7 +77,7 @@ function writeProjects(): void {
     mkdirSync(project, { recursive: true });
     writeFileSync(join(project, 'package.json'), JSON.stringify({ type }));
     copyFileSync(join(ROOT, 'test/support/consumer.ts'), join(project, 'consumer.ts'));
-    // Nothing helps out: neither the types of Node nor those of the DOM.
+    // Neither Node's types nor the DOM's are available.
     const language = { strict: true, target: 'es2022', lib: ['es2022'], types: [] };
     // This skips only TypeScript's own declarations. Those of omnikv are checked.
     const checks = { skipDefaultLibCheck: true };

@@ -62,13 +62,13 @@ const ACTIONS = [
   actionOf(5, ['leader', 'move', '3'], { state: 'failed', answer: 'node 3 is paused' }),
 ];
 
-/** Of text that stands on other text or on another node, and what sticks out. */
+/** Lists labels that overlap other labels or nodes, or that overflow the drawing. */
 function misplaced(): readonly string[] {
   const drawn = Array.from(document.querySelectorAll('.graph text, .graph .body'));
   const seen = drawn.filter((element) => element.getBoundingClientRect().width > 0);
   const boxes = seen.map((element) => {
     const { left, right, top, bottom } = element.getBoundingClientRect();
-    // The square inside of a circle; and letters leave room in their line.
+    // Use the square inside a circle, and ignore the padding of a line of text.
     const inset = element.matches('.body') ? (right - left) * 0.15 : 2;
     const group = element.closest('[data-node], [data-link]');
     const what = element.textContent || 'a node';
@@ -97,7 +97,7 @@ function pauseDots(): void {
   document.adoptedStyleSheets = [sheet];
 }
 
-it('the page is at most 40 KiB, and loads nothing from anywhere', () => {
+it('the page is at most 40 KiB, and loads no external resources', () => {
   const files = ['index.html', 'page.css', 'page.js', 'icon.svg'];
   const texts = files.map((name) =>
     readFileSync(new URL(`../../dist/page/${name}`, import.meta.url)),
@@ -160,8 +160,8 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     expect(complaints).toEqual([]);
   });
 
-  it('no text stands on another, whatever the number of nodes and the width', async () => {
-    // Numbers stand where dots would move.
+  it('no labels overlap, whatever the number of nodes and the width', async () => {
+    // With reduced motion, numbers replace the moving dots.
     await open('reduce');
     for (const nodes of IS_WHOLE_SWEEP ? [1, 3, 5, 7, 9] : [3, 9]) {
       const lab = { nodes, leader: nodes, decided: { 2: 1_180 }, cut: nodes > 3 ? ['1-2'] : [] };
@@ -176,7 +176,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     }
   });
 
-  it('a click chooses, a line that is drawn cuts, and each sends one command', async () => {
+  it('a click selects, a drawn line cuts links, and each action sends one command', async () => {
     server.scenes = tell([{ lab: { ...WELL, cut: ['1-2'] }, seconds: 70 }]);
     await open();
     const middle = async (selector: string) => {
@@ -201,7 +201,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     expect(complaints).toEqual([]);
   });
 
-  it('all of it goes by keyboard alone, and nothing can be done to the past', async () => {
+  it('everything works by keyboard alone, and past states are read-only', async () => {
     server.scenes = tell([{ lab: WELL, seconds: 70 }]);
     await open();
     const press = async (...keys: readonly string[]) => {
@@ -228,7 +228,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     expect(server.done).toEqual(done);
   });
 
-  it('writers start at two nodes, and move to the one that is chosen', async () => {
+  it('writers start at two nodes, and move to the selected one', async () => {
     server.scenes = [sceneOf(WELL)];
     await open();
     const card = page.locator('.writers');
@@ -290,7 +290,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     await page.locator('.problem').waitFor({ state: 'detached' });
   });
 
-  it('the token leaves the address; without one the page says what to open', async () => {
+  it('the token is removed from the address, and without one the page says what to open', async () => {
     server.scenes = [sceneOf(WELL)];
     await open();
     expect(page.url()).not.toContain('secret');
@@ -305,7 +305,7 @@ function at({ x, y }: { readonly x: number; readonly y: number }): [x: number, y
   return [x, y];
 }
 
-/** Waits for it, as long as the machine needs. */
+/** Polls for the value, for as long as the machine needs. */
 function soon<A>(ask: () => A, message = '') {
   return expect.poll(ask, { timeout: 30_000, message });
 }
@@ -318,6 +318,6 @@ async function keep(
   if (KEPT === undefined) return;
   await page.emulateMedia({ colorScheme });
   const path = join(KEPT, `${name}.png`);
-  // Colours that are on their way are nobody's look.
+  // Disable transitions, so that the screenshot shows the final colours.
   await page.screenshot({ path, fullPage: name.includes('phone'), animations: 'disabled' });
 }

@@ -26,8 +26,8 @@ function edit(pids: readonly number[], line: string): void {
   }
 }
 
-describe('quorum sizes that were edited over data', () => {
-  it('stop no node that runs, start none, and are named with the line to restore', async () => {
+describe('editing the quorum sizes of a cluster', () => {
+  it('stops no running node, blocks restarts, and names the line to restore', async () => {
     await cluster.ok('start');
     await cluster.ok('put', 'key', '5');
     edit([1, 2, 3], SIZES);
@@ -49,7 +49,7 @@ describe('quorum sizes that were edited over data', () => {
     expect(await cluster.ok('get', 'key')).toBe('6');
   });
 
-  it('bind a node that has no data yet to that of its peers, and change no judgement of them', async () => {
+  it("blocks a node without data if its peers' data disagrees, and does not change the diagnosis", async () => {
     await cluster.ok('start', '1,2');
     await cluster.ok('put', 'key', '5');
     edit([1, 2, 3], 'flexible_quorum = { read_quorum_size = 1, write_quorum_size = 3 }');
@@ -60,7 +60,7 @@ describe('quorum sizes that were edited over data', () => {
     await cluster.ok('start', '3');
   });
 
-  it('before the first start bind nobody: the odd node is refused until it agrees', async () => {
+  it('before the first start blocks only the node that differs, until it agrees', async () => {
     edit([1], SIZES);
     expect((await cluster.json('start', '1')).error?.code).toBe('OMNIKV_INVALID_CONFIG');
     await cluster.ok('start', '2,3');

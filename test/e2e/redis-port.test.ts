@@ -1,4 +1,4 @@
-/** The gateway's network port: TLS, passwords, and its life beside `omnikv run`. */
+/** The gateway's network port: TLS, passwords, and its lifecycle under `omnikv run`. */
 
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -61,7 +61,7 @@ function gatewayPid(name = 'redis'): number {
 }
 
 describe('omnikv run --redis', () => {
-  it('serves TLS for the given names, restarts a killed gateway, and takes it along when it stops', async () => {
+  it('serves TLS for the given names, restarts a killed gateway, and stops it on exit', async () => {
     await cluster.ok('init', '--nodes', '1');
     const names = ['--redis-names', 'redis.example,10.1.2.3'];
     const node = run('--redis', `${host}:${port}`, '--redis-tls', ...names, '--http', `${host}:0`);
@@ -138,7 +138,7 @@ describe('omnikv run --redis', () => {
 });
 
 describe('listen in config/redis.toml', () => {
-  it('lets no password in if none is configured, and keeps serving among stalled handshakes', async () => {
+  it('accepts no password if none is configured, and keeps serving during stalled handshakes', async () => {
     await cluster.ok('init', '--nodes', '1');
     configure(`listen = "${host}:${port}"`, 'tls = true');
     expect(await cluster.ok('start', 'redis')).toContain(`rediss://${host}:${port}`);

@@ -1,5 +1,6 @@
 /**
- * What an editor shows of the library's symbols, and the API reference made of the same words.
+ * The doc comments that an editor shows for the library's symbols, and the API reference built from
+ * them.
  */
 
 import { execFileSync } from 'node:child_process';
@@ -14,7 +15,7 @@ it('every public symbol is explained, with every type in its signature', () => {
   try {
     const json = join(directory, 'api.json');
     const typedoc = join(ROOT, 'node_modules/typedoc/bin/typedoc');
-    // It fails at the first warning: a symbol without a word, a type that is not exported.
+    // TypeDoc fails on the first warning, such as an undocumented symbol or an unexported type.
     execFileSync(process.execPath, [typedoc, '--json', json, '--out', join(directory, 'html')], {
       cwd: ROOT,
     });

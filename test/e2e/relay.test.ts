@@ -1,6 +1,7 @@
 /**
- * The chained cut on real processes: the leader loses its link to one follower, in silence. Nobody takes
- * over, and a client that reaches the cut-off node alone is served through the other one (X7, H18).
+ * The chained cut on real processes: the leader silently loses its link to one follower. The leader
+ * does not change, and a client that reaches only the cut-off node is served through the other
+ * follower (X7, H18).
  */
 
 import { readFileSync } from 'node:fs';
@@ -24,7 +25,7 @@ afterAll(async () => {
   await cluster.dispose();
 });
 
-/** It knows that node and no other. */
+/** A client that knows only this node. */
 function clientOf(pid: number): Client {
   const nodes = endpointsOf({ [pid]: cluster.path('run', `node${pid}.sock`) });
   const client = openHandle({ clusterId, nodes, deadlineMs: 60_000 });
@@ -37,7 +38,7 @@ async function ballot(): Promise<unknown> {
 }
 
 describe('the chained cut', () => {
-  it('X7: no leader changes, writes go on, and the cut-off node serves its clients', async () => {
+  it('X7: the leader stays, writes continue, and the cut-off node serves its clients', async () => {
     await cluster.ok('wait', '--for', 'synced');
     const leader = (await cluster.json('leader')).leader as number;
     const cutOff = leader === 3 ? 2 : 3;
@@ -46,7 +47,7 @@ describe('the chained cut', () => {
     const other = clientOf(leader);
     let acknowledged = await client.increment('n');
     await cluster.ok('cut', `${leader}-${cutOff}`);
-    // Over several election timeouts; the first of them meet a link that has just fallen silent.
+    // Run for several election timeouts. The first requests hit a link that has just fallen silent.
     await during(5_000, async () => {
       acknowledged = await client.increment('n');
       expect(await other.get('n')).toMatchObject({ value: { value: acknowledged } });
@@ -64,7 +65,7 @@ describe('the chained cut', () => {
     expect(await ballot()).toEqual(before);
   });
 
-  it('N11: a cut outlives the process that is behind it', async () => {
+  it('N11: a cut survives a restart of the cut-off node', async () => {
     const leader = (await cluster.json('leader')).leader as number;
     const cutOff = leader === 1 ? 2 : 1;
     await cluster.ok('cut', `${cutOff}-others`);

@@ -127,7 +127,7 @@ it('the bank keeps every transfer once, while its nodes are killed and one loses
   ]);
 });
 
-it('a node leaves its process as it found it, also in a worker thread', async () => {
+it('a node leaves no trace in its process, also in a worker thread', async () => {
   const { stdout } = await execaNode(join(ROOT, 'test/machine/guest-program.js'), [
     join(directory, 'guest'),
   ]);

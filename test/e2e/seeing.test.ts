@@ -1,6 +1,4 @@
-/**
- * Seeing a real cluster: status, top and why, while nodes go down and links are cut.
- */
+/** Observing a real cluster with status, top and why, while nodes go down and links are cut. */
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -24,7 +22,7 @@ afterAll(async () => await cluster.dispose());
 
 const watching: ChildProcess[] = [];
 
-/** A command that goes on until it is told to stop. */
+/** A command that runs until it is interrupted. */
 class Watching {
   readonly #child;
   #output = '';
@@ -50,7 +48,7 @@ class Watching {
   }
 }
 
-/** As it is some heartbeat rounds later. */
+/** Retries until the output matches, which may take a few heartbeat rounds. */
 async function eventually(args: readonly string[], text: RegExp): Promise<void> {
   const look = async () => (await cluster.run(args)).stdout;
   await expect.poll(look, { timeout: 60_000 }).toMatch(text);
@@ -61,13 +59,13 @@ async function leader(): Promise<number> {
 }
 
 describe('top', () => {
-  it('tells of nodes that go down and come back, and of the next leader with the reason', async () => {
+  it('reports nodes that go down and return, and the new leader with the reason', async () => {
     const old = await leader();
     const top = new Watching('top', '--interval', '100ms');
     await top.shows(new RegExp(`node ${old} leads`));
     await cluster.ok('crash', String(old));
     await top.shows(new RegExp(`node ${old} is down`));
-    // One event, or two where a picture was taken in between; at first it may only be silent.
+    // One event, or two if a poll fell in between. At first the node may only be unresponsive.
     const why = '(?:is down|does not answer)';
     const atOnce = `node \\d leads in ballot \\d+ after node ${old}, which ${why}`;
     const inSteps = `node ${old} no longer leads: it ${why}[^]*node \\d leads in ballot`;
@@ -77,7 +75,7 @@ describe('top', () => {
     expect(await top.interrupt()).toBe(0);
   });
 
-  it('tells of links that are cut and healed, and ends after --for with what it saw', async () => {
+  it('reports links that are cut and healed, and exits after --for with a summary', async () => {
     const top = new Watching('top', '--interval', '100ms');
     await top.shows(/leads/);
     await cluster.ok('cut', '1>2');
@@ -85,7 +83,7 @@ describe('top', () => {
     await cluster.ok('heal');
     await top.shows(/link 1>2 healed/);
     expect(await top.interrupt()).toBe(0);
-    // An event is a line of its own: what the cut has caused may end only now.
+    // Each event is a separate line, and events caused by the cut may still arrive.
     const { stdout } = await cluster.run([
       'top',
       '--for',
@@ -101,7 +99,7 @@ describe('top', () => {
 });
 
 describe('status', () => {
-  it('shows the matrix of links and the sentence where a link is cut, exit 3', async () => {
+  it('shows the link matrix and the diagnosis if a link is cut, and exits with 3', async () => {
     const lead = await leader();
     const [a, b] = [1, 2, 3].filter((pid) => pid !== lead);
     await cluster.ok('cut', `${a}-${b}`);
@@ -115,14 +113,14 @@ describe('status', () => {
 });
 
 describe('why', () => {
-  it('names who answers and follows', async () => {
+  it('names the nodes that respond to the leader and follow it', async () => {
     const lead = await leader();
     const lines = await cluster.ok('why');
     expect(lines).toMatch(new RegExp(`^node ${lead} leads in ballot \\d+\n`));
     expect(lines.match(/answers its heartbeats and follows it/g)).toHaveLength(2);
   });
 
-  it('names the smallest remedies, and what it says works', async () => {
+  it('names the smallest remedies, and they work', async () => {
     await cluster.ok('crash', '1,2');
     const why = await cluster.json('why');
     expect(why).toMatchObject({ isStuck: true, down: [1, 2], status: 69 });

@@ -1,6 +1,4 @@
-/**
- * Clusters on disks that are not like others: shared folders, and disks of other machines.
- */
+/** Clusters on unusual file systems: shared folders and network disks. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -25,7 +23,7 @@ function loading(name: string): string {
   return `--require ${fileURLToPath(new URL(`../support/${name}`, import.meta.url))}`;
 }
 
-it('where the disk keeps no permissions a node runs, and status says who may write (D1)', async () => {
+it('a node runs on a disk without permissions, and status says who may write (D1)', async () => {
   const options = loading('no-permissions.cjs');
   const environment = { OMNIKV_NODE_OPTIONS: options, NODE_OPTIONS: options };
   expect((await cluster.run(['start'], { environment })).status).toBe(0);
@@ -35,9 +33,9 @@ it('where the disk keeps no permissions a node runs, and status says who may wri
   await cluster.ok('put', 'key', '5');
 });
 
-// Other systems have other numbers for their file systems, and tell nothing here.
+// Other systems use different file system type numbers, so detection works only on Linux.
 it.runIf(systemKind() === 'linux')(
-  'a network disk is refused, until the configuration says that nobody else opens it (D37)',
+  'a network disk is rejected until the configuration declares exclusive access (D37)',
   async () => {
     const environment = { OMNIKV_NODE_OPTIONS: loading('network-disk.cjs') };
     const refused = envelopeOf(await cluster.run(['start', '--json'], { environment }));

@@ -23,7 +23,7 @@ describe('omnikv shell without a terminal', () => {
     expect(await cluster.ok('get', 't')).toBe('hello world');
   });
 
-  it('reads a pipe without prompts, comments and blank lines left out', async () => {
+  it('reads a pipe without prompts, and skips comments and blank lines', async () => {
     const input = '# a comment\n\nput p 7\nget p # the same\nhelp get\nexit\nput p 8\n';
     const { status, stdout, stderr } = await cluster.run(['shell'], { input });
     expect([status, withoutProgress(stderr)]).toEqual([0, '']);
@@ -31,7 +31,7 @@ describe('omnikv shell without a terminal', () => {
     expect(await cluster.ok('get', 'p')).toBe('7');
   });
 
-  it('says where a line is wrong, goes on, and ends with that status', async () => {
+  it('reports where a line is wrong, continues, and exits with that status', async () => {
     const input = `put q 1\nput q "open\nfrobnicate q\nget none\nget q\n`;
     const { status, stdout, stderr } = await cluster.run(['shell'], { input });
     expect(stdout).toBe('1\n');
@@ -41,7 +41,7 @@ describe('omnikv shell without a terminal', () => {
     expect(status).not.toBe(0);
   });
 
-  it('writes one object an operation under --json, and the envelope last', async () => {
+  it('writes one object per operation under --json, and the envelope last', async () => {
     const { stdout, status } = await cluster.run(['shell', '--json', '-c', 'put j 1; get j']);
     const lines = stdout.trim().split('\n');
     const objects = lines.map((line) => JSON.parse(line) as Record<string, unknown>);
@@ -52,7 +52,7 @@ describe('omnikv shell without a terminal', () => {
   });
 });
 
-/** A shell at a terminal, which `script` lends it. */
+/** A shell on a pseudo-terminal that `script` provides. */
 class Terminal {
   readonly #child;
   #seen = '';
@@ -66,7 +66,7 @@ class Terminal {
     this.#child.stdout.on('data', (chunk: Buffer) => (this.#seen += chunk.toString()));
   }
 
-  /** Waits for the text in what came since the last wait. */
+  /** Waits for the text in the output since the last wait. */
   async shows(text: string): Promise<void> {
     await until(
       () => this.#seen.includes(text),
@@ -91,7 +91,7 @@ class Terminal {
 
 describe.skipIf(!existsSync('/usr/bin/script'))('omnikv shell at a terminal', () => {
   const state = cluster.path('state');
-  it('answers, completes, abandons a line, keeps its history private, and leaves', async () => {
+  it('responds, completes, cancels a line, keeps its history private, and exits', async () => {
     rmSync(state, { recursive: true, force: true });
     const terminal = new Terminal(state);
     try {

@@ -1,5 +1,6 @@
 /**
- * The short path and oclif answer alike: byte by byte on both streams, and by their exit status.
+ * The short path, which bypasses oclif, gives the same output on both streams and the same exit
+ * status as oclif.
  */
 
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -21,7 +22,7 @@ interface Seen {
   readonly stderr: string;
 }
 
-/** `--timeout` is none of the flags that the short path knows. */
+/** The short path does not support `--timeout`, so this flag forces oclif. */
 const BY_OCLIF = ['--timeout', '5s'];
 
 async function seen(args: readonly string[], directory = '.'): Promise<Seen> {
@@ -35,7 +36,7 @@ async function seen(args: readonly string[], directory = '.'): Promise<Seen> {
   return { status, stdout: plain(stdout), stderr: plain(withoutProgress(stderr)) };
 }
 
-/** Each time after the same preparation. */
+/** Runs the command both ways, each time after the same preparation. */
 async function expectAlike(args: readonly string[], before: readonly string[] = []): Promise<Seen> {
   if (before.length > 0) await cluster.ok(...before);
   const short = await seen(args);
@@ -55,7 +56,7 @@ async function fourAtATime<T>(items: readonly T[], look: (item: T) => Promise<vo
 
 describe('a plain command', () => {
   const odd = ['key', 'a b', `'"`, '😀', 'ü', '$(x)', 'a\nb', 'x'.repeat(1_024)];
-  it('is answered alike, whatever the key', async () => {
+  it('gives the same result both ways, whatever the key', async () => {
     await fourAtATime(odd, async (key) => {
       expect((await expectAlike(['put', key, '5'])).status).toBe(0);
       expect((await expectAlike(['get', key, '--json'])).status).toBe(0);
@@ -76,7 +77,7 @@ describe('a plain command', () => {
     expect((await seen(['get', 'n'])).stdout).toBe('42\n');
   });
 
-  it('is one request in the log also when it is refused', async () => {
+  it('writes one request to the log, even if it is rejected', async () => {
     await cluster.ok('put', 'word', 'text', '--text');
     // A late answer makes the command send its request again, but under the same nonce.
     const nonces = async (): Promise<Set<string>> => {
@@ -88,7 +89,7 @@ describe('a plain command', () => {
     expect([...(await nonces())].filter((nonce) => !before.has(nonce))).toHaveLength(1);
   });
 
-  it('prints text and bytes alike', async () => {
+  it('prints text and bytes the same both ways', async () => {
     await cluster.ok('put', 'text', 'hello\u0007', '--text');
     await cluster.run(['put', 'bytes', '-'], { input: Uint8Array.from([0, 255, 7]) });
     for (const key of ['text', 'bytes']) {
@@ -98,7 +99,7 @@ describe('a plain command', () => {
   });
 });
 
-describe('what is not plain', () => {
+describe('a command that the short path does not handle', () => {
   const commands: readonly (readonly string[])[] = [
     ['get'],
     ['get', 'a', 'b'],
@@ -119,7 +120,7 @@ describe('what is not plain', () => {
     ['cas', 'a', '1'],
     ['del'],
   ];
-  it('is answered alike', async () => {
+  it('gives the same result both ways', async () => {
     await fourAtATime(commands, async (args) => {
       await expectAlike(args);
     });
@@ -128,7 +129,7 @@ describe('what is not plain', () => {
     await expectAlike(['cas', 'n', '1', '2', '--json'], ['put', 'n', '4']);
   });
 
-  it('names the directory that is none alike', async () => {
+  it('gives the same error for a directory that is not a cluster', async () => {
     for (const directory of ['nowhere', '/']) {
       expect(await seen(['get', 'k'], directory)).toEqual(
         await seen(['get', ...BY_OCLIF, 'k'], directory),
@@ -139,7 +140,7 @@ describe('what is not plain', () => {
   });
 });
 
-describe('where the short path gets no answer', () => {
+describe('when the short path gets no response', () => {
   let leader: MuteSocket;
   beforeEach(async () => {
     const { leader: pid } = await cluster.json('leader');
@@ -147,10 +148,10 @@ describe('where the short path gets no answer', () => {
   });
   afterEach(() => leader.restore());
 
-  it('C5: a change goes on under its request id, and takes effect once', async () => {
+  it('C5: a write is retried under its request id, and takes effect once', async () => {
     await cluster.ok('put', 'slow', '0');
     let sum = 0n;
-    // On a busy machine the patience may end before the request is on its way.
+    // On a busy machine the short path may time out before it has sent the request.
     do {
       leader.mute();
       sum += 1n;

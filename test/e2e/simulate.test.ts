@@ -1,4 +1,4 @@
-/** `omnikv simulate` as users run it: processes and threads of its own. */
+/** `omnikv simulate` as users run it, with its own processes and threads. */
 
 import { describe, expect, it } from 'vitest';
 import { envelopeOf, runCli } from '../support/cli.js';

@@ -43,7 +43,7 @@ describe('standard streams', () => {
     expect(await cluster.ok('get', 'key')).toBe('5');
   });
 
-  it('no colour and no spinner where no terminal reads (U8)', async () => {
+  it('there is no colour and no spinner without a terminal (U8)', async () => {
     const result = await runCli(['get', 'missing'], {
       cwd: cluster.directory,
       environment: { NO_COLOR: '' },
@@ -66,7 +66,7 @@ describe('standard streams', () => {
     }
   });
 
-  it('logs are one JSON object a line under --json', async () => {
+  it('logs are one JSON object per line under --json', async () => {
     const result = await cluster.run(['logs', '1', '--json', '-n', '3']);
     const lines = result.stdout.trimEnd().split('\n');
     expect(lines.length).toBeGreaterThan(0);
@@ -103,7 +103,7 @@ describe('Ctrl-C', () => {
     expect(result.status).toBe(130);
   });
 
-  it('ends logs -f, which is how one ends it, with 0', async () => {
+  it('ends logs -f with 0, because that is the normal way to stop it', async () => {
     expect((await interrupt(['logs', '-f'], /node1/)).status).toBe(0);
   });
 
@@ -139,7 +139,7 @@ describe('start-up', () => {
   ])(
     '%s in its plain form loads the one file of the short path, and no package or TLS',
     async (...args) => {
-      // Where a busy machine keeps it waiting for an answer, the whole command takes over.
+      // If a busy machine delays the response, the full CLI takes over, so the test retries.
       for (let tries = 1; ; tries++) {
         const report = await loadedBy(args);
         expect(report).toContain('/dist/short-path.cjs');

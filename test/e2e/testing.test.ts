@@ -1,6 +1,6 @@
 /**
- * `omnikv/testing` as a test uses it: faults under load, a verdict, and nothing left behind, however
- * the test ends.
+ * `omnikv/testing` as a test uses it: faults under load, verification, and cleanup however the test
+ * ends.
  */
 
 import { spawn } from 'node:child_process';
@@ -95,7 +95,7 @@ describe('a cluster in a test', () => {
     await cluster.verify();
   });
 
-  it('has the faults of the command line, in its words', async () => {
+  it('offers the same faults as the command line, under the same names', async () => {
     await using cluster = await start({ record: true });
     const kv = await cluster.connect();
     await kv.put('a', 1n);
@@ -140,7 +140,7 @@ describe('a cluster in a test', () => {
     expect(await codeOf(cluster.pause('1'))).toBe('OMNIKV_NODE_DOWN');
   });
 
-  it('never meets another one: several at once', async () => {
+  it('is isolated from other clusters that run at the same time', async () => {
     const numbers = Array.from({ length: sweep({ part: 3, whole: 8 }) }, (_, i) => BigInt(i));
     const found = numbers.map(async (number) => {
       await using cluster = await start({ nodes: 1 });
@@ -154,13 +154,13 @@ describe('a cluster in a test', () => {
   });
 });
 
-describe('what a test leaves behind', () => {
-  it('is nothing when it closes the cluster, whatever is under way', async () => {
+describe('cleanup', () => {
+  it('leaves nothing when the test closes the cluster, whatever is in progress', async () => {
     const cluster = await start();
     await cluster.crash('3');
     const beside = cluster.pause('2', { forMs: 60_000 });
     const forgotten = codeOf(cluster.waitFor('synced'));
-    // May come to its end or not: a node that it starts must end in any case.
+    // The recovery may or may not finish, but any node that it starts must be stopped.
     const recovering = codeOf(cluster.recover('3'));
     await cluster.close();
     await cluster.close();
@@ -172,7 +172,7 @@ describe('what a test leaves behind', () => {
     expect(await codeOf(cluster.crash('1'))).toBe('OMNIKV_USAGE');
   });
 
-  it('is nothing when the cluster cannot start, and the error says what the node said', async () => {
+  it('leaves nothing when the cluster cannot start, and the error quotes the node', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'omnikv-unstarted-'));
     made.push(directory);
     vi.stubEnv('TMPDIR', directory);
@@ -189,7 +189,7 @@ describe('what a test leaves behind', () => {
   it.each([
     ['when it is killed with a node paused', 'stay'],
     ['when it ends and has forgotten to close the cluster', 'leave'],
-  ])('is nothing %s', async (_name, mode) => {
+  ])('leaves nothing %s', async (_name, mode) => {
     const child = spawn(process.execPath, [UNCLOSED, mode], {
       env: cliEnvironment(),
       stdio: ['ignore', 'ignore', 'pipe'],
@@ -207,7 +207,7 @@ describe('what a test leaves behind', () => {
     await nothingIsLeft(dir);
   });
 
-  it('is nothing when it is killed while the cluster starts', async () => {
+  it('leaves nothing when the test is killed while the cluster starts', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'omnikv-starting-'));
     made.push(directory);
     const child = spawn(process.execPath, [UNCLOSED, 'stay'], {
@@ -223,11 +223,11 @@ describe('what a test leaves behind', () => {
     await until(isGone, () => `left: ${readdirSync(directory).join(', ')}`);
   });
 
-  it('is the evidence when an answer was wrong, and no process', async () => {
+  it('keeps the history after a wrong response, but stops all processes', async () => {
     const cluster = await start({ record: true });
     const kv = await cluster.connect();
     await kv.put('a', 1n);
-    // Not in the history: as if the store had made it up.
+    // This write is not recorded, so it looks as if the store had invented the value.
     const found = findCluster({
       workingDirectory: cluster.dir,
       environment: { temporaryDirectory: tmpdir() },

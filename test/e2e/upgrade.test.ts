@@ -24,7 +24,7 @@ it.for(RELEASES)(
       },
     );
     process.stdout.write(stdout + stderr);
-    // Neither passed nor failed: nothing was tried.
+    // The release is unavailable, so the test is skipped.
     if (status === UNAVAILABLE) context.skip(stderr.trim());
     expect(status).toBe(0);
   },

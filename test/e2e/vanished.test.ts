@@ -1,6 +1,6 @@
 /**
- * What can vanish from under a cluster that runs: its files in `run/`, its sockets, its directory.
- * What vanishes is made again, or named; no process is left behind, and none of another cluster is hit.
+ * A running cluster can lose its files in `run/`, its sockets or its directory. Each is recreated
+ * or reported, no process is left behind, and no other cluster is affected.
  */
 
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -32,36 +32,39 @@ async function started(name = ''): Promise<TempCluster> {
 
 describe('files in run/', () => {
   const commands = ['stop', 'crash 3', 'restart 3', 'destroy --yes'];
-  it.each(commands)('removed under a node: %s finds its process (D29, S5)', async (command) => {
-    const cluster = await started();
-    const before = cluster.livingProcesses();
-    const { nodes } = await cluster.json('status');
-    const { osPid } = (nodes as { osPid: number }[])[2]!;
-    for (const name of ['node3.json', 'node3.spawn.json']) rmSync(cluster.path('run', name));
-    await cluster.ok(...command.split(' '));
-    expect(before).toContain(osPid);
-    expect(cluster.livingProcesses()).not.toContain(osPid);
-  });
+  it.each(commands)(
+    "are not needed by %s to find a running node's process (D29, S5)",
+    async (command) => {
+      const cluster = await started();
+      const before = cluster.livingProcesses();
+      const { nodes } = await cluster.json('status');
+      const { osPid } = (nodes as { osPid: number }[])[2]!;
+      for (const name of ['node3.json', 'node3.spawn.json']) rmSync(cluster.path('run', name));
+      await cluster.ok(...command.split(' '));
+      expect(before).toContain(osPid);
+      expect(cluster.livingProcesses()).not.toContain(osPid);
+    },
+  );
 });
 
-describe('what can be made again is (S12)', () => {
-  it('the whole of run/: commands reach the nodes, and nodes each other', async () => {
+describe('a running cluster recreates (S12)', () => {
+  it('all of run/, so that commands reach the nodes and the nodes reach each other', async () => {
     const cluster = await started();
     const before = cluster.livingProcesses();
-    // The nodes make files in it meanwhile.
+    // Retry, because the nodes create files in the directory meanwhile.
     rmSync(cluster.path('run'), { recursive: true, maxRetries: 10 });
     const socketOf = (pid: number): string => cluster.path('run', `node${pid}.sock`);
     await until(() => [1, 2, 3].every((pid) => existsSync(socketOf(pid))), 'sockets made again');
     expect(await cluster.ok('get', 'key')).toBe('5');
     expect((await cluster.json('status')).health).toBe('healthy');
-    // Links that break are dialled anew, at the sockets that are there now.
+    // Broken links are redialled at the new sockets.
     await cluster.ok('restart', '1');
     await cluster.ok('wait', '--for', 'synced');
     expect(cluster.livingProcesses()).toEqual(expect.arrayContaining(before.slice(1)));
     expect((await cluster.json('status')).health).toBe('healthy');
   });
 
-  it('a short directory, in its place or in another that start chooses (N2)', async () => {
+  it('the short socket directory, in the same place or in one that start chooses (N2)', async () => {
     const cluster = await started('deep/'.repeat(24));
     const pointer = cluster.path('run', 'sockets');
     const pointed = () => readFileSync(pointer, 'utf8').split('\n')[0] ?? '';
@@ -70,7 +73,7 @@ describe('what can be made again is (S12)', () => {
     const socketOf = (pid: number): string => join(first, `node${pid}.sock`);
     await until(() => [1, 2, 3].every((pid) => existsSync(socketOf(pid))), 'sockets made again');
     expect(await cluster.ok('get', 'key')).toBe('5');
-    // As an earlier version left them: in the runtime directory, which ends with the login.
+    // An earlier version put the sockets in the runtime directory, which is removed at logout.
     const login = join(cluster.root, 'login');
     mkdirSync(login);
     const [, owner = ''] = readFileSync(pointer, 'utf8').split('\n');
@@ -86,8 +89,8 @@ describe('what can be made again is (S12)', () => {
   });
 });
 
-describe('what cannot be made again is named (S12)', () => {
-  it('a node whose data has gone ends rather than write where nobody looks', async () => {
+describe('a loss that cannot be repaired is reported (S12)', () => {
+  it('a node whose data directory is removed exits instead of writing to unlinked files', async () => {
     const cluster = await started();
     rmSync(cluster.path('data', 'node2'), { recursive: true, maxRetries: 10 });
     await cluster.ok('wait', '--for', 'node=2:down');
@@ -96,7 +99,7 @@ describe('what cannot be made again is named (S12)', () => {
     expect((await cluster.json('recover', '2')).error?.code).toBe('OMNIKV_DATA_MISSING');
   });
 
-  it('nodes of a cluster directory that was removed end, and make nothing of it again', async () => {
+  it('nodes exit when their cluster directory is removed, and do not recreate it', async () => {
     const cluster = await started('lab');
     // Its nodes still write there.
     rmSync(cluster.path(), { recursive: true, maxRetries: 10 });
@@ -107,7 +110,7 @@ describe('what cannot be made again is named (S12)', () => {
 });
 
 describe('a cluster directory that is copied while it runs', () => {
-  it('is a cluster of its own, down, and neither has power over the other', async () => {
+  it('is a separate, stopped cluster, and neither cluster can control the other', async () => {
     const cluster = await started('lab');
     const before = cluster.livingProcesses();
     execFileSync('cp', ['-r', cluster.path(), cluster.path('../copy')]);
@@ -123,7 +126,7 @@ describe('a cluster directory that is copied while it runs', () => {
     expect(await cluster.ok('get', 'key')).toBe('5');
   });
 
-  it('refuses to start where its nodes are of different moments, and names the way', async () => {
+  it('refuses to start if its nodes were copied at different times', async () => {
     const cluster = await started('lab');
     const copy = cluster.path('../copy');
     execFileSync('cp', ['-r', cluster.path(), copy]);
@@ -134,7 +137,7 @@ describe('a cluster directory that is copied while it runs', () => {
       const refused = await cluster.json(command, '--dir', copy);
       expect([refused.status, refused.error?.code]).toEqual([65, 'OMNIKV_INCONSISTENT_COPY']);
     }
-    // As the error says.
+    // Follow the advice in the error.
     await cluster.ok('stop');
     rmSync(copy, { recursive: true });
     execFileSync('cp', ['-r', cluster.path(), copy]);
@@ -146,8 +149,8 @@ describe('a cluster directory that is copied while it runs', () => {
   });
 });
 
-describe('a shared folder that takes no sockets', () => {
-  it.runIf(hasCompiler)('holds a cluster whose sockets lie in a short directory (N2)', async () => {
+describe('a shared folder that does not support sockets', () => {
+  it.runIf(hasCompiler)('holds a cluster whose sockets are in a short directory (N2)', async () => {
     const cluster = new TempCluster();
     made.push(cluster);
     const library = join(mkdtempSync(join(cluster.root, 'library-')), 'socketless-disk.so');

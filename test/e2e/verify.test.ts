@@ -44,7 +44,7 @@ async function stopAtSnapshot() {
   return { snapshotIdx, path, bytes: readFileSync(path) };
 }
 
-/** With right checksums. */
+/** Rewrites the snapshot with valid checksums. */
 function rewritten(
   path: string,
   change: { idx?: number; clusterId?: string; flip?: number },
@@ -53,14 +53,14 @@ function rewritten(
   const encoder = new SnapshotEncoder(change.idx ?? parts[0]!.snapshotIdx);
   const chunks = parts.map(({ part }) => {
     if (part.kind === 'end') return encoder.end();
-    // The number of the first key.
+    // Corrupt the value of the first key.
     if (part.kind === 'rows' && part.firstRow === 0) part.records[8]! ^= change.flip ?? 0;
     return encoder.encode(part.kind === 'head' ? { ...part, ...change } : part).slice();
   });
   return Buffer.concat(chunks);
 }
 
-it('verify compares all that was written before it, at rest and while writes go on (D38)', async () => {
+it('verify compares all earlier writes, both when idle and under load (D38)', async () => {
   expect((await client.status(1)).digest).toBeUndefined();
   expect(await verify()).toMatchObject({ status: 0, verdict: 'equal' });
   await client.put('small', 0n);
@@ -105,7 +105,7 @@ it('verify --files finds each snapshot from which the node could not start', asy
   await cluster.ok('start');
 });
 
-it('one wrong bit in a state is told by status after the next snapshot, and a new node cures it (D38)', async () => {
+it('status reports a flipped bit in a state after the next snapshot, and a new node repairs it (D38)', async () => {
   const { path } = await stopAtSnapshot();
   writeFileSync(path, rewritten(path, { flip: 1 }));
   await cluster.ok('start');

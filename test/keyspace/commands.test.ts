@@ -224,7 +224,7 @@ describe('a blocking command', () => {
     'BLMPOP 0 1 key LEFT',
     'BZPOPMIN key 0',
     'BZMPOP 0 1 key MIN',
-  ])('that waits already keeps waiting when its key gets another type: %s', (command) => {
+  ])('that is already waiting keeps waiting when its key changes type: %s', (command) => {
     const redis = new LocalRedis();
     redis.run('SET', 'key', 'a string');
     expect(redis.run(...command.split(' '))).toMatch(/^-WRONGTYPE/);

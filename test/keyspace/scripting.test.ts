@@ -72,7 +72,7 @@ describe('a script', () => {
     expect(redis.run('EVAL', body, '0')).toBe('=8\r\nmd :text\r\n');
   });
 
-  test('draws other random numbers in each run', () => {
+  test('draws different random numbers in each run', () => {
     const redis = new LocalRedis();
     const draw = (): string => redis.run('EVAL', 'return math.random(1e9)', '0');
     expect(draw()).not.toBe(draw());

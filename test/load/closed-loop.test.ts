@@ -1,4 +1,4 @@
-/** The closed loop against a client made of a virtual clock: nothing here waits. */
+/** The closed loop against a fake client with a virtual clock, so that no test waits. */
 
 import { describe, expect, it } from 'vitest';
 import type { ClientPorts, Request } from '../../src/core/client/index.js';
@@ -99,11 +99,11 @@ describe('runClosedLoop', () => {
       errors: 0,
       unknown: 0,
     });
-    // One call a caller before the clock runs: connecting is not measured.
+    // Each caller makes one warm-up call, so that connecting is not measured.
     expect(client.calls.length).toBe(153);
   });
 
-  it('counts failures and unknown outcomes apart, and gives neither a latency (C4)', async () => {
+  it('counts failures and unknown outcomes separately, and records no latency for them (C4)', async () => {
     const time = new VirtualTime();
     const client = new FakeClient(time, (call) => {
       if (call % 10 === 0) return new UnknownOutcomeError('sent, not answered');
@@ -151,7 +151,7 @@ describe('runClosedLoop', () => {
     expect(client.calls.slice(4).every((call) => call === 'get bench-1')).toBe(true);
   });
 
-  it('counts in keys of its own, so that incr never meets a text', async () => {
+  it('uses separate keys for counters, so that incr never hits a string', async () => {
     const time = new VirtualTime();
     const client = new FakeClient(time);
     await runClosedLoop(client, { ...OPTIONS, operation: 'incr' }, time.ports);

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { LatencyRecorder } from '../../src/core/load/latency-recorder.js';
 
 describe('LatencyRecorder', () => {
-  it('says 0 where nothing was recorded', () => {
+  it('returns 0 if nothing was recorded', () => {
     expect(new LatencyRecorder().percentileMs(0.5)).toBe(0);
   });
 
@@ -26,7 +26,7 @@ describe('LatencyRecorder', () => {
     );
   });
 
-  it('refuses a latency that is negative: the clock went backwards', () => {
+  it('rejects a negative latency, which means that the clock went backwards', () => {
     expect(() => new LatencyRecorder().record(-1)).toThrow('backwards');
   });
 });

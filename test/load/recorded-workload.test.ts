@@ -1,6 +1,4 @@
-/**
- * The load of a recording: its history can be judged, and says something.
- */
+/** The workload of a recording produces a history that can be checked and is not trivial. */
 
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { checkHistory, parseHistory } from '../../src/core/checker/index.js';

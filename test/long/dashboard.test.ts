@@ -1,6 +1,6 @@
 /**
- * The dashboard as people use it: a real browser, the real command, and five real nodes that crash, lose
- * links and come back by what is done to the picture.
+ * The dashboard as people use it: a real browser, the real command, and five real nodes that crash,
+ * lose links and recover through actions on the page.
  */
 
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
@@ -44,7 +44,7 @@ async function openPage(): Promise<Page> {
   return opened;
 }
 
-/** The node that serves, as a page shows it. */
+/** The leader as the page shows it. */
 async function leaderOn(shown: Page, otherThan?: number): Promise<number> {
   return await until(async () => {
     const leads = shown.locator('.node.leads.quorate', { hasText: /leader/ });
@@ -73,7 +73,7 @@ async function press(name: string): Promise<void> {
   await page.getByRole('button', { name, exact: true }).click();
 }
 
-/** A line between a node and all others. */
+/** Draws a line between a node and all others. */
 async function drawAround(pid: number): Promise<void> {
   const node = await middleOf(`[data-node="${pid}"] .body`);
   const field = await middleOf('.field');
@@ -113,10 +113,10 @@ describe.skipIf(findChromium() === undefined)(`the dashboard${withoutBrowser()}`
     await until(isWhole, 'all nodes follow again');
   });
 
-  it('goes on with writes when drawn lines leave one node that reaches a quorum', async () => {
+  it('keeps writing when drawn cuts leave only one node that reaches a quorum', async () => {
     const leader = await leaderOn(page);
     const [hub, ...others] = [1, 2, 3, 4, 5].filter((pid) => pid !== leader);
-    // Also when the first writer was there: they change places.
+    // If the first writer is already at the hub, the two writers swap nodes.
     const places = page.locator('.writers').getByRole('combobox');
     await places.nth(0).selectOption(String(hub));
     await places.nth(1).selectOption(String(hub));
@@ -131,7 +131,7 @@ describe.skipIf(findChromium() === undefined)(`the dashboard${withoutBrowser()}`
       await clickOn(`[data-link="${others[a]}-${others[b]}"]`);
       await press('Cut');
     }
-    // Another may have led for as long as it reached enough.
+    // Another node may have led while it still reached a quorum.
     await until(async () => (await leaderOn(page, leader)) === hub, 'the hub leads');
     await until(async () => {
       const outcomes = await page.locator('.outcomes').nth(1).getAttribute('aria-label');
@@ -158,7 +158,7 @@ describe.skipIf(findChromium() === undefined)(`the dashboard${withoutBrowser()}`
     expect(stdout).toMatch(/Tests +1 passed/);
   });
 
-  it('shows what was, and nothing can be done to it', async () => {
+  it('shows past states read-only', async () => {
     await page.getByLabel('Time shown').focus();
     await page.keyboard.press('Home');
     await until(async () => {
@@ -169,7 +169,7 @@ describe.skipIf(findChromium() === undefined)(`the dashboard${withoutBrowser()}`
     await until(isWhole, 'the present is shown again');
   });
 
-  it('takes the same from the keyboard alone, and other pages show it', async () => {
+  it('offers the same actions by keyboard alone, and other pages show their effect', async () => {
     const pages: Page[] = [];
     while (pages.length < 2) pages.push(await openPage());
     const old = await leaderOn(page);
@@ -186,7 +186,7 @@ describe.skipIf(findChromium() === undefined)(`the dashboard${withoutBrowser()}`
     await Promise.all(pages.map((shown) => shown.close()));
   });
 
-  it('comes back by itself when the command was killed, and the cluster has not noticed', async () => {
+  it('reconnects by itself after the command was killed, without affecting the cluster', async () => {
     const nodes = cluster.livingProcesses();
     command.kill('SIGKILL');
     await once(command, 'exit');

@@ -10,7 +10,7 @@ import { ROOT } from '../style/sources.js';
 import { cliEnvironment } from '../support/cli.js';
 
 describe('the kill loop', () => {
-  it('loses nothing acknowledged, doubles nothing, leaves nothing behind (S2)', async () => {
+  it('loses no acknowledged write, duplicates none, and leaves nothing behind (S2)', async () => {
     const script = join(ROOT, 'scripts/kill-loop.js');
     const args = [script, '--rounds', '3', '--all-every', '3', '--seed', 'ci', '--json'];
     const options = { env: cliEnvironment(), timeout: 110_000 };

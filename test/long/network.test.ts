@@ -1,4 +1,6 @@
-/** Real networks: a long silent partition, and a crowd at the port. These need an idle machine. */
+/**
+ * Real networks: a long silent partition, and a burst of connections. These need an idle machine.
+ */
 
 import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -74,7 +76,7 @@ describe.skipIf(lacksHosts())('a silent partition of 30 s', () => {
   );
 });
 
-describe('a crowd at the port', () => {
+describe('a burst of connections', () => {
   it('causes no election: 400 clients that reconnect at once, among garbage', async () => {
     const cluster = new TempCluster();
     onTestFinished(() => cluster.dispose());

@@ -1,6 +1,6 @@
 /**
- * More clients than a node has room for, and sockets that come and go without a word: each is served
- * or refused by name, and those who were there go on (R1, R7, N6).
+ * More clients than a node has capacity for, and sockets that connect but send nothing. Each is
+ * served or rejected with a reason, and existing clients keep working (R1, R7, N6).
  */
 
 import { execFileSync, fork, type ChildProcess } from 'node:child_process';
@@ -18,7 +18,7 @@ import type { Client } from '../support/handle.js';
 
 const CONNECTIONS = 10_000;
 const MOST_IN_ONE_PROCESS = 2_500;
-/** Of each process: its own files, and what it opens beside its connections. */
+/** The descriptors that each process needs besides its connections. */
 const SPARE_FILES = 100;
 const GREEDY = fileURLToPath(new URL('../support/greedy-clients.js', import.meta.url));
 
@@ -40,7 +40,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-/** What this process may open, and its children with it. */
+/** The open-file limit of this process, which its children inherit. */
 function fileLimit(): number {
   const text = execFileSync('sh', ['-c', 'ulimit -n'], { encoding: 'utf8' }).trim();
   return text === 'unlimited' ? Number.POSITIVE_INFINITY : Number(text);
@@ -62,7 +62,7 @@ async function endsOf(child: ChildProcess): Promise<readonly string[]> {
   });
 }
 
-it('10,000 connections are served or refused by name, and the node serves on (R1, R7)', async () => {
+it('10,000 connections are served or rejected with a reason, and the node keeps serving (R1, R7)', async () => {
   const { osPid } = await client.status(leader);
   const filesBefore = openFiles(osPid);
   const perProcess = Math.min(MOST_IN_ONE_PROCESS, fileLimit() - SPARE_FILES);
@@ -75,12 +75,12 @@ it('10,000 connections are served or refused by name, and the node serves on (R1
   for (const end of ends) counts.set(end, (counts.get(end) ?? 0) + 1);
   expect(ends).toHaveLength(CONNECTIONS);
   expect(counts.get('served')).toBeGreaterThan(0);
-  // Those that were idle for long have made room for others.
+  // Connections that were idle for long have been closed to admit others.
   const mostFiles = filesBefore + MAX_CLIENT_CONNECTIONS + MAX_PENDING_HANDSHAKES;
   expect(openFiles(osPid)).toBeLessThanOrEqual(mostFiles);
   const refusals = [...counts.keys()].filter((end) => end !== 'served');
   for (const code of refusals) expect(ERROR_IDS).toContain(code);
-  // Those who were there first, while all others are.
+  // The earlier client still works while all the others are connected.
   await client.put('key', 6n);
   expect((await client.status(leader)).osPid).toBe(osPid);
   const gone = children.map(
@@ -94,7 +94,7 @@ it('10,000 connections are served or refused by name, and the node serves on (R1
   expect((await cluster.client().get('key'))?.value).toEqual({ kind: 'u64', value: 6n });
 });
 
-it('a flood of sockets that say nothing costs no put and no leader (N6)', async () => {
+it('a flood of silent sockets causes no failed put and no leader change (N6)', async () => {
   const { promise, acceptedRound } = await client.status(leader);
   let isFlooding = true;
   let opened = 0;
@@ -106,7 +106,8 @@ it('a flood of sockets that say nothing costs no put and no leader (N6)', async 
         socket.on('close', () => resolve());
         socket.on('connect', () => {
           opened += 1;
-          // Half of them go at once, half are left for the node to turn away or to tire of.
+          // Half of the sockets close at once. The rest stay until the node rejects them or times
+          // them out.
           if (opened % 2 === 0) socket.destroy();
         });
         socket.resume();
@@ -114,7 +115,7 @@ it('a flood of sockets that say nothing costs no put and no leader (N6)', async 
     }
   };
   const floods = Array.from({ length: 400 }, flood);
-  // As many as are kept waiting: from here on the node has to turn some away.
+  // Above this number of pending connections, the node must reject some.
   await vi.waitFor(() => expect(opened).toBeGreaterThan(1_000), { timeout: 60_000 });
   let acknowledged = 0;
   const callers = Array.from({ length: 16 }, async (_, at) => {

@@ -69,7 +69,7 @@ describe('the codec', () => {
     expect(copy.list[1].friends[0]).toBe(copy.list[1]);
   });
 
-  it('names the place of what is not data', () => {
+  it('names the path of a value that is not plain data', () => {
     class Account {
       cents = 0;
     }

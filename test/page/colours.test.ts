@@ -1,6 +1,6 @@
 /**
- * The page's colours are told from their ground in both themes: WCAG asks for 4.5 of text and for 3 of
- * lines, and the page keeps 5 and 3.5.
+ * The page's colours contrast with their background in both themes. WCAG requires 4.5 for text and
+ * 3 for lines; the page keeps 5 and 3.5.
  */
 
 import { expect, it } from 'vitest';
@@ -18,7 +18,7 @@ const TEXT: readonly (readonly [ground: string, colours: string])[] = [
   ['node', 'text'],
   ['leader-fill', 'text'],
   ['off', 'text muted bad'],
-  // Of a filled button.
+  // The text of a filled button.
   ['accent', 'surface'],
 ];
 const LINES: readonly (readonly [ground: string, colours: string])[] = [

@@ -1,6 +1,4 @@
-/**
- * What the page offers is what the command line takes: each command of each state, by its words.
- */
+/** Every command that the page offers, in every state, is one that the command line accepts. */
 
 import { expect, it } from 'vitest';
 
@@ -53,7 +51,7 @@ it('scenarios need three nodes, and a cluster that runs', () => {
   expect(words({ nodes: 3, down: [1, 2, 3] })).toEqual(['start']);
 });
 
-it('heal is always there, and stands out if there is something to heal', () => {
+it('heal is always offered, and is highlighted if there is something to heal', () => {
   const tone = (lab: Lab) => healing(sceneOf(lab).picture).tone;
   expect(tone(FIVE)).toBe('plain');
   expect(tone({ ...FIVE, cut: ['1>3'] })).toBe('primary');

@@ -1,5 +1,5 @@
 /**
- * Ten minutes of scenes: the last one whole, the rest thinned, nothing that happened lost.
+ * Ten minutes of scenes: the last minute is complete, the rest is thinned, and no event is lost.
  */
 
 import { expect, it } from 'vitest';
@@ -17,7 +17,7 @@ function scenesAt(fromMs: number, toMs: number, stepMs = 200): readonly Scene[] 
   });
 }
 
-it('keeps a minute whole, one a second before it, and forgets after ten minutes', () => {
+it('keeps the last minute complete, one scene per second before it, and nothing after ten minutes', () => {
   const kept = remember([], scenesAt(0, 700_000));
   expect(kept[0]!.atMs).toBe(100_000);
   expect(kept.filter(({ atMs }) => atMs < 640_000)).toHaveLength(540);
@@ -33,7 +33,7 @@ it('keeps each scene in which something happened', () => {
   expect(kept.map(({ atMs }) => atMs)).toEqual([1_400, 1_600]);
 });
 
-it('goes on after the command has run again, without anything twice', () => {
+it('continues without duplicates after the command has restarted', () => {
   const first = remember([], scenesAt(0, 10_000));
   const again = remember(first, scenesAt(9_000, 12_000));
   const times = again.map(({ atMs }) => atMs);
@@ -41,7 +41,7 @@ it('goes on after the command has run again, without anything twice', () => {
   expect(times).toHaveLength(61);
 });
 
-it('shows of a time what was last seen before it', () => {
+it('shows for a given time the last scene before it', () => {
   const scenes = scenesAt(1_000, 3_000);
   expect(sceneAt(scenes, 1_399)?.atMs).toBe(1_200);
   expect(sceneAt(scenes, 0)?.atMs).toBe(1_000);

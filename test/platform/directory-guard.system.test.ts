@@ -1,5 +1,5 @@
 /**
- * One holder of a data directory, until it lets go or dies, however it dies (D29, D36).
+ * A data directory has one holder, until that process releases it or dies in any way (D29, D36).
  */
 
 import { spawnSync, type ChildProcess } from 'node:child_process';
@@ -57,7 +57,7 @@ describe.each([
   ['linux', linuxDirectoryGuard],
   ['named', named],
 ] as const)('the data-directory guard (%s)', (adapter, guard) => {
-  it('is held once in a process, and free again when released, with nothing left', async () => {
+  it('has one holder within a process, and leaves nothing behind when released', async () => {
     const held = await guard.acquire(identity, directory);
     await expect(guard.acquire(identity, directory)).rejects.toMatchObject(BUSY);
     await held.release();
@@ -67,7 +67,7 @@ describe.each([
     await again.release();
   });
 
-  it('is held over processes, also while the holder is stopped, and freed by SIGKILL', async () => {
+  it('excludes other processes even while the holder is paused, and is freed by SIGKILL', async () => {
     const child = await holder(adapter);
     await expect(guard.acquire(identity, directory)).rejects.toMatchObject(BUSY);
     child.kill('SIGSTOP');
@@ -102,20 +102,20 @@ describe.each([
     await again.close();
   });
 
-  it('is never held by two, though many want it and some die over it', async () => {
+  it('never has two holders, even when many compete and some die while holding it', async () => {
     const adapters = [adapter, adapter, 'named', 'named'] as const;
     const report = await fightForGuard({ directory, adapters, durationMs: 1_500 });
     expect(report).toMatchObject({ twoAtOnce: 0, errors: '' });
   });
 
-  it.runIf(hasNamespaces)('is seen by two containers on one directory', async () => {
+  it.runIf(hasNamespaces)('is shared by two containers that use one directory', async () => {
     await holder(adapter, IN_OTHER_NETWORK);
     await expect(guard.acquire(identity, directory)).rejects.toMatchObject(BUSY);
   });
 });
 
 describe('the guard with a name in the file system (D36)', () => {
-  it('lies beside the data however long the path is, and is seen through any other', async () => {
+  it('is stored beside the data however long the path is, and is found through any other path', async () => {
     const deep = join(directory, ...Array.from({ length: 4 }, () => 'd'.repeat(60)));
     mkdirSync(deep, { recursive: true });
     const held = await named.acquire('1:2', deep);
@@ -131,7 +131,7 @@ describe('the guard with a name in the file system (D36)', () => {
     expect(readdirSync(deep)).toEqual([]);
   });
 
-  it('lies in a short directory where the other takes none, and is seen from both', async () => {
+  it('falls back to a short directory if it cannot be created beside the data, and is found from both', async () => {
     const none = join(directory, 'none');
     const held = await named.acquire(identity, none);
     await expect(named.acquire(identity, directory)).rejects.toMatchObject(BUSY);
@@ -141,7 +141,7 @@ describe('the guard with a name in the file system (D36)', () => {
     await beside.release();
   });
 
-  it('is given back where nobody could be asked, and the answer is not that it is in use', async () => {
+  it('is released if the check for holders fails, and that error is not reported as busy', async () => {
     const child = await holder('named');
     child.kill('SIGKILL');
     await once(child, 'exit');
@@ -153,7 +153,7 @@ describe('the guard with a name in the file system (D36)', () => {
     expect(readdirSync(directory)).toHaveLength(1);
   });
 
-  it('removes what the dead have left, and no file of anybody else', async () => {
+  it('removes the files of dead holders, and no other files', async () => {
     const child = await holder('named');
     const [name = ''] = readdirSync(directory);
     child.kill('SIGKILL');
@@ -166,8 +166,9 @@ describe('the guard with a name in the file system (D36)', () => {
     expect(readdirSync(directory).sort()).toEqual(['g-1-2-3-00000000', 't-00000000']);
   });
 
-  it('believes a refusal only of the dead, where a stopped process can refuse, too', async () => {
-    // macOS refuses where too many connections wait; a socket nobody listens at does the same here.
+  it("treats a refused connection as a free guard only if the holder's process is dead", async () => {
+    // macOS refuses connections when the backlog is full. A socket without a listener simulates
+    // that.
     const child = await holder('named');
     const file = listGuardFiles(directory)[0];
     const asked: number[] = [];
@@ -180,7 +181,7 @@ describe('the guard with a name in the file system (D36)', () => {
     await once(child, 'exit');
     await expect(careful.acquire(identity, directory)).rejects.toMatchObject(BUSY);
     expect(new Set(asked)).toEqual(new Set([file?.owner?.osPid]));
-    // A copy of the socket is another file than its name says, so nobody is asked about it.
+    // A copied socket does not match the identity in its name, so its owner is not checked.
     const copy = join(directory, 'copy');
     mkdirSync(copy);
     const server = createServer().listen(join(copy, 'x'));

@@ -1,6 +1,4 @@
-/**
- * The log of a node: one JSON object a line, capped, and never in the way (S9).
- */
+/** A node's log has one JSON object per line and a size cap, and never blocks the node (S9). */
 
 import {
   closeSync,
@@ -36,7 +34,7 @@ function lines(path: string): Record<string, unknown>[] {
 }
 
 describe('the file logger', () => {
-  it('appends one JSON object a line, with its fields, in order', async () => {
+  it('appends one JSON object per line, with its fields, in order', async () => {
     const path = join(directory, 'sub', 'node1.log');
     const first = new FileLogger({ path, base: { node: 1 } });
     first.info('started', { big: 5n });
@@ -57,7 +55,7 @@ describe('the file logger', () => {
     expect(statSync(path).mode & 0o777).toBe(0o600);
   });
 
-  it('begins a new file when the old one is full, and keeps one old one', async () => {
+  it('rotates to a new file when the current one is full, and keeps one old file', async () => {
     const path = join(directory, 'node1.log');
     const logger = new FileLogger({ path, maxBytes: 1_000 });
     for (let round = 0; round < 20; round++) {
@@ -79,7 +77,7 @@ describe('the file logger', () => {
     }, 60_000);
   });
 
-  it('follows its path: what was moved or removed is made anew (S11)', async () => {
+  it('recreates the file at its path after it was moved or removed (S11)', async () => {
     const path = join(directory, 'logs', 'node1.log');
     const logger = new FileLogger({ path });
     const writes = async (event: string): Promise<void> => {
@@ -102,7 +100,7 @@ describe('the file logger', () => {
     expect(lines(path).map((line) => line.event)).toEqual(['last words', 'fifth']);
   });
 
-  it('does not bring back the directory of a cluster that was removed (S11)', async () => {
+  it('does not recreate the directory of a removed cluster (S11)', async () => {
     const path = join(directory, 'lab', 'logs', 'node1.log');
     const logger = new FileLogger({ path });
     const removed = openSync(path, 'r');

@@ -1,4 +1,4 @@
-/** R8: the event loop waits only for a disk that has been quick many times. */
+/** R8: syncs block the event loop only after the disk has been fast many times. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -21,7 +21,7 @@ class Disk {
 const SLOW_MS = LOOP_SYNC_LIMIT_MS + 0.1;
 
 describe('the pace of syncs (R8)', () => {
-  it('begins on the thread: no disk is trusted unseen', () => {
+  it('syncs start on a thread until the disk has been measured', () => {
     const disk = new Disk();
     expect(disk.pace.isQuick).toBe(false);
     disk.sync(0.2, QUICK_SYNC_LEAD - 1);
@@ -30,7 +30,7 @@ describe('the pace of syncs (R8)', () => {
     expect(disk.pace.isQuick).toBe(true);
   });
 
-  it('a disk that always takes longer than the limit never holds the loop', () => {
+  it('a disk that always exceeds the limit never blocks the loop', () => {
     const disk = new Disk();
     for (let i = 0; i < 1_000; i++) {
       expect(disk.pace.isQuick).toBe(false);
@@ -38,7 +38,7 @@ describe('the pace of syncs (R8)', () => {
     }
   });
 
-  it('a disk that is slow as often as quick never holds the loop', () => {
+  it('a disk that is slow half of the time never blocks the loop', () => {
     const disk = new Disk();
     for (let i = 0; i < 1_000; i++) {
       disk.sync(0.2);
@@ -58,7 +58,7 @@ describe('the pace of syncs (R8)', () => {
     expect(disk.pace.isQuick).toBe(true);
   });
 
-  it('a late answer of the thread, on a busy loop, does not end the approach', () => {
+  it('occasional slow measurements on the thread do not prevent the move to the loop', () => {
     const disk = new Disk();
     for (let i = 0; i < QUICK_SYNC_LEAD - 1; i++) {
       disk.sync(SLOW_MS);

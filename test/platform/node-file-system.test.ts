@@ -24,7 +24,7 @@ afterEach(() => {
 
 type Start = (done: (error: Error | undefined) => void) => void;
 
-/** Calls back later, never from inside the call. */
+/** Checks that the callback is called later, never from inside the call. */
 function completion(start: Start): Promise<Error | undefined> {
   return new Promise((resolve) => {
     let isInside = true;
@@ -82,7 +82,7 @@ describe('nodeFileSystem', () => {
     );
   });
 
-  it('says what is there: status, list, identity', () => {
+  it('reports status, directory listings and identity', () => {
     writeFileSync(`${directory}/a`, 'abc');
     expect(fileSystem.status(`${directory}/none`)).toBeUndefined();
     expect(fileSystem.status(`${directory}/a`)).toMatchObject({ kind: 'file', sizeBytes: 3 });
@@ -115,7 +115,7 @@ describe('nodeFileSystem', () => {
     expect(failed).toMatchObject({ code: 'ENOENT' });
   });
 
-  it('reads and removes without waiting', async () => {
+  it('reads and removes asynchronously', async () => {
     const path = `${directory}/large`;
     writeFileSync(path, 'abcdef');
     const handle = fileSystem.open(path, 'read');
@@ -133,7 +133,7 @@ describe('nodeFileSystem', () => {
     expect(gone).toMatchObject({ code: 'ENOENT' });
   });
 
-  it('a full disk is ENOSPC, synchronously and not', async () => {
+  it('reports a full disk as ENOSPC, in both synchronous and asynchronous calls', async () => {
     if (!existsSync('/dev/full')) {
       console.log('left out: there is no /dev/full here');
       return;
@@ -151,7 +151,7 @@ describe('nodeFileSystem', () => {
 });
 
 describe('short writes (mutant 14)', () => {
-  /** A disk that takes at most three bytes a call, and `capacity` in all. */
+  /** A disk that accepts at most three bytes per call, and `capacity` bytes in total. */
   function shortDisk(capacity: number): {
     readonly content: number[];
     write(bytes: Uint8Array, from: number, position: number): number;

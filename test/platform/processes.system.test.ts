@@ -1,5 +1,6 @@
 /**
- * A process is named by pid, start time and boot id together (S5, D30), whoever tells about it.
+ * A process is identified by its pid, start time and boot id together (S5, D30), with either
+ * adapter.
  */
 
 import { spawn, type ChildProcess } from 'node:child_process';
@@ -17,7 +18,7 @@ afterEach(() => {
   for (const child of children.splice(0)) child.kill('SIGKILL');
 });
 
-/** `sleep` under the command line of a node. */
+/** Starts `sleep` with the command line of a node. */
 async function startNode(...words: readonly string[]): Promise<number> {
   const child = spawn(
     process.execPath,
@@ -47,12 +48,12 @@ describe.each([
     for (const other of others) expect(await processes.inspect(other)).toBeUndefined();
   });
 
-  it('is told from one that the other adapter wrote down, though the pid is the same', async () => {
+  it('does not match an identity that the other adapter recorded, even with the same pid', async () => {
     const others = processes === portable ? linuxProcesses : portable;
     expect(await processes.inspect(others.current())).toBeUndefined();
   });
 
-  it('is known from its start, leads a group, and shows when it is stopped', async () => {
+  it('is identified from its start, leads a process group, and shows when it is paused', async () => {
     const osPid = await startNode('--dir', '/a b/ö', '--node', '7', '--place', '1:2', '--ipc');
     const identity = processes.spawned(osPid);
     expect(await processes.inspect(identity)).toEqual({
@@ -67,7 +68,7 @@ describe.each([
     await until(async () => (await processes.inspect(identity)) === undefined, 'gone');
   });
 
-  it('is a node by its command line, in any order of the words', async () => {
+  it('is recognised as a node by its command line, in any order of the arguments', async () => {
     const osPids = [
       await startNode('--dir', '/a b/c', '--node', '7', '--place', '1:2', '--recover'),
       await startNode('--node', '12', '--dir', '/d'),
@@ -84,7 +85,7 @@ describe.each([
   });
 
   it('counts as dead when it is a zombie, though it has a pid (D30)', async () => {
-    // The child ends after the shell has become a program that reaps nobody.
+    // The child exits after the shell has been replaced by a program that never reaps it.
     const shell = spawn('sh', ['-c', 'sleep 0.5 & echo $!; exec sleep 60']);
     children.push(shell);
     const [line] = (await once(shell.stdout, 'data')) as [Buffer];
@@ -94,7 +95,7 @@ describe.each([
   });
 });
 
-describe('what the machine prints', () => {
+describe("parsing the system's process information", () => {
   it.each([
     ['runs', { flags: 0x400000, pending: 0 }, false],
     ['has SIGTERM pending', { flags: 0x400000, pending: 1 << 14 }, false],
@@ -108,7 +109,7 @@ describe('what the machine prints', () => {
     expect(parseProcessStat(`17 (node) R ${fields.join(' ')}`)?.isExiting).toBe(isExiting);
   });
 
-  it('/proc: the fields stand behind a command name of any kind', () => {
+  it('/proc: finds the fields after any command name', () => {
     const fields = Array.from({ length: 30 }, (_, at) => String(at + 4)).join(' ');
     const stat = { state: 'S', parent: 4, group: 5, session: 6, startTime: 22, isExiting: false };
     expect(parseProcessStat(`17 (a) b) (c) S ${fields}`)).toEqual(stat);
@@ -116,7 +117,7 @@ describe('what the machine prints', () => {
     expect(parseProcessStat('')).toBeUndefined();
   });
 
-  it('ps: rows of Linux and of macOS, and nothing else', () => {
+  it('ps: accepts the rows of Linux and macOS, and nothing else', () => {
     const text = [
       '    1     0 S<Ll Thu Dec 17 17:55:45 2026 /sbin/init --node 1',
       '  501   501 Ss   Mon Jan  5 07:08:09 2026     node main.js --dir /x --node 3',

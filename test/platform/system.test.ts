@@ -1,9 +1,9 @@
-/** What a system has for opening a browser. */
+/** How each system opens a browser. */
 
 import { expect, it } from 'vitest';
 import { browserOpeners } from '../../src/core/platform/system.js';
 
-it('a browser is opened by the program of the system, and not without a display', () => {
+it("a browser is opened with the system's opener, and only if there is a display", () => {
   expect(browserOpeners({}, 'darwin')).toEqual(['open']);
   expect(browserOpeners({ DISPLAY: ':0' }, 'linux')).toEqual(['xdg-open']);
   expect(browserOpeners({ WAYLAND_DISPLAY: 'wayland-0' }, 'freebsd')).toEqual(['xdg-open']);

@@ -10,7 +10,7 @@ import { SimulatedCluster, type TestConnection } from './simulated-gateway.js';
 
 const NO_QUORUM = /^-(?:NOREPLICAS|MASTERDOWN) /;
 
-/** What the clients were told. */
+/** The replies that the clients received. */
 class Ledger {
   readonly counts: number[] = [];
   readonly appended: string[] = [];

@@ -27,7 +27,7 @@ beforeEach(() => {
   return async () => void (await cluster.until(gateway.gateway.close(100)));
 });
 
-test('channels, patterns and sharded channels are counted and delivered apart', async () => {
+test('channels, patterns and sharded channels are counted and delivered separately', async () => {
   expect(await subscriber.run('SUBSCRIBE a', 'PSUBSCRIBE *', 'SSUBSCRIBE a')).toEqual([
     ['subscribe', 'a', 1],
     ['psubscribe', '*', 2],
@@ -56,7 +56,7 @@ test('a subscriber may send other commands only in RESP3', async () => {
   expect([replies[2], subscriber.messages]).toEqual([1, [['message', 'a', '2']]]);
 });
 
-test('a client that subscribes and leaves during a stream gets all that counted it', async () => {
+test('a client that subscribes and leaves during a stream gets every message that counted it', async () => {
   await gateway.connect().run('SUBSCRIBE keeps-the-feed-running');
   const counted: string[] = [];
   const state = { isDone: false };

@@ -105,7 +105,7 @@ describe.each(Object.entries(WAYS))('%s', { timeout: 120_000 }, (way, wrap) => {
     }
   });
 
-  it('a user cannot reach out of its database', async () => {
+  it('a user cannot access another database', async () => {
     const inDatabase1 = await gateway.logIn(authOfDatabase1);
     await seed();
     expect(await inDatabase1.run('select 1', 'set k v')).toEqual(['+OK', '+OK']);

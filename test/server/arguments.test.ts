@@ -1,6 +1,4 @@
-/**
- * The command line of the node process says everything or is refused.
- */
+/** The command line of the node process must be complete, or it is rejected. */
 
 import { describe, expect, it } from 'vitest';
 

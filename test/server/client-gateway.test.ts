@@ -18,7 +18,7 @@ import type { ClientRequestBody, ReceivedRequest, ServerReply } from '../../src/
 
 class FakeConnection {
   readonly sent: ServerReply[] = [];
-  /** Of those sent, what waits for no `flush` of the gateway. */
+  /** The replies that were sent without waiting for the gateway's `flush`. */
   readonly leavesAlone: ServerReply[] = [];
   readonly caller = { isLocal: true };
   flushCount = 0;
@@ -79,14 +79,14 @@ function setUp() {
 }
 
 describe('the client gateway', () => {
-  it('reads the faults anew when a command says so, and says that it has', () => {
+  it('reloads the link faults on request, and confirms it', () => {
     const { connection, reloads } = setUp();
     connection.ask(7, { kind: 'reloadFaults' });
     expect(reloads).toEqual(['reload']);
     expect(connection.sent).toEqual([{ id: 7, body: { kind: 'faultsReloaded' } }]);
   });
 
-  it('E8: hands the word to the replica, and tells what came of it', () => {
+  it('E8: passes a hand-over request to the replica, and returns its outcome', () => {
     const { connection, handOvers } = setUp();
     connection.ask(1, { kind: 'handOver', to: 2 });
     connection.ask(2, { kind: 'handOver', to: 0 });
@@ -125,7 +125,7 @@ describe('the client gateway', () => {
     expect(submitted).toEqual([]);
   });
 
-  it('gives reads and writes to the replica, and its answers to the client that asked', () => {
+  it('passes reads and writes to the replica, and each response to its client', () => {
     const { connection, submitted, gateway } = setUp();
     connection.ask(7, { kind: 'get', key: 'k', consistency: 'linearizable' });
     expect(submitted).toHaveLength(1);
@@ -139,7 +139,7 @@ describe('the client gateway', () => {
     expect(connection.flushCount).toBe(1);
   });
 
-  it('R4: asks who has much to read to come again, for what is large', () => {
+  it('R4: rejects a read as overloaded if the client has many unread responses', () => {
     const { connection, submitted } = setUp();
     connection.ask(7, { kind: 'get', key: 'k', consistency: 'linearizable' });
     connection.isClogged = true;
@@ -151,7 +151,7 @@ describe('the client gateway', () => {
     ]);
   });
 
-  it('R9: refuses large answers alone where all clients together have much to read', () => {
+  it('R9: rejects only large responses if all clients together have too much unread', () => {
     const { connection, submitted } = setUp();
     connection.ask(7, { kind: 'get', key: 'k', consistency: 'linearizable' });
     connection.areAllClogged = true;

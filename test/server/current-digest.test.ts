@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 
 import { CurrentDigest } from '../../src/core/server/current-digest.js';
 
-/** A state of so many keys, which counts how often it is gone over. */
+/** A state with the given number of keys, which counts how often its digest is computed. */
 class State {
   readonly redis = { memoryBytes: 0 };
   appliedIdx = 1;
@@ -25,14 +25,14 @@ class State {
   }
 }
 
-/** Each look at it is 2 ms later, and so is the end of a digest. */
+/** Each reading of the clock advances it by 2 ms, so a digest takes 2 ms. */
 let nowMs = 0;
 const clock = { nowMs: () => (nowMs += 2) };
 
 it.each([
   ['at work', false, 1_000],
   ['idle', true, 20_000],
-])('a node that is %s goes over no more keys than it may', (_, isIdle, most) => {
+])('a node that is %s computes no digest of a state above its key limit', (_, isIdle, most) => {
   expect(new CurrentDigest(new State(most), clock).read(isIdle)).toBe('digest at 1');
   const larger = new State(most + 1);
   expect(new CurrentDigest(larger, clock).read(isIdle)).toBeUndefined();
@@ -42,12 +42,15 @@ it.each([
 it.each([
   ['at work', false, 200_000],
   ['idle', true, 4_000_000],
-])('a node that is %s goes over no few large values either (R8)', (_, isIdle, length) => {
-  expect(new CurrentDigest(new State(3, length - 1), clock).read(isIdle)).toBe('digest at 1');
-  expect(new CurrentDigest(new State(3, length), clock).read(isIdle)).toBeUndefined();
-});
+])(
+  'a node that is %s computes no digest of a few large values either (R8)',
+  (_, isIdle, length) => {
+    expect(new CurrentDigest(new State(3, length - 1), clock).read(isIdle)).toBe('digest at 1');
+    expect(new CurrentDigest(new State(3, length), clock).read(isIdle)).toBeUndefined();
+  },
+);
 
-it('says nothing of a state that is not loaded yet', () => {
+it('returns no digest of a state that is not loaded yet', () => {
   const state = new State(1);
   state.isLoading = true;
   const digest = new CurrentDigest(state, clock);
@@ -56,10 +59,10 @@ it('says nothing of a state that is not loaded yet', () => {
   expect(digest.read(true)).toBe('digest at 1');
 });
 
-it('goes over a state once, and again when more was applied', () => {
+it('computes a digest once, and again after more entries were applied', () => {
   const state = new State(5_000);
   const digest = new CurrentDigest(state, clock);
-  // What was made while the node was idle is known when it is at work, at the same index.
+  // A digest computed while the node was idle stays available at the same index when it is busy.
   expect([true, true, false].map((isIdle) => digest.read(isIdle))).toEqual(
     new Array(3).fill('digest at 1'),
   );
@@ -70,7 +73,7 @@ it('goes over a state once, and again when more was applied', () => {
   expect(state.count).toBe(2);
 });
 
-it('takes a thousandth of the time of a node at work, however often it is asked for', () => {
+it("uses at most a thousandth of a busy node's time, however often it is requested", () => {
   const state = new State(1_000);
   const digest = new CurrentDigest(state, clock);
   const fromMs = nowMs;

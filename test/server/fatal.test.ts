@@ -48,7 +48,7 @@ describe('a fatal error', () => {
     expect(reports[0]?.suggestions.length).toBeGreaterThan(0);
   });
 
-  it('is reported once: what comes while ending is not the reason', () => {
+  it('is reported once, and later errors during shutdown do not replace it', () => {
     const reports: FailureFile[] = [];
     const fatal = exiting((failure) => reports.push(failure));
     expect(() => fatal.end(new OmnikvError('OMNIKV_IO', 'first'))).toThrow(Exit);
@@ -56,7 +56,7 @@ describe('a fatal error', () => {
     expect(reports.map((failure) => failure.message)).toEqual(['first']);
   });
 
-  it('ends the process even where its last words cannot be written (D17)', () => {
+  it('ends the process even if the error report cannot be written (D17)', () => {
     const fatal = exiting(() => {
       throw new Error('the disk is gone');
     });

@@ -1,4 +1,4 @@
-/** S13: how long a node that joins lets others go first. */
+/** S13: how long a joining node runs at low priority. */
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
@@ -23,14 +23,14 @@ beforeEach(() => {
 });
 
 describe('a node that joins', () => {
-  it('gives way until it has learned', () => {
+  it('runs at low priority until it has caught up', () => {
     start.begin();
     expect(isLowPriority).toBe(true);
     start.end();
     expect(isLowPriority).toBe(false);
   });
 
-  it('gives way for a moment only, however much there is to learn', () => {
+  it('runs at low priority only for a limited time, however far behind it is', () => {
     start.begin();
     scheduler.advance(LOW_PRIORITY_MS - 1);
     expect(isLowPriority).toBe(true);
@@ -38,7 +38,7 @@ describe('a node that joins', () => {
     expect(isLowPriority).toBe(false);
   });
 
-  it('tries again until the system lets it go on as others do', () => {
+  it('retries until the system lets it restore its priority', () => {
     start.begin();
     isTaken = false;
     start.end();
@@ -49,7 +49,7 @@ describe('a node that joins', () => {
     expect(isLowPriority).toBe(false);
   });
 
-  it('leaves a priority alone that somebody has set later', () => {
+  it('does not override a priority that was set later', () => {
     start.begin();
     start.end();
     isLowPriority = true;

@@ -1,4 +1,4 @@
-/** Metrics are valid and count what happened, and a node is ready only when it is of use. */
+/** Metrics are valid and count what happened, and a node is ready only when it can serve. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -30,7 +30,7 @@ describe('the text format', () => {
     [8_192, '8.192'],
     [8_193, '+Inf'],
     [2 ** 40, '+Inf'],
-  ])('counts %d ms from the bucket le=%s on', (durationMs, bound) => {
+  ])('counts %d ms in the buckets from le=%s upwards', (durationMs, bound) => {
     const histogram = new Histogram();
     histogram.record(durationMs, 3);
     const out = new Exposition();
@@ -51,7 +51,7 @@ describe('the timer of requests', () => {
     const timer = new RequestTimer({ nowMs: () => (readCount++, nowMs) });
     const answered: number[] = [];
     const sink = { reply: (id: number) => void answered.push(id) };
-    // The first request is answered at once, and must not stand for the three that follow it.
+    // The first request is answered at once, so its latency must not be used for the next three.
     timer.begin(sink).reply(9, { kind: 'pong' });
     const sinks = [timer.begin(sink), timer.begin(sink), timer.begin(sink)];
     timer.endTurn();

@@ -1,6 +1,4 @@
-/**
- * The small files around a node: run file, last words.
- */
+/** The small files around a node: its run file and its failure report. */
 
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,7 +21,7 @@ afterEach(() => {
 });
 
 describe('the run directory of a node', () => {
-  it('holds its run file while it runs and its last words after a failure (S5)', () => {
+  it('holds the run file while the node runs, and its error after a failure (S5)', () => {
     const layout = new ClusterLayout({ directory, fileSystem: nodeFileSystem });
     const run = new RunDirectory(layout, 2);
     const file = {

@@ -1,6 +1,6 @@
 /**
- * Messages to peers: an older peer is sent nothing that it does not know, and what is relayed never
- * ends the link that carries the protocol.
+ * Messages to peers: an older peer gets no message that it cannot decode, and relayed traffic never
+ * closes the link that carries the protocol.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -40,11 +40,11 @@ function sentTo(
 }
 
 describe('the peer gateway', () => {
-  it('E8: tells only a peer of version 3 to lead: an older one would close the link (N5)', () => {
+  it('E8: hands over only to a peer of version 3, because an older one would close the link (N5)', () => {
     expect(sentTo({ 2: 2, 3: 3, 4: 0 }, handOver)).toEqual([3]);
   });
 
-  it('P9: offers a snapshot only to a peer of version 6, for the same reason', () => {
+  it('P9: offers a snapshot only to a peer of version 6, because an older one would close the link', () => {
     const snapshot = { snapshotIdx: 7, layout: 1, digest: 5, chunkCount: 3, sizeBytes: 900 };
     const decided = { decidedIdx: 9, decidedRound: ballot };
     const offer = { kind: 'snapshotOffer', snapshot, isAnswer: true, ...decided } as const;
@@ -88,7 +88,7 @@ const ASK_AGAIN: RelayMessage = {
   },
 };
 
-describe('what is relayed (X7)', () => {
+describe('relayed traffic (X7)', () => {
   it.each([
     ['a long answer leaves while little waits', 6 * MiB, 10_000, answerOf(10_000)],
     ['a long answer is refused while much waits (R3)', 6 * MiB + 1, 10_000, ASK_AGAIN],
@@ -99,24 +99,24 @@ describe('what is relayed (X7)', () => {
     expect(links.frames).toEqual([encodeRelay(expected)]);
   });
 
-  it('goes to no peer that cannot read it, or that has much to read (N5, R3)', () => {
+  it('is not sent to a peer that cannot decode it, or whose link is congested (N5, R3)', () => {
     expect(canRelayTo(linksWith({}), 2)).toBe(true);
     expect(canRelayTo(linksWith({ version: 3 }), 2)).toBe(false);
     expect(canRelayTo(linksWith({ waitingBytes: 6 * MiB + 1 }), 2)).toBe(false);
   });
 });
 
-describe('parts of snapshots', () => {
+describe('snapshot chunks', () => {
   const request = { kind: 'chunkRequest', snapshotIdx: 9, digest: 7, number: 0 } as const;
 
-  it('N5: are asked only of a peer that knows the question', () => {
+  it('N5: are requested only from a peer that supports the request', () => {
     const [older, newer] = [linksWith({ version: 5 }), linksWith({ version: 6 })];
     sendRelay(older, 2, request);
     sendRelay(newer, 2, request);
     expect([older.frames.length, newer.frames.length]).toEqual([0, 1]);
   });
 
-  it('X9: wait while one of them is still in the link, as heartbeats stand behind it', () => {
+  it('X9: wait while one is still queued on the link, so that heartbeats are not delayed', () => {
     expect(canSendChunkTo(linksWith({ waitingBytes: SNAPSHOT_CHUNK_BYTES - 1 }), 2)).toBe(true);
     expect(canSendChunkTo(linksWith({ waitingBytes: SNAPSHOT_CHUNK_BYTES }), 2)).toBe(false);
   });

@@ -1,4 +1,7 @@
-/** The leader keeps the list of nodes true, and admits invited nodes in the order of their ids. */
+/**
+ * The leader keeps the list of nodes up to date, and admits invited nodes in the order of their
+ * ids.
+ */
 
 import { describe, expect, it } from 'vitest';
 

@@ -1,4 +1,4 @@
-/** S12: what vanishes around a node that runs, check by check. */
+/** S12: how the watchdog handles files that vanish around a running node, check by check. */
 
 import {
   existsSync,
@@ -27,7 +27,7 @@ let layout: ClusterLayout;
 let watchdog: RunFileWatchdog;
 let lines: LogLine[];
 let ends: string[];
-/** Where the node listens: as the watchdog has told it. */
+/** The socket path at which the watchdog last told the node to listen. */
 let listensAt: string;
 
 beforeEach(() => {
@@ -74,7 +74,7 @@ function make(): void {
   });
 }
 
-describe('data under a node', () => {
+describe("a running node's data", () => {
   const data = () => layout.nodeDataDirectory(1);
   const losses = {
     removed: () => rmSync(data(), { recursive: true }),
@@ -86,7 +86,7 @@ describe('data under a node', () => {
     },
   };
   it.each(Object.entries(losses))(
-    'that was %s ends it, at the second check',
+    'that was %s stops the node at the second check',
     async (_how, lose) => {
       await watchdog.check();
       lose();
@@ -97,7 +97,7 @@ describe('data under a node', () => {
     },
   );
 
-  it('that is behind a link a moment later, or moves with its cluster, is still there', async () => {
+  it('does not count as lost if it reappears by the next check, or moves with its cluster', async () => {
     layout = new ClusterLayout({ directory: layout.directory, fileSystem, isRelative: true });
     make();
     renameSync(data(), join(root, 'elsewhere'));
@@ -112,7 +112,7 @@ describe('data under a node', () => {
 });
 
 describe('files in run/', () => {
-  it('are made again: the run file at once, and whatever it says instead is replaced', async () => {
+  it('are restored: a missing or altered run file is rewritten at the next check', async () => {
     const before = readFileSync(layout.runFile(1), 'utf8');
     for (const damage of [
       () => writeFileSync(layout.runFile(1), '{}'),
@@ -125,7 +125,7 @@ describe('files in run/', () => {
     expect(lines.map(({ event }) => event)).toEqual(['run-file-restored', 'run-file-restored']);
   });
 
-  it('N2: the file that names the short directory leads the node and its links, and is kept', async () => {
+  it('N2: the node and its links follow the socket pointer file, which is restored if removed', async () => {
     const point = (directory: string) => {
       writeFileSync(layout.socketPointerFile, `${directory}\n${layout.identity ?? ''}\n`);
     };
@@ -148,7 +148,7 @@ describe('files in run/', () => {
     expect(listensAt).toBe(join(root, 'b', 'node1.sock'));
   });
 
-  it('are left alone once it stops', async () => {
+  it('are left alone once the watchdog stops', async () => {
     watchdog.stop();
     rmSync(layout.runDirectory, { recursive: true });
     await watchdog.check();

@@ -1,4 +1,7 @@
-/** Rule numbers in the code, and file names in the contributor documents, lead somewhere. */
+/**
+ * Rule numbers in the code, and file names in the contributor documents, refer to things that
+ * exist.
+ */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,4 @@
-/**
- * What one system has and others have not is named by the adapters of that system alone.
- */
+/** System-specific features appear only in the adapters of that system. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -10,7 +8,7 @@ const LINUX_ALONE = /\/proc\b|\bO_DIRECT\b|['"`]\\0\$?\{?[a-zA-Z]/;
 const WHICH_SYSTEM = /\bprocess\.platform\b|\bos\.platform\(|\bOMNIKV_PLATFORM\b/;
 
 describe('systems', () => {
-  it('/proc, abstract sockets and direct writes are known in platform/linux/ alone', () => {
+  it('only platform/linux/ uses /proc, abstract sockets and direct writes', () => {
     const others = sourceFiles(['src', 'bin']).filter(
       ({ path }) => !path.startsWith('src/core/platform/linux/'),
     );
@@ -18,7 +16,7 @@ describe('systems', () => {
     expect(found.map(({ path }) => path)).toEqual([]);
   });
 
-  it('one file asks which system this is', () => {
+  it('only one file checks which system it runs on', () => {
     const found = sourceFiles(['src', 'bin']).filter(({ text }) => WHICH_SYSTEM.test(text));
     expect(found.map(({ path }) => path)).toEqual(['src/core/platform/system.ts']);
   });

@@ -1,4 +1,4 @@
-/** `omnikv check` on files and on standard input: verdicts, exit statuses, files that are no history. */
+/** `omnikv check` on files and standard input: verdicts, exit statuses and invalid files. */
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -39,7 +39,7 @@ async function check(text: string | Buffer, ...flags: readonly string[]): Promis
 }
 
 describe('omnikv check', () => {
-  it('U10: is 0 and VALID where an order explains every answer', async () => {
+  it('U10: exits with 0 and prints VALID for a linearizable history', async () => {
     const { status, stdout } = await check(textOf(GOOD));
     expect({ status, stdout }).toEqual({
       status: 0,
@@ -49,7 +49,7 @@ describe('omnikv check', () => {
     expect(json).toEqual({ ok: true, verdict: 'valid', operations: 3, keys: 1, unknown: 0 });
   });
 
-  it('U10: is 1 and INVALID for a stale read, and shows which operations disagree', async () => {
+  it('U10: exits with 1 and prints INVALID for a stale read, and shows the conflicting operations', async () => {
     const { status, stdout, stderr } = await check(textOf(STALE));
     expect(status).toBe(1);
     expect(stdout).toMatch(/^INVALID: key "x"/);
@@ -60,8 +60,8 @@ describe('omnikv check', () => {
     expect(json.window).toContainEqual(STALE[2]);
   });
 
-  it('U10: is 2 and UNDECIDED where the time is over', async () => {
-    // Increments that nobody can tell apart by their answers: far too many orders for a millisecond.
+  it('U10: exits with 2 and prints UNDECIDED when it times out', async () => {
+    // Increments with unknown outcomes have far too many orders to search in a millisecond.
     const unknown = Array.from({ length: 40 }, (_, i) => ({
       client: i,
       call: 0,
@@ -75,7 +75,7 @@ describe('omnikv check', () => {
     expect(answer.verdict).toBe(answer.error?.exit === 2 ? 'undecided' : 'invalid');
   });
 
-  it('leaves out half a line at the end, which a recorder that was killed may leave', async () => {
+  it('ignores a partial last line, which a killed recorder may leave', async () => {
     const half = JSON.stringify(GOOD[2]).slice(0, 40);
     const { status, stdout, stderr } = await check(textOf(GOOD.slice(0, 2)) + half);
     expect(status).toBe(0);
@@ -88,16 +88,16 @@ describe('omnikv check', () => {
     ['CRLF', Buffer.from(textOf(STALE).replaceAll('\n', '\r\n'))],
     ['a byte-order mark', Buffer.from(`\uFEFF${textOf(STALE)}`)],
     ['UTF-16', Buffer.from(`\uFEFF${textOf(STALE)}`, 'utf16le')],
-  ])('judges a history that an editor saved with %s as the same', async (_how, bytes) => {
+  ])('gives the same verdict for a history that an editor saved with %s', async (_how, bytes) => {
     expect((await check(bytes)).stdout).toBe((await check(textOf(STALE))).stdout);
   });
 
-  it('names a history that is no text', async () => {
+  it('reports a history that is not text', async () => {
     const { status, stderr } = await check(Buffer.from(`${textOf(GOOD)}\xff\n`, 'latin1'));
     expect([status, stderr]).toEqual([65, expect.stringContaining('is not UTF-8 text')]);
   });
 
-  it('reads standard input where it is told to', async () => {
+  it('reads standard input on request', async () => {
     const { status } = await runCli(['check', '-'], { input: textOf(GOOD) });
     expect(status).toBe(0);
   });
@@ -109,15 +109,18 @@ describe('omnikv check', () => {
     [`${HISTORY_HEADER}\n{"id":1,"return":5}\n`, 2],
     [`${HISTORY_HEADER}\n\nnull\n`, 3],
     ['\u0000\u0001\n', 1],
-  ])('is 65 for what is no history: %j', async (text, line) => {
+  ])('exits with 65 for an invalid history: %j', async (text, line) => {
     const { error } = envelopeOf(await check(text, '--json'));
     expect(error).toMatchObject({ code: 'OMNIKV_INVALID_HISTORY', exit: 65 });
     expect(error?.message).toContain(`"h.ndjson", line ${line}: `);
   });
 
-  it.each([['missing.ndjson'], ['.']])('is 64 for %s, which cannot be read', async (file) => {
-    const options = { cwd: directory, process: 'shared' } as const;
-    const { error } = envelopeOf(await runCli(['check', file, '--json'], options));
-    expect(error?.exit).toBe(64);
-  });
+  it.each([['missing.ndjson'], ['.']])(
+    'exits with 64 for %s, which cannot be read',
+    async (file) => {
+      const options = { cwd: directory, process: 'shared' } as const;
+      const { error } = envelopeOf(await runCli(['check', file, '--json'], options));
+      expect(error?.exit).toBe(64);
+    },
+  );
 });

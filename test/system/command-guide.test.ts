@@ -1,12 +1,13 @@
 /**
- * docs/commands.md says what the commands say of themselves. Here, as the build is fresh.
+ * docs/commands.md matches the commands' own help. This is a system test because it needs a fresh
+ * build.
  */
 
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { ROOT } from '../style/sources.js';
 
-it('docs/commands.md is what npm run docs:commands makes', () => {
+it('docs/commands.md equals the output of npm run docs:commands', () => {
   const options = { cwd: ROOT, encoding: 'utf8' } as const;
   const { status, stderr } = spawnSync(
     process.execPath,

@@ -1,6 +1,6 @@
 /**
- * What a real node asks of the kernel, in order: a write that ends on the disk, or a write and its
- * fdatasync, and only then the answer; a rename, and only then what relies on it (D15, D16, D18).
+ * The order of a real node's system calls. A response follows its direct write, or its write and
+ * fdatasync, and a rename precedes whatever relies on it (D15, D16, D18).
  */
 
 import { spawnSync } from 'node:child_process';
@@ -19,14 +19,14 @@ const CALLS = 'openat,pwrite64,fdatasync,fsync,rename,write,writev,sendto,sendms
 
 interface Call {
   readonly name: string;
-  /** Descriptor and path, buffer, numbers: as strace prints them. */
+  /** The arguments as strace prints them: descriptor and path, buffer, and numbers. */
   readonly text: string;
-  /** Line numbers. */
+  /** Line numbers in the trace. */
   readonly start: number;
   readonly end: number;
 }
 
-/** Calls that returned no error; one that another thread interrupted is put together again. */
+/** Parses the successful calls, and rejoins those that another thread interrupted. */
 function callsOf(trace: string): readonly Call[] {
   const calls: Call[] = [];
   const unfinished = new Map<string, { name: string; text: string; start: number }>();
@@ -47,7 +47,7 @@ function callsOf(trace: string): readonly Call[] {
   return calls.sort((a, b) => a.start - b.start);
 }
 
-/** A one-node cluster: whatever it sends is an answer to the client. */
+/** Traces a one-node cluster, so that everything it sends is a response to the client. */
 async function tracedRun(
   directory: string,
   { keys, nodeOptions }: { readonly keys: readonly string[]; readonly nodeOptions: string },
@@ -82,7 +82,7 @@ const isSocket = ({ name, text }: Call): boolean =>
   ['write', 'writev', 'sendto', 'sendmsg'].includes(name) && /^\d+<(?:UNIX|socket)/.test(text);
 const isSegment = ({ text }: Call): boolean => /^\d+<[^>]*\.seg>/.test(text);
 
-/** Segments whose every write is on the disk when it ends (D32). */
+/** The segments whose writes are durable as soon as they return (D32). */
 function directSegments(calls: readonly Call[]): ReadonlySet<string> {
   const opened = calls.flatMap(({ name, text }) => {
     if (name !== 'openat' || !text.includes('O_DSYNC') || !text.includes('O_DIRECT')) return [];
@@ -91,7 +91,7 @@ function directSegments(calls: readonly Call[]): ReadonlySet<string> {
   return new Set(opened);
 }
 
-/** The call whose end says that the write is on the disk. */
+/** The call whose return makes the write durable. */
 function durableBy(write: Call, calls: readonly Call[], isDirect: boolean): Call | undefined {
   if (isDirect) return write;
   return calls.find(
@@ -106,7 +106,7 @@ const WAYS = [
 ];
 
 describe.runIf(canTrace).each(WAYS)('$way', ({ nodeOptions, isDirect }) => {
-  it('a node answers only when the disk has it (D15), and uses a file only after its directory is synced (D18)', async () => {
+  it('a node responds only once the write is durable (D15), and uses a file only after its directory is synced (D18)', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'omnikv-order-'));
     const keys = Array.from({ length: 12 }, (_, i) => `needle-${i}.`);
     try {

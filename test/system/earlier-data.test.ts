@@ -1,5 +1,5 @@
 /**
- * A data directory that an earlier version left behind opens, reads back whole, and goes on.
+ * A data directory from an earlier version opens, reads back completely, and accepts new writes.
  */
 
 import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
@@ -24,7 +24,7 @@ beforeAll(() => {
 });
 afterAll(() => cluster.dispose());
 
-it('a cluster of version 0.1.0 starts with all its data, and takes more', async () => {
+it('a cluster of version 0.1.0 starts with all its data, and accepts new writes', async () => {
   await cluster.ok('start');
   const items = Array.from({ length: 59 }, (_, i) => [`key${i + 1}`, String((i + 1) ** 2)]);
   const expected = [...items, ['last', '18446744073709551615'], ['note', 'hello world']];
@@ -41,7 +41,7 @@ it('a cluster of version 0.1.0 starts with all its data, and takes more', async 
   expect(await cluster.ok('get', 'visits')).toBe('43');
 });
 
-it('its members files gain the quorum sizes, and the way back stays open (M12)', () => {
+it('its members files gain the quorum sizes, and the old files are kept for a downgrade (M12)', () => {
   for (const pid of [1, 2, 3]) {
     const text = readFileSync(cluster.path('data', `node${pid}`, 'members.json'), 'utf8');
     expect(JSON.parse(text)).toMatchObject({ pid, readQuorumSize: 2, writeQuorumSize: 2 });

@@ -26,14 +26,14 @@ describe('explain', () => {
     const lines = stdout.trimEnd().split('\n');
     const listed = lines.slice(0, lines.indexOf('')).flatMap((line) => line.split(/ {2,}/));
     expect(listed.sort()).toEqual([...words].sort());
-    // One row is the prompt's, and sentences may be broken.
+    // The prompt needs one row, and sentences may wrap.
     expect(lines.length).toBeLessThan(20);
   });
 
   it.each([
     ['words', words],
     ['errors', ERROR_IDS],
-  ])('lists all %s with a line on each, on a screen of 80 columns', async (kind, names) => {
+  ])('lists all %s with one line each, on a screen of 80 columns', async (kind, names) => {
     const { stdout } = await explain(kind);
     const lines = stdout.split('\n');
     for (const name of names) {

@@ -1,6 +1,4 @@
-/**
- * `omnikv start` where there is no cluster yet: it makes one in an empty directory, and nowhere else.
- */
+/** `omnikv start` without a cluster creates one in an empty directory, and nowhere else. */
 
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +15,7 @@ function newDirectory(...names: readonly string[]): string {
   return directory;
 }
 
-it('start in an empty directory makes a cluster of three, says so, and says what is next', async () => {
+it('start in an empty directory creates a cluster of three, says so, and suggests the next step', async () => {
   mkdirSync(cluster.path('.git'));
   const { status, stdout, stderr } = await cluster.run(['start']);
   expect(status, stderr).toBe(0);
@@ -34,7 +32,7 @@ it('start in an empty directory makes a cluster of three, says so, and says what
   expect(withoutProgress((await cluster.run(['start'])).stderr)).toBe('no node is down\n');
 });
 
-it('where a cluster must be there already, none is made: its disk may not be mounted', async () => {
+it('start creates no cluster if its arguments imply an existing one, whose disk may be unmounted', async () => {
   const empty = newDirectory();
   const refused = [
     [['start', '--dir', empty], {}],
@@ -52,7 +50,7 @@ it('where a cluster must be there already, none is made: its disk may not be mou
 });
 
 it.each(['data', 'logs', 'run', 'lost+found'])(
-  'a directory that holds %s is not empty: it may be left of an earlier cluster',
+  'a directory that holds %s is not empty, because that may remain from an earlier cluster',
   async (name) => {
     const directory = newDirectory(name);
     const { status, stderr } = await cluster.run(['start'], { cwd: directory });
@@ -62,7 +60,7 @@ it.each(['data', 'logs', 'run', 'lost+found'])(
   },
 );
 
-it('what an interrupted start has left is named, with the command that makes a cluster there', async () => {
+it('the remains of an interrupted start are reported, with the command that creates a cluster', async () => {
   const directory = newDirectory('data/node1');
   const { stderr } = await cluster.run(['start'], { cwd: directory });
   expect(stderr).toMatch(/OMNIKV_CLUSTER_EXISTS[^]*data\/node1[^]*omnikv init --force/);

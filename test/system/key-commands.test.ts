@@ -24,7 +24,7 @@ describe.concurrent('put and get', () => {
     }
   });
 
-  it('keep text as it was typed, and digits as text where that is asked for', async () => {
+  it('keep text as it was typed, and store digits as text on request', async () => {
     for (const text of ['007', '3.14', '-1', '', ' a\tb\nc ', '😀', '--json', '5']) {
       const flags = text === '5' ? ['--text'] : [];
       await cluster.ok('put', ...flags, '--', 'text', text);
@@ -50,7 +50,7 @@ describe.concurrent('put and get', () => {
     });
   });
 
-  it('take a value of 1 MiB and refuse one byte more', async () => {
+  it('accept a value of 1 MiB, and reject one byte more', async () => {
     const large = Buffer.alloc(1_048_576, 7);
     expect((await cluster.run(['put', 'large', '-'], { input: large })).status).toBe(0);
     expect((await cluster.run(['get', 'large'])).stdoutBytes.equals(large)).toBe(true);
@@ -60,7 +60,7 @@ describe.concurrent('put and get', () => {
     expect(refused.stderr).toContain('OMNIKV_VALUE_TOO_LARGE');
   });
 
-  it('take any key: spaces, quotes, letters of all kinds, a dash, 1024 bytes', async () => {
+  it('accept any key: spaces, quotes, letters of all kinds, a dash, 1024 bytes', async () => {
     const keys = [`"it's" a b`, 'größe 😀', '\u0001', '__proto__', 'a=b:c', 'log'];
     for (const [index, key] of [...keys, 'k'.repeat(1024)].entries()) {
       await cluster.ok('put', key, String(index));
@@ -82,7 +82,7 @@ describe.concurrent('put and get', () => {
     });
   });
 
-  it('show the version and who has it with --meta, and read locally from a node', async () => {
+  it('show the version and the nodes that have it with --meta, and read locally from a node', async () => {
     const { version } = await cluster.json('put', 'meta', '5');
     await cluster.ok('wait', '--for', 'synced');
     expect(await cluster.ok('get', 'meta', '--meta')).toBe(
@@ -94,7 +94,7 @@ describe.concurrent('put and get', () => {
     }
   });
 
-  it('put on a condition, exit 5 where it does not hold', async () => {
+  it('support a condition on put, and exit with 5 if it fails', async () => {
     const { version } = await cluster.json('put', 'cond', '1', '--if-absent');
     const again = await cluster.json('put', 'cond', '2', '--if-absent');
     expect(again.status).toBe(5);
@@ -109,7 +109,7 @@ describe.concurrent('put and get', () => {
 });
 
 describe.concurrent('del, incr, cas', () => {
-  it('del prints how many keys had a value; none is no error', async () => {
+  it('del prints how many keys had a value, and zero is not an error', async () => {
     await cluster.ok('put', 'd1', '1');
     await cluster.ok('put', 'd2', '1');
     expect(await cluster.ok('del', 'd1', 'd2', 'd3')).toBe('2');
@@ -147,14 +147,14 @@ describe('scan', () => {
     await cluster.ok('put', 'scan:\tx', 'a\nb', '--text');
   });
 
-  it('lists a prefix in the order of the keys, one item a line', async () => {
+  it('lists a prefix in key order, one item per line', async () => {
     expect(await cluster.ok('scan', 'scan:')).toBe(
       'scan:\\tx\t"a\\nb"\nscan:a\t1\nscan:b\t1\nscan:c\t1\nscan:d\t1',
     );
     expect(await cluster.ok('scan', 'nothing:')).toBe('');
   });
 
-  it('has bounds, a limit, an order, and keys only', async () => {
+  it('supports bounds, a limit, an order, and listing only keys', async () => {
     const args = ['scan', '--from', 'scan:a', '--to', 'scan:d', '--keys'];
     expect(await cluster.ok(...args)).toBe('scan:a\nscan:b\nscan:c');
     expect(await cluster.ok(...args, '--reverse', '--limit', '2')).toBe('scan:c\nscan:b');
@@ -165,7 +165,7 @@ describe('scan', () => {
 });
 
 describe('an unknown outcome', () => {
-  it('names a request id that repeats the change at most once (C5)', async () => {
+  it('names a request id with which a retry takes effect at most once (C5)', async () => {
     await cluster.ok('put', 'once', '10');
     const leader = (await cluster.statusOnce(0)).leader as number;
     const followers = [1, 2, 3].filter((pid) => pid !== leader);
@@ -181,7 +181,7 @@ describe('an unknown outcome', () => {
     }
     await cluster.ok('wait', '--for', 'leader');
     if (failed.status !== 75) {
-      // The leader had noticed that it is alone before it proposed: certainly no effect.
+      // The leader noticed that it had no quorum before it proposed, so the write had no effect.
       expect(failed.status).toBe(69);
       return;
     }
@@ -195,7 +195,7 @@ describe('an unknown outcome', () => {
     if (text.status === 75) expect(text.stderr).toContain('try: omnikv incr never');
   });
 
-  it('refuses a request id that is none', async () => {
+  it('rejects a malformed request id', async () => {
     const refused = await cluster.json('put', 'k', '1', '--request-id', 'nonsense');
     expect(refused.status).toBe(64);
   });

@@ -1,6 +1,4 @@
-/**
- * What a person types next, said by the command that went wrong or took something away.
- */
+/** A command that fails, or that causes an outage, suggests what to type next. */
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TempCluster } from '../support/temp-cluster.js';
@@ -18,15 +16,15 @@ it.each([
   [['crash'], 'omnikv crash 2'],
   [['cut'], 'omnikv cut 1-3'],
   [['scenario'], 'omnikv scenario quorum-loss'],
-])('%j leads to what does it', async (args, next) => {
+])('%j suggests the right command', async (args, next) => {
   const { status, stderr } = await cluster.run(args);
   expect(stderr).toContain(`  try: ${next}\n`);
   expect(status).toBe(64);
 });
 
-it('taking the quorum away is said at once, and only then', async () => {
+it('a command warns at once if it removes the quorum, and only then', async () => {
   const note = '1 of 3 nodes running, and a leader needs 2: no writes until omnikv';
-  // A slow machine also sees how far the command is.
+  // On a slow machine, stderr also contains progress lines.
   expect((await cluster.run(['crash', 'leader'])).stderr).not.toContain('no writes');
   await cluster.ok('wait', '--for', 'leader');
   expect((await cluster.run(['pause', 'leader'])).stderr).toContain(`${note} recover\n`);
@@ -37,11 +35,11 @@ it('taking the quorum away is said at once, and only then', async () => {
   await cluster.ok('resume');
 });
 
-it('a stopped cluster is called so, whatever is asked of it', async () => {
+it('every command reports a stopped cluster as stopped', async () => {
   await cluster.ok('stop');
   for (const args of [['get', 'n'], ['put', 'n', '1'], ['scan']]) {
     const { stderr } = await cluster.run(args);
-    // A slow machine also sees how far the command is.
+    // On a slow machine, stderr also contains progress lines.
     expect(stderr).toMatch(
       /OMNIKV_UNREACHABLE the cluster is stopped: none of its nodes is running\n {2}try: omnikv start\n$/,
     );

@@ -1,6 +1,4 @@
-/**
- * The node process: how it starts, how it refuses to, how it ends.
- */
+/** The node process: how it starts, refuses to start, and exits. */
 
 import {
   existsSync,
@@ -41,7 +39,7 @@ afterEach(async () => {
 });
 
 describe('a node process', () => {
-  it('ends in good order at SIGTERM, and has everything when it comes back (S1, D20)', async () => {
+  it('exits cleanly on SIGTERM, and has all its data after a restart (S1, D20)', async () => {
     await init(1);
     const { child, ended } = await cluster.start(1);
     const client = cluster.client();
@@ -57,9 +55,9 @@ describe('a node process', () => {
     expect((await client.get('key'))?.value).toEqual(number(5n));
   });
 
-  // From 19 on there is no lower priority.
+  // At a nice value of 19, there is no lower priority left.
   it.runIf(systemKind() === 'linux' && getPriority() < 19)(
-    'lets its loop and the threads that write go before those of the engine (S14)',
+    "gives its event loop and I/O threads a higher priority than the engine's threads (S14)",
     async () => {
       await init(1);
       const { child } = await cluster.start(1);
@@ -97,7 +95,7 @@ describe('a node process', () => {
     await cluster.client().put('key', number(1n));
   });
 
-  it('refuses other members than those the data was written under (M12)', async () => {
+  it('refuses to start with members that differ from those recorded in its data (M12)', async () => {
     await init(1);
     const { child, ended } = await cluster.start(1);
     await cluster.client().put('key', number(1n));
@@ -127,7 +125,7 @@ describe('a node process', () => {
     expect(await cluster.spawn(1, '--unknown').ended).toBe(64);
   });
 
-  it('ends when the process that holds its channel is gone (S4)', async () => {
+  it('exits when the process that holds its channel is gone (S4)', async () => {
     await init(1);
     const { child, ended } = await cluster.start(1, '--ipc');
     child.disconnect();
@@ -135,7 +133,7 @@ describe('a node process', () => {
     expect(cluster.runFile(1)).toBeUndefined();
   });
 
-  it('that was paused serves nothing old when it comes back (S3, P12)', async () => {
+  it('that was paused serves no stale data when it resumes (S3, P12)', async () => {
     await init(3);
     const nodes = await Promise.all(cluster.pids.map((pid) => cluster.start(pid)));
     const client = cluster.client();
@@ -146,7 +144,7 @@ describe('a node process', () => {
     const rest = cluster.client(20_000, others);
     await rest.put('key', number(2n));
     const paused = cluster.client(2_000, [old]);
-    // Asked of the paused node alone: it must find out that it no longer leads before it answers.
+    // Only the paused node is asked, and it must learn that it no longer leads before it responds.
     const read = paused.get('key').then(
       (found) => found?.value,
       (error: unknown) => error,

@@ -1,6 +1,4 @@
-/**
- * The main job on real processes, real sockets and a real disk, from init to recover.
- */
+/** The basic workflow on real processes, real sockets and a real disk, from init to recover. */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TempCluster } from '../support/temp-cluster.js';
@@ -13,7 +11,10 @@ interface NodeJson {
   readonly role: string | null;
 }
 
-/** A leader whose followers come and go may change its mind once more: only what stays counts. */
+/**
+ * Retries until the command exits with this status, because the status may change while followers
+ * reconnect.
+ */
 async function askedUntil<A extends { readonly status: number | null }>(
   exit: number,
   ask: () => Promise<A>,
@@ -24,7 +25,7 @@ async function askedUntil<A extends { readonly status: number | null }>(
   }, `status ${exit}`);
 }
 
-describe('the job', () => {
+describe('the basic workflow', () => {
   const cluster = new TempCluster();
   afterAll(async () => await cluster.dispose());
 
@@ -33,7 +34,7 @@ describe('the job', () => {
     await cluster.ok('start');
   });
 
-  it('is done: put, get, crash 2, recover 2, get', async () => {
+  it('works: put, get, crash 2, recover 2, get', async () => {
     expect(await cluster.ok('put', 'key', '5')).toBe('');
     expect(await cluster.ok('get', 'key')).toBe('5');
     await cluster.ok('crash', '2');
@@ -43,7 +44,7 @@ describe('the job', () => {
     expect(await cluster.ok('get', 'key')).toBe('5');
   });
 
-  it('is done when the leader is the one that crashes', async () => {
+  it('works when the leader crashes', async () => {
     await cluster.ok('put', 'key', '6');
     await cluster.ok('crash', 'leader');
     expect(await cluster.ok('get', 'key')).toBe('6');
@@ -52,7 +53,7 @@ describe('the job', () => {
     expect(await cluster.ok('get', 'key')).toBe('7');
   });
 
-  it('is done when two nodes crash one after the other', async () => {
+  it('works when two nodes crash one after the other', async () => {
     await cluster.ok('put', 'two', '2');
     await cluster.ok('crash', '1');
     await cluster.ok('crash', '2');
@@ -83,7 +84,7 @@ describe('the job', () => {
     expect(again.status).toBe(0);
   });
 
-  it('shows the nodes in status, 0 healthy, 3 degraded, 69 without a quorum', async () => {
+  it('shows the nodes in status, which exits with 0 if healthy, 3 if degraded and 69 without a quorum', async () => {
     await cluster.ok('wait', '--for', 'synced');
     const healthy = await cluster.statusOnce(0);
     const nodes = healthy.nodes as NodeJson[];
@@ -110,10 +111,10 @@ describe('the job', () => {
     expect((await cluster.statusOnce(0)).ok).toBe(true);
   });
 
-  it('restarts, also rolling, without losing anything', async () => {
+  it('restarts, all at once or rolling, without losing anything', async () => {
     await cluster.ok('restart', '2');
     await cluster.ok('restart', '--rolling');
-    // What is down comes back first, or the next one would take the quorum away.
+    // The node that is down must restart first, or stopping the next one would lose the quorum.
     await cluster.ok('crash', '3');
     const refused = await cluster.json('restart', '1', '2', '--rolling');
     expect([refused.status, refused.error?.message]).toEqual([
@@ -135,7 +136,7 @@ describe('the job', () => {
     expect(await cluster.ok('get', 'before')).toBe('1');
   });
 
-  it('treats what needs nothing as done, with a note (U7)', async () => {
+  it('succeeds with a note if there is nothing to do (U7)', async () => {
     const recovered = await cluster.run(['recover', '2']);
     expect(recovered.status).toBe(0);
     expect(recovered.stderr).toContain('node 2 is already running');
@@ -147,7 +148,7 @@ describe('the job', () => {
   });
 });
 
-describe('the job in odd directories', () => {
+describe('the basic workflow in unusual directories', () => {
   it.concurrent.each([
     ['with spaces, quotes and letters that are not ASCII', `"größe" it's 数据 😀`],
     ['200 characters deep', `${'d'.repeat(99)}/${'e'.repeat(99)}`],

@@ -1,4 +1,4 @@
-/** What `verify` says of a cluster, and of a history: the error, and the next step in a test. */
+/** What `verify` reports about a cluster and a history: the error, and the next step in a test. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -22,11 +22,11 @@ function reportOf(
 }
 
 describe('the states of the nodes', () => {
-  it('are right if all nodes run and are equal', () => {
+  it('pass if all nodes run and are equal', () => {
     expect(judgeStates(reportOf('equal', ['running', 'running', 'running']))).toBeUndefined();
   });
 
-  it('are not right while a node is left out, and the error says how to bring it back', () => {
+  it('do not pass while a node is missing, and the error says how to bring it back', () => {
     const down = judgeStates(reportOf('equal', ['running', 'down', 'running']));
     expect(down).toMatchObject({ code: 'OMNIKV_NODE_DOWN' });
     expect(down?.message).toContain('node 2 is down');
@@ -35,18 +35,18 @@ describe('the states of the nodes', () => {
     expect(paused?.suggestions[0]).toContain('cluster.resume()');
   });
 
-  it('are wrong if two differ, whoever is down', () => {
+  it('fail if two differ, even if another node is down', () => {
     const error = judgeStates(reportOf('different', ['running', 'down', 'running']));
     expect(error).toMatchObject({ code: 'OMNIKV_STATES_DIFFER', message: 'why' });
   });
 
-  it('are not known while they change', () => {
+  it('are undecided while they change', () => {
     const error = judgeStates(reportOf('undecided', ['running', 'running', 'running']));
     expect(error).toMatchObject({ code: 'OMNIKV_UNDECIDED', message: 'why' });
   });
 });
 
-describe('the answers that handles got', () => {
+describe('the responses that handles received', () => {
   const u64 = (value: bigint) => ({ kind: 'u64', value }) as const;
   const put: HistoryEntry = {
     client: 0,
@@ -65,16 +65,16 @@ describe('the answers that handles got', () => {
   const judge = (entries: readonly HistoryEntry[], limits: CheckLimits = {}) =>
     judgeHistory([HISTORY_HEADER, ...entries.map(formatHistoryEntry)], limits);
 
-  it('are right if an order explains them', () => expect(judge([put, get(5n)])).toBeUndefined());
+  it('pass if they are linearizable', () => expect(judge([put, get(5n)])).toBeUndefined());
 
-  it('are wrong if none does, and the error shows the calls', () => {
+  it('fail if they are not linearizable, and the error shows the calls', () => {
     const error = judge([put, get(6n)]);
     expect(error).toMatchObject({ code: 'OMNIKV_NOT_LINEARIZABLE' });
     expect(error?.message).toMatch(/on key "a" explains their answers:\n {2}\{.*"get"/);
     expect(error?.suggestions[0]).toContain('cluster.connect()');
   });
 
-  it('are not known if the search ends early', () => {
+  it('are undecided if the search ends early', () => {
     // Twenty writes at once, and a read that none of them explains.
     const atOnce = Array.from({ length: 20 }, (_, client): HistoryEntry => {
       const operation = { kind: 'increment', key: 'a', by: BigInt(client + 1) } as const;

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { RedisImport } from '../../src/cli/operations/import-redis.js';
 
-it("an empty file of authorities is rejected, and does not stand for the system's", async () => {
+it("an empty CA file is rejected instead of falling back to the system's authorities", async () => {
   const server = createServer((socket) => socket.destroy());
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());

@@ -26,7 +26,7 @@ function scripted(answers: Readonly<Record<string, unknown>>): RedisSource {
 }
 
 describe('a source', () => {
-  it('reports module types and changed keys, and passes over keys that have vanished', async () => {
+  it('reports module types and changed keys, and skips keys that have vanished', async () => {
     const source = scripted({
       SCAN: ['0', ['json', 'gone', 'emptied', 'retyped', 'fine']],
       'TYPE json': 'ReJSON-RL',
@@ -108,7 +108,7 @@ describe('a Redis URL', () => {
     'redis://:secret@h/x',
     'redis://h?password=secret',
     'redis://:secret%@h',
-  ])('%s is rejected without being repeated', (url) => {
+  ])('%s is rejected without being echoed', (url) => {
     expect(() => parseRedisUrl(url)).toThrow(/^the Redis URL (?!.*secret)/);
   });
 });

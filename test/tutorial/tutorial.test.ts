@@ -34,12 +34,12 @@ interface Server {
 
 type Cluster = Map<number, Server>;
 
-/** The user's network: a message reaches its server, or is lost where that is down. */
+/** The user's network delivers a message to its server, or loses it if that server is down. */
 function deliver(cluster: Cluster, messages: readonly Message<KeyValue>[]): void {
   for (const message of messages) cluster.get(message.to)?.omniPaxos.handleIncoming(message);
 }
 
-/** The owner's loop: inputs, then flush, then `durable`, then what may leave leaves. */
+/** The owner's loop: handle inputs, flush, call `durable`, and send the released messages. */
 async function turn(cluster: Cluster, { omniPaxos, storage }: Server): Promise<void> {
   omniPaxos.tick();
   const position = await storage.flush();
@@ -127,7 +127,7 @@ describe('creating a node', () => {
     expect(omniPaxos.status().pid).toBe(2);
   });
 
-  test('a config that cannot be right is refused, and says why', () => {
+  test('an invalid config is rejected with the reason', () => {
     const peers = [1, 2, 3];
     expect(() => new OmniPaxosConfig({ configurationId: 1, pid: 2, peers })).toThrow(/peers/);
   });
@@ -257,7 +257,7 @@ describe('Z6, Z7: fail recovery', () => {
   test('while one server is down, the others go on', async () => {
     const { storage } = cluster.get(2)!;
     cluster.delete(2);
-    // In this one process the directory must be given back; a kill needs no such courtesy.
+    // Within one process the directory must be released explicitly. A real kill would release it.
     await storage.close();
     await runUntil(cluster, () => leaderOf(cluster) !== undefined);
     leaderOf(cluster)!.omniPaxos.append(second);

@@ -1,6 +1,4 @@
-/**
- * What a hand on the picture means.
- */
+/** How pointer gestures on the drawing are interpreted. */
 
 import { expect, it } from 'vitest';
 
@@ -24,7 +22,7 @@ it.each([
   expect(linksCrossed(from, to, LINKS).map(({ a, b }) => `${a}-${b}`)).toEqual(crossed);
 });
 
-it('a finger hits the nearest link within 17 pixels, and a node before a link', () => {
+it('a touch hits the nearest link within 17 pixels, and prefers a node to a link', () => {
   expect(linkAt({ x: 50, y: -16 }, LINKS)).toBe(LINKS[0]);
   expect(linkAt({ x: 50, y: -18 }, LINKS)).toBeUndefined();
   expect(linkAt({ x: 22, y: 30 }, LINKS)).toBe(LINKS[1]);

@@ -1,6 +1,4 @@
-/**
- * Every state of a link is drawn in a way of its own.
- */
+/** Every state of a link is drawn differently. */
 
 import { h } from 'preact';
 import { describe, expect, it } from 'vitest';
@@ -17,7 +15,7 @@ function viewOf(lab: Lab) {
   return linkViews(sceneOf(lab).picture).find(({ a, b }) => a === 1 && b === 3)!;
 }
 
-/** What stands on it from node 1 at the left to node 3 at the right. */
+/** The marks on the link, from node 1 on the left to node 3 on the right. */
 function drawn(lab: Lab): readonly string[] {
   const props = { isMarked: false, isSelected: false, isFocused: false };
   const ends = [
@@ -86,7 +84,7 @@ describe('a link', () => {
     expect(viewOf(THREE).kind).toBe('works');
   });
 
-  it('of a paused node still shows that it is cut: it will be when the node runs again', () => {
+  it('of a paused node still shows its cut, which applies once the node resumes', () => {
     expect(viewOf({ ...THREE, paused: [3], cut: ['1-3'] }).kind).toBe('cut');
   });
 });

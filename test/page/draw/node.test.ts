@@ -1,6 +1,4 @@
-/**
- * Every state of a node has a sign and a rim of its own: who sees no colours loses nothing.
- */
+/** Every state of a node has its own symbol and border, so that colour is never needed. */
 
 import { h } from 'preact';
 import { describe, expect, it, test } from 'vitest';
@@ -89,7 +87,7 @@ describe('a node', () => {
     expect(drawn(lab, pid)).toBe(expected);
   });
 
-  it('that has no vote says what it does here', () => {
+  it('that has no vote is labelled as joining or removed', () => {
     const { picture } = sceneOf(FIVE);
     const joining = {
       pid: 6,
@@ -107,7 +105,7 @@ describe('a node', () => {
     ]);
   });
 
-  it('is told to who does not see it', () => {
+  it('has a text description for screen readers', () => {
     const { picture } = sceneOf({ ...FIVE, down: [5], cut: ['3-4'] });
     expect(nodeViews(picture).map((view) => describeNode(picture, view))).toEqual([
       'node 1, leader, reaches 4 of 5',
@@ -119,7 +117,7 @@ describe('a node', () => {
   });
 });
 
-it('nobody wears the star in a cluster that does not run', () => {
+it("no node has the leader's star in a stopped cluster", () => {
   const scene = sceneOf({ nodes: 3, down: [1, 2, 3] });
   const props = { selected: undefined, focused: undefined, cutLine: undefined };
   const graph = h(Graph, { scene, field: FIELD, ...props });
@@ -127,7 +125,7 @@ it('nobody wears the star in a cluster that does not run', () => {
   expect(textOf(graph)).toEqual(['1', 'down', '2', 'down', '3', 'down']);
 });
 
-test('the star goes to whoever leads the newer members, though the count of ballots begins anew with them', () => {
+test('the star marks the leader of the newer configuration, even if its ballot number is lower', () => {
   const { picture } = sceneOf(FIVE);
   const claims = (pid: number, configurationId: number, n: number) => ({
     ...picture.nodes[pid - 1]!,

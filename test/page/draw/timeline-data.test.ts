@@ -1,6 +1,4 @@
-/**
- * The time line's facts: who led when, what happened, how many writes there were.
- */
+/** The timeline's data: leadership periods, events and write rates. */
 
 import { expect, it } from 'vitest';
 
@@ -20,7 +18,7 @@ const SCENES = tell([
 ]);
 const START_MS = SCENES[0]!.atMs;
 
-it('a period ends where the next begins, and nobody leads in between', () => {
+it('a leadership period ends where the next begins, with leaderless periods in between', () => {
   const periods = leadershipPeriodsOf(SCENES).map(({ leader, fromMs, toMs }) => {
     return [leader, fromMs - START_MS, toMs - START_MS];
   });
@@ -37,7 +35,7 @@ it('says why the leader changed', () => {
   expect(last.text).toContain('node 2 leads in ballot 5 after node 1, which is down');
 });
 
-it('knows nothing of the time in which the command was away', () => {
+it('leaves a gap for the time in which the dashboard command was not running', () => {
   const later = SCENES.map((scene) => ({ ...scene, atMs: scene.atMs + 60_000 }));
   const all = [...SCENES, ...later];
   expect(leadershipPeriodsOf(all)).toHaveLength(6);

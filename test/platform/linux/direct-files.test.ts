@@ -26,7 +26,7 @@ afterEach(() => {
 });
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-/** A new path, with a file of `contents` where they are given. */
+/** Returns a new path, and creates a file there if `contents` is given. */
 function newPath(contents?: Uint8Array): string {
   const path = join(directory, String(fileCount++));
   if (contents !== undefined) writeFileSync(path, contents, { mode: 0o600 });
@@ -61,18 +61,18 @@ function fill(file: LogFile, position: number, length: number): Promise<void> {
   });
 }
 
-/** As a limit of the user's does. */
+/** Fails as a user's memory limit would. */
 function refuseMemory(): never {
   throw new RangeError('could not allocate memory');
 }
 
-/** No zeros, so that a byte that is missing shows. */
+/** No byte is zero, so that a missing byte is noticed. */
 function drawBytes(prng: Prng, length: number): Uint8Array {
   return new Uint8Array(length).fill(prng.int(1, 255));
 }
 
 describe.runIf(canWriteDirectly !== undefined)('a direct log file', () => {
-  it('holds what was written in any pieces, with zeros behind it, also when it is opened again', async () => {
+  it('holds what was written in pieces of any size, followed by zeros, also after reopening', async () => {
     for (let seed = 0; seed < sweep({ part: 5, whole: 20 }); seed++) {
       const prng = new Prng(`direct/${seed}`);
       const expected = new Uint8Array(FILL_BYTES);
@@ -94,7 +94,7 @@ describe.runIf(canWriteDirectly !== undefined)('a direct log file', () => {
     }
   });
 
-  it('takes a write larger than its memory', async () => {
+  it('accepts a write larger than its buffer', async () => {
     for (const isNow of [false, true]) {
       const path = newPath(new Uint8Array(4 * FILL_BYTES));
       const file = opened(path, 0);
@@ -112,7 +112,7 @@ describe.runIf(canWriteDirectly !== undefined)('a direct log file', () => {
     }
   });
 
-  it('is filled with zeros piece by piece, also in pieces that are no blocks, and then written', async () => {
+  it('can be zero-filled in unaligned pieces, and then written', async () => {
     const files = new NodeDirectFiles();
     const first = files.open(newPath(new Uint8Array(4_096)), 0);
     await write(first!, new Uint8Array(700).fill(7), 0);
@@ -138,7 +138,7 @@ describe.runIf(canWriteDirectly !== undefined)('a direct log file', () => {
     ]);
   });
 
-  it('D14: takes one write at a time, and only where the last one ended', async () => {
+  it('D14: accepts one write at a time, and only where the last one ended', async () => {
     const file = opened(newPath(new Uint8Array(8_192)), 100);
     expect(() => file.writeNow(new Uint8Array(8), 0)).toThrow('where the last one ended');
     const done = write(file, new Uint8Array(8), 100);
@@ -148,7 +148,7 @@ describe.runIf(canWriteDirectly !== undefined)('a direct log file', () => {
     file.close();
   });
 
-  it('says what the disk says: a closed file is an error, to the caller or to done', async () => {
+  it('reports EBADF for a closed file, in both synchronous and asynchronous writes', async () => {
     const file = opened(newPath(new Uint8Array(8_192)), 0);
     file.close();
     await expect(write(file, new Uint8Array(8), 0)).rejects.toMatchObject({ code: 'EBADF' });
@@ -157,12 +157,12 @@ describe.runIf(canWriteDirectly !== undefined)('a direct log file', () => {
     expect(() => other.writeNow(new Uint8Array(8), 0)).toThrow('EBADF');
   });
 
-  it('is left to the page cache where its last block cannot be read up to its end', () => {
+  it('falls back to the page cache if the file is shorter than the write position', () => {
     expect(new NodeDirectFiles().open(newPath(new Uint8Array(100)), 200)).toBeUndefined();
     expect(new NodeDirectFiles().open(newPath(new Uint8Array(4_096)), 5_000)).toBeUndefined();
   });
 
-  it('D1: is made for its user alone, and never over another', () => {
+  it('D1: is created for its owner only, and never overwrites another file', () => {
     const files = new NodeDirectFiles();
     files.open(newPath(new Uint8Array(8)), 0)?.close();
     const path = newPath();
@@ -171,13 +171,13 @@ describe.runIf(canWriteDirectly !== undefined)('a direct log file', () => {
   });
 });
 
-describe('where direct writes are refused', () => {
-  it('a file system that knows none is left to the page cache', () => {
+describe('when direct writes are unavailable', () => {
+  it('a file system without them falls back to the page cache', () => {
     expect(new NodeDirectFiles().open('/proc/self/comm', 0)).toBeUndefined();
   });
 
   it.each(['openSync', 'readSync'] as const)(
-    'so is one that says at %s that it does not support them; no descriptor is left behind',
+    'a file system that rejects them at %s falls back too, and leaks no descriptor',
     (call) => {
       const path = newPath(new Uint8Array(8_192));
       const before = openSync(directory, 'r');
@@ -195,7 +195,7 @@ describe('where direct writes are refused', () => {
     },
   );
 
-  it('so is a Node that gives no aligned memory', () => {
+  it('a Node without aligned memory falls back too', () => {
     const path = newPath(new Uint8Array(8_192));
     vi.stubGlobal('WebAssembly', undefined);
     expect(new NodeDirectFiles().open(path, 0)).toBeUndefined();
@@ -203,7 +203,7 @@ describe('where direct writes are refused', () => {
     expect(new NodeDirectFiles().open(path, 0)).toBeUndefined();
   });
 
-  it('any other error is the caller’s, and no descriptor is left behind', () => {
+  it('any other error reaches the caller, and leaks no descriptor', () => {
     const before = openSync(directory, 'r');
     closeSync(before);
     expect(() => new NodeDirectFiles().open(join(directory, 'none'), 0)).toThrow('ENOENT');

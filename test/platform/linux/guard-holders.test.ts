@@ -6,7 +6,7 @@ import { linuxDirectoryGuard } from '../../../src/core/platform/linux/directory-
 import { parseGuards, readAbstractGuards } from '../../../src/core/platform/linux/guard-holders.js';
 
 describe('the holders of guards', () => {
-  it('are known while they hold them', async () => {
+  it('are listed while they hold a guard', async () => {
     const directory = `0:${process.pid}`;
     const held = await linuxDirectoryGuard.acquire(directory);
     expect(readAbstractGuards().heldBy(process.pid)).toEqual([directory]);
@@ -17,7 +17,7 @@ describe('the holders of guards', () => {
     expect(readAbstractGuards().isHeld(directory)).toBe(false);
   });
 
-  it('are read with and without the zeros that Node puts behind the name', () => {
+  it('are parsed with and without the zeros that Node appends to the name', () => {
     const row = '0000000000000000: 00000002 00000000 00010000 0001 01';
     const text = [
       'Num       RefCount Protocol Flags    Type St Inode Path',

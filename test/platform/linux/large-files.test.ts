@@ -46,14 +46,14 @@ function read(file: LargeFile, position: number, length: number): Promise<Uint8A
   });
 }
 
-/** No byte is like its neighbours, so that one in the wrong place shows. */
+/** Neighbouring bytes differ, so that a misplaced byte is noticed. */
 function drawBytes(prng: Prng, length: number): Uint8Array {
   const first = prng.int(1, 200);
   return new Uint8Array(length).map((_, i) => first + i * 7);
 }
 
-describe.runIf(isTaken)('a large file past the page cache', () => {
-  it('holds what was appended in any pieces, as long as it is, and gives any part of it back', async () => {
+describe.runIf(isTaken)('a large file that bypasses the page cache', () => {
+  it('holds exactly what was appended in pieces of any size, and reads back any range', async () => {
     const files = new NodeLargeFiles();
     for (let seed = 0; seed < 3; seed++) {
       const prng = new Prng(`large/${seed}`);
@@ -65,7 +65,7 @@ describe.runIf(isTaken)('a large file past the page cache', () => {
         const piece = drawBytes(prng, step > 0 && length > 2_000_000 ? 5 : length);
         pieces.push(piece);
         await ended((done) => writing.append(piece, done));
-        // Appending goes on behind a sync in the middle of a block.
+        // Appending must continue correctly after a sync in the middle of a block.
         if (prng.chance(0.3)) await ended((done) => writing.sync(done));
       }
       await ended((done) => writing.sync(done));
@@ -83,7 +83,7 @@ describe.runIf(isTaken)('a large file past the page cache', () => {
     }
   });
 
-  it('has memory of its own: two of them are written side by side', async () => {
+  it('has its own buffer, so that two can be written concurrently', async () => {
     const files = new NodeLargeFiles();
     const [a, b] = [newPath(), newPath()];
     const [first, second] = [opened(a, files), opened(b, files)];
@@ -100,7 +100,7 @@ describe.runIf(isTaken)('a large file past the page cache', () => {
     expect(readFileSync(b).equals(new Uint8Array(25_000).fill(2))).toBe(true);
   });
 
-  it('says so if the disk refuses, and takes one call at a time', async () => {
+  it('reports a disk error, and accepts one call at a time', async () => {
     const path = newPath();
     const file = opened(path);
     const written = ended((done) => file.append(new Uint8Array(9_000), done));
@@ -115,7 +115,7 @@ describe.runIf(isTaken)('a large file past the page cache', () => {
   });
 });
 
-it('is refused where the file system has no direct access, at the first read too', () => {
+it('is unavailable on a file system without direct access, even if only the first read fails', () => {
   const refusal = Object.assign(new Error('EINVAL: invalid argument'), { code: 'EINVAL' });
   for (const call of ['openSync', 'readSync'] as const) {
     const path = newPath();

@@ -1,4 +1,4 @@
-/** Network disks are told by the type of their file system. */
+/** Network disks are recognised by their file system type. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -18,7 +18,7 @@ describe('a network disk', () => {
     expect(networkDiskOf('/data', () => type)).toBe(name);
   });
 
-  it('is not this one, nor a path that is not there', () => {
+  it('is not reported for the local disk, or for a missing path', () => {
     expect(networkDiskOf('/')).toBeUndefined();
     expect(networkDiskOf('/no/such/path')).toBeUndefined();
   });

@@ -1,4 +1,4 @@
-/** Whether others get more of the processors than a process that says so, and no longer than it says so. */
+/** A process can lower its session's share of CPU time, and restore it. */
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -31,14 +31,14 @@ describe.runIf(existsSync('/proc/self/autogroup'))('the priority of a session', 
     expect(niceOf(osPid)).toBe(0);
   });
 
-  it('is left alone if it is that of a terminal, or of whoever started the process', async () => {
+  it('is left alone if the session belongs to a terminal or to the parent process', async () => {
     const osPid = await start({ detached: false });
     const before = niceOf(osPid);
     expect(setLowPriority(osPid, true)).toBe(true);
     expect(niceOf(osPid)).toBe(before);
   });
 
-  it('of a process that is gone is nothing to try again', () => {
+  it('needs no retry if the process is gone', () => {
     expect(setLowPriority(2 ** 30, true)).toBe(true);
   });
 });
