@@ -15,13 +15,14 @@ export interface Contestant {
 }
 
 export interface Contestants {
-  readonly omnikv: Contestant;
-  readonly etcd: Contestant;
+  readonly own: Contestant;
+  readonly other: Contestant;
 }
 
 export interface Rounds {
   readonly count: number;
   readonly durationMs: number;
+  readonly warmUpRounds?: number;
 }
 
 type Measure = () => Promise<number>;
@@ -30,7 +31,7 @@ type Goal = { readonly atLeast: number } | { readonly atMost: number };
 /** `own` and `other` are the medians of their rounds. */
 export interface Comparison {
   readonly what: string;
-  readonly unit: '/s' | 'ms';
+  readonly unit: '/s' | 'ms' | 'MB';
   readonly against: string;
   readonly own: number;
   readonly other: number;
@@ -39,15 +40,16 @@ export interface Comparison {
 
 /** Starts three nodes of each system and warms them up. One system is idle while the other is measured. */
 export async function withContestants<R>(
+  against: string,
   use: (contestants: Contestants) => Promise<R>,
 ): Promise<R> {
-  const [own, other] = systemsAgainst('etcd') as [MeasuredSystem, MeasuredSystem];
+  const [omnikv, peer] = systemsAgainst(against) as [MeasuredSystem, MeasuredSystem];
   const warmed = <T>(measured: MeasuredSystem, next: (contestant: Contestant) => Promise<T>) =>
     withSystem(measured, 3, async (running, directory) => {
       await loadPuts(measured, running, { concurrency: 256, keyCount: 1_000, durationMs: 1_000 });
       return await next({ measured, running, directory });
     });
-  return await warmed(other, (etcd) => warmed(own, (omnikv) => use({ omnikv, etcd })));
+  return await warmed(peer, (other) => warmed(omnikv, (own) => use({ own, other })));
 }
 
 /** Warm-up rounds, by default one, come first, so that the code of both sides is compiled. */
@@ -56,7 +58,7 @@ export async function compare(
   unit: Comparison['unit'],
   against: string,
   [measureOwn, measureOther]: readonly [Measure, Measure],
-  { count, warmUpRounds = 1 }: { readonly count: number; readonly warmUpRounds?: number },
+  { count, warmUpRounds = 1 }: Omit<Rounds, 'durationMs'>,
   goal?: Goal,
 ): Promise<Comparison> {
   const pairs: { own: number; other: number }[] = [];
@@ -76,7 +78,7 @@ export async function compare(
 
 export function format(value: number, unit: Comparison['unit']): string {
   const text = value.toLocaleString('en', { maximumSignificantDigits: FIGURE_DIGITS });
-  return unit === 'ms' ? `${text} ms` : `${text}/s`;
+  return unit === '/s' ? `${text}/s` : `${text} ${unit}`;
 }
 
 /** Divides the figures as `format` prints them, so that a reader who divides them gets the same. */

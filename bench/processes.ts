@@ -2,7 +2,7 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, openSync } from 'node:fs';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -41,6 +41,12 @@ export async function stopAll(
   signal?: NodeJS.Signals,
 ): Promise<void> {
   await Promise.all(children.map((child) => stopProcess(child, signal)));
+}
+
+/** The resident memory of a process, in MB of 10^6 bytes. */
+export function residentMb(osPid: number): number {
+  const status = readFileSync(`/proc/${osPid}/status`, 'utf8');
+  return (Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1]) * 1_024) / 1e6;
 }
 
 /** Ports of loopback that are free now, all different. */

@@ -26,6 +26,7 @@ const BENCHMARKS = new Map([
   ['start', 'start'],
   ['sync', 'sync/main'],
   ['table', 'table/main'],
+  ['throughput', 'table/throughput'],
 ]);
 
 const entry = BENCHMARKS.get(process.argv[2]);

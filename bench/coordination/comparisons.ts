@@ -25,17 +25,17 @@ const BACKGROUND_PUTS_PER_SECOND = 1_000;
 const WATCHED_PUT_INTERVAL_MS = 20;
 const TTL_MS = 60_000;
 
-type Side = keyof Pick<Contestants, 'omnikv' | 'etcd'>;
+type Side = keyof Contestants;
 
 export async function compareWithEtcd(
   contestants: Contestants,
   rounds: Rounds,
 ): Promise<readonly Comparison[]> {
   const { durationMs } = rounds;
-  const own = omnikvCoordinator(contestants.omnikv.directory);
-  const other = etcdCoordinator(contestants.etcd.running.address);
+  const own = omnikvCoordinator(contestants.own.directory);
+  const other = etcdCoordinator(contestants.other.running.address);
   const againstEtcd = (measure: (coordinator: Coordinator, side: Side) => Promise<number>) =>
-    [() => measure(own, 'omnikv'), () => measure(other, 'etcd')] as const;
+    [() => measure(own, 'own'), () => measure(other, 'other')] as const;
   const transactions = againstEtcd((coordinator) =>
     coordinator.transactions({ concurrency: CALLERS, name: 'guard', keyCount: KEYS, durationMs }),
   );

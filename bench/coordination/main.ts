@@ -14,10 +14,10 @@ await runScript('bench:coordination', async () => {
   const given = readArguments({ repetitions: '3', duration: '3', vs: 'etcd,puts' });
   const others = given.subset('vs');
   const rounds = { count: given.count('repetitions'), durationMs: given.count('duration') * 1_000 };
-  const figures = await withContestants(async (contestants) => [
+  const figures = await withContestants('etcd', async (contestants) => [
     ...(others.includes('etcd') ? await compareWithEtcd(contestants, rounds) : []),
     ...(others.includes('puts')
-      ? await compareWithPlainPuts(contestants.omnikv.directory, rounds)
+      ? await compareWithPlainPuts(contestants.own.directory, rounds)
       : []),
   ]);
   reportTargets({ targets: figures.map(targetOf), figures }, given.isJson);

@@ -5,7 +5,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { untilReady } from '../processes.js';
-import { requireLibrary, type RedisAddress } from './ioredis.js';
+import { loadBullMq, type Closable, type Queue } from './bullmq.js';
+import type { RedisAddress } from './ioredis.js';
 
 const QUEUE = 'jobs';
 const PAUSE_MS = 10;
@@ -13,25 +14,6 @@ const DELAY_MS = 1_000;
 const WORKER_CONCURRENCY = 8;
 /** BullMQ gives an abandoned job to another worker after 30 to 60 s. */
 const DRAIN_TIMEOUT_MS = 180_000;
-
-interface Closable {
-  on(event: 'error', listener: () => void): this;
-  close(isForced?: boolean): Promise<void>;
-}
-
-interface Queue extends Closable {
-  add(name: string, data: number, options: { readonly delay: number }): Promise<unknown>;
-  getJobCountByTypes(...types: readonly string[]): Promise<number>;
-}
-
-interface BullMq {
-  readonly Queue: new (name: string, options: object) => Queue;
-  readonly Worker: new (
-    name: string,
-    perform: (job: { readonly data: number }) => void,
-    options: object,
-  ) => Closable;
-}
 
 export interface JobCounts {
   readonly acknowledged: number;
@@ -56,7 +38,7 @@ export class JobLoad {
   #longestGapMs = 0;
 
   constructor(connection: RedisAddress) {
-    const { Queue, Worker } = requireLibrary('bullmq') as BullMq;
+    const { Queue, Worker } = loadBullMq();
     const perform = ({ data }: { readonly data: number }) => {
       this.#runCounts.set(data, (this.#runCounts.get(data) ?? 0) + 1);
     };

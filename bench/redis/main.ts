@@ -2,57 +2,22 @@
  * Three omnikv nodes and the gateway against one Redis with `appendfsync always`, and their
  * failover against that of Redis with Sentinel.
  *
- * npm run bench:redis -- --repetitions 3 --duration 2 --kills 5
+ * npm run bench -- redis --only jobs,set,memory --repetitions 3 --duration 2 --warm-up 2
+ *
+ * `--warm-up` counts rounds. `--jobs` and `--rest` (seconds) apply to the row `memory`.
  */
 
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { readArguments } from '../bench-options.js';
 import { runScript, withStarted } from '../bench-run.js';
 import { compare, targetOf, type Comparison, type Rounds } from '../comparison.js';
 import { missingFor } from '../peers/missing.js';
-import { redis } from '../peers/redis-system.js';
+import { startRedis } from '../peers/redis-system.js';
 import { median } from '../report.js';
 import { figure, reportTargets, type Target } from '../targets.js';
 import { infoField, withRedis, type RedisClient } from './ioredis.js';
-import { omnikvWithGateway, redisWithSentinel, type Replicated } from './replicated.js';
-
-const CALLER_COUNT = 256;
-const KEY_COUNT = 1_000;
-const FIRST_REQUEST_COUNT = 100_000;
-
-type Command = 'SET' | 'GET';
-/** Runs a load for about `durationMs`, and returns the commands per second. */
-type Load = (durationMs: number) => Promise<number>;
-
-function ioredisLoad(path: string, command: Command): Load {
-  return (durationMs) =>
-    withRedis({ path }, async (client) => {
-      const startedMs = performance.now();
-      let count = 0;
-      const call = async (): Promise<void> => {
-        while (performance.now() - startedMs < durationMs) {
-          const key = `key:${count++ % KEY_COUNT}`;
-          await (command === 'SET' ? client.set(key, `value:${count}`) : client.get(key));
-        }
-      };
-      await Promise.all(Array.from({ length: CALLER_COUNT }, call));
-      return (count * 1_000) / (performance.now() - startedMs);
-    });
-}
-
-/** redis-benchmark takes a number of requests, which is estimated from the previous run. */
-function benchmarkLoad(path: string, command: Command): Load {
-  let rate: number | undefined;
-  return async (durationMs) => {
-    const count = rate === undefined ? FIRST_REQUEST_COUNT : Math.ceil((rate * durationMs) / 1_000);
-    const args = ['-s', path, '-c', '50', '-P', '16', '-t', command, '-n', String(count), '--csv'];
-    const { stdout } = await promisify(execFile)('redis-benchmark', args);
-    rate = Number(new RegExp(`^"${command}","([\\d.]+)"`, 'm').exec(stdout)?.[1]);
-    if (Number.isNaN(rate)) throw new Error(`redis-benchmark printed no rate: ${stdout}`);
-    return rate;
-  };
-}
+import { compareJobMemory } from './job-memory.js';
+import { LOAD_ROWS, type Load, type LoadRow } from './loads.js';
+import { omnikvWithGateway, redisWithSentinel, socketOf, type Replicated } from './replicated.js';
 
 async function usageOf(client: RedisClient): Promise<{ cpuUs: number; commands: number }> {
   const read = async (name: string) => Number(await infoField(client, name));
@@ -72,26 +37,19 @@ function metered(path: string, load: Load, durationMs: number, costsUs: number[]
     });
 }
 
-async function compareThroughput(ownPath: string, otherPath: string, rounds: Rounds) {
-  const loads = [
-    { title: `${CALLER_COUNT} callers in one ioredis`, loadOf: ioredisLoad, atLeast: 0.7 },
-    { title: 'redis-benchmark -c 50 -P 16', loadOf: benchmarkLoad, atLeast: 0.4 },
-  ];
-  const comparisons: Comparison[] = [];
-  const costs: Target[] = [];
-  for (const { title, loadOf, atLeast } of loads) {
-    for (const command of ['SET', 'GET'] as const) {
-      const what = `${title}, ${command}`;
-      const costsUs: [number[], number[]] = [[], []];
-      const side = (path: string, at: 0 | 1) =>
-        metered(path, loadOf(path, command), rounds.durationMs, costsUs[at]);
-      const sides = [side(ownPath, 0), side(otherPath, 1)] as const;
-      comparisons.push(await compare(what, '/s', 'Redis', sides, rounds, { atLeast }));
-      const [own, other] = costsUs.map((all) => median(all.slice(1)).toFixed(1));
-      costs.push(figure(`${what}: CPU per command`, `gateway ${own} µs, Redis ${other} µs`));
-    }
-  }
-  return { comparisons, costs };
+async function compareLoad(
+  row: LoadRow,
+  paths: readonly [own: string, other: string],
+  rounds: Rounds,
+): Promise<{ comparison: Comparison; cost: Target }> {
+  const { what, atLeast } = row;
+  const costsUs: [number[], number[]] = [[], []];
+  const side = (at: 0 | 1) =>
+    metered(paths[at], row.loadOn(paths[at]), rounds.durationMs, costsUs[at]);
+  const comparison = await compare(what, '/s', 'Redis', [side(0), side(1)], rounds, { atLeast });
+  const [own, other] = costsUs.map((all) => median(all.slice(-rounds.count)).toFixed(1));
+  const cost = figure(`${what}: CPU per command`, `gateway ${own} µs, Redis ${other} µs`);
+  return { comparison, cost };
 }
 
 function failoverOf(system: Replicated) {
@@ -110,31 +68,53 @@ function failoverOf(system: Replicated) {
     });
 }
 
-await runScript('bench:redis', async () => {
-  const given = readArguments({ repetitions: '3', duration: '2', kills: '5' });
-  const rounds = { count: given.count('repetitions'), durationMs: given.count('duration') * 1_000 };
-  const killCount = given.count('kills');
+async function compareFailover(count: number): Promise<Comparison> {
+  return await withStarted(omnikvWithGateway.start, (omnikv) =>
+    withStarted(redisWithSentinel.start, (sentinel) => {
+      const what = 'Leader killed until the next acknowledged SET';
+      const sides = [failoverOf(omnikv), failoverOf(sentinel)] as const;
+      return compare(what, 'ms', 'Redis with Sentinel', sides, { count }, { atMost: 0.1 });
+    }),
+  );
+}
+
+await runScript('redis', async () => {
+  const given = readArguments({
+    only: [...LOAD_ROWS.map(({ name }) => name), 'memory', 'failover'].join(','),
+    repetitions: '3',
+    duration: '2',
+    'warm-up': '2',
+    jobs: '100000',
+    rest: '12',
+  });
+  const names = given.subset('only');
+  const rounds = {
+    count: given.count('repetitions'),
+    durationMs: given.count('duration') * 1_000,
+    warmUpRounds: given.count('warm-up'),
+  };
   const missing =
     missingFor({ program: 'redis-benchmark', debianPackage: 'redis-tools' }) ??
     redisWithSentinel.missing();
   if (missing !== undefined) throw new Error(missing);
-  const startRedis = (directory: string) => redis.start({ directory, nodeCount: 1 });
-  await withStarted(omnikvWithGateway.start, async (omnikv) => {
-    const { path } = omnikv.address as { readonly path: string };
-    const { comparisons, costs } = await withStarted(startRedis, ({ address }) => {
-      return compareThroughput(path, address, rounds);
-    });
-    const compareFailover = (sentinel: Replicated) => {
-      const what = 'leader killed until the next acknowledged SET';
-      const sides = [failoverOf(omnikv), failoverOf(sentinel)] as const;
-      const kills = { count: killCount, durationMs: 0 };
-      return compare(what, 'ms', 'Redis with Sentinel', sides, kills, { atMost: 0.1 });
-    };
-    if (killCount > 0)
-      comparisons.push(await withStarted(redisWithSentinel.start, compareFailover));
-    reportTargets(
-      { targets: [...comparisons.map(targetOf), ...costs], figures: comparisons },
-      given.isJson,
+  const figures: Comparison[] = [];
+  const costs: Target[] = [];
+  const rows = LOAD_ROWS.filter(({ name }) => names.includes(name));
+  if (rows.length > 0) {
+    await withStarted(omnikvWithGateway.start, (omnikv) =>
+      withStarted(startRedis, async (redis) => {
+        const paths = [socketOf(omnikv), redis.socketPath] as const;
+        for (const row of rows) {
+          const { comparison, cost } = await compareLoad(row, paths, rounds);
+          figures.push(comparison);
+          // Redis also counts the commands inside a script, so its figure for jobs would mislead.
+          if (row.name !== 'jobs') costs.push(cost);
+        }
+      }),
     );
-  });
+  }
+  if (names.includes('memory'))
+    figures.push(await compareJobMemory(given.count('jobs'), given.count('rest') * 1_000));
+  if (names.includes('failover')) figures.push(await compareFailover(rounds.count));
+  reportTargets({ targets: [...figures.map(targetOf), ...costs], figures }, given.isJson);
 });

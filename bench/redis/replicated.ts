@@ -61,6 +61,11 @@ export const omnikvWithGateway: ReplicatedSystem = {
   },
 };
 
+/** The Unix socket of a gateway that `omnikvWithGateway` has started. */
+export function socketOf({ address }: Replicated): string {
+  return (address as { readonly path: string }).path;
+}
+
 async function leaderOf(directory: string): Promise<StatusOfNode> {
   let leader: StatusOfNode | undefined;
   await untilReady('a leader', async () => {

@@ -8,7 +8,7 @@ import { execaNode } from 'execa';
 
 import { format, formatRatio, targetOf, type Comparison } from '../comparison.js';
 import type { Run } from '../partitions/report.js';
-import { median, opsPerSecond, type Measurement } from '../report.js';
+import { median } from '../report.js';
 import type { Target } from '../targets.js';
 
 export interface Row {
@@ -50,10 +50,6 @@ const FAILURES = {
 };
 /** etcd draws its election timeout at random, so each repetition times several failures. */
 const FAILURES_PER_REPETITION = 3;
-const SKELETON_LOADS = [
-  { what: 'Puts of 8 bytes, 256 callers', valueBytes: 8, atLeast: 0.85 },
-  { what: 'Puts of 1 KiB, 256 callers', valueBytes: 1_024, atLeast: 0.7 },
-];
 /** A start takes milliseconds and varies widely, so each repetition times several. */
 const STARTS_PER_REPETITION = 7;
 
@@ -75,14 +71,21 @@ export const SECTIONS: readonly Section[] = [
   {
     name: 'redis',
     title: 'The Redis gateway',
-    measure: comparisonsOf('redis/main.js', ({ repetitions }) => `--kills ${repetitions}`),
+    measure: comparisonsOf('redis/main.js'),
   },
   {
     name: 'hosts',
     title: 'Several hosts',
     measure: comparisonsOf('hosts/main.js', () => '--vs unix'),
   },
-  { name: 'skeleton', title: 'The cost of consensus', measure: skeletonRows },
+  {
+    name: 'skeleton',
+    title: 'The cost of consensus',
+    measure: comparisonsOf(
+      'table/throughput.js',
+      () => '--vs skeleton --only puts,one-caller,large-puts',
+    ),
+  },
   { name: 'machine', title: 'Your own state machine', measure: comparisonsOf('machine/main.js') },
   { name: 'core', title: 'The log library', measure: coreRows },
   { name: 'start', title: 'The command line', measure: startRows },
@@ -188,27 +191,6 @@ function nextWriteOf(runs: readonly Run[]): string {
 function availabilityOf(runs: readonly Run[]): string {
   const share = median(runs.map(({ availability, roles }) => availability[roles.far] ?? 0));
   return `${(100 * share).toFixed(0)} %`;
-}
-
-async function skeletonRows({ repetitions, durationSeconds }: Settings): Promise<Row[]> {
-  const rows: Row[] = [];
-  for (const { what, valueBytes, atLeast } of SKELETON_LOADS) {
-    const args = `--value-size ${valueBytes} --repetitions ${repetitions} --duration ${durationSeconds}`;
-    const { measurements } = await outputOf<{ measurements: Measurement[] }>('main.js', args);
-    const rateOf = (name: string): number =>
-      median(measurements.filter(({ system }) => system === name).map(opsPerSecond));
-    rows.push(
-      rowOf({
-        what,
-        unit: '/s',
-        against: 'skeleton',
-        own: rateOf('omnikv'),
-        other: rateOf('skeleton'),
-        goal: { atLeast },
-      }),
-    );
-  }
-  return rows;
 }
 
 async function coreRows({ repetitions }: Settings): Promise<Row[]> {

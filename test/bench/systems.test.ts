@@ -9,7 +9,7 @@ function namesAgainst(list: string): readonly string[] {
 }
 
 it('omnikv comes first, each other once and in the order that was asked for', () => {
-  expect(namesAgainst('redis,etcd,redis')).toEqual(['omnikv', 'redis', 'etcd']);
+  expect(namesAgainst('etcd,skeleton,etcd')).toEqual(['omnikv', 'etcd', 'skeleton']);
 });
 
 it('omnikv can be measured alone', () => {

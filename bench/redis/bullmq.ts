@@ -1,0 +1,33 @@
+/** BullMQ from test/redis-clients/, with the types of the part that the benchmarks use. */
+
+import { requireLibrary } from './ioredis.js';
+
+export interface Closable {
+  on(event: 'error', listener: (error: Error) => void): this;
+  waitUntilReady(): Promise<unknown>;
+  close(isForced?: boolean): Promise<void>;
+}
+
+export interface Queue extends Closable {
+  add(name: string, data: unknown, options: object): Promise<unknown>;
+  addBulk(jobs: readonly { readonly name: string; readonly data: unknown }[]): Promise<unknown>;
+  getJobCountByTypes(...types: readonly string[]): Promise<number>;
+}
+
+interface Worker extends Closable {
+  on(event: 'error', listener: (error: Error) => void): this;
+  on(event: 'completed', listener: () => void): this;
+}
+
+interface BullMq {
+  readonly Queue: new (name: string, options: object) => Queue;
+  readonly Worker: new (
+    name: string,
+    perform: (job: { readonly data: number }) => void,
+    options: object,
+  ) => Worker;
+}
+
+export function loadBullMq(): BullMq {
+  return requireLibrary('bullmq') as BullMq;
+}
