@@ -1,14 +1,14 @@
-/** omnikv heal: removes the faults of the named links, or of all links. It is idempotent (U7). */
+/** omnikv heal: removes the faults of the named links, or all faults. It is idempotent (U7). */
 
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { linksArgument } from '../cli/link-flags.js';
-import { renderHealedLinks } from '../cli/views/render-links.js';
-import { healLinks, resolveLinks } from '../core/admin/index.js';
+import { renderHealed } from '../cli/views/render-links.js';
+import { healAll, healLinks, resolveLinks } from '../core/admin/index.js';
 
 export default class Heal extends ClusterCommand {
-  static override summary = 'Heal links, all of them unless some are named.';
+  static override summary = 'Heal all links and disks, or only the named links.';
   static override description =
-    'Undoes cut, link and scenario. Nodes that are down or paused stay so: recover and resume ' +
+    'Undoes cut, link, disk and scenario. Nodes that are down or paused stay so: recover and resume ' +
     'bring them back.';
   static override examples = ['<%= config.bin %> heal', '<%= config.bin %> heal 1-3 --json'];
   static override args = { links: linksArgument({ isRequired: false, meaning: 'which links' }) };
@@ -18,9 +18,10 @@ export default class Heal extends ClusterCommand {
     const cluster = this.findCluster(flags);
     const texts = args.links ?? [];
     const links = texts.length === 0 ? undefined : await resolveLinks(cluster, texts);
-    const report = await this.step('healing links', async (onStep) => {
-      return await healLinks(cluster, { links, onStep });
+    const report = await this.step('healing', async (onStep) => {
+      if (links === undefined) return await healAll(cluster, { onStep });
+      return { ...(await healLinks(cluster, { links, onStep })), healedDisks: [] };
     });
-    renderHealedLinks(this.output, report);
+    renderHealed(this.output, report);
   }
 }

@@ -68,7 +68,11 @@ describe.each(Object.entries(SAVED))('a file saved with %s', (_how, save) => {
 
   it('cuts the same links', () => {
     const fault = { ...NO_FAULT, isCut: true };
-    const file = { faults: [{ from: 1, to: 2, fault, expiresAtEpochMs: undefined }], resets: [] };
+    const file = {
+      faults: [{ from: 1, to: 2, fault, expiresAtEpochMs: undefined }],
+      resets: [],
+      disks: [],
+    };
     const text = Buffer.from(encodeLinksFile(file)).toString();
     expect(parseLinksFile(save(text))).toEqual(file);
   });

@@ -38,6 +38,17 @@ const selector = ({ from, to }: { readonly from: number; readonly to: number }) 
 const linksFile: fc.Arbitrary<LinksFile> = fc.record({
   faults: fc.uniqueArray(directedFault, { selector }),
   resets: fc.uniqueArray(reset, { selector }),
+  disks: fc.uniqueArray(
+    fc.record({
+      pid: fc.integer({ min: 1, max: 9 }),
+      fault: fc.oneof(
+        fc.constant({ kind: 'stall' } as const),
+        fc.nat(60_000).map((delayMs) => ({ kind: 'delay', delayMs }) as const),
+      ),
+      expiresAtEpochMs: fc.option(fc.nat(), { nil: undefined }),
+    }),
+    { selector: ({ pid }) => pid },
+  ),
 });
 
 function parse(value: unknown): LinksFile {
@@ -57,6 +68,7 @@ describe('run/links.json', () => {
     const file = {
       faults: [{ from: 1, to: 3, fault: CUT, expiresAtEpochMs: undefined }],
       resets: [],
+      disks: [],
     };
     const text = new TextDecoder().decode(encodeLinksFile(file));
     expect(JSON.parse(text)).toEqual({ faults: [{ from: 1, to: 3, isCut: true }], resets: [] });

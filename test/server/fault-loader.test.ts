@@ -2,13 +2,17 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { encodeLinksFile, type LinksFile } from '../../src/core/config/links-file.js';
+import { encodeLinksFile, NO_LINKS, type LinksFile } from '../../src/core/config/links-file.js';
 import { silentLogger } from '../../src/core/platform/node/file-logger.js';
 import type { FileSystem } from '../../src/core/platform/ports/index.js';
 import { FaultLoader } from '../../src/core/server/fault-loader.js';
+import { FaultyDisk } from '../../src/core/server/faulty-disk.js';
 import { CUT } from '../../src/core/wire/link-fault.js';
+import { ManualScheduler } from '../support/manual-scheduler.js';
 
-let file: LinksFile | undefined;
+let file: Partial<LinksFile> | undefined;
+let scheduler: ManualScheduler;
+let disk: FaultyDisk;
 let set: { from: number; to: number; remainingMs: number | undefined }[][];
 let resets: number[];
 let loader: FaultLoader;
@@ -19,8 +23,10 @@ beforeEach(() => {
   resets = [];
   const readFile = (): Uint8Array => {
     if (file === undefined) throw Object.assign(new Error('denied'), { code: 'EACCES' });
-    return encodeLinksFile(file);
+    return encodeLinksFile({ ...NO_LINKS, ...file });
   };
+  scheduler = new ManualScheduler();
+  disk = new FaultyDisk({ clock: scheduler, scheduler });
   loader = new FaultLoader({
     pid: 1,
     path: '/links.json',
@@ -31,6 +37,7 @@ beforeEach(() => {
       },
       reset: (peer) => resets.push(peer),
     },
+    disk,
     logger: silentLogger,
     epochMs: () => 1_000,
   });
@@ -73,5 +80,25 @@ describe('the faults of a node (N11)', () => {
     loader.reload();
     loader.reload();
     expect(resets).toEqual([2]);
+  });
+});
+
+describe('the disk fault of a node (N11)', () => {
+  const fault = { kind: 'stall' } as const;
+
+  it('lasts for the time that is left of it', () => {
+    file = { disks: [{ pid: 1, fault, expiresAtEpochMs: 1_500 }] };
+    loader.reload();
+    scheduler.advance(499);
+    expect(disk.fault).toEqual(fault);
+    scheduler.advance(1);
+    expect(disk.fault).toBeUndefined();
+  });
+
+  it('is neither the fault of another node nor an expired one', () => {
+    const expired = { pid: 1, fault, expiresAtEpochMs: 1_000 };
+    file = { disks: [expired, { pid: 2, fault, expiresAtEpochMs: undefined }] };
+    loader.reload();
+    expect(disk.fault).toBeUndefined();
   });
 });

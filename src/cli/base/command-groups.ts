@@ -55,7 +55,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Faults',
     about: 'Inject faults into the cluster, and undo them.',
-    commands: ['crash', 'recover', 'pause', 'resume', 'cut', 'heal', 'link', 'chaos'],
+    commands: ['crash', 'recover', 'pause', 'resume', 'cut', 'heal', 'link', 'disk', 'chaos'],
   },
   {
     title: 'Testing',

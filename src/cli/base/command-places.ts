@@ -32,8 +32,8 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
     'restart', 'resume', 'run', 'start', 'stop',
   ],
   /**
-   * These need all nodes on one host: `chaos` signals their processes, and the others inject link
+   * These need all nodes on one host: `chaos` signals their processes, and the others inject
    * faults through a file that all nodes share.
    */
-  oneHost: ['chaos', 'cut', 'link', 'scenario'],
+  oneHost: ['chaos', 'cut', 'disk', 'link', 'scenario'],
 };

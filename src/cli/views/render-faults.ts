@@ -1,12 +1,13 @@
 /**
- * Renders link faults for `status` and for the commands that inject them.
+ * Renders link and disk faults for `status` and for the commands that inject them.
  *
  * The current time is a parameter, so the functions are pure. Two directions with the same fault
  * are merged, in the syntax that commands accept: `1-3` for both directions, `1>3` for one.
  */
 
-import { faultWords } from '../../core/admin/events/describe-fault.js';
+import { diskFaultWords, faultWords } from '../../core/admin/events/describe-fault.js';
 import { formatDuration } from '../../core/text.js';
+import type { NodeDiskFault } from '../../core/wire/disk-fault.js';
 import type { DirectedFault } from '../../core/wire/link-fault.js';
 
 /** Formats faults as `1-3 cut` or `1>3 delay 50 ms ± 10 ms, drop 5 %, heals in 12 s`. */
@@ -27,6 +28,17 @@ export function healedLines(faults: readonly DirectedFault[]): string[] {
   return lines(faults, () => 'healed');
 }
 
+/** Formats disk faults, such as `disk of node 2: delay 300 ms, heals in 12 s`. */
+export function diskFaultLines(faults: readonly NodeDiskFault[], nowEpochMs: number): string[] {
+  return faults.map(({ pid, fault, expiresAtEpochMs }) => {
+    return `disk of node ${pid}: ${withExpiry(diskFaultWords(fault), expiresAtEpochMs, nowEpochMs)}`;
+  });
+}
+
+export function healedDiskLines(faults: readonly NodeDiskFault[]): string[] {
+  return faults.map(({ pid }) => `disk of node ${pid}: healed`);
+}
+
 function lines(
   faults: readonly DirectedFault[],
   describe: (fault: DirectedFault) => string,
@@ -38,9 +50,17 @@ function lines(
 }
 
 function describeFault({ fault, expiresAtEpochMs }: DirectedFault, nowEpochMs: number): string {
-  if (expiresAtEpochMs === undefined) return faultWords(fault);
+  return withExpiry(faultWords(fault), expiresAtEpochMs, nowEpochMs);
+}
+
+function withExpiry(
+  words: string,
+  expiresAtEpochMs: number | undefined,
+  nowEpochMs: number,
+): string {
+  if (expiresAtEpochMs === undefined) return words;
   const leftMs = Math.max(0, expiresAtEpochMs - nowEpochMs);
-  return `${faultWords(fault)}, heals in ${formatDuration(leftMs)}`;
+  return `${words}, heals in ${formatDuration(leftMs)}`;
 }
 
 interface MergedFault {

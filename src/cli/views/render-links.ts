@@ -4,21 +4,31 @@
  * `faults` lists all faults after the command, and `changed` lists those that it added or healed.
  */
 
-import { type LinksReport, type ScenarioReport, faultToJson } from '../../core/admin/index.js';
+import {
+  diskFaultToJson,
+  type HealAllReport,
+  type LinksReport,
+  type ScenarioReport,
+  faultToJson,
+} from '../../core/admin/index.js';
 import type { JsonObject, Output } from '../terminal/output.js';
-import { faultLines, healedLines } from './render-faults.js';
+import { faultLines, healedDiskLines, healedLines } from './render-faults.js';
 
 /**
- * `durationMs` is the value of --for. It is shown as typed, although a little of it has already
- * elapsed.
+ * Returns the time from which a new fault's remaining time is counted. The value of --for is thus
+ * shown as typed, although a little of it has already elapsed.
  */
+export function startOfFault(endMs: number | undefined, durationMs: number | undefined): number {
+  return endMs === undefined || durationMs === undefined ? Date.now() : endMs - durationMs;
+}
+
+/** `durationMs` is the value of --for. */
 export function renderBrokenLinks(
   output: Output,
   report: LinksReport,
   durationMs: number | undefined,
 ): void {
-  const endMs = report.changed[0]?.expiresAtEpochMs;
-  const sinceMs = endMs === undefined || durationMs === undefined ? Date.now() : endMs - durationMs;
+  const sinceMs = startOfFault(report.changed[0]?.expiresAtEpochMs, durationMs);
   for (const line of faultLines(report.changed, sinceMs)) output.line(line);
   noteUnreached(output, report);
   output.success(linksToJson(report));
@@ -31,11 +41,13 @@ export function renderFaultList(output: Output, faults: LinksReport['faults']): 
   output.success({ faults: faults.map(faultToJson) });
 }
 
-export function renderHealedLinks(output: Output, report: LinksReport): void {
-  noteNothingHealed(output, report);
-  for (const line of healedLines(report.changed)) output.line(line);
+export function renderHealed(output: Output, report: HealAllReport): void {
+  const { changed, healedDisks } = report;
+  if (healedDisks.length === 0) noteNothingHealed(output, report);
+  for (const line of [...healedLines(changed), ...healedDiskLines(healedDisks)]) output.line(line);
   noteUnreached(output, report);
-  output.success(linksToJson(report));
+  const disks = healedDisks.length === 0 ? {} : { changedDisks: healedDisks.map(diskFaultToJson) };
+  output.success({ ...linksToJson(report), ...disks });
 }
 
 export function renderScenario(output: Output, report: ScenarioReport): void {
@@ -66,7 +78,7 @@ function noteNothingHealed(output: Output, { changed, faults }: LinksReport): vo
   );
 }
 
-function noteUnreached(output: Output, report: LinksReport): void {
+export function noteUnreached(output: Output, report: Pick<LinksReport, 'unreached'>): void {
   for (const { pid, problem } of report.unreached) {
     output.note(
       `node ${pid} has not applied the change: ${problem}; it will when it starts or is resumed`,

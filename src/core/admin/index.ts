@@ -1,5 +1,5 @@
 /**
- * Status, diagnosis, membership changes and link faults of a running cluster.
+ * Status, diagnosis, membership changes and injected faults of a running cluster.
  *
  * This module reaches the nodes only through `ManagedCluster`, and prints nothing.
  */
@@ -22,6 +22,15 @@ export { describeFailures, findDeadNodes, withFailureRemedies } from './diagnosi
 export { faultToJson, sentenceOn, statusToJson } from './diagnosis/status-json.js';
 export { parseWaitCondition, waitFor } from './diagnosis/wait-for.js';
 export { pastEventToJson } from './events/describe-events.js';
+export { diskFaultToJson } from './events/describe-fault.js';
+export {
+  breakDisks,
+  diskFaultsOf,
+  healAll,
+  healDisks,
+  type DisksReport,
+  type HealAllReport,
+} from './faults/disk-faults.js';
 export type { LinkShape } from './faults/link-changes.js';
 export { breakLinks, healLinks, linkFaultsOf, type LinksReport } from './faults/link-faults.js';
 export { resolveLinks } from './faults/resolve-links.js';

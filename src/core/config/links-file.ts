@@ -1,5 +1,5 @@
 /**
- * `run/links.json` lists the injected link faults. Commands write it and nodes apply it.
+ * `run/links.json` lists the injected link and disk faults. Commands write it and nodes apply it.
  *
  * The faults are stored in a file so that they survive a node's crash. The file may still list
  * expired faults, so each reader checks the expiry against its own clock. A damaged or missing file
@@ -9,6 +9,7 @@
 import { MAX_PID } from '../limits.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import { textOfFile } from './file-text.js';
+import type { NodeDiskFault } from '../wire/disk-fault.js';
 import { NO_FAULT, type DirectedFault, type LinkFault } from '../wire/link-fault.js';
 
 /** How many times node `from` was told to close its connection to node `to`. */
@@ -22,11 +23,14 @@ export interface LinksFile {
   /** At most one fault per direction of a link. */
   readonly faults: readonly DirectedFault[];
   readonly resets: readonly LinkReset[];
+  /** At most one fault per node. */
+  readonly disks: readonly NodeDiskFault[];
 }
 
-export const NO_LINKS: LinksFile = { faults: [], resets: [] };
+export const NO_LINKS: LinksFile = { faults: [], resets: [], disks: [] };
 
-const MAX_DELAY_MS = 24 * 3_600_000;
+/** A longer delay makes the whole file invalid. */
+export const MAX_FAULT_DELAY_MS = 24 * 3_600_000;
 
 /** Omits fields that have their default value, so that the file shows only the actual faults. */
 export function encodeLinksFile(file: LinksFile): Uint8Array {
@@ -36,9 +40,11 @@ export function encodeLinksFile(file: LinksFile): Uint8Array {
     );
     return { from, to, ...Object.fromEntries(fields), expiresAtEpochMs };
   });
-  return new TextEncoder().encode(
-    `${JSON.stringify({ faults, resets: file.resets }, undefined, 2)}\n`,
-  );
+  const disks = file.disks.map(({ pid, fault, expiresAtEpochMs }) => {
+    return { pid, ...fault, expiresAtEpochMs };
+  });
+  const fields = { faults, resets: file.resets, disks: disks.length > 0 ? disks : undefined };
+  return new TextEncoder().encode(`${JSON.stringify(fields, undefined, 2)}\n`);
 }
 
 export function parseLinksFile(bytes: Uint8Array): LinksFile {
@@ -50,7 +56,9 @@ export function parseLinksFile(bytes: Uint8Array): LinksFile {
       const directions = new Set(list.map(({ from, to }) => `${from}>${to}`));
       if (directions.size !== list.length) throw new Damaged();
     }
-    return { faults, resets };
+    const disks = listOf(fields.disks).map(readDiskFault);
+    if (new Set(disks.map(({ pid }) => pid)).size !== disks.length) throw new Damaged();
+    return { faults, resets, disks };
   } catch (error) {
     if (error instanceof Damaged || error instanceof SyntaxError) return NO_LINKS;
     throw error;
@@ -84,8 +92,8 @@ function readFault(value: unknown): DirectedFault {
     ...readDirection(fields),
     fault: {
       isCut,
-      delayMs: numberOf(fields.delayMs ?? 0, { min: 0, max: MAX_DELAY_MS }),
-      jitterMs: numberOf(fields.jitterMs ?? 0, { min: 0, max: MAX_DELAY_MS }),
+      delayMs: numberOf(fields.delayMs ?? 0, { min: 0, max: MAX_FAULT_DELAY_MS }),
+      jitterMs: numberOf(fields.jitterMs ?? 0, { min: 0, max: MAX_FAULT_DELAY_MS }),
       dropProbability: numberOf(fields.dropProbability ?? 0, { min: 0, max: 1 }),
       duplicateProbability: numberOf(fields.duplicateProbability ?? 0, { min: 0, max: 1 }),
       reorderProbability: numberOf(fields.reorderProbability ?? 0, { min: 0, max: 1 }),
@@ -94,6 +102,19 @@ function readFault(value: unknown): DirectedFault {
       ),
     },
     expiresAtEpochMs: optional(fields.expiresAtEpochMs, (time) => integerOf(time, 0)),
+  };
+}
+
+function readDiskFault(value: unknown): NodeDiskFault {
+  const { pid, kind, delayMs, expiresAtEpochMs } = objectOf(value);
+  if (kind !== 'stall' && kind !== 'delay') throw new Damaged();
+  return {
+    pid: integerOf(pid, 1, MAX_PID),
+    fault:
+      kind === 'stall'
+        ? { kind }
+        : { kind, delayMs: numberOf(delayMs, { min: 0, max: MAX_FAULT_DELAY_MS }) },
+    expiresAtEpochMs: optional(expiresAtEpochMs, (time) => integerOf(time, 0)),
   };
 }
 

@@ -1,7 +1,8 @@
 /**
- * Applies the injected faults in `run/links.json` to this node's links, at startup and on request.
+ * Applies the injected faults in `run/links.json` to this node's links and disk, at startup and on
+ * request.
  *
- * The file lists the faults of the whole cluster, with their end in wall-clock time; the links get
+ * The file lists the faults of the whole cluster, with their end in wall-clock time; the node uses
  * the remaining time. A connection is reset when its counter in the file increases, so resets from
  * before the node started are ignored. An unreadable file is logged and changes nothing, because
  * fault injection must never stop a node.
@@ -10,6 +11,7 @@
 import { readLinksFile, type LinksFile } from '../config/links-file.js';
 import type { FileSystem, Logger } from '../platform/ports/index.js';
 import type { PeerLinks } from '../transport/peer-links.js';
+import type { FaultyDisk } from './faulty-disk.js';
 
 export interface FaultLoaderOptions {
   readonly pid: number;
@@ -17,6 +19,7 @@ export interface FaultLoaderOptions {
   readonly path: string;
   readonly fileSystem: FileSystem;
   readonly links: Pick<PeerLinks, 'setFaults' | 'reset'>;
+  readonly disk: Pick<FaultyDisk, 'fault' | 'set'>;
   readonly logger: Logger;
   /** Returns the wall-clock time, which this node shares with the commands that write the file. */
   readonly epochMs: () => number;
@@ -62,6 +65,16 @@ export class FaultLoader {
       });
     }
     this.#reset(new Map(file.resets.filter(({ from }) => from === pid).map(countOf)));
+    this.#setDiskFault(file, nowMs);
+  }
+
+  #setDiskFault({ disks }: LinksFile, nowMs: number): void {
+    const { pid, disk, logger } = this.#options;
+    const own = disks.find((at) => at.pid === pid && (at.expiresAtEpochMs ?? Infinity) > nowMs);
+    const forMs = own?.expiresAtEpochMs === undefined ? undefined : own.expiresAtEpochMs - nowMs;
+    if (own !== undefined) logger.info('disk-fault', { ...own.fault, forMs: forMs ?? null });
+    else if (disk.fault !== undefined) logger.info('disk-fault-healed');
+    disk.set(own?.fault, forMs);
   }
 
   #reset(counts: ReadonlyMap<number, number>): void {

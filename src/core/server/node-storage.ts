@@ -21,12 +21,15 @@ import {
   type PersistentStorageOptions,
   type StorageIdentity,
 } from '../storage/index.js';
+import type { FaultyDisk } from './faulty-disk.js';
 
 export interface OpenNodeStorageOptions {
   readonly layout: ClusterLayout;
   readonly config: NodeConfig;
   readonly clusterId: string;
   readonly logger: Logger;
+  /** Applies injected faults to the storage's syncs. */
+  readonly disk?: FaultyDisk;
   /** Called after each sync of the log. */
   readonly onSync: (durationMs: number) => void;
 }
@@ -40,8 +43,10 @@ export async function openNodeStorage(
   const { segmentBytes, sync } = config;
   const path = layout.nodeDataDirectory(pid);
   if (!config.isNetworkDiskAllowed) refuseNetworkDisk(path, pid, machine.networkDiskOf(path));
+  const real = storageOptionsOf({ path, identity: { clusterId, pid }, logger, onSync });
   const storage = await PersistentStorage.open<Uint8Array>({
-    ...storageOptionsOf({ path, identity: { clusterId, pid }, logger, onSync }),
+    ...real,
+    ports: options.disk?.wrap(real.ports) ?? real.ports,
     logOptions: new LogOptions({ segmentBytes, sync }),
   });
   adoptMembershipFile(nodeFileSystem, { from: `${path}.members.json`, dataPath: path });

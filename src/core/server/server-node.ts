@@ -31,6 +31,7 @@ import { FoundingService, type FoundingSettings } from './access/founding-servic
 import { PeerSearch } from './access/peer-search.js';
 import { CurrentDigest } from './current-digest.js';
 import { FaultLoader } from './fault-loader.js';
+import { FaultyDisk } from './faulty-disk.js';
 import { LowPriorityStart } from './low-priority-start.js';
 import { trackMemoryBudget } from './memory-budget.js';
 import { Histogram } from './monitor/exposition.js';
@@ -74,6 +75,7 @@ export class ServerNode {
   readonly #host: NodeHost;
   readonly #replica: Replica;
   readonly #faults: FaultLoader;
+  readonly #disk: FaultyDisk;
   /** Undefined if the node opens no port. */
   readonly #network: NodeNetwork | undefined;
   readonly #search: PeerSearch | undefined;
@@ -97,8 +99,9 @@ export class ServerNode {
     const { layout, config, logger, clusterId } = options;
     const syncDurations = new Histogram();
     const onSync = (durationMs: number): void => syncDurations.record(durationMs);
-    const storage = await openNodeStorage({ layout, config, clusterId, logger, onSync });
-    const node = new ServerNode(options, storage, syncDurations);
+    const disk = new FaultyDisk({ clock: nodeClock, scheduler: nodeScheduler });
+    const storage = await openNodeStorage({ layout, config, clusterId, logger, disk, onSync });
+    const node = new ServerNode(options, { storage, disk }, syncDurations);
     const members = node.#replica.configuration?.members ?? [];
     await node.#network?.loadCredentials([
       ...members,
@@ -109,12 +112,13 @@ export class ServerNode {
 
   private constructor(
     options: ServerNodeOptions,
-    storage: PersistentStorage<Uint8Array>,
+    { storage, disk }: { storage: PersistentStorage<Uint8Array>; disk: FaultyDisk },
     syncDurations: Histogram,
   ) {
     const { config, logger } = options;
     this.#options = options;
     this.#storage = storage;
+    this.#disk = disk;
     this.#recovered = describeRecovery(storage);
     this.#host = this.#buildHost();
     this.#replica = this.#host.replica;
@@ -129,6 +133,7 @@ export class ServerNode {
       logger,
       fileSystem: nodeFileSystem,
       links: this.#host.links,
+      disk,
       epochMs: () => Date.now(),
     });
     this.#network = this.#buildNetwork();
@@ -183,6 +188,7 @@ export class ServerNode {
   /** Stops gracefully (S1, D20). Rejects if the last write to the disk fails. */
   async stop(): Promise<void> {
     this.#isStopping = true;
+    this.#disk.close();
     this.#watchdog.stop();
     this.#search?.stop();
     await this.#host.stop();

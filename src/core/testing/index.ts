@@ -13,4 +13,10 @@ export {
 } from './simulate-machine.js';
 export { SimulationError, type SimulationFinding } from './simulation-error.js';
 export { startCluster, type StartClusterOptions } from './start-cluster.js';
-export type { ChaosOptions, FaultOptions, TestCluster, WaitTarget } from './test-cluster.js';
+export type {
+  ChaosOptions,
+  FaultOptions,
+  SlowDiskOptions,
+  TestCluster,
+  WaitTarget,
+} from './test-cluster.js';

@@ -27,8 +27,11 @@ import {
   type LocalCluster,
 } from '../cluster/index.js';
 import {
+  breakDisks,
   breakLinks,
   changeMembers,
+  healAll,
+  healDisks,
   healLinks,
   moveLeader,
   parseWaitCondition,
@@ -37,6 +40,7 @@ import {
   verifyCluster,
   waitFor,
 } from '../admin/index.js';
+import { MAX_FAULT_DELAY_MS } from '../config/links-file.js';
 import { OmnikvError } from '../errors.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS, DEFAULT_START_TIMEOUT_MS } from '../limits.js';
 import { nowMs, sleep } from '../platform/node/real-time.js';
@@ -44,7 +48,13 @@ import { randomOf } from '../simulator/base/seed.js';
 import { withTestSuggestions, refuse } from './advice.js';
 import { judgeHistory, judgeStates } from './judge.js';
 import type { Reaper } from './spawn-reaper.js';
-import type { ChaosOptions, FaultOptions, TestCluster, WaitTarget } from './test-cluster.js';
+import type {
+  ChaosOptions,
+  FaultOptions,
+  SlowDiskOptions,
+  TestCluster,
+  WaitTarget,
+} from './test-cluster.js';
 
 export interface TestClusterParts {
   readonly cluster: Cluster;
@@ -141,9 +151,35 @@ export class RunningTestCluster implements TestCluster {
 
   async heal(links?: string): Promise<void> {
     await this.#track(async () => {
-      const words = links === undefined ? undefined : wordsOf('heal', links, "'1-3'");
-      const resolved = words && (await resolveLinks(this.#cluster, words));
+      if (links === undefined) {
+        await healAll(this.#cluster, {});
+        return;
+      }
+      const resolved = await resolveLinks(this.#cluster, wordsOf('heal', links, "'1-3'"));
       await healLinks(this.#cluster, { links: resolved });
+    });
+  }
+
+  async slowDisk(nodes: string, options: SlowDiskOptions): Promise<void> {
+    await this.#track(async () => {
+      const fault = { kind: 'delay', delayMs: delayOf(options) } as const;
+      const durationMs = durationOf('slowDisk', options.forMs);
+      const pids = await this.#named('slowDisk', nodes);
+      await breakDisks(this.#cluster, { pids, fault, durationMs });
+    });
+  }
+
+  async stallDisk(nodes: string, options: FaultOptions = {}): Promise<void> {
+    await this.#track(async () => {
+      const durationMs = durationOf('stallDisk', options.forMs);
+      const pids = await this.#named('stallDisk', nodes);
+      await breakDisks(this.#cluster, { pids, fault: { kind: 'stall' }, durationMs });
+    });
+  }
+
+  async healDisk(nodes = 'all'): Promise<void> {
+    await this.#track(async () => {
+      await healDisks(this.#cluster, { pids: await this.#named('healDisk', nodes) });
     });
   }
 
@@ -297,4 +333,11 @@ function durationOf(call: string, forMs: unknown): number | undefined {
   if (forMs === undefined) return undefined;
   if (typeof forMs === 'number' && forMs > 0 && forMs < 2 ** 31) return forMs;
   return refuse(`${call}: forMs is ${nameOf(forMs)}`, 'forMs is a number of milliseconds: 500');
+}
+
+function delayOf(options: { readonly delayMs: unknown } | undefined): number {
+  const delayMs = options?.delayMs;
+  if (typeof delayMs === 'number' && delayMs > 0 && delayMs <= MAX_FAULT_DELAY_MS) return delayMs;
+  const advice = "delayMs is up to a day, in milliseconds: cluster.slowDisk('2', { delayMs: 300 })";
+  return refuse(`slowDisk: delayMs is ${nameOf(delayMs)}`, advice);
 }

@@ -11,6 +11,12 @@ export interface FaultOptions {
   readonly forMs?: number;
 }
 
+/** How slow a disk is, and for how long. */
+export interface SlowDiskOptions extends FaultOptions {
+  /** How much longer each sync takes, in milliseconds. */
+  readonly delayMs: number;
+}
+
 /** Which faults `chaos` injects, and for how long. */
 export interface ChaosOptions {
   /** How long to inject faults, in milliseconds. */
@@ -64,7 +70,16 @@ export interface TestCluster extends AsyncDisposable {
    * that.
    */
   cut(links: string, options?: FaultOptions): Promise<void>;
-  /** Heals links. Default: all of them. */
+  /**
+   * Makes every sync of the nodes' disks take longer. The fault stays across restarts. With `forMs`
+   * it ends automatically, but the call does not wait for that.
+   */
+  slowDisk(nodes: string, options: SlowDiskOptions): Promise<void>;
+  /** Like `slowDisk`, but no sync completes until the fault ends. No data is lost. */
+  stallDisk(nodes: string, options?: FaultOptions): Promise<void>;
+  /** Removes the faults of the nodes' disks. Default: all of them. */
+  healDisk(nodes?: string): Promise<void>;
+  /** Heals the named links. Default: all links and all disks. */
   heal(links?: string): Promise<void>;
   /** Transfers leadership gracefully, and returns the id of the new leader. */
   moveLeader(): Promise<number>;

@@ -1,4 +1,5 @@
 import { formatByteRate, formatDuration, formatPercent } from '../../text.js';
+import type { DiskFault, NodeDiskFault } from '../../wire/disk-fault.js';
 import type { LinkFault } from '../../wire/link-fault.js';
 
 /** Describes a link fault briefly, such as `cut` or `cut, delay 50 ms`. */
@@ -20,4 +21,18 @@ export function faultWords(fault: LinkFault): string {
     parts.push(`at most ${formatByteRate(fault.bytesPerSecond)}`);
   }
   return parts.length === 0 ? 'whole' : parts.join(', ');
+}
+
+/** Describes a disk fault briefly: `stalled` or `delay 300 ms`. */
+export function diskFaultWords(fault: DiskFault): string {
+  return fault.kind === 'stall' ? 'stalled' : `delay ${formatDuration(fault.delayMs)}`;
+}
+
+export function diskFaultToJson({ pid, fault, expiresAtEpochMs }: NodeDiskFault) {
+  return {
+    pid,
+    isStalled: fault.kind === 'stall',
+    delayMs: fault.kind === 'delay' ? fault.delayMs : 0,
+    expiresAtEpochMs: expiresAtEpochMs ?? null,
+  };
 }

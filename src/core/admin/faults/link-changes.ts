@@ -28,10 +28,9 @@ export interface NewFaults {
 }
 
 export function withoutExpired(file: LinksFile, nowEpochMs: number): LinksFile {
-  const faults = file.faults.filter(
-    ({ expiresAtEpochMs }) => expiresAtEpochMs === undefined || expiresAtEpochMs > nowEpochMs,
-  );
-  return { ...file, faults };
+  const isLive = (fault: { readonly expiresAtEpochMs: number | undefined }): boolean =>
+    (fault.expiresAtEpochMs ?? Infinity) > nowEpochMs;
+  return { ...file, faults: file.faults.filter(isLive), disks: file.disks.filter(isLive) };
 }
 
 export function withFaults(file: LinksFile, options: NewFaults): LinksFile {

@@ -92,7 +92,8 @@ export async function healLinks(
   return { changed, faults: after.faults, unreached };
 }
 
-async function changeLinksFile(
+/** Applies `change` to the stored faults that have not expired. */
+export async function changeLinksFile(
   cluster: ManagedCluster,
   options: { readonly onStep?: OnStep | undefined },
   change: (file: LinksFile, nowEpochMs: number) => LinksFile,
@@ -108,7 +109,7 @@ async function changeLinksFile(
 }
 
 /**
- * Tells the running and starting nodes among `pids` to reload the link faults. Returns the nodes
+ * Tells the running and starting nodes among `pids` to reload their faults. Returns the nodes
  * that did not confirm, including paused ones.
  */
 export async function tellNodes(

@@ -1,0 +1,86 @@
+/** omnikv disk: injects, lists and heals the faults of the nodes' disks. */
+
+import { boolean } from '@oclif/core/flags';
+import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.js';
+import { durationFlag } from '../cli/base/flags.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
+import { faultDurationFlag } from '../cli/link-flags.js';
+import {
+  renderBrokenDisks,
+  renderDiskFaultList,
+  renderHealedDisks,
+} from '../cli/views/render-disks.js';
+import { breakDisks, diskFaultsOf, healDisks, resolveSelectors } from '../core/admin/index.js';
+import type { DiskFault } from '../core/wire/disk-fault.js';
+
+const ACTIONS = ['delay', 'stall', 'heal'] as const;
+
+export default class Disk extends ClusterCommand {
+  static override summary = 'Make disks slow or stall them; without nodes, list their faults.';
+  static override description =
+    'The fault applies to every sync of the log and of snapshots, and replaces an earlier one. It ' +
+    'loses no data, and stays across restarts until --for ends it, or --heal or heal removes it.';
+  static override examples = [
+    '<%= config.bin %> disk 2 --delay 300ms --for 30s',
+    '<%= config.bin %> disk leader --stall --for 2s',
+    '<%= config.bin %> disk 2 --heal',
+    '<%= config.bin %> disk',
+  ];
+  static override args = {
+    nodes: nodesArgument({ isRequired: false, offersDown: false, meaning: 'whose disks' }),
+  };
+  static override flags = {
+    delay: durationFlag({ description: 'how much longer each sync takes' }),
+    stall: boolean({ description: 'let no sync complete' }),
+    heal: boolean({ description: 'remove the fault; without nodes, from all disks' }),
+    for: faultDurationFlag(),
+  };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(Disk);
+    const selectors = args.nodes ?? [];
+    const action = chooseAction(flags, selectors.length > 0);
+    const cluster = this.findCluster(flags);
+    if (action === undefined) {
+      renderDiskFaultList(this.output, diskFaultsOf(cluster));
+      return;
+    }
+    const pids = await resolveSelectors(cluster, { selectors, fallback: 'all' });
+    if (action === 'heal') {
+      const report = await this.step('healing disks', async (onStep) => {
+        return await healDisks(cluster, { pids, onStep });
+      });
+      renderHealedDisks(this.output, report);
+      return;
+    }
+    const fault: DiskFault =
+      flags.delay === undefined ? { kind: 'stall' } : { kind: 'delay', delayMs: flags.delay };
+    const report = await this.step('changing disks', async (onStep) => {
+      return await breakDisks(cluster, { pids, fault, durationMs: flags.for, onStep });
+    });
+    renderBrokenDisks(this.output, report, flags.for);
+  }
+}
+
+type Action = (typeof ACTIONS)[number];
+
+/** Returns undefined if the command only lists the faults. Throws `OMNIKV_USAGE`. */
+function chooseAction(
+  flags: Readonly<Partial<Record<Action | 'for', unknown>>>,
+  hasNodes: boolean,
+): Action | undefined {
+  const [action, second] = ACTIONS.filter((name) => Boolean(flags[name]));
+  if (second !== undefined) {
+    throw usageError('disk', `--${action} and --${second} exclude each other`);
+  }
+  if (flags.for !== undefined && action !== 'delay' && action !== 'stall') {
+    throw usageError('disk', '--for needs --delay or --stall');
+  }
+  if (hasNodes && action === undefined) {
+    throw usageError('disk', 'disk needs one of --delay, --stall, --heal');
+  }
+  if (!hasNodes && action !== undefined && action !== 'heal') {
+    throw usageError('disk', `disk needs NODES for --${action}`);
+  }
+  return action;
+}

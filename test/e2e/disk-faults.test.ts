@@ -1,0 +1,89 @@
+/** `omnikv disk` on real nodes. The timing of the delays is tested in virtual time elsewhere. */
+
+import { readFileSync } from 'node:fs';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { startCluster } from '../../src/core/testing/index.js';
+import { TempCluster } from '../support/temp-cluster.js';
+
+const cluster = new TempCluster();
+afterAll(async () => await cluster.dispose());
+
+beforeAll(async () => {
+  await cluster.ok('init', '--nodes', '3');
+  await cluster.ok('start');
+});
+
+beforeEach(async () => {
+  await cluster.ok('heal');
+  await cluster.ok('wait', '--for', 'synced', '--timeout', '30s');
+});
+
+function eventsOf(pid: number): readonly string[] {
+  const text = readFileSync(cluster.path('logs', `node${pid}.log`), 'utf8');
+  return text
+    .trim()
+    .split('\n')
+    .map((line) => (JSON.parse(line) as { event: string }).event);
+}
+
+describe('omnikv disk', () => {
+  it('injects, replaces, lists and heals the faults of the named nodes', async () => {
+    const delayed = await cluster.ok('disk', '1,2', '--delay', '5ms', '--for', '1h');
+    expect(delayed).toMatch(/^disk of node 1: delay 5 ms, heals in .*\ndisk of node 2: delay 5 ms/);
+    const stalled = { pid: 2, isStalled: true, delayMs: 0, expiresAtEpochMs: null };
+    expect(await cluster.json('disk', '2', '--stall')).toMatchObject({ changed: [stalled] });
+    expect(await cluster.ok('disk', '1', '--heal')).toMatch(/^disk of node 1: healed$/m);
+    expect(await cluster.json('disk')).toMatchObject({ faults: [stalled] });
+    expect(await cluster.json('heal', '1-2')).not.toHaveProperty('changedDisks');
+    expect(await cluster.json('heal')).toMatchObject({ changedDisks: [stalled] });
+    expect(await cluster.json('disk')).toMatchObject({ faults: [] });
+  });
+
+  it.each([
+    [['2'], 'needs one of --delay, --stall, --heal'],
+    [['--stall'], 'needs NODES for --stall'],
+    [['2', '--stall', '--heal'], '--stall and --heal exclude each other'],
+    [['2', '--heal', '--for', '1s'], '--for needs --delay or --stall'],
+    [['2', '--delay', '300'], 'is not a duration'],
+    [['9', '--stall'], 'there is no node 9'],
+  ])('rejects %j and injects nothing', async (words, message) => {
+    const { status, stderr } = await cluster.run(['disk', ...words]);
+    expect(status).not.toBe(0);
+    expect(stderr).toContain(message);
+    expect(await cluster.json('disk')).toMatchObject({ faults: [] });
+  });
+
+  it('acknowledges no write while all disks are stalled, and resumes after heal', async () => {
+    await cluster.ok('disk', 'all', '--stall');
+    expect((await cluster.run(['put', 'a', '1', '--timeout', '300ms'])).status).not.toBe(0);
+    await cluster.ok('disk', '--heal');
+    await cluster.ok('put', 'b', '2', '--timeout', '30s');
+  });
+
+  it('lets a stalled node stop cleanly, and keeps the fault across a restart', async () => {
+    await cluster.ok('disk', '2', '--stall');
+    await cluster.ok('put', 'c', '3', '--timeout', '30s');
+    await cluster.ok('stop', '2');
+    expect(eventsOf(2).at(-1)).toBe('stopped');
+    await cluster.ok('start', '2');
+    const events = eventsOf(2);
+    expect(events.slice(events.lastIndexOf('starting'))).toContain('disk-fault');
+  });
+});
+
+describe('the disk faults of omnikv/testing', () => {
+  it('lose no acknowledged write when the stalled leader crashes', async () => {
+    await using tested = await startCluster({ record: true });
+    const kv = await tested.connect();
+    await tested.slowDisk('all', { delayMs: 5 });
+    await kv.put('a', 1n);
+    await tested.stallDisk('leader');
+    await kv.put('a', 2n);
+    await tested.crash('all');
+    await tested.healDisk();
+    await tested.recover();
+    expect(await kv.get('a')).toBe(2n);
+    await tested.verify();
+    await expect(tested.slowDisk('1', { delayMs: -1 })).rejects.toThrow('delayMs is -1');
+  });
+});
