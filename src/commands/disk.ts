@@ -16,7 +16,7 @@ import type { DiskFault } from '../core/wire/disk-fault.js';
 const ACTIONS = ['delay', 'stall', 'heal'] as const;
 
 export default class Disk extends ClusterCommand {
-  static override summary = 'Make disks slow or stall them; without nodes, list their faults.';
+  static override summary = 'Slow down or stall disks; without nodes, list their faults.';
   static override description =
     'The fault applies to every sync of the log and of snapshots, and replaces an earlier one. It ' +
     'loses no data, and stays across restarts until --for ends it, or --heal or heal removes it.';
