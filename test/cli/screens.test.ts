@@ -28,7 +28,7 @@ const SIZES = [
 const paint = (text: string): string => text;
 const HUB = ['1-2', '1-3', '1-5', '2-3', '2-5', '3-5'];
 
-/** The states in which people looked for an answer. */
+/** The cluster states that users most often need explained. */
 const STATES: Readonly<Record<string, Lab>> = {
   'all well': { nodes: 3, leader: 1 },
   'five nodes, all well': { nodes: 5, leader: 3 },
@@ -56,7 +56,7 @@ const STATES: Readonly<Record<string, Lab>> = {
   },
 };
 
-/** From a whole cluster to that state, and an earlier change of leader. */
+/** The events from a healthy cluster to this state, and an earlier change of leader. */
 function eventsBefore(lab: Lab): TimedLine[] {
   const whole = labPicture({ nodes: lab.nodes, leader: 2, n: 3 });
   const first = labPicture({ nodes: lab.nodes, leader: 1 });

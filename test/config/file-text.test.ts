@@ -1,4 +1,4 @@
-/** Files as editors and people save them: what is said counts, and never how it was saved. */
+/** A file means the same however an editor saved it. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -50,11 +50,11 @@ function optionsIn(bytes: Uint8Array): unknown {
 }
 
 describe.each(Object.entries(SAVED))('a file saved with %s', (_how, save) => {
-  it('tells a node the same', () => {
+  it('gives a node the same configuration', () => {
     expect(optionsIn(save(NODE))).toEqual(optionsIn(utf8(NODE)));
   });
 
-  it('is refused with the line that is wrong', () => {
+  it('is rejected with the number of the invalid line', () => {
     const wrong = save(NODE.replace('election_tick_timeout = 1000', 'election_tick_timeout = 0'));
     expect(() => optionsIn(wrong)).toThrow('node1.toml:8: election_tick_timeout is 0;');
     expect(() => optionsIn(save(NODE.replace('[2, 3]', '[2, 3')))).toThrow(/node1.toml:[56]: /);
@@ -98,7 +98,7 @@ describe('a value of TOML', () => {
 });
 
 describe('a file in another encoding', () => {
-  it('is refused with what to do, and never guessed', () => {
+  it('is rejected with advice, and never decoded by guessing', () => {
     const latin1 = Buffer.from(NODE, 'latin1');
     const unmarked = Buffer.from(NODE, 'utf16le');
     for (const bytes of [latin1, unmarked]) {

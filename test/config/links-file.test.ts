@@ -1,4 +1,4 @@
-/** `run/links.json`: round trip, and any bytes at all. */
+/** `run/links.json`: round trips and arbitrary bytes. */
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -56,7 +56,7 @@ function parse(value: unknown): LinksFile {
 }
 
 describe('run/links.json', () => {
-  it('reads as what was written', () => {
+  it('is read back as written', () => {
     fc.assert(
       fc.property(linksFile, (file) => {
         expect(parseLinksFile(encodeLinksFile(file))).toEqual(file);
@@ -64,7 +64,7 @@ describe('run/links.json', () => {
     );
   });
 
-  it('shows a person what is wrong, and nothing else', () => {
+  it('lists only the faults that are set', () => {
     const file = {
       faults: [{ from: 1, to: 3, fault: CUT, expiresAtEpochMs: undefined }],
       resets: [],
@@ -75,7 +75,7 @@ describe('run/links.json', () => {
     expect(text).toMatch(/\n$/);
   });
 
-  it('reads as empty where somebody damaged it: any bytes give a value', () => {
+  it('reads as empty if it is damaged, and never throws', () => {
     fc.assert(
       fc.property(fc.uint8Array(), fc.json(), (bytes, json) => {
         expect(parseLinksFile(bytes).faults).toEqual([]);
@@ -102,25 +102,25 @@ describe('run/links.json', () => {
     ['a rate of nothing', { from: 1, to: 2, bytesPerSecond: 0 }],
     ['a cut that is neither true nor false', { from: 1, to: 2, isCut: 1 }],
     ['half a millisecond of time', { from: 1, to: 2, expiresAtEpochMs: 0.5 }],
-  ])('%s is damage, and damage leaves nothing', (_what, fault) => {
+  ])('counts as damaged and reads as empty if it contains %s', (_what, fault) => {
     const good = { from: 3, to: 4, isCut: true };
     expect(parse({ faults: [good] }).faults).toHaveLength(1);
     expect(parse({ faults: [good, fault] })).toEqual(NO_LINKS);
   });
 
-  it('a direction stands in it once', () => {
+  it('lists each direction once', () => {
     const twice = { from: 1, to: 2, isCut: true };
     expect(parse({ faults: [twice, twice] })).toEqual(NO_LINKS);
     expect(parse({ resets: [{ from: 1, to: 2, count: 0 }] })).toEqual(NO_LINKS);
   });
 
-  it('what it does not say is as it is without a fault', () => {
+  it('defaults omitted fields to those of a healthy link', () => {
     expect(parse({ faults: [{ from: 1, to: 2, delayMs: 5 }] }).faults).toEqual([
       { from: 1, to: 2, fault: { ...NO_FAULT, delayMs: 5 }, expiresAtEpochMs: undefined },
     ]);
   });
 
-  it('is empty where there is none; a disk that fails is told', () => {
+  it('is empty if it is missing, but a disk error is reported', () => {
     const fileSystem = new MemoryFileSystem();
     expect(readLinksFile({ fileSystem, path: '/links.json' })).toEqual(NO_LINKS);
     fileSystem.fault = () => 'EIO';

@@ -1,11 +1,9 @@
-/**
- * What the library alone does not promise: an entry appended twice is decided twice (K9).
- */
+/** The bare library does not deduplicate: an entry appended twice is decided twice (K9). */
 
 import { expect, it } from 'vitest';
 import { MemoryStorage, OmniPaxosConfig } from '../../src/core/index.js';
 
-it('an entry carries its own id: the log shows a repeat, and does not remove it (K9)', () => {
+it('an entry that is appended twice appears twice in the log, recognisable by its own id (K9)', () => {
   const storage = new MemoryStorage<{ readonly id: string }>();
   const omniPaxos = new OmniPaxosConfig({ configurationId: 1, pid: 1, peers: [] }).build(storage);
   while (omniPaxos.getCurrentLeader()?.isReady !== true) {

@@ -1,6 +1,7 @@
 /**
- * Members that change while nodes crash, links are cut and disks are lost for ever. Then everything heals, and whatever
- * lives must go on: agreement alone would not notice a cluster that has locked itself out.
+ * Membership changes while nodes crash, links are cut and disks are lost for good. Then everything
+ * heals, and the surviving nodes must make progress, because agreement alone would not detect a
+ * cluster that has locked itself out.
  */
 
 import { describe, expect, test } from 'vitest';
@@ -9,7 +10,7 @@ import { ChangingCluster } from '../support/changing-cluster.js';
 import type { ClusterNode } from '../support/cluster-node.js';
 import { sweep } from '../support/sweep.js';
 
-/** More of them: `OMNIKV_SEEDS=5000 OMNIKV_FIRST_SEED=100`. */
+/** To run more seeds: `OMNIKV_SEEDS=5000 OMNIKV_FIRST_SEED=100`. */
 const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 8, whole: 200 }));
 const FIRST_SEED = Number(process.env.OMNIKV_FIRST_SEED ?? 0);
 const FAULTY_MS = 10_000;
@@ -83,7 +84,7 @@ class Chaos {
     cluster.snapshots.take(prng.pick(cluster.living), prng.pick([0, 0, 3, 30]));
   }
 
-  /** At any leader that believes in itself, also two at once. */
+  /** Proposes a change at any node that believes that it leads, even at two at once. */
   #change(): void {
     const cluster = this.#cluster;
     const prng = this.#prng;
@@ -153,7 +154,10 @@ class Chaos {
     }
   }
 
-  /** Removed nodes may go once a leader of the newest configuration is ready (M8); of the members, a minority. */
+  /**
+   * Destroys a removed node once a leader of the newest configuration is ready (M8), or a minority
+   * of the members.
+   */
   #lose(): void {
     const cluster = this.#cluster;
     const { leader, configuration } = cluster;
@@ -170,7 +174,7 @@ class Chaos {
     const victims = cluster.living.filter(
       (node) => members.includes(node.pid) && (node !== leader || isServing),
     );
-    // While a change is under way, the loss could be one too many for the next members.
+    // During a change, a loss could leave the next configuration without a quorum.
     const mayLose = lostCount + 1 < Math.ceil(members.length / 2) && decidedIdx === acceptedIdx;
     if (mayLose && victims.length > 0) cluster.lose(this.#prng.pick(victims));
   }
@@ -211,7 +215,7 @@ function run(seed: string): { readonly cluster: ChangingCluster; readonly change
     cluster.runFor(2_000);
     const { members, writeQuorumSize } = cluster.configuration;
     const livingCount = members.filter((pid) => !cluster.lost.has(pid)).length;
-    // A change that was under way when a disk was lost may leave too few.
+    // A change that was in progress when a disk was lost may leave too few nodes.
     if (livingCount >= writeQuorumSize) expectProgress(cluster);
     return { cluster, changeCount: chaos.changeCount };
   } catch (error) {
@@ -220,9 +224,9 @@ function run(seed: string): { readonly cluster: ChangingCluster; readonly change
   }
 }
 
-describe('members that change under faults', () => {
+describe('membership changes under faults', () => {
   test(
-    'M1 to M10: every seed keeps the invariants, and what lives goes on',
+    'M1 to M10: every seed keeps the invariants, and the surviving nodes make progress',
     { timeout: 120_000 + 1_000 * SEEDS },
     () => {
       const met = { changes: 0, entered: 0, installed: 0, lost: 0 };
@@ -235,7 +239,7 @@ describe('members that change under faults', () => {
       }
       // The faults must not have stopped everything.
       expect(met.changes).toBeGreaterThan(0);
-      // A few seeds need not meet the rarer events.
+      // A run of few seeds may not hit the rarer events.
       if (SEEDS < 40) return;
       for (const count of Object.values(met)) expect(count).toBeGreaterThan(SEEDS / 20);
     },

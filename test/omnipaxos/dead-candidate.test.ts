@@ -33,13 +33,13 @@ function deadCandidate(seed: string) {
 }
 
 describe.each([1, 2, 3, 4, 5])('a candidate died after one promise (seed %i)', (seed) => {
-  test('the server that gave it is in step with a leader again, and its proposals are decided', () => {
+  test('the server that promised catches up with a leader again, and its proposals are decided', () => {
     const { cluster, victim } = deadCandidate(`dead candidate/${seed}`);
     expect(victim.omniPaxos.status().phase).toBe('accept');
     cluster.decide(victim.pid, ['from the victim'], { withinMs: ELECTION_TIMEOUT_MS });
   });
 
-  test('so is the candidate when it comes back, and then no leader changes any more', () => {
+  test('the candidate catches up when it restarts, and the leader then stays', () => {
     const { cluster, candidate } = deadCandidate(`dead candidate returns/${seed}`);
     cluster.restart(candidate.pid);
     cluster.runFor(6 * ELECTION_TIMEOUT_MS);

@@ -1,6 +1,6 @@
 /**
- * E8 in a cluster: the lead moves within a few link latencies, nothing that was decided is lost, and
- * whatever is lost or dies on the way costs no more than an ordinary election.
+ * E8 in a cluster: leadership moves within a few link latencies, no decided entry is lost, and a
+ * lost message or dead node costs no more than an ordinary election.
  */
 
 import { describe, expect, test } from 'vitest';
@@ -9,7 +9,7 @@ import { Cluster, ELECTION_TIMEOUT_MS } from '../support/cluster.js';
 import { numbered, settledCluster } from '../support/scenarios.js';
 import { sweep } from '../support/sweep.js';
 
-/** E4: what a leader's crash may cost. */
+/** E4: the longest outage that a leader's crash may cause. */
 const ELECTION_BUDGET_MS = 4 * ELECTION_TIMEOUT_MS;
 const STEPS = ['handOver', 'prepare', 'promise', 'acceptSync', 'accepted'] as const;
 
@@ -39,7 +39,7 @@ describe('E8: the pause of a hand-over', () => {
   const LATENCY_MS = 2;
   const FLUSH_MS = 5;
 
-  /** Proposes at every node each millisecond; gives the longest time without a decision. */
+  /** Proposes at every node each millisecond, and returns the longest time without a decision. */
   function longestGapMs(cluster: Cluster, forMs: number, during: () => void): number {
     const from = cluster.decidedAtMs.length;
     const beganMs = cluster.nowMs;
@@ -53,7 +53,7 @@ describe('E8: the pause of a hand-over', () => {
   }
 
   test.each([3, 5])(
-    'is one fdatasync and a round trip after the flush under way, with %i nodes under load',
+    'is one fdatasync and a round trip after the flush in progress, with %i nodes under load',
     (nodes) => {
       const exactly = (ms: number) => ({ min: ms * 1_000, max: ms * 1_000 });
       const cluster = new Cluster({
@@ -70,7 +70,8 @@ describe('E8: the pause of a hand-over', () => {
         const quietMs = longestGapMs(cluster, 100 + i, () => undefined);
         const movedMs = longestGapMs(cluster, 100, () => handOver(cluster, leader.pid, target.pid));
         expect(cluster.leader()).toBe(target);
-        // And what the flush takes that was under way when the Prepare came (group commit).
+        // The bound includes the flush that was in progress when the Prepare arrived (group
+        // commit).
         expect(movedMs).toBeLessThanOrEqual(quietMs + 2 * FLUSH_MS + 2 * LATENCY_MS + 1);
         cluster.runFor(2 * ELECTION_TIMEOUT_MS);
       }
@@ -79,7 +80,7 @@ describe('E8: the pause of a hand-over', () => {
 });
 
 describe.each([1, 2, 3, 4, 5])('E8: a hand-over (seed %i)', (seed) => {
-  test('makes the follower lead within a few latencies and flushes, and no leader changes after it', () => {
+  test('makes the follower lead within a few latencies and flushes, and that leader then stays', () => {
     const { cluster, leader, target } = settled(`hand-over/${seed}`);
     cluster.append(leader.pid, ...numbered('pending', 20));
     const begunMs = cluster.nowMs;
@@ -97,7 +98,7 @@ describe.each([1, 2, 3, 4, 5])('E8: a hand-over (seed %i)', (seed) => {
     expect(cluster.leaderChanges).toHaveLength(changes);
   });
 
-  test.each(STEPS)('costs at most an election where every %s of it is lost', (kind) => {
+  test.each(STEPS)('costs at most one election if every %s is lost', (kind) => {
     const { cluster, leader, target } = settled(`lost ${kind}/${seed}`);
     const isOfIt = (body: MessageBody<string>) => body.kind === kind;
     cluster.network.drops = ({ body }) => isOfIt(body);
@@ -108,7 +109,7 @@ describe.each([1, 2, 3, 4, 5])('E8: a hand-over (seed %i)', (seed) => {
     everyoneDecides(cluster);
   });
 
-  test.each(STEPS)('costs at most an election where its target dies at the first %s', (kind) => {
+  test.each(STEPS)('costs at most one election if its target dies at the first %s', (kind) => {
     const { cluster, leader, target } = settled(`dies at ${kind}/${seed}`);
     let isReached = false;
     cluster.network.drops = ({ body }) => {
@@ -125,7 +126,7 @@ describe.each([1, 2, 3, 4, 5])('E8: a hand-over (seed %i)', (seed) => {
     everyoneDecides(cluster);
   });
 
-  test('to a server that has just been paused leaves the leader where it was', () => {
+  test('to a server that has just been paused leaves the old leader in place', () => {
     const { cluster, leader, target } = settled(`paused/${seed}`);
     const changes = cluster.leaderChanges.length;
     target.pause();
@@ -139,7 +140,7 @@ describe.each([1, 2, 3, 4, 5])('E8: a hand-over (seed %i)', (seed) => {
     everyoneDecides(cluster);
   });
 
-  test('after another under load: nothing is decided twice, and what is decided stays', () => {
+  test('can be repeated under load: nothing is decided twice, and decided entries stay', () => {
     const { cluster } = settled(`again and again/${seed}`, 5);
     const taken: string[] = [];
     for (let i = 0; i < 40; i++) {
@@ -157,7 +158,7 @@ describe.each([1, 2, 3, 4, 5])('E8: a hand-over (seed %i)', (seed) => {
     expect(cluster.decided.slice(0, decidedBefore.length)).toEqual(decidedBefore);
     const decided = cluster.decided.filter((entry) => taken.includes(entry));
     expect(new Set(decided).size).toBe(decided.length);
-    // The bare core repeats nothing (H12); of what a leader took, hardly anything is lost.
+    // The bare core never repeats a proposal (H12), yet few of those that a leader took are lost.
     expect(decided.length).toBeGreaterThan(taken.length / 2);
     expect(cluster.leaderChanges.length).toBeGreaterThan(5);
   });

@@ -1,5 +1,6 @@
 /**
- * Whoever ends a configuration leads the next one before anybody else knows of it (M13), and is lost in that moment.
+ * The leader that ends a configuration leads the next one before any other server knows of it
+ * (M13). These tests lose the leader at that moment.
  */
 
 import { expect, test } from 'vitest';
@@ -10,14 +11,14 @@ import { StepNode } from '../support/step-node.js';
 const ELECTED_TICKS = 150;
 const PATIENCE_TICKS = 3_000;
 
-/** Servers that get all messages at once, but for those that are held back. */
+/** Servers that receive all messages at once, except those that the test holds back. */
 class Servers {
   readonly all = new Map<number, StepNode>();
   arrives: (message: Message<string>) => boolean = () => true;
 
   add(pid: number, peers: readonly number[], isJoining = false): void {
     const protocol = { stopSigns: textStopSigns, isJoining };
-    // A few entries are more than a message may hold.
+    // The entries are so large that a few of them exceed one message.
     this.all.set(pid, new StepNode({ pid, peers, sizeOf: () => 300_000, protocol }));
   }
 
@@ -45,7 +46,7 @@ class Servers {
 }
 
 test.each(['for ever', 'with what it had not flushed'] as const)(
-  'a leader that ends a configuration and is lost %s leaves nobody behind who can neither vote nor run (X1, M10)',
+  'a leader that ends a configuration and is lost %s leaves no server unable to both vote and stand for election (X1, M10)',
   (how) => {
     const servers = new Servers();
     for (const pid of [1, 2, 3])
@@ -64,7 +65,8 @@ test.each(['for ever', 'with what it had not flushed'] as const)(
       servers.tick(2);
     }
     servers.tick(ELECTED_TICKS);
-    // The voter gets the stop sign, but no word of what became of it; the late one a part of the log before it.
+    // `voter` receives the stop sign but not its decision. `late` receives only part of the log
+    // before it.
     let chunkCount = 0;
     servers.arrives = ({ from, to, body, configurationId }) => {
       if (to === 4 || from === 4) return false;

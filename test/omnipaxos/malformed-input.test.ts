@@ -1,6 +1,6 @@
 /**
- * What an instance is given by a program or a network that is wrong: taken, or refused by name and
- * without a change (Z9). It never ends the instance.
+ * Faulty input from a program or the network is either accepted, or rejected with a named error and
+ * no change of state (Z9). It never stops the instance.
  */
 
 import { inspect } from 'node:util';
@@ -56,7 +56,7 @@ const OPTIONAL = ['progress', 'accepted'];
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The message with each field in turn, at any depth, replaced by each piece of nonsense. */
+/** Yields the message with each field in turn, at any depth, replaced by each invalid value. */
 function* mutantsOf(fields: Fields): Generator<Fields> {
   for (const [name, value] of Object.entries(fields)) {
     for (const nonsense of NONSENSE) {
@@ -95,7 +95,7 @@ describe.each([
   ['follower', follower],
   ['leader', leader],
 ])('a %s', (_role, makeNode) => {
-  it.each(MESSAGES)('Z9: refuses a malformed $body.kind and is as it was', (message) => {
+  it.each(MESSAGES)('Z9: rejects a malformed $body.kind without changing its state', (message) => {
     const node = makeNode();
     node.allSent();
     const before = { status: node.omniPaxos.status(), log: node.omniPaxos.readEntries(0) };
@@ -107,7 +107,7 @@ describe.each([
     expect(give(node.tick(), message)).toBeUndefined();
   });
 
-  it('outlives whatever a network hands over', () => {
+  it('survives any input from the network', () => {
     const node = makeNode();
     const envelope = fc.record({
       configurationId: fc.constant(1),
@@ -128,18 +128,18 @@ describe.each([
   });
 });
 
-describe('the form of a message', () => {
-  it('is right for all that the wire can carry', () => {
+describe('message validation', () => {
+  it('accepts everything that the wire can carry', () => {
     fc.assert(
       fc.property(peerMessage, (message) => {
-        // No ballot is of a later configuration than the message (E1).
+        // A message must not contain a ballot of a later configuration than its own (E1).
         const later = { ...message, configurationId: Number.MAX_SAFE_INTEGER };
         expect(malformedField(later, () => undefined)).toBeUndefined();
       }),
     );
   });
 
-  it('is named by the first field that is wrong', () => {
+  it('names the first invalid field', () => {
     const message = { configurationId: 1, from: 1, to: 2, body: { kind: 'zzz' } };
     expect(() => follower().omniPaxos.handleIncoming(message as never)).toThrow('body.kind');
     const body = { kind: 'decide', ballot: ballot(1, 1, 2), decidedIdx: 1 };
@@ -148,7 +148,7 @@ describe('the form of a message', () => {
     });
   });
 
-  it('is wrong where an entry cannot be stored, and none of the others is', () => {
+  it('rejects a message with an entry that cannot be stored, and stores none of the others', () => {
     const sizeOf = (entry: string): number => {
       if (entry === 'bad') throw new OmnikvError('OMNIKV_INVALID_ENTRY', 'bad');
       return entry.length;
@@ -166,7 +166,7 @@ describe('the form of a message', () => {
   });
 });
 
-describe('nonsense from the owner', () => {
+describe('invalid input from the owner', () => {
   test.each<[string, (node: StepNode['omniPaxos']) => unknown]>([
     ['appendAll of nothing', (node) => node.appendAll(undefined as never)],
     ['appendAll of a string', (node) => node.appendAll('ab' as never)],
@@ -174,13 +174,13 @@ describe('nonsense from the owner', () => {
     ['durable of a negative position', (node) => node.durable(-1)],
     ['durable of what was never submitted', (node) => node.durable(1_000_000)],
     ['durable of nothing', (node) => node.durable(undefined as never)],
-  ])('%s is refused, and the instance goes on', (_name, input) => {
+  ])('%s is rejected, and the instance keeps running', (_name, input) => {
     const node = leader();
     expect(() => input(node.omniPaxos)).toThrow(refusal);
     expect(node.append('b').log).toEqual(['a', 'b']);
   });
 
-  test('who can be no peer is ignored', () => {
+  test('a pid that cannot be a peer is ignored', () => {
     const node = leader();
     node.allSent();
     for (const pid of [2, 0, -1, Number.NaN, undefined as never]) {
@@ -191,7 +191,7 @@ describe('nonsense from the owner', () => {
     expect(node.allSent()).toEqual([]);
   });
 
-  test('a range that is none reads as undefined', () => {
+  test('an invalid range reads as undefined', () => {
     const { omniPaxos } = leader();
     for (const idx of [-1, 0.5, Number.NaN, 99, '0' as never]) {
       expect(omniPaxos.read(idx)).toBeUndefined();

@@ -64,7 +64,7 @@ describe('OmniPaxos', () => {
     expect(leader?.takeReadyReads()).toEqual([{ kind: 'ready', id: 7, readIdx: 1 }]);
   });
 
-  it('events that are not taken are bounded, and the newest of each kind survives', () => {
+  it('the queue of unread events is bounded, and keeps the newest of each kind', () => {
     const { servers, run } = makeCluster([1, 2, 3]);
     run(100);
     const follower = [...servers.values()].find((server) => server.status().role === 'follower')!;

@@ -16,7 +16,7 @@ import {
 } from '../support/scenarios.js';
 import { sweep } from '../support/sweep.js';
 
-/** More of them: `OMNIKV_SEEDS=10000`. */
+/** To run more phases: `OMNIKV_SEEDS=10000`. */
 const PHASES = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 10, whole: 300 }));
 const TIMEOUT = { timeout: 60_000 + 100 * PHASES };
 
@@ -64,15 +64,19 @@ test('constrained: the only node with a quorum has an outdated log', TIMEOUT, ()
   expect(max).toBeLessThanOrEqual(5);
 });
 
-test('leader crash: replaced within three timeouts and one for the phase', TIMEOUT, () => {
-  const { max } = overPhases('leader crash', (seed) => {
-    const { cluster, leader } = settledCluster({ seed, nodes: 5 });
-    const follower = cluster.prng.split('client').pick(cluster.followersOf(leader)).pid;
-    cluster.crash(leader.pid);
-    return measureRecovery(cluster, () => cluster.leader()?.pid ?? follower);
-  });
-  expect(max).toBeLessThanOrEqual(4);
-});
+test(
+  "leader crash: the leader is replaced within three timeouts, plus one for the round's phase",
+  TIMEOUT,
+  () => {
+    const { max } = overPhases('leader crash', (seed) => {
+      const { cluster, leader } = settledCluster({ seed, nodes: 5 });
+      const follower = cluster.prng.split('client').pick(cluster.followersOf(leader)).pid;
+      cluster.crash(leader.pid);
+      return measureRecovery(cluster, () => cluster.leader()?.pid ?? follower);
+    });
+    expect(max).toBeLessThanOrEqual(4);
+  },
+);
 
 describe('patterns that must not change the leader', () => {
   test('chained: the leader loses one link; writes never stop', TIMEOUT, () => {
@@ -88,7 +92,7 @@ describe('patterns that must not change the leader', () => {
         expect(cluster.decided.at(-1), seed).toBe(`write-${write}`);
         cluster.runFor(ELECTION_TIMEOUT_MS - 30);
       }
-      // H18 begins here: the follower that was cut off learns from its neighbour.
+      // The follower that was cut off learns from its neighbour (H18).
       cluster.runFor(4 * ELECTION_TIMEOUT_MS);
       expect(lost.decided, seed).toEqual(cluster.decided);
       expect(cluster.leaderChanges, seed).toHaveLength(changes);

@@ -38,7 +38,7 @@ const NAMES = Object.keys(PATTERNS) as PatternName[];
 interface Outcome {
   readonly name: PatternName;
   readonly nodes: number;
-  /** Undefined where no node reaches a quorum. */
+  /** Undefined if no node reaches a quorum. */
   readonly recovery: Recovery | undefined;
 }
 
@@ -81,7 +81,7 @@ function run(seed: string, name: PatternName, nodes: number): Outcome {
   return { name, nodes, recovery };
 }
 
-/** No node reaches a quorum: nothing new, until the links are back. */
+/** While no node reaches a quorum, nothing new may be decided. */
 function expectStandstill(cluster: Cluster): void {
   const known = cluster.decided.length;
   for (let i = 0; i < 5; i++) {
@@ -102,21 +102,26 @@ function checkBudget(outcomes: readonly Outcome[]): void {
   expect(max).toBeLessThanOrEqual(5);
 }
 
-test('every pattern keeps the budget at every size', { timeout: 60_000 + 100 * SEEDS }, () => {
-  const outcomes = Array.from({ length: SEEDS }, (_, i) => {
-    const seed = FIRST_SEED + i;
-    const nodes = SIZES[Math.floor(seed / NAMES.length) % SIZES.length]!;
-    return { seed, ...run(`pattern/${seed}`, NAMES[seed % NAMES.length]!, nodes) };
-  });
-  for (const name of NAMES) {
-    for (const nodes of SIZES) {
-      checkBudget(outcomes.filter((each) => each.name === name && each.nodes === nodes));
+test(
+  'every partition pattern recovers within the time budget at every cluster size',
+  { timeout: 60_000 + 100 * SEEDS },
+  () => {
+    const outcomes = Array.from({ length: SEEDS }, (_, i) => {
+      const seed = FIRST_SEED + i;
+      const nodes = SIZES[Math.floor(seed / NAMES.length) % SIZES.length]!;
+      return { seed, ...run(`pattern/${seed}`, NAMES[seed % NAMES.length]!, nodes) };
+    });
+    for (const name of NAMES) {
+      for (const nodes of SIZES) {
+        checkBudget(outcomes.filter((each) => each.name === name && each.nodes === nodes));
+      }
     }
-  }
-  for (const { seed, name, nodes, recovery } of outcomes) {
-    // In a chain of five two nodes that cannot hear each other may both reach a quorum, and run.
-    const settledIn = name === 'chain' && nodes === 5 ? 2 : 0;
-    expect(recovery?.lastLeaderChangeTimeouts ?? 0, `${seed}`).toBeLessThanOrEqual(settledIn);
-  }
-  expect(outcomes.some(({ recovery }) => recovery === undefined)).toBe(true);
-});
+    for (const { seed, name, nodes, recovery } of outcomes) {
+      // In a chain of five, two nodes that cannot hear each other may both reach a quorum and stand
+      // for election.
+      const settledIn = name === 'chain' && nodes === 5 ? 2 : 0;
+      expect(recovery?.lastLeaderChangeTimeouts ?? 0, `${seed}`).toBeLessThanOrEqual(settledIn);
+    }
+    expect(outcomes.some(({ recovery }) => recovery === undefined)).toBe(true);
+  },
+);

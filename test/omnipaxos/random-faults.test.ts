@@ -11,7 +11,7 @@ import { numbered } from '../support/scenarios.js';
 import { sweep } from '../support/sweep.js';
 import type { Prng } from '../../src/core/simulator/base/prng.js';
 
-/** More of them: `OMNIKV_SEEDS=10000 OMNIKV_FIRST_SEED=100`. */
+/** To run more seeds: `OMNIKV_SEEDS=10000 OMNIKV_FIRST_SEED=100`. */
 const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 12, whole: 100 }));
 const FIRST_SEED = Number(process.env.OMNIKV_FIRST_SEED ?? 0);
 const FAULTY_MS = 12_000;
@@ -123,7 +123,7 @@ class Chaos {
     leader.input(() => leader.omniPaxos.handOver(prng.pick(this.#cluster.pids)));
   }
 
-  /** Some logs keep nothing below it, so that whoever lags needs the snapshot. */
+  /** Some logs keep nothing below the snapshot, so that a lagging node needs the snapshot. */
   #snapshot(): void {
     const prng = this.#prng.split(`snapshot at ${this.#cluster.nowMs}`);
     if (!prng.chance(0.1)) return;
@@ -179,7 +179,7 @@ class Chaos {
   }
 }
 
-/** As an owner does (H12): again and again, here every election timeout. */
+/** Repeats the proposal as an owner must (H12), here once per election timeout. */
 function proposeUntilDecided(cluster: Cluster, pid: number): void {
   for (let attempt = 1; attempt <= 10; attempt++) {
     const entry = `node ${pid}, attempt ${attempt}`;
@@ -223,7 +223,7 @@ describe('random faults', () => {
     },
   );
 
-  test('N9, L6: 45 MB behind, a follower catches up in a second over links that reorder', () => {
+  test('N9, L6: a follower that is 45 MB behind catches up in a second over links that reorder', () => {
     const cluster = new Cluster({
       seed: 'catching up',
       nodes: 3,

@@ -66,7 +66,7 @@ function follower(cluster: ChangingCluster): ClusterNode {
 }
 
 describe('a cluster changes its members', () => {
-  test('from one to three to five, and back to one that was not there at first', () => {
+  test('from one to three to five, and back to a single node that joined later', () => {
     const cluster = settledCluster('growing', 1);
     for (const members of [[1, 2, 3], [1, 2, 3, 4, 5], [3, 4, 5], [5]]) {
       while (cluster.nodes.size < Math.max(...members)) cluster.join();
@@ -78,7 +78,7 @@ describe('a cluster changes its members', () => {
     expect(cluster.leader?.decided).toEqual(cluster.invariants.decided);
   });
 
-  test('a lost disk is replaced by a new node, which may not have the old id', () => {
+  test('a lost disk is replaced by a new node, which must not reuse the old id', () => {
     const cluster = settledCluster('replacing', 3);
     const lost = follower(cluster);
     cluster.lose(lost);
@@ -109,10 +109,10 @@ describe('a cluster changes its members', () => {
     }
   });
 
-  test('M11: where the leader goes, one server takes its place, without a contest', () => {
+  test('M11: if the leader is removed, one server succeeds it without a contested election', () => {
     for (let seed = 0; seed < 20; seed++) {
       const cluster = settledCluster(`heir/${seed}`, 5);
-      // Some are much slower than others to learn that they may run.
+      // Some servers are much slower than others to learn that they may stand for election.
       cluster.flushUs = { min: 100, max: 20_000 };
       const old = cluster.leader!;
       const { pid } = cluster.join();
@@ -126,7 +126,7 @@ describe('a cluster changes its members', () => {
     }
   });
 
-  test('nobody is sent again what it had before the change: those who wait for it would wait longer', () => {
+  test('no server is resent entries from before the change, which would delay the change', () => {
     const cluster = settledCluster('learned', 3);
     for (let i = 0; i < 3; i++) {
       const old = cluster.leader!;
@@ -147,7 +147,7 @@ describe('a cluster changes its members', () => {
     }
   });
 
-  test('a power cut of all nodes in the middle of a change: they agree on what became of it', () => {
+  test('after a power cut of all nodes during a change, they agree on its outcome', () => {
     for (let seed = 0; seed < 20; seed++) {
       const cluster = settledCluster(`power/${seed}`, 3);
       cluster.join();
@@ -166,7 +166,7 @@ describe('a cluster changes its members', () => {
   });
 });
 
-describe('a stop sign that does not reach everyone', () => {
+describe('a stop sign that does not reach every member', () => {
   test('T28: a member with entries that were never chosen gets the log of the others, and the stop sign', () => {
     const cluster = settledCluster('junk', 3);
     const old = cluster.leader!;
@@ -219,7 +219,7 @@ describe('a stop sign that does not reach everyone', () => {
     expect(cluster.invariants.decided.at(-1)).toMatch(/^entry/);
   });
 
-  test('T10: stands in every log with what was given to it, and the same instances go on', () => {
+  test('T10: appears in every log as it was proposed, and the same instances continue', () => {
     const cluster = settledCluster('metadata', 5);
     const { omniPaxos } = cluster.leader!;
     cluster.leader!.input(() => omniPaxos.reconfigure({ members: [1, 2, 3], metadata: '\u00ff' }));
@@ -232,7 +232,7 @@ describe('a stop sign that does not reach everyone', () => {
     expect(cluster.invariants.decided.at(-1)).toMatch(/^entry/);
   });
 
-  test('T16: a follower that missed it gets it if it leads next', () => {
+  test('T16: reaches a follower that missed it if that follower leads next', () => {
     const cluster = settledCluster('ignorant', 3);
     const leader = cluster.leader!;
     const ignorant = follower(cluster);
@@ -250,7 +250,7 @@ describe('a stop sign that does not reach everyone', () => {
     cluster.runUntil('it has entered', () => hasEntered(cluster, configurationId));
   });
 
-  test('T17: undecided, it is sent again once the links are back', () => {
+  test('T17: is resent once the links are back if it was undecided', () => {
     const cluster = settledCluster('again', 3);
     const leader = cluster.leader!;
     const others = cluster.living.filter((node) => node !== leader);
@@ -263,7 +263,7 @@ describe('a stop sign that does not reach everyone', () => {
     cluster.runUntil('all have entered', () => hasEntered(cluster, 2));
   });
 
-  test('T18: decided elsewhere, it reaches a member that was cut off', () => {
+  test('T18: reaches a member that was cut off if it was decided elsewhere', () => {
     const cluster = settledCluster('cut off', 3);
     const far = follower(cluster);
     for (const pid of cluster.nodes.keys()) cluster.network.cut(pid, far.pid);

@@ -1,5 +1,5 @@
 /**
- * A node whose links carry little, as over a bad line: what takes long is not lost, and must not be sent again.
+ * A node with low-bandwidth links: a message that takes long is not lost, and must not be resent.
  */
 
 import { describe, expect, test } from 'vitest';
@@ -26,7 +26,7 @@ const CASES = [300, 1_000, 3_000].flatMap((kilobytesPerSecond) =>
 );
 
 test.each(CASES)(
-  '$kilobytesPerSecond KB/s: ten megabytes take their time and no more, $when (L8, R10)',
+  '$kilobytesPerSecond KB/s: ten megabytes take no longer than the link needs, $when (L8, R10)',
   ({ kilobytesPerSecond, begin, end }) => {
     const cluster = new Cluster({ seed: 7, nodes: 3, entryBytes: ENTRY_BYTES });
     const leader = cluster.waitForLeader();
@@ -54,7 +54,7 @@ test.each(CASES)(
   },
 );
 
-test('X11: over a quick link the chunks of a transfer grow: small ones would never reach the end of a busy log', () => {
+test('X11: transfer chunks grow on a fast link, because small ones would never catch up with a busy log', () => {
   const cluster = new Cluster({ seed: 7, nodes: 3, entryBytes: ENTRY_BYTES });
   const leader = cluster.waitForLeader();
   const behind = cluster.followersOf(leader)[0]!.pid;
@@ -106,7 +106,7 @@ describe('with a round trip of 300 ms', () => {
     expect(cluster.leaderChanges).toHaveLength(1);
   });
 
-  test('E10: on a narrow link the window does not take its own queue for distance', () => {
+  test('E10: on a narrow link the window does not mistake its own queueing delay for latency', () => {
     const cluster = new Cluster({ seed: 7, nodes: 3, entryBytes: ENTRY_BYTES, link });
     // Each entry occupies the link for 10 ms, which is 1 MB/s.
     cluster.network.busyUs = ({ body }) => ('entries' in body ? body.entries.length * 10_000 : 0);

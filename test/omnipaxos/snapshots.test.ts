@@ -14,7 +14,7 @@ function clusterOf(seed: string, nodes = 3): { cluster: Cluster; leader: Cluster
   return { cluster, leader: cluster.waitForLeader() };
 }
 
-/** Every log that runs is trimmed whole. */
+/** Trims the whole log of every running node. */
 function trimAll(cluster: Cluster): void {
   for (const node of cluster.nodes) cluster.snapshots.take(node);
   const isTrimmed = ({ isRunning, omniPaxos }: ClusterNode) =>
@@ -23,7 +23,7 @@ function trimAll(cluster: Cluster): void {
 }
 
 describe('a follower behind a trimmed log', () => {
-  test('T24: reads go on behind each snapshot, and nowhere below', () => {
+  test('T24: entries after each snapshot are readable, and earlier ones are not', () => {
     const { cluster, leader } = clusterOf('twice');
     cluster.decide(leader.pid, numbered('entry', 100));
     cluster.waitForConvergence();
@@ -40,7 +40,7 @@ describe('a follower behind a trimmed log', () => {
     }
   });
 
-  test('T30: gets all of it in an idle cluster', () => {
+  test('T30: catches up completely in an idle cluster', () => {
     const { cluster, leader } = clusterOf('idle');
     const follower = cluster.followersOf(leader)[0]!;
     cluster.crash(follower.pid);
@@ -53,7 +53,7 @@ describe('a follower behind a trimmed log', () => {
     expect(cluster.snapshots.installedCount).toBe(1);
   });
 
-  test('T27: with entries of its own that were never chosen has the whole log of the others', () => {
+  test('T27: replaces its own unchosen entries with the log of the others', () => {
     const { cluster, leader } = clusterOf('junk');
     cluster.decide(leader.pid, ['a', 'b', 'c']);
     cluster.waitForConvergence();
@@ -72,7 +72,7 @@ describe('a follower behind a trimmed log', () => {
     expect(cluster.decided).toHaveLength(12);
   });
 
-  test('T31: with a snapshot of its own goes on behind that', () => {
+  test('T31: continues after its own snapshot without fetching another', () => {
     const { cluster, leader } = clusterOf('own snapshot');
     const follower = cluster.followersOf(leader)[0]!;
     cluster.decide(leader.pid, ['a', 'b', 'c']);
@@ -88,7 +88,7 @@ describe('a follower behind a trimmed log', () => {
     expect(cluster.snapshots.installedCount).toBe(0);
   });
 
-  test('gets it from a neighbour if it does not reach the leader', () => {
+  test('gets the snapshot from a neighbour if it cannot reach the leader', () => {
     const { cluster, leader } = clusterOf('neighbour');
     const [far, between] = cluster.followersOf(leader);
     cluster.isolate(far!.pid);
@@ -107,7 +107,7 @@ function trimAllBut(cluster: Cluster, far: ClusterNode): void {
 }
 
 describe('trimmed logs', () => {
-  test('who must lead, for all reach it alone, gets the snapshot first', () => {
+  test('the only server that reaches a quorum fetches the snapshot before it leads', () => {
     const { cluster, leader } = clusterOf('hub', 5);
     const hub = cluster.followersOf(leader)[0]!;
     cluster.isolate(hub.pid);
@@ -122,7 +122,7 @@ describe('trimmed logs', () => {
     expect(hub.decided).toEqual(cluster.decided);
   });
 
-  test('all nodes restart behind their first trim, and go on', () => {
+  test('all nodes restart after their first trim, and continue', () => {
     const { cluster, leader } = clusterOf('restart');
     cluster.decide(leader.pid, numbered('entry', 20));
     cluster.waitForConvergence();

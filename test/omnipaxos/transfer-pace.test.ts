@@ -20,11 +20,14 @@ it.each([
   [10, MAX_TRANSFER_BYTES],
   [20, MAX_TRANSFER_BYTES / 2],
   [1_000, MIN_TRANSFER_BYTES],
-])('a chunk that took %i ticks is followed by one that holds up no heartbeat', (ticks, bytes) => {
-  expect(afterLargest(ticks).maxBytes(2, 100)).toBe(bytes);
-});
+])(
+  'a chunk that took %i ticks is followed by one small enough not to delay a heartbeat',
+  (ticks, bytes) => {
+    expect(afterLargest(ticks).maxBytes(2, 100)).toBe(bytes);
+  },
+);
 
-it('they begin small for another server, after a loss, and after one that was not full', () => {
+it('chunks start small for a new server, after a loss, and after a chunk that was not full', () => {
   expect(afterLargest(0).maxBytes(3, 100)).toBe(MIN_TRANSFER_BYTES);
   expect(afterLargest(0).maxBytes(2, 50)).toBe(MIN_TRANSFER_BYTES);
   expect(afterLargest(0, false).maxBytes(2, 100)).toBe(MIN_TRANSFER_BYTES);
@@ -41,7 +44,7 @@ function settled(roundTripTicks: number, bytesPerTick: number): number {
   return pace.maxBytes(2, 20);
 }
 
-it('they grow to the maximum on a long link, but by only the target time on a narrow one (E10)', () => {
+it('chunks grow to the maximum on a long link, but only by the target time on a narrow one (E10)', () => {
   expect(settled(30, 1_000_000)).toBe(MAX_TRANSFER_BYTES);
   expect(settled(30, 10_000)).toBeLessThan(MIN_TRANSFER_BYTES + 12 * 10_000);
 });

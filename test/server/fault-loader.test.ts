@@ -44,7 +44,7 @@ beforeEach(() => {
 });
 
 describe('the faults of a node (N11)', () => {
-  it('come with the time that is left of them', () => {
+  it('carry their remaining duration', () => {
     file = {
       faults: [
         { from: 1, to: 2, fault: CUT, expiresAtEpochMs: 1_500 },
@@ -61,12 +61,12 @@ describe('the faults of a node (N11)', () => {
     ]);
   });
 
-  it('stay as they are where the file cannot be read', () => {
+  it('stay unchanged if the file cannot be read', () => {
     loader.reload();
     expect(set).toEqual([]);
   });
 
-  it('a reset is obeyed once, and one from before the start never', () => {
+  it("a reset is applied once, and never if it predates the node's start", () => {
     file = { faults: [], resets: [{ from: 1, to: 2, count: 3 }] };
     loader.reload();
     expect(resets).toEqual([]);

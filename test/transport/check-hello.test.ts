@@ -47,7 +47,7 @@ const rows: readonly [string, Hello, Partial<Host>, string][] = [
   ['a peer at a full house', hello(2, 1), { isFull: true }, 'accepted'],
 ];
 
-describe('who may connect', () => {
+describe('the hello check', () => {
   it.each(rows)('N6: %s', (_, said, changes, expected) => {
     const result = checkHello(said, { ...host, ...changes });
     expect(result.kind === 'accepted' ? result.kind : result.reason).toBe(expected);

@@ -1,6 +1,6 @@
 /**
- * The client's end: what it learns when it opens, which error says what, and whether anything can
- * have been sent (C4).
+ * The client's end of a connection: what it learns on opening, what each error means, and whether
+ * anything can have been sent (C4).
  */
 
 import { createServer } from 'node:net';
@@ -32,7 +32,7 @@ interface Observed {
   drains: number;
 }
 
-/** Patient, so that a busy machine is not taken for a silent server. */
+/** The timeout is long, so that a busy machine is not mistaken for a silent server. */
 function connect(pid: number, clusterId = CLUSTER, handshakeTimeoutMs = 60_000): Observed {
   const replies: ServerReply[] = [];
   const ends: { error: OmnikvError; wasOpen: boolean }[] = [];
@@ -64,7 +64,7 @@ async function endOf(observed: Observed): Promise<string> {
 }
 
 describe('opening', () => {
-  it('tells which node it is, the floor of one-shots and the leader', async () => {
+  it("reports the node's id, the floor of idempotency keys and the leader", async () => {
     await world.node(1, [2]).server.listen();
     const client = connect(1);
     await until(() => client.server !== undefined, 'it opens');
@@ -72,18 +72,18 @@ describe('opening', () => {
     client.connection.close();
   });
 
-  it('C4: says that nothing was sent where nobody is there', async () => {
+  it('C4: reports that nothing was sent if no server listens', async () => {
     const client = connect(1);
     expect(client.ends).toEqual([]);
     expect(await endOf(client)).toBe('OMNIKV_UNREACHABLE never open');
   });
 
-  it('N6: names another cluster as what it is', async () => {
+  it('N6: reports a node of another cluster as such', async () => {
     await world.node(1, [2]).server.listen();
     expect(await endOf(connect(1, OTHER_CLUSTER))).toBe('OMNIKV_WRONG_CLUSTER never open');
   });
 
-  it('S1: names a node that is stopping', async () => {
+  it('S1: reports a node that is stopping', async () => {
     const node = world.node(1, [2]);
     await node.server.listen();
     node.server.stopAccepting();
@@ -150,7 +150,7 @@ describe('opening', () => {
     server.close();
   });
 
-  it('N2: a path that is too long is refused at once', () => {
+  it('N2: rejects a path that is too long at once', () => {
     const path = `/${'x'.repeat(107)}`;
     const handlers = {
       opened: () => undefined,
@@ -180,7 +180,7 @@ describe('an open connection', () => {
     return [client, node];
   }
 
-  it('carries requests there and answers back', async () => {
+  it('carries requests and their responses', async () => {
     const [client, node] = await opened();
     const gateway = node.clients[0];
     gateway?.setHandlers({
@@ -199,13 +199,13 @@ describe('an open connection', () => {
     expect(client.ends).toEqual([]);
   });
 
-  it('C4: says that it was open where it breaks', async () => {
+  it('C4: reports that it had been open when it breaks', async () => {
     const [client, node] = await opened();
     await node.server.close();
     expect(await endOf(client)).toBe('OMNIKV_UNREACHABLE open');
   });
 
-  it('N5: ends with a protocol error where an answer cannot be decoded', async () => {
+  it('N5: closes with a protocol error if a response cannot be decoded', async () => {
     const accepted = encodeHelloReply({
       kind: 'accepted',
       version: PROTOCOL_VERSIONS.highest,
@@ -225,7 +225,7 @@ describe('an open connection', () => {
     server.close();
   });
 
-  it('R1: asks to wait while much is waiting, and tells when there is room again', async () => {
+  it('R1: signals back-pressure while much is queued, and reports when it has drained', async () => {
     const [client, node] = await opened();
     let received = 0;
     node.clients[0]?.setHandlers({ onRequest: () => received++, onClose: () => undefined });

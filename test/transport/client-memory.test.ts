@@ -1,6 +1,6 @@
 /**
- * What clients may hold of a node's memory: answers that they do not read, requests that they do not
- * finish (R4, R9).
+ * How much of a node's memory clients may hold with unread responses and unfinished requests (R4,
+ * R9).
  */
 
 import { describe, expect, it } from 'vitest';
@@ -13,8 +13,8 @@ import { ManualScheduler } from '../support/manual-scheduler.js';
 
 const MiB = 1024 * 1024;
 
-describe('answers that nobody reads', () => {
-  it('R9: are refused from half of the bound on; at the bound the slowest client has to go', () => {
+describe('unread responses', () => {
+  it('R9: cause rejections from half of the limit, and at the limit the slowest client is dropped', () => {
     const readers = [3, 9, 5].map((unread) => ({
       unreadBytes: unread * MiB,
       isGone: false,
@@ -36,7 +36,7 @@ describe('answers that nobody reads', () => {
 });
 
 describe('large requests', () => {
-  it('R9: are received side by side up to the bound, the others in order as room is made', () => {
+  it('R9: are received concurrently up to the limit, and the rest in order as memory is freed', () => {
     const budget = new ReceiveBudget();
     const granted: string[] = [];
     const reserve = (name: string, parts: number) =>
@@ -47,7 +47,7 @@ describe('large requests', () => {
     expect([large, gone, small].some(({ isGranted }) => isGranted)).toBe(false);
     budget.release(gone);
     budget.release(first[0]!);
-    // It waits for all of the budget, and nobody overtakes it.
+    // The large request waits for the whole budget, and no later one overtakes it.
     expect(granted).toEqual([]);
     budget.release(first[1]!);
     expect(granted).toEqual(['large']);
@@ -71,7 +71,7 @@ describe('a stall timer', () => {
     return { scheduler, state, timer };
   }
 
-  it('R4: lasts as long as something moves, and ends when nothing does', () => {
+  it('R4: expires only when there is no progress', () => {
     const { scheduler, state, timer } = setUp();
     timer.begin();
     for (let moved = 1; moved <= 5; moved++) {
@@ -85,7 +85,7 @@ describe('a stall timer', () => {
     expect(state.stalls).toBe(1);
   });
 
-  it('R4: counts what came while the process itself was stopped', () => {
+  it('R4: counts data that arrived while the process itself was paused', () => {
     const { scheduler, state, timer } = setUp();
     timer.begin();
     scheduler.advance(60_000);

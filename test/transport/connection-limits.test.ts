@@ -1,6 +1,4 @@
-/**
- * How many connections a node takes, by what `ulimit -n` allows it (R9).
- */
+/** How many connections a node accepts, depending on `ulimit -n` (R9). */
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -14,7 +12,7 @@ import {
 import { connectionLimits } from '../../src/core/transport/connection-limits.js';
 
 describe('the limits of connections', () => {
-  it('R9: leave the node its own files, and its clients most of the others', () => {
+  it("R9: reserve descriptors for the node's own files, and give clients most of the rest", () => {
     const limits = fc.integer({ min: MIN_OPEN_FILES, max: 100_000 });
     fc.assert(
       fc.property(limits, fc.integer({ min: 0, max: 8 }), (limit, peerCount) => {
@@ -27,7 +25,7 @@ describe('the limits of connections', () => {
     );
   });
 
-  it('are as high as they can be where files do not count', () => {
+  it('are at their maximum if the open-file limit is high enough', () => {
     const most = { handshakes: MAX_PENDING_HANDSHAKES, clients: MAX_CLIENT_CONNECTIONS };
     expect(connectionLimits(Number.POSITIVE_INFINITY, 2)).toMatchObject(most);
     expect(connectionLimits(4_096, 8)).toMatchObject(most);

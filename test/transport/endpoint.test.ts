@@ -75,7 +75,7 @@ describe('a cluster URL', () => {
     ['omnikv://a?credentials=f#secret', 'fragment'],
     ['omnikv://a?credentials=%secret', 'invalid escape'],
     ['omnikv://a?credentials=-----BEGIN PRIVATE KEY-----secret', 'path of a file'],
-  ])('%s is rejected without being repeated', (url, reason) => {
+  ])('%s is rejected without being echoed', (url, reason) => {
     expect(() => parseClusterUrl(url)).toThrow(reason);
     expect(() => parseClusterUrl(url)).not.toThrow('secret');
   });

@@ -9,10 +9,10 @@ import { ManualScheduler } from '../support/manual-scheduler.js';
 
 class Bench {
   readonly scheduler = new ManualScheduler();
-  /** `name@ms`. */
+  /** The delivered frames, as `name@ms`. */
   readonly out: string[] = [];
   readonly direction: FaultyDirection;
-  /** What the next draws give; then 0.5. */
+  /** The next random draws. Later ones return 0.5. */
   readonly draws: number[] = [];
 
   constructor(fault: Partial<LinkFault>) {
@@ -43,14 +43,14 @@ class Bench {
 }
 
 describe('a direction of a link', () => {
-  it('that is cut swallows everything, in silence', () => {
+  it('that is cut drops everything silently', () => {
     const bench = new Bench(CUT).send('a', 'b');
     expect(bench.direction.isCut).toBe(true);
     expect(bench.after(1_000)).toEqual([]);
     expect(bench.direction.heldCount).toBe(0);
   });
 
-  it('without a fault gives what it is given, at once', () => {
+  it('without a fault delivers every frame at once', () => {
     expect(new Bench({}).send('a', 'b').out).toEqual(['a@0', 'b@0']);
   });
 
@@ -59,11 +59,11 @@ describe('a direction of a link', () => {
     bench.draws.push(1, 0, 0.5);
     bench.send('a', 'b', 'c');
     expect(bench.after(55)).toEqual([]);
-    // Frame a is 10 ms late; b and c could have come before it, and do not.
+    // Frame a is 10 ms late, and b and c must not overtake it.
     expect(bench.after(100)).toEqual(['a@60', 'b@60', 'c@60']);
   });
 
-  it('loses and doubles by the draw', () => {
+  it('drops and duplicates frames as the random draws decide', () => {
     const bench = new Bench({ dropProbability: 0.3 });
     bench.draws.push(0.29, 0.3);
     expect(bench.send('a', 'b').out).toEqual(['b@0']);
@@ -72,21 +72,21 @@ describe('a direction of a link', () => {
     expect(doubling.send('a', 'b').out).toEqual(['a@0', 'a@0', 'b@0']);
   });
 
-  it('lets a frame be overtaken that is drawn for it, and no other', () => {
+  it('reorders only the frames that were drawn for it', () => {
     const bench = new Bench({ reorderProbability: 0.3 });
     bench.draws.push(0.1, 0.9, 0.9);
     bench.send('a', 'b', 'c');
     expect(bench.after(100).map((each) => each[0])).toEqual(['b', 'c', 'a']);
   });
 
-  it('lets through so many bytes a second', () => {
+  it('limits the bytes per second', () => {
     const bench = new Bench({ bytesPerSecond: 100_000 });
     for (let i = 0; i < 10; i++) bench.direction.send(new Uint8Array(1_000));
     expect(bench.after(45)).toHaveLength(4);
     expect(bench.after(60)).toHaveLength(10);
   });
 
-  it('holds a bounded number of bytes, and loses what comes on top (R1)', () => {
+  it('buffers a bounded number of bytes, and drops the excess (R1)', () => {
     const bench = new Bench({ delayMs: 1_000 });
     const frame = new Uint8Array(1024 * 1024);
     const fits = MAX_PEER_SEND_BUFFER_BYTES / frame.length;
@@ -94,7 +94,7 @@ describe('a direction of a link', () => {
     expect(bench.direction.heldCount).toBe(fits);
   });
 
-  it('gives what it holds, in order, when the fault ends; and nothing after a cut', () => {
+  it('delivers buffered frames in order when the fault ends, and discards them on a cut', () => {
     const bench = new Bench({ delayMs: 500 }).send('a', 'b');
     bench.direction.end();
     expect(bench.out).toEqual(['a@0', 'b@0']);

@@ -155,7 +155,7 @@ export class World {
     return node;
   }
 
-  /** A raw connection that says what it is told, and keeps what it hears. */
+  /** A raw connection that sends the given bytes, and records what it receives. */
   raw(pid: number): RawConnection {
     const connection = new RawConnection(this.path(pid));
     this.sockets.push(connection.socket);
@@ -180,7 +180,7 @@ export class RawConnection {
   constructor(path: string) {
     this.socket = createConnection(path);
     this.socket.on('data', (chunk: Buffer) => this.received.push(new Uint8Array(chunk)));
-    // What the other end does to us is what the tests look at: the close below says it.
+    // Errors are expected here. The tests observe the other end through the close event below.
     this.socket.on('error', () => undefined);
     this.socket.on('close', () => {
       this.isClosed = true;

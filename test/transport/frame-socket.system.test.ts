@@ -1,5 +1,6 @@
 /**
- * One socket: the frames of a turn leave as one write, pauses keep the order, the end is told once.
+ * One socket: the frames of a turn are sent in one write, pauses keep the order, and the close is
+ * reported once.
  */
 
 import { Duplex } from 'node:stream';
@@ -13,11 +14,11 @@ import { FrameSocket } from '../../src/core/transport/frame-socket.js';
 import { forge, join } from '../wire/frames.js';
 import { until } from '../support/until.js';
 
-/** As much of a socket as `FrameSocket` uses; every write to the kernel is written down. */
+/** The part of a socket that `FrameSocket` uses. It records every write to the kernel. */
 class RecordedSocket extends Duplex {
   readonly writes: Uint8Array[][] = [];
   override _read(): void {
-    // Bytes come by `push`.
+    // The tests supply bytes with `push`.
   }
   override _write(chunk: Uint8Array, _: string, done: () => void): void {
     this.writes.push([new Uint8Array(chunk)]);
@@ -61,7 +62,7 @@ describe('sending', () => {
     expect(socket.traffic).toMatchObject({ bytesSent: 20 * 26 });
   });
 
-  it('keeps what is queued for the flush of its owner, and asks for no turn of its own', async () => {
+  it('keeps queued frames until its owner flushes, and schedules no turn itself', async () => {
     expect(socket.queue(frame(1))).toBe(true);
     await new Promise(setImmediate);
     expect(raw.writes).toEqual([]);
@@ -77,7 +78,7 @@ describe('sending', () => {
     await until(() => raw.writes.length === 2, 'the next turn');
   });
 
-  it('hands large frames on without copying them together', () => {
+  it('passes large frames on without concatenating them', () => {
     const large = [forge(new Uint8Array(100_000)), forge(new Uint8Array(50_000))];
     for (const one of large) socket.send(one);
     socket.flush();
@@ -85,7 +86,7 @@ describe('sending', () => {
     expect(raw.writes[0]?.map((chunk) => chunk.length)).toEqual(large.map((one) => one.length));
   });
 
-  it('R3, R4: beyond the bound the connection is given up, and nothing more is taken', async () => {
+  it('R3, R4: closes the connection above the buffer limit, and accepts nothing more', async () => {
     const large = forge(new Uint8Array(200_000));
     expect(socket.send(large)).toBe(true);
     expect(socket.send(large)).toBe(false);
@@ -124,14 +125,14 @@ describe('receiving', () => {
     expect(frames).toEqual([1, 2, 3, 4, 5]);
   });
 
-  it('N5: hands out nothing behind a bad frame, and tells why it closed, once', async () => {
+  it('N5: delivers nothing after a bad frame, and reports the reason for closing once', async () => {
     raw.push(join([frame(1), forge(new Uint8Array(2), { isBodyCrcWrong: true }), frame(3)]));
     await until(() => ends.length === 1, 'the end is told');
     expect(frames).toEqual([1]);
     expect(ends).toEqual([{ kind: 'protocolError', detail: 'frame body: wrong checksum' }]);
   });
 
-  it('hands out nothing after close, though more has arrived', async () => {
+  it('delivers nothing after close, although more has arrived', async () => {
     socket.setHandlers({
       onFrame: (_, body) => {
         frames.push(body[0] ?? -1);
@@ -145,7 +146,7 @@ describe('receiving', () => {
     expect(ends).toEqual([{ kind: 'closedHere' }]);
   });
 
-  it('counts what the other end did as ordinary', async () => {
+  it('treats a close by the other end as normal', async () => {
     raw.push(frame(1));
     raw.push(null);
     await until(() => ends.length === 1, 'the end is told');

@@ -1,4 +1,7 @@
-/** Faults on real links: silence gives no hint, a reset does, and a cut outlasts whoever sits behind it. */
+/**
+ * Faults on real links: a silent cut gives no hint, a reset does, and a cut outlasts a restart of
+ * the peer.
+ */
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
@@ -25,7 +28,7 @@ async function pair(): Promise<readonly [TestNode, TestNode]> {
   return [a, b];
 }
 
-/** What is sent behind it comes behind it: long enough for what should not come at all. */
+/** Waits for a marker frame, which arrives after any frame that should have been dropped. */
 async function settle(from: TestNode, to: TestNode): Promise<void> {
   const count = to.frames.length;
   from.links.send(to.pid, peerFrame(from.pid, to.pid, 99));
@@ -33,7 +36,7 @@ async function settle(from: TestNode, to: TestNode): Promise<void> {
 }
 
 describe('a silent cut (N11)', () => {
-  it('swallows one direction alone, and nobody is told', async () => {
+  it('drops only one direction, and notifies neither node', async () => {
     const [a, b] = await pair();
     a.links.setFaults([cut(1, 2)]);
     expect(a.links.send(2, peerFrame(1, 2, 1))).toBe(true);
@@ -54,13 +57,13 @@ describe('a silent cut (N11)', () => {
     expect(a.events).toEqual(['up 2']);
   });
 
-  it('that ended before it was read is none', async () => {
+  it('has no effect if it expired before it was loaded', async () => {
     const [a] = await pair();
     a.links.setFaults([cut(1, 2, -5), cut(2, 1, 0)]);
     expect(a.links.faultTo(2)).toBeUndefined();
   });
 
-  it('hides that the process behind it died, and shows it when it is over', async () => {
+  it('hides the death of the peer until the cut ends', async () => {
     const [a, b] = await pair();
     a.links.setFaults(BOTH);
     await b.server.close();
@@ -71,7 +74,7 @@ describe('a silent cut (N11)', () => {
     expect(a.events).toEqual(['up 2', 'down 2']);
   });
 
-  it('lets nobody connect, whichever direction is cut, until it is over', async () => {
+  it('prevents connections until it ends, whichever direction is cut', async () => {
     const a = await world.started(1, [2]);
     a.links.setFaults([cut(2, 1)]);
     const b = await world.started(2, [1]);
@@ -84,7 +87,7 @@ describe('a silent cut (N11)', () => {
     await until(() => a.links.isUp(2) && b.links.isUp(1), 'both links are up');
   });
 
-  it('of links between others concerns nobody else', async () => {
+  it('between other nodes does not affect this link', async () => {
     const [a, b] = await pair();
     a.links.setFaults([cut(2, 3), cut(3, 2)]);
     await settle(a, b);
@@ -93,7 +96,7 @@ describe('a silent cut (N11)', () => {
 });
 
 describe('other faults', () => {
-  it('a delayed frame arrives later, and what was sent before it was healed arrives in order', async () => {
+  it('a delayed frame arrives later, and frames sent before a heal arrive in order', async () => {
     const [a, b] = await pair();
     a.links.setFaults([
       { from: 1, to: 2, fault: { ...NO_FAULT, delayMs: 60_000 }, remainingMs: undefined },
@@ -104,7 +107,7 @@ describe('other faults', () => {
     expect(b.frames).toHaveLength(2);
   });
 
-  it('an unchanged fault keeps what it holds', async () => {
+  it('reloading an unchanged fault keeps its buffered frames', async () => {
     const [a, b] = await pair();
     const slow = { from: 1, to: 2, fault: { ...NO_FAULT, delayMs: 30 }, remainingMs: undefined };
     a.links.setFaults([slow]);
@@ -113,7 +116,7 @@ describe('other faults', () => {
     await until(() => b.frames.length === 1, 'the frame arrives');
   });
 
-  it('a reset closes both connections and says so, behind a cut as well', async () => {
+  it('a reset closes both connections and reports it, even on a cut link', async () => {
     const [a, b] = await pair();
     for (const node of [a, b]) node.links.setFaults(BOTH);
     a.links.reset(2);

@@ -57,7 +57,7 @@ describe('probing a link', () => {
     expect(state.silences).toEqual([600, 900]);
   });
 
-  it('does not take a pause of its own process for silence', () => {
+  it('does not mistake a pause of its own process for silence', () => {
     const { time, state } = probedLink(1);
     time.advance(10);
     time.sleep(60_000);
@@ -75,7 +75,7 @@ describe('probing a link', () => {
     expect(state.silences).toEqual([]);
   });
 
-  it('closes the connection over a malformed probe or answer', () => {
+  it('closes the connection on a malformed probe or answer', () => {
     const { state, probe, responder } = probedLink(1);
     probe.answered(Uint8Array.of(1, 2));
     responder.probed(new Uint8Array(0));

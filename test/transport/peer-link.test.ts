@@ -1,6 +1,6 @@
 /**
- * The back-off of a link, with timers that are written down: it grows, has a cap and jitter, starts
- * anew after a stable link, and closing leaves no timer behind.
+ * The back-off of a link, with recorded timers. It grows, has a cap and jitter, restarts after a
+ * stable link, and leaves no timer after a close.
  */
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -17,7 +17,7 @@ import { unixEndpoint } from '../../src/core/endpoint.js';
 
 const HANDSHAKE_MS = 2_000;
 
-/** Back-offs are written down and run at once; handshake timeouts never run. */
+/** Records back-offs and runs them at once. Handshake timeouts never fire. */
 class ImpatientScheduler implements Scheduler {
   readonly backOffsMs: number[] = [];
   readonly waiting = new Set<object>();
@@ -99,7 +99,7 @@ describe('the back-off', () => {
     expect(scheduler.backOffsMs.slice(0, 3)).toEqual([10, 20, 40]);
   });
 
-  it('starts anew after a link that lasted, and grows after one that did not', async () => {
+  it('restarts after a stable link, and grows after a short-lived one', async () => {
     link = makeLink(1);
     const peer = world.node(2, [1]);
     await peer.server.listen();

@@ -41,12 +41,12 @@ const indexOf = (frame: { readonly body: Uint8Array }): number => {
   return body.kind === 'decidedRequest' ? body.fromIdx : -1;
 };
 
-/** Why it gave up connections, as its log says. */
+/** The reasons for lost connections in the node's log. */
 const lossesOf = ({ log }: TestNode): readonly unknown[] =>
   log.filter(({ event }) => event === 'peer-link-dropped').map(({ fields }) => fields?.reason);
 
 describe('a link', () => {
-  it('N9: carries frames in order, many turns and large ones among them', async () => {
+  it('N9: carries frames in order, across many turns and including large ones', async () => {
     const [a, b] = await pair();
     for (let i = 0; i < 2_000; i++) {
       expect(
@@ -62,7 +62,7 @@ describe('a link', () => {
     expect([...a.events, ...b.events]).toEqual(['up 2', 'up 1']);
   });
 
-  it('tells up once for each side, and loses what is sent before', async () => {
+  it('reports up once on each side, and drops what is sent before that', async () => {
     const a = await world.started(1, [2]);
     expect(a.links.send(2, peerFrame(1, 2))).toBe(false);
     expect(a.links.send(9, peerFrame(1, 9))).toBe(false);
@@ -73,7 +73,7 @@ describe('a link', () => {
     expect(b.frames).toEqual([]);
   });
 
-  it('N8: a restarted peer is told down and up, at once and not after the back-off', async () => {
+  it('N8: reports a restarted peer as down and up at once, without waiting for the back-off', async () => {
     let isHeld = false;
     const heldTimers: Scheduler = {
       ...nodeScheduler,
@@ -88,7 +88,7 @@ describe('a link', () => {
     await b.server.close();
     await until(() => a.events.includes('down 2'), 'the loss is told');
     await until(() => a.dials.get(2)! > 2, 'some dials fail');
-    // No back-off ends any more: only the peer's own connection can bring the link up.
+    // Back-offs no longer expire, so only the peer's own connection can bring the link up.
     isHeld = true;
     const again = await world.started(2, [1]);
     await until(() => a.links.isUp(2) && again.links.isUp(1), 'both links are up again');
@@ -109,7 +109,7 @@ describe('a link', () => {
     expect(newer.isClosed).toBe(false);
   });
 
-  it('N8: an inbound connection that is lost and comes back is told down and up', async () => {
+  it('N8: reports down and up when an inbound connection is lost and returns', async () => {
     const b = await world.started(2, [1]);
     const a = world.node(1, [2]);
     await a.server.listen();
@@ -128,7 +128,7 @@ describe('a link', () => {
   });
 });
 
-describe('who must not be believed', () => {
+describe('an untrusted peer', () => {
   it('N6: a message in the name of another node ends the connection', async () => {
     const a = await world.started(1, [2, 3]);
     const impostor = world.raw(1);
@@ -169,7 +169,7 @@ describe('who must not be believed', () => {
     expect(b.server.counters().rejections).toBeGreaterThan(0);
   });
 
-  it('N6: checks the answer: another node at the path is not taken for the peer', async () => {
+  it("N6: another node that answers at the peer's path is not mistaken for the peer", async () => {
     const a = world.node(1, [2]);
     const impostor = await world.started(3, [1]);
     // Node 3 answers where node 2 is expected.
@@ -205,7 +205,7 @@ describe('nodes that disagree on what makes a quorum (M12)', () => {
     expect(refusal?.fields?.detail).toContain(key);
   });
 
-  it('let a peer in that speaks an older version, and tells no membership', async () => {
+  it('admit a peer of an older version, which announces no membership', async () => {
     const a = await world.started(1, [2]);
     const b = await world.started(2, [1]);
     await until(() => a.links.isUp(2), 'the link is up');
@@ -219,7 +219,7 @@ describe('nodes that disagree on what makes a quorum (M12)', () => {
 });
 
 describe('peers that hang', () => {
-  it('R3: a peer that reads nothing loses its link at the bound, and no other', async () => {
+  it('R3: a peer that reads nothing loses its link at the buffer limit, and other links stay', async () => {
     const a = await world.started(1, [2, 3]);
     const other = await world.started(3, [1]);
     // Accepts, shakes hands, then never reads again.
@@ -257,7 +257,7 @@ describe('peers that hang', () => {
     }
   });
 
-  it('N4: a stopped process accepts connections and is not taken for up', async () => {
+  it('N4: a paused process still accepts connections, but is not reported as up', async () => {
     const script = `require('node:net').createServer().listen(process.argv[1])`;
     const child = spawn(process.execPath, ['-e', script, world.path(2)], { stdio: 'ignore' });
     try {
@@ -272,7 +272,7 @@ describe('peers that hang', () => {
     }
   });
 
-  it('a peer that dies is told down by the closed connection, not by its silence', async () => {
+  it('a dead peer is reported as down because its connection closed, not because it is silent', async () => {
     const [a, b] = await pair();
     b.links.close();
     await until(() => a.events.at(-1) === 'down 2', 'the loss is told');
@@ -280,7 +280,7 @@ describe('peers that hang', () => {
   });
 });
 
-describe('a node that is no member, and stays connected, is dialled again (M7)', () => {
+describe('a non-member that stays connected is dialled again (M7)', () => {
   it('after an attempt has failed', async () => {
     const member = await world.started(1, []);
     const joining = world.node(4, [1]);

@@ -1,6 +1,4 @@
-/**
- * The table of `listenAt`: what stands at the path decides (N1, N3).
- */
+/** What `listenAt` does depends on what already exists at the path (N1, N3). */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -62,8 +60,8 @@ describe('listening', () => {
     await until(() => !existsSync(path), 'the file goes with the server');
   });
 
-  it('N3, N4: does not touch the socket of a living process, even of a stopped one', async () => {
-    // The file is there before the child listens on it: wait for its word.
+  it('N3, N4: does not touch the socket of a live process, even a paused one', async () => {
+    // The file exists before the child listens on it, so wait for the child's output.
     const script = `require('node:net').createServer().listen(${JSON.stringify(path)}, () => console.log('up'))`;
     const child = spawn(process.execPath, ['-e', script], { stdio: ['ignore', 'pipe', 'ignore'] });
     try {
@@ -80,14 +78,14 @@ describe('listening', () => {
     }
   });
 
-  it('N3: never removes a file that is no socket', async () => {
+  it('N3: never removes a file that is not a socket', async () => {
     writeFileSync(path, 'precious');
     const listening = listenAt(createServer(), path, nodeSocketFiles);
     await expect(listening).rejects.toEqual(withCode('OMNIKV_IO'));
     expect(readFileSync(path, 'utf8')).toBe('precious');
   });
 
-  it('says what is wrong where it cannot listen', async () => {
+  it('says what is wrong if it cannot listen', async () => {
     const missing = join(world.directory, 'missing', 'a.sock');
     await expect(listenAt(createServer(), missing, nodeSocketFiles)).rejects.toEqual(
       withCode('OMNIKV_IO'),

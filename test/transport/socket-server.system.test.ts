@@ -1,5 +1,5 @@
 /**
- * The listening socket against what may come: garbage, silence, strangers, too many, slow readers.
+ * The listening socket under garbage, silence, foreign clusters, too many clients and slow readers.
  */
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
@@ -30,7 +30,10 @@ import { CLUSTER, hello, OTHER_CLUSTER, peerFrame, World } from './fixtures.js';
 
 const HANDSHAKE_MS = 400;
 
-/** Handshakes time out when a test says so: a clock would also end those that a busy machine delays. */
+/**
+ * Handshakes time out only when a test says so, because a clock would also end those that a busy
+ * machine delays.
+ */
 class HandshakeTimers implements Scheduler {
   readonly #waiting = new Set<() => void>();
   readonly defer = (task: () => void): void => {
@@ -98,7 +101,7 @@ async function expectServing(): Promise<void> {
 }
 
 describe('the handshake', () => {
-  it('N6: tells a client who it talks to, the floor of one-shots and the leader', async () => {
+  it("N6: gives a client the node's identity, the floor of idempotency keys and the leader", async () => {
     expect(replyTo(await client())).toEqual({
       kind: 'accepted',
       version: PROTOCOL_VERSIONS.highest,
@@ -109,7 +112,7 @@ describe('the handshake', () => {
     });
   });
 
-  it('takes requests that come in the same chunk as the hello', async () => {
+  it('accepts requests that arrive in the same chunk as the hello', async () => {
     const connection = world.raw(1);
     connection.write(join([encodeHello(hello(0, 1)), ping, ping]));
     const pongs = (): number => {
@@ -122,7 +125,7 @@ describe('the handshake', () => {
     await until(() => pongs() === 2, 'two pongs behind the reply to the hello');
   });
 
-  it('N6: closes with a typed reason where the cluster is another', async () => {
+  it('N6: closes with a typed reason if the cluster id differs', async () => {
     const connection = world.raw(1);
     connection.write(encodeHello(hello(2, 1, { clusterId: OTHER_CLUSTER })));
     await until(() => connection.isClosed, 'the connection is closed');
@@ -131,7 +134,7 @@ describe('the handshake', () => {
     await expectServing();
   });
 
-  it('S1: rejects who comes while the node is stopping, and goes on with the others', async () => {
+  it('S1: rejects new clients while the node is stopping, and keeps serving the others', async () => {
     const early = await client();
     node.server.stopAccepting();
     const late = world.raw(1);
@@ -143,7 +146,7 @@ describe('the handshake', () => {
     await until(() => early.receivedBytes.length > before, 'the early one is answered');
   });
 
-  it('N6: closes who says nothing in time, also in the middle of a hello', async () => {
+  it('N6: closes a connection that stays silent for too long, also in the middle of a hello', async () => {
     const silent = world.raw(1);
     const halting = world.raw(1);
     halting.write(encodeHello(hello(2, 1)).subarray(0, 20));
@@ -154,14 +157,14 @@ describe('the handshake', () => {
     await expectServing();
   });
 
-  it('N6: takes no more than 4 KiB before the handshake', async () => {
+  it('N6: accepts no more than 4 KiB before the handshake', async () => {
     const connection = world.raw(1);
     connection.write(forge(new Uint8Array(4_097), { kind: 1 }));
     await until(() => connection.isClosed, 'the connection is closed');
     expect(node.server.counters().protocolErrors).toBe(1);
   });
 
-  it('R7: holds a bounded number of connections that have not said who they are', async () => {
+  it('R7: holds a bounded number of connections that have not identified themselves', async () => {
     const silent = Array.from({ length: MAX_PENDING_HANDSHAKES + 20 }, () => world.raw(1));
     await until(() => node.server.counters().turnedAway >= 20, 'the rest is turned away');
     handshakes.runOut();
@@ -171,7 +174,7 @@ describe('the handshake', () => {
 });
 
 describe('with few file descriptors', () => {
-  it('R9: a client too many is refused by name, and a peer gets in', async () => {
+  it('R9: a client above the limit is rejected with a reason, but a peer can still connect', async () => {
     const small = world.node(5, [2], { limits: { connections: 8, handshakes: 4, clients: 2 } });
     await small.server.listen();
     const greet = async (from: number): Promise<HelloReply | undefined> => {
@@ -188,7 +191,7 @@ describe('with few file descriptors', () => {
     expect(await greet(2)).toMatchObject({ kind: 'accepted' });
   });
 
-  it('R9: the idle client that came last gives its place to another; who waits for an answer stays', async () => {
+  it('R9: the newest idle client is evicted for a new one, but not one that awaits a response', async () => {
     const limits = { connections: 8, handshakes: 4, clients: 3 };
     const small = world.node(5, [], { limits, idleClientMs: 0 });
     await small.server.listen();
@@ -211,7 +214,7 @@ describe('with few file descriptors', () => {
     expect([early, busy, late].map(({ isClosed }) => isClosed)).toEqual([false, false, false]);
   });
 
-  it('R9: connections that do not go count too, whatever they were told', async () => {
+  it('R9: every open connection counts towards the limit, even a silent one', async () => {
     const limits = { connections: 3, handshakes: 3, clients: 3 };
     const small = world.node(5, [2], { limits });
     await small.server.listen();
@@ -222,7 +225,7 @@ describe('with few file descriptors', () => {
 });
 
 describe('without file descriptors', () => {
-  it('R7: accepting rests for a moment, and the node goes on', async () => {
+  it('R7: accepting pauses briefly, and the node keeps running', async () => {
     let listening: EventEmitter | undefined;
     const seeServer = (connection: unknown): void => {
       listening = (connection as { socket: { server: EventEmitter } }).socket.server;
@@ -251,7 +254,7 @@ describe('without file descriptors', () => {
 });
 
 describe('garbage', () => {
-  it('N5: closes the connection, counts, and serves on', async () => {
+  it('N5: closes the connection and is counted, and the node keeps serving', async () => {
     const random = prng(99);
     const valid = [encodeHello(hello(2, 1)), encodeHello(hello(0, 1)), ping, peerFrame(2, 1)];
     const connections = Array.from({ length: 200 }, (_, i) => {
@@ -266,7 +269,7 @@ describe('garbage', () => {
     await expectServing();
   });
 
-  it('N5: is logged once a minute, not once a connection', async () => {
+  it('N5: is logged once a minute, not once per connection', async () => {
     for (let i = 0; i < 20; i++) {
       const connection = world.raw(1);
       connection.write(new Uint8Array(64).fill(i));
@@ -292,8 +295,8 @@ describe('garbage', () => {
   });
 });
 
-describe('clients that take too much', () => {
-  it('R4: gives up a client that does not read its answers', async () => {
+describe('back-pressure on clients', () => {
+  it('R4: disconnects a client that does not read its responses', async () => {
     const connection = await client();
     const ended: string[] = [];
     node.clients[0]?.setHandlers({
@@ -310,7 +313,7 @@ describe('clients that take too much', () => {
     await expectServing();
   });
 
-  it('R4: does not listen to a client whose answers wait, until it reads them', async () => {
+  it('R4: stops reading from a client until it reads its pending responses', async () => {
     const connection = await client();
     const gateway = node.clients[0];
     const json = 'x'.repeat(100_000);
@@ -318,7 +321,7 @@ describe('clients that take too much', () => {
     gateway?.setHandlers({
       onRequest: () => {
         requests++;
-        // Enough to clog it, then a word each.
+        // The first responses are large enough to clog the connection, and the rest are tiny.
         const isLarge = requests <= 25;
         gateway.reply({ id: 1, body: isLarge ? { kind: 'status', json } : { kind: 'pong' } });
       },
@@ -350,7 +353,7 @@ describe('clients that take too much', () => {
     const total = MAX_CLIENT_INFLIGHT_REQUESTS + 1_000;
     connection.write(join(new Array<Uint8Array>(total).fill(ping)));
     await until(() => requests === MAX_CLIENT_INFLIGHT_REQUESTS, 'the limit is reached');
-    // Were it to read on, the rest would be here by the time another client has been served.
+    // If the server kept reading, the rest would have arrived by the time another client is served.
     await expectServing();
     expect(requests).toBe(MAX_CLIENT_INFLIGHT_REQUESTS);
     const pong = { id: 1, body: { kind: 'pong' } } as const;
@@ -360,7 +363,7 @@ describe('clients that take too much', () => {
 });
 
 describe('a socket file that vanishes (S12)', () => {
-  it('is made again at the same path or another, and connections stay', async () => {
+  it('is recreated at the same or another path, and existing connections stay open', async () => {
     const before = await client();
     const first = world.path(1);
     const second = world.path(9);
@@ -379,14 +382,14 @@ describe('a socket file that vanishes (S12)', () => {
     expect(existsSync(second)).toBe(false);
   });
 
-  it('is left alone where somebody else stands there now, and is ours again once he has gone', async () => {
+  it('is not recreated while another socket or file occupies the path, and is once the path is free', async () => {
     const path = world.path(1);
     rmSync(path);
     const other = createServer((socket) => socket.destroy());
     await new Promise<void>((resolve) => other.listen(path, resolve));
     expect(node.server.isAt(path)).toBe(false);
     await expect(node.server.moveTo(path)).rejects.toMatchObject({ code: 'OMNIKV_DATA_IN_USE' });
-    // Said once: until something changes there is nothing to be done.
+    // The conflict is reported once, because nothing can be done until the path changes.
     expect([existsSync(path), node.server.isAt(path)]).toEqual([true, true]);
     await new Promise((resolve) => other.close(resolve));
     expect(node.server.isAt(path)).toBe(false);
@@ -398,7 +401,7 @@ describe('a socket file that vanishes (S12)', () => {
     await expectServing();
   });
 
-  it('is not made again by a server that closes meanwhile (N3)', async () => {
+  it('is not recreated by a server that closes meanwhile (N3)', async () => {
     const path = world.path(1);
     rmSync(path);
     const moving = node.server.moveTo(path);
@@ -408,15 +411,15 @@ describe('a socket file that vanishes (S12)', () => {
   });
 });
 
-describe('the end', () => {
-  it('N3: close ends all connections and takes the socket file away', async () => {
+describe('closing the server', () => {
+  it('N3: close ends all connections and removes the socket file', async () => {
     const connections = [await client(), world.raw(1), await client()];
     await node.server.close();
     expect(existsSync(world.path(1))).toBe(false);
     await until(() => connections.every((one) => one.isClosed), 'all are closed');
   });
 
-  it('S1: close lets the last answers out, but waits for nobody who does not read', async () => {
+  it('S1: close flushes the last responses, but does not wait for a client that does not read', async () => {
     const reading = await client();
     const deaf = await client();
     deaf.socket.pause();

@@ -1,5 +1,6 @@
 /**
- * N2: socket paths are measured in bytes. 107 work, 108 are refused, and Node would not have said.
+ * N2: socket paths are measured in bytes. 107 bytes work and 108 are rejected, which Node itself
+ * would not report.
  */
 
 import { statSync } from 'node:fs';
@@ -22,7 +23,7 @@ beforeEach(() => {
 });
 afterEach(() => world.close());
 
-/** A path in the test's directory of exactly so many bytes. */
+/** A path of exactly this many bytes in the test's directory. */
 function pathOf(sizeBytes: number, fill = 'x'): string {
   const start = join(world.directory, '');
   const rest = sizeBytes - Buffer.byteLength(start) - 1;
@@ -32,7 +33,7 @@ function pathOf(sizeBytes: number, fill = 'x'): string {
 const PATH_TOO_LONG = expect.objectContaining({ code: 'OMNIKV_PATH_TOO_LONG' }) as Error;
 
 describe('socket paths', () => {
-  it('N2: 107 bytes are taken, and the socket stands at exactly that path', async () => {
+  it('N2: 107 bytes are accepted, and the socket is created at exactly that path', async () => {
     const path = pathOf(107);
     expect(Buffer.byteLength(path)).toBe(107);
     const server = createServer();
@@ -44,7 +45,7 @@ describe('socket paths', () => {
     await new Promise((resolve) => server.close(resolve));
   });
 
-  it('N2: 108 bytes are refused before a socket is made', async () => {
+  it('N2: 108 bytes are rejected before a socket is created', async () => {
     const path = pathOf(108);
     expect(Buffer.byteLength(path)).toBe(108);
     await expect(listenAt(createServer(), path, nodeSocketFiles)).rejects.toEqual(PATH_TOO_LONG);

@@ -1,5 +1,6 @@
 /**
- * The primitives: numbers in their shortest form and exact, texts exact or refused, checksums.
+ * The primitives: exact numbers in their shortest form, strings that are exact or rejected, and
+ * checksums.
  */
 
 import { crc32 as nativeCrc32 } from 'node:zlib';
@@ -27,7 +28,7 @@ function write(fill: (writer: ByteWriter) => void): Uint8Array {
 const readUint = (reader: ByteReader): number => reader.uint();
 
 describe('numbers', () => {
-  it('N10: every number up to 2^53 - 1 comes back', () => {
+  it('N10: every number up to 2^53 - 1 round-trips', () => {
     fc.assert(
       fc.property(uint, (value) => {
         const encoded = write((writer) => writer.uint(value));
@@ -65,8 +66,8 @@ describe('numbers', () => {
   });
 });
 
-describe('texts', () => {
-  it('come back exactly, a leading byte order mark and a zero character included', () => {
+describe('strings', () => {
+  it('round-trip exactly, including a leading byte order mark and a zero character', () => {
     fc.assert(
       fc.property(fc.oneof(text, fc.constantFrom('\ufeff', '\0', '😀'.repeat(40))), (value) => {
         const encoded = write((writer) => writer.text(value));
@@ -84,7 +85,7 @@ describe('texts', () => {
     }
   });
 
-  it('N10: bytes that are no UTF-8 are refused', () => {
+  it('N10: invalid UTF-8 is rejected', () => {
     for (const invalid of [[0xff], [0xc0, 0x80], [0xed, 0xa0, 0x80], [0xf5, 0x80, 0x80, 0x80]]) {
       const encoded = Uint8Array.from([invalid.length, ...invalid]);
       expect(decodeAll(encoded, (reader) => reader.text(10, 'text')).ok).toBe(false);

@@ -29,7 +29,7 @@ describe('the checksum', () => {
     );
   });
 
-  it('of two parts is joined from the one of each', async () => {
+  it('of a concatenation can be combined from the checksums of its two parts', async () => {
     const { crc32, joinCrc32 } = await loadChecksum();
     const part = fc.uint8Array({ maxLength: 3_000 });
     fc.assert(
@@ -46,7 +46,7 @@ describe('the checksum', () => {
     );
   });
 
-  it('of a part is that of the part alone', async () => {
+  it('of a range depends only on that range', async () => {
     const { crc32OfRange } = await loadChecksum();
     const bytes = Uint8Array.from({ length: 300 }, (_, at) => (at * 31) & 0xff);
     for (const [from, to] of [

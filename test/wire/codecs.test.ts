@@ -1,6 +1,6 @@
 /**
- * What every codec promises: the value comes back, equal values have equal bytes, only those bytes
- * decode to them, and no encoding is the beginning of another.
+ * What every codec promises: values round-trip, equal values have equal bytes, only those bytes
+ * decode to them, and no encoding is a prefix of another.
  */
 
 import { crc32 } from 'node:zlib';
@@ -39,7 +39,7 @@ interface Codec<T> {
 
 function suite<T>(codec: Codec<T>): void {
   describe(codec.name, () => {
-    it('gives the value back', () => {
+    it('round-trips every value', () => {
       fc.assert(
         fc.property(codec.values, (value) => {
           expect(valueOf(codec.decode(codec.encode(value)))).toMatchObject(value as object);
@@ -61,7 +61,7 @@ function suite<T>(codec: Codec<T>): void {
       );
     });
 
-    it('N10: refuses every proper beginning of an encoding, and trailing bytes', () => {
+    it('N10: rejects every proper prefix of an encoding, and trailing bytes', () => {
       fc.assert(
         fc.property(codec.values, fc.nat(255), (value, extra) => {
           const bytes = codec.encode(value);
@@ -114,11 +114,11 @@ suite({
 });
 
 describe('entries for several followers', () => {
-  it('are the same bytes as for one, whatever is sent between', () => {
+  it('have the same bytes as for one follower, whatever is sent in between', () => {
     fc.assert(
       fc.property(fc.array(arbitrary.peerMessage, { maxLength: 12 }), (messages) => {
         const written = new WrittenEntries();
-        // Each to two receivers, as a leader sends them.
+        // Each message goes to two receivers, as a leader sends them.
         for (const message of messages) {
           for (const to of [message.to, message.to + 1]) {
             const frame = encodePeerMessage({ ...message, to }, written);

@@ -1,5 +1,6 @@
 /**
- * Many requests in one frame: nothing is lost, doubled or reordered, and no frame passes its limits.
+ * Many requests in one frame: nothing is lost, duplicated or reordered, and no frame exceeds its
+ * limits.
  */
 
 import * as fc from 'fast-check';
@@ -46,7 +47,7 @@ function requestsIn(frames: readonly Uint8Array[]): ClientRequest[] {
 }
 
 describe('a batch', () => {
-  it('gives back what was added, in order, whatever the sizes', () => {
+  it('returns what was added, in order, whatever the sizes', () => {
     fc.assert(
       fc.property(fc.array(clientRequest, { maxLength: 40 }), (requests) => {
         const alone = requests.map((request) => bodyOf(encodeClientRequest(request)));
@@ -65,7 +66,7 @@ describe('a batch', () => {
     expect(requestsIn(frames)).toEqual(requests);
   });
 
-  it('closes a frame at its number of items, and one item more goes into the next', () => {
+  it('closes a frame at its item limit, and puts the next item into a new frame', () => {
     const requests = Array.from({ length: 2 * MAX_ITEMS_PER_FRAME + 1 }, (_, i) => {
       return { id: i, deadlineMs: 1, body: { kind: 'ping' } } as const;
     });
@@ -83,7 +84,7 @@ describe('a batch', () => {
     expect(Buffer.from(join(frames.map(bodyOf))).equals(join(alone))).toBe(true);
   });
 
-  it('R5: keeps what it has where a request cannot be encoded', () => {
+  it('R5: keeps its earlier requests if one cannot be encoded', () => {
     const batch = clientRequestBatch();
     expect(batch.add(put(1, 8))).toBeUndefined();
     expect(() => batch.add(put(2, 4 * 1_048_576))).toThrow(
@@ -95,8 +96,8 @@ describe('a batch', () => {
   });
 });
 
-describe('a frame of many', () => {
-  it('N10: is refused behind its limit, where a request is cut off, and where it is empty', () => {
+describe('a batch frame', () => {
+  it('N10: is rejected if it exceeds its limit, contains a truncated request, or is empty', () => {
     const ping = bodyOf(encodeClientRequest({ id: 1, deadlineMs: 1, body: { kind: 'ping' } }));
     const many = (count: number): Uint8Array => join(Array.from({ length: count }, () => ping));
     const taken = (body: Uint8Array): [number, boolean] => {

@@ -1,6 +1,6 @@
 /**
- * Frames in a stream (N5): any cut of the stream gives the same frames, limits come before memory,
- * and after the first bad byte there is nothing but the error.
+ * Frames in a stream (N5): any split of the stream gives the same frames, limits are checked before
+ * memory is allocated, and the first bad byte ends the stream with an error.
  */
 
 import fc from 'fast-check';
@@ -14,7 +14,7 @@ import { bodyOf, cut, forge, join, readAll } from './frames.js';
 const LIMIT = 1 << 20;
 
 describe('FrameReader', () => {
-  it('N5: gives the same frames however the stream is cut', () => {
+  it('N5: returns the same frames however the stream is split', () => {
     const sizes = fc.array(fc.integer({ min: 1, max: 90 }), { minLength: 1, maxLength: 5 });
     fc.assert(
       fc.property(
@@ -32,7 +32,7 @@ describe('FrameReader', () => {
     );
   });
 
-  it('keeps bodies it has given out as they were while later chunks arrive', () => {
+  it('does not modify returned bodies when later chunks arrive', () => {
     const bodies = Array.from({ length: 50 }, (_, i) => new Uint8Array(40 + i).fill(i));
     const stream = join(bodies.map((body) => forge(body)));
     const results = readAll(new FrameReader(LIMIT), cut(stream, [1, 7, 33, 64]));
@@ -41,7 +41,7 @@ describe('FrameReader', () => {
     );
   });
 
-  it('takes a frame that lies in one chunk without a copy', () => {
+  it('returns a frame that fits in one chunk without copying it', () => {
     const chunk = join([forge(new Uint8Array(10)), forge(new Uint8Array(20))]);
     for (const result of readAll(new FrameReader(LIMIT), [chunk])) {
       expect(result.kind === 'frame' && result.body.buffer === chunk.buffer).toBe(true);
@@ -71,7 +71,7 @@ describe('FrameReader', () => {
     expect(reader.bufferedBytes).toBe(0);
   });
 
-  it('N5: judges a length before the body arrives, and takes memory only for what has come', () => {
+  it('N5: checks a length before the body arrives, and allocates only for the bytes received', () => {
     const header = forge(new Uint8Array(0), { length: LIMIT + 1 }).subarray(0, 12);
     const tooLong = new FrameReader(LIMIT);
     expect(readAll(tooLong, [header])[0]?.kind).toBe('error');
@@ -95,7 +95,7 @@ describe('FrameReader', () => {
     const copiedBytes = copies.mock.calls.reduce((sum, [source]) => sum + source.length, 0);
     copies.mockRestore();
     expect(results).toHaveLength(1);
-    // Each byte once as it comes, and what has come once more whenever the buffer doubles.
+    // Each byte is copied once on arrival, and again whenever the buffer doubles.
     expect(copiedBytes).toBeGreaterThanOrEqual(frame.length - 16);
     expect(copiedBytes).toBeLessThan(3 * frame.length);
   });
@@ -110,7 +110,7 @@ describe('FrameReader', () => {
     expect(reader.next()?.kind).toBe('error');
   });
 
-  it('takes frames without a body', () => {
+  it('accepts frames without a body', () => {
     expect(readAll(new FrameReader(LIMIT), [forge(new Uint8Array(0))])).toEqual([
       { kind: 'frame', frameKind: 3, body: new Uint8Array(0) },
     ]);

@@ -26,7 +26,7 @@ export interface ForgedHeader {
   readonly isBodyCrcWrong?: boolean;
 }
 
-/** A frame with any header one likes; checksums are right unless said otherwise. */
+/** A frame with an arbitrary header. The checksums are valid unless the header overrides them. */
 export function forge(body: Uint8Array, header: ForgedHeader = {}): Uint8Array {
   const frame = Buffer.alloc(16 + body.length);
   frame.writeUInt16LE(header.magic ?? 0x4b4f, 0);
@@ -44,7 +44,7 @@ export function forge(body: Uint8Array, header: ForgedHeader = {}): Uint8Array {
   return new Uint8Array(frame);
 }
 
-/** Everything a reader gives for these chunks; a failure once. */
+/** Everything that a reader returns for these chunks, with a failure listed once. */
 export function readAll(reader: FrameReader, chunks: Iterable<Uint8Array>): readonly FrameResult[] {
   const results: FrameResult[] = [];
   for (const chunk of chunks) {
@@ -59,7 +59,7 @@ export function readAll(reader: FrameReader, chunks: Iterable<Uint8Array>): read
   return results;
 }
 
-/** Cuts `bytes` at the given sizes, again and again. */
+/** Splits `bytes` into chunks, cycling through the given sizes. */
 export function* cut(bytes: Uint8Array, sizes: readonly number[]): Generator<Uint8Array> {
   let from = 0;
   for (let i = 0; from < bytes.length; i++) {

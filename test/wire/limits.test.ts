@@ -1,5 +1,6 @@
 /**
- * R5 and N5 at the edges: the largest that fits is taken, one more is refused, in both directions.
+ * R5 and N5 at the limits: the largest size is accepted and one more is rejected, in both encoding
+ * and decoding.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -50,7 +51,7 @@ describe('keys and values', () => {
     ['an empty text', put('k', ofText(''))],
     ['2^64 - 1', put('k', { kind: 'u64', value: 2n ** 64n - 1n })],
   ];
-  it.each(taken)('R5: takes %s', (_, command) => {
+  it.each(taken)('R5: accepts %s', (_, command) => {
     const encoded = encodeCommand(command);
     const again = encodeCommand(valueOf(decodeCommand(encoded)));
     // Buffers, because comparing megabytes element by element takes seconds.
@@ -100,7 +101,7 @@ describe('keys and values', () => {
 });
 
 describe('frames of clients', () => {
-  it('N5: a request that would pass the limit is refused before it is sent', () => {
+  it('N5: a request that would exceed the limit is rejected before it is sent', () => {
     const command = request({
       kind: 'compareAndSet',
       key: 'k',
@@ -112,7 +113,7 @@ describe('frames of clients', () => {
     ).toThrow(expect.objectContaining({ code: 'OMNIKV_VALUE_TOO_LARGE' }) as Error);
   });
 
-  it('R5: a bound of a scan may pass the length of a key by one character, and no more', () => {
+  it('R5: a scan bound may be one character longer than a key, and no more', () => {
     const scan = (prefix: string) =>
       encodeClientRequest({
         id: 1,
@@ -144,7 +145,7 @@ describe('frames of clients', () => {
     expect(decodeClientRequest(join([Uint8Array.from([1, 1, 1]), command])).ok).toBe(false);
   });
 
-  it('hands on the bytes of a command as the log takes them', () => {
+  it('passes on the bytes of a command in the form that the log stores', () => {
     const command = put('key', u64) as Exclude<
       Command,
       { kind: 'configure' | 'stopSign' | 'clock' | 'level' | 'effects' }
@@ -166,7 +167,7 @@ describe('frames of clients', () => {
     }
   });
 
-  it('N5: a scan that would pass the limit ends early and says so', () => {
+  it('N5: a scan response that would exceed the limit ends early and sets hasMore', () => {
     const items = Array.from({ length: 5 }, (_, i) => ({
       key: `k${i}`,
       value: ofBytes(700_000),
@@ -183,7 +184,7 @@ describe('frames of clients', () => {
     expect(body.hasMore).toBe(true);
   });
 
-  it('shortens a message for people rather than fail', () => {
+  it('shortens a human-readable message instead of failing', () => {
     const message = '😀'.repeat(5_000);
     const frame = encodeServerReply({ id: 1, body: { kind: 'unknown', message } });
     const { body } = valueOf(decodeServerReply(bodyOf(frame)));
@@ -206,7 +207,7 @@ describe('messages between nodes', () => {
       },
     });
 
-  it('tells the sender without decoding the rest', () => {
+  it('reveal their sender without decoding the rest', () => {
     const body = bodyOf(acceptDecide([new Uint8Array(1_000)]));
     expect(peekPeerSender(body)).toBe(7);
     expect(peekPeerSender(body.subarray(0, 1))).toBe(7);
@@ -214,7 +215,7 @@ describe('messages between nodes', () => {
     expect(peekPeerSender(new Uint8Array(12).fill(0xff))).toBeUndefined();
   });
 
-  it('D4: an entry kind it does not know is an error', () => {
+  it('D4: an unknown entry kind is an error', () => {
     const body = bodyOf(acceptDecide([new Uint8Array(0)])).slice();
     body[body.length - 2] = 1;
     expect(decodePeerMessage(body)).toMatchObject({
@@ -223,7 +224,7 @@ describe('messages between nodes', () => {
     });
   });
 
-  it('entries keep at most twice their message in memory, not the chunk it came in', () => {
+  it("decoded entries retain at most twice their message's size, not the whole chunk it arrived in", () => {
     const small = acceptDecide([new Uint8Array(50).fill(1)]);
     const chunk = join([small, acceptDecide([new Uint8Array(60_000)])]);
     const [first, second] = readAll(new FrameReader(1 << 20), [chunk]);

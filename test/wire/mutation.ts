@@ -1,6 +1,4 @@
-/**
- * Damage to bytes, from a seed: flips, cuts, splices, repeated parts, lies about lengths, noise.
- */
+/** Seeded damage to bytes: flips, truncations, splices, repeated parts, wrong lengths and noise. */
 
 /** Mulberry32: uniform in [0, 1), the same for the same seed. */
 export function prng(seed: number): () => number {
@@ -46,7 +44,7 @@ export function mutate(samples: readonly Uint8Array[], random: () => number): Ui
         bytes = Uint8Array.from([...bytes.subarray(0, to), ...bytes.subarray(at)]);
         break;
       default:
-        // The longest number that may be: as a length, a count or an index.
+        // The largest valid number, as a length, a count or an index.
         bytes.set([0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f].slice(0, bytes.length - at), at);
     }
   }

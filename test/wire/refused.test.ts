@@ -1,5 +1,6 @@
 /**
- * What no encoder of ours would write is refused, and the borders of UTF-8 are where they belong.
+ * Bytes that our encoders would never write are rejected, and UTF-8 is handled exactly at its
+ * boundaries.
  */
 
 import { crc32 as nativeCrc32 } from 'node:zlib';
@@ -31,7 +32,7 @@ describe('a command that is refused (N10)', () => {
     expect(decodeCommand(Uint8Array.from(bytes))).toMatchObject({ ok: false });
   });
 
-  it('and the same with what belongs there is taken', () => {
+  it('the same commands are accepted with valid fields', () => {
     const put = Uint8Array.from(request(1, ...k, ...u64, 0));
     expect(decodeCommand(put)).toMatchObject({ ok: true });
     expect(decodeCommand(Uint8Array.from(request(2, 1, ...k)))).toMatchObject({ ok: true });
@@ -67,7 +68,7 @@ describe('UTF-8', () => {
   });
 
   it.each([[0x80], [0xc0, 0x80], [0xed, 0xa0, 0x80], [0xf5, 0x80, 0x80, 0x80], [0x61, 0xff]])(
-    'is not read from bytes that are none: %j',
+    'is not decoded from invalid bytes: %j',
     (...bytes) => {
       expect(readUtf8(Uint8Array.from(bytes), 0, bytes.length)).toBeUndefined();
     },
@@ -87,7 +88,7 @@ it('D13: is the CRC-32 of zlib for every length, range and seed', () => {
   }
 });
 
-it('gives each frame bytes of its own: a later one never writes over an earlier one', () => {
+it('gives each frame its own bytes, so that a later one never overwrites an earlier one', () => {
   const frames = Array.from({ length: 3_000 }, (_, i) => {
     const frame =
       i % 2 === 0

@@ -37,7 +37,7 @@ const get = { kind: 'get', key: 'k', consistency: 'linearizable' } as const;
 const CHUNK = { snapshotIdx: 2 ** 40, digest: 7, number: 3 };
 
 describe('a relayed message', () => {
-  it('comes back as it was', () => {
+  it('round-trips', () => {
     const messages: readonly SideMessage[] = [
       { kind: 'request', hopsLeft: 1, request: { id: 7, deadlineMs: 900, body: get } },
       { kind: 'request', hopsLeft: 0, request: { id: 2 ** 40, deadlineMs: 1, body: get } },
@@ -53,7 +53,7 @@ describe('a relayed message', () => {
     }
   });
 
-  it('carries no word for a node alone, and no third hop (X7)', () => {
+  it('cannot carry a request that addresses one node, or a third hop (X7)', () => {
     for (const body of [
       { kind: 'ping' },
       { kind: 'status' },
@@ -75,7 +75,7 @@ describe('a relayed message', () => {
     expect(decodeRelay(kind, body).ok).toBe(false);
   });
 
-  it('any bytes give a value or a typed error', () => {
+  it('decodes any bytes to a value or a typed error', () => {
     fc.assert(
       fc.property(fc.constantFrom(...KINDS), fc.uint8Array({ maxLength: 200 }), (kind, bytes) => {
         const decoded = decodeRelay(kind, bytes);
@@ -84,7 +84,7 @@ describe('a relayed message', () => {
     );
   });
 
-  it('takes whatever a client could ask, under a longer id', () => {
+  it('fits the largest client request, even under a longer id', () => {
     const value = (sizeBytes: number) => {
       return { kind: 'bytes', value: new Uint8Array(sizeBytes) } as const;
     };

@@ -1,4 +1,4 @@
-/** Copies that share slabs: each is the bytes it was made of, whatever happens beside it. */
+/** Copies that share slabs keep their bytes, whatever happens to their neighbours. */
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -34,7 +34,7 @@ describe('slab copies', () => {
     expect(new SlabCopies().copy(view, 10, 110)).toEqual(bytes.slice(110, 210));
   });
 
-  it('share a slab up to an eighth of it: a large one keeps no more alive than itself', () => {
+  it('share a slab only up to an eighth of its size, and a larger copy gets its own buffer', () => {
     const copies = new SlabCopies();
     const source = new Uint8Array(SLAB_BYTES);
     const [first, second] = [copies.copy(source, 0, 1_000), copies.copy(source, 0, 1_000)];

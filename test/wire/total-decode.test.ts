@@ -24,7 +24,7 @@ describe('decoding is total', () => {
       body: { kind: 'proposalForward', entries: [] },
     });
     const body = bodyOf(message);
-    // The count is the last byte: 2^53 - 1 in its place.
+    // Replace the count, which is the last byte, with 2^53 - 1.
     const forged = join([
       body.subarray(0, body.length - 1),
       Uint8Array.from([0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f]),

@@ -31,7 +31,7 @@ describe('T32: Prepare, then AcceptSync with three entries of which one is decid
     node.receive(1, prepare(n)).receive(1, acceptSync(n, 0, ['a', 'b', 'c'], 1));
   });
 
-  test('after every crash, log, accepted round and decidedIdx have changed together or not', () => {
+  test('after every crash, the log, accepted round and decidedIdx have all changed, or none has', () => {
     for (const { log, decidedIdx, acceptedRound } of states) {
       const isOld = log.length === 0 && decidedIdx === 0 && acceptedRound === ZERO_BALLOT;
       const isNew = log.length === 3 && decidedIdx === 1 && acceptedRound.n === 5;
@@ -40,7 +40,7 @@ describe('T32: Prepare, then AcceptSync with three entries of which one is decid
     expect(states.at(-1)?.log).toEqual(['a', 'b', 'c']);
   });
 
-  test('when the disk fails, nothing leaves and the disk holds the old state', () => {
+  test('when the disk fails, no message is sent and the disk holds the old state', () => {
     const node = new StepNode({ flushes: 'whenTold' });
     node.receive(1, prepare(n)).flush();
     expect(node.sentOf('promise')).toHaveLength(1);
@@ -52,8 +52,8 @@ describe('T32: Prepare, then AcceptSync with three entries of which one is decid
   });
 });
 
-describe('T34: a snapshot of four entries, of six of which five are decided', () => {
-  test('after every crash, the log has let go of what the snapshot has, or of nothing', () => {
+describe('T34: a snapshot of four entries, in a log of six with five decided', () => {
+  test('after every crash, the log is trimmed to the snapshot, or not at all', () => {
     const entries = ['a', 'b', 'c', 'd', 'e', 'f'];
     const states = crashStates((node) => {
       node.receive(1, prepare(n)).receive(1, acceptSync(n, 0, entries, 5));
@@ -71,7 +71,7 @@ describe('T34: a snapshot of four entries, of six of which five are decided', ()
 });
 
 describe('T35: AcceptDecide with six entries of which five are decided', () => {
-  test('after every crash, decidedIdx has risen only where the log has grown', () => {
+  test('after every crash, decidedIdx has risen only if the log has grown', () => {
     const states = crashStates((node) => {
       node.receive(1, prepare(n)).receive(1, acceptSync(n, 0, []));
       node.receive(1, acceptDecide(n, 0, ['a', 'b', 'c', 'd', 'e', 'f'], 5));

@@ -49,22 +49,25 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 test.each([
   { layout: 'nested', toml: NESTED },
   { layout: 'flat', toml: FLAT },
-])('T5: every field of the $layout file arrives, and the instance is built', ({ layout, toml }) => {
-  const path = join(directory, `${layout}.toml`);
-  writeFileSync(path, toml);
-  const config = OmniPaxosConfig.withToml(path);
-  expect(config).toMatchObject({
-    configurationId: 1,
-    pid: 1,
-    peers: [2, 3, 4, 5],
-    flexibleQuorum: { readQuorumSize: 4, writeQuorumSize: 2 },
-    electionTickTimeout: 10,
-    resendMessageTickTimeout: 100,
-    flushBatchTickTimeout: 200,
-    bufferSize: 10_000,
-    batchSize: 2,
-    loggerFilePath: 'logs/paxos_1.log',
-    leaderPriority: 2,
-  });
-  expect(config.build(new MemoryStorage<string>()).status().pid).toBe(1);
-});
+])(
+  'T5: every field of the $layout file is loaded, and the instance is built',
+  ({ layout, toml }) => {
+    const path = join(directory, `${layout}.toml`);
+    writeFileSync(path, toml);
+    const config = OmniPaxosConfig.withToml(path);
+    expect(config).toMatchObject({
+      configurationId: 1,
+      pid: 1,
+      peers: [2, 3, 4, 5],
+      flexibleQuorum: { readQuorumSize: 4, writeQuorumSize: 2 },
+      electionTickTimeout: 10,
+      resendMessageTickTimeout: 100,
+      flushBatchTickTimeout: 200,
+      bufferSize: 10_000,
+      batchSize: 2,
+      loggerFilePath: 'logs/paxos_1.log',
+      leaderPriority: 2,
+    });
+    expect(config.build(new MemoryStorage<string>()).status().pid).toBe(1);
+  },
+);

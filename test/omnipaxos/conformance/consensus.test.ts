@@ -74,7 +74,7 @@ describe('flexible quorums: 8 nodes, read quorum 6, write quorum 3', () => {
     expect(survivor.decided).toEqual([...first, ...rest]);
   });
 
-  test('T7: with one failure more than the read quorum allows, nobody takes over', () => {
+  test('T7: with one failure more than the read quorum allows, no node takes over', () => {
     const { cluster, leader, followers } = start('T7/more');
     cluster.crash(followers[0]!.pid);
     cluster.crash(followers[1]!.pid);
@@ -95,7 +95,7 @@ describe('flexible quorums: 8 nodes, read quorum 6, write quorum 3', () => {
 });
 
 describe('T9: 7 nodes, a proposal at a random follower', () => {
-  test.each([1, 2, 3])('it is decided there (seed %i)', (seed) => {
+  test.each([1, 2, 3])('is decided at that follower (seed %i)', (seed) => {
     const cluster = new Cluster({ seed: `T9/${seed}`, nodes: 7 });
     const leader = cluster.waitForLeader();
     cluster.runFor(ELECTION_TIMEOUT_MS);

@@ -45,7 +45,7 @@ test('T11: consecutive AcceptDecides to one follower carry consecutive first ind
   expect(slices.map(({ endIdx }) => endIdx)).toEqual([6, 7, 8, 9, 10]);
 });
 
-describe.each([1, 2, 3])('what was lost is repaired (seed %i)', (seed) => {
+describe.each([1, 2, 3])('lost messages are repaired (seed %i)', (seed) => {
   test('T12: AcceptDecides', () => {
     const { cluster, leader, follower } = start(`T12/${seed}`);
     cluster.cutOneWay(leader.pid, follower.pid);
@@ -79,7 +79,7 @@ describe.each([1, 2, 3])('what was lost is repaired (seed %i)', (seed) => {
     expect(follower.decided).toEqual([...initial, ...missed]);
   });
 
-  test('T15: the question about a gap', () => {
+  test("T15: the follower's request to fill a gap", () => {
     const { cluster, leader, follower } = start(`T15/${seed}`);
     cluster.cutOneWay(leader.pid, follower.pid);
     cluster.decide(leader.pid, missed);

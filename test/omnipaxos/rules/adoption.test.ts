@@ -1,6 +1,4 @@
-/**
- * What a candidate does with Promises, and a leader with what it hears: L2, L4, P4, H10, X8, Q2.
- */
+/** How a candidate handles Promises, and a leader handles replies: L2, L4, P4, H10, X8, Q2. */
 
 import { describe, expect, test } from 'vitest';
 import {
@@ -16,7 +14,7 @@ const MiB = 1024 * 1024;
 const n1 = ballot(1, 1);
 
 describe('a candidate', () => {
-  test('asks again for a Promise whose suffix does not reach its end, and does not count it', () => {
+  test('does not count a Promise whose suffix is incomplete, and requests it again', () => {
     const node = new StepNode();
     const n = node.takeOver();
     node.sent();
@@ -30,7 +28,7 @@ describe('a candidate', () => {
     expect(node.log).toEqual(entries);
   });
 
-  test('takes no entry twice where the suffix begins below what it has decided', () => {
+  test('adopts no entry twice if the suffix begins below its decidedIdx', () => {
     const node = new StepNode().follow(n1, ['a', 'b'], 2);
     const n = node.takeOver();
     const suffix = { firstIdx: 0, entries: ['a', 'b', 'c'] };
@@ -38,14 +36,14 @@ describe('a candidate', () => {
     expect([node.log, node.decidedIdx]).toEqual([['a', 'b', 'c'], 2]);
   });
 
-  test('decides nothing yet, whatever is said to be accepted', () => {
+  test('decides nothing yet, whatever others report as accepted', () => {
     const node = new StepNode().follow(n1, ['a']);
     const n = node.takeOver();
     for (const pid of [1, 3]) node.receive(pid, { kind: 'accepted', ballot: n, acceptedIdx: 1 });
     expect(node.decidedIdx).toBe(0);
   });
 
-  test('goes on fetching when the link of a server that is not the source closes', () => {
+  test('keeps fetching when the link to a server other than the source closes', () => {
     const node = new StepNode({ peers: [1, 3, 4], sizeOf: () => MiB });
     const n = node.takeOver();
     const log = { acceptedRound: n1, decidedIdx: 2, acceptedIdx: 2 };
@@ -58,7 +56,7 @@ describe('a candidate', () => {
     expect(node.omniPaxos.status()).toMatchObject({ phase: 'accept', decidedIdx: 2 });
   });
 
-  test('asks once for what it fetches, however many Promises come in between', () => {
+  test('requests missing entries once, however many Promises arrive meanwhile', () => {
     const node = new StepNode({ peers: [1, 3, 4, 5] });
     const n = node.takeOver();
     const log = { acceptedRound: n1, decidedIdx: 2, acceptedIdx: 2 };
@@ -68,7 +66,7 @@ describe('a candidate', () => {
     expect(node.sentOf('decidedRequest', 1)).toMatchObject([{ fromIdx: 0 }]);
   });
 
-  test('tells its owner that it leads when it has taken over and when it has adopted', () => {
+  test('notifies its owner when it takes over, and when it has adopted a log', () => {
     const node = new StepNode();
     const n = node.lead();
     expect(node.events).toEqual([
@@ -81,7 +79,7 @@ describe('a candidate', () => {
 });
 
 describe('a Promise', () => {
-  test('reaches below the own decidedIdx where the candidate has decided less and it fits', () => {
+  test('includes decided entries that the candidate lacks, if they fit', () => {
     const node = new StepNode().follow(ballot(2, 3), ['a', 'b', 'c'], 2);
     node.receive(3, prepare(ballot(9, 3), { acceptedRound: n1, decidedIdx: 1, acceptedIdx: 1 }));
     expect(node.sentOf('promise', 3)).toMatchObject([
@@ -98,7 +96,7 @@ describe('a leader', () => {
     suffix: { firstIdx: 0, entries: ['a', 'b', 'c'] },
   };
 
-  test('sends decided entries in the AcceptSync itself where all of it fits', () => {
+  test('sends decided entries in the AcceptSync itself if they all fit', () => {
     const node = new StepNode();
     const n = node.lead(new Map([[1, { ...adopted, decidedIdx: 2 }]]));
     node.sent();
@@ -120,14 +118,14 @@ describe('a leader', () => {
     expect(node.sentOf('decide')).toEqual([]);
   });
 
-  test('stops where a follower claims to have accepted what it was never sent', () => {
+  test('stops if a follower claims to have accepted entries that it was never sent', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     expect(() => node.receive(1, { kind: 'accepted', ballot: n, acceptedIdx: 1 })).toThrow();
     expect(() => node.tick()).toThrow('stopped');
   });
 
-  test('is not bothered by a link that closes', () => {
+  test('keeps deciding when one link closes', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node.input(() => node.omniPaxos.disconnected(1));
@@ -135,7 +133,7 @@ describe('a leader', () => {
     expect(node.decidedIdx).toBe(1);
   });
 
-  test('X10: takes a decided length of its own round or an earlier one, and nothing else', () => {
+  test('X10: accepts a decided length only from its own round or an earlier one', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node.append('a', 'b').receive(3, decidedEntries(n, 0, ['a']));
@@ -146,7 +144,7 @@ describe('a leader', () => {
     expect([node.log, node.storage.batches.length]).toEqual([['a', 'b'], before]);
   });
 
-  test('fails no new read for the quorum that it has not counted yet', () => {
+  test('does not fail a new read before it has counted its quorum', () => {
     const node = new StepNode();
     node.takeOver();
     node.input(() => node.omniPaxos.requestRead(1));
@@ -156,7 +154,7 @@ describe('a leader', () => {
 });
 
 describe('a follower', () => {
-  test('asks once who leads after a transfer from a round that it has not seen', () => {
+  test('asks once for a Prepare after a transfer from a round that it has not seen', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     node.sent();
     node.receive(3, decidedEntries(ballot(5, 3), 1, ['b']));
@@ -168,7 +166,7 @@ describe('a follower', () => {
     expect(node.omniPaxos.status()).toMatchObject({ phase: 'prepare', leaderPid: undefined });
   });
 
-  test('hands decided entries to a server of another configuration (X8)', () => {
+  test('sends decided entries to a server of another configuration (X8)', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     node.receive(3, { kind: 'decidedRequest', fromIdx: 0 }, 2);
     expect(node.sentOf('decidedEntries', 3)).toMatchObject([{ entries: ['a'] }]);

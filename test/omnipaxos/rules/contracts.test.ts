@@ -32,7 +32,7 @@ function logOf(promise: Ballot = n1) {
   return { log, storage };
 }
 
-describe('the log refuses', () => {
+describe('the log rejects', () => {
   test('a promise that is not higher', () => {
     const { log } = logOf(n5);
     expect(() => log.setPromise(n5)).toThrow('only grows');
@@ -51,7 +51,7 @@ describe('the log refuses', () => {
     expect(() => log.acceptRound(n5, sync)).toThrow('promised');
   });
 
-  test('a cut below what is decided', () => {
+  test('a truncation below decidedIdx', () => {
     const { log } = logOf(n5);
     const sync = { cutIdx: 1, entries: ['B'], decidedIdx: 2 };
     expect(() => log.acceptRound(n5, sync)).toThrow('never cut');
@@ -69,7 +69,7 @@ describe('the log refuses', () => {
     expect(log.decidedIdx).toBe(4);
   });
 
-  test('a transfer that does not join, or brings nothing', () => {
+  test('a transfer that leaves a gap, or adds nothing', () => {
     const { log } = logOf();
     for (const slice of [decided(3, 'd', 'e'), decided(0, 'a', 'b'), decided(0, 'a')]) {
       expect(() => log.installDecided(slice, n5)).toThrow('without a gap');
@@ -85,12 +85,12 @@ describe('the log refuses', () => {
     expect([log.decidedIdx, log.acceptedIdx]).toEqual([3, 3]);
   });
 
-  test('a position that nobody has submitted', () => {
+  test('marking a position as durable that was never submitted', () => {
     const { log } = logOf();
     expect(() => log.markDurable(log.lastPosition + 1)).toThrow('submitted');
   });
 
-  test('to open a disk that has accepted what it never promised', () => {
+  test('a disk whose accepted round is above its promise', () => {
     const disk = new Disk<string>();
     Object.assign(disk.durable, { promise: n1, acceptedRound: n5, isUsed: true });
     const storage = new ControlledStorage(disk);
@@ -100,7 +100,7 @@ describe('the log refuses', () => {
 });
 
 describe('the log writes', () => {
-  test('a round of a transfer once: what it knows already is not written again', () => {
+  test('the round of a transfer only once', () => {
     const { log, storage } = logOf();
     log.installDecided(decided(2, 'c'), n5);
     expect(storage.batches.at(-1)?.map(({ kind }) => kind)).toEqual([
@@ -112,7 +112,7 @@ describe('the log writes', () => {
     expect(storage.batches.at(-1)).toEqual([{ kind: 'setDecidedIdx', idx: 4 }]);
   });
 
-  test('and marks as its own only the ballots of this server (P2)', () => {
+  test("only this server's ballots as its own (P2)", () => {
     const { log } = logOf(n5);
     expect(log.ownBallotPosition).toBe(0);
     log.setPromise(ballot(6, 2));
@@ -120,18 +120,18 @@ describe('the log writes', () => {
   });
 });
 
-describe('the log says', () => {
-  test('where servers differ, by index', () => {
+describe('the log reports', () => {
+  test('the index at which two servers differ', () => {
     const { log } = logOf();
     expect(() => log.assertDecidedAgree(decided(0, 'a', 'B'))).toThrow('entry 1 differs');
   });
 
-  test('in one line where it stands', () => {
+  test('its state in one line', () => {
     const text = logOf(n5).log.toString();
     expect(text).toBe('promise c1.n5.p0@3, accepted round c1.n1.p0@1, 2 decided of 4');
   });
 
-  test('what is undecided after a cut behind decided entries', () => {
+  test('the undecided entries after a truncation at decidedIdx', () => {
     const { log } = logOf(n5);
     const bytes = log.undecidedBytes;
     log.acceptRound(n5, { cutIdx: 3, entries: [], decidedIdx: 2 });

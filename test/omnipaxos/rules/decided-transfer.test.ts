@@ -26,8 +26,8 @@ function transferFrom(node: StepNode, fromIdx = 0) {
   return node.sentOf('decidedEntries', 1);
 }
 
-describe('X1: what travels is the decided round', () => {
-  test('the accepted round of the source, never its bare promise', () => {
+describe('X1: a transfer carries the decided round', () => {
+  test("which is the source's accepted round, never just its promise", () => {
     const node = new StepNode().follow(n1, ['a', 'b'], 1);
     node.receive(3, prepare(n9)).sent();
     expect(transferFrom(node)).toEqual([
@@ -35,14 +35,14 @@ describe('X1: what travels is the decided round', () => {
     ]);
   });
 
-  test('or the round of an earlier transfer, where that is larger, also after a restart', () => {
+  test('which is the round of an earlier transfer if that is higher, also after a restart', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     node.receive(3, decidedEntries(n5, 1, ['b']));
     expect(transferFrom(node)).toMatchObject([{ entries: ['a', 'b'], decidedRound: n5 }]);
     expect(transferFrom(node.restart(), 1)).toMatchObject([{ decidedRound: n5 }]);
   });
 
-  test('the receiver stores it and raises its promise in the batch of the entries', () => {
+  test('the receiver stores it and raises its promise in the same batch as the entries', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     const before = node.storage.batches.length;
     node.receive(3, decidedEntries(n5, 1, ['b']));
@@ -63,7 +63,7 @@ describe('X1: what travels is the decided round', () => {
     expect(node.decidedIdx).toBe(1);
   });
 
-  test('a receiver refuses afterwards what is older than the round it was shown', () => {
+  test('the receiver then rejects ballots below that round', () => {
     const node = new StepNode();
     node.receive(3, decidedEntries(n5, 0, ['a'])).sent();
     node.receive(1, prepare(n1));
@@ -72,7 +72,7 @@ describe('X1: what travels is the decided round', () => {
 });
 
 describe('X2: a leader of a lower ballot that installs newer decided entries', () => {
-  test('stops leading and asks: it would spread its stale suffix', () => {
+  test('steps down and recovers, so that it cannot spread its stale suffix', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     const newer = ballot(n.n + 3, 3);
@@ -88,7 +88,7 @@ describe('X2: a leader of a lower ballot that installs newer decided entries', (
     expect(kinds).toContain('prepareRequest');
   });
 
-  test('in its Prepare phase too', () => {
+  test('steps down in its Prepare phase too', () => {
     const node = new StepNode();
     const n = node.takeOver();
     node.receive(3, decidedEntries(ballot(n.n + 1, 3), 0, ['a'])).sent();
@@ -109,21 +109,21 @@ describe('X2: a leader of a lower ballot that installs newer decided entries', (
 });
 
 describe('X3: installing forgets nothing that was accepted', () => {
-  test('where the entries agree, the accepted suffix behind them stays', () => {
+  test('if the entries agree, the accepted suffix after them stays', () => {
     const node = new StepNode().follow(n1, ['a', 'b', 'c', 'd']);
     node.receive(3, decidedEntries(n1, 0, ['a', 'b']));
     expect([node.log, node.decidedIdx]).toEqual([['a', 'b', 'c', 'd'], 2]);
     expect(node.disk.durable.acceptedRound).toEqual(n1);
   });
 
-  test('the same where the round is newer', () => {
+  test("the accepted suffix also stays if the transfer's round is newer", () => {
     const node = new StepNode().follow(n1, ['a', 'b', 'c', 'd']);
     node.receive(3, decidedEntries(n5, 0, ['a', 'b']));
     expect([node.log, node.decidedIdx]).toEqual([['a', 'b', 'c', 'd'], 2]);
     expect(node.disk.durable.acceptedRound).toEqual(n1);
   });
 
-  test('at the first disagreement the own log is cut: what follows was never chosen', () => {
+  test('the local log is truncated at the first difference, because the rest was never chosen', () => {
     const node = new StepNode().follow(n1, ['a', 'x', 'y', 'z']);
     node.receive(3, decidedEntries(n5, 0, ['a', 'b']));
     expect([node.log, node.decidedIdx]).toEqual([['a', 'b'], 2]);
@@ -161,8 +161,8 @@ describe('X3: installing forgets nothing that was accepted', () => {
   });
 });
 
-describe('X5: only AcceptSync and a disagreement cut a log', () => {
-  test('Prepare, AcceptDecide, Decide, heartbeats and agreeing transfers leave it whole', () => {
+describe('X5: only an AcceptSync or a differing transfer truncates a log', () => {
+  test('Prepare, AcceptDecide, Decide, heartbeats and matching transfers leave it intact', () => {
     const node = new StepNode().follow(n1, ['a', 'b', 'c']);
     const progress = { ballot: n1, acceptedIdx: 1, decidedIdx: 1 };
     node
@@ -176,7 +176,7 @@ describe('X5: only AcceptSync and a disagreement cut a log', () => {
 });
 
 describe('a lagging node', () => {
-  test('asks the source on, from where it stands, until it has all', () => {
+  test('keeps requesting from its decidedIdx until it has all entries', () => {
     const node = new StepNode();
     node.receive(3, { ...decidedEntries(n1, 0, ['a', 'b']), decidedIdx: 5 });
     expect(node.sentOf('decidedRequest', 3)).toMatchObject([{ fromIdx: 2 }]);
@@ -209,7 +209,7 @@ describe('a lagging node', () => {
     expect(node.omniPaxos.status()).toMatchObject({ phase: 'accept', acceptedRound: n1 });
   });
 
-  test('a source that has nothing newer answers nothing', () => {
+  test('a source that has nothing newer does not respond', () => {
     expect(transferFrom(new StepNode().follow(n1, ['a'], 1), 1)).toEqual([]);
     expect(transferFrom(new StepNode(), 0)).toEqual([]);
     expect(ZERO_BALLOT.n).toBe(0);
@@ -225,19 +225,19 @@ describe.each([
   const give = (node: StepNode, fromIdx: number, entries = ['a']): StepNode =>
     node.receive(1, { ...decidedEntries(n1, fromIdx, entries), decidedIdx: 100 });
 
-  /** Node 1 answers at once, for as long as it is asked. */
+  /** Node 1 responds at once to every request. */
   function serve(node: StepNode): StepNode {
     const [request] = node.sentOf('decidedRequest', 1);
     return request === undefined ? node : serve(give(node, request.fromIdx));
   }
 
-  test('fetches no more than a bound ahead of it, and goes on with each flush', () => {
+  test('fetches only a bounded amount ahead of its disk, and continues with each flush', () => {
     const node = serve(give(newNode(), 0));
     expect(node.decidedIdx).toBe(4);
     expect(serve(node.flush()).decidedIdx).toBe(8);
   });
 
-  test('asks once when the disk is back, however often it wanted to', () => {
+  test('sends one request when the disk catches up, however many were deferred', () => {
     const node = serve(give(newNode(), 0));
     for (let i = 0; i < 10 * ELECTION_TICKS; i++) {
       give(node.tick().answerHeartbeats([1, 3]), 100, []);

@@ -1,6 +1,4 @@
-/**
- * Who may lead, and when: A5, E1 to E6, H15, H21.
- */
+/** Which server may lead, and when: A5, E1 to E6, H15, H21. */
 
 import { describe, expect, test } from 'vitest';
 import { compareBallots, ZERO_BALLOT } from '../../../src/core/omnipaxos/model/ballot.js';
@@ -50,18 +48,18 @@ describe('E1: ballots', () => {
     expect(node.sentOf('promise', 1)).toMatchObject([{ ballot: ballot(1, 1, 2) }]);
   });
 
-  test('a takeover goes beyond the stored promise', () => {
+  test('a takeover uses a ballot above the stored promise', () => {
     const node = new StepNode().follow(ballot(7, 3), ['a']).restart();
     expect(compareBallots(node.takeOver(), ballot(7, 3))).toBeGreaterThan(0);
   });
 
-  test('its priority is in the ballot', () => {
+  test("contain the server's priority", () => {
     const node = new StepNode({ protocol: { leaderPriority: 4 } });
     expect(node.takeOver()).toMatchObject({ priority: 4, pid: 2 });
   });
 });
 
-describe('E3, H15: nobody takes over', () => {
+describe('E3, H15: a server does not take over', () => {
   test('without replies, however long', () => {
     const node = new StepNode();
     node.tick(20 * ELECTION_TICKS);
@@ -69,7 +67,7 @@ describe('E3, H15: nobody takes over', () => {
     expect(node.sentOf('prepare')).toEqual([]);
   });
 
-  test('before one full round, even where all have replied', () => {
+  test('before one full round, even if all peers have replied', () => {
     const node = new StepNode();
     node.answerHeartbeats([1, 3]);
     tickAnswered(node, ELECTION_TICKS - 1, [1, 3]);
@@ -109,7 +107,7 @@ describe('E3, H15: nobody takes over', () => {
     expect(node.hasTakenOver).toBe(true);
   });
 
-  test('while one that replies is happy (the chained cut)', () => {
+  test('while a peer that replies is happy (the chained cut)', () => {
     const node = new StepNode().follow(n1, ['a']);
     tickAnswered(node, 20 * ELECTION_TICKS, [3], () => ({ followed: n1, isHappy: true }));
     expect(node.hasTakenOver).toBe(false);
@@ -123,7 +121,7 @@ describe('E3, H15: nobody takes over', () => {
     expect(node.hasTakenOver).toBe(false);
   });
 
-  test('right after it has promised another', () => {
+  test('right after it has promised another server', () => {
     const node = new StepNode().follow(n1, ['a']);
     tickAnswered(node, ELECTION_TICKS - 2, [3]);
     node.receive(3, prepare(ballot(5, 3)));
@@ -132,8 +130,8 @@ describe('E3, H15: nobody takes over', () => {
   });
 });
 
-describe('E2: replies are kept by pid, for the running round', () => {
-  test('a reply three times is one reply', () => {
+describe('E2: replies are counted by pid, for the current round', () => {
+  test('a reply that arrives three times counts once', () => {
     const node = new StepNode({ peers: [1, 3, 4, 5] });
     for (let i = 0; i < 5 * ELECTION_TICKS; i++) {
       node.tick();
@@ -175,7 +173,7 @@ describe('E5, E6: a closed connection', () => {
     return node;
   }
 
-  test('of the leader opens a round at once; it ends when all that are connected replied', () => {
+  test('to the leader starts a round at once, which ends when all connected peers have replied', () => {
     const node = followerOfOne();
     node.input(() => node.omniPaxos.disconnected(1));
     expect(node.hasTakenOver).toBe(false);
@@ -183,7 +181,7 @@ describe('E5, E6: a closed connection', () => {
     expect(node.hasTakenOver).toBe(true);
   });
 
-  test('short rounds repeat, a tick apart, while others are still happy', () => {
+  test('causes short rounds, a tick apart, while other peers are still happy', () => {
     const node = followerOfOne();
     node.input(() => node.omniPaxos.disconnected(1));
     for (let i = 0; i < 5; i++) {
@@ -195,13 +193,13 @@ describe('E5, E6: a closed connection', () => {
     expect(node.hasTakenOver).toBe(true);
   });
 
-  test('of another server opens no round', () => {
+  test('to another server starts no round', () => {
     const node = followerOfOne();
     node.input(() => node.omniPaxos.disconnected(3));
     expect(node.sentOf('heartbeatRequest')).toEqual([]);
   });
 
-  test('never replaces the quorum: too few replies elect nobody', () => {
+  test('does not waive the quorum, so too few replies elect no leader', () => {
     const node = followerOfOne([1, 3, 4, 5]);
     for (const pid of [1, 4, 5]) node.input(() => node.omniPaxos.disconnected(pid));
     for (let i = 0; i < 10 * ELECTION_TICKS; i++) {
@@ -210,7 +208,7 @@ describe('E5, E6: a closed connection', () => {
     expect(node.hasTakenOver).toBe(false);
   });
 
-  test('ends the hurry after an election timeout', () => {
+  test('causes short rounds for only one election timeout', () => {
     const node = followerOfOne();
     node.input(() => node.omniPaxos.disconnected(1));
     tickAnswered(node, ELECTION_TICKS + 2, [3], () => ({ followed: n1, isHappy: true }));
@@ -233,7 +231,7 @@ describe('E5, E6: the first connections after a start', () => {
     return node;
   }
 
-  test('open a round when the last peer has come; it ends when all have replied', () => {
+  test('start a round when the last peer connects, which ends when all have replied', () => {
     const node = new StepNode();
     node.sentOf('heartbeatRequest');
     expect(connect(node, 1).sentOf('heartbeatRequest')).toEqual([]);
@@ -245,7 +243,7 @@ describe('E5, E6: the first connections after a start', () => {
     expect(node.hasTakenOver).toBe(true);
   });
 
-  test('elect nobody where a peer hears a leader, and hurry no more once it is heard', () => {
+  test('cause no takeover and no more short rounds if a peer hears a leader', () => {
     const node = connect(new StepNode(), 1, 3);
     node.answerHeartbeats([1, 3], (pid) => ({
       ballot: pid === 1 ? n1 : ballot(0, 3),
@@ -257,7 +255,7 @@ describe('E5, E6: the first connections after a start', () => {
     expect(node.hasTakenOver).toBe(false);
   });
 
-  test('wait for the whole round where one peer is silent', () => {
+  test('wait for the full round if one peer is silent', () => {
     const node = connect(new StepNode(), 1, 3);
     node.answerHeartbeats([1]);
     tickAnswered(node, ELECTION_TICKS - 1, [1]);
@@ -266,7 +264,7 @@ describe('E5, E6: the first connections after a start', () => {
     expect(node.hasTakenOver).toBe(true);
   });
 
-  test('hurry once: connections that flap later open no round', () => {
+  test('shorten a round only once: connections that flap later start no round', () => {
     const node = connect(new StepNode(), 1, 3);
     node.tick(ELECTION_TICKS + 1).sentOf('heartbeatRequest');
     for (const pid of [1, 3]) node.input(() => node.omniPaxos.disconnected(pid));

@@ -1,5 +1,6 @@
 /**
- * E8: a leader hands over, one message at a time: whom it tells, and who takes over.
+ * E8: a hand-over, one message at a time: which follower the leader picks, and when that follower
+ * takes over.
  */
 
 import { beforeEach, describe, expect, test } from 'vitest';
@@ -19,10 +20,10 @@ function handOver(more: Partial<BodyOf<'handOver'>> = {}): BodyOf<'handOver'> {
   return { kind: 'handOver', ballot: n1, acceptedIdx: 1, ...more };
 }
 
-describe('E8: a follower that is told to lead', () => {
+describe('E8: a follower that receives a HandOver', () => {
   let node: StepNode;
 
-  /** In step with node 1, and a round behind it that reached everybody. */
+  /** The node is in sync with node 1, and has completed a round that reached all peers. */
   beforeEach(() => {
     node = new StepNode().follow(n1, ['a']);
     node.tickFollowed(2 * ELECTION_TICKS + 1, n1);
@@ -37,7 +38,7 @@ describe('E8: a follower that is told to lead', () => {
     expect(node.events.map(({ kind }) => kind)).toContain('tookOver');
   });
 
-  test('P2: says so to nobody before its own promise is durable', () => {
+  test('P2: reveals the new ballot to no server before its own promise is durable', () => {
     node.flushes = 'whenTold';
     node.receive(1, handOver());
     expect(node.hasTakenOver).toBe(true);
@@ -46,13 +47,13 @@ describe('E8: a follower that is told to lead', () => {
     expect(node.sentOf('prepare')).toHaveLength(2);
   });
 
-  test('goes beyond a promise that its election has not heard of yet', () => {
+  test('uses a ballot above a promise that its election has not seen yet', () => {
     const n5 = ballot(5, 3);
     node.follow(n5, ['a']).receive(3, handOver({ ballot: n5 }));
     expect(node.omniPaxos.getPromise()).toEqual(ballot(6, 2));
   });
 
-  test('goes beyond a ballot that another server follows', () => {
+  test('uses a ballot above one that another server follows', () => {
     const reply = { followed: ballot(9, 3), isHappy: true };
     for (let i = 0; i <= ELECTION_TICKS; i++) node.tick().answerHeartbeats([1, 3], () => reply);
     node.receive(1, handOver());
@@ -94,7 +95,7 @@ describe('E8: a follower that is told to lead', () => {
     expect(restarted.hasTakenOver).toBe(false);
   });
 
-  test('counts both quorums where they are flexible (E3)', () => {
+  test('checks both quorums if they are flexible (E3)', () => {
     for (const [readQuorumSize, writeQuorumSize] of [
       [2, 4],
       [4, 2],
@@ -108,12 +109,12 @@ describe('E8: a follower that is told to lead', () => {
     }
   });
 
-  test('does nothing when told again: the ballot is an old one by then', () => {
+  test('ignores a repeated HandOver, whose ballot is outdated by then', () => {
     node.receive(1, handOver()).receive(1, handOver());
     expect(node.sentOf('prepare', 1)).toHaveLength(1);
   });
 
-  test('is a leader like any other: entries of a quorum that it lacks come with the promises', () => {
+  test('adopts the entries that it lacks from the promises, like any new leader', () => {
     node.receive(1, handOver());
     const [prepared] = node.sentOf('prepare', 1);
     node.receive(1, {
@@ -128,7 +129,7 @@ describe('E8: a follower that is told to lead', () => {
   });
 });
 
-/** Heartbeats are kept: without them a leader would lose its quorum. */
+/** Heartbeats stay queued, because without them a leader would lose its quorum. */
 function told(node: StepNode) {
   return node.sent().filter(({ kind }) => kind === 'handOver');
 }
@@ -143,7 +144,7 @@ describe('E8: a leader', () => {
     node.sent();
   });
 
-  test('tells the follower, and leads on', () => {
+  test('sends HandOver to the follower, and keeps leading', () => {
     expect(node.omniPaxos.handOver(3)).toBe(true);
     expect(node.sentMessages()).toMatchObject([
       { to: 3, body: { kind: 'handOver', ballot: n, acceptedIdx: 0 } },
@@ -153,7 +154,7 @@ describe('E8: a leader', () => {
     expect(node.omniPaxos.status().isServing).toBe(true);
   });
 
-  test('tells it behind the entries, with their length', () => {
+  test('sends HandOver after the pending entries, with the length of its log', () => {
     node.omniPaxos.handOver(3);
     node.append('a', 'b');
     const kinds = node.sentMessages().filter(({ to }) => to === 3);
@@ -161,7 +162,7 @@ describe('E8: a leader', () => {
     expect(kinds[1]!.body).toMatchObject({ acceptedIdx: 2 });
   });
 
-  test('ends by the higher promise alone', () => {
+  test('steps down only when it makes a higher promise', () => {
     node.omniPaxos.handOver(3);
     node.append('a');
     node.receive(3, prepare(ballot(n.n + 1, 3), { acceptedRound: n, acceptedIdx: 1 }));
@@ -179,14 +180,14 @@ describe('E8: a leader', () => {
     ['that has not answered for a round', 3, () => node.tickFollowed(2 * ELECTION_TICKS, n, [1])],
     ['that is none', 7, () => undefined],
     ['that is itself', 2, () => undefined],
-  ])('tells no follower %s', (_, pid, before) => {
+  ])('does not hand over to a follower %s', (_, pid, before) => {
     before();
     node.sent();
     expect(node.omniPaxos.handOver(pid)).toBe(false);
     expect(node.sentOf('handOver')).toEqual([]);
   });
 
-  test('tells nobody before it is ready, or without its quorum', () => {
+  test('does not hand over before it is ready, or without its quorum', () => {
     const unready = new StepNode();
     unready.lead();
     expect(unready.omniPaxos.handOver(3)).toBe(false);
@@ -195,7 +196,7 @@ describe('E8: a leader', () => {
     expect(new StepNode().omniPaxos.handOver(3)).toBe(false);
   });
 
-  test('tells, of five, only who has accepted its log, once that is a quorum', () => {
+  test('of five hands over only to a follower that accepted its log, and only once a quorum has', () => {
     const five = new StepNode({ peers: [1, 3, 4, 5] });
     const n = five.lead();
     five.receive(3, { kind: 'accepted', ballot: n, acceptedIdx: 0 });
@@ -207,10 +208,10 @@ describe('E8: a leader', () => {
     expect(five.omniPaxos.handOver(3)).toBe(false);
   });
 
-  test('R3: waits until the whole log has been sent, for an election timeout at most', () => {
+  test('R3: waits until the whole log has been sent, but at most an election timeout', () => {
     const slow = new StepNode({ sizeOf: () => 1024 * 1024 });
     const ballotOfSlow = slow.leadAndBeReady();
-    // Two rounds that node 1 alone decides: the window to node 3 is full.
+    // Two batches are decided with node 1 alone, which fills the window to node 3.
     for (const round of [0, 1]) {
       slow.append(...Array.from({ length: 8 }, (_, i) => `${round}-${i}`));
       slow.receiveAllAccepted(1, ballotOfSlow);

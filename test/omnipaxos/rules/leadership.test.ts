@@ -1,6 +1,4 @@
-/**
- * From the takeover to the end of a leadership: Prepare, H11, and what alone ends it.
- */
+/** A leadership from takeover to end: the Prepare phase, H11, and the only event that ends it. */
 
 import { describe, expect, test } from 'vitest';
 import { compareBallots, type Ballot } from '../../../src/core/omnipaxos/model/ballot.js';
@@ -25,7 +23,7 @@ describe('H11: a leader without its accept quorum', () => {
     return { node, n, before };
   }
 
-  test('refuses proposals and reads, and ends waiting reads', () => {
+  test('rejects proposals and reads, and fails waiting reads', () => {
     const { node } = isolated();
     expect(() => node.append('b')).toThrow(
       expect.objectContaining({ code: 'OMNIKV_NO_QUORUM' }) as Error,
@@ -75,7 +73,7 @@ describe('H11: a leader without its accept quorum', () => {
     expect(node.omniPaxos.status().isServing).toBe(true);
   });
 
-  test('one follower of four is no accept quorum; two are, and with write quorum 2 one is', () => {
+  test('one follower of four is not an accept quorum, two are, and with write quorum 2 one is', () => {
     const serving = (by: number[], writeQuorumSize?: number) => {
       const flexibleQuorum =
         writeQuorumSize === undefined ? undefined : { readQuorumSize: 4, writeQuorumSize };
@@ -113,19 +111,19 @@ describe('a leader that sees a peer stranded with a dead candidate', () => {
     return { node, n, higher };
   }
 
-  test('leads anew, above that ballot', () => {
+  test("prepares again with a ballot above the dead candidate's", () => {
     const { node, higher } = leaderWithStranded({ replyFrom: [1, 3, 4, 5] });
     expect(node.hasTakenOver).toBe(true);
     expect(compareBallots(node.omniPaxos.getPromise(), higher)).toBeGreaterThan(0);
   });
 
-  test('not where that peer is happy: its leader lives', () => {
+  test('does not prepare again if that peer is happy, because its leader is alive', () => {
     const { node, n } = leaderWithStranded({ replyFrom: [1, 3, 4, 5], isHappy: true });
     expect(node.hasTakenOver).toBe(false);
     expect(node.omniPaxos.getPromise()).toEqual(n);
   });
 
-  test('not where no prepare quorum replies: it could not finish', () => {
+  test('does not prepare again without replies from a prepare quorum, because it could not finish', () => {
     const { node } = leaderWithStranded({ replyFrom: [1, 3] });
     expect(node.hasTakenOver).toBe(false);
     expect(node.omniPaxos.status().isServing).toBe(true);
@@ -185,7 +183,7 @@ describe('a prepare quorum of promises', () => {
 });
 
 describe('only a higher promise ends a leadership', () => {
-  test('a higher Prepare is promised, and what comes later is no longer led', () => {
+  test('after promising a higher Prepare, the old leader counts no Accepted and follows the new one', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     const higher = ballot(n.n + 1, 3);

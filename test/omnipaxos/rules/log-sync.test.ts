@@ -21,21 +21,21 @@ const n1 = ballot(1, 1);
 const n2 = ballot(2, 3);
 
 describe('H2: in one ballot a log only grows', () => {
-  test('a delayed AcceptSync of the accepted round cuts nothing', () => {
+  test('a delayed AcceptSync of the accepted round truncates nothing', () => {
     const node = new StepNode().follow(n1);
     node.receive(1, acceptDecide(n1, 0, ['a', 'b', 'c'], 1));
     node.receive(1, acceptSync(n1, 0, ['a']));
     expect([node.log, node.decidedIdx]).toEqual([['a', 'b', 'c'], 1]);
   });
 
-  test('it appends what is new, and skips what overlaps', () => {
+  test('a delayed AcceptSync appends new entries, and skips those that overlap', () => {
     const node = new StepNode().follow(n1, ['a', 'b']);
     node.receive(1, acceptSync(n1, 1, ['b', 'c']));
     expect(node.log).toEqual(['a', 'b', 'c']);
     expect(node.sentOf('accepted').at(-1)).toMatchObject({ acceptedIdx: 3 });
   });
 
-  test('a repeated AcceptDecide neither shortens nor doubles the log', () => {
+  test('a repeated AcceptDecide neither shortens the log nor duplicates entries', () => {
     const node = new StepNode().follow(n1);
     node.receive(1, acceptDecide(n1, 0, ['a']));
     node.receive(1, acceptDecide(n1, 1, ['b']));
@@ -50,7 +50,7 @@ describe('H2: in one ballot a log only grows', () => {
     node.append('a', 'b').receive(1, promise(n)).append('c');
     expect(node.log).toEqual(['a', 'b', 'c']);
     const slices = node.sentOf('acceptDecide', 1);
-    // Whatever was lost, each slice says where it begins.
+    // Each slice carries its first index, so it is valid whatever was lost.
     for (const { firstIdx, entries } of slices) {
       expect(entries).toEqual(['a', 'b', 'c'].slice(firstIdx, firstIdx + entries.length));
     }
@@ -65,7 +65,7 @@ describe('H3: AcceptSync on an older accepted round', () => {
     return node;
   }
 
-  test('cuts at decidedIdx where its own index is lower, and never shifts the suffix', () => {
+  test('truncates at decidedIdx if its first index is lower, and never shifts the suffix', () => {
     const node = promised();
     node.receive(3, acceptSync(n2, 0, ['a', 'b', 'C', 'D', 'E'], 2));
     expect(node.log).toEqual(['a', 'b', 'C', 'D', 'E']);
@@ -73,7 +73,7 @@ describe('H3: AcceptSync on an older accepted round', () => {
     expect(sync).toMatchObject({ fromIdx: 2, entries: ['C', 'D', 'E'] });
   });
 
-  test('cuts at its own index where that is higher', () => {
+  test('truncates at its first index if that is above decidedIdx', () => {
     const node = promised();
     node.receive(3, acceptSync(n2, 3, ['Y']));
     expect(node.log).toEqual(['a', 'b', 'x', 'Y']);
@@ -86,7 +86,7 @@ describe('H3: AcceptSync on an older accepted round', () => {
     expect(node.sentOf('accepted')).toMatchObject([{ ballot: n2, acceptedIdx: 2 }]);
   });
 
-  test('a suffix that ends below decidedIdx cuts at decidedIdx', () => {
+  test('truncates at decidedIdx if its suffix ends below that', () => {
     const node = promised();
     node.receive(3, acceptSync(n2, 0, ['a']));
     expect([node.log, node.decidedIdx]).toEqual([['a', 'b'], 2]);
@@ -105,7 +105,7 @@ describe('H3: AcceptSync on an older accepted round', () => {
     expect(node.storage.visible.log).toEqual(['a', 'b', 'x', 'y']);
   });
 
-  test('a first index beyond the log is a gap: nothing is taken, the leader is asked', () => {
+  test('with a first index beyond the log is a gap: the follower stores nothing and asks the leader', () => {
     const node = promised();
     node.receive(3, acceptSync(n2, 6, ['z']));
     expect(node.log).toEqual(['a', 'b', 'x', 'y']);
@@ -114,10 +114,10 @@ describe('H3: AcceptSync on an older accepted round', () => {
   });
 });
 
-describe('what travels when a ballot begins', () => {
+describe('the entries that are sent when a ballot begins', () => {
   const n9 = ballot(9, 3);
 
-  test('a Promise starts at the candidate’s decidedIdx where the accepted rounds differ', () => {
+  test('a Promise starts at the candidate’s decidedIdx if the accepted rounds differ', () => {
     const node = new StepNode().follow(n2, ['a', 'b', 'c']);
     node.receive(3, prepare(n9, { acceptedRound: n1, decidedIdx: 1, acceptedIdx: 2 }));
     expect(node.sentOf('promise', 3)).toMatchObject([
@@ -125,13 +125,13 @@ describe('what travels when a ballot begins', () => {
     ]);
   });
 
-  test('also where its own log is the shorter one', () => {
+  test('a Promise starts at the candidate’s decidedIdx even if the sender’s log is shorter', () => {
     const node = new StepNode().follow(n2, ['a', 'b']);
     node.receive(3, prepare(n9, { acceptedRound: n1, decidedIdx: 1, acceptedIdx: 5 }));
     expect(node.sentOf('promise', 3)).toMatchObject([{ suffix: { firstIdx: 1, entries: ['b'] } }]);
   });
 
-  test('it holds only what the candidate lacks where the accepted rounds are equal', () => {
+  test('a Promise holds only what the candidate lacks if the accepted rounds are equal', () => {
     const node = new StepNode().follow(n1, ['a', 'b', 'c']);
     node.receive(3, prepare(n9, { acceptedRound: n1, acceptedIdx: 2 }));
     expect(node.sentOf('promise', 3)).toMatchObject([{ suffix: { firstIdx: 2, entries: ['c'] } }]);
@@ -139,7 +139,7 @@ describe('what travels when a ballot begins', () => {
     expect(node.sentOf('promise', 3)).toMatchObject([{ suffix: { entries: [] } }]);
   });
 
-  test('an AcceptSync starts at the follower’s end where the rounds are equal, else at its decidedIdx', () => {
+  test('an AcceptSync starts at the follower’s end if the rounds are equal, else at its decidedIdx', () => {
     const node = new StepNode({ peers: [1, 3, 4, 5] });
     const n = node.takeOver();
     const suffix = { firstIdx: 0, entries: ['a', 'b', 'c'] };
@@ -158,7 +158,7 @@ describe('what travels when a ballot begins', () => {
 });
 
 describe('a gap in AcceptDecide', () => {
-  test('is not appended, and is asked for at once and again', () => {
+  test('is not appended, and the missing entries are requested at once and again later', () => {
     const node = new StepNode().follow(n1, ['a']);
     node.tick(RESEND_TICKS).sent();
     node.receive(1, acceptDecide(n1, 3, ['d']));
@@ -172,7 +172,7 @@ describe('a gap in AcceptDecide', () => {
     expect(node.log).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  test('behind a log that has grown since the last question is another one: asked at once', () => {
+  test('is a new gap, and is requested at once, if the log has grown since the last request', () => {
     const node = new StepNode().follow(n1, ['a']);
     node.tick(RESEND_TICKS).sent();
     node.receive(1, acceptDecide(n1, 3, ['d'])).sent();
@@ -182,7 +182,7 @@ describe('a gap in AcceptDecide', () => {
     expect(node.sentOf('promise', 1)).toEqual([]);
   });
 
-  test('a leader answers a Promise of its own round with AcceptDecide from there (L4)', () => {
+  test('a leader answers a Promise of its own round with an AcceptDecide from the follower’s end (L4)', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node.append('a', 'b', 'c').sent();
@@ -192,7 +192,7 @@ describe('a gap in AcceptDecide', () => {
   });
 });
 
-describe('L5: which ballots are taken', () => {
+describe('L5: which ballots a follower accepts', () => {
   test('AcceptDecide and Decide of the accepted round are refused once a higher is promised', () => {
     const node = new StepNode().follow(n1, ['a']);
     node.receive(3, prepare(n2)).sent();
@@ -214,7 +214,7 @@ describe('L5: which ballots are taken', () => {
     expect(node.sentOf('notAccepted', 1)).toHaveLength(1);
   });
 
-  test('AcceptDecide and Decide of the promised ballot are not taken before its AcceptSync', () => {
+  test('AcceptDecide and Decide of the promised ballot are not accepted before its AcceptSync', () => {
     const node = new StepNode().follow(n1, ['x']);
     node.receive(3, prepare(n2));
     node.receive(3, acceptDecide(n2, 1, ['b'], 1));
@@ -222,7 +222,7 @@ describe('L5: which ballots are taken', () => {
     expect([node.log, node.decidedIdx]).toEqual([['x'], 0]);
   });
 
-  test('nothing of a ballot above the promise is taken; its leader is asked to prepare', () => {
+  test('messages of a ballot above the promise are not accepted, and its leader is asked to prepare', () => {
     const node = new StepNode().follow(n1, ['x']);
     node.tick(RESEND_TICKS).sent();
     for (const body of [acceptSync(n2, 0, ['a']), acceptDecide(n2, 1, ['b'], 2)]) {
@@ -234,7 +234,7 @@ describe('L5: which ballots are taken', () => {
   });
 });
 
-describe('L6: Prepare of the promised ballot again', () => {
+describe('L6: a repeated Prepare of the promised ballot', () => {
   test('is answered with a Promise and changes no state', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     const before = node.storage.batches.length;
@@ -248,7 +248,7 @@ describe('L6: Prepare of the promised ballot again', () => {
     expect([node.log, node.decidedIdx]).toEqual([['a', 'b'], 2]);
   });
 
-  test('a duplicate question to prepare starves nobody: the leader goes on sending', () => {
+  test('a duplicate PrepareRequest starves no follower, because the leader keeps sending', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node
@@ -260,7 +260,7 @@ describe('L6: Prepare of the promised ballot again', () => {
   });
 });
 
-describe('L8: while an answer may be under way', () => {
+describe('L8: while a response may be in flight', () => {
   test('a follower does not promise again, until a later heartbeat is answered', () => {
     const node = new StepNode().tickFollowed(2 * ELECTION_TICKS, n1, [1]);
     node.receive(1, prepare(n1)).sent();
@@ -269,7 +269,7 @@ describe('L8: while an answer may be under way', () => {
     expect(node.sentOf('promise', 1)).toHaveLength(1);
   });
 
-  test('decided entries are not asked for again, until then or a new connection', () => {
+  test('decided entries are not requested again until a later heartbeat is answered or the link reconnects', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     const hear = () => {
       for (let i = 0; i < 3; i++) {
@@ -286,7 +286,7 @@ describe('L8: while an answer may be under way', () => {
   });
 });
 
-describe('L6: a follower that is out of step goes on asking', () => {
+describe('L6: a follower that is out of sync keeps asking', () => {
   test('between Promise and AcceptSync', () => {
     const node = new StepNode();
     node.receive(1, prepare(n1)).sent();
@@ -306,14 +306,14 @@ describe('L6: a follower that is out of step goes on asking', () => {
     }
   });
 
-  test('a lower ballot that has decided more is asked for decided entries', () => {
+  test('for decided entries, from the leader of a lower ballot that has decided more', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     node.receive(3, prepare(n2)).sent();
     node.receive(1, acceptDecide(n1, 1, ['b'], 2));
     expect(node.sentOf('decidedRequest', 1)).toMatchObject([{ fromIdx: 1 }]);
   });
 
-  test('also while it goes on asking the candidate that it promised', () => {
+  test('for decided entries, while it also keeps asking the candidate that it promised', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     node.receive(3, prepare(n2)).tick(RESEND_TICKS).sent();
     let asked = 0;
@@ -345,7 +345,7 @@ describe('A4: indices are lengths of one zero-based log', () => {
 });
 
 describe('H10: an accepted index never goes down within a ballot', () => {
-  test('a late Accepted takes nothing back', () => {
+  test('a late Accepted does not lower it', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node.flushes = 'whenTold';
@@ -377,7 +377,7 @@ describe('H17: receiver, sender and configuration are checked', () => {
     expect(node.sent()).toEqual([]);
   });
 
-  test('only decided transfer crosses configurations (X8)', () => {
+  test('only decided transfers cross configurations (X8)', () => {
     const node = new StepNode();
     node.receive(1, prepare(ballot(5, 1, 2)), 2);
     expect(node.storage.batches).toEqual([]);
@@ -388,14 +388,14 @@ describe('H17: receiver, sender and configuration are checked', () => {
 });
 
 describe('H19: reconnected', () => {
-  test('a leader prepares that peer, and that peer only, again', () => {
+  test('a leader sends a new Prepare to that peer only', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node.input(() => node.omniPaxos.reconnected(3));
     expect(node.sentMessages()).toMatchObject([{ to: 3, body: { kind: 'prepare', ballot: n } }]);
   });
 
-  test('a follower shows its leader where its log stands', () => {
+  test('a follower reports the state of its log to its leader', () => {
     const node = new StepNode().follow(n1, ['a']);
     node.input(() => node.omniPaxos.reconnected(1));
     expect(node.sentMessages()).toMatchObject([{ to: 1 }]);
@@ -412,21 +412,21 @@ describe('H22: NotAccepted', () => {
     expect(node.omniPaxos.getPromise()).toEqual(n2);
   });
 
-  test('makes the next takeover go beyond the promise that it shows', () => {
+  test('makes the next takeover use a ballot above the promise that it carries', () => {
     const node = new StepNode();
     const first = node.takeOver();
     node.receive(1, { kind: 'notAccepted', promise: ballot(41, 1) });
     node.receive(3, { kind: 'notAccepted', promise: ballot(41, 1) });
     node.sent();
     for (let i = 0; i < 200 && !node.events.some((e) => e.kind === 'lostLeadership'); i++) {
-      // The peers follow something above this ballot; only NotAccepted says how far above.
+      // The peers follow a higher ballot, and only NotAccepted says how much higher.
       node.tick().answerHeartbeats([1, 3], () => ({ followed: ballot(first.n + 1, 1) }));
     }
     expect(node.omniPaxos.getPromise().n).toBeGreaterThan(41);
     expect(first.n).toBeLessThan(41);
   });
 
-  test('a stale one, below the ballot, changes nothing', () => {
+  test('changes nothing if it is stale, with a promise below the leader’s ballot', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node.receive(1, { kind: 'notAccepted', promise: { ...n, n: n.n - 1 } }).append('a');

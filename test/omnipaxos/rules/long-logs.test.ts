@@ -1,5 +1,6 @@
 /**
- * How a long log travels: P4, L2, L3, L4. Entries of a mebibyte make small logs long.
+ * How a long log is transferred: P4, L2, L3, L4. Each entry counts as 1 MiB, so that a few make a
+ * long log.
  */
 
 import { describe, expect, test } from 'vitest';
@@ -42,13 +43,13 @@ function chunkOf(fromIdx: number, count: number, round = n1) {
 }
 
 describe('L2: a Promise', () => {
-  test('carries what lies behind its sender’s decidedIdx where the whole is too long', () => {
+  test('carries only the entries after its sender’s decidedIdx if the full suffix is too long', () => {
     const node = nodeWithLongLog();
     node.receive(3, prepare(ballot(5, 3)));
     expect(node.sentOf('promise', 3)).toMatchObject([longPromise]);
   });
 
-  test('that is longer than a chunk is no violation in the simulator (L1)', () => {
+  test('that is longer than a chunk is not a violation in the simulator (L1)', () => {
     const node = nodeWithLongLog();
     node.receive(3, prepare(ballot(5, 3)));
     const [body] = node.sentOf('promise', 3);
@@ -57,7 +58,7 @@ describe('L2: a Promise', () => {
     checkMessageSize(2, { ...body!, suffix: { firstIdx: 20, entries } });
   });
 
-  test('a candidate fetches what lies below, from the sender of that Promise, before it adopts', () => {
+  test('a candidate fetches the omitted entries from the sender of that Promise before it adopts', () => {
     const node = new StepNode({ sizeOf });
     const n = node.takeOver();
     node.receive(1, promise(n, longPromise));
@@ -75,14 +76,15 @@ describe('L2: a Promise', () => {
     const node = new StepNode({ sizeOf });
     const n = node.takeOver();
     node.receive(1, promise(n, longPromise)).sent();
-    // Not before a heartbeat that left later is answered: it might be under way (L8).
+    // The chunk may be in flight, so it is requested again only after a later heartbeat is answered
+    // (L8).
     node.receive(1, promise(n, longPromise));
     expect(node.sentOf('decidedRequest', 1)).toEqual([]);
     node.tickFollowed(ELECTION_TICKS + RESEND_TICKS, n).receive(1, promise(n, longPromise));
     expect(node.sentOf('decidedRequest', 1)).toMatchObject([{ fromIdx: 0 }]);
   });
 
-  test('a source that gives chunk by chunk is kept, however long it takes', () => {
+  test('a source that keeps delivering chunks is kept, however long it takes', () => {
     const node = new StepNode({ sizeOf });
     const n = node.takeOver();
     node.receive(1, promise(n, longPromise));
@@ -101,19 +103,22 @@ describe('L2: a Promise', () => {
       how: 'closes its link',
       end: (node: StepNode) => node.input(() => node.omniPaxos.disconnected(1)),
     },
-  ])('if the source $how, its Promise is forgotten and the rest judged anew', ({ end }) => {
-    const node = new StepNode({ sizeOf });
-    const n = node.takeOver();
-    node.receive(1, promise(n, longPromise));
-    end(node);
-    node.sent();
-    node.receive(3, promise(n));
-    expect(node.omniPaxos.status()).toMatchObject({ phase: 'accept', decidedIdx: 0 });
-    // decidedIdx is the maximum over the promises that were used.
-    expect(node.log).toEqual([]);
-  });
+  ])(
+    'if the source $how, its Promise is dropped and the remaining ones are compared again',
+    ({ end }) => {
+      const node = new StepNode({ sizeOf });
+      const n = node.takeOver();
+      node.receive(1, promise(n, longPromise));
+      end(node);
+      node.sent();
+      node.receive(3, promise(n));
+      expect(node.omniPaxos.status()).toMatchObject({ phase: 'accept', decidedIdx: 0 });
+      // decidedIdx is the maximum over the promises that were used.
+      expect(node.log).toEqual([]);
+    },
+  );
 
-  test('with too few promises left, the candidate goes on preparing', () => {
+  test('with too few promises left, the candidate keeps preparing', () => {
     const node = new StepNode({ sizeOf });
     const n = node.takeOver();
     node.receive(1, promise(n, longPromise));
@@ -127,7 +132,7 @@ describe('L2: a Promise', () => {
 });
 
 describe('L3: a candidate that has fetched for an election timeout', () => {
-  test('reports itself unhappy and does not take over from itself', () => {
+  test('reports itself unhappy, but does not start another takeover', () => {
     const node = new StepNode({ sizeOf });
     const n = node.takeOver();
     node.receive(1, promise(n, longPromise));
@@ -158,7 +163,7 @@ describe('L4, P4: AcceptSync', () => {
     return { node, n };
   }
 
-  test('is not sent to a follower that lacks more than fits: decided entries go first', () => {
+  test('is not sent to a follower that lacks more than fits in it: decided entries are sent first', () => {
     const { node, n } = leaderWithLongLog();
     node.receive(3, promise(n));
     const bodies = node.sent();
@@ -173,7 +178,7 @@ describe('L4, P4: AcceptSync', () => {
     expect(node.sentOf('acceptSync', 3)).toMatchObject([{ firstIdx: 20, entries: undecided }]);
   });
 
-  test('a follower that caught up by transfer promises afresh', () => {
+  test('a follower that caught up by transfer sends a new Promise', () => {
     const node = new StepNode({ sizeOf });
     const n = ballot(5, 3);
     node.receive(3, prepare(n)).sent();
@@ -183,7 +188,7 @@ describe('L4, P4: AcceptSync', () => {
     ]);
   });
 
-  test('reaches the length of the log at the end of Prepare, in one piece', () => {
+  test('covers the log up to its length at the end of Prepare, in one message', () => {
     const { node, n } = leaderWithLongLog();
     node.append('later-1', 'later-2', 'later-3').sent();
     node.receive(3, promise(n, { decidedIdx: 20, acceptedIdx: 20 }));
@@ -212,7 +217,7 @@ describe('R3: chunks and windows', () => {
     const node = new StepNode({ sizeOf: () => MiB / 2 });
     const n = node.leadAndBeReady();
     const sixteen = Array.from({ length: 16 }, (_, i) => `entry-${i}`);
-    // Answers that come at once open the window.
+    // Prompt responses open the window.
     for (let round = 0; round < 2; round++) node.append(...sixteen).receiveAllAccepted(1, n);
     node.sent();
     node.append(...sixteen);
@@ -222,7 +227,7 @@ describe('R3: chunks and windows', () => {
     expect(chunks.map(({ firstIdx }) => firstIdx - 32)).toEqual([0, 2, 4, 6, 8, 10, 12, 14]);
   });
 
-  test('a follower that does not answer gets no more than its window, and holds up nobody', () => {
+  test('an unresponsive follower gets no more than its window, and delays no other', () => {
     const node = new StepNode({ sizeOf });
     const n = node.leadAndBeReady();
     let sentBytes = 0;
@@ -244,7 +249,7 @@ describe('R3: chunks and windows', () => {
     expect(node.sentOf('acceptDecide', 3)).toHaveLength(4);
   });
 
-  test('after a question: one chunk, and with each answer as much again', () => {
+  test('after a follower reports a gap, the window restarts at one chunk and doubles with each response', () => {
     const node = new StepNode({ sizeOf });
     const n = node.leadAndBeReady();
     node.append(...decidedLog.slice(0, 8)).sent();
@@ -256,7 +261,7 @@ describe('R3: chunks and windows', () => {
     expect(answers).toEqual([[0], [1, 2], [3, 4, 5, 6]]);
   });
 
-  test('what was sent once more is answered by an Accepted that says nothing new', () => {
+  test('resending continues after an Accepted that only repeats known progress', () => {
     const node = new StepNode({ sizeOf });
     const n = node.leadAndBeReady();
     node.append(...decidedLog.slice(0, 8));
@@ -269,9 +274,9 @@ describe('R3: chunks and windows', () => {
   });
 });
 
-describe('R10: what is sent at once', () => {
+describe('R10: the send window', () => {
   const eight = decidedLog.slice(0, 8);
-  /** Answers come so many ticks after the entries. */
+  /** The responses arrive this many ticks after the entries. */
   const answerAfter = (node: StepNode, ticks: number, n: ReturnType<typeof ballot>): number[] => {
     const counts: number[] = [];
     for (let round = 0; round < 5; round++) {
@@ -282,21 +287,21 @@ describe('R10: what is sent at once', () => {
     return counts;
   };
 
-  test('doubles with each answer that comes in time', () => {
+  test('doubles with each response that arrives in time', () => {
     const node = new StepNode({ sizeOf, peers: [3] });
     const n = node.leadAndBeReady();
     node.append(...eight);
     expect(answerAfter(node, 2, n)).toEqual([1, 2, 4, 1, 0]);
   });
 
-  test('shrinks to what a quarter of an election timeout carries', () => {
+  test('shrinks to what the link carries in a quarter of an election timeout', () => {
     const node = new StepNode({ sizeOf, peers: [3] });
     const n = node.leadAndBeReady();
     node.append(...eight);
     expect(answerAfter(node, ELECTION_TICKS, n)).toEqual([1, 1, 1, 1, 1]);
   });
 
-  test('bounds what the leader takes into its log, and the rest waits', () => {
+  test('limits what the leader appends to its log, and the remaining proposals wait', () => {
     const node = new StepNode({ sizeOf });
     const n = node.leadAndBeReady();
     node.append(...eight);
@@ -307,7 +312,7 @@ describe('R10: what is sent at once', () => {
     expect(node.omniPaxos.canReplicateMore).toBe(true);
   });
 
-  test('keeps nobody waiting for a leader that has lost its quorum (H11)', () => {
+  test('holds back no proposals at a leader that has lost its quorum (H11)', () => {
     const node = new StepNode({ sizeOf });
     const n = node.leadAndBeReady();
     node.append(...eight);

@@ -60,14 +60,14 @@ function currentId(node: StepNode): number | undefined {
 }
 
 describe('A6, M1, M4: a configuration begins when its stop sign is decided', () => {
-  test('not before: an undecided one may be cut', () => {
+  test('and not earlier, because an undecided stop sign may be truncated', () => {
     const node = newNode().follow(n1, ['a', stopSign([2, 3])], 1);
     expect(currentId(node)).toBe(1);
     node.receive(1, { kind: 'decide', ballot: n1, decidedIdx: 2 });
     expect(currentId(node)).toBe(2);
   });
 
-  test('it is stored in one batch with the decided length, before anything else of it', () => {
+  test('it is stored in one batch with the decided length, before anything else that belongs to it', () => {
     const node = newNode({ flushes: 'whenTold' }).follow(n1, ['a', stopSign([2, 3])], 1);
     const before = node.storage.batches.length;
     node.receive(1, { kind: 'decide', ballot: n1, decidedIdx: 2 });
@@ -80,7 +80,7 @@ describe('A6, M1, M4: a configuration begins when its stop sign is decided', () 
     expect(currentId(node.restart())).toBe(2);
   });
 
-  test('a power cut before that: the node wakes in the old one, and learns again', () => {
+  test('after a power cut before that batch, the node restarts in the old one and learns it again', () => {
     const node = newNode({ flushes: 'whenTold' }).follow(n1, ['a', stopSign([2, 3])], 1);
     node.receive(1, { kind: 'decide', ballot: n1, decidedIdx: 2 });
     const again = node.restart();
@@ -89,7 +89,7 @@ describe('A6, M1, M4: a configuration begins when its stop sign is decided', () 
     expect(currentId(again)).toBe(2);
   });
 
-  test('H23: one that was never chosen does not end it where a snapshot covers it', () => {
+  test('H23: a stop sign that was never chosen has no effect, even if a snapshot covers its index', () => {
     const node = newNode().follow(n1, ['a', stopSign([2])], 1);
     const snapshot = { snapshotIdx: 2, layout: 1, digest: 77, chunkCount: 1, sizeBytes: 9 };
     const decided = { decidedIdx: 2, decidedRound: ballot(5, 3) };
@@ -109,7 +109,7 @@ describe('A6, M1, M4: a configuration begins when its stop sign is decided', () 
 });
 
 describe('M9: nothing follows a stop sign in its configuration', () => {
-  test('what is proposed behind it waits, and the leader does not look like one', () => {
+  test('later proposals wait, and the leader does not report itself as serving', () => {
     const { node } = servingLeader();
     reconfigure(node, [1, 2]).append('too late');
     expect(node.log).toHaveLength(2);
@@ -117,7 +117,7 @@ describe('M9: nothing follows a stop sign in its configuration', () => {
     expect([isServing, phase]).toEqual([false, 'prepare']);
   });
 
-  test('the same at a leader that has adopted it from another', () => {
+  test('a leader that has adopted the stop sign from another appends nothing either', () => {
     const node = newNode().follow(ballot(1, 1), ['a', stopSign([1, 2])], 1);
     const n = node.takeOver();
     node.receive(3, promise(n));
@@ -126,14 +126,14 @@ describe('M9: nothing follows a stop sign in its configuration', () => {
     expect(node.log).toHaveLength(2);
   });
 
-  test('a second change is refused while one is under way', () => {
+  test('a second change is rejected while one is in progress', () => {
     const { node } = servingLeader();
     reconfigure(node, [1, 2]);
     expect(() => reconfigure(node, [2, 3])).toThrow('another membership change');
     expect(node.log).toHaveLength(2);
   });
 
-  test('only reconfigure makes one', () => {
+  test('only reconfigure can create a stop sign', () => {
     const { node } = servingLeader();
     expect(() => node.append(stopSign([2]))).toThrow('only be proposed with reconfigure');
     node.receive(1, { kind: 'proposalForward', entries: [stopSign([2])] });
@@ -142,7 +142,7 @@ describe('M9: nothing follows a stop sign in its configuration', () => {
 });
 
 describe('M2, M5, M6: what a leader checks before it proposes a change', () => {
-  test('a leader that has just started takes nobody in who has learned nothing', () => {
+  test('a leader that has just started admits no node that has learned nothing', () => {
     const leading = (node: StepNode): StepNode => {
       for (let i = 0; node.omniPaxos.getCurrentLeader()?.isReady !== true; i++) {
         expect(i).toBeLessThan(2 * ELECTION_TICKS);
@@ -161,7 +161,7 @@ describe('M2, M5, M6: what a leader checks before it proposes a change', () => {
     reconfigure(again, [2, 4]);
   });
 
-  test('ids only grow: an old one may be remembered by a node that slept', () => {
+  test('ids only grow, because a node that was offline may remember an old one', () => {
     const withoutThree = configurationOf(2, [1, 2]);
     const standing = { isServing: true, isEnding: false, acceptedIdx: 9, hasLearned: () => true };
     const check = (members: readonly number[]) => () =>
@@ -170,7 +170,7 @@ describe('M2, M5, M6: what a leader checks before it proposes a change', () => {
     expect(check([1, 2, 4])).not.toThrow();
   });
 
-  test('a new member has been heard lately, and had learned what was decided', () => {
+  test('a new member was heard from recently, and has caught up with the decided log', () => {
     const { node, n } = servingLeader();
     expect(() => reconfigure(node, [1, 2, 4])).toThrow('are unreachable or have not caught up: 4');
     node.receive(4, { kind: 'decidedRequest', fromIdx: 0 });
@@ -188,14 +188,14 @@ describe('M2, M5, M6: what a leader checks before it proposes a change', () => {
     });
   });
 
-  test('the log is not empty: its first entry is for the owner (C3)', () => {
+  test('the log is not empty, because its first entry belongs to the owner (C3)', () => {
     const node = newNode();
     const n = node.leadAndBeReady();
     node.tickFollowed(2 * ELECTION_TICKS, n);
     expect(() => reconfigure(node, [1, 2])).toThrow('the log is empty');
   });
 
-  test('a follower refuses, and goes on', () => {
+  test('a follower rejects the change, and keeps running', () => {
     const node = newNode().follow(n1, ['a'], 1);
     expect(() => reconfigure(node, [1, 2])).toThrow('only a serving leader');
     node.receive(1, acceptDecide(n1, 1, ['b'], 2));
@@ -203,7 +203,7 @@ describe('M2, M5, M6: what a leader checks before it proposes a change', () => {
   });
 });
 
-describe('M7: who is no member takes no part, and gives what is decided', () => {
+describe('M7: a non-member does not vote, but serves decided entries', () => {
   test('a joining node promises nothing, follows the log, and votes once it is named', () => {
     const node = joiningNode();
     node.receive(1, prepare(n1)).tick(2);
@@ -216,7 +216,7 @@ describe('M7: who is no member takes no part, and gives what is decided', () => 
     expect(node.sentOf('promise', 1)).toMatchObject([{ ballot: n, acceptedIdx: 2 }]);
   });
 
-  test('it asks one member after the other, so that each knows how far it is', () => {
+  test('a joining node asks the members in turn, so that each knows its progress', () => {
     const node = joiningNode();
     const asked = [1, 2, 3].map((member) => {
       const [to] = node
@@ -229,7 +229,7 @@ describe('M7: who is no member takes no part, and gives what is decided', () => 
     expect(asked).toEqual([1, 2, 3]);
   });
 
-  test('it hears at once over a new connection what there is, and asks for it', () => {
+  test('a joining node learns the decided length on a new connection, and requests the entries', () => {
     const { node } = servingLeader();
     node.input(() => node.omniPaxos.reconnected(4));
     const [news] = node.sentOf('decidedEntries', 4);
@@ -239,14 +239,14 @@ describe('M7: who is no member takes no part, and gives what is decided', () => 
     expect(joining.sentOf('decidedRequest', 2)).toMatchObject([{ fromIdx: 0 }]);
   });
 
-  test('it asks one question at a time, and another member where no answer comes', () => {
+  test('a joining node sends one request at a time, and tries another member if it gets no response', () => {
     const node = joiningNode().tick(3);
     expect(node.sentMessages().map(({ to }) => to)).toEqual([1]);
     node.tick(DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT);
     expect(node.sentMessages().map(({ to }) => to)).toEqual([2]);
   });
 
-  test('members that do not answer hold up nobody: the leader hears how far it is all the time', () => {
+  test('unresponsive members do not keep a joining node from reporting its progress to the leader', () => {
     const node = joiningNode();
     let heardAgo = 0;
     for (let tick = 0; tick < 40 * RESEND_TICKS; tick++) {
@@ -260,14 +260,14 @@ describe('M7: who is no member takes no part, and gives what is decided', () => 
     }
   });
 
-  test('a joining node that knows only members who are gone asks those that it was made with', () => {
+  test('a joining node whose known members are all gone asks its configured peers', () => {
     const node = joiningNode();
     node.receive(1, decidedEntries(n1, 0, ['a', stopSign([7])])).sent();
     const asked = node.tick(10 * RESEND_TICKS).sentMessages();
     expect(new Set(asked.map(({ to }) => to))).toEqual(new Set([7, 1, 2, 3]));
   });
 
-  test('behind a snapshot it goes on at once with whoever gave it, who keeps the log for that', () => {
+  test('after a snapshot, a joining node continues at once with its source, which keeps the log for that', () => {
     const node = joiningNode();
     node.disk.snapshots.set(2, ['a', 'b']);
     const snapshot = { snapshotIdx: 2, layout: 1, digest: 1, chunkCount: 1, sizeBytes: 9 };
@@ -289,8 +289,8 @@ describe('M7: who is no member takes no part, and gives what is decided', () => 
   });
 });
 
-describe('X8, X10: what is decided crosses configurations', () => {
-  test('a chunk ends behind a stop sign, so that nobody misses one', () => {
+describe('X8, X10: decided entries cross configurations', () => {
+  test('a chunk ends right after a stop sign, so that no receiver misses one', () => {
     const node = newNode().follow(n1, ['a', stopSign([2, 3])], 2);
     const n = ballot(4, 3, 2);
     node.receive(3, prepare(n, { decidedIdx: 2, acceptedIdx: 2 }), 2);
@@ -307,14 +307,14 @@ describe('X8, X10: what is decided crosses configurations', () => {
     ]);
   });
 
-  test('who is asked for more than it has asks back', () => {
+  test('a server that is asked for entries beyond its log requests them from the sender', () => {
     const node = newNode().follow(n1, ['a'], 1);
     node.sent();
     node.receive(3, { kind: 'decidedRequest', fromIdx: 5 });
     expect(node.sentOf('decidedRequest', 3)).toEqual([{ kind: 'decidedRequest', fromIdx: 1 }]);
   });
 
-  test('who hears of an older configuration says how much is decided, and asks in a newer one', () => {
+  test('a server sends its decided length to an older configuration, and requests entries from a newer one', () => {
     const node = newNode().follow(n1, ['a', stopSign([2, 3])], 2);
     node.tick(20).sent();
     node.receive(1, prepare(ballot(3, 1)), 1);
@@ -324,7 +324,7 @@ describe('X8, X10: what is decided crosses configurations', () => {
     expect(node.sentOf('decidedRequest', 3)).toEqual([{ kind: 'decidedRequest', fromIdx: 2 }]);
   });
 
-  test('who missed a change goes on asking: members of the next configuration answer with news alone (L8)', () => {
+  test('a server that missed a change keeps asking, although the new members send only their length (L8)', () => {
     const node = newNode()
       .follow(n1, ['a'], 1)
       .tickFollowed(2 * ELECTION_TICKS, n1);
@@ -332,13 +332,13 @@ describe('X8, X10: what is decided crosses configurations', () => {
     const news = { firstIdx: 3, entries: [], decidedIdx: 3, decidedRound };
     node.sent();
     for (let i = 0; i < 3; i++) {
-      // An answer that it had no use for, or none at all.
+      // The response is of no use to the node, just like a missing one.
       node.tick(ELECTION_TICKS).receive(3, { kind: 'decidedEntries', ...news }, 2);
       expect(node.sentOf('decidedRequest', 3)).toEqual([{ kind: 'decidedRequest', fromIdx: 1 }]);
     }
   });
 
-  test('a leader takes a decided length: those who voted for its stop sign may have left', () => {
+  test('a leader accepts a decided length, because the voters of its stop sign may have left', () => {
     const { node } = servingLeader();
     reconfigure(node, [2, 3]);
     expect(currentId(node)).toBe(1);
@@ -350,7 +350,10 @@ describe('X8, X10: what is decided crosses configurations', () => {
 });
 
 describe('M10: a promise of a newer configuration', () => {
-  /** A chunk has ended before the stop sign: the node is in 1, and has promised a ballot of 2. */
+  /**
+   * A chunk has ended before the stop sign, so the node is in configuration 1 but has promised a
+   * ballot of configuration 2.
+   */
   function ahead(): StepNode {
     const node = newNode().follow(n1, ['a'], 1);
     node.receive(3, { ...decidedEntries(ballot(4, 3, 2), 1, ['b']), decidedIdx: 3 }, 2);
@@ -358,13 +361,13 @@ describe('M10: a promise of a newer configuration', () => {
     return node;
   }
 
-  test('its server never runs in the old one, also after a restart', () => {
+  test('keeps its server from standing for election in the old one, also after a restart', () => {
     for (const node of [ahead(), ahead().restart()]) {
       expect(() => node.takeOver()).toThrow('did not take over');
     }
   });
 
-  test('and runs again as soon as it has entered', () => {
+  test('lets its server stand for election once it has entered the new one', () => {
     const node = ahead().receive(3, decidedEntries(ballot(4, 3, 2), 2, [stopSign([2])]), 2);
     expect(currentId(node)).toBe(2);
     node.tick(2 * ELECTION_TICKS);
@@ -373,7 +376,7 @@ describe('M10: a promise of a newer configuration', () => {
 });
 
 describe('the leader of the configuration that ends', () => {
-  test('tells the others, and goes on in the next one at once', () => {
+  test('informs the others, and continues in the next one at once', () => {
     const { node, n } = servingLeader();
     reconfigure(node, [1, 2]).sent();
     node.receive(1, { kind: 'accepted', ballot: n, acceptedIdx: 2 });
@@ -388,7 +391,7 @@ describe('the leader of the configuration that ends', () => {
     expect(messages.indexOf(decides[0]!)).toBeLessThan(messages.indexOf(prepares[0]!));
   });
 
-  test('gives a new member what it lacks, before a Prepare that it could not understand yet', () => {
+  test('sends a new member the missing entries before a Prepare that it could not yet understand', () => {
     const { node, n } = servingLeader();
     node.receive(4, { kind: 'decidedRequest', fromIdx: 1 });
     reconfigure(node, [1, 2, 4]).sent();
@@ -401,7 +404,7 @@ describe('the leader of the configuration that ends', () => {
     ]);
   });
 
-  test('M13: sends entries right behind its Prepare, without a promise, and before its own disk has any of it', () => {
+  test('M13: sends entries right after its Prepare, without waiting for promises or its own disk', () => {
     const { node, n } = servingLeader();
     reconfigure(node, [1, 2]).sent();
     node.flushes = 'whenTold';
@@ -418,7 +421,7 @@ describe('the leader of the configuration that ends', () => {
     ]);
   });
 
-  test('M13: waits for promises where it has found the stop sign: another leader may have ended it, too', () => {
+  test('M13: waits for promises if it adopted the stop sign, because another leader may have decided it too', () => {
     const node = newNode().follow(n1, ['a', stopSign([1, 2])], 1);
     const n = node.takeOver();
     const theirs = { acceptedRound: n1, decidedIdx: 1, acceptedIdx: 2 };
@@ -434,7 +437,7 @@ describe('the leader of the configuration that ends', () => {
     });
   });
 
-  test('fails its reads: the next configuration may have decided more (Q5)', () => {
+  test('fails its reads, because the next configuration may have decided more (Q5)', () => {
     const { node, n } = servingLeader();
     node.input(() => node.omniPaxos.requestRead(8));
     reconfigure(node, [1, 3]).receive(1, { kind: 'accepted', ballot: n, acceptedIdx: 2 });

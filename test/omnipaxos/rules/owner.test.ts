@@ -1,5 +1,6 @@
 /**
- * What the owner of an instance sees: reads of the log, refusals, recovery, and how it stops.
+ * What the owner of an instance sees: reads of the log, rejections, recovery, and how the instance
+ * stops.
  */
 
 import { describe, expect, test } from 'vitest';
@@ -12,7 +13,7 @@ const MiB = 1024 * 1024;
 describe('reads of the log', () => {
   const opened = () => new StepNode().follow(n1, ['a', 'b', 'c', 'd'], 2).omniPaxos;
 
-  test('tell each entry with its index, and whether it is decided', () => {
+  test('return each entry with its index, and whether it is decided', () => {
     const omniPaxos = opened();
     expect(omniPaxos.readEntries(1)).toEqual([
       { kind: 'decided', idx: 1, entry: 'b' },
@@ -34,13 +35,13 @@ describe('reads of the log', () => {
     [Number.NaN, 2],
     [0, Number.NaN],
     [5, 6],
-  ])('know nothing of [%d, %d), which is no range of the log', (fromIdx, toIdx) => {
+  ])('return nothing for [%d, %d), which is not a range of the log', (fromIdx, toIdx) => {
     expect(opened().readEntries(fromIdx, toIdx)).toBeUndefined();
   });
 });
 
-describe('the leader that the owner is told', () => {
-  test('is the one whose log is ours, and nobody before that or in recovery', () => {
+describe('the leader that is reported to the owner', () => {
+  test('is the one with which the log is in sync, and none before that or during recovery', () => {
     const node = new StepNode().receive(1, prepare(n1));
     expect(node.omniPaxos.getCurrentLeader()).toBeUndefined();
     expect(node.omniPaxos.status().leaderPid).toBeUndefined();
@@ -51,27 +52,27 @@ describe('the leader that the owner is told', () => {
   });
 });
 
-describe('a refusal says why', () => {
-  test('no quorum', () => {
+describe('a rejected append', () => {
+  test('says that there is no quorum', () => {
     const node = new StepNode();
     node.leadAndBeReady();
     node.tick(2 * ELECTION_TICKS);
     expect(() => node.append('a')).toThrow('no accept quorum');
   });
 
-  test('too much at once, with the size', () => {
+  test('says that too much is undecided, and gives the size', () => {
     const node = new StepNode({ sizeOf: () => 5 * MiB });
     node.leadAndBeReady();
     node.append('a');
     expect(() => node.append('b')).toThrow(`${5 * MiB} more bytes`);
   });
 
-  test('too much for ever, with the size', () => {
+  test('says that an entry can never fit, and gives its size', () => {
     const node = new StepNode({ sizeOf: () => 9 * MiB });
     expect(() => node.append('a')).toThrow(`${9 * MiB} bytes exceed the limit`);
   });
 
-  test('and leaves the instance as it was', () => {
+  test('leaves the instance unchanged', () => {
     const node = new StepNode({ sizeOf: (entry) => (entry === 'long' ? 9 : 1) * MiB });
     const n = node.leadAndBeReady();
     expect(() => node.append('long')).toThrow();
@@ -102,7 +103,7 @@ describe('failRecovery', () => {
 });
 
 describe('an instance that has found a contradiction', () => {
-  test('stops for good, and says what stopped it', () => {
+  test('stops permanently, and reports the cause', () => {
     const node = new StepNode().follow(n1, ['a', 'b'], 2);
     node.receive(3, prepare(ballot(2, 3)));
     expect(() => node.receive(3, acceptSync(ballot(2, 3), 0, ['X', 'b']))).toThrow('differs');
@@ -117,7 +118,7 @@ describe('an instance that has found a contradiction', () => {
   });
 });
 
-describe('a ballot in a message to people', () => {
+describe('a ballot in a human-readable message', () => {
   test('names configuration, n, priority and server', () => {
     expect(formatBallot(ballot(4, 2, 1, 7))).toBe('c1.n4.p7@2');
   });

@@ -1,6 +1,4 @@
-/**
- * Proposals on their way: forwarding, batching, bounds. H12, H14, L1, R2.
- */
+/** Proposals before they are appended: forwarding, batching and bounds (H12, H14, L1, R2). */
 
 import { describe, expect, test } from 'vitest';
 import {
@@ -28,14 +26,14 @@ describe('H12: the core never repeats a proposal', () => {
     expect(node.sentOf('proposalForward')).toEqual([]);
   });
 
-  test('a forward waits for no disk: it tells nothing of this server (P0)', () => {
+  test('forwarding does not wait for the disk, because it reveals no state of this server (P0)', () => {
     const node = new StepNode().follow(n1);
     node.flushes = 'whenTold';
     node.receive(1, acceptDecide(n1, 0, ['a'])).append('b');
     expect(node.sent().map(({ kind }) => kind)).toEqual(['proposalForward']);
   });
 
-  test('what waited for a leader is forwarded once a leader is known', () => {
+  test('a proposal that waited for a leader is forwarded once one is known', () => {
     const node = new StepNode();
     node
       .append('a', 'b')
@@ -60,7 +58,7 @@ describe('H12: the core never repeats a proposal', () => {
     expect(node.log).toEqual(['a', 'b']);
   });
 
-  test('what waited during Prepare is proposed after what was adopted', () => {
+  test('proposals that waited during Prepare are appended after the adopted entries', () => {
     const node = new StepNode();
     const n = node.takeOver();
     node.append('new');
@@ -70,10 +68,10 @@ describe('H12: the core never repeats a proposal', () => {
   });
 });
 
-describe('H14: batching is the leader’s', () => {
+describe('H14: only the leader batches', () => {
   const protocol = { batchSize: 5, flushBatchTickTimeout: 10 };
 
-  test('a leader gathers a batch, or what came until the flush timeout', () => {
+  test('a leader waits for a full batch, or until the flush timeout', () => {
     const node = new StepNode({ protocol });
     node.lead();
     node.append('a', 'b', 'c', 'd');
@@ -95,8 +93,8 @@ describe('H14: batching is the leader’s', () => {
   });
 });
 
-describe('L1, R2: at most 8 MiB lie behind decidedIdx', () => {
-  test('a proposal that would bring them above is refused, and nothing of it is proposed', () => {
+describe('L1, R2: at most 8 MiB of entries are undecided', () => {
+  test('a proposal that would exceed the limit is rejected as a whole', () => {
     const node = new StepNode({ sizeOf: () => 3 * MiB });
     const n = node.leadAndBeReady();
     node.append('a', 'b');
@@ -109,14 +107,14 @@ describe('L1, R2: at most 8 MiB lie behind decidedIdx', () => {
     expect(node.log).toEqual(['a', 'b', 'c']);
   });
 
-  test('adopted entries count', () => {
+  test('adopted entries count towards the limit', () => {
     const node = new StepNode({ sizeOf: () => 3 * MiB });
     const suffix = { firstIdx: 0, entries: ['a', 'b'] };
     node.lead(new Map([[1, { acceptedRound: n1, acceptedIdx: 2, suffix }]]));
     expect(() => node.append('c')).toThrow(code('OMNIKV_OVERLOADED'));
   });
 
-  test('forwarded proposals count, and are dropped above', () => {
+  test('forwarded proposals count, and are dropped above the limit', () => {
     const node = new StepNode({ sizeOf: () => 3 * MiB });
     const n = node.leadAndBeReady();
     node.receive(1, { kind: 'proposalForward', entries: ['a', 'b', 'c'] });
@@ -124,7 +122,7 @@ describe('L1, R2: at most 8 MiB lie behind decidedIdx', () => {
     expect(node.log).toEqual(['a', 'b']);
   });
 
-  test('proposals that wait count, together with what is undecided', () => {
+  test('waiting proposals count together with the undecided entries', () => {
     const node = new StepNode({
       sizeOf: () => 3 * MiB,
       protocol: { batchSize: 100, flushBatchTickTimeout: 1_000 },
@@ -134,7 +132,7 @@ describe('L1, R2: at most 8 MiB lie behind decidedIdx', () => {
     expect(() => node.append('c')).toThrow(code('OMNIKV_OVERLOADED'));
   });
 
-  test('all that waited in Prepare and all that was adopted is proposed piece by piece', () => {
+  test('adopted entries and the proposals that waited during Prepare are replicated piece by piece', () => {
     const node = new StepNode({ sizeOf: () => 3 * MiB });
     const n = node.takeOver();
     node.append('new-1', 'new-2');
@@ -147,14 +145,14 @@ describe('L1, R2: at most 8 MiB lie behind decidedIdx', () => {
     expect(node.log).toEqual(['old-1', 'old-2', 'new-1', 'new-2']);
   });
 
-  test('what waits without a leader is bounded too', () => {
+  test('proposals that wait without a leader are bounded too', () => {
     const node = new StepNode({ sizeOf: () => 3 * MiB });
     node.append('a', 'b');
     expect(() => node.append('c')).toThrow(code('OMNIKV_OVERLOADED'));
     node.tick(ELECTION_TICKS);
   });
 
-  test('an entry larger than can ever be undecided is invalid', () => {
+  test('an entry larger than the limit is invalid', () => {
     const node = new StepNode({ sizeOf: () => 9 * MiB });
     node.leadAndBeReady();
     expect(() => node.append('a')).toThrow(code('OMNIKV_INVALID_ENTRY'));

@@ -1,5 +1,6 @@
 /**
- * What a follower asks, whom, and when it keeps quiet: L5, L6, H5, H19. Hand-made messages.
+ * Which requests a follower sends, to which server, and when it sends none: L5, L6, H5, H19. The
+ * messages are hand-made.
  */
 
 import { describe, expect, test } from 'vitest';
@@ -34,26 +35,26 @@ function reconnect(node: StepNode, pid: number) {
   return node.sentMessages().map(({ to, body }) => ({ to, kind: body.kind }));
 }
 
-/** A server that learned a promise by a decided transfer: it saw no Prepare of it. */
+/** A server that learned its promise from a decided transfer, and saw no Prepare for it. */
 function promisedByTransfer() {
   const node = new StepNode();
   node.receive(1, decidedEntries(n2, 0, ['a'])).sent();
   return node;
 }
 
-describe('a server that lacks nothing asks nothing', () => {
-  test('a fresh one, however long nobody leads', () => {
+describe('a server that lacks nothing sends no request', () => {
+  test('if it is new, however long there is no leader', () => {
     const node = new StepNode().tick(5 * RESEND_TICKS);
     expect(node.sent()).toEqual([]);
   });
 
-  test('one in step, after a transfer that brought the rest', () => {
+  test('if it is in sync after a transfer brought the missing entries', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     node.receive(3, decidedEntries(n1, 1, ['b'])).tick(3 * RESEND_TICKS);
     expect(node.sent()).toEqual([]);
   });
 
-  test('one whose gap the leader’s own length shows to be closed', () => {
+  test('if the leader’s own log length shows that there is no gap', () => {
     const node = new StepNode().follow(n1, ['a']);
     node.receive(1, acceptDecide(n1, 3, ['d'])).sent();
     showProgress(node, 1, n1, 1);
@@ -61,7 +62,7 @@ describe('a server that lacks nothing asks nothing', () => {
     expect(node.sent()).toEqual([]);
   });
 
-  test('one that has decided as much as the others show', () => {
+  test('if it has decided as much as the others report', () => {
     const node = new StepNode().follow(n1, ['a', 'b'], 2);
     for (let i = 0; i < 4; i++) {
       showDecided(node, 3, 2);
@@ -70,7 +71,7 @@ describe('a server that lacks nothing asks nothing', () => {
     expect(node.sentOf('decidedRequest')).toEqual([]);
   });
 
-  test('one that was shown a longer decided log a moment ago: the leader may be about to tell', () => {
+  test('if it saw a longer decided log only a moment ago, because the leader may be about to send it', () => {
     const node = new StepNode().follow(n1, ['a'], 1).tick(2 * ELECTION_TICKS);
     showDecided(node, 3, 2);
     node.tick(ELECTION_TICKS - 1);
@@ -81,7 +82,7 @@ describe('a server that lacks nothing asks nothing', () => {
     expect(node.sentOf('decidedRequest')).toHaveLength(1);
   });
 
-  test('one that refuses a lower ballot which has decided no more', () => {
+  test('if it rejects a lower ballot that has decided no more than it has', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     node.receive(3, prepare(n2)).sent();
     node.receive(1, acceptDecide(n1, 1, ['b'], 1));
@@ -97,7 +98,7 @@ describe('a server that lacks nothing asks nothing', () => {
     expect(node.storage.batches).toHaveLength(before);
   });
 
-  test('a chunk that brings nothing, or does not join, is not answered and not told', () => {
+  test('a chunk that adds nothing or leaves a gap causes no response and no event', () => {
     const node = new StepNode().follow(n1, ['a', 'b'], 2);
     node.events.length = 0;
     node.sent();
@@ -108,8 +109,8 @@ describe('a server that lacks nothing asks nothing', () => {
   });
 });
 
-describe('L6: what is asked at once', () => {
-  test('who leads, where a heartbeat shows a leader of a higher ballot', () => {
+describe('L6: a follower asks at once', () => {
+  test('for a Prepare if a heartbeat shows a leader of a higher ballot', () => {
     const node = new StepNode().follow(n1, ['a', 'b']);
     showProgress(node, 3, n2, 2, 2);
     expect(node.sentMessages()).toMatchObject([
@@ -118,7 +119,7 @@ describe('L6: what is asked at once', () => {
     expect(node.decidedIdx).toBe(0);
   });
 
-  test('nothing where the heartbeat is of a lower one, which moves no index either', () => {
+  test('for nothing if the heartbeat is of a lower ballot, which moves no index either', () => {
     const node = new StepNode().follow(n2, ['a', 'b']);
     showProgress(node, 1, n1, 9, 2);
     node.tick(ELECTION_TICKS);
@@ -126,14 +127,14 @@ describe('L6: what is asked at once', () => {
     expect([node.sent(), node.decidedIdx]).toEqual([[], 0]);
   });
 
-  test('where to start, by AcceptDecide of the promised ballot before its AcceptSync', () => {
+  test('for an AcceptSync if an AcceptDecide of the promised ballot arrives before it', () => {
     const node = new StepNode();
     node.receive(3, prepare(n2)).sent();
     node.receive(3, acceptDecide(n2, 0, ['a']));
     expect(node.sentOf('promise', 3)).toMatchObject([{ ballot: n2 }]);
   });
 
-  test('the same again one resend timeout later, not sooner', () => {
+  test('and repeats the request after one resend timeout, not sooner', () => {
     const node = new StepNode().follow(n1, ['a']);
     const ask = () => node.receive(3, acceptSync(n2, 0, ['x'])).sentOf('prepareRequest', 3).length;
     const asked = [ask(), ask()];
@@ -146,11 +147,11 @@ describe('L6: what is asked at once', () => {
 });
 
 describe('H19: reconnected', () => {
-  test('a server that has promised nobody says nothing', () => {
+  test('a server without a promise sends nothing', () => {
     expect(reconnect(new StepNode(), 1)).toEqual([]);
   });
 
-  test('a follower in step shows its leader where it stands, and says nothing to others', () => {
+  test('a follower in sync reports its position to its leader, and sends nothing to others', () => {
     const node = new StepNode().follow(n1, ['a'], 1).tick(1);
     expect(reconnect(node, 3)).toEqual([]);
     node.input(() => node.omniPaxos.reconnected(1));
@@ -168,27 +169,27 @@ describe('H19: reconnected', () => {
     ]);
   });
 
-  test('one between Promise and AcceptSync promises its candidate again, and asks others', () => {
+  test('a follower between Promise and AcceptSync repeats its Promise, and asks other peers for a Prepare', () => {
     const node = new StepNode();
     node.receive(3, prepare(n2));
     expect(reconnect(node, 3)).toEqual([{ to: 3, kind: 'promise' }]);
     expect(reconnect(node, 1)).toEqual([{ to: 1, kind: 'prepareRequest' }]);
   });
 
-  test('one that knows its promise by a transfer only asks for a Prepare: it has seen none', () => {
+  test('a server that knows its promise only from a transfer asks for a Prepare, as it has seen none', () => {
     const node = promisedByTransfer();
     expect(reconnect(node, 3)).toEqual([{ to: 3, kind: 'prepareRequest' }]);
     expect(reconnect(node, 1)).toEqual([{ to: 1, kind: 'prepareRequest' }]);
   });
 
-  test('a restarted one asks the peer that came back, and no other', () => {
+  test('a restarted server asks only the peer that reconnected', () => {
     const node = new StepNode().follow(n1, ['a']).restart();
     expect(reconnect(node, 3)).toEqual([{ to: 3, kind: 'prepareRequest' }]);
   });
 });
 
-describe('what the owner is told', () => {
-  test('a leader is told once, when its log is ours', () => {
+describe('the events for the owner', () => {
+  test('a leader is reported once, when the log is in sync with it', () => {
     const node = new StepNode();
     node.receive(1, prepare(n1));
     expect(node.events).toEqual([]);
@@ -198,7 +199,7 @@ describe('what the owner is told', () => {
     expect(node.events.at(-1)).toEqual({ kind: 'leaderKnown', ballot: n2 });
   });
 
-  test('a transfer is told with its source and its end', () => {
+  test('a transfer is reported with its source and its end', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     node.events.length = 0;
     node.receive(3, decidedEntries(n1, 0, ['a', 'b', 'c']));
@@ -209,7 +210,7 @@ describe('what the owner is told', () => {
     ]);
   });
 
-  test('a restarted server is in step again as soon as it hears its leader', () => {
+  test('a restarted server is in sync again as soon as it hears its leader', () => {
     const node = new StepNode().follow(n1, ['a']).restart();
     expect(node.omniPaxos.status()).toMatchObject({ phase: 'recover', leaderPid: undefined });
     node.receive(1, { kind: 'decide', ballot: n1, decidedIdx: 1 });

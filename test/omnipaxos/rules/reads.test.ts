@@ -65,14 +65,14 @@ describe('Q1: a read round', () => {
     expect(node.omniPaxos.takeReadyReads()).toEqual([{ kind: 'ready', id: 2, readIdx: 2 }]);
   });
 
-  test('a round that nobody was asked for confirms nothing', () => {
+  test('a reply to a round that was never started confirms nothing', () => {
     const { node, n } = leader();
     confirm(node, 1, n, 99);
     ask(node, 1);
     expect(node.omniPaxos.takeReadyReads()).toEqual([]);
   });
 
-  test('a lost question is asked again', () => {
+  test('a lost read request is resent', () => {
     const { node, n } = leader();
     ask(node, 1);
     const round = askedRound(node);
@@ -88,14 +88,14 @@ describe('Q1: a read round', () => {
   });
 });
 
-describe('Q2: what a confirmation is', () => {
-  test('a server says yes where its promise is n', () => {
+describe('Q2: what counts as a confirmation', () => {
+  test('a server confirms if its promise is the leader’s ballot', () => {
     const node = new StepNode().follow(n1);
     node.receive(1, { kind: 'readRequest', ballot: n1, readRound: 4 });
     expect(node.sent()).toEqual([{ kind: 'readConfirmation', ballot: n1, readRound: 4 }]);
   });
 
-  test('and not where it has promised another, though the election may not know it yet', () => {
+  test('a server does not confirm if it has promised another ballot, even before its election knows', () => {
     const node = new StepNode().follow(n1);
     node.receive(3, prepare(ballot(2, 3))).sent();
     node.receive(1, { kind: 'readRequest', ballot: n1, readRound: 4 });
@@ -112,7 +112,7 @@ describe('Q2: what a confirmation is', () => {
     expect(node.omniPaxos.takeReadyReads()).toEqual([]);
   });
 
-  test('nor do Accepted and Promise', () => {
+  test('Accepted and Promise never count', () => {
     const { node, n } = leader();
     ask(node, 1);
     for (const pid of [1, 3]) {
@@ -122,7 +122,7 @@ describe('Q2: what a confirmation is', () => {
     expect(node.omniPaxos.takeReadyReads()).toEqual([]);
   });
 
-  test('one of another ballot does not count', () => {
+  test('a confirmation of another ballot does not count', () => {
     const { node, n } = leader();
     ask(node, 1);
     const round = askedRound(node);
@@ -132,7 +132,7 @@ describe('Q2: what a confirmation is', () => {
   });
 });
 
-describe('Q3: how they are counted', () => {
+describe('Q3: confirmations are counted', () => {
   test('once per pid', () => {
     const { node, n } = leader({ peers: [1, 3, 4, 5] });
     ask(node, 1);
@@ -143,7 +143,7 @@ describe('Q3: how they are counted', () => {
     expect(node.omniPaxos.takeReadyReads()).toHaveLength(1);
   });
 
-  test('an accept quorum, not a prepare quorum, with flexible quorums', () => {
+  test('against an accept quorum, not a prepare quorum, with flexible quorums', () => {
     const flexibleQuorum = { readQuorumSize: 4, writeQuorumSize: 3 };
     const node = new StepNode({ peers: [1, 3, 4, 5, 6], protocol: { flexibleQuorum } });
     const n = node.leadAndBeReady();
@@ -197,7 +197,7 @@ describe('Q4: a new leader', () => {
     expect(node.omniPaxos.takeReadyReads()).toEqual([{ kind: 'ready', id: 1, readIdx: 2 }]);
   });
 
-  test('is not ready, and does not serve, before that', () => {
+  test('is not ready, and does not serve, until a quorum holds what it adopted', () => {
     const node = new StepNode();
     const n = node.lead(new Map([[1, adopted]]));
     expect(node.omniPaxos.getCurrentLeader()).toMatchObject({ pid: 2, isReady: false });

@@ -1,6 +1,4 @@
-/**
- * H5: the tail of a burst is repaired by heartbeats, and by no more than they may say.
- */
+/** H5: heartbeats repair the lost tail of a burst, and only as far as their content proves. */
 
 import { describe, expect, test } from 'vitest';
 import { ZERO_BALLOT, type Ballot } from '../../../src/core/omnipaxos/model/ballot.js';
@@ -40,26 +38,26 @@ function nextProgress(node: StepNode) {
   throw new Error('no heartbeat');
 }
 
-describe('H5: who shows (n, accepted, decided)', () => {
-  test('a leader in Accept', () => {
+describe('H5: heartbeats carry (n, accepted, decided)', () => {
+  test('from a leader in Accept', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node.append('a', 'b').receive(1, { kind: 'accepted', ballot: n, acceptedIdx: 1 });
     expect(nextProgress(node)).toEqual({ ballot: n, acceptedIdx: 2, decidedIdx: 1 });
   });
 
-  test('not a leader in Prepare', () => {
+  test('not from a leader in Prepare', () => {
     const node = new StepNode();
     node.takeOver();
     expect(nextProgress(node)).toBeUndefined();
   });
 
-  test('not a follower, not even of its own log', () => {
+  test('not from a follower, even for its own log', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     expect(nextProgress(node)).toBeUndefined();
   });
 
-  test('not a leader that was deposed, before the election has noticed', () => {
+  test('not from a deposed leader, even before its election has noticed', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node.append('a').receive(3, prepare({ ...n2, n: n.n + 5 }));
@@ -67,38 +65,38 @@ describe('H5: who shows (n, accepted, decided)', () => {
   });
 });
 
-describe('H5: who uses it', () => {
-  test('a follower with promise = accepted round = n: a lost Decide is repaired', () => {
+describe('H5: the progress in a heartbeat', () => {
+  test('repairs a lost Decide at a follower with promise = accepted round = n', () => {
     const node = new StepNode().follow(n1, ['a', 'b']);
     showProgress(node, 1, n1, 2, 2);
     expect(node.decidedIdx).toBe(2);
   });
 
-  test('never beyond the own accepted length', () => {
+  test('never moves decidedIdx beyond the follower’s accepted length', () => {
     const node = new StepNode().follow(n1, ['a']);
     showProgress(node, 1, n1, 3, 3);
     expect(node.decidedIdx).toBe(1);
   });
 
-  test('not a follower that promised n and accepted in another round', () => {
+  test('is ignored by a follower that promised n but accepted in another round', () => {
     const node = new StepNode().follow(n1, ['a', 'x']);
     node.receive(3, prepare(n2));
     showProgress(node, 3, n2, 2, 2);
     expect(node.decidedIdx).toBe(0);
   });
 
-  test('not a follower that accepted in n and promised another ballot', () => {
+  test('is ignored by a follower that accepted in n but promised another ballot', () => {
     const node = new StepNode().follow(n1, ['a', 'b']);
     node.receive(3, prepare(n2));
     showProgress(node, 1, n1, 2, 2);
     expect(node.decidedIdx).toBe(0);
   });
 
-  test('a follower whose log stays shorter asks: a lost AcceptDecide is repaired', () => {
+  test('repairs a lost AcceptDecide, because a follower whose log stays shorter asks for it', () => {
     const node = new StepNode().follow(n1, ['a']);
     node.tick(ELECTION_TICKS).sent();
     showProgress(node, 1, n1, 2, 1);
-    // What had piled up behind other messages: the entries may be the next (L8).
+    // This heartbeat was queued with other messages, so the entries may still follow (L8).
     showProgress(node, 1, n1, 2, 1);
     expect(node.sentOf('promise', 1)).toEqual([]);
     node.tickFollowed(ELECTION_TICKS, n1);
@@ -108,7 +106,7 @@ describe('H5: who uses it', () => {
 });
 
 describe('a gap that is closed', () => {
-  test('by a transfer is asked about no more', () => {
+  test('by a transfer is no longer requested', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     node.receive(1, acceptDecide(n1, 3, ['d']));
     node.receive(3, decidedEntries(n1, 1, ['b', 'c', 'd'])).sent();
@@ -117,7 +115,7 @@ describe('a gap that is closed', () => {
     expect(node.sent()).toEqual([]);
   });
 
-  test('by the leader is asked about no more', () => {
+  test('by the leader is no longer requested', () => {
     const node = new StepNode().follow(n1, ['a'], 1);
     node.receive(1, acceptDecide(n1, 3, ['d']));
     node.receive(1, acceptDecide(n1, 1, ['b', 'c', 'd'])).sent();
@@ -126,7 +124,7 @@ describe('a gap that is closed', () => {
   });
 });
 
-describe('H5: a bare decidedIdx', () => {
+describe('H5: a decidedIdx without a ballot', () => {
   test('moves no index, even where the log is long enough', () => {
     const node = new StepNode().follow(n1, ['a', 'b']);
     for (const from of [1, 3]) showDecided(node, from, 2);
@@ -149,7 +147,7 @@ describe('H5: a reply repeats the last Accepted that was released', () => {
     return node.sentOf('heartbeatReply', 1).at(-1)?.accepted;
   }
 
-  test('not what is still being written', () => {
+  test('and never includes entries that are still being written', () => {
     const node = new StepNode().follow(n1, ['a']);
     node.flushes = 'whenTold';
     node.receive(1, acceptDecide(n1, 1, ['b'])).startFlush();
@@ -158,7 +156,7 @@ describe('H5: a reply repeats the last Accepted that was released', () => {
     expect(shownBy(node)).toEqual({ ballot: n1, acceptedIdx: 2 });
   });
 
-  test('nothing before an AcceptSync is durable, and nothing of a round that is over', () => {
+  test('and is empty before an AcceptSync is durable, or after its round has ended', () => {
     const node = new StepNode();
     expect(shownBy(node)).toBeUndefined();
     node.receive(1, prepare(n1));
@@ -171,7 +169,7 @@ describe('H5: a reply repeats the last Accepted that was released', () => {
     expect(shownBy(node)?.ballot ?? n1).toEqual(n1);
   });
 
-  test('the leader handles it as an Accepted: a lost one is repaired', () => {
+  test('the leader handles it as an Accepted, which repairs a lost one', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node.append('a');
@@ -179,7 +177,7 @@ describe('H5: a reply repeats the last Accepted that was released', () => {
     expect(node.decidedIdx).toBe(1);
   });
 
-  test('only for its own ballot', () => {
+  test('the leader counts it only for its own ballot', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node.append('a');

@@ -1,5 +1,6 @@
 /**
- * Heartbeat rounds: when they begin and end, who is happy, and what follows from it. E2 to E7.
+ * Heartbeat rounds: when they begin and end, which servers are happy, and what follows from that
+ * (E2 to E7).
  */
 
 import { describe, expect, test } from 'vitest';
@@ -19,7 +20,7 @@ const n1 = ballot(1, 1);
 
 type Reply = Partial<BodyOf<'heartbeatReply'>>;
 
-/** What the node says of itself in a heartbeat. */
+/** What the node reports about itself in a heartbeat. */
 function shownBy(node: StepNode) {
   node.sentOf('heartbeatReply');
   node.receive(1, {
@@ -33,7 +34,7 @@ function shownBy(node: StepNode) {
   return { followed: shown.followed, isHappy: shown.isHappy };
 }
 
-/** Rounds in which each of these peers replies like this. */
+/** Runs rounds in which each of these peers gives the specified reply. */
 function roundsWith(node: StepNode, count: number, replies: ReadonlyMap<number, Reply>) {
   for (let i = 0; i < count * ELECTION_TICKS; i++) {
     node.tick().answerHeartbeats([...replies.keys()], (pid) => replies.get(pid) ?? {});
@@ -43,7 +44,7 @@ function roundsWith(node: StepNode, count: number, replies: ReadonlyMap<number, 
 const takeovers = (node: StepNode) => node.events.filter(({ kind }) => kind === 'becameLeader');
 
 describe('E2: a round', () => {
-  test('begins every election timeout, alone too, and is numbered upwards', () => {
+  test('begins every election timeout, even without replies, and has an increasing number', () => {
     const node = new StepNode();
     const first = node.sentOf('heartbeatRequest', 1).map(({ heartbeatRound: round }) => round);
     const begun: [number, number][] = [];
@@ -61,18 +62,18 @@ describe('E2: a round', () => {
   });
 });
 
-describe('E3: who is happy', () => {
-  test('not a server that was just started', () => {
+describe('E3: happiness', () => {
+  test('a server that has just started is not happy', () => {
     expect(shownBy(new StepNode())).toEqual({ followed: ZERO_BALLOT, isHappy: false });
   });
 
-  test('one that has just promised, from the end of the round on', () => {
+  test('a server that has just promised is happy from the end of the round', () => {
     const node = new StepNode();
     node.receive(1, prepare(n1)).tick(ELECTION_TICKS);
     expect(shownBy(node)).toEqual({ followed: n1, isHappy: true });
   });
 
-  test('one that hears a happy leader, though it has promised nothing', () => {
+  test('a server that hears a happy leader is happy, even without a promise', () => {
     const node = new StepNode();
     const led = { ballot: n1, followed: n1, isHappy: true };
     roundsWith(node, 2, new Map([[1, led]]));
@@ -81,13 +82,13 @@ describe('E3: who is happy', () => {
     expect(node.hasTakenOver).toBe(true);
   });
 
-  test('a ballot that was never led is nobody’s leader, whatever its priority', () => {
+  test('a ballot that never led does not count as a leader, whatever its priority', () => {
     const node = new StepNode();
     roundsWith(node, 1, new Map([[1, { ballot: ballot(0, 1, 1, 9), isHappy: true }]]));
     expect(shownBy(node)).toEqual({ followed: ZERO_BALLOT, isHappy: false });
   });
 
-  test('a candidate that a prepare quorum does not contradict, while it prepares', () => {
+  test('a candidate is happy while it prepares, if a prepare quorum does not contradict it', () => {
     const node = new StepNode();
     const n = node.takeOver();
     roundsWith(node, 3, new Map([[1, {}]]));
@@ -95,7 +96,7 @@ describe('E3: who is happy', () => {
     expect(takeovers(node)).toHaveLength(1);
   });
 
-  test('a leader without a quorum only where another leader makes somebody happy', () => {
+  test('a leader without a quorum is happy only if a peer is happy with another leader', () => {
     const higher = ballot(9, 3);
     const happiness = (reply: Reply) => {
       const node = new StepNode({ peers: [1, 3, 4, 5] });
@@ -108,7 +109,7 @@ describe('E3: who is happy', () => {
     expect(happiness({ isHappy: true })).toBe(false);
   });
 
-  test('one follower of another leader is enough for that', () => {
+  test('one happy follower of another leader is enough to make it happy', () => {
     const node = new StepNode({ peers: [1, 3, 4, 5] });
     const n = node.leadAndBeReady();
     const replies: [number, Reply][] = [
@@ -121,7 +122,7 @@ describe('E3: who is happy', () => {
 });
 
 describe('a leader that hears of a leader with a higher ballot', () => {
-  test('refuses reads and proposals: the other may have decided already', () => {
+  test('rejects reads and proposals, because the other leader may have decided entries already', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node.tickFollowed(ELECTION_TICKS, n);
@@ -138,7 +139,7 @@ describe('a leader that hears of a leader with a higher ballot', () => {
 });
 
 describe('E7: a stranded peer', () => {
-  test('moves the leader to lead anew after two rounds', () => {
+  test('makes the leader prepare a higher ballot after two rounds', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     const replies: [number, Reply][] = [
@@ -150,7 +151,7 @@ describe('E7: a stranded peer', () => {
     expect(takeovers(node)).toHaveLength(1);
   });
 
-  test('moves no candidate, which has not even begun to lead', () => {
+  test('does not affect a candidate, which has not begun to lead', () => {
     const node = new StepNode();
     const n = node.takeOver();
     const replies: [number, Reply][] = [
@@ -161,7 +162,7 @@ describe('E7: a stranded peer', () => {
     expect(takeovers(node)).toHaveLength(1);
   });
 
-  test('is not one that follows this leader and is unhappy for now', () => {
+  test('is distinguished from a temporarily unhappy follower of this leader', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     roundsWith(node, 4, new Map([[1, { followed: n }] as const, [3, { followed: n }] as const]));
@@ -188,7 +189,7 @@ describe('E5: a server without peers', () => {
   });
 });
 
-describe('E5, E6: a hurried round', () => {
+describe('E5, E6: a shortened round', () => {
   function followerOfOne(peers: readonly number[]) {
     const node = new StepNode({ peers }).follow(n1, ['a']);
     const followed = peers.map((pid): [number, Reply] => [
@@ -211,7 +212,7 @@ describe('E5, E6: a hurried round', () => {
     expect([answer(3), answer(4), answer(5)]).toEqual([false, false, true]);
   });
 
-  test('waits for one that came back, and not for one that is no peer', () => {
+  test('waits for a peer that reconnected, but not for a non-member', () => {
     const node = followerOfOne([1, 3, 4]);
     const { omniPaxos } = node;
     for (const pid of [3, 1]) node.input(() => omniPaxos.disconnected(pid));
@@ -225,7 +226,7 @@ describe('E5, E6: a hurried round', () => {
     expect(node.hasTakenOver).toBe(true);
   });
 
-  test('is the last hurried one once somebody has taken over', () => {
+  test('is the last shortened one once a server has taken over', () => {
     const node = followerOfOne([1, 3]);
     node.input(() => node.omniPaxos.disconnected(1));
     node.answerHeartbeats([3], () => ({ followed: n1 }));
@@ -239,8 +240,8 @@ describe('E5, E6: a hurried round', () => {
   });
 });
 
-describe('P5: a disk that is busy all the time, and finishes', () => {
-  test('makes no leader unhappy', () => {
+describe('P5: a disk that is always busy but makes progress', () => {
+  test('does not make the leader unhappy', () => {
     const node = new StepNode({ sizeOf: () => 1 });
     const n = node.leadAndBeReady();
     node.flushes = 'whenTold';
@@ -252,8 +253,8 @@ describe('P5: a disk that is busy all the time, and finishes', () => {
   });
 });
 
-describe('H22: a takeover goes beyond every ballot that was shown', () => {
-  test('by a question of a server that has promised higher, which is not prepared', () => {
+describe('H22: a takeover uses a ballot above every one that was seen', () => {
+  test('including that of a PrepareRequest with a higher promise, which gets no Prepare', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node.receive(3, { kind: 'prepareRequest', ballot: ballot(40, 3) });
@@ -262,12 +263,12 @@ describe('H22: a takeover goes beyond every ballot that was shown', () => {
     expect(node.takeOver().n).toBeGreaterThan(40);
   });
 
-  test('a Prepare that came from another server than its ballot’s is not promised', () => {
+  test('a Prepare from a server other than its ballot’s owner is not promised', () => {
     const node = new StepNode().receive(3, prepare(n1));
     expect([node.sent(), node.storage.batches]).toEqual([[], []]);
   });
 
-  test('P2: no promises of others make up for the own one, which is not durable yet', () => {
+  test('P2: the promises of others do not replace the server’s own, which is not yet durable', () => {
     const node = new StepNode({ flushes: 'whenTold' });
     for (let i = 0; !node.hasTakenOver && i < 4 * ELECTION_TICKS; i++) {
       node.tick().answerHeartbeats([1, 3]);

@@ -36,7 +36,7 @@ function offerOf(snapshotIdx: number, more: Partial<BodyOf<'snapshotOffer'>> = {
   } as const;
 }
 
-/** The owner has a durable snapshot, made here or fetched. */
+/** The owner has a durable snapshot, which it created or fetched. */
 function store(node: StepNode, content: readonly string[]): void {
   node.disk.snapshots.set(content.length, content);
 }
@@ -63,8 +63,8 @@ function leaderAheadOf(acceptedIdx: number): { node: StepNode; n: BodyOf<'prepar
   return { node, n };
 }
 
-describe('P9: entries go only behind a snapshot', () => {
-  test('the log names the snapshot and lets go of entries in one batch', () => {
+describe('P9: entries are trimmed only if a snapshot covers them', () => {
+  test('the log records the snapshot and trims the entries in one batch', () => {
     const node = new StepNode().follow(n1, log, 8);
     const before = node.storage.batches.length;
     compact(node, 7, 4);
@@ -92,7 +92,7 @@ describe('P9: entries go only behind a snapshot', () => {
     expect(omniPaxos.readDecidedSuffix(3)).toBeUndefined();
   });
 
-  test('a snapshot of what is not decided, or of less than goes, is refused and changes nothing', () => {
+  test('a snapshot of undecided entries, or a trim beyond the snapshot, is rejected and changes nothing', () => {
     const node = new StepNode().follow(n1, log, 8);
     const before = node.omniPaxos.status();
     expect(() => compact(node, 9)).toThrow('with a snapshot of 9');
@@ -101,7 +101,7 @@ describe('P9: entries go only behind a snapshot', () => {
     expect(node.omniPaxos.status()).toEqual(before);
   });
 
-  test('an older snapshot than the log names changes nothing; more may go behind the same one', () => {
+  test('an older snapshot changes nothing, but more entries may be trimmed under the same one', () => {
     const node = compact(new StepNode().follow(n1, log, 8), 7, 2);
     const before = node.storage.batches.length;
     compact(node, 5);
@@ -110,7 +110,7 @@ describe('P9: entries go only behind a snapshot', () => {
     expect(compact(node, 8, 1).omniPaxos.getCompactedIdx()).toBe(6);
   });
 
-  test('who asks for an entry that is gone is offered the snapshot, who asks for the next gets it', () => {
+  test('a request for a trimmed entry gets a snapshot offer, and one for the next entry gets that entry', () => {
     const node = compact(new StepNode().follow(n1, log, 8), 7, 4);
     node.sent();
     node.receive(3, { kind: 'decidedRequest', fromIdx: 3 });
@@ -121,7 +121,7 @@ describe('P9: entries go only behind a snapshot', () => {
     expect(node.sent()).toMatchObject([{ kind: 'decidedEntries', entries: log.slice(4, 8) }]);
   });
 
-  test('who has nothing yet is offered it, too, though the log is whole: a state is quicker than its history', () => {
+  test('an empty server is offered the snapshot even if the log is complete, because that is faster', () => {
     const node = compact(new StepNode().follow(n1, log, 8), 7, 0);
     node.sent();
     node.receive(3, { kind: 'decidedRequest', fromIdx: 0 });
@@ -142,7 +142,7 @@ describe('P9: entries go only behind a snapshot', () => {
     expect(node.sent()).toMatchObject([{ kind: 'snapshotOffer', snapshot: { snapshotIdx: 7 } }]);
   });
 
-  test('a new one is shown to all peers once, so that they can compare it with theirs', () => {
+  test('a new snapshot is announced to all peers once, so that they can compare it with theirs', () => {
     const node = new StepNode().follow(n1, log, 8);
     node.sent();
     compact(node, 7, 2);
@@ -155,8 +155,8 @@ describe('P9: entries go only behind a snapshot', () => {
   });
 });
 
-describe('P9: a leader whose log is trimmed goes on leading', () => {
-  test('a follower of its ballot that lacks what is gone is offered the snapshot', () => {
+describe('P9: a leader whose log is trimmed keeps leading', () => {
+  test('a follower of its ballot that lacks trimmed entries is offered the snapshot', () => {
     const { node, n } = leaderAheadOf(3);
     compact(node, 8, 6).sent();
     node.receive(3, promise(n, { acceptedRound: n, decidedIdx: 3, acceptedIdx: 3 }));
@@ -170,21 +170,21 @@ describe('P9: a leader whose log is trimmed goes on leading', () => {
     expect(sent).toMatchObject({ firstIdx: 8, entries: [...log.slice(8), 'more'] });
   });
 
-  test('and so is one of an earlier ballot', () => {
+  test('a follower of an earlier ballot that lacks trimmed entries is offered the snapshot', () => {
     const { node, n } = leaderAheadOf(3);
     compact(node, 8, 6).sent();
     node.receive(3, promise(n, { acceptedRound: n1, decidedIdx: 3, acceptedIdx: 7 }));
     expect(node.sent()).toMatchObject([{ kind: 'snapshotOffer', snapshot: { snapshotIdx: 8 } }]);
   });
 
-  test('who has everything that is decided, but no round yet, is synced from there on', () => {
+  test('a follower with all decided entries but no accepted round is synced from its end', () => {
     const { node, n } = leaderAheadOf(3);
     compact(node, 8, 6).sent();
     node.receive(3, promise(n, { decidedIdx: 10, acceptedIdx: 10 }));
     expect(node.sent()).toMatchObject([{ kind: 'acceptSync', firstIdx: 10, entries: [] }]);
   });
 
-  test('who has the entries and only missed that they are decided needs no snapshot', () => {
+  test('a follower that has the entries and missed only their decision needs no snapshot', () => {
     const { node, n } = leaderAheadOf(3);
     compact(node, 8, 6).sent();
     node.receive(3, promise(n, { acceptedRound: n, decidedIdx: 0, acceptedIdx: 7 }));
@@ -193,7 +193,7 @@ describe('P9: a leader whose log is trimmed goes on leading', () => {
     ]);
   });
 
-  test('a log that is trimmed while a follower holds up its stream: the snapshot, then the rest', () => {
+  test('a stalled follower gets the snapshot and then the rest, if the log is trimmed meanwhile', () => {
     const node = new StepNode({ sizeOf: () => 600 * 1024 });
     const n = node.leadAndBeReady();
     node.append(...log).receiveAllAccepted(1, n);
@@ -210,7 +210,7 @@ describe('P9: a leader whose log is trimmed goes on leading', () => {
     expect(node.sent()).toEqual([]);
   });
 
-  test('a candidate is promised what is left of the log', () => {
+  test('a Promise to a candidate contains the untrimmed part of the log', () => {
     const node = compact(new StepNode().follow(n1, log, 8), 7, 6);
     node.sent();
     node.receive(3, prepare(n5, { decidedIdx: 2, acceptedIdx: 2 }));
@@ -221,7 +221,7 @@ describe('P9: a leader whose log is trimmed goes on leading', () => {
 });
 
 describe('X4: a snapshot removes only what it covers', () => {
-  test('accepted entries at and above it stay: this disk may have been counted for them', () => {
+  test('later accepted entries stay, because this disk may have counted towards their quorum', () => {
     const node = new StepNode().follow(n1, log, 4);
     node.receive(3, offerOf(7));
     expect(node.events.at(-1)).toMatchObject({ kind: 'snapshotOffered', from: 3, isNeeded: true });
@@ -240,7 +240,7 @@ describe('X4: a snapshot removes only what it covers', () => {
     ).toEqual(log.slice(7));
   });
 
-  test('the same if it was decided in a newer round', () => {
+  test('later accepted entries also stay if the snapshot was decided in a newer round', () => {
     const node = new StepNode().follow(n1, log, 4);
     install(node, 3, offerOf(7, { decidedRound: n5 })).valueOf();
     expect([node.omniPaxos.getAcceptedIdx(), node.omniPaxos.getPromise()]).toEqual([10, n5]);
@@ -251,7 +251,7 @@ describe('X4: a snapshot removes only what it covers', () => {
     ]);
   });
 
-  test('one at or below the decided length is ignored', () => {
+  test('a snapshot at or below the decided length is ignored', () => {
     const node = new StepNode().follow(n1, log, 8);
     const before = node.storage.batches.length;
     node.receive(3, offerOf(8));
@@ -260,7 +260,7 @@ describe('X4: a snapshot removes only what it covers', () => {
     expect(node.storage.batches).toHaveLength(before);
   });
 
-  test('a shorter log is empty behind it, and the leader is shown where to go on (L4)', () => {
+  test('a shorter log is emptied, and the follower tells the leader where to continue (L4)', () => {
     const node = new StepNode().follow(n1, log.slice(0, 3), 3);
     node.sent();
     install(node, 1, offerOf(9));
@@ -270,7 +270,7 @@ describe('X4: a snapshot removes only what it covers', () => {
     expect([node.decidedIdx, node.log.at(-1)]).toEqual([10, 'next']);
   });
 
-  test('who gave it is asked for what is decided behind it', () => {
+  test('its source is asked for the decided entries after it', () => {
     const node = new StepNode().follow(n1, log.slice(0, 3), 3);
     node.sent();
     install(node, 3, offerOf(8, { decidedIdx: 10 }));
@@ -280,8 +280,8 @@ describe('X4: a snapshot removes only what it covers', () => {
   });
 });
 
-describe('X1, X2: a snapshot brings its round, as decided entries do', () => {
-  test('it is stored and promised in the same batch', () => {
+describe('X1, X2: a snapshot carries its round, as decided entries do', () => {
+  test('the round is stored and promised in the same batch', () => {
     const node = new StepNode().follow(n1, log.slice(0, 3), 3);
     const before = node.storage.batches.length;
     install(node, 3, offerOf(8, { decidedRound: n5 }));
@@ -289,7 +289,7 @@ describe('X1, X2: a snapshot brings its round, as decided entries do', () => {
     expect(node.disk.durable).toMatchObject({ promise: n5, decidedRound: n5, acceptedRound: n1 });
   });
 
-  test('a leader has no use for one of its own ballot or an earlier one', () => {
+  test('a leader ignores a snapshot of its own ballot or an earlier one', () => {
     const { node } = leaderAheadOf(10);
     node.receive(3, offerOf(50, { decidedRound: n1 }));
     expect(node.events.at(-1)).toMatchObject({ kind: 'snapshotOffered', isNeeded: false });
@@ -297,7 +297,7 @@ describe('X1, X2: a snapshot brings its round, as decided entries do', () => {
     expect(node.omniPaxos.status()).toMatchObject({ role: 'leader', decidedIdx: 10 });
   });
 
-  test('a newer one ends its lead', () => {
+  test('a snapshot of a newer round makes a leader step down', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     install(node, 3, offerOf(9, { decidedRound: ballot(n.n + 3, 3) }));
@@ -306,7 +306,7 @@ describe('X1, X2: a snapshot brings its round, as decided entries do', () => {
   });
 });
 
-describe('L2: a candidate behind a trimmed log', () => {
+describe('L2: a candidate that needs trimmed entries', () => {
   const round = n1;
 
   test('asks for the entries, is offered the snapshot, and leads once it is installed', () => {
@@ -323,7 +323,7 @@ describe('L2: a candidate behind a trimmed log', () => {
     expect(node.log).toEqual(log);
   });
 
-  test('that has forgotten the promise meanwhile asks for it again', () => {
+  test('prepares again if it has dropped the source’s promise meanwhile', () => {
     const node = new StepNode();
     const n = node.takeOver();
     const suffix = { firstIdx: 8, entries: log.slice(8) };

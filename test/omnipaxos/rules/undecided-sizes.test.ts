@@ -1,6 +1,4 @@
-/**
- * R2: what lies behind decidedIdx is counted exactly, however the log is cut and decided.
- */
+/** R2: the size of the undecided entries is exact, however the log is truncated and decided. */
 
 import { describe, expect, test } from 'vitest';
 import { UndecidedSizes } from '../../../src/core/omnipaxos/log/undecided-sizes.js';
@@ -11,8 +9,8 @@ function sizesOf(...sizes: number[]) {
   return undecided;
 }
 
-describe('R2: the bytes behind decidedIdx', () => {
-  test('are those of the entries that were neither decided nor cut', () => {
+describe('R2: the undecided bytes', () => {
+  test('are those of the entries that were neither decided nor truncated', () => {
     const undecided = sizesOf(1, 10, 100, 1_000);
     undecided.decide(1);
     expect(undecided.totalBytes).toBe(1_110);
@@ -25,7 +23,7 @@ describe('R2: the bytes behind decidedIdx', () => {
     expect(undecided.totalBytes).toBe(0);
   });
 
-  test('a cut behind the end removes nothing', () => {
+  test('are unchanged by a truncation beyond the end', () => {
     const undecided = sizesOf(1, 10);
     undecided.keep(5);
     expect(undecided.totalBytes).toBe(11);

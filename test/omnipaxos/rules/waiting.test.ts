@@ -1,5 +1,6 @@
 /**
- * What waits, for how long, and what becomes of it: H11, H12, H14, H22, Q3, R1, R2.
+ * Waiting reads and proposals: how long they wait, and how they end (H11, H12, H14, H22, Q3, R1,
+ * R2).
  */
 
 import { describe, expect, test } from 'vitest';
@@ -23,7 +24,7 @@ function ask(node: StepNode, count: number, firstId = 0) {
 }
 
 describe('R1: reads that wait', () => {
-  test('are bounded, in rounds and before them together', () => {
+  test('are bounded in total, whether or not their round has begun', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     ask(node, MAX_WAITING_READS - 10);
@@ -39,7 +40,7 @@ describe('R1: reads that wait', () => {
     expect(node.omniPaxos.takeReadyReads()).toEqual([]);
   });
 
-  test('H11: end with the quorum; later ones are answered when it is back', () => {
+  test('H11: fail when the quorum is lost, and later ones succeed when it returns', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     ask(node, 1, 1);
@@ -52,7 +53,7 @@ describe('R1: reads that wait', () => {
     expect(node.omniPaxos.takeReadyReads()).toEqual([{ kind: 'ready', id: 2, readIdx: 0 }]);
   });
 
-  test('are taken by a candidate that is alone for now: it may still lead', () => {
+  test('are accepted by a candidate that has no replies yet, because it may still lead', () => {
     const node = new StepNode();
     node.takeOver();
     node.tick(3 * ELECTION_TICKS);
@@ -61,8 +62,8 @@ describe('R1: reads that wait', () => {
   });
 });
 
-describe('H11: the owner is told of the quorum', () => {
-  test('only when it goes and when it comes back', () => {
+describe('H11: the owner is notified about the quorum', () => {
+  test('only when it is lost and when it returns', () => {
     const node = new StepNode();
     const n = node.leadAndBeReady();
     node.events.length = 0;
@@ -74,7 +75,7 @@ describe('H11: the owner is told of the quorum', () => {
     expect(node.events.slice(1)).toEqual([{ kind: 'quorumBack', ballot: n }]);
   });
 
-  test('not by a candidate, which serves nobody yet', () => {
+  test('never by a candidate, which does not serve yet', () => {
     const node = new StepNode();
     const n = node.takeOver();
     node.tick(4 * ELECTION_TICKS);
@@ -83,13 +84,13 @@ describe('H11: the owner is told of the quorum', () => {
 });
 
 describe('H14: proposals that wait', () => {
-  test('for a leader go to it as soon as it is known, in the same turn', () => {
+  test('for a leader are forwarded in the same turn in which it becomes known', () => {
     const node = new StepNode().append('a');
     node.receive(1, prepare(n1)).receive(1, acceptSync(n1, 0, []));
     expect(node.sentOf('proposalForward', 1)).toMatchObject([{ entries: ['a'] }]);
   });
 
-  test('for a batch wait for its last entry or its time, not for the next message', () => {
+  test('for a batch are appended when it is full or times out, not on the next message', () => {
     const node = new StepNode({ protocol: { batchSize: 5, flushBatchTickTimeout: 10 } });
     const n = node.leadAndBeReady();
     node.tickFollowed(10, n).append('a').tickFollowed(9, n);
@@ -99,7 +100,7 @@ describe('H14: proposals that wait', () => {
     expect(node.log).toEqual(['a']);
   });
 
-  test('go nowhere while the leader has no quorum, and in the end when it has', () => {
+  test('are held while the leader has no quorum, and appended when it returns', () => {
     const node = new StepNode({ protocol: { batchSize: 5, flushBatchTickTimeout: 300 } });
     const n = node.leadAndBeReady();
     node.append('a').tick(5 * ELECTION_TICKS);
@@ -108,7 +109,7 @@ describe('H14: proposals that wait', () => {
     expect(node.log).toEqual(['a']);
   });
 
-  test('R2, H12: a forwarded one for which there is no room is dropped for good', () => {
+  test('R2, H12: a forwarded proposal that exceeds the limit is dropped permanently', () => {
     const node = new StepNode({ sizeOf: () => 3 * MiB });
     const n = node.leadAndBeReady();
     node.receive(1, { kind: 'proposalForward', entries: ['a', 'b', 'c'] });
