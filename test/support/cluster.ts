@@ -60,6 +60,8 @@ export class Cluster {
   /** Hears what nodes say of their part, as it happens. */
   onEvent: ((pid: number, event: ProtocolEvent) => void) | undefined;
   flushUs: Range;
+  /** The flush times of the nodes that differ from `flushUs`. */
+  readonly flushUsOf = new Map<number, Range>();
   /** Nodes whose flushes begin and do not end. */
   readonly stalledDisks = new Set<number>();
   readonly #nodes = new Map<number, ClusterNode>();
@@ -303,8 +305,9 @@ export class Cluster {
     return {
       sizeOf: () => entryBytes,
       onFlush: (node, complete) => {
+        const { min, max } = this.flushUsOf.get(node.pid) ?? this.flushUs;
         if (this.stalledDisks.has(node.pid)) this.#stalled.push({ pid: node.pid, complete });
-        else this.events.after(this.#diskPrng.int(this.flushUs.min, this.flushUs.max), complete);
+        else this.events.after(this.#diskPrng.int(min, max), complete);
       },
       onMessage: (node, message) => {
         this.invariants.onSend(node, message);

@@ -214,7 +214,7 @@ describe('P5: the leader and its own disk', () => {
     expect(node.decidedIdx).toBe(1);
   });
 
-  test('a leader whose flush hangs for two election timeouts reports itself unhappy', () => {
+  test('a leader reports itself unhappy if only its flush hangs for two election timeouts', () => {
     const { node, n } = leader();
     const isHappy = () => {
       node.receive(1, {
@@ -226,6 +226,7 @@ describe('P5: the leader and its own disk', () => {
       return node.sentOf('heartbeatReply').at(-1)?.isHappy;
     };
     node.tickFollowed(ELECTION_TICKS, n).append('a').startFlush();
+    for (const pid of node.peers) node.receiveLastAccepted(pid, n);
     node.tickFollowed(ELECTION_TICKS, n);
     expect(isHappy()).toBe(true);
     node.tickFollowed(2 * ELECTION_TICKS, n);

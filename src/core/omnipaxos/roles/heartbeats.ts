@@ -44,16 +44,3 @@ function durableAccepted<T>({ log }: ProtocolContext<T>): HeartbeatReply['accept
   const isOfPromise = log.isSynced && ballotsEqual(acceptedRound, log.promise);
   return isOfPromise ? { ballot: acceptedRound, acceptedIdx } : undefined;
 }
-
-/** Counts the ticks that the oldest outstanding flush has taken so far (P5). */
-export class FlushAge {
-  ticks = 0;
-  #durablePosition = 0;
-
-  tick(log: { readonly lastPosition: number; readonly durablePosition: number }): void {
-    const isOutstanding = log.lastPosition > log.durablePosition;
-    const isSameFlush = this.#durablePosition === log.durablePosition;
-    this.ticks = isOutstanding && isSameFlush ? this.ticks + 1 : 0;
-    this.#durablePosition = log.durablePosition;
-  }
-}

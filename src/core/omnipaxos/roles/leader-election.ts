@@ -32,14 +32,23 @@ const TIMED_ROUNDS = 16;
  * leader misses its quorum in one round, and regains it in the next, longer one.
  */
 const ADAPTING_ROUNDS = 2;
+/**
+ * A follower's disk is better than the leader's only if it is this many times faster. An election
+ * stops writes for three flushes, and one flush that starts a new file may take several syncs.
+ */
+const BETTER_DISK_FACTOR = 4;
 
 /** The state of Sequence Paxos that the election needs at the end of a round. */
 export interface ElectionView {
   readonly promise: Ballot;
   /** True if this server leads its own ballot, in the Accept phase. */
   readonly isAccepting: boolean;
-  /** Ticks since the oldest outstanding flush began; 0 if there is none (P5). */
+  /** False while this server's heartbeats wait for its own ballot to become durable (P2). */
+  readonly isBallotDurable: boolean;
+  /** Ticks since the oldest outstanding flush began; 0 if there is none (E11). */
   readonly flushAgeTicks: number;
+  /** The recent flush time of a follower of this leader (E11). */
+  readonly flushTicksOf: (pid: Pid) => number;
   /** The ticks that this leader has spent fetching decided entries in its Prepare phase (L3). */
   readonly fetchAgeTicks: number;
 }
@@ -96,6 +105,8 @@ export class LeaderElection {
   #largestSeenN = 0;
   /** The number of consecutive rounds in which a peer was stuck on a failed candidate's ballot. */
   #strandedRounds = 0;
+  /** Whether the current round began while this server's heartbeats waited for its disk (E12). */
+  #isRoundHeld = false;
 
   constructor(options: LeaderElectionOptions) {
     this.#options = options;
@@ -349,6 +360,8 @@ export class LeaderElection {
   }
 
   #evaluateRound(view: ElectionView): RoundResult {
+    const wasRoundHeld = this.#isRoundHeld;
+    this.#isRoundHeld = !view.isBallotDurable;
     if (compareBallots(view.promise, this.#followed) > 0) {
       // Check this first: a server that has just promised a new leader must not run against it.
       this.#followed = view.promise;
@@ -356,6 +369,9 @@ export class LeaderElection {
       this.#hasAcceptQuorum = false;
       return { kind: 'unchanged' };
     }
+    // The heartbeats of this round left late or not at all, so missing replies prove nothing. A
+    // candidate that became unhappy over them would be replaced as soon as it was heard (E12).
+    if (wasRoundHeld || this.#isRoundHeld) return { kind: 'unchanged' };
     for (const { ballot } of this.#replies.values()) {
       if (ballot.n > 0) this.#followed = maxBallot(this.#followed, ballot);
     }
@@ -364,7 +380,7 @@ export class LeaderElection {
   }
 
   #evaluateHappiness(view: ElectionView): boolean {
-    const { electionTickTimeout, members } = this.#options;
+    const { members } = this.#options;
     const replies = [...this.#replies.values()];
     if (!ballotsEqual(this.#followed, this.#ballot)) {
       this.#hasAcceptQuorum = false;
@@ -372,8 +388,8 @@ export class LeaderElection {
     }
     const followers = replies.filter((reply) => compareBallots(reply.followed, this.#ballot) <= 0);
     this.#hasAcceptQuorum = members.isAcceptQuorum(followers.length + 1);
-    // A leader whose disk or Prepare phase has stalled becomes unhappy, to be replaced (P5, L3).
-    if (view.flushAgeTicks >= 2 * electionTickTimeout) return false;
+    // A leader whose disk or Prepare phase has stalled becomes unhappy, to be replaced (E11, L3).
+    if (this.#hasWorstDisk(view)) return false;
     if (view.fetchAgeTicks >= this.roundTicks) return false;
     const hasQuorum = view.isAccepting
       ? this.#hasAcceptQuorum
@@ -382,6 +398,22 @@ export class LeaderElection {
       hasQuorum ||
       replies.some((reply) => compareBallots(reply.followed, this.#ballot) > 0 && reply.isHappy)
     );
+  }
+
+  /**
+   * Whether this leader's flush is overdue, and the other servers could form both quorums from
+   * clearly better disks (E11). Otherwise the next leader would write no faster. A peer that does
+   * not follow this leader may be better, because it may be connected to the others.
+   */
+  #hasWorstDisk({ isAccepting, flushAgeTicks, flushTicksOf }: ElectionView): boolean {
+    const { electionTickTimeout, members } = this.#options;
+    if (!isAccepting || flushAgeTicks < 2 * electionTickTimeout) return false;
+    const betterCount = members.peers.filter((pid) => {
+      const reply = this.#replies.get(pid) ?? this.#lastReplies.get(pid);
+      const isFollower = reply !== undefined && compareBallots(reply.followed, this.#ballot) <= 0;
+      return !isFollower || BETTER_DISK_FACTOR * flushTicksOf(pid) <= flushAgeTicks;
+    }).length;
+    return members.isPrepareQuorum(betterCount) && members.isAcceptQuorum(betterCount);
   }
 
   #evaluateTakeover(view: ElectionView): RoundResult {

@@ -30,7 +30,11 @@ import type { LeaderProgress, PromiseMessage } from '../model/messages.js';
 import type { ProtocolContext } from './protocol-context.js';
 import type { MeasuredEntries } from '../log/replicated-log.js';
 import { Replication } from './replication.js';
+import { StepTime } from './step-time.js';
 import { MAX_SYNC_BYTES, MAX_UNDECIDED_BYTES } from '../../limits.js';
+
+/** A follower's past flush counts as at most this many election timeouts: 6 s by default. */
+const MAX_REMEMBERED_FLUSH = 20;
 
 interface Fetch {
   readonly from: Pid;
@@ -54,6 +58,8 @@ export class Leader<T> {
    * How much of this ballot's log each server, including the leader, has on disk. Never decreases.
    */
   readonly #acceptedIdxs = new Map<Pid, LogIndex>();
+  /** The time that each follower takes to acknowledge entries. */
+  readonly #acceptTimes: ReadonlyMap<Pid, StepTime>;
   /**
    * The log that was adopted at the end of the Prepare phase. Entries from `length` on were
    * proposed in this ballot.
@@ -79,6 +85,8 @@ export class Leader<T> {
     const { log, members, electionTickTimeout, roundTrips } = context;
     const { peers } = members;
     this.#replication = new Replication({ ballot, log, peers, electionTickTimeout, roundTrips });
+    const maxTicks = MAX_REMEMBERED_FLUSH * electionTickTimeout;
+    this.#acceptTimes = new Map(peers.map((pid) => [pid, new StepTime(maxTicks)]));
     context.log.setPromise(ballot);
     for (const pid of peers) this.prepare(pid);
   }
@@ -115,6 +123,15 @@ export class Leader<T> {
 
   acceptedIdxOf(pid: Pid): LogIndex | undefined {
     return this.#acceptedIdxs.get(pid);
+  }
+
+  /**
+   * Estimates a follower's flush time from its Accepted messages, which wait for its disk (E11).
+   * Followers write the same entries as the leader at the same time, so the times are comparable.
+   */
+  flushTicksOf(pid: Pid): number {
+    const acceptTicks = this.#acceptTimes.get(pid)?.recentTicks ?? 0;
+    return Math.max(0, acceptTicks - (this.#context.roundTrips.ticksTo(pid) ?? 0));
   }
 
   /**
@@ -286,6 +303,7 @@ export class Leader<T> {
 
   tick(): void {
     this.#replication.tick();
+    if (this.#phase === 'accept') this.#timeFollowers();
     if (this.#successor !== undefined) {
       this.#successor.ticks += 1;
       if (this.#successor.ticks >= this.#context.election.roundTicks) this.#successor = undefined;
@@ -314,6 +332,15 @@ export class Leader<T> {
     if (this.#phase !== 'accept') return;
     this.#replication.sendAll((to, body) => this.#context.outbox.send(to, body));
     this.#tellSuccessor();
+  }
+
+  #timeFollowers(): void {
+    const { log, election } = this.#context;
+    for (const [pid, time] of this.#acceptTimes) {
+      time.tick(this.#acceptedIdxs.get(pid) ?? -1, log.acceptedIdx);
+      // The silence of a follower that is down or cut off says nothing about its disk.
+      if (!election.hasAnsweredLately(pid)) time.restart();
+    }
   }
 
   /** Sends HandOver only after all entries, so that the successor has the whole log (E8). */

@@ -20,11 +20,12 @@ import type {
   MessageBody,
   ReadRequest,
 } from '../model/messages.js';
-import { FlushAge, sendHeartbeatReply, sendHeartbeatRequests } from './heartbeats.js';
+import { sendHeartbeatReply, sendHeartbeatRequests } from './heartbeats.js';
 import { statusOf, type ParticipantStatus } from './participant-status.js';
 import { Proposals, type BatchOptions } from './proposals.js';
 import type { ProtocolContext } from './protocol-context.js';
 import type { ReadOutcome } from './reads.js';
+import { StepTime } from './step-time.js';
 import type { MeasuredEntries } from '../log/replicated-log.js';
 
 /**
@@ -40,7 +41,7 @@ export class Participant<T> {
   readonly #reads: LeaderReads<T>;
   readonly proposals: Proposals<T>;
   readonly catchUp: CatchUp<T>;
-  readonly #flushAge = new FlushAge();
+  readonly #flushTime = new StepTime();
   #resendTicks = 0;
   #hadQuorum = true;
 
@@ -194,7 +195,7 @@ export class Participant<T> {
   tick(): void {
     const { election, log } = this.#context;
     const resendTimeoutTicks = this.#context.resendTimeoutTicks();
-    this.#flushAge.tick(log);
+    this.#flushTime.tick(log.durablePosition, log.lastPosition);
     this.#follower.tick();
     this.#leadership?.tick();
     const step = election.tick();
@@ -316,7 +317,8 @@ export class Participant<T> {
     const isInStep = this.#follower.leaderPid === from && ballotsEqual(told, log.promise);
     if (!isInStep || log.acceptedIdx < acceptedIdx) return;
     const { promise } = log;
-    const ballot = election.takeOverFromLeader({ promise, flushAgeTicks: this.#flushAge.ticks });
+    const flushAgeTicks = this.#flushTime.ageTicks;
+    const ballot = election.takeOverFromLeader({ promise, flushAgeTicks });
     if (ballot === undefined) return;
     this.#becomeLeader(ballot);
     this.#context.emit({ kind: 'tookOver', ballot });
@@ -350,7 +352,9 @@ export class Participant<T> {
     const result = election.endRound({
       promise: log.promise,
       isAccepting: this.#leadership?.phase === 'accept',
-      flushAgeTicks: this.#flushAge.ticks,
+      isBallotDurable: log.durablePosition >= log.ownBallotPosition,
+      flushAgeTicks: this.#flushTime.ageTicks,
+      flushTicksOf: (pid) => this.#leadership?.flushTicksOf(pid) ?? 0,
       fetchAgeTicks: this.#leadership?.fetchAgeTicks ?? 0,
     });
     if (result.kind === 'takeover') this.#becomeLeader(result.ballot);
