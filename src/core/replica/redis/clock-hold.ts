@@ -37,6 +37,8 @@ export class ClockHold {
   #hold: { readonly leader: number; readonly untilMs: number } | undefined;
   /** The ticks since this node announced a long command that has not run yet. */
   #announcedTicks: number | undefined;
+  /** Until when the nodes may be applying the effects of this node's long commands. */
+  #applyingUntilMs = -Infinity;
 
   constructor(options: ClockHoldOptions) {
     this.#options = options;
@@ -70,7 +72,10 @@ export class ClockHold {
     } finally {
       this.#announcedTicks = undefined;
       const applyMs = APPLY_FACTOR * (clock.nowMs() - startedAtMs);
-      this.#notify(result !== undefined && hasEffects(result) ? applyMs : 0);
+      if (result !== undefined && hasEffects(result)) {
+        this.#applyingUntilMs = Math.max(this.#applyingUntilMs, clock.nowMs()) + applyMs;
+      }
+      this.#notify(0);
     }
   }
 
@@ -98,9 +103,13 @@ export class ClockHold {
     return true;
   }
 
+  /**
+   * Announces `ms` of work. A notice replaces the one before, so each one also covers what remains
+   * of the time for applying earlier commands.
+   */
   #notify(ms: number): void {
-    const { pid, connected, send } = this.#options;
-    const forMs = Math.ceil(ms);
+    const { pid, clock, connected, send } = this.#options;
+    const forMs = Math.ceil(ms + Math.max(0, this.#applyingUntilMs - clock.nowMs()));
     this.onNotice(pid, forMs);
     for (const peer of connected) send(peer, { kind: 'busy', forMs });
   }
