@@ -25,6 +25,13 @@ const RETRY_MS = 50;
  */
 const MIN_ATTEMPT_MS = 250;
 const MAX_ATTEMPT_MS = 1_000;
+/**
+ * While a round takes longer than this, as on slow disks, extra rounds follow it. Each confirmation
+ * is then soon followed by another. An extra round has an idempotency key, because opening a session
+ * would double its time (E13).
+ */
+const SLOW_ROUND_MS = 500;
+const EXTRA_ROUNDS_PER_TTL = 8;
 
 export interface Renewable {
   readonly ttlMs: number;
@@ -40,11 +47,14 @@ export class Renewals {
   readonly #alarm: Alarm;
   /** Each controller aborts one round of renewals that is in flight. */
   readonly #rounds = new Set<AbortController>();
+  readonly #extraAlarm: Alarm;
+  readonly #extraRounds = new Set<AbortController>();
 
   constructor(sender: Sender, ports: ClientPorts) {
     this.#sender = sender;
     this.#ports = ports;
     this.#alarm = new Alarm(ports, () => this.#renewAll());
+    this.#extraAlarm = new Alarm(ports, () => this.#renewAgain());
   }
 
   add(ticket: number, owner: Renewable): void {
@@ -58,26 +68,55 @@ export class Renewals {
     if (this.#owners.size > 0) return;
     // A pending timer or call would keep the process alive.
     this.#alarm.clear();
-    for (const round of this.#rounds) round.abort();
+    this.#extraAlarm.clear();
+    for (const round of [...this.#rounds, ...this.#extraRounds]) round.abort();
+  }
+
+  get #shortestTtlMs(): number {
+    let ttlMs = Infinity;
+    for (const owner of this.#owners.values()) ttlMs = Math.min(ttlMs, owner.ttlMs);
+    return ttlMs;
   }
 
   #renewAll(): void {
     const round = new AbortController();
     this.#rounds.add(round);
+    const periodMs = this.#shortestTtlMs / RENEWALS_PER_TTL;
+    if (this.#rounds.size < MAX_ROUNDS) this.#alarm.setAfter(periodMs);
+    if (this.#rounds.size === 1 && periodMs > SLOW_ROUND_MS) {
+      this.#extraAlarm.setAfter(SLOW_ROUND_MS);
+    }
+    this.#send(round, { isOneShot: false }, (pauseMs) => {
+      this.#rounds.delete(round);
+      if (this.#rounds.size === 0) this.#extraAlarm.clear();
+      this.#scheduleNext(pauseMs);
+    });
+  }
+
+  #renewAgain(): void {
+    const periodMs = this.#shortestTtlMs / EXTRA_ROUNDS_PER_TTL;
+    this.#extraAlarm.setAfter(Math.max(periodMs, SLOW_ROUND_MS));
+    if (this.#extraRounds.size >= EXTRA_ROUNDS_PER_TTL) return;
+    const round = new AbortController();
+    this.#extraRounds.add(round);
+    this.#send(round, { isOneShot: true }, () => this.#extraRounds.delete(round));
+  }
+
+  /** Renews all tickets, and calls `done` with the pause that the next round must leave. */
+  #send(
+    round: AbortController,
+    { isOneShot }: { readonly isOneShot: boolean },
+    done: (pauseMs: number) => void,
+  ): void {
     const all = [...this.#owners.keys()];
-    let ttlMs = Infinity;
-    for (const owner of this.#owners.values()) ttlMs = Math.min(ttlMs, owner.ttlMs);
-    const attemptMs = Math.min(Math.max(ttlMs / 2, MIN_ATTEMPT_MS), MAX_ATTEMPT_MS);
-    const options = persistent(round.signal, attemptMs);
+    const attemptMs = Math.min(Math.max(this.#shortestTtlMs / 2, MIN_ATTEMPT_MS), MAX_ATTEMPT_MS);
+    const options = { ...persistent(round.signal, attemptMs), isOneShot };
     const sentAtMs = this.#ports.clock.nowMs();
-    if (this.#rounds.size < MAX_ROUNDS) this.#alarm.set(sentAtMs + ttlMs / RENEWALS_PER_TTL);
     let openCount = Math.ceil(all.length / MAX_TICKETS_PER_OPERATION);
     let pauseMs = 0;
     const finish = (): void => {
       openCount -= 1;
-      if (openCount > 0) return;
-      this.#rounds.delete(round);
-      this.#scheduleNext(pauseMs);
+      if (openCount === 0) done(pauseMs);
     };
     for (let from = 0; from < all.length; from += MAX_TICKETS_PER_OPERATION) {
       const tickets = all.slice(from, from + MAX_TICKETS_PER_OPERATION);
