@@ -97,7 +97,7 @@ describe('the leader is replaced', () => {
       cluster.flushUs = ms(flushMs);
       writeFor(cluster, 2 * flushMs);
       cluster.stalledDisks.add(leader);
-      writeFor(cluster, 12 * flushMs + 5 * ELECTION_TIMEOUT_MS);
+      writeFor(cluster, 13 * flushMs + 5 * ELECTION_TIMEOUT_MS);
       expect(cluster.leader()?.pid).toBeOneOf(others);
       cluster.leaderChanges.length = 0;
       expect(writeFor(cluster, 4 * flushMs)).toBeLessThan(2 * flushMs);

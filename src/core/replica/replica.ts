@@ -59,6 +59,7 @@ import { isForLeader, isHandledBy, isRedisRequest } from '../wire/requests.js';
 import { FeatureLevels } from './requests/feature-levels.js';
 import { RedisService } from './redis/redis-service.js';
 import { LogClock } from './requests/log-clock.js';
+import { SlowDisks } from './requests/slow-disks.js';
 import { LongPolls } from './watch/long-polls.js';
 
 export class Replica {
@@ -78,6 +79,7 @@ export class Replica {
   readonly #authorizer: Authorizer;
   readonly #messageGate: MessageGate;
   readonly #protocolLog: ProtocolLog;
+  readonly #slowDisks: SlowDisks;
   readonly #decideDelay = new DecideDelay();
   readonly #peerProgress = new PeerProgress();
   readonly #diskRoom: () => DiskRoom;
@@ -107,6 +109,7 @@ export class Replica {
     this.#consensus = consensus;
     const roundTripMs = (): number => this.roundTripMs;
     this.#protocolLog = new ProtocolLog(options.ports);
+    this.#slowDisks = new SlowDisks(options);
     this.#diskRoom = options.diskRoom ?? ((): DiskRoom => 'enough');
     const budget = options.memoryBudget;
     this.#memoryGuard = budget && new MemoryGuard({ consensus, stateMachine, budget });
@@ -293,14 +296,15 @@ export class Replica {
   submit(sink: ReplySink, request: ReplicaRequest): void {
     if (this.#state === 'stopped') return;
     const arrivedAtMs = (this.#arrivedAtMs ??= this.#options.ports.clock.nowMs());
-    const deadlineAtMs = arrivedAtMs + request.deadlineMs;
+    const { body, serial } = request;
+    const graceMs = body.kind === 'execute' ? this.#slowDisks.graceMsOf(body.command) : 0;
+    const deadlineAtMs = arrivedAtMs + request.deadlineMs + graceMs;
     const waiter: Waiter = { sink, requestId: request.id, arrivedAtMs, deadlineAtMs };
     this.#scheduleTurn();
     if (this.#state === 'stopping') {
       refuse(waiter, { ...SHUTTING_DOWN, leader: this.leaderHint });
       return;
     }
-    const { body, serial } = request;
     try {
       const denial = this.checkRights(request);
       if (denial !== undefined) {
@@ -377,6 +381,8 @@ export class Replica {
       if (message.body.kind === 'decidedRequest') this.#snapshots?.logAsked(message.body.fromIdx);
       if (message.body.kind === 'heartbeatRequest') {
         this.#peerProgress.heard(message.from, message.body.decidedIdx);
+        const { progress } = message.body;
+        if (progress !== undefined) this.#slowDisks.leaderAnnounced(progress.decidedIdx);
       }
       if (this.#messageGate.mayTake(message)) this.#consensus.handleIncoming(message);
     });
@@ -386,6 +392,7 @@ export class Replica {
   tick(): void {
     this.#input(() => {
       if (this.#redis.clockHold.onTick()) this.#consensus.tick();
+      this.#slowDisks.onTick();
       const held = this.#decideDelay.takeHeld();
       if (held.length > 0) this.#options.handlers.onMessages(held);
       this.#idleTicks = this.appliedIdx === this.#idleAtIdx ? this.#idleTicks + 1 : 0;
@@ -400,6 +407,8 @@ export class Replica {
       if (this.#ticksSinceCheck < DEADLINE_CHECK_TICKS) return;
       this.#ticksSinceCheck = 0;
       const nowMs = this.#options.ports.clock.nowMs();
+      // The client's retry finds the outcome at a node that applies the entries sooner (E13).
+      if (this.#slowDisks.isLeftBehind) this.#endPending('the disk of this node is too slow');
       this.#proposer.expire(nowMs);
       this.#reader.expire(nowMs);
       this.#redis.expire(nowMs);
@@ -501,11 +510,12 @@ export class Replica {
 
   /**
    * Rejects long polls (watches and lock waiters) on a node that gets no new entries, is not a
-   * member, or is loading a snapshot, as it might report no changes (W7).
+   * member, is loading a snapshot, or waits for its disk, as it might report no changes (W7, E13).
    */
   #longPollRefusal(): Refusal | undefined {
     const maxTicks = MAX_LEADERLESS_TICKS + 4 * this.#consensus.roundTripTicks;
-    if (this.#leaderlessTicks < maxTicks && this.isMember && !this.isLoading) return undefined;
+    const getsEntries = this.#leaderlessTicks < maxTicks && !this.#slowDisks.isLeftBehind;
+    if (getsEntries && this.isMember && !this.isLoading) return undefined;
     const message = `node ${this.#options.pid} is not in step with a leader`;
     return { code: 'OMNIKV_NOT_LEADER', message, leader: 0 };
   }
@@ -722,7 +732,8 @@ export class Replica {
       pid: this.#options.pid,
       members: this.#consensus.getConfiguration()?.members,
       connected: this.#connected,
-      leader: this.#consensus.getCurrentLeader(),
+      leader: this.#consensus.getCurrentLeader() ?? this.#slowDisks.promisedLeader,
+      isLeftBehind: this.#slowDisks.isLeftBehind,
       roundTripMs: this.roundTripMs,
     });
   }

@@ -34,9 +34,9 @@ const TIMED_ROUNDS = 16;
 const ADAPTING_ROUNDS = 2;
 /**
  * A follower's disk is better than the leader's only if it is this many times faster. An election
- * stops writes for three flushes, and one flush that starts a new file may take several syncs.
+ * stops writes for three flushes, and one flush that starts a new file takes four syncs.
  */
-const BETTER_DISK_FACTOR = 4;
+const BETTER_DISK_FACTOR = 5;
 
 /** The state of Sequence Paxos that the election needs at the end of a round. */
 export interface ElectionView {

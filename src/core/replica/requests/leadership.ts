@@ -15,7 +15,8 @@
  * A leader is ready once an accept quorum holds the log that it adopted in the Prepare phase.
  *
  * Because requests wait, clients see an election only as latency. A waiting request has not been
- * proposed, so after its timeout it is rejected, and its outcome is never unknown (C6).
+ * proposed, so after its timeout it is rejected, and its outcome is never unknown (C6). A node that
+ * its disk has left behind waits only briefly, because the others may not need it to go on (E13).
  */
 
 import { ELECTION_WAIT_MS, LEADER_LINK_WAIT_MS, QUORUM_WAIT_MS } from '../../limits.js';
@@ -30,6 +31,8 @@ export interface LeadershipView {
   readonly connected: ReadonlySet<number>;
   readonly leader: { readonly pid: number; readonly isReady: boolean } | undefined;
   readonly roundTripMs: number;
+  /** Whether a slow flush keeps this node from leading or following. */
+  readonly isLeftBehind?: boolean;
 }
 
 export type Disposition =
@@ -39,6 +42,8 @@ export type Disposition =
 
 /** An election spans about four rounds, each of which lasts two round trips on a long link (E9). */
 const ELECTION_ROUND_TRIPS = 8;
+/** This is long enough to pace the clients' retries during an election among slow disks. */
+const LEFT_BEHIND_WAIT_MS = 250;
 
 export const SERVE: Disposition = { kind: 'serve' };
 
@@ -52,6 +57,12 @@ export function isAdopted(consensus: Consensus, pid: number): boolean {
 }
 
 export function dispositionOf(view: LeadershipView): Disposition {
+  const disposition = byLeader(view);
+  if (disposition.kind === 'serve' || view.isLeftBehind !== true) return disposition;
+  return wait(Math.min(disposition.timeoutMs, LEFT_BEHIND_WAIT_MS), disposition.refusal);
+}
+
+function byLeader(view: LeadershipView): Disposition {
   const { pid, leader, connected, members = [] } = view;
   const extraMs = ELECTION_ROUND_TRIPS * view.roundTripMs;
   if (leader?.pid === pid) {
