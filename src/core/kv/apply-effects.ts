@@ -62,6 +62,10 @@ class EffectApplier {
   #applyToKey(effect: KeyEffect): void {
     const { db, key } = effect;
     const database = this.#redis.writable(db);
+    // A key that the database has is not a native key as well, so the table is not searched for it.
+    if (effect.kind === 'edit' && database.edit(key, effect.edit)) return;
+    if (effect.kind === 'drop' && database.remove(key)) return;
+    if (effect.kind === 'expire' && database.setExpiry(key, expiryOfTtl(effect.ttlMs))) return;
     const native = nativeKeyOf(db, key);
     switch (effect.kind) {
       case 'set': {
@@ -76,7 +80,6 @@ class EffectApplier {
         return;
       }
       case 'drop':
-        database.remove(key);
         this.#removeNative(native, effect.isExpired);
         return;
       case 'copy': {
@@ -90,11 +93,9 @@ class EffectApplier {
         return;
       }
       case 'expire':
-        database.setExpiry(key, expiryOfTtl(effect.ttlMs));
         this.#expireNative(native, expiryOfTtl(effect.ttlMs));
         return;
       case 'edit':
-        database.edit(key, effect.edit);
         this.#removeNative(native, false);
     }
   }

@@ -48,6 +48,8 @@ export class Database implements RedisDatabase {
   #usedBytes = 0;
   #storedBytes = 0;
   #epoch = SHARED + 1;
+  /** The entry that was found or stored last. A command often edits one key several times. */
+  #last: StoredEntry | undefined;
 
   get size(): number {
     return this.#entries.size;
@@ -75,8 +77,9 @@ export class Database implements RedisDatabase {
     return this.#expiring.size === 0 ? undefined : this.#expiring.firstFrom(isUnstarted);
   }
 
-  get(key: ByteString): RedisEntry | undefined {
-    return this.#entries.get(key);
+  get(key: ByteString): StoredEntry | undefined {
+    if (this.#last?.name === key) return this.#last;
+    return (this.#last = this.#entries.get(key));
   }
 
   keyAt(rank: number): ByteString {
@@ -110,27 +113,35 @@ export class Database implements RedisDatabase {
     this.#put(key, value, expiry, SHARED);
   }
 
-  setExpiry(key: ByteString, expiry: Expiry): void {
-    const entry = this.#entries.get(key);
+  /** Returns false if the key does not exist. */
+  setExpiry(key: ByteString, expiry: Expiry): boolean {
+    const entry = this.get(key);
     if (entry !== undefined) this.#put(entry.name, entry.value, expiry, entry.epoch);
+    return entry !== undefined;
   }
 
   /** Returns false if the key does not exist. */
   remove(key: ByteString): boolean {
     const old = this.#entries.remove(key);
     if (old === undefined) return false;
+    this.#last = undefined;
     this.#count(key, old.value, -1);
     this.#moveExpiry(key, old.expiry, NO_EXPIRY);
     return true;
   }
 
-  /** A value of another type is replaced, although no leader creates such an edit. */
-  edit(key: ByteString, edit: Edit): void {
-    const collection = this.#editable(key, edit);
+  /**
+   * Returns false if the key did not exist. A value of another type is replaced, although no leader
+   * creates such an edit.
+   */
+  edit(key: ByteString, edit: Edit): boolean {
+    const entry = this.get(key);
+    const collection = this.#editable(key, entry, edit);
     this.#count(key, collection, -1);
     applyEdit(collection, edit);
     this.#count(key, collection, 1);
     if (isDroppedWhenEmpty(collection)) this.remove(key);
+    return entry !== undefined;
   }
 
   /** Turns every waiting TTL into a deadline. */
@@ -140,9 +151,8 @@ export class Database implements RedisDatabase {
     for (const { key, expiry } of waiting) this.setExpiry(key, nowMs - expiry);
   }
 
-  #editable(key: ByteString, edit: Edit): Collection {
+  #editable(key: ByteString, entry: StoredEntry | undefined, edit: Edit): Collection {
     const type = typeOfEdit(edit);
-    const entry = this.#entries.get(key);
     if (entry === undefined || typeof entry.value === 'string' || entry.value.type !== type) {
       const created = createCollection(type);
       this.#put(key, created, NO_EXPIRY, this.#epoch);
@@ -155,7 +165,8 @@ export class Database implements RedisDatabase {
   }
 
   #put(name: ByteString, value: RedisValue, expiry: Expiry, epoch: number): void {
-    const old = this.#entries.put({ hash: hashOfName(name), name, value, expiry, epoch });
+    this.#last = { hash: hashOfName(name), name, value, expiry, epoch };
+    const old = this.#entries.put(this.#last);
     if (old !== undefined) this.#count(name, old.value, -1);
     this.#count(name, value, 1);
     this.#moveExpiry(name, old?.expiry ?? NO_EXPIRY, expiry);
