@@ -1,6 +1,6 @@
 /**
- * Every incident of the bug bank is caught: by a small test of its own, and where the simulator can
- * see it, by a recorded seed.
+ * Every incident in the bug bank is caught by a small test of its own, and by a recorded seed if
+ * the simulator can see it.
  */
 
 import { readFileSync } from 'node:fs';
@@ -12,11 +12,11 @@ import { loaderOf } from './loader.js';
 import { applyEdits } from './mutant-plugin.js';
 import { INCIDENT_COUNT, MUTANTS, NOT_APPLICABLE } from './mutants.js';
 
-/** What goes wrong where a change does not even run proves nothing. */
+/** These errors mean that the mutated code does not even run, which proves nothing. */
 const BROKEN = /^(?:TypeError|ReferenceError|SyntaxError)$/;
 
 describe('the bug bank', () => {
-  it('has every incident once: as a mutant, or with the reason why it cannot be', () => {
+  it('lists every incident once, as a mutant or with the reason why it cannot occur', () => {
     const ids = [...MUTANTS, ...NOT_APPLICABLE].map(({ id }) => id).sort((a, b) => a - b);
     expect(ids).toEqual(Array.from({ length: INCIDENT_COUNT }, (_, i) => i + 1));
   });

@@ -68,7 +68,7 @@ export function mutantPlugin(root: string, mutants: readonly Mutant[]): MutantPl
   };
 }
 
-/** Throws where an edit does not stand at exactly one place. */
+/** Throws unless each edit matches exactly one place. */
 export function applyEdits(text: string, edits: readonly Edit[]): string {
   let changed = text;
   for (const { file, find, replace } of edits) {

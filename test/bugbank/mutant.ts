@@ -6,28 +6,28 @@
  */
 
 export interface Edit {
-  /** From the root of the repository. */
+  /** The path from the root of the repository. */
   readonly file: string;
-  /** Stands there exactly once. */
+  /** Must occur exactly once in the file. */
   readonly find: string;
   readonly replace: string;
 }
 
-/** Loads a module as the mutant has it, or as it is. Modules that the change cannot reach are shared. */
+/** Loads a module with or without the mutant. Modules that the change cannot reach are shared. */
 export type Load = <Module>(path: string) => Promise<Module>;
 
 export interface Mutant {
   /** The number of the incident. */
   readonly id: number;
   readonly title: string;
-  /** Where it happened, or what its rule is. */
+  /** Where the incident happened, or the rule that it breaks. */
   readonly takenFrom: string;
   readonly edits: readonly Edit[];
-  /** Passes on the source as it is; throws where the bug shows. */
+  /** Passes on the unchanged source, and throws if the bug is present. */
   readonly kill: (load: Load) => void | Promise<void>;
   /** The seed at which the search in the simulator begins. Default: 1. */
   readonly firstSeed?: bigint;
-  /** Where no seed of the simulator can see it: why. */
+  /** The reason, if no seed of the simulator can detect the mutant. */
   readonly unseenBySimulator?: string;
 }
 

@@ -5,7 +5,7 @@
  * Written anew by `npm run bugbank -- --write`, as whatever changes what a seed does may require.
  */
 
-/** By the number of the mutant. */
+/** Keyed by the id of the mutant. */
 export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [1, 1n],
   [2, 1n],

@@ -71,7 +71,7 @@ describe('an invitation', () => {
     expect(log.redeem(id, { nowMs: EXPIRES_AT_MS - 1 }).kind).toBe('redeemed');
   });
 
-  it('is not used up by a host that mistakes its kind', () => {
+  it('is not consumed by a redemption of the wrong kind', () => {
     const log = new AccessLog();
     const [client, node] = [log.invite(SHOP), log.invite(NODE)];
     expect(log.redeem(client, { address: 'db2:1' })).toEqual(denied('needsNoAddress'));
@@ -82,7 +82,7 @@ describe('an invitation', () => {
     ]);
   });
 
-  it('ends with its name, so a revoked client cannot redeem it or a second one again', () => {
+  it('is removed when its name is revoked, so the client can redeem neither it nor a second one', () => {
     const log = new AccessLog();
     const [first, second] = [log.invite(SHOP), log.invite(SHOP)];
     log.redeem(first);
@@ -124,7 +124,7 @@ describe('the id of a node', () => {
     });
   });
 
-  it('is not returned to its own key once the node has been a member', () => {
+  it('cannot be redeemed again, even by the same key, once the node has been a member', () => {
     const log = new AccessLog();
     const { id, pid } = log.joinNode();
     expect(log.redeem(id, { address: 'new:1' })).toMatchObject({ pid });

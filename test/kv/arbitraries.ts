@@ -1,6 +1,4 @@
-/**
- * Generators for operations and commands: few keys, few nonces, so that they meet often.
- */
+/** Generators of operations and commands, with few keys and nonces so that they collide often. */
 
 import fc from 'fast-check';
 

@@ -1,6 +1,4 @@
-/**
- * The fingerprint that nodes are compared by: whatever differs in the state differs in it.
- */
+/** The digest by which nodes are compared: any difference in the state changes it. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -29,8 +27,8 @@ function expectAllDifferent<T>(cases: readonly T[], digestOf: (one: T) => string
 const print = (value: unknown): string =>
   JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? `${part}n` : part));
 
-describe('no two of these have one digest:', () => {
-  it('values, by their kind and by what they hold', () => {
+describe('the digest distinguishes', () => {
+  it('values by their kind and content', () => {
     const values = [
       ...[u64(0n), u64(1n), u64(49n), text(''), text('1'), text('0'), text('10')],
       ...[bytes(), bytes(0), bytes(0, 0), bytes(49), bytes(1)],
@@ -43,7 +41,7 @@ describe('no two of these have one digest:', () => {
     expectAllDifferent(numbers, (number) => new Digest().number(number).hex());
   });
 
-  it('strings of 8-bit characters, which nonces are', () => {
+  it('strings of 8-bit characters, such as nonces', () => {
     const strings = ['', '\0', '\0\0', 'a', 'b', 'ab', 'ba', 'a\0'];
     expectAllDifferent(strings, (string) => new Digest().binary(string).hex());
   });
@@ -95,7 +93,7 @@ describe('the digest of a state machine', () => {
     ...{ kind: 'configure', sessionLimit, oneShotLimit },
   });
 
-  /** All of one length, so that the applied index tells none of them apart. */
+  /** All logs have the same length, so that the applied index does not distinguish them. */
   const STATES: readonly (readonly Command[])[] = [
     [configure(2, 2), register(1), register(1), register(1)],
     [configure(3, 2), register(1), register(1), register(1)],
@@ -103,7 +101,7 @@ describe('the digest of a state machine', () => {
     [configure(2, 2), register(9), register(9), register(9)],
     [configure(2, 2), register(1), register(2), register(2)],
     [configure(2, 2), register(1), register(1), register(2)],
-    // The data are the same and the session's last reply is not.
+    // The data is the same, but the session's last reply differs.
     [configure(2, 2), register(1), request(1, { kind: 'delete', keys: ['x'] }), register(1)],
     [configure(2, 2), register(1), register(1), request(1, { kind: 'delete', keys: ['x'] })],
     [configure(2, 2), register(1), request(1, put('x', text('a'))), register(1)],
@@ -113,7 +111,7 @@ describe('the digest of a state machine', () => {
     [configure(2, 2), register(1), oneShot(2, put('x', text('a'))), register(1)],
     [configure(2, 2), register(1), register(1), oneShot(1, put('x', text('a')))],
     [configure(2, 2), oneShot(1, put('x', text('a'))), register(1), register(1)],
-    // The first of them has fallen out.
+    // The first of these requests has been evicted.
     [
       configure(2, 1),
       register(1),
@@ -123,7 +121,7 @@ describe('the digest of a state machine', () => {
     [configure(2, 1), register(1), register(1), oneShot(2, put('x', text('a')))],
   ];
 
-  it('tells apart whatever differs in data, sessions, one-shots or limits', () => {
+  it('distinguishes any difference in data, sessions, idempotency keys or limits', () => {
     expectAllDifferent(STATES, (commands) => {
       const machine = new KvStateMachine();
       for (const command of commands) machine.apply(machine.appliedIdx, command);
@@ -132,7 +130,7 @@ describe('the digest of a state machine', () => {
     });
   });
 
-  it('tells apart what two sessions were last answered, over the same data', () => {
+  it('distinguishes states that differ only in the last reply of a session', () => {
     const swap = { kind: 'compareAndSet', key: 'x', replacement: u64(1n) } as const;
     const answers: Operation[] = [
       { kind: 'delete', keys: ['x'] },

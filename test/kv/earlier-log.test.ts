@@ -1,5 +1,5 @@
 /**
- * What given bytes do never changes: a log of an earlier version makes the same state (D4).
+ * The meaning of log bytes never changes: a log of an earlier version produces the same state (D4).
  */
 
 import { readFileSync } from 'node:fs';

@@ -80,7 +80,7 @@ function fresh(stateMachine: KvStateMachine, commands: readonly Command[]): void
 }
 
 describe('a frozen state', () => {
-  it('has the bytes of its moment, whatever is applied between two parts', () => {
+  it('keeps the bytes from when it was frozen, whatever is applied between two parts', () => {
     const large = fc
       .tuple(fc.constantFrom('a', 'b', 'large 1', 'large 2', 'large 3'), fc.nat(9))
       .map(([key, letter]) => put(key, text(400_000, String(letter))));
@@ -100,7 +100,7 @@ describe('a frozen state', () => {
     );
   });
 
-  it('loads into a state that stays equal in every byte, like one that applied all', () => {
+  it('loads into a state that stays byte-identical to one that applied the whole log', () => {
     const commands = fc.array(aCommand, { maxLength: 80 });
     fc.assert(
       fc.property(commands, commands, commands, (before, stale, later) => {
@@ -120,7 +120,7 @@ describe('a frozen state', () => {
   });
 
   it.each([0, 1_023, 1_024, 4_095, 4_096, 8_999])(
-    'has the only text, or the only long key, among numbers, though it is deleted meanwhile: row %i',
+    'keeps the only string or long key among numbers, although it is deleted meanwhile: row %i',
     (row) => {
       for (const [key, value] of [
         ['text', text(0)],
@@ -139,7 +139,7 @@ describe('a frozen state', () => {
     },
   );
 
-  it('has chunks whose headers give the checksum that reading back finds (D28)', () => {
+  it('has chunks whose header checksums match the bytes read back (D28)', () => {
     fc.assert(
       fc.property(fc.array(aCommand, { maxLength: 40 }), (commands) => {
         const stateMachine = newStateMachine();
@@ -184,7 +184,7 @@ describe('a frozen state', () => {
     expect(target.store.get('k9999')?.value).toEqual(number(9_999));
   });
 
-  it('gives texts in small parts: each takes a turn of the event loop (R8)', () => {
+  it('returns strings in small parts, one per turn of the event loop (R8)', () => {
     const stateMachine = newStateMachine();
     for (let n = 0; n < 5_000; n++) fresh(stateMachine, [put(`k${n}`, text(200))]);
     const sizes = chunksOf(stateMachine.freeze()).map(({ length }) => length);
@@ -192,7 +192,7 @@ describe('a frozen state', () => {
     expect(Math.max(...sizes)).toBeLessThan(1.1 * SNAPSHOT_CHUNK_BYTES);
   });
 
-  it('may be dropped in the middle, and costs nothing from then on', () => {
+  it('can be dropped halfway, and then costs nothing', () => {
     const stateMachine = newStateMachine();
     fresh(stateMachine, [put('a', number(1)), put('b', number(2))]);
     const frozen = stateMachine.freeze();
@@ -202,7 +202,7 @@ describe('a frozen state', () => {
     expect(frozen.keptBytes).toBe(0);
   });
 
-  it('shows no state while another one is loaded, and the old applied index until it is there', () => {
+  it('exposes no state while another one is loading, and keeps the old applied index until then', () => {
     const [source, target] = [newStateMachine(), newStateMachine()];
     const change = put('a', number(1));
     fresh(source, [change, put('b', number(2))]);
@@ -220,7 +220,7 @@ describe('a frozen state', () => {
 });
 
 describe('a chunk', () => {
-  it('of the first snapshots is read: their head said nothing of members', () => {
+  it('of the earliest snapshot format, whose head had no members, can be read', () => {
     const chunk = chunksOf(newStateMachine().freeze())[0]!;
     const bodyBytes = readU32(chunk, 0) - 1;
     const old = new Uint8Array(32 + Math.ceil(bodyBytes / 8) * 8);
@@ -231,7 +231,7 @@ describe('a chunk', () => {
     expect(partOf(old)).toEqual(partOf(chunk));
   });
 
-  it('is refused if any of its bytes is wrong, or if it is cut', () => {
+  it('is rejected if any byte is wrong, or if it is truncated', () => {
     const stateMachine = newStateMachine();
     fresh(stateMachine, [put('a', number(1)), put('a longer key than a record has', text(3))]);
     for (const chunk of chunksOf(stateMachine.freeze())) {
@@ -248,7 +248,7 @@ describe('a chunk', () => {
   });
 });
 
-it('a snapshot has the bytes that earlier versions make: nodes of both give parts of the same one (D4)', () => {
+it('a snapshot has the same bytes as in earlier versions, so both can serve chunks of it (D4)', () => {
   const stateMachine = newStateMachine();
   nonces = 100;
   for (let i = 0; i < 600; i++) {
@@ -271,7 +271,7 @@ it.each([
   ['text', 'text is not UTF-8'],
   ['u64', 'value kind 1 is neither text nor bytes'],
 ])(
-  'a chunk with right checksums and a wrong %s beside a record is refused (N10)',
+  'a chunk with valid checksums and a wrong %s beside a record is rejected (N10)',
   (kind, reason) => {
     const value = { kind: kind as 'text', bytes: Uint8Array.of(0xff) };
     const beside = [{ row: 0, key: undefined, value }];

@@ -24,7 +24,7 @@ class Tested {
     this.table = new KeyTable(this.rows, options);
   }
 
-  /** Adds the key where it is missing, else removes it. */
+  /** Adds the key if it is missing, and otherwise removes it. */
   toggle(key: string): void {
     const row = this.model.get(key);
     assert.equal(this.table.find(key), row ?? NO_ROW, key);
@@ -39,7 +39,7 @@ class Tested {
     }
   }
 
-  /** In groups, as the commands of a batch come. */
+  /** Reads ahead in groups, as for the commands of a batch. */
   readAhead(keys: readonly string[]): void {
     for (let at = 0; at < keys.length; at += 250) this.table.readAhead(keys.slice(at, at + 250));
   }
@@ -50,7 +50,7 @@ class Tested {
   }
 }
 
-/** Few slots for many keys: probes run into each other, and over the end of the page. */
+/** Many keys share few slots, so probes collide and wrap around the end of the page. */
 const CROWDED: Record<string, (key: string) => number> = {
   'all alike': () => 7,
   'in the last slots': (key) => -1 - (hashKey(key) & 3),
@@ -69,7 +69,7 @@ describe.each(Object.entries(CROWDED))('keys whose hashes are %s', (_, hash) => 
     );
   });
 
-  it('are found as well after they were looked up ahead, whatever changes in between', () => {
+  it('are still found after a read-ahead, whatever changes in between', () => {
     const few = fc.integer({ min: 0, max: 20 }).map((n) => `key ${n}`);
     const keys = fc.array(few, { maxLength: 40 });
     fc.assert(
@@ -95,14 +95,14 @@ it('finds each of 30,000 keys after its pages have split, and none that was remo
   tested.check([...keys, 'user/30000', '']);
 });
 
-it('holds more keys of one hash than a page has slots, without a page for each bit of it', () => {
+it('holds 1,700 keys that all have the same hash', () => {
   const tested = new Tested({ hash: () => 0x12345678, pageSlots: 2_048 });
   const keys = Array.from({ length: 1_700 }, (_, n) => `k${n}`);
   for (const key of keys) tested.toggle(key);
   tested.check(keys);
 });
 
-it('reads ahead what it holds, and nothing changes', () => {
+it('reading ahead does not change the table', () => {
   const tested = new Tested({ pageSlots: 512 });
   const keys = Array.from({ length: 5_000 }, (_, n) => `user/${n}`);
   for (const key of keys) tested.toggle(key);
@@ -116,7 +116,7 @@ it('reads ahead what it holds, and nothing changes', () => {
   expect(tested.rows.readAheadCount).toBe(before);
 });
 
-it('hashes a key once that was looked up ahead, also where all of them begin in one slot', () => {
+it('hashes a key only once if it was read ahead, even if all keys start in the same slot', () => {
   let count = 0;
   const hash = (key: string): number => {
     count += 1;
@@ -131,7 +131,7 @@ it('hashes a key once that was looked up ahead, also where all of them begin in 
   expect(count).toBe(keys.length);
 });
 
-it('finds the keys of a group beyond those that it looks up ahead', () => {
+it('finds the keys of a group that exceed the read-ahead limit', () => {
   const tested = new Tested();
   const keys = Array.from({ length: 1_000 }, (_, n) => `user/${n}`);
   for (const key of keys) tested.toggle(key);
@@ -139,7 +139,7 @@ it('finds the keys of a group beyond those that it looks up ahead', () => {
   tested.check(keys);
 });
 
-it('stops rather than seek for ever where a key is removed that it does not hold', () => {
+it('throws instead of probing forever if a missing key is removed', () => {
   const tested = new Tested();
   tested.toggle('a');
   expect(() => {
@@ -158,7 +158,7 @@ it('spreads keys that differ in one digit over pages and slots', () => {
   }
 });
 
-it('a table that is loaded has the pages it needs at once, splits none, and may grow later (R8)', () => {
+it('a table reserves all its pages before a load, splits none during it, and can grow later (R8)', () => {
   const tested = new Tested({ pageSlots: 1_024 });
   const load = (from: number): void => {
     const keys = Array.from({ length: 30_000 }, (_, i) => `k${from + i}`);

@@ -36,7 +36,7 @@ beforeEach(() => {
 });
 
 describe('the log', () => {
-  it('begins with the limits (C3): a command before them stops the node', () => {
+  it('must begin with the limits (C3): a command before them stops the node', () => {
     expect(() => new KvStateMachine().apply(0, { kind: 'register', nonce: nonceOf(1) })).toThrow(
       /limits/,
     );
@@ -48,7 +48,7 @@ describe('the log', () => {
     expect(machine.appliedIdx).toBe(1);
   });
 
-  it('may be read ahead, in a large store and of any commands: no answer and no state changes', () => {
+  it('can be read ahead in a large store without changing any response or the state', () => {
     const [plain, ahead] = [new KvStateMachine(), new KvStateMachine()];
     const both = (command: Command): CommandReply[] => {
       return [plain, ahead].map((each) => each.apply(each.appliedIdx, command));
@@ -75,7 +75,7 @@ describe('the log', () => {
     expect(ahead.digest()).toBe(plain.digest());
   });
 
-  it('has its limits changed by no later configure', () => {
+  it('ignores a later configure entry that would change its limits', () => {
     expect(apply({ kind: 'configure', sessionLimit: 1, oneShotLimit: 1 })).toEqual({
       kind: 'configured',
     });
@@ -109,7 +109,7 @@ describe('a session', () => {
     expect(machine.store.get('other')).toBeUndefined();
   });
 
-  it('refuses an older request as stale and a later one as a gap (C2)', () => {
+  it('rejects an older request as stale, and a later one as a gap (C2)', () => {
     register(1);
     expect(request(1, 0)).toEqual({ kind: 'stale' });
     expect(request(1, 2)).toEqual({ kind: 'gap' });
@@ -127,7 +127,7 @@ describe('a session', () => {
     expect(request(1, 1)).toEqual(numbered(1n, 3));
   });
 
-  it('keeps the reply of a change that failed', () => {
+  it('keeps the reply of a write that failed', () => {
     register(1);
     const condition = { kind: 'absent' } as const;
     const put: Operation = { kind: 'put', key: 'k', value: { kind: 'u64', value: 1n }, condition };
@@ -143,7 +143,7 @@ describe('a session', () => {
     expect(request(1, 1, put)).toEqual(failed);
   });
 
-  it('that is not known has expired, for ever (C3)', () => {
+  it('that is unknown counts as permanently expired (C3)', () => {
     expect(request(7, 1)).toEqual({ kind: 'sessionExpired' });
     for (const n of [1, 2, 3, 4]) register(n);
     const evicted = machine.appliedIdx - 4;
@@ -151,7 +151,7 @@ describe('a session', () => {
       expect(request(evicted, sequence)).toEqual({ kind: 'sessionExpired' });
     }
     expect(count()).toBe(0n);
-    // Its nonce went with it: a late copy of the registration makes a session of its own.
+    // The nonce was evicted with the session, so a late copy of the registration creates a new one.
     expect(register(1)).toEqual({ kind: 'registered', sessionId: machine.appliedIdx - 1 });
     expect(request(evicted, 1)).toEqual({ kind: 'sessionExpired' });
   });
@@ -165,7 +165,7 @@ describe('a session', () => {
     expect(request(3, 1)).toMatchObject({ kind: 'executed' });
   });
 
-  it('is not kept alive by asking again: only what is executed counts (C3)', () => {
+  it('is kept alive only by executed requests, not by retries (C3)', () => {
     for (const n of [1, 2, 3]) register(n);
     request(1, 1);
     request(2, 1);
@@ -187,7 +187,7 @@ const findOneShot = (nonce: Uint8Array) =>
   machine.findReply({ kind: 'oneShot', nonce, floorIdx: 0, operation });
 
 describe('findReply', () => {
-  it('knows the last request of a session and says nothing else (C2)', () => {
+  it("returns the reply to a session's last request, and to no other (C2)", () => {
     register(1);
     expect(findReply(1, 0)).toBeUndefined();
     expect(findReply(1, 1)).toBeUndefined();
@@ -200,7 +200,7 @@ describe('findReply', () => {
   });
 });
 
-describe('a one-shot', () => {
+describe('a request with an idempotency key', () => {
   it('takes effect once, however often its frame is sent (K6)', () => {
     const first = oneShot(1, 1);
     expect(first).toEqual(numbered(1n, 1));
@@ -210,7 +210,7 @@ describe('a one-shot', () => {
     expect(count()).toBe(1n);
   });
 
-  it('is expired and not executed again after it has fallen out of the table (K7)', () => {
+  it('is reported as expired, and not executed again, after its key was evicted (K7)', () => {
     const floorIdx = machine.appliedIdx;
     oneShot(1, floorIdx);
     for (const n of [2, 3, 4]) oneShot(n, machine.appliedIdx);
@@ -220,14 +220,14 @@ describe('a one-shot', () => {
     expect(count()).toBe(4n);
   });
 
-  it('is expired when a one-shot at exactly its floor has fallen out, new when all lie before', () => {
+  it('is expired if a key at exactly its floor was evicted, and new if all evicted keys are older', () => {
     oneShot(1, 1); // index 1
-    for (const n of [2, 3, 4]) oneShot(n, machine.appliedIdx); // index 1 falls out
+    for (const n of [2, 3, 4]) oneShot(n, machine.appliedIdx); // index 1 is evicted
     expect(oneShot(10, 1)).toEqual({ kind: 'requestExpired' });
     expect(oneShot(11, 2)).toMatchObject({ kind: 'executed' });
   });
 
-  it('is still answered from the table when older ones have fallen out', () => {
+  it('is still answered from the table after older keys were evicted', () => {
     for (const n of [1, 2, 3]) oneShot(n, 1);
     const third = findOneShot(nonceOf(3));
     oneShot(4, 4);
@@ -236,13 +236,13 @@ describe('a one-shot', () => {
     expect(count()).toBe(4n);
   });
 
-  it('is not executed with a floor that no server can have named: a copy would look new', () => {
+  it('is not executed if its floor is beyond the applied index, because a copy would look new', () => {
     expect(oneShot(1, machine.appliedIdx + 1)).toEqual({ kind: 'requestExpired' });
     expect(oneShot(1, machine.appliedIdx)).toMatchObject({ kind: 'executed' });
     expect(count()).toBe(1n);
   });
 
-  it('falls out in the order of execution; a copy does not renew it (K6)', () => {
+  it('is evicted in execution order, and a duplicate does not renew it (K6)', () => {
     for (const n of [1, 2, 3]) oneShot(n, 1);
     oneShot(1, 1);
     oneShot(4, machine.appliedIdx);
@@ -250,7 +250,7 @@ describe('a one-shot', () => {
     expect(findOneShot(nonceOf(2))).toBeDefined();
   });
 
-  it('has its kept values bounded in bytes too (R1)', () => {
+  it('has its stored values bounded in bytes too (R1)', () => {
     machine = new KvStateMachine();
     apply({ kind: 'configure', sessionLimit: 3, oneShotLimit: 1_000 });
     const value = { kind: 'bytes', value: new Uint8Array(MAX_VALUE_BYTES) } as const;
@@ -270,7 +270,7 @@ describe('a one-shot', () => {
 describe('properties over random logs', () => {
   const aLog = fc.array(aCommand, { maxLength: 60 }).map((log) => [CONFIGURE, ...log]);
 
-  it('P7, C3: the same log gives the same answers and digest, applied at once or bit by bit', () => {
+  it('P7, C3: the same log gives the same responses and digest, applied at once or in steps', () => {
     fc.assert(
       fc.property(aLog, fc.array(fc.nat(60)), (log, cuts) => {
         const a = new KvStateMachine();
@@ -288,7 +288,7 @@ describe('properties over random logs', () => {
     );
   });
 
-  it('a copy of the last request or one-shot changes no data, and is answered alike', () => {
+  it('a duplicate of the last request changes no data and gets the same reply, with or without a session', () => {
     fc.assert(
       fc.property(aLog, (log) => {
         machine = new KvStateMachine();
@@ -304,12 +304,12 @@ describe('properties over random logs', () => {
     );
   });
 
-  it('no frame is executed twice, whatever has fallen out or was evicted in between', () => {
+  it('no frame is executed twice, whatever was evicted in between', () => {
     fc.assert(
       fc.property(fc.array(aFrame, { maxLength: 80 }), (frames) => {
         machine = new KvStateMachine();
         apply(CONFIGURE);
-        // Each frame adds 1 to a key of its own: its name is its identity.
+        // Each frame increments its own key, which is named after the frame.
         const sent = new Map<string, Command>();
         for (const frame of frames) {
           const name = frame.kind === 'oneShot' ? `o${frame.n}` : `s${frame.n}:${frame.sequence}`;
@@ -368,7 +368,7 @@ const aFrame: fc.Arbitrary<Frame> = fc.record({
   sequence: fc.integer({ min: 1, max: 3 }),
 });
 
-/** The floor is what a server names before the first sending; copies repeat it. */
+/** The floor is the index that a server reported before the first attempt. Duplicates repeat it. */
 function firstSending(frame: Frame, name: string): Command {
   return frame.kind === 'oneShot'
     ? {

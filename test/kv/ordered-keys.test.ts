@@ -1,6 +1,4 @@
-/**
- * The order of keys, sorted in little by little in idle moments.
- */
+/** The sorted index of keys, into which new keys are merged incrementally in idle moments. */
 
 import { expect, it } from 'vitest';
 
@@ -15,7 +13,7 @@ class Tested {
   readonly rows = new Rows();
   readonly order = new OrderedKeys(this.rows);
 
-  /** Adds the key, not sorted in yet; gives its row. */
+  /** Adds the key without sorting it in, and returns its row. */
   add(key: string): number {
     const row = this.rows.add(key, { kind: 'u64', value: 0n }, 0);
     this.order.added(row, 4);
@@ -34,11 +32,11 @@ class Tested {
   }
 }
 
-it('is sorted in by at most so many keys at a time, and says when none is left', () => {
+it('sorts in a bounded number of keys per call, and reports when none is left', () => {
   const tested = new Tested();
   for (const key of ['d', 'b', 'a', 'c']) tested.add(key);
   const { order } = tested;
-  // In pieces smaller than the rest, so that it is not built anew in one go.
+  // The pieces are smaller than the remainder, so that the index is not rebuilt in one go.
   expect([order.sortIn(1), order.sortIn(1), order.sortIn(2)]).toEqual([true, true, false]);
   expect(order.sortIn(10)).toBe(false);
   expect(tested.keys()).toEqual(['a', 'b', 'c', 'd']);
@@ -58,7 +56,7 @@ it('has each key once, however often it was removed and added before it was sort
   expect(tested.keys(true)).toEqual(['b', 'a']);
 });
 
-it('has the key that a row holds by now where the row changed hands before it was sorted in', () => {
+it("lists a row's current key if the row was reused before it was sorted in", () => {
   const tested = new Tested();
   const old = tested.add('old');
   tested.add('b');
@@ -70,7 +68,7 @@ it('has the key that a row holds by now where the row changed hands before it wa
   expect(tested.keys()).toEqual(['b']);
 });
 
-it('begins again from nothing after its last key was removed', () => {
+it('starts empty again after its last key was removed', () => {
   const tested = new Tested();
   const a = tested.add('a');
   tested.order.sortIn(1);
@@ -80,7 +78,7 @@ it('begins again from nothing after its last key was removed', () => {
   expect(tested.keys()).toEqual(['b']);
 });
 
-it('forgets the notes of keys that have gone little by little, also if nobody ever scans (R8)', () => {
+it('incrementally drops the pending entries of removed keys, even without any scan (R8)', () => {
   const tested = new Tested();
   let lookedAtCount = 0;
   const keyOf = tested.rows.keyOf.bind(tested.rows);

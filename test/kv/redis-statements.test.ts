@@ -225,7 +225,7 @@ describe('a transaction with these statements', () => {
 });
 
 describe('a listing by rows', () => {
-  it('passes a bounded number of free rows, and goes on after them', () => {
+  it('skips a bounded number of free rows per call, and continues after them', () => {
     const machine = new Machine();
     const pages = Array.from({ length: MAX_ROWS_PER_PAGE / 1_024 }, (_, page) =>
       Array.from({ length: 1_024 }, (_, at) => `${page}/${at}`),

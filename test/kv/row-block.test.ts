@@ -15,7 +15,7 @@ function blockOf(rows: readonly number[]): RowBlock {
   return block;
 }
 
-it('holds its rows in the order that it is given, as an array does', () => {
+it('keeps its rows in the given order, like an array', () => {
   const step = fc.record({ kind: fc.constantFrom('insert', 'remove', 'pop'), at: fc.nat() });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
@@ -40,7 +40,7 @@ it('holds its rows in the order that it is given, as an array does', () => {
 });
 
 it.each([2, 3, CAPACITY])(
-  'of %i rows keeps the lower half and gives the upper one away',
+  'of %i rows splits by keeping the lower half and returning the upper one',
   (count) => {
     const rows = Array.from({ length: count }, (_, n) => n);
     const block = blockOf(rows);
@@ -50,7 +50,7 @@ it.each([2, 3, CAPACITY])(
   },
 );
 
-it('is full with 1,024 rows and takes no other; it has no row beyond its last', () => {
+it('is full at 1,024 rows and accepts no more, and has no row beyond its last', () => {
   const block = blockOf(Array.from({ length: CAPACITY - 1 }, (_, n) => n));
   expect(block.isFull).toBe(false);
   block.push(7);

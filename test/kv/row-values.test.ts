@@ -1,6 +1,4 @@
-/**
- * Values in slabs: each row keeps its own, however they move.
- */
+/** Values in slabs: each row keeps its value, however the values are moved. */
 
 import { expect, it } from 'vitest';
 
@@ -58,7 +56,7 @@ it.each(SEEDS)('holds what a Map holds, while slabs fill and empty: seed %i', (s
 });
 
 it.each([100, 20_000])(
-  'keeps no bytes that it was given, and changes none that it gave: %i',
+  'copies the bytes that it is given, and never changes bytes that it returned: %i',
   (size) => {
     const values = new RowValues();
     // The `slice` of a Buffer is a view.
@@ -71,7 +69,7 @@ it.each([100, 20_000])(
   },
 );
 
-it('takes as much memory as the live values, whichever are removed or change their size (R6)', () => {
+it('uses memory in proportion to the live values, whichever are removed or resized (R6)', () => {
   const values = new RowValues();
   const rows = Array.from({ length: 10_000 }, (_, row) => row);
   for (const size of [1_025, 3_000, 500]) {

@@ -1,6 +1,4 @@
-/**
- * Rows give back what was put into them, beside neighbours that change.
- */
+/** Rows return what was stored in them, while their neighbours change. */
 
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
@@ -38,7 +36,7 @@ it('each row has its key, value and version, whatever its neighbours have', () =
   );
 });
 
-it('rows lie one beside the other over the ends of their pages, what no record holds too', () => {
+it('rows stay intact across page boundaries, including long keys and values stored out of line', () => {
   const rows = new Rows();
   const count = 140_000;
   const keyOf = (n: number): string =>
@@ -77,7 +75,7 @@ it('a removed row has no key until it is used again, for a key of another length
   expect(rows.get(row)).toEqual({ value: { kind: 'u64', value: 2n }, version: 2 });
 });
 
-it('a removed row is of no key, of no length', () => {
+it('a removed row matches no key of any length', () => {
   const rows = new Rows();
   const row = rows.add('', { kind: 'u64', value: 0n }, 0);
   rows.remove(row);
@@ -86,7 +84,7 @@ it('a removed row is of no key, of no length', () => {
   }
 });
 
-it('rows beyond the first page are rows like any', () => {
+it('rows beyond the first page behave like the others', () => {
   const rows = new Rows();
   const all = Array.from({ length: 20_000 }, (_, n) =>
     rows.add(`k${n}`, { kind: 'u64', value: BigInt(n) }, n),
@@ -97,7 +95,7 @@ it('rows beyond the first page are rows like any', () => {
   }
 });
 
-it('R6: a row that was free is given again without room being made, also the first of a page', () => {
+it('R6: a free row is reused without an allocation, even the first row of a page', () => {
   const rows = new Rows();
   const value: Value = { kind: 'u64', value: 1n };
   const firstOfSecondPage = 2 ** 17;
@@ -124,7 +122,7 @@ it('R6: a row that was free is given again without room being made, also the fir
   }
 });
 
-it('the length of texts, bytes and long keys is known, whatever becomes of them', () => {
+it('the total length of strings, bytes and long keys stays exact through all changes', () => {
   const rows = new Rows();
   expect(rows.besideLength).toBe(0);
   rows.add('number', { kind: 'u64', value: 5n }, 1);

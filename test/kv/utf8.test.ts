@@ -39,12 +39,12 @@ it('orders keys by their UTF-8 bytes', () => {
   );
 });
 
-it('puts U+10000 and above behind U+FFFF, where JavaScript does not', () => {
+it('sorts U+10000 and above after U+FFFF, unlike JavaScript', () => {
   expect(['\uffff', '😀'].sort()).toEqual(['😀', '\uffff']);
   expect(compareKeys('😀', '\uffff')).toBeGreaterThan(0);
 });
 
-it('measures a text as the encoder does', () => {
+it('measures a string as the encoder does', () => {
   fc.assert(
     fc.property(fc.oneof(text, borderText), (a) => {
       expect(utf8SizeBytes(a)).toBe(Buffer.byteLength(a));

@@ -78,7 +78,7 @@ describe('an operation', () => {
     { kind: 'increment', key: 'k', by: MAX_U64 },
     { kind: 'increment', key: 'k', by: 0n },
     swap('k', five, bytes(MAX_VALUE_BYTES)),
-  ])('is taken within the limits: $kind', (operation) => {
+  ])('is accepted within the limits: $kind', (operation) => {
     expect(checkOperation(operation)).toBeUndefined();
   });
 });

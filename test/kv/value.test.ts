@@ -47,7 +47,7 @@ describe('parseU64', () => {
 });
 
 describe('isEqualValue', () => {
-  it('takes the number 5, the text "5" and the byte 0x35 for three values', () => {
+  it('treats the number 5, the text "5" and the byte 0x35 as three different values', () => {
     const values = [
       { kind: 'u64', value: 5n },
       { kind: 'text', value: '5' },
@@ -69,7 +69,7 @@ describe('isEqualValue', () => {
 });
 
 describe('valueSizeBytes', () => {
-  it('counts a text in UTF-8', () => {
+  it('counts a string in UTF-8 bytes', () => {
     expect(valueSizeBytes({ kind: 'text', value: 'aé€😀' })).toBe(1 + 2 + 3 + 4);
     expect(valueSizeBytes({ kind: 'text', value: '\ud800' })).toBe(Infinity);
     expect(valueSizeBytes({ kind: 'u64', value: 0n })).toBe(8);

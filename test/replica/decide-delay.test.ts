@@ -28,7 +28,7 @@ function acceptDecide(pid: number, decidedIdx: number): Message<Uint8Array> {
 }
 
 describe('the delay of Decide', () => {
-  it('holds nothing but Decide, and of those the latest for each peer', () => {
+  it('holds back only Decide messages, and only the latest for each peer', () => {
     const delay = new DecideDelay();
     const accepted = to(2, { kind: 'accepted', ballot: n, acceptedIdx: 1 });
     expect(delay.pass([decide(2, 1), accepted, decide(3, 1), decide(2, 2)])).toEqual([accepted]);
@@ -36,14 +36,14 @@ describe('the delay of Decide', () => {
     expect(delay.takeHeld()).toEqual([]);
   });
 
-  it('drops what an AcceptDecide to the same peer says too', () => {
+  it('drops a Decide that an AcceptDecide to the same peer makes redundant', () => {
     const delay = new DecideDelay();
     delay.pass([decide(2, 1), decide(3, 1)]);
     expect(delay.pass([acceptDecide(2, 2)])).toEqual([acceptDecide(2, 2)]);
     expect(delay.takeHeld()).toEqual([decide(3, 1)]);
   });
 
-  it('M9: lets it go before the next ballot, which may be of the next members', () => {
+  it('M9: releases a Decide before a Prepare, which may belong to the next configuration', () => {
     const delay = new DecideDelay();
     const prepare = to(2, {
       ...{ kind: 'prepare', ballot: n, acceptedRound: n, decidedIdx: 2, acceptedIdx: 2 },

@@ -1,6 +1,4 @@
-/**
- * When something is wrong, a replica stops: once, at once, and for good (D17).
- */
+/** After a failure a replica stops immediately and permanently, and reports it once (D17). */
 
 import { describe, expect, it, vi } from 'vitest';
 
@@ -43,8 +41,8 @@ describe('a replica whose disk fails', () => {
   });
 });
 
-describe('a replica whose disk fails at once', () => {
-  it('ends its turn there: it applies, confirms and answers nothing more (D17)', () => {
+describe('a replica whose disk fails synchronously', () => {
+  it('ends its turn at once, and applies, confirms and answers nothing more (D17)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.settle();
@@ -64,7 +62,7 @@ describe('a replica whose disk fails at once', () => {
 });
 
 describe('a replica that stops', () => {
-  it('ends a turn for each refusal, so that it leaves at once (S1)', () => {
+  it('schedules a turn for each rejection, so that it is sent at once (S1)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.settle();
@@ -80,7 +78,7 @@ describe('a replica that stops', () => {
 });
 
 describe('the applier', () => {
-  it('stops at a decided entry that is no command (D4)', () => {
+  it('stops at a decided entry that cannot be decoded (D4)', () => {
     const applier = new Applier({
       consensus: logOf([limits, new Uint8Array([250, 1, 2])]),
       stateMachine: new KvStateMachine(),
@@ -92,7 +90,7 @@ describe('the applier', () => {
     expect(() => applier.applySlice()).toThrow(/cannot decode decided entry 1/);
   });
 
-  it('gives the event loop its turn while it catches up, however much it has read (R8)', () => {
+  it('yields to the event loop while it catches up, however much it has read (R8)', () => {
     const entry = encodeCommand({
       kind: 'oneShot',
       nonce: new Uint8Array(16),

@@ -1,6 +1,6 @@
 /**
- * A replica that hands the lead over (E8), and one that stops (S1): what its owner is told, and that
- * every request goes on.
+ * A replica that hands over leadership (E8) or stops (S1): what it reports to its owner, and that
+ * no request is lost.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -14,7 +14,7 @@ const TIMEOUT_MS = 1_000;
 function settledWorld(count = 3) {
   const world = new ReplicaWorld(count);
   const leader = world.elect();
-  // Every follower needs a round of its own behind it.
+  // Every follower must have completed a heartbeat round.
   world.ticks(70);
   return { world, leader };
 }
@@ -30,7 +30,7 @@ function refusal(code: string, leader: number) {
 }
 
 describe('a replica that hands over (E8)', () => {
-  it('tells when the other leads, without waiting for a tick', () => {
+  it('reports the new leader without waiting for a tick', () => {
     const { world, leader } = settledWorld();
     const target = world.followers(leader)[1]!;
     const outcomes = handOver(leader, target.pid);
@@ -39,7 +39,7 @@ describe('a replica that hands over (E8)', () => {
     expect(world.serving()).toBe(target);
   });
 
-  it('H12: answers every write that it had taken, once', () => {
+  it('H12: answers every write that it had accepted exactly once', () => {
     const { world, leader } = settledWorld();
     const before = leader.oneShot(1, increment('n'));
     const outcomes = handOver(leader);
@@ -61,7 +61,7 @@ describe('a replica that hands over (E8)', () => {
     }
   });
 
-  it('proposes what the new leader is asked as soon as it has adopted the log, reads when it is ready', () => {
+  it('lets the new leader propose writes once it has adopted the log, and serve reads once it is ready', () => {
     const { world, leader } = settledWorld();
     const [target, other] = world.followers(leader);
     const disks = [target!.disk, other!.disk, leader.disk];
@@ -70,7 +70,7 @@ describe('a replica that hands over (E8)', () => {
     world.settle();
     const write = target!.oneShot(1, put('key', 5n));
     const read = target!.get('key');
-    // The promises: its own, then the others'.
+    // Flush the promises: first the new leader's, then the others'.
     for (const disk of disks) {
       world.settle();
       if (disk.isFlushing) disk.completeFlush();
@@ -89,23 +89,23 @@ describe('a replica that hands over (E8)', () => {
     expect(target!.replies.get(read)?.kind).toBe('value');
   });
 
-  it('is no leader that could hand over: it names the one that can', () => {
+  it('rejects the request if it is not the leader, and names the leader', () => {
     const { world, leader } = settledWorld();
     const [follower] = world.followers(leader);
     expect(handOver(follower!)).toMatchObject(refusal('OMNIKV_NOT_LEADER', leader.pid));
   });
 
-  it('has nothing to do where the node leads already', () => {
+  it('does nothing if the target already leads', () => {
     const { leader } = settledWorld();
     expect(handOver(leader, leader.pid)).toEqual([{ kind: 'handedOver', leader: leader.pid }]);
   });
 
-  it('knows its peers', () => {
+  it('rejects a target that is not a peer', () => {
     const { leader } = settledWorld();
     expect(handOver(leader, 9)).toMatchObject(refusal('OMNIKV_UNKNOWN_NODE', leader.pid));
   });
 
-  it('says at once that it has no link to the node', () => {
+  it('reports at once that it has no link to the target', () => {
     const { world, leader } = settledWorld();
     const [target] = world.followers(leader);
     world.crash(target!.pid);
@@ -115,10 +115,10 @@ describe('a replica that hands over (E8)', () => {
     expect(handOver(settledWorld(1).leader)).toMatchObject(refusal('OMNIKV_NOT_HANDED_OVER', 1));
   });
 
-  it('asks the next where one does not take over, and leads on meanwhile', () => {
+  it('asks the next follower if one does not take over, and keeps leading meanwhile', () => {
     const { world, leader } = settledWorld();
     const [deaf, other] = world.followers(leader);
-    // Below its reserve a node does not want to lead.
+    // A node below its disk reserve declines to lead.
     deaf!.diskRoom = 'none';
     const outcomes = handOver(leader);
     const read = leader.get('key');
@@ -128,7 +128,7 @@ describe('a replica that hands over (E8)', () => {
     expect(outcomes).toEqual([{ kind: 'handedOver', leader: other!.pid }]);
   });
 
-  it('asks again where nobody could at first', () => {
+  it('retries if no follower could take over at first', () => {
     const { world, leader } = settledWorld();
     const [target] = world.followers(leader);
     target!.diskRoom = 'none';
@@ -141,7 +141,7 @@ describe('a replica that hands over (E8)', () => {
     expect(outcomes).toEqual([{ kind: 'handedOver', leader: target!.pid }]);
   });
 
-  it('gives up in time where nobody does', () => {
+  it('gives up at its timeout if no follower takes over', () => {
     const { world, leader } = settledWorld();
     for (const node of world.followers(leader)) node.diskRoom = 'none';
     const outcomes = handOver(leader, 0, 500);
@@ -153,7 +153,7 @@ describe('a replica that hands over (E8)', () => {
     expect(world.serving()).toBe(leader);
   });
 
-  it('says so where another than the named one leads in the end', () => {
+  it('reports it if a node other than the target ends up leading', () => {
     const { world, leader } = settledWorld();
     const [deaf, other] = world.followers(leader);
     deaf!.diskRoom = 'none';
@@ -173,7 +173,7 @@ describe('a replica that stops (S1)', () => {
     return state;
   }
 
-  it('hands over first: writes go on without an election', () => {
+  it('hands over first, so that writes continue without an election', () => {
     const { world, leader } = settledWorld();
     const id = leader.oneShot(1, put('key', 5n));
     const left = leave(leader);
@@ -189,7 +189,7 @@ describe('a replica that stops (S1)', () => {
     expect(successor!.replies.get(next)?.kind).toBe('executed');
   });
 
-  it('does not wait where it does not lead, is alone, or is cut off', () => {
+  it('does not wait if it does not lead, is alone, or is cut off', () => {
     const { world, leader } = settledWorld();
     expect(leave(world.followers(leader)[0]!).isDone).toBe(true);
     world.isolate(leader.pid);
@@ -197,7 +197,7 @@ describe('a replica that stops (S1)', () => {
     expect(leave(settledWorld(1).leader).isDone).toBe(true);
   });
 
-  it("becomes nobody else's successor, and waits no longer than it may", () => {
+  it('is never a successor, and waits for one no longer than its timeout', () => {
     const { world, leader } = settledWorld();
     for (const node of world.followers(leader)) leave(node);
     const left = leave(leader);
@@ -210,7 +210,7 @@ describe('a replica that stops (S1)', () => {
     ]);
   });
 
-  it('goes on as soon as the last link is down', () => {
+  it('stops waiting as soon as its last link is down', () => {
     const { world, leader } = settledWorld();
     for (const node of world.followers(leader)) leave(node);
     const left = leave(leader);
@@ -220,7 +220,7 @@ describe('a replica that stops (S1)', () => {
     expect(left.isDone).toBe(true);
   });
 
-  it('refuses further hand-overs, and ends one that is under way', () => {
+  it('rejects further hand-overs, and ends one that is in progress', () => {
     const { world, leader } = settledWorld();
     for (const node of world.followers(leader)) node.diskRoom = 'none';
     const outcomes = handOver(leader);

@@ -112,7 +112,7 @@ describe('a watch', () => {
     expect(watch(leader, 'k', 0)()).toMatchObject({ code: 'OMNIKV_HISTORY_GONE' });
   });
 
-  it.each(['leader', 'follower'] as const)('is sent elsewhere by a %s that is cut off', (role) => {
+  it.each(['leader', 'follower'] as const)('is redirected by a %s that is cut off', (role) => {
     const { world, watch, ...nodes } = started();
     const reply = watch(nodes[role], 'k');
     world.isolate(nodes[role].pid);

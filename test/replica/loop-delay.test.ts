@@ -1,6 +1,4 @@
-/**
- * How late the event loop was (R8): percentiles of the last minute of ticks.
- */
+/** The event loop delay (R8): percentiles over the last minute of ticks. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -11,13 +9,13 @@ describe('the loop delay', () => {
     expect(new LoopDelay().summary()).toEqual({ p99Ms: 0, maxMs: 0 });
   });
 
-  it('tells the 99th percentile and the largest (R8)', () => {
+  it('reports the 99th percentile and the maximum (R8)', () => {
     const delay = new LoopDelay();
     for (let i = 1; i <= 1_000; i++) delay.record(i / 10);
     expect(delay.summary()).toEqual({ p99Ms: 99, maxMs: 100 });
   });
 
-  it('shows one stall as the largest alone, rounded to hundredths', () => {
+  it('shows a single stall only in the maximum, rounded to hundredths', () => {
     const delay = new LoopDelay();
     for (let i = 0; i < 500; i++) delay.record(0.1234);
     delay.record(750.005);

@@ -30,7 +30,7 @@ describe('a replica whose members change', () => {
     expect(leader.replica.configuration).toMatchObject({ configurationId: 2, members });
   });
 
-  it('sorts no keys once it is no member: it only seems to rest, while the others work', () => {
+  it('sorts no keys once it is removed, because it only seems idle while the others work', () => {
     const { world, leader } = settledWorld();
     const [gone, staying] = world.followers(leader);
     leader.replica.reconfigure({ ends: 1, members: [leader.pid, staying!.pid], ...majorities });
@@ -42,7 +42,7 @@ describe('a replica whose members change', () => {
     expect(sorts.map(({ mock }) => mock.calls.length > 0)).toEqual([false, true]);
   });
 
-  it('sends clients on at once where it is no member any more', () => {
+  it('redirects clients at once when it is no longer a member', () => {
     const { world, leader } = settledWorld();
     const members = world.followers(leader).map(({ pid }) => pid);
     leader.replica.reconfigure({ ends: 1, members, ...majorities });
@@ -55,7 +55,7 @@ describe('a replica whose members change', () => {
     });
   });
 
-  it('proposes nothing if the members are others than the command thought', () => {
+  it('proposes nothing if the members differ from those that the command expects', () => {
     const { leader, world } = settledWorld();
     const change = {
       members: [1, 2, 3],
@@ -71,7 +71,7 @@ describe('a replica whose members change', () => {
     expect(leader.replica.configuration?.configurationId).toBe(2);
   });
 
-  it('is asked for a change in vain by nobody for long: whoever does not lead sends on to the leader', () => {
+  it('redirects a request for a change to the leader if it does not lead', () => {
     const { leader, world } = settledWorld();
     const followers = world.followers(leader);
     const [follower] = followers;
@@ -80,9 +80,9 @@ describe('a replica whose members change', () => {
       return follower!.replica.reconfigure({ ends, members: [1], ...majorities });
     };
     expect(ask(1)).toMatchObject(notLeader);
-    // It has not heard of the configuration that the command ends.
+    // The follower does not know the configuration that the command ends.
     expect(ask(2)).toMatchObject(notLeader);
-    // It has the stop sign, and nobody tells it what has become of that.
+    // The follower has the stop sign, but never learns whether it was decided.
     for (const { pid } of followers) world.silence(pid, leader.pid);
     const before = follower!.omniPaxos.getAcceptedIdx();
     expect(leader.replica.reconfigure({ ends: 1, members: [1, 2], ...majorities })).toBeUndefined();

@@ -1,4 +1,4 @@
-/** "The oldest proposal, where its entry has these bytes": no other entry is ever taken for it. */
+/** A decided entry is matched to the oldest proposal only if their bytes are equal. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -30,7 +30,7 @@ function proposalOf(entry: Uint8Array, sequence = 1): Proposal {
 describe.each([1, 63, 64, 1_024])('an entry of %i bytes', (sizeBytes) => {
   const entry = Uint8Array.from({ length: sizeBytes }, (_, i) => i & 0xff);
 
-  it('is found by equal bytes', () => {
+  it('is matched by equal bytes', () => {
     const pending = new PendingProposals();
     const proposal = proposalOf(entry);
     pending.add(proposal);
@@ -38,7 +38,7 @@ describe.each([1, 63, 64, 1_024])('an entry of %i bytes', (sizeBytes) => {
     expect(pending.count).toBe(0);
   });
 
-  it('is not taken where one byte or the length differs, wherever', () => {
+  it('is not matched if its length or any one byte differs', () => {
     const pending = new PendingProposals();
     pending.add(proposalOf(entry));
     for (const at of [0, sizeBytes >> 1, sizeBytes - 1]) {

@@ -1,4 +1,4 @@
-/** What a node writes into its log of the protocol. */
+/** What a node logs about protocol events. */
 
 import { expect, it, vi } from 'vitest';
 
@@ -7,7 +7,7 @@ import { silentLogger } from '../../src/core/platform/node/file-logger.js';
 import { ProtocolLog } from '../../src/core/replica/protocol-log.js';
 import { ManualScheduler } from '../support/manual-scheduler.js';
 
-it('a node that learns says so once a second, and leaves out nothing else', () => {
+it('a node that catches up logs its transfers once a second, and omits no other event', () => {
   const clock = new ManualScheduler();
   const info = vi.fn<(event: string) => void>();
   const log = new ProtocolLog({ clock, logger: { ...silentLogger, info } });

@@ -1,6 +1,6 @@
 /**
- * An idle node sleeps through the ticks in which it has nothing to do. That these do nothing, every test on a
- * `ReplicaWorld` checks.
+ * An idle node sleeps through the ticks in which it has nothing to do. Every test on a
+ * `ReplicaWorld` checks that those ticks have no effect.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -17,15 +17,15 @@ function quietShare(world: ReplicaWorld): number {
   return quiet / ticks / world.nodes.filter(({ isDown }) => !isDown).length;
 }
 
-describe('a replica has nothing to do in nearly every tick', () => {
-  it('where nobody asks for anything', () => {
+describe('a replica', () => {
+  it('has nothing to do in nearly every tick while there are no requests', () => {
     const world = new ReplicaWorld(3);
     world.elect().oneShot(1, increment('n'));
     world.ticks(100);
     expect(quietShare(world)).toBeGreaterThan(0.9);
   });
 
-  it('also where a node is down', () => {
+  it('has nothing to do in nearly every tick while a node is down', () => {
     const world = new ReplicaWorld(3);
     world.elect();
     world.crash(2);
@@ -34,7 +34,7 @@ describe('a replica has nothing to do in nearly every tick', () => {
     expect(quietShare(world)).toBeGreaterThan(0.9);
   });
 
-  it('and is at rest only some time after the last write (R8)', () => {
+  it('counts as idle only some time after the last write (R8)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     for (let nonce = 1; nonce < 30; nonce++) {
@@ -46,7 +46,7 @@ describe('a replica has nothing to do in nearly every tick', () => {
     for (const { replica } of world.nodes) expect(replica.isAtRest).toBe(true);
   });
 
-  it('but in the next one while a request waits', () => {
+  it('needs the next tick while a request waits', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.ticks(100);
@@ -56,7 +56,7 @@ describe('a replica has nothing to do in nearly every tick', () => {
     expect(leader.replica.quietTicks).toBe(0);
   });
 
-  it('but in the next one while a read is not confirmed, so that it ends at its deadline', () => {
+  it('needs the next tick while a read is unconfirmed, so that the read ends at its deadline', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.ticks(100);

@@ -1,6 +1,6 @@
 /**
- * Random cuts, crashes, slow disks and repeated requests: nothing acknowledged is lost, nothing
- * takes effect twice, no read is stale, nobody stops.
+ * Under random cuts, crashes, slow disks and retries, no acknowledged write is lost, none takes
+ * effect twice, no read is stale, and no replica stops.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -23,7 +23,7 @@ type ClientCommand = Exclude<
 /** One caller with a session: repeats a request whose outcome is unknown until it is known. */
 class Caller {
   acknowledged = 0n;
-  /** Negative: no session yet. */
+  /** Negative until the caller has a session. */
   #sessionId = -1;
   #sequence = 1;
   #asked: { readonly node: ReplicaNode; readonly id: number } | undefined;
@@ -38,7 +38,7 @@ class Caller {
   /** True while the current request may have taken effect without an answer. */
   isUnknown = false;
 
-  /** `finish`: repeats what is unknown, and begins nothing new. */
+  /** With `finish`, only retries a request of unknown outcome, and starts no new one. */
   step(purpose: 'goOn' | 'finish'): void {
     const answer = this.#asked?.node.replies.get(this.#asked.id);
     if (this.#asked !== undefined && answer === undefined && !this.#asked.node.isDown) return;

@@ -1,6 +1,6 @@
 /**
- * X7: a node that cannot hear the leader serves its clients through a neighbour; a follower through
- * the leader itself. Sessions and linearizable reads keep what they promise.
+ * X7: a node that cannot reach the leader relays its clients' requests through a neighbour, and a
+ * follower relays them directly. Sessions and linearizable reads keep their guarantees.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -13,7 +13,7 @@ import { put, ReplicaWorld, type ReplicaNode } from '../support/replica-world.js
 interface Setting {
   readonly world: ReplicaWorld;
   readonly leader: ReplicaNode;
-  /** Hears the leader and the one that is cut off. */
+  /** Connected to both the leader and the node that is cut off. */
   readonly neighbour: ReplicaNode;
   readonly cutOff: ReplicaNode;
 }
@@ -31,7 +31,7 @@ function isServing({ omniPaxos }: ReplicaNode): boolean {
   return serves && role === 'leader';
 }
 
-/** The chained cut: in silence, nobody is told. */
+/** Makes the chained cut silently, so that no node is notified. */
 function chain({ world, leader, cutOff }: Setting): void {
   world.silence(leader.pid, cutOff.pid);
   world.silence(cutOff.pid, leader.pid);
@@ -54,7 +54,7 @@ function execute(nonce: number, key: string, value: bigint): RequestOf<'execute'
 const get = (key: string): RequestOf<'get'> => ({ kind: 'get', key, consistency: 'linearizable' });
 
 describe('a follower that hears the leader', () => {
-  it('passes on what only the leader can answer, over one hop', () => {
+  it('relays requests that only the leader can answer, over one hop', () => {
     const { world, leader, cutOff } = setUp();
     const write = relayed(cutOff, execute(1, 'key', 5n));
     world.settle();
@@ -80,7 +80,7 @@ describe('a follower that hears the leader', () => {
     expect(world.relayed).toEqual([]);
   });
 
-  it('that stops waits for what it has passed on (S1)', () => {
+  it('waits for its relayed requests when it stops (S1)', () => {
     const { world, cutOff } = setUp();
     const write = relayed(cutOff, execute(1, 'key', 5n));
     cutOff.replica.refuseNew();
@@ -90,7 +90,7 @@ describe('a follower that hears the leader', () => {
     expect(cutOff.replica.underWayCount).toBe(0);
   });
 
-  it('names the leader to a client that can ask it', () => {
+  it('names the leader to a client that can reach it', () => {
     const { world, leader, cutOff } = setUp();
     const id = cutOff.ask(execute(1, 'key', 5n));
     world.settle();
@@ -129,10 +129,10 @@ describe('the chained cut (H18)', () => {
     expect(neighbour.replica.relaysThrough).toBeUndefined();
   });
 
-  it('what was on its way when the link fell silent goes another way, and is executed once', () => {
+  it('a request in flight when the link falls silent takes another route, and is executed once', () => {
     const setting = setUp();
     const { world, leader, cutOff } = setting;
-    // Only the answers are lost: the leader executes what it is asked.
+    // Only the responses are lost, so the leader executes the request.
     world.silence(leader.pid, cutOff.pid);
     const increment = {
       kind: 'oneShot',
@@ -153,7 +153,7 @@ describe('the chained cut (H18)', () => {
 });
 
 describe('a former leader that has lost its quorum (L5)', () => {
-  it('serves its clients through the one neighbour that it has, under the next leader', () => {
+  it('serves its clients through its only neighbour, under the next leader', () => {
     const world = new ReplicaWorld(5);
     const former = world.elect();
     world.ticks(70);
@@ -187,8 +187,8 @@ describe('a former leader that has lost its quorum (L5)', () => {
   });
 });
 
-describe('a way that gives no answer', () => {
-  it('is asked again where it is the only one, and a late answer counts', () => {
+describe('a relay route', () => {
+  it('that does not respond is retried if it is the only one, and a late response counts', () => {
     const { world, leader, neighbour, cutOff } = setUp();
     for (const [a, b] of [
       [neighbour, cutOff],
@@ -204,11 +204,11 @@ describe('a way that gives no answer', () => {
     world.ticks(40);
     expect(cutOff.replies.get(id)).toMatchObject({ kind: 'executed' });
     const copies = world.relayed.filter(({ message }) => message.kind === 'request');
-    // Patience doubles: a slow link is not flooded.
+    // The timeout doubles, so a slow link is not flooded.
     expect(copies.length).toBeLessThanOrEqual(5);
   });
 
-  it('is left for another one where it refuses', () => {
+  it('that rejects a request is abandoned for another one', () => {
     const setting = setUp();
     const { world, leader, neighbour, cutOff } = setting;
     const id = relayed(cutOff, get('key'));
@@ -227,7 +227,7 @@ describe('a way that gives no answer', () => {
     expect(cutOff.replies.get(id)).toMatchObject({ kind: 'value' });
   });
 
-  it('that is lost with its connection ends a read as one that another node may answer', () => {
+  it('whose connection is lost fails a read as unreachable, so that another node can be tried', () => {
     const { world, leader, neighbour, cutOff } = setUp();
     for (const other of [leader, neighbour]) world.silence(other.pid, cutOff.pid);
     const id = relayed(cutOff, get('key'));
@@ -238,8 +238,8 @@ describe('a way that gives no answer', () => {
   });
 });
 
-describe('a node that knows no way to a leader', () => {
-  it('says so at once: asking again is cheap', () => {
+describe('a node that knows no route to a leader', () => {
+  it('says so at once, because a retry is cheap', () => {
     const world = new ReplicaWorld(3);
     const [node] = world.nodes;
     const id = relayed(node!, get('key'));
@@ -247,7 +247,7 @@ describe('a node that knows no way to a leader', () => {
     expect(node!.replies.get(id)).toMatchObject({ kind: 'refused', code: 'OMNIKV_NOT_LEADER' });
   });
 
-  it('knows one again where its leader has long been silent and a neighbour hears it', () => {
+  it('finds a route if its leader has long been silent and a neighbour hears it', () => {
     const setting = setUp();
     chain(setting);
     const { world, neighbour, cutOff } = setting;
@@ -259,8 +259,8 @@ describe('a node that knows no way to a leader', () => {
   });
 });
 
-describe('what cannot be settled', () => {
-  it('is unknown for a change and refused for a read, when the only way is lost (C4)', () => {
+describe('a relayed request without a definite outcome', () => {
+  it('is unknown for a write and rejected for a read when the only route is lost (C4)', () => {
     const { world, leader, neighbour, cutOff } = setUp();
     for (const other of [leader, neighbour]) world.silence(other.pid, cutOff.pid);
     const write = relayed(cutOff, execute(4, 'key', 1n), 400);
@@ -270,7 +270,7 @@ describe('what cannot be settled', () => {
     expect(cutOff.replies.get(read)).toMatchObject({ kind: 'refused', code: 'OMNIKV_TIMEOUT' });
   });
 
-  it('a relayed request is not relayed again (X7)', () => {
+  it('is not relayed a second time (X7)', () => {
     const setting = setUp();
     const { world, leader, neighbour, cutOff } = setting;
     world.ticks(1);
@@ -287,20 +287,20 @@ describe('what cannot be settled', () => {
     expect(world.relayed[0]?.message).toMatchObject({ reply: { body: { leader: leader.pid } } });
   });
 
-  it('a refusal settles no change that was passed on: its frame may have come twice (C4, N9)', () => {
+  it('a rejection does not resolve a relayed write, whose frame may have arrived twice (C4, N9)', () => {
     const setting = setUp();
     const { world, leader, cutOff } = setting;
     const id = relayed(cutOff, execute(5, 'key', 2n), 2_000);
     world.settle();
     expect(cutOff.replies.get(id)).toMatchObject({ kind: 'executed' });
-    // Another request, of which the leader takes one copy and refuses the other.
+    // A second request, of which the leader accepts one copy and rejects the other.
     leader.diskRoom = 'none';
     const refused = relayed(cutOff, execute(6, 'key', 3n), 2_000);
     world.settle();
     expect(cutOff.replies.get(refused)).toMatchObject({ kind: 'unknown' });
   });
 
-  it('an expired nonce settles none either: the copy before it may have been executed', () => {
+  it('an expired nonce does not resolve it either, because an earlier copy may have been executed', () => {
     const { world, leader, cutOff } = setUp();
     const id = relayed(cutOff, execute(7, 'key', 1n));
     const [sent] = world.relayed;
@@ -315,7 +315,7 @@ describe('what cannot be settled', () => {
     expect(leader.stateMachine.store.get('key')?.value).toEqual({ kind: 'u64', value: 1n });
   });
 
-  it('an answer to the last life of a node finds nobody in this one', () => {
+  it('a response to a request from before a restart is ignored', () => {
     const { world, leader, cutOff } = setUp();
     world.silence(leader.pid, cutOff.pid);
     relayed(cutOff, execute(8, 'key', 1n));

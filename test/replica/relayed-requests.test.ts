@@ -27,7 +27,7 @@ function fields(sizeBytes: number): Omit<Relayed, 'id' | 'asked'> {
 }
 
 describe('relayed requests', () => {
-  it('have ids from the first one on, and are found by them', () => {
+  it('get consecutive ids from the given start, and are found by them', () => {
     const requests = new RelayedRequests(2 ** 52);
     const first = requests.add(fields(0));
     const second = requests.add(fields(0));
@@ -46,7 +46,7 @@ describe('relayed requests', () => {
     expect(requests.add(fields(0))).toBeDefined();
   });
 
-  it('are bounded in bytes, which come back with each that leaves, once', () => {
+  it('are bounded in bytes, and each releases its bytes exactly once', () => {
     const requests = new RelayedRequests(1);
     const fits = MAX_WAITING_REQUEST_BYTES / MiB;
     for (let i = 0; i < fits; i++) expect(requests.add(fields(MiB))).toBeDefined();

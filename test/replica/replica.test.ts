@@ -26,7 +26,7 @@ describe('a replica', () => {
     expect(new Set(world.nodes.map((node) => node.stateMachine.digest())).size).toBe(1);
   });
 
-  it('works alone', () => {
+  it('works as a cluster of one', () => {
     const world = new ReplicaWorld(1);
     const leader = world.elect();
     const id = leader.oneShot(1, put('key', 5n));
@@ -63,7 +63,7 @@ describe('a replica', () => {
     expect(number(leader, 'n')).toBe(50n);
   });
 
-  it('hands entries to the followers before its own disk has them (P5)', () => {
+  it('sends entries to the followers before its own disk has them (P5)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.settle();
@@ -75,7 +75,7 @@ describe('a replica', () => {
     expect(leader.replies.get(id)?.kind).toBe('executed');
   });
 
-  it('a follower on a quick disk says Accepted before it applies what was decided (P3, R8)', () => {
+  it('as a follower with a fast disk, sends Accepted before it applies decided entries (P3, R8)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.settle();
@@ -96,7 +96,7 @@ describe('a replica', () => {
     expect(follower.stateMachine.appliedIdx).toBeGreaterThan(appliedIdx);
   });
 
-  it('takes one turn for what a quick disk has at once, and another only for what waits (R8)', () => {
+  it('needs one turn if the flush completes at once, and a second only if it must wait (R8)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.settle();
@@ -105,14 +105,14 @@ describe('a replica', () => {
     leader.oneShot(1, put('key', 1n));
     const taking = vi.spyOn(follower.omniPaxos, 'takeEvents');
     world.settle();
-    // Twice a turn: one turn for AcceptDecide, its flush and its Accepted.
+    // `takeEvents` runs twice per turn, so AcceptDecide, its flush and its Accepted took one turn.
     expect(taking).toHaveBeenCalledTimes(2);
     const early = leader.oneShot(2, put('key', 2n));
     world.settle();
     expect(leader.replies.get(early)?.kind).toBe('executed');
   });
 
-  it('puts new keys in order only at rest: between two writes of a busy node there are idle ticks, too (R8)', () => {
+  it('sorts new keys only when idle, not in the idle ticks between two writes of a busy node (R8)', () => {
     const world = new ReplicaWorld(1);
     const node = world.elect();
     world.ticks(IDLE_AFTER_TICKS);
@@ -140,7 +140,7 @@ describe('a replica', () => {
     expect(leader.replies.get(id)?.kind).toBe('executed');
   });
 
-  it('refuses on a follower and names the leader (C6)', () => {
+  it('rejects a request as a follower, and names the leader (C6)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.ticks(5);
@@ -156,7 +156,7 @@ describe('a replica', () => {
     }
   });
 
-  it('lets requests wait for an election, then serves them or says where to go', () => {
+  it('holds requests during an election, then serves or redirects them', () => {
     const world = new ReplicaWorld(3);
     const old = world.elect();
     world.ticks(70);
@@ -175,7 +175,7 @@ describe('a replica', () => {
     }
   });
 
-  it('says OMNIKV_NO_QUORUM where too few nodes can be reached', () => {
+  it('responds with OMNIKV_NO_QUORUM if too few nodes are reachable', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.ticks(5);
@@ -186,14 +186,14 @@ describe('a replica', () => {
     expect(a!.replies.get(id)).toMatchObject({ kind: 'refused', code: 'OMNIKV_NO_QUORUM' });
   });
 
-  it('refuses what could not be proposed before its deadline; nothing is proposed after (C6)', () => {
+  it('rejects a request that could not be proposed before its deadline, and never proposes it later (C6)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.ticks(5);
     const acceptedIdx = leader.omniPaxos.getAcceptedIdx();
     const id = leader.oneShot(1, put('key', 5n), 5);
     const read = leader.ask({ kind: 'get', key: 'key', consistency: 'linearizable' }, 5);
-    // The process was stopped between the arrival and the end of the turn.
+    // The process is paused between the request's arrival and the end of the turn.
     world.scheduler.sleep(1_000);
     world.settle();
     for (const each of [id, read]) {
@@ -202,7 +202,7 @@ describe('a replica', () => {
     expect(leader.omniPaxos.getAcceptedIdx()).toBe(acceptedIdx);
   });
 
-  it('ends what was proposed as unknown at its deadline (C4)', () => {
+  it('reports a proposed request as unknown at its deadline (C4)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.settle();
@@ -215,7 +215,7 @@ describe('a replica', () => {
     expect(leader.replica.pendingCount).toBe(0);
   });
 
-  it('answers what is under way as unknown when it stops, and refuses the rest (S1)', () => {
+  it('reports requests in progress as unknown when it stops, and rejects the rest (S1)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.settle();
@@ -228,7 +228,7 @@ describe('a replica', () => {
     expect(leader.replies.get(waiting)).toMatchObject({ code: 'OMNIKV_SHUTTING_DOWN' });
   });
 
-  it('refuses writes and goes on reading while the disk is nearly full (D19)', () => {
+  it('rejects writes but serves reads while the disk is nearly full (D19)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.settle();
@@ -240,7 +240,7 @@ describe('a replica', () => {
     expect(leader.replies.get(read)?.kind).toBe('value');
   });
 
-  it('takes deletes and registrations on a nearly full disk: they may free it (D19)', () => {
+  it('accepts deletes and registrations on a nearly full disk, because they may free space (D19)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     const first = leader.oneShot(1, put('key', 5n));
@@ -254,7 +254,7 @@ describe('a replica', () => {
     expect(leader.replies.get(removal)?.kind).toBe('executed');
   });
 
-  it('is a slow peer while its disk is nearly full, and catches up afterwards (D19)', () => {
+  it('acts as a slow peer while its disk is nearly full, and catches up afterwards (D19)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.ticks(5);

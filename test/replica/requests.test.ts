@@ -1,6 +1,4 @@
-/**
- * One request, one effect: sessions, repeats, elections while a request is under way.
- */
+/** Each request takes effect once, across sessions, retries and elections. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -24,7 +22,7 @@ function openSession(world: ReplicaWorld, node: ReplicaNode): number {
 }
 
 describe('a request', () => {
-  it('asked for again while it is under way attaches to the same entry (H12)', () => {
+  it('that is retried while in progress attaches to the same entry (H12)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     const session = openSession(world, leader);
@@ -57,7 +55,7 @@ describe('a request', () => {
     expect(leader.omniPaxos.getAcceptedIdx()).toBe(acceptedIdx);
   });
 
-  it('is judged stale, gap or expired by the state machine alone, through the log (C2)', () => {
+  it('is found stale, a gap or expired only by the state machine, through the log (C2)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     const session = openSession(world, leader);
@@ -78,7 +76,7 @@ describe('a request', () => {
     expect(counter(leader)).toBe(2n);
   });
 
-  it('keeps several requests of one session apart (H12)', () => {
+  it('is kept apart from other requests of its session (H12)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     const session = openSession(world, leader);
@@ -89,13 +87,13 @@ describe('a request', () => {
     expect(leader.replica.pendingCount).toBe(0);
   });
 
-  it('that a deposed leader had taken is forwarded to the new one, and takes effect once (H12)', () => {
+  it('that a deposed leader had accepted is forwarded to the new one, and takes effect once (H12)', () => {
     const world = new ReplicaWorld(3);
     const old = world.elect();
     const session = openSession(world, old);
     world.ticks(70);
     world.isolate(old.pid);
-    // Nobody else sees this one, and the new leader's log will replace it.
+    // No other node sees this entry, and the new leader's log will replace it.
     const id = old.request(session, 1, increment('n'));
     let leader: ReplicaNode | undefined;
     world.until(() => {
@@ -110,11 +108,11 @@ describe('a request', () => {
     world.until(() => counter(leader!) === 1n, 300);
     world.ticks(100);
     for (const node of world.nodes) expect(counter(node)).toBe(1n);
-    // H11: its own client was told the truth long before, or is told the result now.
+    // H11: the client either got an unknown outcome earlier, or gets the result now.
     expect(['executed', 'unknown']).toContain(old.replies.get(id)?.kind);
   });
 
-  it('waits for its turn if many are large, also across a hand-over, and is not refused (R10)', () => {
+  it('waits its turn among many large ones, even across a hand-over, instead of being rejected (R10)', () => {
     const world = new ReplicaWorld(3);
     const old = world.elect();
     world.ticks(70);
@@ -128,7 +126,7 @@ describe('a request', () => {
     old.replica.handOver({ to: 0, timeoutMs: 1_000 }, () => undefined);
     world.until(() => old.replies.size === ids.length, 300);
     const kinds = new Set(ids.map((id) => old.replies.get(id)?.kind));
-    // Not proposed yet when the lead moved: refused with the name of the new leader.
+    // Requests not yet proposed when leadership moved are rejected with the new leader's id.
     expect([...kinds].sort()).toEqual(['executed', 'refused']);
     for (const { body } of world.posted) {
       if (body.kind !== 'proposalForward') continue;
@@ -152,7 +150,7 @@ describe('a request', () => {
     expect(leader.fatal).toEqual([]);
   });
 
-  it('never enters a log before the limits, whoever forwards it (C3)', () => {
+  it('never enters a log before the limits, whichever node forwards it (C3)', () => {
     const world = new ReplicaWorld(3);
     for (const node of world.nodes) {
       node.replica.handleIncoming({
@@ -172,7 +170,7 @@ describe('a request', () => {
 });
 
 describe('a read', () => {
-  it('sees every write that was answered before it, wherever the leader is', () => {
+  it('sees every write that was acknowledged before it, whichever node leads', () => {
     const world = new ReplicaWorld(3);
     const old = world.elect();
     old.oneShot(1, put('n', 41n));
@@ -200,7 +198,7 @@ describe('a read', () => {
     expect(rounds).toHaveLength(2);
   });
 
-  it('is answered by nobody without a quorum: a paused leader serves nothing old (S3, P12)', () => {
+  it('is never answered without a quorum, so a paused leader serves nothing stale (S3, P12)', () => {
     const world = new ReplicaWorld(3);
     const leader = world.elect();
     world.ticks(70);

@@ -1,4 +1,4 @@
-/** The digest that a node makes on request (D38). Each chunk takes a whole slice here. */
+/** The digest that a node computes on request (D38). Each chunk takes a whole time slice here. */
 
 import { expect, it, vi } from 'vitest';
 
@@ -24,7 +24,7 @@ function newDigests(stateMachine = largeState(), head = (): typeof HEAD | undefi
   return { stateMachine, scheduler, digests, write };
 }
 
-it('is that of a snapshot at its index, while writes go on, snapshots come and go, and it is asked for again', () => {
+it('a digest equals that of a snapshot at its index, despite writes, snapshots and repeated requests', () => {
   const still = newDigests();
   still.write(150);
   const { stateMachine, scheduler, digests, write } = newDigests();
@@ -43,7 +43,7 @@ it('is that of a snapshot at its index, while writes go on, snapshots come and g
   expect(digests.status).toMatchObject({ made, comingIdx: null });
 });
 
-it('gives way to a later request, and neither keeps rows afterwards (R1)', () => {
+it('a digest is superseded by a later request, and neither retains rows afterwards (R1)', () => {
   const { stateMachine, scheduler, digests, write } = newDigests();
   const freeze = vi.spyOn(stateMachine, 'freeze');
   digests.request(10_000);
@@ -59,14 +59,14 @@ it.each([
   ['an index that has passed', () => newDigests(), 9_999],
   ['a state that is being replaced', () => newDigests(largeState(), () => undefined), 10_000],
   ['an empty log', () => newDigests(new KvStateMachine()), 0],
-])('is not made of %s', (_, begin, atIdx) => {
+])('no digest is computed for %s', (_, begin, atIdx) => {
   const { scheduler, digests } = begin();
   digests.request(atIdx);
   scheduler.advance(1_000);
   expect(digests.status).toMatchObject({ made: [], comingIdx: null });
 });
 
-it('is one of few that are kept (R1)', () => {
+it('only a few digests are kept (R1)', () => {
   const { digests } = newDigests(new KvStateMachine());
   for (let snapshotIdx = 1; snapshotIdx <= 50; snapshotIdx++)
     digests.add({ snapshotIdx, digest: 1 });
@@ -74,7 +74,7 @@ it('is one of few that are kept (R1)', () => {
   expect(digests.status.made.at(-1)?.snapshotIdx).toBe(50);
 });
 
-it('changes only with DIGEST_FORMAT: an upgrade would raise a false alarm otherwise', () => {
+it('a digest changes only with DIGEST_FORMAT, or an upgrade would raise a false alarm', () => {
   expect([DIGEST_FORMAT, snapshotOf(largeState()).digest]).toMatchInlineSnapshot(`
     [
       1,

@@ -1,6 +1,4 @@
-/**
- * Whom a node asks for the chunks of a snapshot (X9).
- */
+/** Which peers a node asks for the chunks of a snapshot (X9). */
 
 import { describe, expect, it } from 'vitest';
 
@@ -59,7 +57,7 @@ function fetcherOf(send: (to: number) => void, unresponsive = new Set<number>())
   });
 }
 
-it('gives way to another snapshot once nobody answers, and never begins the same one anew', () => {
+it('a fetch is superseded by another snapshot once no peer responds, but never by the same one', () => {
   const fetcher = fetcherOf(() => undefined);
   fetcher.poll(0);
   expect(fetcher.isSupersededBy(offerOf(8))).toBe(false);
@@ -74,30 +72,33 @@ it.each([
   { isFirst: true, loaded: 0, isTaken: true },
   { isFirst: true, loaded: 1, isTaken: false },
   { isFirst: false, loaded: 0, isTaken: false },
-])('gives way early, and once, to one with much less log behind it: $isTaken', (example) => {
-  const bytes = new SnapshotEncoder(9).encode(HEAD).slice();
-  const snapshot = { ...offerOf(7).snapshot, sizeBytes: 2 * bytes.length };
-  const fetcher = new SnapshotFetcher({
-    ...{ store: STORE, offer: { ...offerOf(7), snapshot, decidedIdx: 109 }, offeredBy: 2 },
-    ...{ isFirst: example.isFirst, connected: new Set([2, leader]), send: () => undefined },
-    leader: () => leader,
-    isResponsive: () => true,
-    onDone: () => expect.unreachable(),
-    onGone: () => expect.unreachable(),
-  });
-  fetcher.poll(0);
-  const chunk = { kind: 'chunk', snapshotIdx: 9, digest: 7, number: 0, bytes } as const;
-  if (example.loaded > 0) fetcher.handle(2, chunk, 1);
-  const newer = (snapshotIdx: number): SnapshotOffer => {
-    return { ...offerOf(8), snapshot: { ...offerOf(8).snapshot, snapshotIdx }, decidedIdx: 110 };
-  };
-  expect(fetcher.isSupersededBy(newer(60))).toBe(false);
-  expect(fetcher.isSupersededBy(newer(61))).toBe(example.isTaken);
-  // Of a node that has been away: little log lies behind it there, and much elsewhere.
-  expect(fetcher.isSupersededBy({ ...newer(8), decidedIdx: 10 })).toBe(false);
-});
+])(
+  'a fetch is superseded early, and only once, by a snapshot with much less log after it: $isTaken',
+  (example) => {
+    const bytes = new SnapshotEncoder(9).encode(HEAD).slice();
+    const snapshot = { ...offerOf(7).snapshot, sizeBytes: 2 * bytes.length };
+    const fetcher = new SnapshotFetcher({
+      ...{ store: STORE, offer: { ...offerOf(7), snapshot, decidedIdx: 109 }, offeredBy: 2 },
+      ...{ isFirst: example.isFirst, connected: new Set([2, leader]), send: () => undefined },
+      leader: () => leader,
+      isResponsive: () => true,
+      onDone: () => expect.unreachable(),
+      onGone: () => expect.unreachable(),
+    });
+    fetcher.poll(0);
+    const chunk = { kind: 'chunk', snapshotIdx: 9, digest: 7, number: 0, bytes } as const;
+    if (example.loaded > 0) fetcher.handle(2, chunk, 1);
+    const newer = (snapshotIdx: number): SnapshotOffer => {
+      return { ...offerOf(8), snapshot: { ...offerOf(8).snapshot, snapshotIdx }, decidedIdx: 110 };
+    };
+    expect(fetcher.isSupersededBy(newer(60))).toBe(false);
+    expect(fetcher.isSupersededBy(newer(61))).toBe(example.isTaken);
+    // This offer comes from a lagging node, so its short log after the snapshot is misleading.
+    expect(fetcher.isSupersededBy({ ...newer(8), decidedIdx: 10 })).toBe(false);
+  },
+);
 
-it('tells how much of the log it has brought, not how much of itself', () => {
+it('reports progress as a share of the decided log, not of the snapshot', () => {
   const bytes = new SnapshotEncoder(9).encode(HEAD).slice();
   const snapshot = { ...offerOf(7).snapshot, sizeBytes: bytes.length };
   const fetcher = new SnapshotFetcher({
@@ -127,7 +128,7 @@ it('asks a node that did not have the snapshot again once that one offers it', (
   expect(askedAt(4 * CHUNK_TIMEOUT_MS)).toContain(2);
 });
 
-it('a node that does not answer is left alone while another one may have the snapshot', () => {
+it('skips an unresponsive node while another one may have the snapshot', () => {
   const asked: number[] = [];
   const fetcher = fetcherOf((to) => asked.push(to));
   const askedAt = (nowMs: number): readonly number[] => {
@@ -137,9 +138,9 @@ it('a node that does not answer is left alone while another one may have the sna
   expect(askedAt(0)).toEqual(Array(CHUNKS_PER_SOURCE).fill(2));
   expect(askedAt(CHUNK_TIMEOUT_MS)).toEqual([]);
   expect(askedAt(CHUNK_TIMEOUT_MS + 1)).toEqual(Array(CHUNKS_PER_SOURCE).fill(leader));
-  // Nobody answers: one after the other is asked again, not the same one for ever.
+  // If no peer responds, they are retried in turn.
   expect(askedAt(2 * CHUNK_TIMEOUT_MS + 2)).toEqual(Array(CHUNKS_PER_SOURCE).fill(2));
-  // Each has longer than before.
+  // Each peer gets a longer timeout than before.
   expect(askedAt(3 * CHUNK_TIMEOUT_MS + 3)).toEqual([]);
   expect(askedAt(4 * CHUNK_TIMEOUT_MS + 4)).toEqual(Array(CHUNKS_PER_SOURCE).fill(leader));
 });
@@ -203,7 +204,7 @@ describe('a source whose timeout has grown', () => {
   });
 });
 
-it('asks the leader for the head of what it has offered, as that keeps it there, and no more (X9)', () => {
+it('asks the leader only for the head of its offer, which makes it keep the snapshot (X9)', () => {
   const asked: string[] = [];
   const fetcher = new SnapshotFetcher({
     ...{
@@ -224,7 +225,7 @@ it('asks the leader for the head of what it has offered, as that keeps it there,
   expect(asked).toEqual([`0 of ${leader}`, ...others]);
 });
 
-it('asks another node at once for what a node that is gone was to bring', () => {
+it("requests a dead node's outstanding chunks from another node at once", () => {
   const asked: number[] = [];
   const connected = new Set([2, leader]);
   const fetcher = new SnapshotFetcher({
@@ -242,7 +243,7 @@ it('asks another node at once for what a node that is gone was to bring', () => 
   expect(asked).toEqual(Array(CHUNKS_PER_SOURCE).fill(leader));
 });
 
-it('asks over a slow link for no chunk again and again', () => {
+it('does not keep re-requesting chunks over a slow link', () => {
   const encoder = new SnapshotEncoder(9);
   const chunks = Array.from({ length: 20 }, (_, number) =>
     encoder.encode(number === 0 ? HEAD : { kind: 'sessions', sessions: [] }).slice(),
@@ -275,7 +276,7 @@ it('asks over a slow link for no chunk again and again', () => {
   expect(askedCount).toBeLessThan(3 * chunks.length);
 });
 
-it('takes no snapshot that it cannot read: once the log names one, there is no way back (D27)', () => {
+it('rejects a snapshot that it cannot read, because naming it in the log is irreversible (D27)', () => {
   const bytes = new SnapshotEncoder(9).encode({ kind: 'sessions', sessions: [] }).slice();
   const ends: unknown[] = [];
   const fetcher = new SnapshotFetcher({
@@ -320,7 +321,7 @@ describe('an offer', () => {
     return snapshots;
   };
 
-  it('is fetched until the log has brought the entries: own snapshots wait for it', () => {
+  it('is fetched only until the log has caught up, because local snapshots wait for the fetch', () => {
     const snapshots = begin(SNAPSHOT_LAYOUT);
     snapshots.onTick(true);
     expect(snapshots.fetched).toBe(0);
@@ -329,13 +330,13 @@ describe('an offer', () => {
     expect(snapshots.fetched).toBeUndefined();
   });
 
-  it('is not taken from the leader, also by a node that joins and follows no leader', () => {
+  it('is not fetched from the leader, even by a joining node that follows no leader', () => {
     const asked = new Set<number>();
     begin(SNAPSHOT_LAYOUT, (to) => asked.add(to));
     expect([...asked]).toEqual([2]);
   });
 
-  it('of a layout that a later version writes is not taken: no start could load it (D4)', () => {
+  it('with the layout of a later version is ignored, because no start could load it (D4)', () => {
     log.decidedIdx = 3;
     expect(begin(SNAPSHOT_LAYOUT + 1).fetched).toBeUndefined();
   });

@@ -23,7 +23,7 @@ function beginLoading() {
   return { ...given, loader, scheduler };
 }
 
-it('takes few keys a turn, and ends with the same state in every byte (R8)', () => {
+it('loads few keys per turn, and produces a byte-identical state (R8)', () => {
   const { stateMachine, scheduler, done } = beginLoading();
   while (scheduler.hasDeferred) {
     const before = stateMachine.store.keyCount;
@@ -35,7 +35,7 @@ it('takes few keys a turn, and ends with the same state in every byte (R8)', () 
   expect(snapshotOf(stateMachine).digest).toBe(snapshotOf(source).digest);
 });
 
-it('loads nothing more once it was ended in the middle of a chunk', () => {
+it('loads nothing more after it is cancelled in the middle of a chunk', () => {
   const { stateMachine, scheduler, loader, done } = beginLoading();
   while (stateMachine.store.keyCount === 0) scheduler.runDeferred();
   const { keyCount } = stateMachine.store;

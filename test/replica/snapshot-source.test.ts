@@ -1,6 +1,4 @@
-/**
- * What a node gives of its snapshot, and how long that stays the newest one (X9).
- */
+/** How a node serves its snapshot, and how long it postpones a newer one for that (X9). */
 
 import { expect, it } from 'vitest';
 
@@ -37,7 +35,7 @@ function newSource(canSendTo = (): boolean => true) {
   return { scheduler, sent, source, store, damages };
 }
 
-it('gives the chunk that is asked for, and says so if it has another snapshot', () => {
+it('returns the requested chunk, or says that it has a different snapshot', () => {
   const { scheduler, sent, source } = newSource();
   source.handle(2, REQUEST, 0);
   source.handle(2, { ...REQUEST, digest: 8 }, 0);
@@ -60,7 +58,7 @@ it('D42: sends no chunk with a flipped bit, in its header, its body or its paddi
   }
 });
 
-it('waits while much is under way to the node that asks, so that heartbeats are not late', () => {
+it('waits while the link to the requester is congested, so that heartbeats are not delayed', () => {
   let hasRoom = false;
   const { scheduler, sent, source } = newSource(() => hasRoom);
   source.handle(2, REQUEST, 0);
@@ -72,7 +70,7 @@ it('waits while much is under way to the node that asks, so that heartbeats are 
   expect(sent).toHaveLength(1);
 });
 
-it('X9: keeps it the newest one while somebody asks, unless the log grows too long behind it', () => {
+it('X9: postpones a newer snapshot while this one is fetched, unless the log after it grows too long', () => {
   const { source } = newSource();
   expect(source.isServing(0, 1_000, false)).toBe(false);
   source.handle(2, { ...REQUEST, digest: 8 }, 0);
@@ -83,7 +81,7 @@ it('X9: keeps it the newest one while somebody asks, unless the log grows too lo
   expect(source.isServing(50, 1_000 + MAX_LOG_BEHIND_SERVED_BYTES, false)).toBe(false);
 });
 
-it('X9: keeps it for who follows the log behind it, although nobody fetches it', () => {
+it('X9: keeps the snapshot for a node that reads the log after it, although no node fetches it', () => {
   const { source } = newSource();
   source.followed(50);
   expect(source.isServing(50 + SERVED_SNAPSHOT_HOLD_MS, 1_000, true)).toBe(true);

@@ -1,6 +1,4 @@
-/**
- * A log that ends: replicas make snapshots, start from them, and give them to who lags behind.
- */
+/** A trimmed log: replicas take snapshots, start from them, and serve them to lagging nodes. */
 
 import { describe, expect, it, vi } from 'vitest';
 
@@ -32,7 +30,7 @@ const put = (key: string, value: string): Operation => ({
 
 let seed = 0;
 
-/** Runs operations one by one, and gives the id of each answer. */
+/** Runs operations one by one, and returns the id of each response. */
 function session(world: ReplicaWorld, at = world.elect()): (operation: Operation) => number {
   const register = at.register((seed += 1) % 256);
   world.until(() => at.replies.has(register));
@@ -43,7 +41,7 @@ function session(world: ReplicaWorld, at = world.elect()): (operation: Operation
   return (operation) => at.request(sessionId, (sequence += 1), operation);
 }
 
-/** As many puts as it takes, through one session, each answered. */
+/** Runs `count` puts through one session, and waits for each response. */
 function fill(world: ReplicaWorld, count: number): void {
   const at = world.elect();
   const run = session(world, at);
@@ -106,7 +104,7 @@ function afterFetch({ readMs = 0 } = {}) {
 }
 
 describe('a replica', () => {
-  it('H1, L7: makes the same snapshot as the others, and lets go of the log well below it', () => {
+  it('H1, L7: takes the same snapshot as the others, and trims the log well below it', () => {
     const world = new ReplicaWorld(3, DISTANCES);
     fill(world, 200);
     world.ticks(5);
@@ -124,7 +122,7 @@ describe('a replica', () => {
     }
   });
 
-  it('D38: has the digests of the others, made for a snapshot or on request, also after a restart', () => {
+  it('D38: has the same digests as the others, from a snapshot or on request, also after a restart', () => {
     const world = new ReplicaWorld(3, DISTANCES);
     fill(world, 100);
     world.crash(2);
@@ -139,7 +137,7 @@ describe('a replica', () => {
     expect(indices).toEqual(expect.arrayContaining([atIdx, stateOf(world.node(1)).snapshotIdx]));
   });
 
-  it('X13: fetches no snapshot that does not fit, ends one whose room is taken, and goes on later', () => {
+  it('X13: fetches no snapshot that does not fit, aborts a fetch that loses its space, and retries later', () => {
     const world = new ReplicaWorld(3, DISTANCES);
     const leader = world.elect();
     const { pid, snapshots: disk } = world.followers(leader)[0]!;
@@ -164,7 +162,7 @@ describe('a replica', () => {
     expectOneState(world);
   });
 
-  it('starts from its snapshot, alone and all of them together', () => {
+  it('restarts from its snapshot, alone or together with all others', () => {
     const world = new ReplicaWorld(3, DISTANCES);
     fill(world, 150);
     const before = states(world);
@@ -179,7 +177,7 @@ describe('a replica', () => {
     expect(before[0]).not.toBe(states(world)[0]);
   });
 
-  it('answers what it was asked while it loaded its snapshot, and reads nothing before', () => {
+  it('answers requests that arrived while it loaded its snapshot, but only after the load', () => {
     const world = new ReplicaWorld(1, DISTANCES);
     fill(world, 150);
     const { value } = world.node(1).stateMachine.store.get('key 1')!;
@@ -237,7 +235,7 @@ describe('a replica', () => {
     expect(world.relayed.map(({ message }) => message)).toMatchObject([{ number: 0 }]);
   });
 
-  it('gives who lags behind the log its snapshot, from the followers first', () => {
+  it('serves its snapshot to a node behind the trimmed log, which prefers followers as sources', () => {
     const world = new ReplicaWorld(4, DISTANCES);
     const leader = world.elect();
     const [behind, helper] = world.followers(leader);
@@ -247,7 +245,7 @@ describe('a replica', () => {
     world.restart(behind!.pid);
     expectOneState(world);
     expect(helper!.snapshots.readCount).toBeGreaterThan(0);
-    // At most its head, where the leader has offered it (X9).
+    // The leader serves at most the head, if it made the offer (X9).
     expect(leader.snapshots.readCount).toBeLessThanOrEqual(reads + 1);
     expect(stateOf(world.node(behind!.pid)).compactedIdx).toBeGreaterThan(100);
     fill(world, 50);
@@ -255,7 +253,7 @@ describe('a replica', () => {
   });
 
   it.each([300, 900, 3_000])(
-    'X9: gives it to who lags behind, once, although others are made while each part takes %i ms',
+    'X9: serves one snapshot to a lagging node, although newer ones are taken and each chunk takes %i ms',
     (chunkMs) => {
       const world = new ReplicaWorld(3, DISTANCES);
       const [behind, helper] = world.followers(world.elect());
@@ -263,7 +261,7 @@ describe('a replica', () => {
       world.crash(pid);
       fill(world, 200);
       world.chunkMs = chunkMs;
-      // The offer comes from the leader, whom it asks for nothing that others have.
+      // The offer comes from the leader, which is not asked for anything that other nodes have.
       world.silence(helper!.pid, pid);
       world.restart(pid);
       const asked = () =>
@@ -279,7 +277,7 @@ describe('a replica', () => {
     },
   );
 
-  it('X9: keeps the log for who asks for it from far behind, and for no longer', () => {
+  it('X9: keeps the log while a node far behind requests it, and no longer', () => {
     const world = new ReplicaWorld(3, DISTANCES);
     const [asked, asking] = world.followers(world.elect());
     fill(world, 100);
@@ -292,12 +290,13 @@ describe('a replica', () => {
     }
     expect(stateOf(asked!).compactedIdx).toBe(compactedIdx);
     expect(stateOf(asking!).compactedIdx).toBeGreaterThan(compactedIdx);
-    // Not at the next point only: with a large state that is far away.
+    // The log is trimmed without waiting for the next snapshot point, which is far away in a large
+    // state.
     world.ticks(1.1 * (SERVED_SNAPSHOT_HOLD_MS / TICK_MS));
     expect(stateOf(asked!).compactedIdx).toBeGreaterThan(compactedIdx);
   });
 
-  it('X9: makes one that somebody waits for, although a node asks for the last one without end', () => {
+  it('X9: takes a requested snapshot, although a node keeps fetching the previous one', () => {
     const world = new ReplicaWorld(3, DISTANCES);
     const leader = world.elect();
     const [behind] = world.followers(leader);
@@ -316,8 +315,8 @@ describe('a replica', () => {
     expect(kinds).toEqual(['snapshotMade']);
   });
 
-  it('X9: fetches no other one while whoever gave it sends the log, unless that one is gone', () => {
-    // Loading it takes longer than the log is waited for.
+  it('X9: fetches no other snapshot while its source sends the log, unless that source is gone', () => {
+    // Loading the snapshot takes longer than the timeout for the log.
     const { world, pid, giver, acceptsOffer } = afterFetch({ readMs: 2_000 });
     expect(acceptsOffer()).toBe(false);
     world.ticks(2 * SILENCE_TICKS);
@@ -347,7 +346,7 @@ describe('a replica', () => {
     }
   });
 
-  it('D26: does not start from a damaged snapshot, and shows nothing of it', () => {
+  it('D26: does not start from a damaged snapshot, and exposes none of its data', () => {
     const world = new ReplicaWorld(1, DISTANCES);
     fill(world, 150);
     damage(world.node(1));
@@ -360,7 +359,7 @@ describe('a replica', () => {
     expect(node.replies.get(read)?.kind).not.toBe('value');
   });
 
-  it('D27, X6: takes no damaged part of a snapshot, and gets it from another node', () => {
+  it('D27, X6: rejects a damaged chunk, and fetches it from another node', () => {
     const world = new ReplicaWorld(4, DISTANCES);
     const [behind, helper] = world.followers(world.elect());
     world.crash(behind!.pid);
@@ -371,7 +370,7 @@ describe('a replica', () => {
     expect(world.node(behind!.pid).fatal).toEqual([]);
   });
 
-  it('takes the snapshot from the leader if nobody else has it', () => {
+  it('fetches the snapshot from the leader if no other node has it', () => {
     const world = new ReplicaWorld(3, DISTANCES);
     const leader = world.elect();
     const [behind, other] = world.followers(leader);
@@ -384,7 +383,7 @@ describe('a replica', () => {
     world.until(() => world.node(behind!.pid).replica.appliedIdx > 300);
   });
 
-  it('K10: answers whose entries a snapshot has replaced as far as it tells, or says unknown', () => {
+  it('K10: answers requests whose entries a snapshot replaced from its stored replies, or as unknown', () => {
     const world = new ReplicaWorld(1);
     const { omniPaxos: consensus } = world.elect();
     const stateMachine = new KvStateMachine();
@@ -412,7 +411,7 @@ describe('a replica', () => {
 });
 
 describe('a full disk (D35)', () => {
-  it('ends the snapshot and not the node, and the next one is made', () => {
+  it('aborts the snapshot but not the node, and the next snapshot succeeds', () => {
     const world = new ReplicaWorld(1, DISTANCES);
     const node = world.elect();
     node.snapshots.failure = new OmnikvError('OMNIKV_DISK_FULL', 'no space');
@@ -423,7 +422,7 @@ describe('a full disk (D35)', () => {
     expect(stateOf(node).snapshotIdx).toBeGreaterThan(100);
   });
 
-  it('brings a snapshot at once, as no entry will bring the next point', () => {
+  it('triggers a snapshot at once, because no new entry will reach the next snapshot point', () => {
     const world = new ReplicaWorld(1, DISTANCES);
     const node = world.elect();
     node.snapshots.failure = new OmnikvError('OMNIKV_DISK_FULL', 'no space');
@@ -436,7 +435,7 @@ describe('a full disk (D35)', () => {
     expect(node.snapshots.removals).toBe(1);
   });
 
-  it('brings one that lets go what was deleted, and then no other', () => {
+  it('triggers one snapshot that frees the deleted data, and then no more', () => {
     const world = new ReplicaWorld(1, DISTANCES);
     const node = world.elect();
     const run = session(world, node);
@@ -457,7 +456,7 @@ describe('a full disk (D35)', () => {
     expect(stateOf(node).snapshotIdx).toBe(last);
   });
 
-  it('ends a transfer, too, and it is tried again when there may be room', () => {
+  it('also aborts a transfer, which is retried when there may be space', () => {
     const world = new ReplicaWorld(3, DISTANCES);
     const [behind] = world.followers(world.elect());
     world.crash(behind!.pid);
@@ -471,7 +470,7 @@ describe('a full disk (D35)', () => {
     world.until(() => node.replica.appliedIdx > 300);
   });
 
-  it('any other failure of the disk ends the node (D17)', () => {
+  it('any other disk failure stops the node (D17)', () => {
     const world = new ReplicaWorld(1, DISTANCES);
     const node = world.elect();
     node.snapshots.failure = new OmnikvError('OMNIKV_IO', 'broken');

@@ -1,6 +1,4 @@
-/**
- * How much of the time the making of a snapshot leaves to clients.
- */
+/** How much time taking a snapshot leaves to clients. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -14,11 +12,14 @@ import type { SnapshotStore } from '../../src/core/storage/snapshot/snapshot-sto
 const POINT_BYTES = 1_000;
 const TEXT = 'x'.repeat(100_000);
 
-/** A state of twenty chunks, and a snapshot that goes on when `next` is called; that gives the pause. */
+/**
+ * A state of twenty chunks, and a snapshot that advances when `next` is called. `next` returns the
+ * pause.
+ */
 function begun(isOnHold = (): boolean => false): {
   readonly snapshotter: Snapshotter;
   readonly next: () => number;
-  /** Of snapshots that have begun. */
+  /** The indices of the snapshots that have begun. */
   readonly created: readonly number[];
   readonly disk: { freeBytes: number; writeCount: number; abandonedCount: number };
 } {
@@ -82,13 +83,13 @@ function begun(isOnHold = (): boolean => false): {
   return { snapshotter, next, created, disk };
 }
 
-describe('the making of a snapshot', () => {
-  it('leaves the disk to the log after each piece (R8)', () => {
+describe('taking a snapshot', () => {
+  it('pauses after each piece, so that the log can use the disk (R8)', () => {
     const { next } = begun();
     expect([next(), next(), next()]).toEqual(Array(3).fill(SNAPSHOT_PAUSE_MS));
   });
 
-  it('hurries once much was logged since it began: the log may lose nothing before it ends', () => {
+  it('stops pausing once much was logged since it began, because the log cannot be trimmed until it ends', () => {
     const { snapshotter, next } = begun();
     next();
     snapshotter.applied(MAX_FROZEN_BYTES + 1);
@@ -96,7 +97,7 @@ describe('the making of a snapshot', () => {
     expect([next(), next()]).toEqual([0, 0]);
   });
 
-  it('hurries where somebody waits for it', () => {
+  it('stops pausing if a request waits for it', () => {
     const { snapshotter, next } = begun();
     next();
     snapshotter.request({ atLeastIdx: 1, done: () => undefined });
@@ -104,14 +105,14 @@ describe('the making of a snapshot', () => {
     expect([next(), next()]).toEqual([0, 0]);
   });
 
-  it('writes many chunks at once when it hurries: one by one it would be slower than the log', () => {
+  it('writes many chunks at once when it hurries, or it would be slower than the log', () => {
     const { snapshotter, next, disk } = begun();
     snapshotter.request({ atLeastIdx: 1, done: () => undefined });
     while (snapshotter.isWaiting) next();
     expect(disk.writeCount).toBe(4);
   });
 
-  it('ends if somebody begins to fetch the last one, and begins anew after that (X9)', () => {
+  it('is aborted if a peer starts to fetch the previous one, and restarts afterwards (X9)', () => {
     let isFetched = false;
     const { snapshotter, created, disk } = begun(() => isFetched);
     snapshotter.onTick(0, true);
@@ -124,7 +125,7 @@ describe('the making of a snapshot', () => {
     expect(created).toHaveLength(2);
   });
 
-  it('goes on all the same if the disk is nearly full, or somebody waits for it (X9)', () => {
+  it('continues despite a fetch if the disk is nearly full or a request waits for it (X9)', () => {
     let isFetched = false;
     const { snapshotter, disk } = begun(() => isFetched);
     isFetched = true;
@@ -134,7 +135,7 @@ describe('the making of a snapshot', () => {
     expect(disk.abandonedCount).toBe(0);
   });
 
-  it('is safe from the log while the disk has room for its rest (D35)', () => {
+  it('leaves space for the log only if the disk can also hold the rest of the snapshot (D35)', () => {
     const { snapshotter, next, disk } = begun();
     disk.freeBytes = 1_500_000;
     expect(snapshotter.leavesSpaceForLog).toBe(false);
@@ -142,7 +143,7 @@ describe('the making of a snapshot', () => {
     expect(snapshotter.leavesSpaceForLog).toBe(true);
   });
 
-  it('is not made twice of the same entries, however full the disk is', () => {
+  it('is not repeated for the same entries, however full the disk is', () => {
     const { snapshotter, created } = begun();
     snapshotter.end();
     const info = { snapshotIdx: 21, layout: 1, digest: 0, chunkCount: 2, sizeBytes: 100 };
@@ -151,7 +152,7 @@ describe('the making of a snapshot', () => {
     expect(created).toEqual([21]);
   });
 
-  it('is spared where the one of another node comes first, which is as good', () => {
+  it('is skipped if an equivalent snapshot from another node arrives first', () => {
     const { snapshotter, created } = begun();
     const answers: (number | undefined)[] = [];
     snapshotter.request({ atLeastIdx: 9, done: (snapshotIdx) => answers.push(snapshotIdx) });

@@ -1,5 +1,6 @@
 /**
- * Ticks come from a monotonic clock; a late node makes up for a little, and never in a long burst (P12).
+ * Ticks come from a monotonic clock. A late node catches up by a few ticks, but never in a long
+ * burst (P12).
  */
 
 import { describe, expect, it } from 'vitest';
@@ -23,7 +24,7 @@ function driven(options: Pick<TickDriverOptions, 'quietTicks'> = {}) {
     },
   });
   driver.start();
-  /** The event loop is held for so long, then it looks at its timers and at its sockets. */
+  /** Blocks the event loop for this long, and then runs its timers and its socket reads. */
   const hold = (ms: number): void => {
     scheduler.sleep(ms);
     scheduler.advance(0);
@@ -33,23 +34,20 @@ function driven(options: Pick<TickDriverOptions, 'quietTicks'> = {}) {
 }
 
 describe('the tick driver', () => {
-  it('ticks once every tick time, without drift', () => {
+  it('ticks once per interval, without drift', () => {
     const { scheduler, ticks } = driven();
     for (let i = 0; i < 1_000; i++) scheduler.advance(1);
     expect(ticks()).toBe(100);
   });
 
-  it.each([3, 12, 25, 50, 99])(
-    'keeps time where each turn of the loop takes %i ms (E4)',
-    (turnMs) => {
-      const { hold, ticks } = driven();
-      const turns = Math.ceil(10_000 / turnMs);
-      for (let i = 0; i < turns; i++) hold(turnMs);
-      expect(Math.abs(ticks() - (turns * turnMs) / 10)).toBeLessThanOrEqual(1);
-    },
-  );
+  it.each([3, 12, 25, 50, 99])('keeps time if each turn of the loop takes %i ms (E4)', (turnMs) => {
+    const { hold, ticks } = driven();
+    const turns = Math.ceil(10_000 / turnMs);
+    for (let i = 0; i < turns; i++) hold(turnMs);
+    expect(Math.abs(ticks() - (turns * turnMs) / 10)).toBeLessThanOrEqual(1);
+  });
 
-  it('gives ten late ticks at most after a pause, and then goes on as before (P12)', () => {
+  it('delivers at most ten late ticks after a pause, and then continues as before (P12)', () => {
     const { scheduler, hold, ticks } = driven();
     scheduler.advance(100);
     hold(10_000);
@@ -58,7 +56,7 @@ describe('the tick driver', () => {
     expect(ticks()).toBe(11 + MAX_TICKS_AT_ONCE);
   });
 
-  it('lets the loop read its sockets before it gives late ticks (P12)', () => {
+  it('lets the loop read its sockets before it delivers late ticks (P12)', () => {
     const { scheduler, ticks } = driven();
     scheduler.sleep(50);
     scheduler.advance(0);
@@ -67,7 +65,7 @@ describe('the tick driver', () => {
     expect(ticks()).toBe(5);
   });
 
-  it('tells how late the first of them was (R8)', () => {
+  it('reports the delay of the first late tick (R8)', () => {
     const { scheduler, hold, lateMs } = driven();
     scheduler.advance(20);
     hold(750);
@@ -75,7 +73,7 @@ describe('the tick driver', () => {
     expect(lateMs).toEqual([0, 0, 740, 0]);
   });
 
-  it('is quiet once stopped, also between a late timer and its ticks', () => {
+  it('delivers nothing once stopped, even between a late timer and its ticks', () => {
     const { scheduler, driver, ticks } = driven();
     scheduler.advance(50);
     scheduler.sleep(100);
@@ -86,8 +84,8 @@ describe('the tick driver', () => {
     expect(ticks()).toBe(5);
   });
 
-  describe('sleeps through ticks in which nothing is due, and', () => {
-    /** Every 30th tick has something to do, as the end of a heartbeat round. */
+  describe('the tick driver sleeps through idle ticks, and', () => {
+    /** Every 30th tick has work, like the end of a heartbeat round. */
     function sleeping() {
       const quiet = { isPossible: true };
       const driver = driven({
@@ -96,7 +94,7 @@ describe('the tick driver', () => {
       return { ...driver, quiet };
     }
 
-    it('wakes up for the next one that has something to do, not later than without', () => {
+    it('wakes up on time for the next tick that has work', () => {
       const { scheduler, ticks, lateMs } = sleeping();
       scheduler.advance(299);
       expect(ticks()).toBe(1);
@@ -107,7 +105,7 @@ describe('the tick driver', () => {
       expect(lateMs).toEqual(Array.from({ length: 12 }, () => 0));
     });
 
-    it('gives what has passed before an input, and wakes up if that leaves something to do', () => {
+    it('delivers the elapsed ticks before an input, and wakes up if there is work then', () => {
       const { scheduler, driver, ticks, quiet, lateMs } = sleeping();
       scheduler.advance(105);
       driver.catchUp();
@@ -124,16 +122,19 @@ describe('the tick driver', () => {
       expect(lateMs.slice(0, 3)).toEqual([0, undefined, undefined]);
     });
 
-    it.each(['the timer', 'an input'])('gives ten after a pause, if %s is first (P12)', (first) => {
-      const { scheduler, driver, hold, ticks } = sleeping();
-      scheduler.advance(50);
-      scheduler.sleep(10_000);
-      if (first === 'an input') driver.catchUp();
-      hold(0);
-      expect(ticks()).toBe(1 + MAX_TICKS_AT_ONCE);
-    });
+    it.each(['the timer', 'an input'])(
+      'delivers ten ticks after a pause, if %s comes first (P12)',
+      (first) => {
+        const { scheduler, driver, hold, ticks } = sleeping();
+        scheduler.advance(50);
+        scheduler.sleep(10_000);
+        if (first === 'an input') driver.catchUp();
+        hold(0);
+        expect(ticks()).toBe(1 + MAX_TICKS_AT_ONCE);
+      },
+    );
 
-    it('gives nothing once stopped', () => {
+    it('delivers nothing once stopped', () => {
       const { scheduler, driver, ticks } = sleeping();
       scheduler.advance(55);
       driver.stop();

@@ -1,6 +1,6 @@
 /**
- * Links that are bad in one way for a while, over many seeds: whole clusters with clients at every node.
- * Safe always; live where a quorum-connected node exists (E4); whole again afterwards.
+ * Whole clusters, with clients at every node, over links that are temporarily faulty in one way.
+ * They must always be safe, live if a quorum-connected node exists (E4), and healthy afterwards.
  */
 
 import { describe, expect, test } from 'vitest';
@@ -14,11 +14,13 @@ import { World } from '../../src/core/simulator/world.js';
 import { sweep } from '../support/sweep.js';
 import { calmPlan, decidedOf, leaderOf } from './calm-cluster.js';
 
-/** More of them: `OMNIKV_SEEDS=200`. */
+/** To run more seeds: `OMNIKV_SEEDS=200`. */
 const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 1, whole: 4 }));
 const TIMEOUT = { timeout: 60_000 + 5_000 * SEEDS };
 const BAD_MS = sweep({ part: 2_000, whole: 4_000 });
-/** Without progress for so long a cluster counts as stopped: five election timeouts, and one more. */
+/**
+ * A cluster counts as stalled after this long without progress: five election timeouts, plus one.
+ */
 const STOPPED_MS = 6 * 300;
 
 interface Bad {
@@ -74,8 +76,8 @@ const livesOn = (pauseMs: number): void => {
   expect(pauseMs).toBeLessThan(STOPPED_MS);
 };
 
-describe('with bad links the cluster is safe, and goes on', () => {
-  test('one way: the leader hears nobody any more', TIMEOUT, () => {
+describe('with faulty links the cluster stays safe and makes progress', () => {
+  test('one way: the leader receives nothing', TIMEOUT, () => {
     overSeeds(
       'one-way',
       ({ world, leader, others }) => {
@@ -105,7 +107,7 @@ describe('with bad links the cluster is safe, and goes on', () => {
     );
   });
 
-  test('lossy: 30 % of all that goes over the links of the leader', TIMEOUT, () => {
+  test("lossy: 30 % of the traffic on the leader's links is lost", TIMEOUT, () => {
     overSeeds(
       'lossy',
       ({ world, leader, others }) => {
@@ -130,7 +132,7 @@ describe('with bad links the cluster is safe, and goes on', () => {
 });
 
 test(
-  'minorities of two, two and one agree on nothing, and on everything afterwards',
+  'partitions of two, two and one decide nothing, and agree on everything after healing',
   TIMEOUT,
   () => {
     overSeeds(

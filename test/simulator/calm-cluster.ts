@@ -1,6 +1,4 @@
-/**
- * A cluster without faults: what a test wants to go wrong, it sets itself.
- */
+/** A cluster without faults. A test injects the faults that it needs. */
 
 import { drawPlan, type RunPlan } from '../../src/core/simulator/base/plan.js';
 import type { Prng } from '../../src/core/simulator/base/prng.js';

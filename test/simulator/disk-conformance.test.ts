@@ -1,5 +1,5 @@
 /**
- * Without faults the simulated disk answers as the real file system does, error codes included.
+ * Without faults the simulated disk behaves like the real file system, including its error codes.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -78,7 +78,7 @@ function outcome(run: () => unknown): unknown {
   }
 }
 
-describe('the simulated disk beside the real one', () => {
+describe('the simulated disk compared with the real one', () => {
   it('gives the same results and errors for any calls', () => {
     const codes = new Set<unknown>();
     for (let seed = 0; seed < 25; seed++) {

@@ -1,6 +1,6 @@
 /**
- * The real storage on the simulated disk: what was told durable is there after every death, and a
- * storage that forgets one call is found out.
+ * The real storage on the simulated disk: data reported as durable survives every crash, and a
+ * storage that omits one call is detected.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -26,14 +26,14 @@ function isCaught(options: StorageRunOptions): boolean {
 }
 
 describe('the storage on a disk that fails', () => {
-  it('loses nothing that was told durable, whatever dies', () => {
+  it('loses nothing that it reported as durable, in any crash', () => {
     const total: Record<string, number> = {};
     for (let seed = 0; seed < RUNS; seed++) {
       for (const [what, count] of Object.entries(runStorage({ seed }).counts)) {
         total[what] = (total[what] ?? 0) + count;
       }
     }
-    // Each of these has happened, or the proof has a hole.
+    // Each of these events must have occurred, or the test has a gap.
     const met = ['powerCut', 'kill', 'dropped', 'torn', 'garbage', 'entriesLost', 'tornTail'];
     const failed = ['error', 'syncError', 'shortWrite', 'full', 'spike', 'openFailed', 'failed'];
     const rest = ['diedOpening', 'damage', 'refused', 'audit', 'snapshot', 'trimmed'];
@@ -43,12 +43,12 @@ describe('the storage on a disk that fails', () => {
     expect(total.durable).toBeGreaterThan(10 * RUNS);
   });
 
-  it('fails with an error of its own where every sixteenth call fails', () => {
+  it('fails with its own error if every sixteenth call fails', () => {
     const plan = { errorProbability: 0.06, isErrorForEver: false };
     for (let seed = 0; seed < 30; seed++) runStorage({ seed, plan, steps: 60 });
   });
 
-  it('does the same for the same seed', () => {
+  it('behaves the same for the same seed', () => {
     const first = runStorage({ seed: 4 });
     expect(runStorage({ seed: 4 })).toEqual(first);
     expect(runStorage({ seed: 5 }).trace).not.toEqual(first.trace);
@@ -65,8 +65,8 @@ describe('a storage that breaks one promise is caught', () => {
   }
 });
 
-describe('what an unfinished creation left (D3)', () => {
-  it('is durable before anything in it is told durable', () => {
+describe('a directory left by an unfinished creation (D3)', () => {
+  it('is made durable before any data in it is reported as durable', () => {
     const bench = new DiskBench();
     const path = '/data/node1';
     const random = { bytes: (count: number) => new Uint8Array(count), fraction: () => 0 };
@@ -76,7 +76,8 @@ describe('what an unfinished creation left (D3)', () => {
         syncsLeft -= 1;
         if (syncsLeft < 0) throw new Error('killed');
       });
-    // First after it made /data, then after it renamed node1.tmp: no name is durable.
+    // Kill the process after it created /data, and then after it renamed node1.tmp. Neither name is
+    // durable.
     for (const [syncs, found] of [
       [1, 'data'],
       [4, 'data/node1'],

@@ -1,6 +1,4 @@
-/**
- * The simulated disk keeps what was synced, and only that; everything else it may take.
- */
+/** The simulated disk guarantees only what was synced, and may lose everything else. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -22,7 +20,7 @@ function benchWithFile(plan: ConstructorParameters<typeof DiskBench>[0] = {}, se
 }
 
 describe('files', () => {
-  it('are seen at once, survive a killed process, and lose at a power cut what was not synced', () => {
+  it('show writes at once, keep them after a kill, and lose unsynced ones in a power cut', () => {
     const bench = benchWithFile();
     bench.fileSystem.open('/f', 'readWrite').writeSync(bytesOf(2, 100), 50);
     expect(bench.fileSystem.readFile('/f').subarray(49, 52)).toEqual(Uint8Array.of(1, 2, 2));
@@ -30,7 +28,7 @@ describe('files', () => {
     expect(bench.reopen('powerCut').readFile('/f')).toEqual(bytesOf(1, 8_192));
   });
 
-  it('a sync covers what was written before it was called, not what came while it ran', () => {
+  it('a sync covers the writes before it was called, not those made while it ran', () => {
     const bench = benchWithFile();
     const handle = bench.fileSystem.open('/f', 'readWrite');
     const order: string[] = [];
@@ -44,7 +42,7 @@ describe('files', () => {
     expect(found).toEqual(Uint8Array.of(...bytesOf(2, 600), ...bytesOf(1, 7_592)));
   });
 
-  it('a sync that has not ended promises nothing', () => {
+  it('an unfinished sync guarantees nothing', () => {
     const bench = benchWithFile();
     const handle = bench.fileSystem.open('/f', 'readWrite');
     handle.writeSync(bytesOf(2, 10), 0);
@@ -63,7 +61,7 @@ describe('files', () => {
     expect(outcomes).toEqual(new Set([1, 2]));
   });
 
-  it('keep an unsynced size and unsynced bytes apart', () => {
+  it('can lose an unsynced size and unsynced bytes independently', () => {
     const sizes = new Set<string>();
     for (let seed = 0; seed < 60; seed++) {
       const bench = benchWithFile({ crash: { keep: 1, drop: 1, tear: 0, garbage: 0 } }, seed);
@@ -74,7 +72,7 @@ describe('files', () => {
     expect(sizes).toEqual(new Set(['8192 -', '8704 0', '8704 2']));
   });
 
-  it('a write under way when the process dies arrives in part', () => {
+  it('a write in progress when the process dies is applied in part', () => {
     const lengths = new Set<number>();
     for (let seed = 0; seed < 30; seed++) {
       const bench = benchWithFile({}, seed);
@@ -92,7 +90,7 @@ describe('files', () => {
     expect(Math.max(...lengths)).toBeLessThanOrEqual(1_000);
   });
 
-  it('refuse two writes at a time (D14)', () => {
+  it('reject two concurrent writes (D14)', () => {
     const bench = benchWithFile();
     const handle = bench.fileSystem.open('/f', 'readWrite');
     handle.write(bytesOf(2, 10), 0, ignore);
@@ -122,7 +120,7 @@ describe('a failed sync', () => {
       handle.syncNow();
       const after = bench.reopen('powerCut').readFile('/f');
       if (before[0] === 1) lost += 1;
-      // The second page was written again, all of it; the first was not.
+      // The second page was completely rewritten, but the first was not.
       expect([after[0], after[4_096], after[8_000]]).toEqual([before[0], 2, 2]);
     }
     expect(lost).toBeGreaterThan(5);
@@ -144,7 +142,7 @@ describe('a failed sync', () => {
 });
 
 describe('a power cut', () => {
-  it('takes each unsynced sector apart from the others', () => {
+  it('keeps or loses each unsynced sector independently', () => {
     const bench = benchWithFile({ crash: { keep: 1, drop: 1, tear: 0, garbage: 0 } });
     bench.fileSystem.open('/f', 'readWrite').writeSync(bytesOf(2, 8_192), 0);
     const summary = bench.disk.powerCut();
@@ -176,8 +174,8 @@ describe('a power cut', () => {
   });
 });
 
-describe('names', () => {
-  it('are durable by a sync of their directory alone', () => {
+describe('directory entries', () => {
+  it('become durable only through a sync of their directory', () => {
     const bench = new DiskBench();
     bench.fileSystem.makeDirectory('/d');
     bench.fileSystem.syncDirectory('/');
@@ -193,7 +191,7 @@ describe('names', () => {
     expect(bench.reopen('powerCut').list('/d')).toEqual(['a']);
   });
 
-  it('a directory sync under way covers what was done before it was called', () => {
+  it('a directory sync covers the changes made before it was called', () => {
     const bench = new DiskBench();
     bench.fileSystem.open('/a', 'create').close();
     let isSynced = false;
@@ -205,7 +203,7 @@ describe('names', () => {
     expect(bench.reopen('powerCut').list('/')).toEqual(['a']);
   });
 
-  it('reads and removals that nobody waits for end later, and die with their process', () => {
+  it('asynchronous reads and removals complete later, and die with their process', () => {
     const bench = new DiskBench();
     const handle = bench.fileSystem.open('/a', 'create');
     handle.writeSync(bytesOf(7, 100), 0);
@@ -248,7 +246,7 @@ describe('names', () => {
     for (const names of found) expect(names).toMatch(/old|new|replaced/);
   });
 
-  it('a directory and all in it go with its name', () => {
+  it('a directory that loses its entry is lost with all its contents', () => {
     const bench = new DiskBench();
     bench.fileSystem.makeDirectory('/d');
     bench.fileSystem.open('/d/a', 'create').syncNow();
@@ -261,7 +259,7 @@ describe('names', () => {
 });
 
 describe('faults', () => {
-  it('fail any call once, or all calls from then on until the next life', () => {
+  it('fail any call once, or all calls from then on until the next restart', () => {
     for (const isErrorForEver of [false, true]) {
       const bench = benchWithFile({ errorProbability: 0.2, isErrorForEver }, 5);
       const failed = Array.from({ length: 40 }, () => {
@@ -281,7 +279,7 @@ describe('faults', () => {
     }
   });
 
-  it('a full disk takes what fits and grows when mended', () => {
+  it('a full disk accepts what fits, and grows when it is repaired', () => {
     const bench = benchWithFile({ capacityBytes: 10_000 });
     expect(bench.fileSystem.freeBytes('/')).toBe(10_000 - 8_192);
     const handle = bench.fileSystem.open('/g', 'create');
@@ -290,7 +288,7 @@ describe('faults', () => {
     );
     expect(handle.size()).toBe(10_000 - 8_192);
     expect(bench.fileSystem.freeBytes('/')).toBe(0);
-    // What is there already may be written over.
+    // Existing bytes can still be overwritten.
     bench.fileSystem.open('/f', 'readWrite').writeSync(bytesOf(3, 8_192), 0);
     bench.fileSystem.remove('/f');
     expect(bench.fileSystem.freeBytes('/')).toBe(8_192);
@@ -299,7 +297,7 @@ describe('faults', () => {
     expect(bench.events.map(({ kind }) => kind)).toEqual(['full']);
   });
 
-  it('a short write leaves a part of it and fails with ENOSPC', () => {
+  it('a short write stores a part, and fails with ENOSPC', () => {
     const bench = benchWithFile({ shortWriteProbability: 1 });
     const errors: unknown[] = [];
     const handle = bench.fileSystem.open('/f', 'readWrite');
@@ -311,7 +309,7 @@ describe('faults', () => {
     expect(bench.events).toEqual([{ kind: 'shortWrite', detail: `${length} of 4000 bytes /f` }]);
   });
 
-  it('latencies and spikes end, and nothing of a dead process does', () => {
+  it('calls complete despite latency spikes, but never those of a dead process', () => {
     const bench = benchWithFile({ spikeProbability: 0.5, spikeUs: 1_000_000 });
     const handle = bench.fileSystem.open('/f', 'readWrite');
     const latencies: number[] = [];
@@ -333,7 +331,7 @@ describe('faults', () => {
 });
 
 describe('audits and damage', () => {
-  it('a durable copy holds what is durable, takes writes of its own and draws nothing', () => {
+  it('a durable copy holds only durable data, accepts its own writes, and draws no random numbers', () => {
     const trace = (isAudited: boolean): string => {
       const bench = benchWithFile({ crash: { keep: 1, drop: 1, tear: 1, garbage: 1 } }, 3);
       bench.fileSystem.open('/f', 'readWrite').writeSync(bytesOf(2, 8_192), 0);

@@ -1,6 +1,4 @@
-/**
- * Fifty seeds as one test each: the last word on a mutant that the room's own tests let pass.
- */
+/** Fifty seeds, one test each, as the last check for a mutant that the module's own tests miss. */
 
 import { expect, it } from 'vitest';
 
@@ -9,7 +7,7 @@ import { simulate } from '../../src/core/simulator/index.js';
 const SAFETY_MS = 1_000;
 
 for (let seed = 1; seed <= 50; seed++) {
-  it(`seed ${seed} keeps every promise`, () => {
+  it(`seed ${seed} keeps every invariant`, () => {
     expect(simulate({ seed: BigInt(seed), safetyMs: SAFETY_MS }).verdict.kind).toBe('passed');
   });
 }

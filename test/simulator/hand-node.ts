@@ -141,7 +141,7 @@ export class HandCluster {
     return this;
   }
 
-  /** The node applies everything that is decided, and the checks hear of it. */
+  /** The node applies everything that is decided, and notifies the invariant checks. */
   apply(node: HandNode, commands: readonly Command[]): this {
     for (const command of commands) {
       const index = node.stateMachine.appliedIdx;
@@ -152,7 +152,7 @@ export class HandCluster {
   }
 }
 
-/** What a storage says of this log. */
+/** The state that a storage would report for this log. */
 export function stateOf(log: ShadowLog): StoredState {
   const { promise, acceptedRound, decidedRound, decidedIdx, snapshotIdx, compactedIdx } = log;
   const { configuration } = log;
@@ -163,14 +163,14 @@ export function stateOf(log: ShadowLog): StoredState {
   };
 }
 
-/** An honest disk: exactly what was told durable. */
+/** An honest disk, which holds exactly what was reported as durable. */
 function openShadow({ durable }: NodeShadow): AuditedLog {
   return { state: stateOf(durable), entries: [...durable.entries] };
 }
 
 const NOTHING = (): FileSystem => ({}) as FileSystem;
 
-/** The number of the invariant that `run` breaks; undefined where it breaks none. */
+/** The number of the invariant that `run` breaks, or undefined if it breaks none. */
 export function brokenBy(run: () => void): number | undefined {
   try {
     run();
@@ -181,7 +181,7 @@ export function brokenBy(run: () => void): number | undefined {
   return undefined;
 }
 
-/** The number of the invariant that this message breaks as it leaves. */
+/** The number of the invariant that sending this message breaks. */
 export function send(
   cluster: HandCluster,
   pid: number,

@@ -1,6 +1,4 @@
-/**
- * The invariants of members that change (17 to 20): each fires on a violation made by hand.
- */
+/** The invariants of membership changes (17 to 20). Each must fire on a hand-made violation. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -23,7 +21,7 @@ const NEXT: Configuration = {
 };
 const STOP: Command = { kind: 'stopSign', ends: 1, next: NEXT };
 
-/** The stop sign is decided, and everybody has heard of it. */
+/** The stop sign is decided, and every node knows it. */
 function stopped(): HandCluster {
   return new HandCluster().agree(N1, [CONFIGURE, STOP]).look();
 }
@@ -36,7 +34,7 @@ function enter(cluster: HandCluster, pid: number, configuration = NEXT): void {
 }
 
 describe(`17: ${INVARIANTS[17]}`, () => {
-  it('a promise before the stop sign is on the disk as decided', () => {
+  it('fires on a promise before the stop sign is durably decided', () => {
     const cluster = stopped();
     cluster.node(2).promise(N2).flush();
     const promise = {
@@ -51,7 +49,7 @@ describe(`17: ${INVARIANTS[17]}`, () => {
     expect(send(next, 2, promise)).toBeUndefined();
   });
 
-  it('a leader that accepts its own entries there, without a word', () => {
+  it('fires on a leader that accepts its own entries in the new configuration too early', () => {
     const cluster = stopped();
     cluster
       .node(2)
@@ -60,7 +58,7 @@ describe(`17: ${INVARIANTS[17]}`, () => {
     expect(brokenBy(() => cluster.look())).toBe(17);
   });
 
-  it('a configuration that begins behind what is decided, or before the one in force', () => {
+  it('fires on a configuration that begins beyond the decided log, or before the current one', () => {
     const cluster = new HandCluster().agree(N1, [CONFIGURE, STOP]);
     const write = { kind: 'setConfiguration', configuration: NEXT } as const;
     expect(brokenBy(() => cluster.node(1).write(write))).toBe(17);
@@ -70,7 +68,7 @@ describe(`17: ${INVARIANTS[17]}`, () => {
 });
 
 describe(`18: ${INVARIANTS[18]}`, () => {
-  it('a node that enters another one than was decided', () => {
+  it('fires on a node that enters a configuration other than the decided one', () => {
     const cluster = stopped();
     enter(cluster, 2);
     expect(brokenBy(() => cluster.look())).toBeUndefined();
@@ -78,7 +76,7 @@ describe(`18: ${INVARIANTS[18]}`, () => {
     expect(brokenBy(() => cluster.look())).toBe(18);
   });
 
-  it('of two stop signs that end the same one the first counts', () => {
+  it('counts the first of two stop signs that end the same configuration', () => {
     const other = { ...NEXT, members: [1], sinceIdx: 3 };
     const cluster = new HandCluster().agree(N1, [CONFIGURE, STOP]).look();
     for (const pid of [2, 3]) enter(cluster, pid);
@@ -90,7 +88,7 @@ describe(`18: ${INVARIANTS[18]}`, () => {
 });
 
 describe(`19: ${INVARIANTS[19]}`, () => {
-  it('a removed node goes while only one of two members has its log', () => {
+  it('fires if a removed node leaves while only one of two members has its log', () => {
     const cluster = new HandCluster();
     for (const pid of [1, 2]) cluster.node(pid).accept(N1, [CONFIGURE, STOP]).flush();
     cluster.node(1).decide(2);
@@ -111,7 +109,7 @@ describe(`20: ${INVARIANTS[20]}`, () => {
     return world;
   }
 
-  it('a new node takes the place of one that is lost for good', () => {
+  it('holds when a new node replaces one that is permanently lost', () => {
     const world = calmWorld();
     for (const client of world.clients.values()) client.start();
     world.lose(2);
@@ -122,7 +120,7 @@ describe(`20: ${INVARIANTS[20]}`, () => {
     expect(world.violation).toBeUndefined();
   });
 
-  it('fires where nobody can take it in, and where a node begins to fetch again and again', () => {
+  it('fires if no leader can admit the new node, or if a node keeps restarting its fetch', () => {
     const world = calmWorld();
     for (const pid of [1, 2]) world.lose(pid);
     requireNewMember(world);

@@ -1,6 +1,4 @@
-/**
- * The invariants of nodes and clients (7 to 13): each fires on a violation made by hand.
- */
+/** The invariants of nodes and clients (7 to 13). Each must fire on a hand-made violation. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -32,7 +30,7 @@ describe(`7: ${INVARIANTS[7]}`, () => {
     return LOG.slice(0, index + 1).map((command, idx) => machine.apply(idx, command))[index]!;
   };
 
-  it('an entry that is not decided, not the next, or another one', () => {
+  it('fires on applying an entry that is undecided, out of order, or different', () => {
     const cluster = new HandCluster().agree(N1, LOG).look();
     const { invariants } = cluster;
     const node = cluster.node(1);
@@ -44,14 +42,14 @@ describe(`7: ${INVARIANTS[7]}`, () => {
     expect(brokenBy(() => other.apply(other.node(1), LOG.slice(0, 1)))).toBe(7);
   });
 
-  it('an answer that the fold does not give', () => {
+  it('fires on a response that replaying the log does not give', () => {
     const cluster = new HandCluster().agree(N1, LOG).look();
     const node = cluster.node(1);
     cluster.apply(node, LOG.slice(0, 2));
     expect(brokenBy(() => cluster.invariants.onApplied(node, 2, LOG[2]!, number(7n, 2)))).toBe(7);
   });
 
-  it('data that differ at the end', () => {
+  it('fires on data that differs at the end', () => {
     const cluster = new HandCluster().agree(N1, LOG).look();
     for (const node of cluster.nodes) cluster.apply(node, LOG);
     const odd = new KvStateMachine();
@@ -87,7 +85,7 @@ describe(`8: ${INVARIANTS[8]}`, () => {
   ];
 
   it.each(early.map((body) => [body.kind, body] as const))(
-    '%s before the flush, and not after it',
+    'fires on %s before the flush, but not after it',
     (_kind, body) => {
       const cluster = new HandCluster();
       cluster.node(1).accept(N1, LOG);
@@ -98,7 +96,7 @@ describe(`8: ${INVARIANTS[8]}`, () => {
     },
   );
 
-  it('a Promise that shows an entry which is not on the disk', () => {
+  it('fires on a Promise that contains an entry which is not on disk', () => {
     const cluster = new HandCluster();
     const node = cluster.node(1).accept(N1, LOG).flush();
     const entry = node.shadow.visible.entries[2]!;
@@ -107,12 +105,12 @@ describe(`8: ${INVARIANTS[8]}`, () => {
     expect(send(cluster, 1, { ...body, suffix: spoilt })).toBe(8);
   });
 
-  it('a position that was never submitted', () => {
+  it('fires on a position that was never submitted', () => {
     const node = new HandCluster().node(1).promise(N1);
     expect(brokenBy(() => node.shadow.toldDurable(2))).toBe(8);
   });
 
-  it('a disk that lacks what was told durable, or cannot be opened', () => {
+  it('fires on a disk that lacks data reported as durable, or cannot be opened', () => {
     let isLost = false;
     const cluster = new HandCluster({
       openCopy: ({ shadow }) => {
@@ -145,7 +143,7 @@ describe(`8: ${INVARIANTS[8]}`, () => {
 });
 
 describe(`9: ${INVARIANTS[9]}`, () => {
-  it('a stored reply that is missing', () => {
+  it('fires on a missing stored reply', () => {
     const cluster = new HandCluster().agree(N1, LOG).look();
     const node = cluster.node(1);
     cluster.apply(node, LOG.slice(0, 2));
@@ -153,7 +151,7 @@ describe(`9: ${INVARIANTS[9]}`, () => {
     expect(brokenBy(() => cluster.apply(node, LOG.slice(2, 3)))).toBe(9);
   });
 
-  it('equal data and other tables', () => {
+  it('fires on equal data with different request tables', () => {
     const cluster = new HandCluster().agree(N1, LOG).look();
     for (const node of cluster.nodes) cluster.apply(node, LOG);
     const odd = new KvStateMachine();
@@ -165,7 +163,7 @@ describe(`9: ${INVARIANTS[9]}`, () => {
 });
 
 describe(`10: ${INVARIANTS[10]}`, () => {
-  it('a history without an order; one that was too hard to judge breaks nothing', () => {
+  it('fires on a non-linearizable history, but not on one that was too hard to check', () => {
     const invalid = { kind: 'invalid', key: 'k', window: [] } as const;
     const undecided = { kind: 'undecided', reason: 'out of steps' } as const;
     const judge = (verdict: typeof invalid | typeof undecided) => {
@@ -175,7 +173,7 @@ describe(`10: ${INVARIANTS[10]}`, () => {
     expect([judge(invalid), judge(undecided)]).toEqual([10, undefined]);
   });
 
-  it('a read behind what was decided before it was asked', () => {
+  it('fires on a read that misses entries decided before it began', () => {
     const { invariants, nodes } = new HandCluster();
     expect(brokenBy(() => invariants.onReadAnswered(nodes[0]!, 3, 3))).toBeUndefined();
     expect(brokenBy(() => invariants.onReadAnswered(nodes[0]!, 3, 2))).toBe(10);
@@ -183,7 +181,7 @@ describe(`10: ${INVARIANTS[10]}`, () => {
 });
 
 describe(`11: ${INVARIANTS[11]}`, () => {
-  it('an answer to what was not applied, or another answer', () => {
+  it('fires on a response to an unapplied request, or on a wrong response', () => {
     const cluster = new HandCluster().agree(N1, LOG).look();
     const node = cluster.node(1);
     cluster.apply(node, LOG.slice(0, 3));
@@ -199,7 +197,7 @@ describe(`11: ${INVARIANTS[11]}`, () => {
     expect(acknowledge(2, 2n, 3)).toBe(11);
   });
 
-  it('a session that was evicted and registered again has two registrations, and no third', () => {
+  it('allows two registrations for a session that was evicted and registered again, but no third', () => {
     const others = [1, 2, 3, 4].map((nonce) => {
       return { kind: 'register', nonce: new Uint8Array(16).fill(nonce) } as const;
     });
@@ -216,7 +214,7 @@ describe(`11: ${INVARIANTS[11]}`, () => {
     expect(registered(2)).toBe(11);
   });
 
-  it('a write that only one disk holds at the end', () => {
+  it('fires on a write that only one disk holds at the end', () => {
     const cluster = new HandCluster({ openCopy: undefined }).agree(N1, LOG).look();
     cluster.apply(cluster.node(1), LOG);
     cluster.invariants.onAcknowledged(cluster.node(1), increment(2), number(2n, 3));
@@ -226,7 +224,7 @@ describe(`11: ${INVARIANTS[11]}`, () => {
     expect(brokenBy(() => cluster.invariants.atEnd())).toBe(11);
   });
 
-  it('a restart that finds half a batch, or what was never written', () => {
+  it('fires on a restart that finds half a batch, or data that was never written', () => {
     const node = new HandCluster().node(1).accept(N1, LOG.slice(0, 2)).flush();
     const { state } = node;
     node.accept(N1, LOG.slice(2));
@@ -240,7 +238,7 @@ describe(`11: ${INVARIANTS[11]}`, () => {
 });
 
 describe(`12: ${INVARIANTS[12]}`, () => {
-  it('too many proposals, too many sessions, too much undecided', () => {
+  it('fires on too many proposals, sessions or undecided bytes', () => {
     const pending = new HandCluster();
     pending.node(1).promise(N1).replica.pendingCount = 1e6;
     expect(brokenBy(() => pending.look())).toBe(12);
@@ -259,7 +257,7 @@ describe(`12: ${INVARIANTS[12]}`, () => {
     expect(brokenBy(() => bytes.look())).toBe(12);
   });
 
-  it('a message that is too large, unless one entry makes it so', () => {
+  it('fires on an oversized message, unless a single entry causes it', () => {
     const cluster = new HandCluster();
     cluster.node(1).promise(N1).flush();
     const large = new Uint8Array(MAX_CHUNK_BYTES + 1);
@@ -270,7 +268,7 @@ describe(`12: ${INVARIANTS[12]}`, () => {
     expect(send(cluster, 1, forward)).toBe(12);
   });
 
-  it('a chunk of a transfer only beyond its own limit (X11)', () => {
+  it('fires on a transfer chunk only above the limit for chunks (X11)', () => {
     const half = new Uint8Array(MAX_TRANSFER_BYTES / 2);
     const body = { kind: 'decidedEntries', firstIdx: 0, decidedIdx: 3, decidedRound: N1 } as const;
     const check = (...entries: Uint8Array[]) =>
@@ -286,14 +284,14 @@ describe(`13: ${INVARIANTS[13]}`, () => {
     return brokenBy(() => invariants.onExit(nodes[0]!, error, isExpected));
   };
 
-  it('an exit without a fault', () => {
+  it('fires on an exit without a fault', () => {
     expect(exit(new OmnikvError('OMNIKV_IO', 'EIO'), false)).toBe(13);
     expect(exit(new OmnikvError('OMNIKV_IO', 'EIO'), true)).toBeUndefined();
     const eio = Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
     expect(exit(new OmnikvError('OMNIKV_IO', 'EIO', { cause: eio }), true)).toBeUndefined();
   });
 
-  it('a bug is never expected, however it is wrapped', () => {
+  it('fires on a bug, however its error is wrapped', () => {
     const failed = new AssertionError('a decided entry is never cut');
     expect(exit(failed, true)).toBe(13);
     expect(exit(new OmnikvError('OMNIKV_IO', 'stopped', { cause: failed }), true)).toBe(13);
@@ -303,8 +301,8 @@ describe(`13: ${INVARIANTS[13]}`, () => {
   });
 });
 
-describe('a violation that somebody swallowed', () => {
-  it('is thrown again by the next look', () => {
+describe('a violation whose exception was swallowed', () => {
+  it('is thrown again by the next check', () => {
     const cluster = new HandCluster();
     expect(send(cluster, 1, { kind: 'notAccepted', promise: N1 })).toBe(8);
     expect(brokenBy(() => cluster.look())).toBe(8);

@@ -1,6 +1,4 @@
-/**
- * The invariants of snapshots (15, 16), and of a log whose beginning one has replaced.
- */
+/** The invariants of snapshots (15, 16), and of a log whose prefix a snapshot has replaced. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -32,7 +30,7 @@ function machineOf(commands: readonly Command[]): KvStateMachine {
   return machine;
 }
 
-/** The file that a node makes of its state at S. */
+/** The snapshot file that a node writes for its state at S. */
 function fileOf(commands: readonly Command[], snapshotIdx = S, moreBytes = 0): Uint8Array {
   const frozen = machineOf(commands).freeze();
   const encoder = new SnapshotEncoder(snapshotIdx);
@@ -49,7 +47,7 @@ describe(`15: ${INVARIANTS[15]}`, () => {
   const check = (file: Uint8Array, snapshotIdx = S): number | undefined =>
     brokenBy(() => new SnapshotFold(ENTRIES).checkFile(1, snapshotIdx, file));
 
-  it('a file of another state, a part of one, or one of what nobody has decided', () => {
+  it('fires on a file with a different state, a partial one, or undecided entries', () => {
     const file = fileOf(LOG.slice(0, S));
     expect(check(file)).toBeUndefined();
     expect(check(fileOf(LOG))).toBe(15);
@@ -58,14 +56,14 @@ describe(`15: ${INVARIANTS[15]}`, () => {
     expect(check(fileOf(LOG, 9), 9)).toBe(15);
   });
 
-  it('the right state in other bytes', () => {
+  it('fires on the right state in different bytes', () => {
     const fold = new SnapshotFold(ENTRIES);
     const [file, other] = [0, 1].map((moreBytes) => fileOf(LOG.slice(0, S), S, moreBytes));
     fold.checkFile(1, S, file!);
     expect(brokenBy(() => fold.checkFile(2, S, other!))).toBe(15);
   });
 
-  it('a state that was loaded and is another one, or an older one than before', () => {
+  it('fires on a loaded state that is wrong, or older than the previous one', () => {
     const cluster = new HandCluster().agree(N1, LOG).look();
     const node = cluster.node(1);
     const load = (commands: readonly Command[], snapshotIdx: number): number | undefined => {
@@ -81,7 +79,7 @@ describe(`15: ${INVARIANTS[15]}`, () => {
 });
 
 describe(`16: ${INVARIANTS[16]}`, () => {
-  it('a disk that cannot be opened after a removal', () => {
+  it('fires on a disk that cannot be opened after a removal', () => {
     let isLost = false;
     const cluster = new HandCluster({
       openCopy: ({ shadow }) => {
@@ -95,10 +93,10 @@ describe(`16: ${INVARIANTS[16]}`, () => {
   });
 });
 
-describe('a log whose beginning a snapshot has replaced', () => {
+describe('a log whose prefix a snapshot has replaced', () => {
   const installed = { kind: 'setSnapshot', snapshotIdx: S, compactedIdx: S } as const;
 
-  it('holds what is decided below it, and what was accepted behind it (X4)', () => {
+  it('holds the decided entries below the snapshot, and the accepted ones after it (X4)', () => {
     const shadow = new NodeShadow(1, ENTRIES);
     const other = Uint8Array.of(1);
     const own = [other, other, other, other, other];
@@ -114,7 +112,7 @@ describe('a log whose beginning a snapshot has replaced', () => {
     expect(shadow.lossIn({ ...state, snapshotIdx: 0 }, [other, other])?.invariant).toBe(11);
   });
 
-  it('goes on from the newest snapshot only, and from what is decided', () => {
+  it('may continue only from the newest snapshot, and only from decided entries', () => {
     const write = (shadow: NodeShadow, snapshotIdx: number, position: number) =>
       brokenBy(() => shadow.submitted([{ ...installed, snapshotIdx }], position));
     expect(write(new NodeShadow(1, ENTRIES), 5, 1)).toBe(2);

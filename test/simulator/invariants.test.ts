@@ -1,5 +1,6 @@
 /**
- * The invariants of the log (1 to 6): none fires on a good run, each on a violation made by hand.
+ * The invariants of the log (1 to 6). None fires on a correct run, and each fires on a hand-made
+ * violation.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -24,7 +25,7 @@ const N1 = ballot(1, 1);
 const N2 = ballot(2, 2);
 const LOG = [CONFIGURE, REGISTER, increment(1), increment(2)];
 
-describe('nothing fires on a good run', () => {
+describe('nothing fires on a correct run', () => {
   it('through decisions, applications, acknowledgements, crashes and the end', () => {
     const cluster = new HandCluster().agree(N1, LOG).look();
     for (const node of cluster.nodes) cluster.apply(node, LOG);
@@ -41,7 +42,7 @@ describe('nothing fires on a good run', () => {
     expect(cluster.invariants.decided).toHaveLength(4);
   });
 
-  it('a process may leave batches that nobody was told of, whole and in order', () => {
+  it('a crash may leave unacknowledged batches, if they are whole and in order', () => {
     const { nodes } = new HandCluster().agree(N1, LOG);
     for (const [node, keep] of [
       [nodes[0]!, 0],
@@ -62,7 +63,7 @@ describe('nothing fires on a good run', () => {
 });
 
 describe(`1: ${INVARIANTS[1]}`, () => {
-  it('a node that decides another value', () => {
+  it('fires on a node that decides a different value', () => {
     const cluster = new HandCluster();
     cluster.node(1).accept(N1, LOG).flush();
     cluster.node(2).accept(N1, LOG).flush();
@@ -74,7 +75,7 @@ describe(`1: ${INVARIANTS[1]}`, () => {
     expect(brokenBy(() => cluster.invariants.afterEvent(cluster.node(3).decide(2)))).toBe(1);
   });
 
-  it('a decided transfer with another value, a later leader with another value', () => {
+  it('fires on a decided transfer or a later leader with a different value', () => {
     const cluster = new HandCluster().agree(N1, LOG).look();
     const entries = [cluster.invariants.decided[1]!];
     const slice = { firstIdx: 0, entries, decidedIdx: 1 };
@@ -85,7 +86,7 @@ describe(`1: ${INVARIANTS[1]}`, () => {
     expect(send(later, 2, { kind: 'acceptSync', ...slice, ballot: N2 })).toBe(1);
   });
 
-  it('a deposed leader may still speak of what was never chosen', () => {
+  it('allows a deposed leader to send entries that were never chosen', () => {
     const cluster = new HandCluster();
     cluster.node(1).promise(N1).flush();
     cluster.node(2).accept(N2, LOG).flush();
@@ -98,14 +99,14 @@ describe(`1: ${INVARIANTS[1]}`, () => {
 });
 
 describe(`2: ${INVARIANTS[2]}`, () => {
-  it('a decided length that falls, or that is beyond the log', () => {
+  it('fires on a decided length that decreases, or exceeds the log', () => {
     const cluster = new HandCluster().agree(N1, LOG).look();
     expect(brokenBy(() => cluster.invariants.afterEvent(cluster.node(1).decide(3)))).toBe(2);
     const other = new HandCluster();
     expect(brokenBy(() => other.invariants.afterEvent(other.node(1).decide(1)))).toBe(2);
   });
 
-  it('a cut of what is decided', () => {
+  it('fires on a truncation of decided entries', () => {
     const cluster = new HandCluster().agree(N1, LOG).look();
     cluster.node(1).write({ kind: 'appendOnPrefix', fromIdx: 2, entries: [] });
     expect(brokenBy(() => cluster.invariants.afterEvent(cluster.node(1)))).toBe(2);
@@ -116,7 +117,7 @@ describe(`2: ${INVARIANTS[2]}`, () => {
     expect(stored.shadow.violation?.invariant).toBe(2);
   });
 
-  it('a decided entry that a restart loses or changes', () => {
+  it('fires on a decided entry that a restart loses or changes', () => {
     const node = new HandCluster().node(1).accept(N1, LOG);
     node.write({ kind: 'setDecidedIdx', idx: 3 }).flush();
     const { entries } = node.shadow.visible;
@@ -126,7 +127,7 @@ describe(`2: ${INVARIANTS[2]}`, () => {
     expect(brokenBy(() => node.restart(node.state, changed))).toBe(2);
   });
 
-  it('a read of the storage that shows something else', () => {
+  it('fires on a storage read that returns something else', () => {
     const disk = new ManualDisk();
     const { shadow } = new HandCluster().node(1);
     const storage = new ObservedStorage(disk, shadow);
@@ -139,7 +140,7 @@ describe(`2: ${INVARIANTS[2]}`, () => {
 });
 
 describe(`3: ${INVARIANTS[3]}`, () => {
-  it('within a life', () => {
+  it('fires within one run of a process', () => {
     const node = new HandCluster().node(1).promise(N2);
     expect(brokenBy(() => node.promise(N1))).toBe(3);
     const round = new HandCluster().node(1).accept(N2, LOG);
@@ -148,7 +149,7 @@ describe(`3: ${INVARIANTS[3]}`, () => {
     expect(brokenBy(() => unpromised.write({ kind: 'setAcceptedRound', ballot: N1 }))).toBe(3);
   });
 
-  it('across a restart', () => {
+  it('fires across a restart', () => {
     const node = new HandCluster().node(1).accept(N1, LOG).promise(N2).flush();
     const { entries } = node.shadow.visible;
     expect(brokenBy(() => node.restart({ ...node.state, promise: N1 }, entries))).toBe(3);
@@ -160,7 +161,7 @@ describe(`3: ${INVARIANTS[3]}`, () => {
 describe(`4: ${INVARIANTS[4]}`, () => {
   const prepare = { kind: 'prepare', acceptedRound: N1, decidedIdx: 0, acceptedIdx: 0 } as const;
 
-  it('a server that leads the ballot of another', () => {
+  it("fires on a server that leads another server's ballot", () => {
     const cluster = new HandCluster();
     cluster.node(2).promise(N1).flush();
     expect(send(cluster, 2, { ...prepare, ballot: N1 })).toBe(4);
@@ -169,7 +170,7 @@ describe(`4: ${INVARIANTS[4]}`, () => {
     expect(brokenBy(() => quiet.look())).toBeUndefined();
   });
 
-  it('a ballot that a second life leads again', () => {
+  it('fires on a ballot that is led again after a restart', () => {
     const cluster = new HandCluster();
     const node = cluster.node(1).promise(N1).flush();
     expect(send(cluster, 1, { ...prepare, ballot: N1 })).toBeUndefined();
@@ -177,7 +178,7 @@ describe(`4: ${INVARIANTS[4]}`, () => {
     expect(send(cluster, 1, { ...prepare, ballot: N1 })).toBe(4);
   });
 
-  it('a ballot whose promise was lost with the process may be used again', () => {
+  it('allows reusing a ballot whose promise was lost with the process', () => {
     const cluster = new HandCluster();
     const node = cluster.node(1);
     const { state } = node;
@@ -189,7 +190,7 @@ describe(`4: ${INVARIANTS[4]}`, () => {
     expect(send(cluster, 1, { ...prepare, ballot: N1 })).toBeUndefined();
   });
 
-  it('a restarted leader may say what it has promised, not that it leads', () => {
+  it('allows a restarted leader to report its promise, but not to claim that it leads', () => {
     const cluster = new HandCluster();
     const node = cluster.node(1).promise(N1).flush();
     const reply = {
@@ -206,7 +207,7 @@ describe(`4: ${INVARIANTS[4]}`, () => {
 });
 
 describe(`5: ${INVARIANTS[5]}`, () => {
-  it('too few disks, a disk that was not told durable, a round that is too low', () => {
+  it('fires on too few disks, a write not yet reported as durable, or a round that is too low', () => {
     for (const spoil of [
       (cluster: HandCluster) => cluster.node(1).accept(N2, LOG).flush(),
       (cluster: HandCluster) => {
@@ -224,7 +225,7 @@ describe(`5: ${INVARIANTS[5]}`, () => {
     }
   });
 
-  it('a message that says more is decided than anybody knows', () => {
+  it('fires on a message that claims more decided entries than any node knows', () => {
     const cluster = new HandCluster().agree(N1, LOG).look();
     expect(send(cluster, 1, { kind: 'decide', ballot: N1, decidedIdx: 4 })).toBeUndefined();
     expect(send(cluster, 1, { kind: 'decide', ballot: N1, decidedIdx: 5 })).toBe(5);
@@ -232,7 +233,7 @@ describe(`5: ${INVARIANTS[5]}`, () => {
 });
 
 describe(`6: ${INVARIANTS[6]}`, () => {
-  it('two undecided suffixes of one round', () => {
+  it('fires on two different undecided suffixes of one round', () => {
     const cluster = new HandCluster();
     cluster.node(1).accept(N1, [CONFIGURE, increment(1)]);
     cluster.node(2).accept(N1, [CONFIGURE, increment(1)]);
@@ -242,7 +243,7 @@ describe(`6: ${INVARIANTS[6]}`, () => {
     expect(brokenBy(() => cluster.look())).toBe(6);
   });
 
-  it('decided entries of a later round may replace what was accepted', () => {
+  it('allows decided entries of a later round to replace accepted ones', () => {
     const flexibleQuorum = { readQuorumSize: 3, writeQuorumSize: 1 };
     const membership = { configurationId: 1, members: [1, 2, 3], ...flexibleQuorum };
     const cluster = new HandCluster({ membership });
@@ -265,14 +266,14 @@ describe(`6: ${INVARIANTS[6]}`, () => {
       .write(...install)
       .decide(2);
     expect(brokenBy(() => cluster.look())).toBeUndefined();
-    // It has started again and shown nothing yet, while another one writes.
+    // This node has restarted and reported nothing yet, while another one writes.
     cluster.node(1).life += 1;
     cluster.node(2).accept(N1, [increment(1)], 1);
     const { invariants, nodes } = cluster;
     expect(brokenBy(() => invariants.afterEvent(nodes[1]!))).toBeUndefined();
   });
 
-  it('a round that is accepted onto an older suffix', () => {
+  it('fires on a round that is accepted on top of an older suffix', () => {
     const cluster = new HandCluster();
     cluster.node(1).accept(N1, [CONFIGURE, increment(1)]);
     cluster.node(2).accept(N2, [CONFIGURE, increment(9)]);

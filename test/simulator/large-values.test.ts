@@ -12,7 +12,7 @@ import { sweep } from '../support/sweep.js';
 import { calmPlan, decidedOf, leaderOf } from './calm-cluster.js';
 
 const CALLERS = 16;
-/** Puts values of a megabyte, one after the other, and is patient. */
+/** Puts values of a megabyte one after the other, with a long timeout. */
 const WRITER: ClientPlan = {
   weights: { put: 1 },
   keyCount: 5,
@@ -28,7 +28,7 @@ const WRITER: ClientPlan = {
   isConfined: false,
 };
 
-/** A cluster of three under the full load of its callers, for a second already. */
+/** A cluster of three that has been under full load for a second. */
 function loadedWorld(name: string, megabytesPerSecond: number): World {
   const prng = new Prng(`large values/${name}`);
   const plan = calmPlan(prng.split('plan'), 3);
@@ -53,7 +53,7 @@ function loadedWorld(name: string, megabytesPerSecond: number): World {
 
 const runFor = (world: World, ms: number): boolean => world.run(world.queue.nowUs + ms * 1_000);
 
-/** How often a ballot was begun: each is an attempt to lead. */
+/** The number of ballots started, each of which is an attempt to lead. */
 const ballotsOf = (world: World): number =>
   Math.max(...world.pids.map((pid) => world.node(pid).consensus.getPromise().n));
 
@@ -93,14 +93,14 @@ const disturbances: readonly Disturbance[] = [
 
 const chosen = disturbances.slice(0, sweep({ part: 1, whole: Infinity }));
 
-test.each(chosen)('the leader keeps the lead over narrow links when $name', (row) => {
+test.each(chosen)('the leader stays over narrow links when $name', (row) => {
   const world = loadedWorld(row.name, 8);
   const [ballots, decided] = [ballotsOf(world), decidedOf(world)];
   row.disturb(world, leaderOf(world)!);
   runFor(world, 2_000);
   expect(world.violation).toBeUndefined();
   expect(ballotsOf(world) - ballots).toBe(row.ballots);
-  // The links carry eight in a second.
+  // The links carry eight values per second.
   expect(decidedOf(world) - decided).toBeGreaterThanOrEqual(10);
   expect(world.history.outcomes().failed).toBe(0);
 });

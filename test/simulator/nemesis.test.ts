@@ -1,4 +1,4 @@
-/** What breaks things must also put them right. */
+/** The nemesis must repair what it breaks. */
 
 import { expect, it } from 'vitest';
 import { EventQueue } from '../../src/core/simulator/base/event-queue.js';
@@ -7,7 +7,7 @@ import { drawPlan } from '../../src/core/simulator/base/plan.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import type { World } from '../../src/core/simulator/world.js';
 
-it('starts a node that ends after the storm, of what its disk had failed at before', () => {
+it('restarts a node that exits after the fault phase because of an earlier disk fault', () => {
   const queue = new EventQueue();
   const started: number[] = [];
   const victim = {

@@ -1,6 +1,6 @@
 /**
- * The simulated network keeps the promises of a socket: order, whole frames, up and down told as
- * `PeerLinks` tells them; and every fault of its plan happens.
+ * The simulated network behaves like a socket: it keeps order and whole frames, and reports up and
+ * down as `PeerLinks` does. Every fault in its plan occurs.
  */
 
 import { describe, expect, test } from 'vitest';
@@ -123,7 +123,7 @@ function upTo(count: number): number[] {
 }
 
 describe('delivery', () => {
-  test('in order and whole, whatever the chunks', () => {
+  test('keeps frames whole and in order, however they are chunked', () => {
     const splits = [0, 1, 2, 3, 4, 5, 6, 7].map((i) => {
       const world = new World(`order/${i}`, [1, 2]).startAll();
       for (let n = 0; n < 1_000; n++) {
@@ -137,7 +137,7 @@ describe('delivery', () => {
     expect(Math.max(...splits)).toBeGreaterThan(50);
   });
 
-  test('lost, doubled and overtaken frames leave the stream readable', () => {
+  test('leaves the stream readable when frames are lost, duplicated or reordered', () => {
     const world = new World('faults', [1, 2], {
       lossProbability: 0.1,
       duplicateProbability: 0.1,
@@ -156,7 +156,7 @@ describe('delivery', () => {
     expect(world.counts.get('reordered')).toBeGreaterThan(100);
   });
 
-  test('mended: no loss, no copy, no disorder, no break', () => {
+  test('has no loss, duplication, reordering or breaks once it is repaired', () => {
     const world = new World('mended', [1, 2], {
       lossProbability: 0.3,
       duplicateProbability: 0.3,
@@ -169,7 +169,7 @@ describe('delivery', () => {
     expect(world.numbersAt(2)).toEqual(upTo(500));
   });
 
-  test('a clogged direction waits, also for what is under way; the other flows', () => {
+  test('stalls in a clogged direction, including frames in flight, while the other direction flows', () => {
     const world = new World('clog', [1, 2]).startAll();
     const startUs = world.queue.nowUs;
     world.send(1, 2);
@@ -183,7 +183,7 @@ describe('delivery', () => {
     expect(world.arrivals.find(({ to }) => to === 1)?.timeUs).toBeLessThan(startUs + 20_000);
   });
 
-  test('R3: what a peer does not read is bounded: its connection ends, and comes again', () => {
+  test('R3: bounds what a peer has not read: its connection closes, and is reopened', () => {
     const world = new World('overflow', [1, 2]).startAll();
     world.network.clog(1, 2, world.queue.nowUs + 2 * SECOND_US);
     const frame = new Uint8Array(1024 * 1024);
@@ -212,8 +212,8 @@ describe('delivery', () => {
   });
 });
 
-describe('links, as PeerLinks tells them', () => {
-  test('nodes that start find each other, whoever is first', () => {
+describe('links, as PeerLinks reports them', () => {
+  test('starting nodes find each other, whichever starts first', () => {
     const world = new World('start', [1, 2, 3]);
     world.network.nodeUp(2);
     world.runFor(3 * SECOND_US);
@@ -227,7 +227,7 @@ describe('links, as PeerLinks tells them', () => {
     expect(world.network.isConnected(1, 3) && world.network.isConnected(3, 1)).toBe(true);
   });
 
-  test('a node that dies is gone for its peers; its next life is up again', () => {
+  test('a dead node is down for its peers, and up again after its restart', () => {
     const world = new World('death', [1, 2, 3]).startAll();
     world.network.nodeDown(3);
     expect(world.links).toEqual([]);
@@ -240,7 +240,7 @@ describe('links, as PeerLinks tells them', () => {
     expect(world.takeLinks()).toEqual(['1: up 3', '2: up 3', '3: up 1', '3: up 2']);
   });
 
-  test('of a dead node a prefix of what it had sent arrives, and nothing in its next life', () => {
+  test('a prefix of what a dead node sent arrives, and none of it after its restart', () => {
     const counts = new Set<number>();
     for (let i = 0; i < 50; i++) {
       const world = new World(`prefix/${i}`, [1, 2], { minLatencyUs: 1_000 }).startAll();
@@ -260,7 +260,7 @@ describe('links, as PeerLinks tells them', () => {
     expect([...counts].sort()).toEqual([0, 1, 2, 3, 4, 5]);
   });
 
-  test('a break tells both ends, loses what is in flight, and heals by itself', () => {
+  test('a break notifies both ends, loses what is in flight, and heals by itself', () => {
     const world = new World('break', [1, 2], { breakProbability: 1 }).startAll();
     world.send(1, 2);
     world.network.mend();
@@ -290,7 +290,7 @@ describe('links, as PeerLinks tells them', () => {
     expect(world.takeLinks()).toEqual(['1: up 2', '2: up 1']);
   });
 
-  test('a silent cut swallows frames and tells nobody', () => {
+  test('a silent cut drops frames and notifies neither end', () => {
     const world = new World('silent', [1, 2], { isCutSilent: true }).startAll();
     world.network.cut(1, 2);
     world.send(1, 2);
@@ -304,7 +304,7 @@ describe('links, as PeerLinks tells them', () => {
     expect(world.numbersAt(2)).toEqual([next]);
   });
 
-  test('behind a silent cut a node that starts is heard once the cut heals', () => {
+  test('a node that starts during a silent cut is heard once the cut heals', () => {
     const world = new World('silent start', [1, 2], { isCutSilent: true });
     world.network.cut(1, 2);
     world.network.cut(2, 1);
@@ -316,7 +316,7 @@ describe('links, as PeerLinks tells them', () => {
     expect(world.network.isConnected(1, 2) && world.network.isConnected(2, 1)).toBe(true);
   });
 
-  test('up and down alternate at every node, under all faults, and all ends connected', () => {
+  test('up and down alternate at every node under all faults, and all links end up connected', () => {
     for (let i = 0; i < 20; i++) {
       const isCutSilent = i % 2 === 0;
       const world = new World(`mix/${i}`, [1, 2, 3], { breakProbability: 0.05, isCutSilent });

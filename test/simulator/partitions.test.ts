@@ -1,5 +1,6 @@
 /**
- * Each pattern leaves connected what its name says, for all sizes; what can make progress is found.
+ * Each partition pattern leaves the links that its name implies, at all sizes, and the nodes that
+ * can make progress are identified.
  */
 
 import { describe, expect, test } from 'vitest';
@@ -26,7 +27,7 @@ import {
 
 const SIZES = [3, 4, 5, 6, 7].map((count) => Array.from({ length: count }, (_, i) => 10 * (i + 1)));
 
-/** Links that are left both ways, each pair once. */
+/** The links that still work in both directions, with each pair listed once. */
 function pairsLeft(pids: readonly number[], cuts: readonly CutLink[]): [number, number][] {
   const cut = new Set(cuts.map(([from, to]) => `${from} ${to}`));
   return pids.flatMap((a, i) =>
@@ -48,7 +49,7 @@ function forAll(check: (pids: readonly number[], prng: Prng) => void): void {
 }
 
 describe('patterns', () => {
-  test('all cut existing directions once, and depend on the randomness alone', () => {
+  test('all cut only existing directions, each once, and depend only on the random source', () => {
     forAll((pids, { seed }) => {
       for (const partition of Object.values(PARTITIONS)) {
         const cuts = partition(pids, new Prng(seed), {});
@@ -62,7 +63,7 @@ describe('patterns', () => {
     });
   });
 
-  test('hub and quorum-loss: a star, and the leader is not its center', () => {
+  test('hub and quorum-loss: a star whose center is not the leader', () => {
     forAll((pids, prng) => {
       const leader = prng.pick(pids);
       const pairs = pairsLeft(pids, quorumLoss(pids, prng, { leader }));
@@ -74,7 +75,7 @@ describe('patterns', () => {
     });
   });
 
-  test('chain: neighbours only, the leader at an end', () => {
+  test('chain: only neighbours are connected, and the leader is at one end', () => {
     forAll((pids, prng) => {
       const leader = prng.pick(pids);
       const pairs = pairsLeft(pids, chain(pids, prng, { leader }));
@@ -84,7 +85,7 @@ describe('patterns', () => {
     });
   });
 
-  test('constrained: the leader alone, a star around the hub', () => {
+  test('constrained: the leader is isolated, and the rest form a star around the hub', () => {
     forAll((pids, prng) => {
       const [leader, center] = prng.shuffle(pids) as [number, number];
       const pairs = pairsLeft(pids, constrained(pids, prng, { leader, hub: center }));
@@ -94,7 +95,7 @@ describe('patterns', () => {
     });
   });
 
-  test('sides: two groups, whole inside and nothing between', () => {
+  test('sides: two fully connected groups with no link between them', () => {
     forAll((pids, prng) => {
       expect(pairsLeft(pids, none())).toHaveLength((pids.length * (pids.length - 1)) / 2);
       const one = prng.pick(pids);
@@ -121,11 +122,11 @@ describe('patterns', () => {
   });
 });
 
-describe('what can make progress', () => {
+describe('finding the nodes that can make progress', () => {
   const pids = [1, 2, 3, 4, 5];
   const prng = new Prng('progress');
 
-  test('nodes that reach a quorum', () => {
+  test('finds the nodes that reach a quorum', () => {
     expect(quorumConnectedNodes(pids, none())).toEqual(pids);
     expect(quorumConnectedNodes(pids, hub(pids, prng, { hub: 3 }))).toEqual([3]);
     expect(quorumConnectedNodes(pids, constrained(pids, prng, { leader: 1, hub: 4 }))).toEqual([4]);
@@ -133,7 +134,7 @@ describe('what can make progress', () => {
     expect(quorumConnectedNodes(pids, allBut(pids, [2, 5]), 2)).toEqual([2, 5]);
   });
 
-  test('a core: all reach each other, a quorum of them, as large as possible', () => {
+  test('finds the largest fully connected set that forms a quorum', () => {
     expect(quorumConnectedCore(pids, none())).toEqual(pids);
     expect(quorumConnectedCore(pids, hub(pids, prng))).toBeUndefined();
     expect(quorumConnectedCore(pids, allBut(pids, [1, 3, 4]))).toEqual([1, 3, 4]);

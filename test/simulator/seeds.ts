@@ -11,12 +11,15 @@ import { FIRST_REDIS_SEED } from '../../src/core/simulator/base/plan.js';
 import { MARKS, simulate } from '../../src/core/simulator/index.js';
 
 const SEEDS_PER_TEST = 25;
-/** So many meet every mark. */
+/** This many seeds hit every coverage mark. */
 const ENOUGH_SEEDS = 50;
-/** Shorter than the command's: more seeds in the same time find more. */
+/** Shorter than in the command, because more seeds in the same time find more bugs. */
 const SAFETY_MS = 3_000;
 
-/** Met once in some hundred seeds: snapshots.test.ts, here and in test/replica, bring them about. */
+/**
+ * These marks are hit once in several hundred seeds. snapshots.test.ts, here and in test/replica,
+ * triggers them directly.
+ */
 const RARE: ReadonlySet<string> = new Set([
   'snapshot installed below the end of the log',
   'snapshot ended by a full disk',
@@ -32,11 +35,12 @@ export function describeSeeds(first: number, count: number): void {
     const met = new Set<string>();
     for (let from = first; from < first + count; from += SEEDS_PER_TEST) {
       const to = Math.min(from + SEEDS_PER_TEST, first + count);
-      it(`keep every promise under faults: ${from} to ${to - 1}`, { timeout: 600_000 }, () => {
+      it(`keep every invariant under faults: ${from} to ${to - 1}`, { timeout: 600_000 }, () => {
         for (let seed = from; seed < to; seed++) {
           const { verdict, marks } = simulate({ seed: BigInt(seed), safetyMs: SAFETY_MS });
           for (const mark of Object.keys(marks)) met.add(mark);
-          // Once in thousands of seeds. Here it would mean that the checker has become worse.
+          // This happens once in thousands of seeds, so here it would mean that the checker has
+          // regressed.
           expect(marks['history too hard to judge'], `seed ${seed}`).toBeUndefined();
           expect(verdict, `omnikv simulate --seed ${seed} --for 3s --trace`).toEqual({
             kind: 'passed',
@@ -47,7 +51,7 @@ export function describeSeeds(first: number, count: number): void {
 
     afterAll(() => {
       if (count < ENOUGH_SEEDS) return;
-      // What is never met proves nothing (a hole in the generators, or in the marks).
+      // A mark that is never hit shows a gap in the generators or in the marks.
       const ofRedis: ReadonlySet<string> = new Set(REDIS_MARKS);
       const wanted = MARKS.filter((mark) => ofRedis.has(mark) === first >= FIRST_REDIS_SEED);
       expect(wanted.filter((mark) => !met.has(mark) && !RARE.has(mark))).toEqual([]);

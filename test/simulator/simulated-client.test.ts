@@ -1,6 +1,6 @@
 /**
- * The clients of the simulator: what a caller concludes, and that their connections keep the promises
- * of a connector (`client/connector.ts`).
+ * The simulator's clients: which outcomes a caller reports, and whether their connections keep the
+ * contract of `client/connector.ts`.
  */
 
 import { describe, expect, test } from 'vitest';
@@ -51,7 +51,7 @@ function calmWorld(name: string, { breakProbability = 0, onTrace }: Setting = {}
 const runFor = (world: World, ms: number): boolean => world.run(world.queue.nowUs + ms * 1_000);
 
 describe('a caller', () => {
-  test('of connections that break learns the outcome of every change', () => {
+  test('learns the outcome of every write although connections break', () => {
     const world = calmWorld('breaks', { breakProbability: 0.2 });
     world.addClient(1, INCREMENTS).start();
     runFor(world, sweep({ part: 3_000, whole: 5_000 }));
@@ -67,7 +67,7 @@ describe('a caller', () => {
     expect(world.node(leaderOf(world)!).stateMachine.store.get('k0')?.value.value).toBe(sum);
   });
 
-  test('settles what ended unknown by its request id, once a majority is back (K7)', () => {
+  test('resolves an unknown outcome by its request id once a majority is back (K7)', () => {
     const world = calmWorld('repeats');
     world.addClient(1, { ...INCREMENTS, oneShotShare: 1, deadlineMs: 100 }).start();
     runFor(world, 100);
@@ -100,7 +100,7 @@ describe('a caller', () => {
     expect(world.violation?.title).toBe(INVARIANTS[14]);
   });
 
-  test('takes an answer to another question for a bug, also where the outcome is unknown', () => {
+  test('treats a response of the wrong kind as a bug, even if the outcome is unknown', () => {
     const wrongKind = new OmnikvError('OMNIKV_PROTOCOL', 'no answer to the request');
     for (const error of [wrongKind, new UnknownOutcomeError('?', { cause: wrongKind })]) {
       const world = callerOf((reject) => reject(error));
@@ -108,7 +108,7 @@ describe('a caller', () => {
     }
   });
 
-  test('takes any error but UnknownOutcomeError for "nothing was changed"', () => {
+  test('treats any error but UnknownOutcomeError as "nothing was changed"', () => {
     const failing = callerOf((reject) => reject(new OmnikvError('OMNIKV_DISK_FULL', 'full')));
     runFor(failing, 10);
     expect(failing.history.outcomes()).toMatchObject({ ok: 0, unknown: 0 });
@@ -171,13 +171,13 @@ describe('a connection to a node', () => {
   const withoutDrained = (told: readonly string[]): string[] =>
     told.filter((each) => each !== 'drained');
 
-  test('opens, answers in order, and ends once, behind what was answered', () => {
+  test('opens, responds in order, and closes once, after its responses', () => {
     const { world, told, ask } = connect('order');
     const leader = leaderOf(world)!;
     runFor(world, 50);
     for (let id = 1; id <= 20; id++) ask(id);
     const { queue, nodes } = world;
-    // All are answered, and the answers are on their way.
+    // The node has answered all requests, and the responses are in flight.
     world.run(queue.nowUs + 50_000, () => told.includes('1 value'));
     world.kill(leader);
     world.run(queue.nowUs + 50_000);
@@ -188,7 +188,7 @@ describe('a connection to a node', () => {
     expect(told.at(-1)).toBe('OMNIKV_UNREACHABLE');
   });
 
-  test('says when it takes requests again', () => {
+  test('signals when it accepts requests again', () => {
     const seen = new Set<boolean>();
     for (let seed = 0; seed < 10; seed++) {
       const { world, told, ask } = connect(`drained ${seed}`);
@@ -201,7 +201,7 @@ describe('a connection to a node', () => {
     expect(seen.size).toBe(2);
   });
 
-  test('tells nothing after it was closed', () => {
+  test('delivers no callback after it was closed', () => {
     const { world, connection, told, ask } = connect('closed');
     runFor(world, 50);
     ask(1);
@@ -211,7 +211,7 @@ describe('a connection to a node', () => {
     expect(told).toHaveLength(1);
   });
 
-  test('that breaks loses what is under way, and says so once', () => {
+  test('that breaks loses what is in flight, and reports that once', () => {
     const { world, told, ask } = connect('broken', { breakProbability: 1 });
     runFor(world, 50);
     for (let id = 1; id <= 3; id++) ask(id);
@@ -219,7 +219,7 @@ describe('a connection to a node', () => {
     expect(withoutDrained(told).slice(1)).toEqual(['OMNIKV_UNREACHABLE']);
   });
 
-  test('to a stopped node is made, and opens when the node goes on (N4)', () => {
+  test('that is paused connects, and opens when the node resumes (N4)', () => {
     const { world, told } = connect('stopped');
     const leader = leaderOf(world)!;
     world.stop(leader);

@@ -1,6 +1,6 @@
 /**
- * What seeds rarely bring about: a leader that was cut off comes back with entries of its own at and
- * above the snapshot that it then needs (X4).
+ * A case that seeds rarely produce: a cut-off leader returns with its own entries at and above the
+ * index of the snapshot that it then needs (X4).
  */
 
 import { expect, test } from 'vitest';
@@ -12,7 +12,7 @@ import { Prng } from '../../src/core/simulator/base/prng.js';
 import { World } from '../../src/core/simulator/world.js';
 import { calmPlan, leaderOf } from './calm-cluster.js';
 
-/** Callers enough that what the leader accepts alone reaches beyond the next snapshot. */
+/** Enough callers that the entries which only the leader accepts reach beyond the next snapshot. */
 const WRITER = {
   ...{ weights: { put: 1 }, keyCount: 5, largeShare: 0, largeSizeBytes: 0 },
   ...{ oneShotShare: 1, repeatShare: 0, thinkUs: 20_000, deadlineMs: 2_000, callerCount: 80 },

@@ -1,6 +1,4 @@
-/**
- * Bytes on the disk: layouts, checksums, round trips, and refusal of all that is not ours.
- */
+/** The bytes on disk: layouts, checksums, round trips, and the rejection of foreign data. */
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -67,13 +65,13 @@ describe('numbers', () => {
 });
 
 describe('IDENTITY', () => {
-  it('is 128 bytes and comes back', () => {
+  it('is 128 bytes and round-trips', () => {
     const bytes = encodeIdentity(IDENTITY);
     expect(bytes).toHaveLength(128);
     expect(decodeIdentity(bytes, 'IDENTITY')).toEqual(IDENTITY);
   });
 
-  it('any flipped byte is corrupt, never another identity', () => {
+  it('with any flipped byte is corrupt, and never decodes as another identity', () => {
     for (let i = 0; i < 128; i++) {
       const bytes = encodeIdentity(IDENTITY);
       bytes[i] = (bytes[i] ?? 0) ^ 0x10;
@@ -83,7 +81,7 @@ describe('IDENTITY', () => {
     }
   });
 
-  it('D4: an unknown version is refused by name', () => {
+  it('D4: an unknown version is rejected, and the error names it', () => {
     const bytes = encodeIdentity(IDENTITY);
     writeU16(bytes, 8, 2);
     writeU32(bytes, 124, crc32(bytes.subarray(0, 124)));
@@ -98,7 +96,7 @@ describe('IDENTITY', () => {
     ['a byte behind the pid', 36, 'OMNIKV_CORRUPT_DATA'],
     ['a byte behind the directory', 56, 'OMNIKV_CORRUPT_DATA'],
     ['a last reserved byte', 123, 'OMNIKV_CORRUPT_DATA'],
-  ])('D4: %s is refused though the checksum holds', (_, at, code) => {
+  ])('D4: %s is rejected although the checksum is valid', (_, at, code) => {
     const bytes = encodeIdentity(IDENTITY);
     bytes[at] = (bytes[at] ?? 0) ^ 1;
     writeU32(bytes, 124, crc32(bytes.subarray(0, 124)));
@@ -113,7 +111,7 @@ describe('IDENTITY', () => {
     );
   });
 
-  it('takes a cluster id with dashes, and no other text', () => {
+  it('accepts a cluster id with dashes, and no other string', () => {
     expect(normalizeClusterId('00112233-4455-6677-8899-AABBCCDDEEFF')).toBe(IDENTITY.clusterId);
     for (const wrong of ['cluster', `${IDENTITY.clusterId}0`, `0${IDENTITY.clusterId}`, '']) {
       expect(() => normalizeClusterId(wrong)).toThrow(
@@ -126,7 +124,7 @@ describe('IDENTITY', () => {
 describe('the segment header', () => {
   const header = { seq: 7, chain: 0xdeadbeef, firstLsn: 1234, firstIdx: 99 };
 
-  it('is 80 bytes and comes back', () => {
+  it('is 80 bytes and round-trips', () => {
     const bytes = encodeSegmentHeader(header, IDENTITY);
     expect(bytes).toHaveLength(80);
     expect(decodeSegmentHeader(bytes, IDENTITY, 'segment')).toEqual(header);
@@ -154,7 +152,7 @@ describe('the segment header', () => {
     }
   });
 
-  it('the file name says sequence and first index', () => {
+  it('the file name contains the sequence number and the first index', () => {
     expect(segmentFileName(1, 0)).toBe('0000000000000001-0000000000000000.seg');
     const name = segmentFileName(0x1f, 0xabc);
     expect(parseSegmentFileName(name)).toEqual({ file: name, seq: 0x1f, firstIdx: 0xabc });
@@ -182,11 +180,11 @@ describe('the record header', () => {
     return bytes;
   };
 
-  it('is 48 bytes and comes back', () => {
+  it('is 48 bytes and round-trips', () => {
     expect(readRecordHeader(encoded(), 0, seed)).toMatchObject(header);
   });
 
-  it('any flipped bit, and the seed of another directory, is no header (D8)', () => {
+  it('is invalid with any flipped bit, or with the seed of another directory (D8)', () => {
     for (let bit = 0; bit < RECORD_HEADER_BYTES * 8; bit++) {
       const bytes = encoded();
       bytes[bit >> 3] = (bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7));
@@ -195,7 +193,7 @@ describe('the record header', () => {
     expect(readRecordHeader(encoded(), 0, seed + 1)).toBeUndefined();
   });
 
-  it('D11: zeroes, and lengths beyond the limit, are no header', () => {
+  it('D11: is invalid if it is all zeroes, or has a length beyond the limit', () => {
     expect(readRecordHeader(new Uint8Array(48), 0, seed)).toBeUndefined();
     const bytes = new Uint8Array(RECORD_HEADER_BYTES);
     writeRecordHeader(bytes, 0, { ...header, sizeBytes: MAX_RECORD_BYTES + 1 }, seed);
@@ -226,7 +224,7 @@ describe('the body of a batch', () => {
     return bytes;
   };
 
-  it('comes back, entry for entry', () => {
+  it('round-trips, entry for entry', () => {
     fc.assert(
       fc.property(fc.array(operation, { minLength: 1, maxLength: 6 }), (operations) => {
         const bytes = encode(operations);
@@ -247,7 +245,7 @@ describe('the body of a batch', () => {
     );
   });
 
-  it('is total: any bytes give operations or a typed failure', () => {
+  it('decodes any bytes to operations or a typed failure', () => {
     fc.assert(
       fc.property(
         fc.array(operation, { maxLength: 3 }),
@@ -287,7 +285,7 @@ describe('entry codecs', () => {
     );
   });
 
-  it('JSON takes no object of the user for a tag', () => {
+  it("JSON never mistakes a user's object for a type tag", () => {
     const codec = jsonCodec<unknown>();
     for (const entry of [
       { $bigint: '5' },
@@ -301,7 +299,7 @@ describe('entry codecs', () => {
     }
   });
 
-  it('JSON refuses what it would change: OMNIKV_INVALID_ENTRY', () => {
+  it('JSON rejects a value that it would alter, with OMNIKV_INVALID_ENTRY', () => {
     const codec = jsonCodec<unknown>();
     const cycle: unknown[] = [];
     cycle.push(cycle);

@@ -1,6 +1,4 @@
-/**
- * Both storages of the house against the published contract.
- */
+/** Both built-in storages against the published contract. */
 
 import { it } from 'vitest';
 
@@ -59,7 +57,7 @@ storageContract<KeyValue>({
   ...entries,
 });
 
-it('the smallest entries that the limit of the undecided log allows fit one record (L1)', async () => {
+it('the undecided limit, filled with the smallest entries, fits in one record (L1)', async () => {
   const log = await new StorageBench().create();
   const count = Math.floor(MAX_UNDECIDED_BYTES / log.sizeOf(entry('x')));
   const entries = new Array<Uint8Array>(count).fill(entry('x'));

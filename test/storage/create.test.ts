@@ -1,6 +1,4 @@
-/**
- * Making a data directory: only where there is nothing, and whole.
- */
+/** A data directory is created only where nothing exists, and atomically. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -20,7 +18,7 @@ const random = new CountingRandom();
 const identity = { clusterId: CLUSTER_ID, pid: 2 };
 
 describe('createDataDirectory (D3)', () => {
-  it('makes an identity and an empty log that open takes', async () => {
+  it('creates an identity and an empty log that can be opened', async () => {
     const bench = new StorageBench({ identity });
     const { fileSystem } = bench;
     const made = createDataDirectory({ fileSystem, random, path: '/data', identity });
@@ -33,7 +31,7 @@ describe('createDataDirectory (D3)', () => {
     await log.close();
   });
 
-  it('draws another directory id every time', () => {
+  it('draws a different directory id every time', () => {
     const { fileSystem } = new StorageBench();
     const ids = ['/a', '/b'].map(
       (path) => createDataDirectory({ fileSystem, random, path, identity }).dirId,
@@ -41,7 +39,7 @@ describe('createDataDirectory (D3)', () => {
     expect(new Set(ids).size).toBe(2);
   });
 
-  it('takes an empty directory, and refuses everything else that is there', () => {
+  it('accepts an empty directory, and rejects anything else at the path', () => {
     const { fileSystem } = new StorageBench();
     fileSystem.makeDirectory('/empty');
     createDataDirectory({ fileSystem, random, path: '/empty', identity });
@@ -57,7 +55,7 @@ describe('createDataDirectory (D3)', () => {
     expect(fileSystem.contents()).toEqual(before);
   });
 
-  it('removes what a crash while creating left, and nothing that is not ours', () => {
+  it('removes the remains of a crashed creation, but no foreign files', () => {
     const { fileSystem } = new StorageBench();
     createDataDirectory({ fileSystem, random, path: '/half', identity });
     fileSystem.rename('/half', '/data.tmp');
@@ -70,7 +68,7 @@ describe('createDataDirectory (D3)', () => {
     expect(fileSystem.contents().has('/other.tmp/thesis.txt')).toBe(true);
   });
 
-  it('is made by the next command, whatever call of a joining one had failed', () => {
+  it('is completed by the next command, whichever call failed for a joining node', () => {
     const membership = membershipOf({ configurationId: 3, pid: 1, peers: [3] });
     let hasFailed = true;
     for (let failing = 0; hasFailed; failing++) {
@@ -85,7 +83,7 @@ describe('createDataDirectory (D3)', () => {
       try {
         createJoiningDirectory(options, membership);
       } catch {
-        // As a crash there would leave it.
+        // The directory is now as a crash at that call would leave it.
       }
       fileSystem.fault = () => undefined;
       if (fileSystem.status('/data') === undefined) createJoiningDirectory(options, membership);
@@ -93,7 +91,7 @@ describe('createDataDirectory (D3)', () => {
     }
   });
 
-  it('refuses a pid or a cluster id that is none', () => {
+  it('rejects an invalid pid or cluster id', () => {
     const { fileSystem } = new StorageBench();
     for (const wrong of [
       { clusterId: CLUSTER_ID, pid: 0 },
@@ -123,7 +121,7 @@ describe('PersistentStorage', () => {
     await second.storage.close();
   });
 
-  it('openOrCreate never makes a log where data was lost', async () => {
+  it('openOrCreate never creates a log where data was lost', async () => {
     const bench = new StorageBench();
     await (await bench.create()).close();
     bench.fileSystem.remove('/data/IDENTITY');
@@ -132,7 +130,7 @@ describe('PersistentStorage', () => {
     });
   });
 
-  it('an identity is drawn where none is given, and then checked', async () => {
+  it('an identity is generated if none is given, and is checked afterwards', async () => {
     const { ports } = new StorageBench().options;
     const options = { path: '/library', ports };
     const log = await PersistentStorage.create(options);

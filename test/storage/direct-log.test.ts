@@ -1,6 +1,6 @@
 /**
- * A log that is written past the page cache, on a real disk, gives back what was put into it: over
- * many segments whose size is no multiple of a block, with entries of any size, opened again and again.
+ * A log with direct writes on a real disk returns what was stored: across many segments whose size
+ * is not a multiple of a block, with entries of any size, and after repeated reopening.
  */
 
 import { createHash } from 'node:crypto';
@@ -25,32 +25,35 @@ function named(entries: readonly Uint8Array[]): string[] {
   );
 }
 
-it.each([4_096, 4_104, 10_000, 65_536])('with segments of %i bytes', async (segmentBytes) => {
-  const prng = new Prng(`direct-log/${segmentBytes}`);
-  const config = {
-    path: join(directory, String(segmentBytes)),
-    logOptions: { segmentBytes },
-    codec: bytesCodec,
-  };
-  const expected: Uint8Array[] = [];
-  for (let opening = 0; opening < sweep({ part: 2, whole: 6 }); opening++) {
-    const { storage } = await PersistentStorage.openOrCreate<Uint8Array>(config);
-    expect(named(storage.entries(0, storage.state().acceptedIdx))).toEqual(named(expected));
-    for (let step = 0; step < 25; step++) {
-      const size = step === 7 ? 1_500_000 : prng.pick([1, 8, 40, 700, 5_000]);
-      const entries = Array.from({ length: prng.int(1, 4) }, () =>
-        new Uint8Array(size).fill(prng.int(1, 255)),
-      );
-      const fromIdx = Math.max(0, expected.length - prng.int(0, 2));
-      storage.submit([{ kind: 'appendOnPrefix', fromIdx, entries }]);
-      expected.splice(fromIdx, Infinity, ...entries);
-      await storage.flush();
+it.each([4_096, 4_104, 10_000, 65_536])(
+  'a direct log round-trips with segments of %i bytes',
+  async (segmentBytes) => {
+    const prng = new Prng(`direct-log/${segmentBytes}`);
+    const config = {
+      path: join(directory, String(segmentBytes)),
+      logOptions: { segmentBytes },
+      codec: bytesCodec,
+    };
+    const expected: Uint8Array[] = [];
+    for (let opening = 0; opening < sweep({ part: 2, whole: 6 }); opening++) {
+      const { storage } = await PersistentStorage.openOrCreate<Uint8Array>(config);
+      expect(named(storage.entries(0, storage.state().acceptedIdx))).toEqual(named(expected));
+      for (let step = 0; step < 25; step++) {
+        const size = step === 7 ? 1_500_000 : prng.pick([1, 8, 40, 700, 5_000]);
+        const entries = Array.from({ length: prng.int(1, 4) }, () =>
+          new Uint8Array(size).fill(prng.int(1, 255)),
+        );
+        const fromIdx = Math.max(0, expected.length - prng.int(0, 2));
+        storage.submit([{ kind: 'appendOnPrefix', fromIdx, entries }]);
+        expected.splice(fromIdx, Infinity, ...entries);
+        await storage.flush();
+      }
+      await storage.close();
     }
-    await storage.close();
-  }
-});
+  },
+);
 
-it('with snapshots beside it, while the log goes on', async () => {
+it('a direct log keeps working while snapshots are written beside it', async () => {
   const prng = new Prng('direct-log/snapshots');
   const config = {
     path: join(directory, 'snapshots'),

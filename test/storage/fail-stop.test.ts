@@ -1,6 +1,6 @@
 /**
- * D17: the first error of the disk ends the instance. Nothing is retried, nothing further is
- * written, and everybody who waits hears of it. What is left on the disk: test/crash.
+ * D17: the first disk error stops the instance. Nothing is retried or written afterwards, and every
+ * waiting caller is notified. test/crash checks what remains on disk.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -82,7 +82,7 @@ describe('after a failed flush', () => {
     expect(bench.fileSystem.changes.length).toBe(before);
   });
 
-  it('every flush that waits hears of it', async () => {
+  it('every waiting flush gets the error', async () => {
     const bench = await preparedDisk();
     const log = await bench.open();
     bench.fileSystem.fault = ({ kind, path }) =>
@@ -95,7 +95,7 @@ describe('after a failed flush', () => {
     expect(results.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
   });
 
-  it('an error while the spare segment is made is one of the log (EIO)', async () => {
+  it('an error while the spare segment is created fails the log (EIO)', async () => {
     const bench = await preparedDisk();
     bench.fileSystem.fault = ({ kind, path }) =>
       kind === 'sync' && path.endsWith('next.tmp') ? 'EIO' : undefined;
@@ -108,7 +108,7 @@ describe('after a failed flush', () => {
     expect(() => log.submit([{ kind: 'setDecidedIdx', idx: 0 }])).toThrow(/EIO/);
   });
 
-  it('a closed log takes nothing more', async () => {
+  it('a closed log accepts nothing more', async () => {
     const bench = await preparedDisk();
     const log = await bench.open();
     await log.close();

@@ -1,5 +1,6 @@
 /**
- * Group commit and what it may call durable, step by step on a disk that ends calls when told.
+ * Group commit and what it may report as durable, step by step on a disk whose calls complete when
+ * the test says so.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -26,7 +27,7 @@ function append(log: Log, fromIdx: number, sizeBytes = 20): number {
   return log.submit([{ kind: 'appendOnPrefix', fromIdx, entries }]);
 }
 
-/** An open log whose spare segment is ready; from now on the test ends every call. */
+/** An open log whose spare segment is ready. From now on the test completes every call. */
 async function manualLog(options: BenchOptions = {}): Promise<{ bench: StorageBench; log: Log }> {
   const bench = new StorageBench(options);
   const log = await bench.create();
@@ -54,7 +55,7 @@ function recordsOf(bench: StorageBench): Extract<InspectedItem, { kind: 'record'
   return items.filter((item) => item.kind === 'record');
 }
 
-/** What happens in 50 ms without a write: both halves of the delay of a Mark. */
+/** Simulates 50 ms without a write, by firing both halves of the Mark delay. */
 function idle(bench: StorageBench): void {
   for (let half = 0; half < 2; half++) {
     bench.scheduler.fire(MARK_DELAY_MS / 2);
@@ -75,7 +76,7 @@ describe('a flush', () => {
     expect(recordsOf(bench).filter((item) => item.record.kind === 'batch')).toHaveLength(4);
   });
 
-  it('mutant 42: what is submitted during an fdatasync is not durable by it', async () => {
+  it('mutant 42: does not make durable what is submitted during its fdatasync', async () => {
     const { bench, log } = await manualLog();
     const first = append(log, 1);
     const seen = outcomes(log);
@@ -91,7 +92,7 @@ describe('a flush', () => {
     expect(log.durablePosition).toBe(second);
   });
 
-  it('D14: is never two writes in flight, however large they are', async () => {
+  it('D14: never has two writes in flight, however large they are', async () => {
     const { bench, log } = await manualLog();
     append(log, 1, 3_000);
     outcomes(log);
@@ -106,7 +107,7 @@ describe('a flush', () => {
     expect(log.durablePosition).toBe(10);
   });
 
-  it('takes nothing that nobody asked to flush', async () => {
+  it('does not start until it is requested', async () => {
     const { bench, log } = await manualLog();
     const from = bench.fileSystem.changes.length;
     append(log, 1);
@@ -130,7 +131,7 @@ describe('a flush', () => {
 });
 
 describe('D10: Marks', () => {
-  it('at most 50 ms after the last write one Mark proves what was synced, and no second follows', async () => {
+  it('one Mark confirms the last sync at most 50 ms after the last write, and no second follows', async () => {
     const { bench, log } = await manualLog();
     append(log, 1);
     outcomes(log);
@@ -145,7 +146,7 @@ describe('D10: Marks', () => {
   });
 
   it.each([1, 40, 300, 330, 380, 700])(
-    'a Mark shares no sector with the record of %i bytes that it proves',
+    'a Mark shares no sector with the record of %i bytes that it confirms',
     async (sizeBytes) => {
       const { bench, log } = await manualLog();
       append(log, 1, sizeBytes);
@@ -160,7 +161,7 @@ describe('D10: Marks', () => {
     },
   );
 
-  it('a write in time makes the Mark unnecessary', async () => {
+  it('a timely write makes the Mark unnecessary', async () => {
     const { bench, log } = await manualLog();
     append(log, 1);
     outcomes(log);
@@ -174,7 +175,7 @@ describe('D10: Marks', () => {
     expect(recordsOf(bench).at(-1)?.record.kind).toBe('mark');
   });
 
-  it('under load one timer runs on, and the Mark comes in the half of its time that had no write', async () => {
+  it('under load one timer keeps running, and the Mark follows the first half-period without a write', async () => {
     const { bench, log } = await manualLog();
     for (let i = 1; i <= 5; i++) {
       append(log, i);
@@ -188,7 +189,7 @@ describe('D10: Marks', () => {
     }
   });
 
-  it('a flush that is asked for during a Mark follows it', async () => {
+  it('a flush that is requested during a Mark follows it', async () => {
     const { bench, log } = await manualLog();
     bench.scheduler.fire(MARK_DELAY_MS / 2);
     const position = append(log, 1);
@@ -282,7 +283,7 @@ describe('segments', () => {
     await log.close();
   });
 
-  it('old entries are read from the segments, cuts and all', async () => {
+  it('old entries are read from the segments, with truncations applied', async () => {
     for (const tailCacheBytes of [0, 1_500]) {
       const bench = new StorageBench({ tailCacheBytes });
       const log = await bench.create();
@@ -302,7 +303,7 @@ describe('segments', () => {
 });
 
 describe('reading back', () => {
-  it('never shows what a segment held before it was written', async () => {
+  it('never returns stale bytes from before a segment was written', async () => {
     const bench = new StorageBench({ tailCacheBytes: 0 });
     const log = await bench.create();
     for (let i = 0; i < 5; i++) {
@@ -313,7 +314,7 @@ describe('reading back', () => {
     await log.close();
   });
 
-  it('shows entries while they wait, while they are written, and afterwards', async () => {
+  it('returns entries while they are queued, while they are written, and afterwards', async () => {
     const { bench, log } = await manualLog();
     append(log, 1);
     expect(texts(log.entries(0, 2))).toEqual(['0', '1']);
@@ -327,7 +328,7 @@ describe('reading back', () => {
 });
 
 describe('D19: the disk reserve', () => {
-  it('is asked of the disk once a second, and ten times as often while it is near', async () => {
+  it('is checked once a second, and ten times as often when space is low', async () => {
     const bench = new StorageBench();
     const log = await bench.create();
     let questions = 0;
@@ -352,7 +353,7 @@ describe('D19: the disk reserve', () => {
     await log.close();
   });
 
-  it('a failed query for free space is not taken for a full disk', async () => {
+  it('a failed query for free space is not mistaken for a full disk', async () => {
     const bench = new StorageBench();
     const log = await bench.create();
     bench.fileSystem.fault = ({ kind }) => (kind === 'freeBytes' ? 'ENOENT' : undefined);
@@ -361,7 +362,7 @@ describe('D19: the disk reserve', () => {
     await log.close();
   });
 
-  it('a full disk while the spare is made stops nothing; it is made when there is room', async () => {
+  it('a full disk while the spare is created stops nothing, and the spare is created once there is space', async () => {
     const bench = new StorageBench();
     bench.fileSystem.fault = ({ kind, path }) =>
       kind === 'write' && path.endsWith('next.tmp') ? 'ENOSPC' : undefined;
@@ -377,8 +378,8 @@ describe('D19: the disk reserve', () => {
   });
 });
 
-describe('on a quick disk (R8)', () => {
-  /** Says which syncs were told to it, and when they had ended. */
+describe('on a fast disk (R8)', () => {
+  /** Records the syncs that were reported to it, and when they ended. */
   class Pace {
     readonly isQuick = true;
     beganCount = 0;
@@ -391,7 +392,7 @@ describe('on a quick disk (R8)', () => {
     }
   }
 
-  it('a flush is written, synced and told before startFlush returns', async () => {
+  it('a flush is written, synced and reported before startFlush returns', async () => {
     const pace = new Pace();
     const { bench, log } = await manualLog({ syncPace: pace });
     const from = bench.fileSystem.changes.length;
@@ -403,7 +404,7 @@ describe('on a quick disk (R8)', () => {
     expect(bench.fileSystem.waitingCount).toBe(0);
   });
 
-  it('a large batch is left to the thread', async () => {
+  it('a large batch is written on a thread', async () => {
     const { bench, log } = await manualLog({
       syncPace: new Pace(),
       logOptions: { segmentBytes: 1_048_576 },
@@ -417,7 +418,7 @@ describe('on a quick disk (R8)', () => {
     expect(seen).toHaveLength(1);
   });
 
-  it('a failed sync ends the instance, and nothing is durable by it (D17)', async () => {
+  it('a failed sync stops the instance, and makes nothing durable (D17)', async () => {
     const pace = new Pace();
     const { bench, log } = await manualLog({ syncPace: pace });
     const durable = log.durablePosition;
@@ -435,7 +436,7 @@ describe('on a quick disk (R8)', () => {
     expect(bench.fileSystem.changes.length).toBe(changes);
   });
 
-  it('where flushes are not synced at all, the pace is not asked', async () => {
+  it('the sync pace is not consulted if flushes are not synced', async () => {
     const pace = new Pace();
     const { log } = await manualLog({ syncPace: pace, logOptions: { sync: 'never' } });
     append(log, 1);

@@ -1,5 +1,6 @@
 /**
- * The edges of the formats: what is cut short, too large, of a later version or not quite zero.
+ * The edge cases of the formats: data that is truncated, too large, of a later version, or not
+ * quite zero.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -38,7 +39,7 @@ const BALLOT = { configurationId: 1, n: 2, priority: 3, pid: 4 };
 const HEAD = { nextLsn: 1, prevHeaderCrc: 0, syncedLsn: 0 };
 const TOO_LARGE = 2 ** 53;
 
-describe('an operation fits the disk exactly, or is not written (R5)', () => {
+describe('an operation is stored exactly, or not at all (R5)', () => {
   it('an index is a safe integer', () => {
     expect(isOperationWritable({ kind: 'setDecidedIdx', idx: TOO_LARGE - 1 })).toBe(true);
     expect(isOperationWritable({ kind: 'setDecidedIdx', idx: TOO_LARGE })).toBe(false);
@@ -73,14 +74,14 @@ describe('the body of a batch', () => {
   const snapshot = encode({ kind: 'setSnapshot', snapshotIdx: 7, compactedIdx: 5 });
   const OPERATION = RECORD_HEADER_BYTES + 4;
 
-  it('is malformed wherever it is cut, and with a byte too many', () => {
+  it('is malformed if it is truncated anywhere, or has an extra byte', () => {
     for (const bytes of [append, promise, decided, snapshot]) {
       const long = new Uint8Array(bytes.length + 64);
       long.set(bytes);
       expect(readBatchBody(long, 0, bytes.length)).toHaveLength(1);
       for (let size = RECORD_HEADER_BYTES; size <= bytes.length + 64; size++) {
         if (size === bytes.length) continue;
-        // Nothing but the length says where it ends.
+        // Only the length says where the body ends.
         const found = readBatchBody(long, 0, size);
         if (size === RECORD_HEADER_BYTES + 4) expect(found).toMatchObject({ kind: 'malformed' });
         expect(found, `${size} bytes`).toHaveProperty('what');
@@ -88,7 +89,7 @@ describe('the body of a batch', () => {
     }
   });
 
-  it('D4: flags of an operation are of a later version', () => {
+  it('D4: flags on an operation mean a later version', () => {
     for (const at of [1, 2, 3]) {
       const bytes = decided.slice();
       bytes[OPERATION + at] = 1;
@@ -96,7 +97,7 @@ describe('the body of a batch', () => {
     }
   });
 
-  it('holds no number that JavaScript cannot count, and no ballot with more in it', () => {
+  it('cannot hold an unsafe integer, or a ballot with extra data', () => {
     const unsafe = (source: Uint8Array, at: number): unknown => {
       const bytes = source.slice();
       writeU32(bytes, OPERATION + at + 4, 2 ** 21);
@@ -132,7 +133,7 @@ describe('the body of a State', () => {
     return bytes;
   };
 
-  it('comes back, and has exactly one length', () => {
+  it('round-trips, and has exactly one valid length', () => {
     for (const each of [state, { ...state, snapshotIdx: 9 }]) {
       const bytes = encoded(each);
       expect(readStateBody(bytes, 0, bytes.length)).toEqual(each);
@@ -142,12 +143,12 @@ describe('the body of a State', () => {
     }
   });
 
-  it('takes more room only with a snapshot, so that earlier programs can read the others', () => {
+  it('is longer only with a snapshot, so that earlier versions can read the others', () => {
     expect(stateDraft(state).bodyBytes).toBe(128);
     expect(stateDraft({ ...state, snapshotIdx: 9 }).bodyBytes).toBe(136);
   });
 
-  it('D4: has no number that JavaScript cannot count, and nothing of a later version', () => {
+  it('D4: cannot hold an unsafe integer, or data of a later version', () => {
     for (const at of [0, 32, 64, 96, 104, 112]) {
       const bytes = encoded();
       writeU32(bytes, RECORD_HEADER_BYTES + at + 4, 2 ** 21);
@@ -166,7 +167,7 @@ describe('a record', () => {
     ...{ count: 0, bodyCrc: 0, prevHeaderCrc: 0 },
   };
 
-  it('has a header only where all of it is there, is long enough, typed and counts exactly', () => {
+  it('has a valid header only if it is complete, long enough, typed, and has safe integers', () => {
     const bytes = new Uint8Array(64);
     writeRecordHeader(bytes, 16, header, 1);
     expect(readRecordHeader(bytes, 16, 1)).toMatchObject(header);
@@ -181,7 +182,7 @@ describe('a record', () => {
     }
   });
 
-  it('is intact only with its padding zero and inside the segment', () => {
+  it('is intact only if its padding is zero and inside the segment', () => {
     const bytes = new Uint8Array(64);
     const draft = { ...markDraft(0), bodyBytes: 9 };
     writeRecord(bytes, 0, draft, { head: HEAD, seed: 1 });
@@ -195,7 +196,7 @@ describe('a record', () => {
     }
   });
 
-  it('D10: the Marks of a proof end in the next sector that can hold one, within their room', () => {
+  it('D10: the confirming Marks end in the next sector that can hold one, within their reserve', () => {
     for (let offset = 80; offset < 80 + 1_024; offset += 8) {
       const drafts = proofDrafts(offset, markDraft(3));
       const sizes = drafts.map(recordBytes);
@@ -222,7 +223,7 @@ describe('a segment', () => {
   };
   const coded = (code: string): unknown => expect.objectContaining({ code });
 
-  it('has a header of 80 bytes: what is shorter is corrupt', () => {
+  it('has a header of 80 bytes, and is corrupt if it is shorter', () => {
     expect(() => decodeSegmentHeader(encoded.subarray(0, 79), identity, 'segment')).toThrow(
       coded('OMNIKV_CORRUPT_DATA'),
     );
@@ -231,12 +232,12 @@ describe('a segment', () => {
     );
   });
 
-  it('D4: another header length and any flag are of a later version', () => {
+  it('D4: a different header length or any flag means a later version', () => {
     expect(decode((bytes) => writeU16(bytes, 10, 88))).toThrow(coded('OMNIKV_UNSUPPORTED_FORMAT'));
     expect(decode((bytes) => writeU32(bytes, 12, 1))).toThrow(coded('OMNIKV_UNSUPPORTED_FORMAT'));
   });
 
-  it('is corrupt with another magic, with bytes where none belong, with impossible numbers', () => {
+  it('is corrupt with a wrong magic, non-zero reserved bytes, or impossible numbers', () => {
     for (const at of [0, 7, 72, 75]) {
       const flip = (bytes: Uint8Array): void => {
         bytes[at] = bytes[at]! ^ 1;
@@ -249,7 +250,7 @@ describe('a segment', () => {
     }
   });
 
-  it('has a name and nothing around it', () => {
+  it('has a file name that parses only without a prefix or suffix', () => {
     const name = segmentFileName(2, 5);
     expect(parseSegmentFileName(name)).toEqual({ file: name, seq: 2, firstIdx: 5 });
     for (const file of [`x${name}`, `${name}.tmp`, name.replace('.seg', '_seg')]) {

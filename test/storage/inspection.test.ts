@@ -1,5 +1,6 @@
 /**
- * `entries` and `verify --files` read what recovery reads, say what it would say, and touch nothing.
+ * `entries` and `verify --files` read what recovery reads, report what it would report, and change
+ * nothing.
  */
 
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -60,7 +61,7 @@ describe('verifyLog', () => {
     expect(bench.fileSystem.contents()).toEqual(before);
   });
 
-  it('a torn tail is no corruption: recovery will cut it', () => {
+  it('does not report a torn tail as corruption, because recovery will truncate it', () => {
     const { fileSystem } = bench;
     const last = fileSystem
       .list('/data/log')
@@ -75,7 +76,7 @@ describe('verifyLog', () => {
     expect(found.problems).toHaveLength(1);
   });
 
-  it('damage in the middle is corrupt, with file and offset', () => {
+  it('reports damage in the middle as corruption, with file and offset', () => {
     const bytes = bench.fileSystem.bytesOf(FIRST);
     bytes[400] = (bytes[400] ?? 0) ^ 1;
     const found = verify();
@@ -86,7 +87,7 @@ describe('verifyLog', () => {
     expect(found.problems[0]?.offset).toBeLessThanOrEqual(400);
   });
 
-  it('a segment of another directory is a problem, a missing directory an error', async () => {
+  it('reports a segment of another directory as a problem, and a missing directory as an error', async () => {
     const other = new StorageBench({ identity: { clusterId: 'a'.repeat(32), pid: 1 } });
     await other.create();
     bench.fileSystem.setBytes(FIRST, other.fileSystem.readFile(FIRST));

@@ -1,6 +1,6 @@
 /**
- * Which files the log is written to: direct ones where they are asked for and taken (D32), else
- * through the page cache, for the whole life of the storage.
+ * The log uses direct files if they are requested and supported (D32), and otherwise the page
+ * cache. The choice holds for the lifetime of the storage.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -10,7 +10,10 @@ import { PersistentStorage } from '../../src/core/storage/index.js';
 import { BufferedLogFile } from '../../src/core/storage/log/buffered-log-file.js';
 import { entry, StorageBench, texts, type BenchOptions } from '../support/storage-bench.js';
 
-/** Direct files on the disk of a bench: each write ends on the disk. Counts them. */
+/**
+ * Direct files on a bench's disk, on which each write is durable when it completes. Counts the
+ * files.
+ */
 class DirectOnBench implements DirectFiles {
   opened = 0;
   created = 0;
@@ -76,7 +79,7 @@ async function entriesOf(bench: StorageBench): Promise<string[]> {
 }
 
 describe('the files of a log', () => {
-  it('are direct, the tail and every segment after it', async () => {
+  it('use direct writes for the tail and every later segment', async () => {
     const { bench, direct } = benchWith();
     await writeThreeSegments({ bench, direct });
     expect(direct.opened).toBe(1);
@@ -85,7 +88,7 @@ describe('the files of a log', () => {
     expect(await entriesOf(bench)).toEqual(['0', '1', '2']);
   });
 
-  it('are all in the page cache where the tail was refused', async () => {
+  it('all use the page cache if direct writes were refused for the tail', async () => {
     const { bench, direct } = benchWith();
     direct.isRefused = true;
     await writeThreeSegments({ bench, direct });
@@ -93,7 +96,7 @@ describe('the files of a log', () => {
     expect(await entriesOf(bench)).toEqual(['0', '1', '2']);
   });
 
-  it('are in the page cache where the log is not synced', async () => {
+  it('use the page cache if the log is not synced', async () => {
     const { bench, direct } = benchWith({ logOptions: { sync: 'never' } });
     await writeThreeSegments({ bench, direct });
     expect([direct.opened, direct.created, direct.written]).toEqual([0, 0, 0]);

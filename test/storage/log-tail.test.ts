@@ -1,13 +1,11 @@
-/**
- * The end of the log in memory: bounded, and never without what the segments do not hold yet.
- */
+/** The in-memory tail of the log is bounded, but always keeps what the segments do not hold yet. */
 
 import { describe, expect, it } from 'vitest';
 
 import { LogTail, type RecordBlock } from '../../src/core/storage/log/log-tail.js';
 
 const PENDING = { kind: 'pending', encoded: [] } as const;
-/** What a block costs beside its bytes. */
+/** The memory that a block costs in addition to its bytes. */
 const OVERHEAD = 200;
 
 function record(lsn: number, sizeBytes = 100): RecordBlock {
@@ -40,7 +38,7 @@ describe('the tail of the log in memory', () => {
     expect(tail.block(4)).toMatchObject({ lsn: 5 });
   });
 
-  it('counts what a block costs beside its bytes', () => {
+  it("counts each block's overhead in addition to its bytes", () => {
     const tail = new LogTail(10 * OVERHEAD, 0);
     for (let i = 0; i < 50; i++) {
       tail.push(PENDING);
@@ -50,7 +48,7 @@ describe('the tail of the log in memory', () => {
     expect(held(tail, 50)).toHaveLength(9);
   });
 
-  it('never drops a record that is not durable: no segment has it yet', () => {
+  it('never drops a record that is not durable, because no segment has it yet', () => {
     const tail = tailOf(6, 1);
     tail.evict(2);
     expect(held(tail, 6)).toEqual([2, 3, 4, 5]);
@@ -58,7 +56,7 @@ describe('the tail of the log in memory', () => {
     expect(held(tail, 6)).toEqual([3, 4, 5]);
   });
 
-  it('never drops what was not laid out, nor anything behind it', () => {
+  it('never drops a block that is still pending, or any block after it', () => {
     const tail = new LogTail(0, 0);
     tail.push(PENDING);
     tail.push(PENDING);
@@ -70,7 +68,7 @@ describe('the tail of the log in memory', () => {
     expect(held(tail, 2)).toEqual([]);
   });
 
-  it('drops everything where nothing may be kept, and takes new blocks after it', () => {
+  it('drops everything with a budget of zero, and accepts new blocks afterwards', () => {
     const tail = tailOf(3, 0);
     tail.evict(Infinity);
     expect(held(tail, 3)).toEqual([]);
@@ -78,7 +76,7 @@ describe('the tail of the log in memory', () => {
     expect(tail.block(3)).toBe(PENDING);
   });
 
-  it('a cut gives its room back', () => {
+  it('a truncation frees its share of the budget', () => {
     const tail = tailOf(4, 4);
     tail.cut(2);
     expect(held(tail, 4)).toEqual([0, 1]);
@@ -90,7 +88,7 @@ describe('the tail of the log in memory', () => {
     expect(held(tail, 4)).toEqual([0, 1, 2, 3]);
   });
 
-  it('a cut below what memory holds leaves an empty tail that goes on there', () => {
+  it('a truncation below the cached range leaves an empty tail that continues there', () => {
     const tail = tailOf(6, 1);
     tail.evict(Infinity);
     tail.cut(2);
@@ -100,7 +98,7 @@ describe('the tail of the log in memory', () => {
     expect(tail.block(1)).toBeUndefined();
   });
 
-  it('finds each block where it was, however many went before', () => {
+  it('finds each block at its index, however many were dropped before it', () => {
     const tail = new LogTail(3 * (100 + OVERHEAD), 0);
     for (let i = 0; i < 5_000; i++) {
       tail.push(PENDING);

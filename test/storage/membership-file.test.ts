@@ -1,6 +1,4 @@
-/**
- * M12: data is held to the membership under which the first promise was made.
- */
+/** M12: data is bound to the membership under which its first promise was made. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -18,7 +16,7 @@ interface Change {
   readonly flexibleQuorum?: FlexibleQuorum;
 }
 
-/** One life of a server: opens the data, promises something if asked to, and closes it. */
+/** One run of a server: opens the data, makes a promise if asked to, and closes it. */
 async function live(
   bench: StorageBench,
   change: Change = {},
@@ -80,13 +78,13 @@ describe('used data (M12)', () => {
     await live(bench);
   });
 
-  it('takes the same membership in other words', async () => {
+  it('accepts an equivalent membership that is written differently', async () => {
     const bench = await usedData();
     const flexibleQuorum = { readQuorumSize: 2, writeQuorumSize: 2 };
     await live(bench, { peers: [3, 2], flexibleQuorum });
   });
 
-  it('opens with a file that holds no sizes, and is held to those of its first start', async () => {
+  it('opens with a file without quorum sizes, and is bound to those of its first start', async () => {
     const bench = await usedData();
     const old = '{"configurationId":1,"pid":1,"peers":[2,3]}\n';
     bench.fileSystem.setBytes(FILE, new TextEncoder().encode(old));
@@ -97,7 +95,7 @@ describe('used data (M12)', () => {
     await live(bench, { flexibleQuorum });
   });
 
-  it('takes over the file that lay beside the directory, once, and leaves it there', async () => {
+  it('migrates the old file from beside the directory once, and leaves it in place', async () => {
     const bench = await usedData();
     const { fileSystem } = bench;
     const from = `${DATA_PATH}.members.json`;
@@ -124,7 +122,7 @@ describe('used data (M12)', () => {
 });
 
 describe('data in which nothing was promised (M12)', () => {
-  it('binds nobody, so that a first mistake can be corrected', async () => {
+  it('is not bound to a membership, so that an initial mistake can be corrected', async () => {
     const bench = new StorageBench();
     await (await bench.create()).close();
     for (const [change] of others) await live(bench, change);

@@ -23,7 +23,10 @@ type Step =
   | { readonly kind: 'flush' | 'reopen' | 'mark' }
   | {
       readonly kind: 'snapshot';
-      /** Of another server: it may reach beyond this log. */
+      /**
+       * Whether the snapshot comes from another server, in which case it may extend beyond this
+       * log.
+       */
       readonly isReceived: boolean;
       readonly at: number;
       readonly kept: number;
@@ -115,7 +118,7 @@ class Pair {
     }
   }
 
-  /** Names one, and removes what it covers as soon as that is proven. */
+  /** Records a snapshot in the log, and removes what it covers once that record is confirmed. */
   async #snapshot({ isReceived, at, kept }: Extract<Step, { kind: 'snapshot' }>): Promise<void> {
     const { decidedIdx, acceptedIdx, snapshotIdx: lastIdx } = this.model.state();
     const top = isReceived ? acceptedIdx + 5 : decidedIdx;
@@ -129,7 +132,9 @@ class Pair {
     this.log.snapshots.removeCovered();
   }
 
-  /** Valid where it is submitted: inside the log, never below what is decided. */
+  /**
+   * Builds a batch that is valid when submitted: inside the log, and never below the decided index.
+   */
   #batch({ parts }: Extract<Step, { kind: 'submit' }>): StorageOperation<Uint8Array>[] {
     const batch: StorageOperation<Uint8Array>[] = [];
     let { acceptedIdx } = this.model.state();
@@ -157,7 +162,7 @@ class Pair {
 
 describe('a persistent log', () => {
   it.each([0, 2_000, 1_000_000])(
-    'is an array, with %i bytes of tail (D23, R6)',
+    'behaves like an array, with a tail cache of %i bytes (D23, R6)',
     async (tailCacheBytes) => {
       await fc.assert(
         fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {

@@ -1,6 +1,6 @@
 /**
- * A program that embeds the log keeps its snapshots beside it: the log ends, a restart begins with the
- * newest, and a server that was away gets it from another.
+ * A program that embeds the log stores its snapshots beside it. The log is trimmed, a restart
+ * begins from the newest snapshot, and a lagging server fetches it from another.
  */
 
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -10,7 +10,7 @@ import type { PersistentStorage } from '../../src/core/storage/index.js';
 import { entry, StorageBench, texts } from '../support/storage-bench.js';
 
 const PIDS = [1, 2, 3];
-/** Four of them fill a segment. */
+/** Four entries fill a segment. */
 const ENTRY_BYTES = 900;
 const SNAPSHOT = '/data/snap/0000000000000003.snap';
 
@@ -67,7 +67,7 @@ class Program {
 }
 
 describe('a program that embeds the log', () => {
-  it('keeps a log that ends, and gives its snapshot to a server that was away', async () => {
+  it('trims its log, and serves its snapshot to a server that was offline', async () => {
     const programs = new Map(PIDS.map((pid) => [pid, new Program(pid)]));
     for (const program of programs.values()) await program.start();
     const run = async (isDone: () => boolean): Promise<void> => {
@@ -122,18 +122,21 @@ describe('a snapshot that the owner of a log saves', () => {
   });
   const name = () => log.submit([{ kind: 'setSnapshot', snapshotIdx: 3, compactedIdx: 3 }]);
 
-  it.each([0, 1, 3 * 1024 * 1024 + 5])('of %i bytes comes back after a start', async (length) => {
-    const bytes = new Uint8Array(length).fill(7);
-    const info = await log.saveSnapshot(3, bytes);
-    name();
-    await log.close();
-    log = await bench.open();
-    const saved = await log.loadSnapshot();
-    expect(saved?.info).toEqual(info);
-    expect(Buffer.from(saved!.bytes).equals(bytes)).toBe(true);
-  });
+  it.each([0, 1, 3 * 1024 * 1024 + 5])(
+    'of %i bytes is read back after a restart',
+    async (length) => {
+      const bytes = new Uint8Array(length).fill(7);
+      const info = await log.saveSnapshot(3, bytes);
+      name();
+      await log.close();
+      log = await bench.open();
+      const saved = await log.loadSnapshot();
+      expect(saved?.info).toEqual(info);
+      expect(Buffer.from(saved!.bytes).equals(bytes)).toBe(true);
+    },
+  );
 
-  it('is one at a time, and later than the one that the log names', async () => {
+  it('must be saved one at a time, and be newer than the one that the log names', async () => {
     expect(await log.loadSnapshot()).toBeUndefined();
     const refused: unknown = expect.objectContaining({ code: 'OMNIKV_INVALID_INPUT' });
     const first = log.saveSnapshot(3, entry('state'));
@@ -144,7 +147,7 @@ describe('a snapshot that the owner of a log saves', () => {
     await log.saveSnapshot(4, entry('state'));
   });
 
-  it('that is damaged is never given back', async () => {
+  it('that is damaged is never returned', async () => {
     await log.saveSnapshot(3, entry('a state of some length'));
     name();
     const { length } = bench.fileSystem.readFile(SNAPSHOT);
@@ -159,7 +162,7 @@ describe('a snapshot that the owner of a log saves', () => {
     expect(texts([(await log.loadSnapshot())!.bytes])).toEqual(['a state of some length']);
   });
 
-  it('is asked for before the log names one that is not there', async () => {
+  it('must be saved before the log can be compacted to it', async () => {
     const config = new OmniPaxosConfig({ configurationId: 1, pid: 1, peers: [2, 3] });
     const omniPaxos = config.build(log);
     const info = { snapshotIdx: 3, layout: 1, digest: 0, chunkCount: 1, sizeBytes: 0 };

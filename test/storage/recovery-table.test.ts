@@ -14,7 +14,7 @@ import {
 
 type Record = Pick<RecoveryCase, 'header' | 'body' | 'order'>;
 
-/** What can stand in one place: a body has meaning only behind a good header, and so on. */
+/** The possible records at one position. A body matters only after a valid header, and so on. */
 const RECORDS: readonly Record[] = [
   { header: 'ok', body: 'ok', order: 'ok' },
   { header: 'ok', body: 'ok', order: 'broken' },
@@ -39,7 +39,7 @@ function allCases(): RecoveryCase[] {
   return cases;
 }
 
-/** The same rules, said in another way. */
+/** An independent statement of the same rules. */
 function expected(found: RecoveryCase): RecoveryDecision {
   if (found.body === 'ok') return found.order === 'ok' ? 'accept' : 'outOfOrder';
   const isBlank = found.header === 'zero';
@@ -69,7 +69,7 @@ describe('the recovery table (D21, D24)', () => {
     }
   });
 
-  it('never cuts where a later record proves that the data was synced', () => {
+  it('never truncates if a later record proves that the data was synced', () => {
     for (const found of allCases()) {
       if (found.laterProof === 'no' || found.body === 'ok') continue;
       if (found.segment === 'last') expect(['tornTail', 'endOfLog']).not.toContain(decide(found));

@@ -1,6 +1,6 @@
 /**
- * Opening damaged, swapped, wiped and foreign data: cut what is torn, refuse everything else, and
- * leave a refused directory exactly as it was.
+ * Opening damaged, swapped, wiped and foreign data. Recovery truncates a torn tail, rejects
+ * everything else, and leaves a rejected directory unchanged.
  */
 
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -32,7 +32,10 @@ beforeEach(() => {
   bench = new StorageBench();
 });
 
-/** A log of `count` entries, one flush each; a crash, not a close. Gives a copy of the disk. */
+/**
+ * Writes `count` entries with one flush each, crashes without closing, and returns a copy of the
+ * disk.
+ */
 async function crashedLog(count: number, sizeBytes = 60): Promise<StorageBench> {
   const log = await bench.create();
   seed = recordSeed(log.identity);
@@ -53,10 +56,10 @@ async function closedLog(count: number): Promise<StorageBench> {
   return StorageBench.after(bench.fileSystem.copy());
 }
 
-describe('a disk that has no room for another segment', () => {
+describe('a disk without space for another segment', () => {
   const options = { logOptions: { segmentBytes: 1_048_576 } };
 
-  /** `count` writes of the new tail find no room. */
+  /** The first `count` writes of the new tail fail for lack of space. */
   async function openedAfter(count: number) {
     const first = new StorageBench(options);
     const before = await first.create();
@@ -70,7 +73,7 @@ describe('a disk that has no room for another segment', () => {
     return { disk, log: after.open() };
   }
 
-  it('opens with a short last segment, in which elections can go on', async () => {
+  it('opens with a short last segment, which is enough for elections', async () => {
     const { disk, log } = await openedAfter(1);
     const opened = await log;
     opened.submit([{ kind: 'appendOnPrefix', fromIdx: 1, entries: [entry(1)] }]);
@@ -79,7 +82,7 @@ describe('a disk that has no room for another segment', () => {
     await opened.close();
   });
 
-  it('is refused as it is if even that finds none, and nothing more is taken from the disk', async () => {
+  it('is rejected unchanged if even a short segment does not fit, and no more space is used', async () => {
     const { disk, log } = await openedAfter(2);
     await expect(log).rejects.toMatchObject({ code: 'OMNIKV_IO' });
     expect([...disk.contents().keys()].filter((path) => path.endsWith('.seg.tmp'))).toEqual([]);
@@ -133,7 +136,7 @@ function flip(bytes: Uint8Array, offset: number): void {
 }
 
 describe('a torn tail', () => {
-  it('is cut, kept as a .torn copy, and logged (D22)', async () => {
+  it('is truncated, saved as a .torn copy, and logged (D22)', async () => {
     const crashed = await crashedLog(5);
     const bytes = crashed.fileSystem.bytesOf(FIRST);
     const last = lastRecord(bytes);
@@ -150,14 +153,14 @@ describe('a torn tail', () => {
     expect(rewritten.subarray(written.offset + 48).every((byte) => byte === 0)).toBe(true);
   });
 
-  it('with a good header and a bad body is cut too', async () => {
+  it('with a valid header and a bad body is truncated too', async () => {
     const crashed = await crashedLog(3);
     const bytes = crashed.fileSystem.bytesOf(FIRST);
     flip(bytes, lastRecord(bytes).offset + 60);
     await expectEntries(crashed, 2);
   });
 
-  it('may be missing in front and there behind: sectors have no order', async () => {
+  it('may lack an early sector and have a later one, because sectors are written in any order', async () => {
     const log = await bench.create();
     seed = recordSeed(log.identity);
     for (let i = 0; i < 3; i++) {
@@ -172,7 +175,7 @@ describe('a torn tail', () => {
     await expectEntries(crashed, 1);
   });
 
-  it('after it the log goes on, and a second opening finds nothing torn', async () => {
+  it('does not keep the log from continuing, and is gone at the second opening', async () => {
     const crashed = await crashedLog(3);
     const bytes = crashed.fileSystem.bytesOf(FIRST);
     flip(bytes, lastRecord(bytes).offset + 4);
@@ -184,8 +187,8 @@ describe('a torn tail', () => {
   });
 });
 
-describe('damage to what was synced is refused and nothing is changed', () => {
-  it('any flipped byte of a record that a later one proves (mutant 11)', async () => {
+describe('damage to synced data is rejected without changing anything', () => {
+  it('any flipped byte of a record that a later one confirms (mutant 11)', async () => {
     const crashed = await crashedLog(3);
     const bytes = crashed.fileSystem.bytesOf(FIRST).slice();
     const last = lastRecord(bytes);
@@ -196,7 +199,7 @@ describe('damage to what was synced is refused and nothing is changed', () => {
     }
   });
 
-  it('any flipped byte of a sealed segment, its zeroes at the end included', async () => {
+  it('any flipped byte of a sealed segment, including its trailing zeroes', async () => {
     const crashed = await crashedLog(8, 900);
     expect(crashed.fileSystem.list('/data/log').length).toBeGreaterThan(2);
     const bytes = crashed.fileSystem.bytesOf(FIRST).slice();
@@ -207,10 +210,10 @@ describe('damage to what was synced is refused and nothing is changed', () => {
     }
   });
 
-  it('any flipped byte after a clean shutdown, the zeroes behind it included', async () => {
+  it('any flipped byte after a clean shutdown, including the trailing zeroes', async () => {
     const closed = await closedLog(2);
     const bytes = closed.fileSystem.bytesOf(FIRST).slice();
-    // The clean Mark itself is proven by nothing.
+    // No later record confirms the clean Mark itself.
     const mark = lastRecord(bytes).offset;
     const behind = [48, 49, 95, 96, 300].map((gap) => mark + gap);
     behind.push(bytes.length - 1);
@@ -260,7 +263,7 @@ describe('damage to what was synced is refused and nothing is changed', () => {
     await expectRefusal(crashed, 'OMNIKV_CORRUPT_DATA');
   });
 
-  it('D6: a segment that is missing, and one that was cut off', async () => {
+  it('D6: a missing segment, and a truncated one', async () => {
     const crashed = await crashedLog(12, 900);
     const segments = crashed.fileSystem.list('/data/log').toSorted();
     expect(segments.length).toBeGreaterThan(2);
@@ -278,7 +281,7 @@ describe('damage to what was synced is refused and nothing is changed', () => {
     }
   });
 
-  /** Rewrites a record's header with valid checksums: only its meaning is wrong. */
+  /** Rewrites a record's header with valid checksums, so that only its meaning is wrong. */
   function forge(
     damaged: StorageBench,
     file: string,
@@ -320,14 +323,14 @@ describe('damage to what was synced is refused and nothing is changed', () => {
     const [state] = records(bytes);
     if (state === undefined) throw new Error('no State');
     const body = bytes.subarray(state.offset + 48, state.offset + state.sizeBytes);
-    // The promise: another node's vote would be forgotten, or invented.
+    // Corrupt the promise, so that a vote for another node would be lost or invented.
     writeU32(body, 8, 1_000);
     forge(crashed, file, state, () => ({ bodyCrc: crc32(body) }));
     await expectRefusal(crashed, 'OMNIKV_CORRUPT_DATA');
     await expect(crashed.open()).rejects.toThrow(/state does not follow/);
   });
 
-  it('D6: a segment header that does not continue the segment before', async () => {
+  it('D6: a segment header that does not continue the previous segment', async () => {
     const crashed = await crashedLog(6, 900);
     const second = crashed.fileSystem.list('/data/log').toSorted()[1] ?? '';
     const file = `/data/log/${second}`;
@@ -349,7 +352,7 @@ describe('damage to what was synced is refused and nothing is changed', () => {
       change(offset, value);
       await expectRefusal(crashed, 'OMNIKV_CORRUPT_DATA');
     }
-    // Name and header agree on an index that the log has not.
+    // The name and header agree on an index that the log does not have.
     change(64, firstIdx + 1, segmentFileName(2, firstIdx + 1));
     await expectRefusal(crashed, 'OMNIKV_CORRUPT_DATA');
   });
@@ -373,7 +376,7 @@ describe('damage to what was synced is refused and nothing is changed', () => {
     );
   });
 
-  it('damage at rest is met when an old entry is read, and ends the instance', async () => {
+  it('damage at rest is detected when an old entry is read, and stops the instance', async () => {
     const closed = await closedLog(20);
     const reading = StorageBench.after(closed.fileSystem, { tailCacheBytes: 0 });
     const log = await reading.open();
@@ -408,7 +411,7 @@ describe('data that is not this node’s', () => {
     const other = new StorageBench();
     options.ports.random.bytes(16);
     await (await other.create()).close();
-    // Directory ids are drawn: this one must differ for the test to mean anything.
+    // Directory ids are random, and this one must differ for the test to be meaningful.
     const identity = other.fileSystem.bytesOf('/data/IDENTITY');
     flip(identity, 40);
     writeU32(identity, 124, crc32(identity.subarray(0, 124)));
@@ -416,7 +419,7 @@ describe('data that is not this node’s', () => {
     await expectRefusal(closed, 'OMNIKV_IDENTITY_MISMATCH');
   });
 
-  it('mutant 15: a wiped directory, a missing log, a missing IDENTITY are never a new node', async () => {
+  it('mutant 15: a wiped directory, a missing log or a missing IDENTITY is never treated as a new node', async () => {
     const closed = await closedLog(2);
     const { fileSystem } = closed;
     const withoutIdentity = StorageBench.after(fileSystem.copy());
@@ -470,7 +473,7 @@ describe('data that is not this node’s', () => {
 });
 
 describe('opening', () => {
-  it('D5: leftovers go, unknown files stay and are named', async () => {
+  it('D5: removes leftovers, and keeps and reports unknown files', async () => {
     const closed = await closedLog(2);
     const { fileSystem } = closed;
     for (const file of ['/data/log/next.tmp', '/data/x.tmp', '/data/snap/y.tmp', '/data/notes']) {
@@ -505,7 +508,7 @@ describe('opening', () => {
     await (await closed.open()).close();
   });
 
-  it('D20, D10: a clean shutdown ends with a clean Mark that proves everything', async () => {
+  it('D20, D10: a clean shutdown ends with a clean Mark that confirms all records', async () => {
     const closed = await closedLog(3);
     const bytes = closed.fileSystem.bytesOf(FIRST);
     const header = readRecordHeader(bytes, lastRecord(bytes).offset, seed);

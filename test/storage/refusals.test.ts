@@ -1,6 +1,4 @@
-/**
- * What a refused log says of itself, and records that are refused though every checksum holds.
- */
+/** The errors of a rejected log, and records that are rejected although every checksum is valid. */
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
@@ -66,13 +64,13 @@ function batch(bench: StorageBench, i: number): { bytes: Uint8Array; record: Fou
   return { bytes, record };
 }
 
-/** A header that is right but for its meaning. */
+/** Forges a header with valid checksums but a wrong meaning. */
 function forge(bench: StorageBench, i: number, change: Partial<RecordHeader>): void {
   const { bytes, record } = batch(bench, i);
   writeRecordHeader(bytes, record.offset, { ...record, ...change }, seed);
 }
 
-describe('a refusal names the record and what is wrong with it', () => {
+describe('a rejection names the record and what is wrong with it', () => {
   let crashed: StorageBench;
   beforeEach(async () => {
     crashed = await crashedLog(4);
@@ -100,7 +98,7 @@ describe('a refusal names the record and what is wrong with it', () => {
     );
   });
 
-  it('what was cut of a torn tail is logged with its place and the last record that is kept', async () => {
+  it('a truncated torn tail is logged with its position and the last record that is kept', async () => {
     const { bytes, record } = batch(crashed, 3);
     bytes[record.offset + 50] = 0xee;
     await (await crashed.open()).close();
@@ -114,7 +112,7 @@ describe('a refusal names the record and what is wrong with it', () => {
     ]);
   });
 
-  it('a torn tail is cut where nobody listens to the log', async () => {
+  it('a torn tail is truncated even without a logger', async () => {
     const { bytes, record } = batch(crashed, 3);
     bytes[record.offset + 50] = 0xee;
     const ports = { ...crashed.options.ports, logger: undefined };
@@ -135,14 +133,14 @@ describe('segments (D6)', () => {
     expect(texts(log.entries(0, 8))).toEqual(['0', '1', '2', '3', '4', '5', '6', '7']);
   });
 
-  it('one that is missing is named', async () => {
+  it('a missing segment is named in the error', async () => {
     const crashed = await crashedLog(12, 900);
     const second = crashed.fileSystem.list('/data/log').toSorted()[1] ?? '';
     crashed.fileSystem.remove(`/data/log/${second}`);
     await expect(crashed.open()).rejects.toThrow('segment 2 is missing');
   });
 
-  it('one whose name has another first index than its header is refused', async () => {
+  it('a segment whose name and header have different first indices is rejected', async () => {
     const crashed = await crashedLog(8, 900);
     const second = crashed.fileSystem.list('/data/log').toSorted()[1] ?? '';
     const firstIdx = parseSegmentFileName(second)?.firstIdx ?? 0;
@@ -154,14 +152,14 @@ describe('segments (D6)', () => {
   });
 });
 
-describe('a record whose checksums hold is refused', () => {
+describe('a record with valid checksums is rejected', () => {
   it('D4: with a flag that only a Mark may have', async () => {
     const crashed = await crashedLog(2);
     forge(crashed, 1, { flags: 1 });
     await expect(crashed.open()).rejects.toMatchObject({ code: 'OMNIKV_UNSUPPORTED_FORMAT' });
   });
 
-  it('as corrupt, not as of a later version, where its body does not parse', async () => {
+  it('as corrupt, not as a later version, if its body does not parse', async () => {
     const crashed = await crashedLog(2);
     const { bytes, record } = batch(crashed, 1);
     const body = bytes.subarray(record.offset + 48, record.offset + record.sizeBytes);
@@ -178,7 +176,7 @@ describe('a record whose checksums hold is refused', () => {
     return () => new LogReplay().apply(bytes, { offset, header }, 'segment');
   }
 
-  it('D7: a State anywhere but at the start of a segment, and anything else there', () => {
+  it('D7: if it is a State anywhere but at the start of a segment, or anything else there', () => {
     const start = SEGMENT_HEADER_BYTES;
     expect(applied(stateDraft(EMPTY_STATE), start)()).toMatchObject({ kind: 'state' });
     expect(applied(markDraft(0), start + 8)()).toMatchObject({ kind: 'mark' });
@@ -186,7 +184,7 @@ describe('a record whose checksums hold is refused', () => {
     expect(applied(markDraft(0), start)).toThrow(/type 3 in the wrong place/);
   });
 
-  it('D4: a type of a later version is unsupported, at the start of a segment too', () => {
+  it('D4: as unsupported if its type is of a later version, also at the start of a segment', () => {
     const bytes = new Uint8Array(1_024);
     const offset = SEGMENT_HEADER_BYTES;
     const numbers = { lsn: 1, syncedLsn: 0, firstIdx: 0, count: 0, bodyCrc: 0, prevHeaderCrc: 0 };
@@ -197,7 +195,7 @@ describe('a record whose checksums hold is refused', () => {
     );
   });
 
-  it('D7: no field of two states may differ', () => {
+  it('D7: if any field of its State differs from the state so far', () => {
     const other = { configurationId: 1, n: 1, priority: 0, pid: 1 };
     for (const change of [
       { promise: other },
@@ -229,15 +227,15 @@ describe('the end of the last segment (D21)', () => {
     return scanSegment({ bytes, seed, segment: 'last', position }, () => undefined).decision;
   }
 
-  it('a record that ends with the segment proves the one before it', () => {
+  it('a record that ends exactly at the end of the segment confirms the one before it', () => {
     expect(endOf(1)).toBe('corrupt');
   });
 
-  it('is torn where nothing says that its first record was synced: it follows no clean Mark', () => {
+  it('is torn if nothing confirms that its first record was synced, and no clean Mark precedes it', () => {
     expect(endOf(0)).toBe('tornTail');
   });
 
-  it('may be torn behind a Mark of an idle log: only a clean one says that nothing was written', async () => {
+  it('may be torn after an idle Mark, because only a clean Mark says that nothing followed', async () => {
     const bench = new StorageBench();
     const log = await bench.create();
     seed = recordSeed(log.identity);

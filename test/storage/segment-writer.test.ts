@@ -1,6 +1,6 @@
 /**
- * What the writer does at the edges of a segment: with `sync: never`, with large writes, and where
- * a step of the switch fails.
+ * The writer at the boundaries of a segment: with `sync: never`, with large writes, and when a step
+ * of the switch fails.
  */
 
 import { describe, expect, it } from 'vitest';
@@ -31,7 +31,10 @@ async function settledLog(bench: StorageBench): Promise<Log> {
   return log;
 }
 
-/** The files that were written and not synced since; LOCK holds a text for people only. */
+/**
+ * The files that were written and not synced since. LOCK is skipped, because its text is only
+ * informational.
+ */
 function unsyncedFiles(changes: readonly Change[]): Set<number> {
   const unsynced = new Set<number>();
   const locks = new Set<number>();
@@ -44,7 +47,7 @@ function unsyncedFiles(changes: readonly Change[]): Set<number> {
 }
 
 describe('with sync never', () => {
-  it('D16: a sealed segment is on the disk before the next one has a name', async () => {
+  it('D16: a sealed segment is durable before the next one gets its name', async () => {
     const bench = new StorageBench({ logOptions: { sync: 'never' } });
     const log = await settledLog(bench);
     append(log, 1, 3_300);
@@ -77,7 +80,7 @@ describe('a write', () => {
   it.each([
     [60_000, 1],
     [70_000, 0],
-  ])('of %i bytes happens %i times before its call returns', async (sizeBytes, count) => {
+  ])('of %i bytes makes %i synchronous write calls', async (sizeBytes, count) => {
     const bench = new StorageBench({ logOptions: { segmentBytes: 1024 * 1024 } });
     const log = await settledLog(bench);
     bench.fileSystem.completion = 'manual';
@@ -95,7 +98,7 @@ describe('a write', () => {
   });
 });
 
-describe('D17: an error while the segment is switched ends the log', () => {
+describe('D17: an error during a segment switch stops the log', () => {
   it.each([
     ['the header is written', 'write'],
     ['the header is synced', 'sync'],

@@ -1,5 +1,6 @@
 /**
- * Snapshots on the disk: whole or not there, and named only when they are (D25, D28, D34, D35).
+ * A snapshot on disk is either complete or absent, and the log names only complete ones (D25, D28,
+ * D34, D35).
  */
 
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -35,7 +36,7 @@ function submitSnapshot(snapshotIdx: number): void {
   log.submit([{ kind: 'setSnapshot', snapshotIdx, compactedIdx: 0 }]);
 }
 
-/** Ends everything that is under way. */
+/** Completes all pending disk calls. */
 async function settle(): Promise<void> {
   for (let i = 0; i < 40; i++) await new Promise((resolve) => setImmediate(resolve));
 }
@@ -49,7 +50,7 @@ function failAt(kind: string, path: RegExp, code: string): void {
   };
 }
 
-/** Snapshot 3, so many calls of the disk after its end has begun. */
+/** Abandons snapshot 3 after `calls` disk calls of its final phase. */
 async function giveUpAtEnd(calls: number): Promise<void> {
   const slow = log.snapshots.create(3);
   for (let i = 0; i < 20; i++) await ended((done) => slow.write(entry('given up'), done));
@@ -59,7 +60,7 @@ async function giveUpAtEnd(calls: number): Promise<void> {
 }
 
 describe('a snapshot', () => {
-  it('comes back as it was written, also after a start', async () => {
+  it('is read back as it was written, also after a restart', async () => {
     const chunks = snapshotChunks(3, 5);
     await writeSnapshot(log.snapshots, 3, chunks);
     const whole = Buffer.concat(chunks);
@@ -71,7 +72,7 @@ describe('a snapshot', () => {
     expect(Buffer.from(await readSnapshot(log.snapshots, 3))).toEqual(whole);
   });
 
-  it('is not there before it is finished, nor after a start that found it half done', async () => {
+  it('does not exist before it is finished, or after a restart that found it incomplete', async () => {
     const writer = log.snapshots.create(3);
     await ended((done) => writer.write(entry('half'), done));
     expect(snapshotNames().filter((name) => name.endsWith('.snap'))).toEqual([]);
@@ -82,7 +83,7 @@ describe('a snapshot', () => {
     expect(snapshotNames()).toEqual([]);
   });
 
-  it('that the log does not name is gone after a start (D34)', async () => {
+  it('that the log does not name is removed at the next start (D34)', async () => {
     await writeSnapshot(log.snapshots, 3);
     submitSnapshot(3);
     await writeSnapshot(log.snapshots, 4);
@@ -91,7 +92,7 @@ describe('a snapshot', () => {
     expect(snapshotNames()).toEqual(['0000000000000003.snap']);
   });
 
-  it('can be made where a copy has left out the empty directory', async () => {
+  it('can be created even if a copy of the data omitted the empty directory', async () => {
     await log.close();
     bench.fileSystem.remove('/data/snap');
     log = await bench.open();
@@ -99,7 +100,7 @@ describe('a snapshot', () => {
     expect(snapshotNames()).toEqual(['0000000000000003.snap']);
   });
 
-  it('that was given up leaves nothing, and another may begin at once', async () => {
+  it('that was abandoned leaves nothing, and another may begin at once', async () => {
     for (let i = 0; i < 3; i++) {
       const writer = log.snapshots.create(3);
       if (i > 0) await ended((done) => writer.write(entry('given up'), done));
@@ -114,7 +115,7 @@ describe('a snapshot', () => {
   });
 
   it.each([0, 1, 2, 3, 5, 8])(
-    'that was given up at its end, %i calls later, takes nothing from the next of its name',
+    'that was abandoned %i calls into its final phase does not harm the next one of the same name',
     async (calls) => {
       await giveUpAtEnd(calls);
       await writeSnapshot(log.snapshots, 3, [entry('ours')]);
@@ -127,7 +128,7 @@ describe('a snapshot', () => {
   );
 
   it.each([1, 2, 3, 4, 5, 6, 8, 10])(
-    'that was given up at its end, %i calls later, may be removed by a trim',
+    'that was abandoned %i calls into its final phase may be removed by a trim',
     async (calls) => {
       await giveUpAtEnd(calls);
       if (bench.fileSystem.status(NAMED) !== undefined) bench.fileSystem.remove(NAMED);
@@ -136,7 +137,7 @@ describe('a snapshot', () => {
     },
   );
 
-  it('may be gone already when it is removed: two may want to be rid of it (seed 646)', async () => {
+  it('may already be gone when it is removed, because two removals can race (seed 646)', async () => {
     await writeSnapshot(log.snapshots, 3, [entry('received, and not needed')]);
     const writer = log.snapshots.create(3);
     await ended((done) => writer.write(entry('our own'), done));
@@ -156,7 +157,7 @@ describe('a snapshot', () => {
     expect(() => log.snapshots.create(2)).toThrow(/names a later snapshot/);
   });
 
-  it('D42: that the log names is always whole while it is replaced, even if that is abandoned', async () => {
+  it('D42: that the log names stays complete while it is replaced, even if the replacement is abandoned', async () => {
     await writeSnapshot(log.snapshots, 3, [entry('old')]);
     submitSnapshot(3);
     await log.flush();
@@ -170,7 +171,7 @@ describe('a snapshot', () => {
     expect([...found]).toEqual([textOf('old'), textOf('given up').repeat(20)]);
   });
 
-  it('is read back before it counts: a disk that returns something else ends the storage (D28)', async () => {
+  it('is read back before it counts, and a mismatch stops the storage (D28)', async () => {
     const writer = log.snapshots.create(3);
     await ended((done) => writer.write(entry('written'), done));
     const finished = ended((done) => writer.finish(done));
@@ -192,7 +193,7 @@ describe('a snapshot', () => {
     expect(log.state().snapshotIdx).toBe(3);
   });
 
-  it('that the log names and that is missing: the node is to be replaced, and nothing is changed', async () => {
+  it('that the log names but is missing is an error that asks to replace the node, and changes nothing', async () => {
     await writeSnapshot(log.snapshots, 3);
     submitSnapshot(3);
     await log.close();
@@ -216,7 +217,7 @@ describe('a disk that is full', () => {
     ['sync', /snap/],
     ['rename', /snap/],
     ['syncDirectory', /snap/],
-  ] as const)('at %s ends the snapshot and not the node (D35)', async (kind, path) => {
+  ] as const)('at %s aborts the snapshot but not the node (D35)', async (kind, path) => {
     failAt(kind, path, 'ENOSPC');
     await expect(writeSnapshot(log.snapshots, 3)).rejects.toMatchObject({
       code: 'OMNIKV_DISK_FULL',
@@ -229,7 +230,7 @@ describe('a disk that is full', () => {
     await log.close();
   });
 
-  it('has kept room for the next snapshot (D35)', () => {
+  it('is reported early enough to leave space for the next snapshot (D35)', () => {
     const logReserve = DISK_RESERVE_SEGMENTS * 4_096;
     const refresh = (): boolean => {
       bench.scheduler.fire(100);
@@ -255,7 +256,7 @@ describe('a disk that fails', () => {
     ['rename', /tmp/],
     ['syncDirectory', /snap/],
     ['read', /snap/],
-  ] as const)('at %s ends the node, as it would for the log (D17)', async (kind, path) => {
+  ] as const)('at %s stops the node, as it would for the log (D17)', async (kind, path) => {
     failAt(kind, path, 'EIO');
     await expect(writeSnapshot(log.snapshots, 3)).rejects.toMatchObject({ code: 'OMNIKV_IO' });
     expect(log.failure).toMatchObject({ code: 'OMNIKV_IO' });
@@ -263,7 +264,7 @@ describe('a disk that fails', () => {
     await expect(log.close()).rejects.toThrow(/EIO/);
   });
 
-  it('at the close of a snapshot that was read ends the node, and throws nothing', async () => {
+  it('when a snapshot reader closes stops the node, and throws nothing', async () => {
     await writeSnapshot(log.snapshots, 3);
     const reader = log.snapshots.open(3);
     failAt('close', /snap/, 'EIO');
@@ -271,7 +272,7 @@ describe('a disk that fails', () => {
     expect(log.failure).toMatchObject({ code: 'OMNIKV_IO' });
   });
 
-  it('may be closed while it is read: that ends first (seed 0xc6d4)', async () => {
+  it('closing a reader waits for its read in progress (seed 0xc6d4)', async () => {
     await writeSnapshot(log.snapshots, 3);
     const reader = log.snapshots.open(3);
     const calls: string[] = [];
@@ -286,7 +287,7 @@ describe('a disk that fails', () => {
     expect(calls).toEqual(['read', 'close']);
   });
 
-  it('ends what is under way when the log has failed, and writes nothing more', async () => {
+  it('aborts work in progress when the log has failed, and writes nothing more', async () => {
     const writer = log.snapshots.create(3);
     await ended((done) => writer.write(entry('first'), done));
     failAt('sync', /\.seg/, 'EIO');
@@ -311,7 +312,7 @@ describe('IDENTITY', () => {
     ...{ readQuorumSize: 2, writeQuorumSize: 2 },
   };
 
-  /** As a program made it that knew no snapshots. */
+  /** Opens data as a version without snapshots would have created it. */
   async function openEarlierData(): Promise<void> {
     await log.close();
     const earlier = bytes().slice();
@@ -321,7 +322,7 @@ describe('IDENTITY', () => {
     log = await bench.open();
   }
 
-  it('of earlier data opens after any power cut, and asks for a new program before the log needs one (D4)', async () => {
+  it('of earlier data opens after any power cut, and requires a newer version before the log does (D4)', async () => {
     await openEarlierData();
     await log.close();
     bench = new StorageBench({ fileSystem: bench.fileSystem.copy() });
@@ -348,7 +349,7 @@ describe('IDENTITY', () => {
     ]);
   });
 
-  it('asks for a program that knows snapshots, in earlier data from the first one on (D4)', async () => {
+  it('requires a version that knows snapshots, and in earlier data from the first snapshot on (D4)', async () => {
     const required = bytes();
     expect(required).toEqual(encodeIdentity(log.identity));
     await openEarlierData();
@@ -360,7 +361,7 @@ describe('IDENTITY', () => {
     expect((await bench.open()).identity).toEqual(log.identity);
   });
 
-  it('is written before a change of members, so that writes need not wait for it', async () => {
+  it('is written before a membership change, so that writes need not wait for it', async () => {
     await writeSnapshot(log.snapshots, 3);
     const { length } = bench.fileSystem.changes;
     submitSnapshot(3);
@@ -368,7 +369,7 @@ describe('IDENTITY', () => {
     expect(bench.fileSystem.changes).toHaveLength(length);
   });
 
-  it('that cannot be synced leaves the directory free for whoever tries again', async () => {
+  it('that cannot be synced leaves the directory free for a retry', async () => {
     await log.close();
     failAt('syncDirectory', /^\/data$/, 'EIO');
     await expect(bench.open()).rejects.toThrow(/EIO/);
@@ -376,7 +377,7 @@ describe('IDENTITY', () => {
     expect(log.state().acceptedIdx).toBe(4);
   });
 
-  it('ends the storage where it cannot be written', async () => {
+  it('stops the storage if it cannot be written', async () => {
     await openEarlierData();
     await writeSnapshot(log.snapshots, 3);
     failAt('rename', /IDENTITY/, 'EIO');

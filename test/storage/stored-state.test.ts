@@ -1,6 +1,4 @@
-/**
- * What the log is after an operation, and what no log may be.
- */
+/** The state of the log after each operation, and the states that are invalid. */
 
 import { describe, expect, it } from 'vitest';
 
@@ -14,7 +12,7 @@ import {
 const LOG = { ...EMPTY_STATE, compactedIdx: 2, snapshotIdx: 2, decidedIdx: 3, acceptedIdx: 5 };
 
 describe('an operation', () => {
-  it('appends at any place of the log, its ends included, and nowhere else', () => {
+  it('appends at any index of the log, including both ends, and nowhere else', () => {
     const after = (fromIdx: number): number =>
       applyOperations(LOG, [{ kind: 'appendOnPrefix', fromIdx, entryCount: 3 }]).acceptedIdx;
     expect([after(2), after(4), after(5)]).toEqual([5, 7, 8]);
@@ -22,7 +20,7 @@ describe('an operation', () => {
     expect(() => after(6)).toThrow(/begin inside the log/);
   });
 
-  it('sets a decided index that is an index of the log, as far as the log goes (P6)', () => {
+  it('sets a valid decided index, clamped to the length of the log (P6)', () => {
     const after = (idx: number): number =>
       applyOperations(LOG, [{ kind: 'setDecidedIdx', idx }]).decidedIdx;
     expect([after(2), after(5), after(9)]).toEqual([2, 5, 5]);
@@ -37,7 +35,7 @@ const BALLOT = { configurationId: 0, n: 0, priority: 0, pid: 0 };
 describe('D7: two states are the same', () => {
   const HELD = { ...LOG, promise: { configurationId: 1, n: 2, priority: 3, pid: 4 } };
 
-  it('where every number of them is', () => {
+  it('if all their fields are equal', () => {
     expect(isSameState(HELD, { ...HELD, promise: { ...HELD.promise } })).toBe(true);
     for (const field of ['configurationId', 'n', 'priority', 'pid'] as const) {
       for (const step of [1, -1]) {
@@ -54,8 +52,8 @@ describe('D7: two states are the same', () => {
   });
 });
 
-describe('a state is used', () => {
-  it('once it has promised anything or holds anything', () => {
+describe('a state counts as used', () => {
+  it('once it has a promise or any entry', () => {
     expect(isUsedState(EMPTY_STATE)).toBe(false);
     expect(isUsedState({ ...EMPTY_STATE, promise: { ...BALLOT, n: 1 } })).toBe(true);
     expect(isUsedState({ ...EMPTY_STATE, promise: { ...BALLOT, configurationId: 1 } })).toBe(true);

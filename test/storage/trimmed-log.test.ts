@@ -1,6 +1,6 @@
 /**
- * A log that has lost its beginning: what a snapshot covers goes from the disk, from memory, and from
- * what the next start needs; nothing else does (D33, P9).
+ * A trimmed log: what a snapshot covers is removed from disk and memory and is not needed at the
+ * next start, and nothing else is removed (D33, P9).
  */
 
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -35,12 +35,12 @@ async function name(snapshotIdx: number, compactedIdx: number): Promise<void> {
   await log.flush();
 }
 
-/** Whatever can be done without a timer. */
+/** Runs everything that needs no timer. */
 async function settle(): Promise<void> {
   for (let i = 0; i < 60; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** An idle log writes a Mark, which proves the last batch. */
+/** An idle log writes a Mark, which confirms the last batch. */
 async function idle(): Promise<void> {
   while (bench.scheduler.timers.some(({ isCancelled }) => !isCancelled)) {
     for (const { delayMs } of bench.scheduler.timers) bench.scheduler.fire(delayMs);
@@ -71,7 +71,7 @@ beforeEach(async () => {
 });
 
 describe('removeCovered', () => {
-  it('removes the segments before the one that holds the first entry which is still needed', async () => {
+  it('removes the segments before the one that holds the first needed entry', async () => {
     const all = segments();
     expect(all.length).toBeGreaterThan(4);
     await name(14, 9);
@@ -79,7 +79,7 @@ describe('removeCovered', () => {
     await idle();
     const [first = 0] = segments();
     expect(segments()).toEqual(all.slice(first - 1));
-    // Entry 9 is there, and the segment before would not have been needed for it.
+    // Entry 9 is in the first remaining segment, so no earlier segment was needed.
     const items = [...inspectLog({ fileSystem: bench.fileSystem, path: '/data' })];
     const begins = items.flatMap((item) => (item.kind === 'segment' ? [item.firstIdx] : []));
     expect(begins[0]).toBeLessThanOrEqual(9);
@@ -88,7 +88,7 @@ describe('removeCovered', () => {
     expect(contentOf(await reopened())).toEqual(contentOf(log));
   });
 
-  it('waits until a later record proves the one that names the snapshot (D33)', async () => {
+  it('waits until a later record confirms the one that names the snapshot (D33)', async () => {
     const all = segments();
     await name(14, 14);
     log.snapshots.removeCovered();
@@ -99,7 +99,7 @@ describe('removeCovered', () => {
     expect(segments().length).toBeLessThan(all.length);
   });
 
-  it('where flushes are not synced: a power cut finds what let everything go (D33)', async () => {
+  it("makes the snapshot's record survive a power cut, even with sync never (D33)", async () => {
     const logOptions = { sync: 'never' } as const;
     bench = new StorageBench({ logOptions });
     log = await bench.create();
@@ -112,7 +112,7 @@ describe('removeCovered', () => {
     expect(again.state()).toMatchObject({ snapshotIdx: 14, compactedIdx: 14 });
   });
 
-  it('keeps the segment that alone knows what was promised, where no entry is left', async () => {
+  it('keeps the only segment that records the promise, even if no entry is left', async () => {
     await writeSnapshot(log.snapshots, 50);
     log.submit([{ kind: 'setSnapshot', snapshotIdx: 50, compactedIdx: 50 }]);
     await log.flush();
@@ -124,7 +124,7 @@ describe('removeCovered', () => {
     expect(again.state()).toEqual(log.state());
   });
 
-  it('removes the snapshot before, and keeps one that is finished but not named yet', async () => {
+  it('removes the previous snapshot, and keeps one that is finished but not yet named', async () => {
     await name(5, 0);
     await name(8, 0);
     await writeSnapshot(log.snapshots, 12);
@@ -135,7 +135,7 @@ describe('removeCovered', () => {
     expect(segments()[0]).toBe(1);
   });
 
-  it('goes on after a start that found the work half done', async () => {
+  it('resumes after a restart that found the removal half done', async () => {
     await name(14, 14);
     const next = StorageBench.after(bench.fileSystem.copy());
     log = await next.open();
@@ -146,7 +146,7 @@ describe('removeCovered', () => {
     expect(texts(log.entries(14, 20))).toEqual(['14', '15', '16', '17', '18', '19']);
   });
 
-  it('lets the log go on, be cut and be trimmed again, for as long as it lives', async () => {
+  it('lets the log be appended to, truncated and trimmed repeatedly', async () => {
     for (let round = 0; round < 12; round++) {
       const { decidedIdx, acceptedIdx } = log.state();
       await name(decidedIdx, decidedIdx - 3);
@@ -198,7 +198,7 @@ describe('opening a log that does not begin at segment 1', () => {
     return (error as Error).message;
   }
 
-  it('cuts a torn end as always: the last segment is the last, whatever its number', async () => {
+  it('truncates a torn end of the last segment, whatever its number', async () => {
     log.submit([{ kind: 'appendOnPrefix', fromIdx: 20, entries: [entry('torn', 100)] }]);
     await log.flush();
     const crashed = damaged();
@@ -210,7 +210,7 @@ describe('opening a log that does not begin at segment 1', () => {
     expect(again.state()).toMatchObject({ promise, acceptedIdx: 20, compactedIdx: 14 });
   });
 
-  it('names the entries that went with a segment which was still needed', async () => {
+  it('names the entries that were lost with a segment that was still needed', async () => {
     const lacking = damaged();
     lacking.fileSystem.remove(segmentFile(lacking, 0));
     expect(await refusal(lacking)).toMatch(/entries 14 to 1\d are missing/);
@@ -225,7 +225,7 @@ describe('opening a log that does not begin at segment 1', () => {
     expect(contentOf(await lacking.open()).entries).toHaveLength(6);
   });
 
-  it('D7: refuses a log whose oldest segment does not say what was promised, also if it is the last', async () => {
+  it('D7: rejects a log whose oldest segment lacks the promise, even if it is the last segment', async () => {
     for (let i = 0; i < 2; i++) {
       const lacking = damaged();
       while (i === 1 && segments(lacking).length > 1) {
@@ -237,8 +237,8 @@ describe('opening a log that does not begin at segment 1', () => {
   });
 });
 
-describe('a look at the log of a running node that is being trimmed (D31)', () => {
-  it('goes on with the oldest segment that is left', async () => {
+describe('inspecting the log of a running node while it is trimmed (D31)', () => {
+  it('continues with the oldest remaining segment', async () => {
     await name(14, 14);
     const items = inspectLog({ fileSystem: bench.fileSystem, path: '/data' });
     const seen = [items.next().value!];
@@ -251,7 +251,7 @@ describe('a look at the log of a running node that is being trimmed (D31)', () =
     expect(seen.findLast(({ kind }) => kind === 'record')).toMatchObject({ state: log.state() });
   });
 
-  it('says so where a segment is missing that nobody has removed', () => {
+  it('reports a missing segment that no trim has removed', () => {
     const { fileSystem } = bench;
     const items = inspectLog({ fileSystem, path: '/data' });
     items.next();

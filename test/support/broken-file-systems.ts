@@ -49,7 +49,7 @@ function wrapHandles(handles: Handles): Wrap {
   }));
 }
 
-/** Calls `called` before every call, of the files too. */
+/** Calls `called` before every call, including calls on open files. */
 export function beforeEveryCall(
   fileSystem: FileSystem,
   called: (name: string) => void,

@@ -34,15 +34,15 @@ export class ChangingCluster {
   readonly invariants: Invariants<string>;
   readonly snapshots: Snapshots;
   readonly nodes = new Map<number, ClusterNode>();
-  /** Their disks are lost for ever. */
+  /** The nodes whose disks are permanently lost. */
   readonly lost = new Set<number>();
   flushUs: Range = { min: 50, max: 3_000 };
   entryBytes = 32;
   enteredCount = 0;
-  /** Each one that somebody has run with. */
+  /** Every ballot with which a node has stood for election. */
   readonly ballots: Ballot[] = [];
   readonly #first: Configuration;
-  /** The stop signs that counted, with their places. */
+  /** The effective stop signs, with their indices. */
   readonly #stopSigns: { readonly idx: number; readonly next: Configuration }[] = [];
   #scannedIdx = 0;
   #entryCount = 0;
@@ -88,7 +88,7 @@ export class ChangingCluster {
     return this.events.nowUs / 1_000;
   }
 
-  /** The newest one that was ever decided. */
+  /** The newest configuration that was ever decided. */
   get configuration(): Configuration {
     this.#scan();
     return this.#stopSigns.at(-1)?.next ?? this.#first;
@@ -98,7 +98,7 @@ export class ChangingCluster {
     return [...this.nodes.values()].filter(({ pid }) => !this.lost.has(pid));
   }
 
-  /** The one that serves in the newest configuration. */
+  /** The serving leader of the newest configuration. */
   get leader(): ClusterNode | undefined {
     const { configurationId } = this.configuration;
     return this.living.find(({ isRunning, omniPaxos }) => {
@@ -120,13 +120,13 @@ export class ChangingCluster {
     }
   }
 
-  /** A new node, with the next id. It learns, and votes when a stop sign has named it. */
+  /** Adds a learner with the next id. It votes once a stop sign names it. */
   join(): ClusterNode {
     const pid = this.nodes.size + 1;
     return this.#create(pid, this.configuration.members, { isJoining: true });
   }
 
-  /** Proposes a change at `node`; the id of the refusal, if it is refused. */
+  /** Proposes a change at `node`. Returns the error id if the change is rejected. */
   reconfigure(node: ClusterNode, members: readonly number[]): string | undefined {
     try {
       node.input(() => node.omniPaxos.reconfigure({ members }));
@@ -155,7 +155,7 @@ export class ChangingCluster {
     node.crash(Math.round(node.storage.unsyncedCount * keepFraction));
   }
 
-  /** The node and all that it had on its disk. */
+  /** Destroys the node and its disk. */
   lose(node: ClusterNode): void {
     if (node.state !== 'crashed') this.crash(node);
     this.lost.add(node.pid);

@@ -5,7 +5,10 @@
 import type { OmniPaxos } from '../../src/core/omnipaxos/omnipaxos.js';
 import { InvariantViolation } from './invariants.js';
 
-/** A tick. One that was said to be quiet must only count, or an owner that sleeps through it would be late. */
+/**
+ * Ticks once. A tick that was announced as quiet must only advance counters, or an owner that
+ * sleeps through it would be late.
+ */
 export function checkedTick<T>(omniPaxos: OmniPaxos<T>): void {
   const isQuiet = omniPaxos.quietTicks > 0;
   omniPaxos.tick();

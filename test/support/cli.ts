@@ -29,7 +29,7 @@ export interface CliOptions {
   readonly process?: 'own' | 'shared' | undefined;
 }
 
-/** Below the time of a test. */
+/** Shorter than a test's timeout. */
 const DEFAULT_TIMEOUT_MS = 100_000;
 
 /** Without NODE_ENV and the variables that would change what omnikv does. */
@@ -48,7 +48,10 @@ export function cliEnvironment(extra: Readonly<Record<string, string>> = {}): No
   return environment;
 }
 
-/** From half a second on a command says what it waits for, which a slow machine is shown more often. */
+/**
+ * Removes the progress lines that a command prints after half a second, as it often does on a slow
+ * machine.
+ */
 export function withoutProgress(stderr: string): string {
   return stderr.replace(/^(?:[✓✗] | {2}|.* …$).*\n/gm, '');
 }
@@ -76,7 +79,7 @@ export async function resultOf(
   child: ChildProcess,
   options: Pick<CliOptions, 'input' | 'timeoutMs'>,
 ): Promise<CliResult> {
-  // A command may end without reading what it is given.
+  // A command may exit without reading its input.
   child.stdin?.on('error', () => undefined);
   child.stdin?.end(options.input);
   return await outputOf(child, options.timeoutMs);
@@ -123,7 +126,7 @@ export interface Envelope {
   readonly [field: string]: unknown;
 }
 
-/** The one envelope of --json: exactly one line on standard output, nothing beside it. */
+/** Parses the envelope of --json, which must be the only line on standard output. */
 export function envelopeOf(result: CliResult): Envelope {
   const lines = result.stdout.split('\n');
   if (lines.length !== 2 || lines[1] !== '') {

@@ -37,7 +37,7 @@ export class ClusterNode {
   storage: ControlledStorage<string>;
   readonly #options: OmniPaxosOptions<string>;
   readonly #hooks: NodeHooks;
-  /** What reaches a paused node, in order. */
+  /** The inputs that reached the node while it was paused, in order. */
   #backlog: (() => void)[] = [];
 
   constructor(options: OmniPaxosOptions<string>, hooks: NodeHooks) {
@@ -84,7 +84,7 @@ export class ClusterNode {
     for (const run of backlog) this.input(run);
   }
 
-  /** One input of the protocol, then the owner's loop. Refusals of the caller pass through. */
+  /** Runs one protocol input, and then the owner's loop. Rejections propagate to the caller. */
   input(run: () => void): void {
     if (this.state === 'paused') this.#backlog.push(run);
     if (this.state !== 'running') return;
@@ -97,7 +97,7 @@ export class ClusterNode {
     this.#pump();
   }
 
-  /** The log names it, and an instance learns from its owner what it is. */
+  /** The log only names the snapshot, so the owner must describe it to a new instance. */
   #describeSnapshot(): void {
     const { snapshotIdx, compactedIdx } = this.storage.state();
     const content = this.disk.snapshots.get(snapshotIdx);

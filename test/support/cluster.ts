@@ -27,9 +27,9 @@ export interface ClusterOptions {
   readonly configure?: (pid: number) => Partial<OmniPaxosOptions<string>>;
   readonly link?: Partial<LinkBehaviour>;
   readonly flushUs?: Range;
-  /** What each entry counts: large ones make a log long (L1 to L4). */
+  /** The size at which each entry is counted. Large entries make a log long (L1 to L4). */
   readonly entryBytes?: number;
-  /** Whether nodes hear of opened and closed connections (the hint). */
+  /** Whether nodes are notified of opened and closed connections. */
   readonly hints?: boolean;
   /** Nodes start at random times within one election timeout, unless told otherwise. */
   readonly startsByItself?: boolean;
@@ -57,12 +57,12 @@ export class Cluster {
   /** When each position was first decided, in milliseconds. */
   readonly decidedAtMs: number[] = [];
   readonly readsDone = new Map<number, 'ready' | 'failed'>();
-  /** Hears what nodes say of their part, as it happens. */
+  /** Receives the protocol events of all nodes as they happen. */
   onEvent: ((pid: number, event: ProtocolEvent) => void) | undefined;
   flushUs: Range;
   /** The flush times of the nodes that differ from `flushUs`. */
   readonly flushUsOf = new Map<number, Range>();
-  /** Nodes whose flushes begin and do not end. */
+  /** The nodes whose flushes never complete. */
   readonly stalledDisks = new Set<number>();
   readonly #nodes = new Map<number, ClusterNode>();
   readonly #stalled: { readonly pid: number; readonly complete: () => void }[] = [];
@@ -140,7 +140,7 @@ export class Cluster {
     });
   }
 
-  /** Runs until the condition holds; throws where it does not in time. */
+  /** Runs until the condition holds, and throws on timeout. */
   runUntil(what: string, condition: () => boolean, options: { withinMs?: number } = {}): void {
     const deadlineUs = this.events.nowUs + (options.withinMs ?? 30_000) * 1000;
     this.#guard(() => {
@@ -199,7 +199,7 @@ export class Cluster {
     node.input(() => node.omniPaxos.appendAll(entries));
   }
 
-  /** The same, where a refusal is an answer like any other. */
+  /** Like `append`, but returns false if the entry is rejected. */
   tryAppend(pid: number, entry: string): boolean {
     if (!this.node(pid).isRunning) return false;
     try {
@@ -334,7 +334,7 @@ export class Cluster {
     };
   }
 
-  /** Connections close or open a moment after their cause. */
+  /** Notifies a node of a closed or opened connection shortly after the cause. */
   #hint(pid: number, other: number, kind: 'reconnected' | 'disconnected'): void {
     if (!this.#hasHints || pid === other) return;
     this.events.after(this.prng.split(`hint ${this.nowMs} ${pid} ${other}`).int(50, 500), () => {

@@ -1,6 +1,4 @@
-/**
- * What cuts leave connected: who can lead, and which nodes can make progress.
- */
+/** What stays connected after cuts: which nodes can lead, and which can make progress. */
 
 import { cutUnless, type CutLink } from '../../src/core/simulator/network/partitions.js';
 
@@ -24,7 +22,10 @@ export function quorumConnectedNodes(
   return pids.filter((pid) => pids.filter((other) => reaches(pid, other)).length >= quorumSize);
 }
 
-/** The largest set of nodes that all reach each other, the first of several; undefined: no quorum. */
+/**
+ * The largest fully connected set of nodes, or the first if there are several. Undefined if it is
+ * not a quorum.
+ */
 export function quorumConnectedCore(
   pids: readonly number[],
   cuts: readonly CutLink[],

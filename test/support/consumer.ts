@@ -1,6 +1,6 @@
 /**
- * A program that goes through each door of the package. Projects of every kind compile and run this one
- * text, so it needs no types but omnikv's own and those of the language.
+ * A program that uses each entry point of the package. Projects of every kind compile and run this
+ * one source, so it needs only omnikv's types and those of the language.
  */
 
 import { jsonCodec, OmniPaxosConfig, PersistentStorage } from 'omnikv';

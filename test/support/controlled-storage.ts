@@ -30,20 +30,23 @@ export class LogState<T> {
   snapshotIdx = 0;
   compactedIdx = 0;
   configuration: Configuration | undefined;
-  /** All of it, also what is compacted: the snapshot has that. */
+  /** The whole log, including the compacted entries, which the snapshot holds. */
   log: T[] = [];
   isUsed = false;
-  /** The lowest index at which entries were cut off since a test last looked. */
+  /** The lowest index at which the log was truncated since the last check. */
   lowestCutIdx = Infinity;
 
-  /** Before the configuration was entered. */
+  /** The accepted round before the current configuration was entered. */
   roundBefore: Ballot = ZERO_BALLOT;
 
   copy(): LogState<T> {
     return Object.assign(new LogState<T>(), this, { log: [...this.log] });
   }
 
-  /** In which an entry was chosen: whoever ends a configuration accepts in the next at once (M13). */
+  /**
+   * The round in which an entry was chosen. The leader that ends a configuration accepts in the
+   * next one at once (M13).
+   */
   roundAt(idx: number): Ballot {
     return idx < (this.configuration?.sinceIdx ?? 0) ? this.roundBefore : this.acceptedRound;
   }
@@ -116,7 +119,7 @@ export class LogState<T> {
 }
 
 export class Disk<T> {
-  /** Files that are whole and synced, by `snapshotIdx`: all entries below it. */
+  /** Complete, synced snapshot files by `snapshotIdx`. Each holds all entries below that index. */
   readonly snapshots = new Map<number, readonly T[]>();
   readonly durable = new LogState<T>();
 }
@@ -214,7 +217,7 @@ export class ControlledStorage<T> implements Storage<T> {
     return Promise.resolve();
   }
 
-  /** Manual mode: the flush that is under way ends now. */
+  /** In manual mode, completes the flush in progress. */
   completeFlush(): void {
     const complete = this.#manual;
     check(complete !== undefined, 'no flush is under way');
@@ -222,17 +225,19 @@ export class ControlledStorage<T> implements Storage<T> {
     complete();
   }
 
-  /** The flush that is under way, or the next one, fails (D17). */
+  /** Fails the flush in progress, or the next one (D17). */
   failFlush(): void {
     this.#willFail = true;
   }
 
-  /** How many batches a crash may leave behind durablePosition: only those being written. */
+  /**
+   * How many batches after durablePosition may survive a crash, which is only those being written.
+   */
   get unsyncedCount(): number {
     return Math.max(0, this.#inFlightPosition - this.#durablePosition);
   }
 
-  /** The process dies; `keepCount` batches behind durablePosition reached the disk. */
+  /** The process dies, and `keepCount` batches after durablePosition reach the disk. */
   crash(keepCount = 0): void {
     const first = this.#durablePosition;
     for (const batch of this.batches.slice(first, first + keepCount)) {
@@ -269,7 +274,7 @@ export class ControlledStorage<T> implements Storage<T> {
     this.#beginNext();
   }
 
-  /** Who asked while the flush was under way gets the next one. */
+  /** Flushes that were requested during the previous one are served by the next one. */
   #beginNext(): void {
     if (this.#waiting.length > 0 && !this.#isFlushing) this.#begin();
   }

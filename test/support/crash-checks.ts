@@ -11,19 +11,21 @@ import { sweep } from './sweep.js';
 
 export const IS_LONG = process.env.OMNIKV_CRASH_STATES === 'many';
 
-/** For tests that go through them. */
+/** The timeout of tests that enumerate crash states. */
 export const TIMEOUT_MS = IS_LONG ? 3_600_000 : 120_000;
 
 export const PLAN: CrashPlan = IS_LONG
   ? { seed: 'crash', pairs: 400, mixtures: 500 }
   : { seed: 'crash', pairs: 20, mixtures: 8, step: sweep({ part: 4, whole: 1 }) };
 
-/** For crashes after crashes: fewer of each. */
+/** A smaller plan, for a second crash during recovery. */
 export const INNER_PLAN: CrashPlan = IS_LONG
   ? { seed: 'inner', pairs: 10, mixtures: 10 }
   : { seed: 'inner', pairs: 2, mixtures: 1 };
 
-/** Opens what is left. Every state that a power cut leaves must open, with what `bounds` says. */
+/**
+ * Opens what is left after a power cut. Every such state must open, with contents within `bounds`.
+ */
 export function openAfter(
   state: Pick<CrashState, 'label' | 'fileSystem'>,
   history: readonly string[],
@@ -42,7 +44,10 @@ export function exactly(count: number): Bounds {
   return { least: count, most: count };
 }
 
-/** What an opened log shows is on the disk, and the log goes on from there. Two more states. */
+/**
+ * Checks that what an opened log shows is durable, and that the log can continue. This adds two
+ * states.
+ */
 export function goOn(run: LogRun, label: string): number {
   const lost = (): Pick<CrashState, 'label' | 'fileSystem'> => ({
     label: `${label}, then all lost`,
@@ -57,7 +62,10 @@ export function goOn(run: LogRun, label: string): number {
   return 2;
 }
 
-/** A name for the whole run's count, printed once: how much was looked at is part of the answer. */
+/**
+ * Counts the crash states of a run by name, and prints the totals once, because coverage is part of
+ * the result.
+ */
 export class StateCount {
   readonly #byName = new Map<string, number>();
 

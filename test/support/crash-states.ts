@@ -14,7 +14,7 @@ import { PowerLossModel, type Fate, type Unit } from './power-loss.js';
 
 export interface CrashState {
   readonly label: string;
-  /** Changes of the record that had been made. */
+  /** The number of recorded changes that were made before the crash. */
   readonly length: number;
   readonly fileSystem: MemoryFileSystem;
   /** The notes taken before the crash. */
@@ -23,17 +23,17 @@ export interface CrashState {
 
 export interface CrashPlan {
   readonly seed: string;
-  /** Per point of the record, at most. */
+  /** The maximum number of pairs per crash point. */
   readonly pairs: number;
   readonly mixtures: number;
-  /** Points of the record: from here, every `step`th. */
+  /** The first crash point. Every `step`th point after it is tried. */
   readonly from?: number;
   readonly step?: number;
-  /** States that were gone through already, in another record of the same kind. */
+  /** The states that were already tested, for another record of the same kind. */
   readonly seen?: Set<string>;
 }
 
-/** Every state that a power cut may leave, as far as the model and the plan go. */
+/** Yields every state that a power cut may leave, within the limits of the model and the plan. */
 export function* crashStates(
   fileSystem: MemoryFileSystem,
   plan: CrashPlan,
@@ -64,7 +64,7 @@ export function* crashStates(
   }
 }
 
-/** The one state in which everything is lost that may be. */
+/** The state in which everything that can be lost is lost. */
 export function worstCase(fileSystem: MemoryFileSystem): MemoryFileSystem {
   const model = new PowerLossModel(fileSystem.baseCopy());
   for (const change of fileSystem.changes) model.advance(change);
@@ -99,7 +99,9 @@ function* choices(
   }
 }
 
-/** Two lost together; all pairs where there are few, drawn ones where there are many. */
+/**
+ * Pairs of units that are lost together: all pairs if there are few, and a random sample otherwise.
+ */
 function* pairsOf(units: readonly Unit[], limit: number, prng: Prng): Generator<Choice, void> {
   const all = units.flatMap((unit, i) => units.slice(i + 1).map((other) => [unit, other]));
   const chosen = all.length <= limit ? all : prng.shuffle(all).slice(0, limit);
@@ -140,7 +142,7 @@ function nameOf(unit: Unit): string {
 
 const checksums = new WeakMap<Uint8Array, number>();
 
-/** Most files are the same bytes in most states. */
+/** Most files have the same bytes in most states. */
 function checksum(bytes: Uint8Array): number {
   let known = checksums.get(bytes);
   if (known === undefined) checksums.set(bytes, (known = crc32(bytes)));

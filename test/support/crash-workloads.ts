@@ -9,7 +9,7 @@ import { append, ballot, LogRun, type Operation } from './log-run.js';
 
 export type Workload = (run: LogRun) => Promise<void> | void;
 
-/** Several batches a flush, Marks between, some flushes longer than a sector. */
+/** Several batches per flush, Marks in between, and some flushes longer than a sector. */
 function appends(run: LogRun): void {
   run.submit({ kind: 'setPromise', ballot: ballot(1) });
   run.flush();
@@ -22,7 +22,7 @@ function appends(run: LogRun): void {
   run.flush();
 }
 
-/** P4: the cut, the suffix and the round are one unit. */
+/** P4: the truncation, the suffix and the round are written atomically. */
 function overwrites(run: LogRun): void {
   run.submit({ kind: 'setPromise', ballot: ballot(1) }, append(0, [1, 2, 3, 4, 5]));
   run.flush();
@@ -39,7 +39,7 @@ function overwrites(run: LogRun): void {
   }
 }
 
-/** D16, with a record that needs a segment of its own size and cuts across segments. */
+/** D16, with a record that needs an oversized segment, and truncations across segments. */
 function segmentCuts(run: LogRun): void {
   for (let i = 0; i < 9; i++) {
     run.submit(append(Math.max(0, i - (i % 4)), [`big ${i}`], i === 5 ? 6_000 : 1_100));
@@ -53,7 +53,7 @@ function segmentCuts(run: LogRun): void {
   run.flush();
 }
 
-/** Opens again and closes: a rewritten tail, and a last Mark (D18, D20). */
+/** Reopens and closes the log, which rewrites the tail and adds a final Mark (D18, D20). */
 async function closes(run: LogRun): Promise<void> {
   run.submit({ kind: 'setPromise', ballot: ballot(1) }, append(0, ['one']));
   await run.reopen();
@@ -65,7 +65,7 @@ async function closes(run: LogRun): Promise<void> {
   await run.close();
 }
 
-/** Openings without a close: each writes the tail anew (D18). */
+/** Reopens the log without closing it, which rewrites the tail each time (D18). */
 function tailRewrites(run: LogRun): void {
   for (let i = 0; i < 4; i++) {
     run.submit(append(i, [i], 400), { kind: 'setPromise', ballot: ballot(i + 1) });
@@ -74,7 +74,7 @@ function tailRewrites(run: LogRun): void {
   }
 }
 
-/** A snapshot, segments that go, the next one: the log loses its beginning twice. */
+/** Takes a snapshot and removes the covered segments, twice. */
 function snapshots(run: LogRun): void {
   run.submit({ kind: 'setPromise', ballot: ballot(1) });
   for (let round = 1; round <= 2; round++) {
@@ -85,20 +85,21 @@ function snapshots(run: LogRun): void {
       run.flush();
     }
     run.snapshot(6 * round - 2, 6 * round - 3);
-    // Undecided entries of the segment that stays are cut, and cut again at the next start.
+    // Undecided entries in the remaining segment are truncated, and truncated again at the next
+    // start.
     run.submit(append(run.log.state().decidedIdx, [`again ${round}`], 40));
     run.flush();
     run.idle();
   }
 }
 
-/** A disk that had no room may have some the next time. */
+/** A disk that was full may have space at the next attempt. */
 function isInstalled(run: LogRun, snapshotIdx: number, ...others: readonly Operation[]): boolean {
   const install = (): boolean => run.snapshot(snapshotIdx, snapshotIdx, ...others) === 'named';
   return install() || install();
 }
 
-/** Another server's snapshot, over a shorter log and over a longer one (X4). */
+/** Installs another server's snapshot over a shorter log and over a longer one (X4). */
 function installs(run: LogRun): void {
   run.submit({ kind: 'setPromise', ballot: ballot(1) }, append(0, [1, 2, 3, 4, 5], 1_500));
   run.flush();
@@ -117,7 +118,7 @@ function installs(run: LogRun): void {
   run.idle();
 }
 
-/** Processes that die while snapshots are written and removed, and one that finds all of it. */
+/** Processes die while snapshots are written and removed, and a last one finds their leftovers. */
 function leftovers(run: LogRun): void {
   run.submit(append(0, [1, 2, 3, 4, 5, 6], 900), { kind: 'setDecidedIdx', idx: 5 });
   run.flush();
@@ -144,7 +145,7 @@ export const WORKLOADS = {
 export type WorkloadName = keyof typeof WORKLOADS;
 export const WORKLOAD_NAMES = Object.keys(WORKLOADS) as readonly WorkloadName[];
 
-/** The whole life on a new log. */
+/** Runs the whole workload on a new log. */
 export async function lived(name: WorkloadName): Promise<LogRun> {
   const run = LogRun.onNewLog();
   const workload: Workload = WORKLOADS[name];

@@ -11,18 +11,18 @@ import { DATA_PATH, texts } from './storage-bench.js';
 
 type RecordItem = Extract<InspectedItem, { kind: 'record' }>;
 
-/** `content`: state and entries, as `snapshot` of log-run.ts says them. */
+/** `content` is the state and entries, in the format of `snapshot` in log-run.ts. */
 export type Expectation =
   | { readonly kind: 'refused' }
   | { readonly kind: 'unchanged'; readonly content: string; readonly isTorn: boolean }
-  /** `isResidual`: a record that had been synced is taken for a torn one (D24). */
+  /** `isResidual` means that a synced record is mistaken for a torn one (D24). */
   | { readonly kind: 'cut'; readonly content: string; readonly isResidual: boolean };
 
 interface KnownRecord {
   readonly item: RecordItem;
   readonly end: number;
   readonly bytes: Uint8Array;
-  /** Of the log before the record. */
+  /** The content of the log before this record. */
   readonly before: string;
 }
 
@@ -57,7 +57,7 @@ export class DamageOracle {
     return this.#records.at(-1)?.end ?? SEGMENT_HEADER_BYTES;
   }
 
-  /** Some bytes of a segment changed. */
+  /** The expected result of opening after these bytes of a segment have changed. */
   expect(file: string, before: Uint8Array, after: Uint8Array): Expectation {
     const isChanged = (at: number): boolean => (before[at] ?? 0) !== (after[at] ?? 0);
     const isAnyChanged = (from: number, to: number): boolean => {
@@ -81,7 +81,7 @@ export class DamageOracle {
         : { kind: 'unchanged', content: this.whole, isTorn: true };
     }
     const { item, before: content } = inFile[hit]!;
-    // A whole record of another place: out of order, which no crash leaves.
+    // A complete record from another position is out of order, which no crash can cause.
     if (this.#records.some(({ bytes }) => isAt(after, item.offset, bytes))) {
       return { kind: 'refused' };
     }

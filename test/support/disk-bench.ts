@@ -24,7 +24,7 @@ export const CALM_PLAN: DiskPlan = {
   entryLossProbability: 1,
 };
 
-/** Faults of a swarm: whole classes are missing in most runs. */
+/** Draws faults for swarm testing, in which most runs omit whole classes of faults. */
 export function drawDiskPlan(prng: Prng): DiskPlan {
   const some = (share: number, value: number): number => (prng.chance(share) ? value : 0);
   return {
@@ -64,7 +64,7 @@ export class DiskBench {
     this.fileSystem = this.disk.openLife();
   }
 
-  /** Everything that is under way ends. */
+  /** Completes all pending calls. */
   elapse(us = 1e9): void {
     const untilUs = this.queue.nowUs + us;
     while (this.queue.step(untilUs));

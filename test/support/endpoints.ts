@@ -1,4 +1,4 @@
-/** Unix sockets as a client or a link takes them. */
+/** Unix socket endpoints in the form that a client or a link expects. */
 
 import { unixEndpoint, type Endpoints } from '../../src/core/endpoint.js';
 

@@ -13,7 +13,10 @@ import { ROOT } from '../style/sources.js';
 const COMPILER_OPTIONS = '--strict --target es2023 --module nodenext --types node --skipLibCheck';
 const run = promisify(execFile);
 
-/** Programs compiled in one go: the compiler takes longer to start than to read them. */
+/**
+ * Compiles all programs in one run, because the compiler takes longer to start than to compile
+ * them.
+ */
 export class Examples {
   private constructor(
     readonly project: string,
@@ -50,7 +53,10 @@ export class Examples {
     return join(this.project, `example${at}.js`);
   }
 
-  /** What a program prints. It runs in `directory`, by default the project, and has to end by itself. */
+  /**
+   * Returns a program's output. It runs in `directory`, by default the project, and must exit by
+   * itself.
+   */
   async run(at: number, directory = this.project): Promise<string> {
     const { stdout } = await run(process.execPath, [this.program(at)], { cwd: directory });
     return stdout;

@@ -26,7 +26,7 @@ export const FAKE_ENVIRONMENT: ClusterEnvironment = {
 
 export interface FakeClusterOptions {
   readonly nodeCount?: number;
-  /** Below the temporary directory. */
+  /** A path relative to the temporary directory. */
   readonly below?: string;
   readonly environment?: ClusterEnvironment;
 }

@@ -13,15 +13,15 @@ const LEAST_TAKINGS = 50;
 
 export type GuardAdapter = 'named' | 'linux';
 
-/** Runs a program as a container does: abstract sockets of others do not exist for it. */
+/** Runs a program as a container does, so that it cannot see the abstract sockets of others. */
 export const IN_OTHER_NETWORK = ['unshare', '--user', '--map-root-user', '--net'];
 
 export interface FightReport {
   readonly takings: number;
-  /** While they held it. */
+  /** How many rivals were killed while they held the guard. */
   readonly killed: number;
   readonly twoAtOnce: number;
-  /** What no rival should say. */
+  /** The error output of the rivals, which must be empty. */
   readonly errors: string;
 }
 
@@ -37,7 +37,7 @@ export function spawnRival(
 
 export async function fightForGuard(options: {
   readonly directory: string;
-  /** One a rival. */
+  /** One adapter per rival. */
   readonly adapters: readonly GuardAdapter[];
   readonly durationMs: number;
 }): Promise<FightReport> {

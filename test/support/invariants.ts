@@ -27,7 +27,7 @@ export interface ObservedNode<T> {
   readonly omniPaxos: OmniPaxos<T>;
 }
 
-/** Who decides an entry, and the rest of a run of them. */
+/** The quorum that decides an entry and the entries after it, up to `endIdx`. */
 export interface DecidingQuorum {
   readonly isMember: (pid: number) => boolean;
   readonly acceptQuorumSize: number;
@@ -85,7 +85,7 @@ export class Invariants<T> {
     }
   }
 
-  /** When a message leaves its sender: the disk must hold what it says. */
+  /** Checks that the sender's disk holds what the message claims. */
   onSend(node: ObservedNode<T>, message: Message<T>): void {
     const { body } = message;
     const { durable } = node.disk;
@@ -129,7 +129,7 @@ export class Invariants<T> {
     }
   }
 
-  /** A read that was asked for when `floorIdx` entries were decided somewhere. */
+  /** Checks a read that began when `floorIdx` entries were decided at some node. */
   onRead(node: ObservedNode<T>, floorIdx: number, readIdx: number): void {
     check(
       readIdx >= floorIdx && readIdx <= node.omniPaxos.getDecidedIdx(),
@@ -213,7 +213,10 @@ export class Invariants<T> {
     );
   }
 
-  /** The first ballot after a change of members needs no disk: nobody can lead with it twice (M13). */
+  /**
+   * The first ballot after a membership change need not be durable, because no server can lead with
+   * it twice (M13).
+   */
   #mustBeOwn(node: ObservedNode<T>, ballot: Ballot, what: string): void {
     const isFirst = ballot.n === FIRST_N && ballot.configurationId > 1;
     if (ballot.n > 0 && !isFirst) this.#mustBePromised(node, ballot, what);

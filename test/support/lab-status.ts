@@ -1,6 +1,6 @@
 /**
- * The status of a made-up cluster, as real nodes would give it some heartbeat rounds after the
- * faults were set: who answers whom follows from what is down, paused and cut.
+ * The status of a synthetic cluster, as real nodes would report it a few heartbeat rounds after the
+ * faults were set. Which nodes hear each other follows from what is down, paused and cut.
  */
 
 import type { ClusterStatus, NodeView } from '../../src/core/admin/status/cluster-status.js';
@@ -16,38 +16,38 @@ import type { HeartbeatStatus, LinkStatus, NodeStatus } from '../../src/core/wir
 
 export interface Lab {
   readonly nodes: number;
-  /** Undefined: nobody leads. */
+  /** Undefined if there is no leader. */
   readonly leader?: number | undefined;
   readonly n?: number;
-  /** What the leader says of itself. */
+  /** Whether the leader reports itself as serving. */
   readonly isServing?: boolean;
   readonly phase?: NodeStatus['phase'];
-  /** Led before, and has not noticed: pid → n. */
+  /** Deposed leaders that have not noticed yet, as pid → n. */
   readonly oldLeaders?: Readonly<Record<number, number>>;
   readonly down?: readonly number[];
-  /** Of the ones that are down. */
+  /** Those of the stopped nodes that have lost their data. */
   readonly withoutData?: readonly number[];
   readonly paused?: readonly number[];
-  /** They run and do not answer `status`. */
+  /** Nodes that run but do not respond to `status`. */
   readonly silent?: readonly number[];
-  /** `1-3` both directions, `1>3` one. */
+  /** `1-3` cuts both directions, and `1>3` cuts one. */
   readonly cut?: readonly string[];
   readonly faults?: Readonly<Record<string, Partial<LinkFault>>>;
-  /** Connections that are not there, without a fault. */
+  /** Connections that are down without an injected fault. */
   readonly lost?: readonly string[];
   readonly relays?: Readonly<Record<number, number>>;
-  /** Nodes that know no leader. */
+  /** Overrides the leader that a node follows. Null means that it knows none. */
   readonly follows?: Readonly<Record<number, number | null>>;
   readonly unhappy?: readonly number[];
   readonly decided?: Readonly<Record<number, number>>;
   readonly full?: readonly number[];
-  /** What else these nodes say. */
+  /** Overrides other status fields of these nodes. */
   readonly says?: Readonly<Record<number, Partial<NodeStatus>>>;
   /** The faults are so new that no heartbeat round shows them. */
   readonly isJustNow?: boolean;
-  /** Undefined: no node says who takes part. */
+  /** Undefined if no node reports the membership. */
   readonly configurationId?: number;
-  /** Of a version that tells nothing of heartbeats. */
+  /** Whether the nodes run a version that reports no heartbeats. */
   readonly isOld?: boolean;
 }
 

@@ -15,7 +15,7 @@ export function largeState(): KvStateMachine {
   return state;
 }
 
-/** What the entry is depends on its index alone. Neighbouring ones change rows far apart. */
+/** Each entry depends only on its index. Consecutive entries change rows that are far apart. */
 export function applyNext(state: KvStateMachine): void {
   const idx = state.appliedIdx;
   const nonce = new Uint8Array(Uint32Array.of(idx, 0, 0, 0).buffer);

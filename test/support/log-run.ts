@@ -61,7 +61,7 @@ export function snapshot(log: Log): string {
   return JSON.stringify({ ...state, entries });
 }
 
-/** Deferred tasks wait until the run goes on; timers until they are fired. */
+/** Deferred tasks wait until the run continues, and timers wait until the test fires them. */
 class StepScheduler implements Scheduler {
   readonly #tasks: (() => void)[] = [];
   #timers: { readonly delayMs: number; readonly task: () => void }[] = [];
@@ -101,7 +101,10 @@ export class LogRun {
   #scheduler = new StepScheduler();
   readonly #path: string;
 
-  /** `history`: what the disk may hold; without it, whatever it holds is the beginning. */
+  /**
+   * `history` lists the states that the disk may hold. Without it, the disk's current content is
+   * the initial state.
+   */
   constructor(fileSystem: MemoryFileSystem, history: readonly string[] = [], path = DATA_PATH) {
     fileSystem.completion = 'manual';
     this.fileSystem = fileSystem;
@@ -110,7 +113,7 @@ export class LogRun {
     this.bench = StorageBench.after(fileSystem, { path });
   }
 
-  /** A run on a new, empty log whose making is not part of the record. */
+  /** A run on a new, empty log whose creation is not part of the record. */
   static onNewLog(): LogRun {
     const maker = new LogRun(new MemoryFileSystem());
     maker.create();
@@ -130,14 +133,14 @@ export class LogRun {
     return this.#log;
   }
 
-  /** What ended the log, if it did. */
+  /** The error that stopped the log, if any. */
   get failure(): Error | undefined {
     return this.#log?.failure;
   }
 
   /**
-   * A log that was open is one of a process that died. Gives the number of the history entry that
-   * was found; throws where none matches `bounds`.
+   * Opens the log, and treats an already open one as left by a dead process. Returns the index of
+   * the matching history entry, and throws if none is within `bounds`.
    */
   open(bounds?: Bounds): number {
     this.#log = undefined;
@@ -168,7 +171,7 @@ export class LogRun {
     this.note('submitted', this.history.length - 1);
   }
 
-  /** What else is under way stays so: the spare segment, for example. */
+  /** Other pending work, such as the spare segment, stays pending. */
   flush(): void {
     let outcome: FlushOutcome | undefined;
     const submitted = this.history.length - 1;
@@ -182,8 +185,8 @@ export class LogRun {
   }
 
   /**
-   * Brings a snapshot to the disk, names it, and removes what it covers, as far as that goes by
-   * itself. Only a disk without room is no error.
+   * Writes a snapshot, names it in the log, and removes what it covers as far as possible without
+   * waiting. A full disk is the only tolerated failure.
    */
   snapshot(
     snapshotIdx: number,
@@ -208,7 +211,7 @@ export class LogRun {
     return 'named';
   }
 
-  /** Everything that is under way ends; then the Mark of an idle log is written. */
+  /** Completes all pending work, and then writes the Mark of an idle log. */
   idle(): void {
     while (this.#step());
     // A Mark waits for two timers, each of half of its delay.
@@ -224,7 +227,7 @@ export class LogRun {
     const closed = this.log.close().finally(() => {
       isOver = true;
     });
-    // Handled below; until then nobody has looked at it.
+    // The rejection is handled below. This prevents an unhandled rejection until then.
     closed.catch(() => undefined);
     while (!isOver) {
       this.#step();
@@ -253,7 +256,7 @@ export class LogRun {
     return outcome.error;
   }
 
-  /** The one that the log names must be there, whole, whatever happened before (D25). */
+  /** The snapshot that the log names must exist and be complete, whatever happened before (D25). */
   #checkSnapshot(): void {
     const { snapshotIdx } = this.log.state();
     if (snapshotIdx === 0) return;

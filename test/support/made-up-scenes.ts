@@ -1,6 +1,6 @@
 /**
- * Scenes of clusters that do not exist, made by the code that makes the real ones: the page's tests draw
- * them, and cannot drift from what nodes say.
+ * Scenes of synthetic clusters, built by the same code as real ones, so that the page's tests
+ * cannot drift from what nodes report.
  */
 
 import { Scenes } from '../../src/core/dashboard/scenes.js';
@@ -12,7 +12,7 @@ import type {
 } from '../../src/core/dashboard/scene.js';
 import { labPicture, type Lab } from './lab-status.js';
 
-/** So long it was like this. */
+/** A cluster state and how long it lasted. */
 export interface Chapter {
   readonly lab: Lab;
   readonly seconds: number;
@@ -25,7 +25,7 @@ export interface Chapter {
 const END_MS = Date.UTC(2026, 11, 20, 16, 4, 30);
 const POLL_MS = 200;
 
-/** Five scenes a second; the last one is at half past four minutes past four. */
+/** Five scenes per second, of which the last is at 16:04:30. */
 export function tell(chapters: readonly Chapter[]): readonly Scene[] {
   const looks = chapters.flatMap((chapter) => {
     const count = Math.max(Math.round((chapter.seconds * 1_000) / POLL_MS), 1);
@@ -37,7 +37,7 @@ export function tell(chapters: readonly Chapter[]): readonly Scene[] {
   return looks.map(({ picture, writesPerSecond = 0, writers = {} }, index) => {
     const made = Object.entries(writers).map(([node, text]) => writerOf(Number(node), text));
     const scene = scenes.next({ overview: picture, atMs: index * POLL_MS }, made);
-    // A wave, for real rates are never flat.
+    // A wave, because real rates are never flat.
     const wave = 1 + Math.sin(index / 9) * 0.12 + Math.sin(index / 23) * 0.08;
     return { ...scene, writesPerSecond: writesPerSecond * wave };
   });

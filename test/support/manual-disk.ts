@@ -1,6 +1,4 @@
-/**
- * A storage whose flush ends when the test says so, well or badly.
- */
+/** A storage whose flush succeeds or fails when the test says so. */
 
 import { MemoryStorage } from '../../src/core/storage/memory-storage.js';
 import type {
@@ -19,9 +17,9 @@ export class ManualDisk implements Storage<Uint8Array> {
     readonly done: (outcome: FlushOutcome) => void;
   }[] = [];
   failure: Error | undefined;
-  /** True: a flush ends at once, as soon as the test lets anything happen. */
+  /** If true, a flush completes in the next step of the scheduler. */
   isFast = true;
-  /** True: a flush has ended before `startFlush` returns (R8). */
+  /** If true, a flush completes before `startFlush` returns (R8). */
   isImmediate = false;
   flushCount = 0;
 

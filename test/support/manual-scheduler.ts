@@ -1,6 +1,4 @@
-/**
- * Clock and scheduler in the hands of a test: nothing happens until it is asked for.
- */
+/** A clock and scheduler under the test's control, which do nothing until they are told to. */
 
 import type { Clock, Scheduler, Timer } from '../../src/core/platform/ports/index.js';
 
@@ -37,14 +35,14 @@ export class ManualScheduler implements Scheduler, Clock {
     return this.#deferred.length > 0;
   }
 
-  /** What was deferred until now; what that defers waits for the next call. */
+  /** Runs the tasks deferred so far. Tasks that they defer wait for the next call. */
   runDeferred(): void {
     const tasks = this.#deferred;
     this.#deferred = [];
     for (const task of tasks) task();
   }
 
-  /** Moves the clock without running anything: a process that is stopped. */
+  /** Advances the clock without running anything, as for a paused process. */
   sleep(ms: number): void {
     this.#nowMs += ms;
   }

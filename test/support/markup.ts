@@ -1,6 +1,5 @@
 /**
- * What a drawing of the page comes to, as text: its components are pure functions, so calling them is
- * all that it takes.
+ * Renders a part of the page as text. Its components are pure functions, so calling them is enough.
  */
 
 import type { ComponentChildren, FunctionComponent, VNode } from 'preact';

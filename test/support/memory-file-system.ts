@@ -101,7 +101,7 @@ export class MemoryFileSystem implements FileSystem {
   }
 
   startRemove(path: string, done: (error: Error | undefined) => void): void {
-    // As the system does: a name that is gone by then is an error of the call.
+    // As in a real system, the call fails if the name is gone by then.
     let failure: Error | undefined;
     const ended = (error: Error | undefined): void => done(error ?? failure);
     this.#later('remove', path, ended, () => {
@@ -137,7 +137,7 @@ export class MemoryFileSystem implements FileSystem {
     return this.#waiting.length;
   }
 
-  /** Ends the oldest write or sync that is under way. */
+  /** Completes the oldest pending write or sync. */
   complete(): void {
     this.#waiting.shift()?.();
   }
@@ -146,7 +146,7 @@ export class MemoryFileSystem implements FileSystem {
     while (this.#waiting.length > 0) this.complete();
   }
 
-  /** The process died: what it waited for never ends. */
+  /** The process has died, so its pending calls never complete. */
   forgetWaiting(): void {
     this.#waiting.length = 0;
   }
@@ -155,7 +155,7 @@ export class MemoryFileSystem implements FileSystem {
     this.changes.push({ op: 'note', note });
   }
 
-  /** The bytes themselves: what a test changes here was damaged at rest. */
+  /** The file's own bytes. A test changes them to simulate damage at rest. */
   bytesOf(path: string): Uint8Array {
     const node = this.#find(path);
     if (node?.kind !== 'file') throw fileSystemError('ENOENT', path);
@@ -169,7 +169,7 @@ export class MemoryFileSystem implements FileSystem {
     else parent.entries.set(name, newFile(this.#nextId++, bytes));
   }
 
-  /** Like `status`, but no call: it cannot fail. */
+  /** Like `status`, but does not count as a call, and so cannot fail. */
   identityOf(path: string): string {
     return `mem:${this.#find(path)?.id ?? 'none'}`;
   }
@@ -184,8 +184,8 @@ export class MemoryFileSystem implements FileSystem {
   }
 
   /**
-   * What the next process finds where this one was killed after `length` changes: everything that
-   * was written, none of it safer than it was. Of a write under way a part may have arrived.
+   * What the next process finds if this one was killed after `length` changes: all written data,
+   * but no more of it durable than before. A write in progress may be applied in part.
    */
   killedAfter(length: number, partBytes = 0): MemoryFileSystem {
     const next = new MemoryFileSystem(this.baseCopy());

@@ -1,6 +1,4 @@
-/**
- * Data-directory guards of one test: exclusive among those who share this object.
- */
+/** The data-directory guards of one test, which are exclusive among the users of this object. */
 
 import { OmnikvError } from '../../src/core/errors.js';
 import type { DirectoryGuard, HeldGuard } from '../../src/core/platform/ports/index.js';

@@ -14,7 +14,7 @@ import type {
 
 export class MemorySnapshots implements SnapshotStore {
   readonly files = new Map<number, Uint8Array>();
-  /** What every call of a writer ends with. */
+  /** If set, every call of a writer fails with this error. */
   failure: Error | undefined;
   freeBytes = Infinity;
   removals = 0;
@@ -72,6 +72,6 @@ export class MemorySnapshots implements SnapshotStore {
   }
 
   reserve(): void {
-    // `freeBytes` alone tells.
+    // Only `freeBytes` determines the free space here.
   }
 }

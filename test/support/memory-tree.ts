@@ -53,7 +53,7 @@ export type Change =
   | NameChange
   /** Covers the writes to the file before change number `before`. */
   | { readonly op: 'sync'; readonly id: number; readonly before: number }
-  /** The pages were dropped as clean: no later sync covers what was written before it. */
+  /** The kernel dropped the pages as clean, so no later sync covers the earlier writes. */
   | { readonly op: 'syncFailed'; readonly id: number }
   | { readonly op: 'syncDirectory'; readonly id: number; readonly before: number }
   /** What the workload knew at this point: an acknowledgement, for example. */
@@ -63,7 +63,7 @@ export function emptyRoot(): DirectoryNode {
   return { kind: 'directory', id: 1, mode: 0o700, entries: new Map() };
 }
 
-/** A file with bytes that others may hold too. */
+/** A file whose bytes may be shared with other files. */
 export function newFile(id: number, bytes: Uint8Array): FileNode {
   return { kind: 'file', id, bytes, isShared: true };
 }
@@ -84,7 +84,7 @@ function cloneNode(node: Node): Node {
   return newFile(node.id, node.bytes);
 }
 
-/** The bytes, for changing them in place. */
+/** Returns bytes that are not shared, and so can be changed in place. */
 export function ownBytes(node: FileNode): Uint8Array {
   if (node.isShared) node.bytes = node.bytes.slice();
   node.isShared = false;
@@ -111,7 +111,7 @@ export function writeInto(node: FileNode, bytes: Uint8Array, position: number): 
   ownBytes(node).set(bytes, position);
 }
 
-/** What a change does where every earlier one took effect. */
+/** Applies a change, assuming that every earlier one took effect. */
 export function applyChange(byId: Map<number, Node>, change: Change): void {
   const entriesOf = (id: number): Map<string, Node> => {
     const node = byId.get(id);

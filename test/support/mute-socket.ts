@@ -14,7 +14,7 @@ export class MuteSocket {
   #isMute = false;
   #answersKept = 0;
 
-  /** In the place of the socket at `path`; the node's own waits beside it. */
+  /** Takes the place of the socket at `path`, and moves the node's socket aside. */
   static async before(path: string): Promise<MuteSocket> {
     renameSync(path, besides(path));
     const muteSocket = new MuteSocket(path);
@@ -29,18 +29,18 @@ export class MuteSocket {
     });
   }
 
-  /** Chunks that clients did not get since `mute`. */
+  /** The number of chunks withheld from clients since `mute`. */
   get answersKept(): number {
     return this.#answersKept;
   }
 
-  /** From now on, until a client that was kept waiting has left. */
+  /** Withholds responses until a client that was kept waiting has disconnected. */
   mute(): void {
     this.#isMute = true;
     this.#answersKept = 0;
   }
 
-  /** The node's own socket is back in its place; connections that are open stay. */
+  /** Moves the node's socket back. Open connections stay open. */
   restore(): void {
     this.#server.close();
     renameSync(besides(this.#path), this.#path);

@@ -36,7 +36,7 @@ interface Link {
 }
 
 export class Network<T> {
-  /** Drops the messages for which it says so, whatever the link does. */
+  /** Drops the messages for which it returns true, whatever the link does. */
   drops: ((message: Message<T>) => boolean) | undefined;
   /** How long a link is busy with a message; the next one waits. */
   busyUs: ((message: Message<T>) => number) | undefined;

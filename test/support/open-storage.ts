@@ -14,7 +14,7 @@ export interface OpenStorageOptions {
   readonly queue: EventQueue;
   readonly directoryIdentity: string;
   readonly segmentBytes?: number;
-  /** Timers of a dead process do not go off. */
+  /** The timers of a dead process do not fire. */
   readonly isAlive?: () => boolean;
 }
 
@@ -26,7 +26,7 @@ export function openStorage(options: OpenStorageOptions): PersistentStorage<Uint
       identity: IDENTITY,
       codec: bytesCodec,
       logOptions: { segmentBytes: options.segmentBytes ?? 4_096 },
-      // Small, so that entries come back from the segments.
+      // Small, so that entries are read back from the segments.
       tailCacheBytes: 20_000,
       ports: {
         fileSystem,

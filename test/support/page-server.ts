@@ -1,6 +1,6 @@
 /**
- * Serves the built page and made-up answers, as the dashboard's own server would: the page is tried
- * in a browser without a cluster. It keeps what the page sends.
+ * Serves the built page and synthetic responses as the dashboard's server would, so that the page
+ * can be tested in a browser without a cluster. Records what the page sends.
  */
 
 import { readFileSync } from 'node:fs';
@@ -30,7 +30,7 @@ export class PageServer {
   isUnavailable = false;
   /** The body of the latest request for keys. */
   keyQuery: unknown;
-  /** What the page asked for, in words. */
+  /** The commands that the page requested. */
   readonly done: string[] = [];
   readonly #server = createServer((request, response) => void this.#answer(request, response));
 

@@ -91,7 +91,10 @@ export class PowerLossModel {
     }
   }
 
-  /** Without sectors that hold what they held before: their fate makes no difference. */
+  /**
+   * The unsynced units, except for sectors whose content is unchanged, because their fate makes no
+   * difference.
+   */
   units(): readonly Unit[] {
     const units: Unit[] = this.#names.map(({ change }) => this.#nameUnit(change));
     for (const [file, { node, safe, unsafe }] of this.#files) {
@@ -103,7 +106,7 @@ export class PowerLossModel {
     return units;
   }
 
-  /** The disk afterwards. */
+  /** The disk after the power cut. */
   image(fateOf: (unit: Unit) => Fate): DirectoryNode {
     const names = new Map<number, Map<string, number>>();
     for (const [id, { safe }] of this.#directories) names.set(id, new Map(safe));
@@ -126,7 +129,8 @@ export class PowerLossModel {
     for (const [name, child] of names.get(id) ?? []) {
       const file = this.#files.get(child);
       if (file === undefined) entries.set(name, this.#directoryNode(child, names, fateOf));
-      // A file that kept two names is two files here: nobody writes to one of them in place.
+      // A file that kept two names becomes two files, which is safe because neither is written in
+      // place.
       else entries.set(name, newFile(child, fileAfter(child, file, fateOf)));
     }
     return { kind: 'directory', id, mode: this.#directories.get(id)!.mode, entries };
@@ -205,7 +209,7 @@ function isChanged(bytes: Uint8Array, safe: Uint8Array, sector: number): boolean
   return false;
 }
 
-/** By the file and not by its name: entries that were lost before do not stand in the way. */
+/** Works by file id instead of name, so that entries lost earlier do not interfere. */
 function applyName(
   names: ReadonlyMap<number, Map<string, number>>,
   change: NameChange,
@@ -252,7 +256,7 @@ interface Harm {
   readonly before: (at: number) => number;
 }
 
-/** Only bytes between the first and the last that the write changed. */
+/** Damages only the bytes between the first and the last one that the write changed. */
 function harm(bytes: Uint8Array, { start, end, fate, before }: Harm): void {
   let from = start;
   let to = end;

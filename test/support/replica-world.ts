@@ -1,6 +1,6 @@
 /**
- * Replicas in one thread: the real protocol, state machine and codecs; clock, disks and links in
- * the hands of the test.
+ * Replicas in one thread, with the real protocol, state machine and codecs. The test controls the
+ * clock, disks and links.
  */
 
 import type { DiskRoom } from '../../src/core/storage/directory/disk-reserve.js';
@@ -85,7 +85,7 @@ export class ReplicaNode implements ReplySink {
     this.replies.set(requestId, body);
   }
 
-  /** Gives the id under which the answer will stand in `replies`. */
+  /** Returns the id under which the response will appear in `replies`. */
   ask(
     body: ClientRequestBody,
     deadlineMs = 60_000,
@@ -131,10 +131,10 @@ export class ReplicaNode implements ReplySink {
 export class ReplicaWorld {
   readonly scheduler = new ManualScheduler();
   readonly nodes: ReplicaNode[];
-  /** Messages that were taken from a replica, all of them. */
+  /** All messages that the replicas have sent. */
   readonly posted: Message<Uint8Array>[] = [];
   onPosted: (message: Message<Uint8Array>) => void = () => undefined;
-  /** How long a part of a snapshot is under way. */
+  /** How long a snapshot chunk is in flight. */
   chunkMs = 0;
   #inFlight: Message<Uint8Array>[] = [];
   readonly #cuts = new Set<string>();
@@ -171,7 +171,7 @@ export class ReplicaWorld {
     return node;
   }
 
-  /** The node that serves, after as many ticks as it takes. */
+  /** Ticks until a leader serves, and returns it. */
   elect(): ReplicaNode {
     let leader: ReplicaNode | undefined;
     this.until(() => (leader = this.serving()) !== undefined);
@@ -192,7 +192,7 @@ export class ReplicaWorld {
     if (!this.#silent.has(`${message.from}>${message.to}`)) this.#inFlight.push(message);
   }
 
-  /** Through its frame, as between processes. */
+  /** Passes the message through its frame encoding, as between processes. */
   postRelay(from: number, to: number, message: SideMessage): void {
     this.relayed.push({ from, to, message });
     if (this.#silent.has(`${from}>${to}`)) return;
@@ -210,7 +210,7 @@ export class ReplicaWorld {
     else this.scheduler.defer(deliver);
   }
 
-  /** A cut that gives no hint: what is sent is lost, and nobody is told. */
+  /** A silent cut: messages are lost, and neither node is notified. */
   silence(from: number, to: number): void {
     this.#silent.add(`${from}>${to}`);
   }
@@ -219,7 +219,7 @@ export class ReplicaWorld {
     this.#silent.delete(`${from}>${to}`);
   }
 
-  /** Loses what is in flight between the two, and says so to both. */
+  /** Loses what is in flight between the two nodes, and notifies both. */
   cut(a: number, b: number): void {
     this.#cuts.add(`${a}-${b}`).add(`${b}-${a}`);
     this.#inFlight = this.#inFlight.filter((message) => !this.#isCut(message));
@@ -239,13 +239,13 @@ export class ReplicaWorld {
   }
 
   crash(pid: number): void {
-    // Nothing of it runs any more.
+    // The old replica must not run any more.
     this.node(pid).replica.stop();
     this.node(pid).isDown = true;
     this.isolate(pid);
   }
 
-  /** A new process on the old disk, linked with everyone who is up. */
+  /** Starts a new process on the old disk, linked to every running node. */
   restart(pid: number): void {
     const others = this.nodes.map((node) => node.pid).filter((other) => other !== pid);
     const { disk, snapshots } = this.node(pid);
@@ -254,7 +254,7 @@ export class ReplicaWorld {
     for (const other of others) if (!this.node(other).isDown) this.heal(pid, other);
   }
 
-  /** Everybody is up, linked with everybody, on a disk that works. */
+  /** Restarts every node, and repairs all links and disks. */
   mend(): void {
     for (const node of this.nodes) if (node.isDown) this.restart(node.pid);
     for (const a of this.nodes) {
@@ -277,7 +277,9 @@ export class ReplicaWorld {
     throw new Error('the replicas never come to rest');
   }
 
-  /** A tick that every node calls quiet must do nothing: an owner sleeps through it. */
+  /**
+   * A tick that every node announced as quiet must do nothing, because an owner sleeps through it.
+   */
   tick(): void {
     const wasQuiet = this.nodes.every((node) => node.isDown || node.replica.quietTicks > 0);
     const before = this.#doneCount;
@@ -319,7 +321,7 @@ export class ReplicaWorld {
   }
 }
 
-/** What arrives at the other end: other objects with the same content. */
+/** Returns what the receiver would decode: new objects with the same content. */
 function recode(message: Message<Uint8Array>): Message<Uint8Array> {
   const reader = new FrameReader(16 * 1024 * 1024);
   reader.push(encodePeerMessage(message));

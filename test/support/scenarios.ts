@@ -28,7 +28,9 @@ export function settledCluster(options: {
   return { cluster, leader };
 }
 
-/** Only the hub still reaches a majority, and it is not the leader: a star around it. */
+/**
+ * Leaves a star around the hub, which is not the leader, so that only the hub reaches a majority.
+ */
 export function cutAllButHub(cluster: Cluster, hub: number): void {
   for (const [i, a] of cluster.pids.entries()) {
     for (const b of cluster.pids.slice(i + 1)) if (a !== hub && b !== hub) cluster.cut(a, b);
@@ -38,7 +40,10 @@ export function cutAllButHub(cluster: Cluster, hub: number): void {
 export interface Recovery {
   readonly timeouts: number;
   readonly leaderChangesAfterwards: number;
-  /** Election timeouts from the first new entry to the last candidate after it; 0: none. */
+  /**
+   * The election timeouts from the first new entry to the last takeover after it, or 0 if there was
+   * none.
+   */
   readonly lastLeaderChangeTimeouts: number;
 }
 

@@ -1,6 +1,4 @@
-/**
- * Node processes of a test, started by hand: their ends and their last words.
- */
+/** Node processes that a test starts directly, with their exit statuses and failure reports. */
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -50,7 +48,7 @@ export class ServerCluster {
     return this.spawnWith({}, pid, ...more);
   }
 
-  /** With these variables in its environment. */
+  /** Spawns a node with these environment variables. */
   spawnWith(
     variables: Readonly<Record<string, string>>,
     pid: number,
@@ -63,7 +61,7 @@ export class ServerCluster {
     return this.#watch(spawn(process.execPath, args, { stdio: [...stdio], env }));
   }
 
-  /** The child of another program, which ends when the node ends. */
+  /** Spawns the node as the child of another program, which exits when the node exits. */
   spawnUnder([program = '', ...options]: readonly string[], pid: number): ServerProcess {
     const node = [process.execPath, ENTRY, '--dir', this.layout.directory, '--node', String(pid)];
     return this.#watch(spawn(program, [...options, ...node], { stdio: 'ignore' }));
@@ -78,7 +76,7 @@ export class ServerCluster {
     return started;
   }
 
-  /** Spawned, and its run file says so. */
+  /** Spawns a node, and waits for its run file. */
   async start(pid: number, ...more: readonly string[]): Promise<ServerProcess> {
     const started = this.spawn(pid, ...more);
     await this.isUp(pid, started);
@@ -110,7 +108,7 @@ export class ServerCluster {
     return client;
   }
 
-  /** The node that serves, as it says itself. */
+  /** The node that reports itself as the serving leader. */
   async leader(client: Client, among = this.pids): Promise<number> {
     return await vi.waitFor(async () => {
       for (const pid of among) {

@@ -21,17 +21,20 @@ export function snapshotInfo(content: readonly string[]): SnapshotInfo {
 interface SnapshotsOptions {
   readonly events: EventQueue;
   readonly prng: Prng;
-  /** Undefined: the source is gone for ever, or no link leads to it. */
+  /** Returns undefined if the source is permanently lost or unreachable. */
   readonly source: (pid: number, reader: number) => ClusterNode | undefined;
-  /** What a state machine remembers: the last stop sign that counted. */
+  /** Returns the configuration of the last effective stop sign, as a state machine remembers it. */
   readonly configurationIn?: (content: readonly string[]) => Configuration | undefined;
 }
 
 export class Snapshots {
-  /** How long making or copying one takes, at most. */
+  /** The maximum time for taking or copying a snapshot. */
   maxDelayMs = 20;
   installedCount = 0;
-  /** Installed below the end of the log: accepted entries stayed behind it (X4). */
+  /**
+   * How many snapshots were installed below the end of a log, so that later accepted entries stayed
+   * (X4).
+   */
   keptSuffixCount = 0;
   readonly #options: SnapshotsOptions;
   readonly #copying = new Map<ClusterNode, number>();
@@ -40,7 +43,10 @@ export class Snapshots {
     this.#options = options;
   }
 
-  /** Of all that is decided at `node`. Its log keeps `tailCount` of the entries below. */
+  /**
+   * Takes a snapshot of all that is decided at `node`. Its log keeps `tailCount` of the covered
+   * entries.
+   */
   take(node: ClusterNode, tailCount = 0): void {
     const snapshotIdx = node.omniPaxos.getDecidedIdx();
     if (!node.isRunning || snapshotIdx <= node.storage.state().snapshotIdx) return;
@@ -54,7 +60,7 @@ export class Snapshots {
     });
   }
 
-  /** One at a time. */
+  /** A node fetches one snapshot at a time. */
   fetch(node: ClusterNode, from: number, offer: SnapshotOffer): void {
     if (this.#copying.get(node) === node.incarnation) return;
     this.#copying.set(node, node.incarnation);
@@ -89,13 +95,13 @@ export class Snapshots {
     events.after(prng.int(100, this.maxDelayMs * 1_000), () => {
       if (node.incarnation !== incarnation) return;
       if (node.isRunning) run();
-      // It is paused, or has crashed; after a crash another life begins.
+      // The node is paused or has crashed. After a crash it restarts as a new process.
       else this.#later(node, run);
     });
   }
 }
 
-/** What the log on the disk names stays, and so does what it may name soon. */
+/** Keeps the snapshot that the log on disk names, and any that it may name soon. */
 function removeOld({ disk }: ClusterNode): void {
   for (const snapshotIdx of disk.snapshots.keys()) {
     if (snapshotIdx < disk.durable.snapshotIdx) disk.snapshots.delete(snapshotIdx);

@@ -20,7 +20,7 @@ export const CLUSTER_ID = '00112233445566778899aabbccddeeff';
 
 export const CONFIGURE = encodeCommand({ kind: 'configure', sessionLimit: 8, oneShotLimit: 100 });
 
-/** A log entry that stores `value`. `at` names the request: no other entry may have it. */
+/** A log entry that stores `value`. `at` identifies the request, and must be unique. */
 export function putEntry(at: number, key: string, value: Value): Uint8Array {
   const operation = { kind: 'put' as const, key, value, condition: undefined };
   return encodeCommand({ kind: 'oneShot', nonce: nonceOf(at), floorIdx: at, operation });
@@ -60,13 +60,13 @@ export function writeBackup(path: string, entries: readonly Uint8Array[]): Uint8
 
 export interface NodeData {
   readonly storage: PersistentStorage<Uint8Array>;
-  /** One batch, on the disk when it ends. */
+  /** Writes one batch, and resolves when it is durable. */
   readonly write: (...operations: readonly StorageOperation<Uint8Array>[]) => Promise<void>;
-  /** Names a snapshot of these entries, and forgets their log. */
+  /** Records a snapshot of these entries, and trims them from the log. */
   readonly snapshot: (entries: readonly Uint8Array[]) => Promise<void>;
 }
 
-/** The data directory of a node that holds what `fill` writes, and has stopped. */
+/** Creates the data directory of a stopped node, with the content that `fill` writes. */
 export async function writeNodeData(
   path: string,
   fill: (data: NodeData) => Promise<void>,

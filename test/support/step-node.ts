@@ -48,7 +48,7 @@ export class StepNode {
   flushes: 'afterEveryInput' | 'whenTold';
   readonly #options: StepNodeOptions;
   #taken: Message<string>[] = [];
-  /** How long the log is that each follower was sent last. */
+  /** The log length that was last sent to each follower. */
   readonly #sentIdxs = new Map<number, number>();
 
   constructor(options: StepNodeOptions = {}) {
@@ -75,7 +75,10 @@ export class StepNode {
     return this.input(() => this.omniPaxos.handleIncoming(message));
   }
 
-  /** This follower of a leader answers all that it was sent, and what is sent for its answers. */
+  /**
+   * The follower acknowledges everything that this leader sent it, including what those
+   * acknowledgements trigger.
+   */
   receiveAllAccepted(from: number, n: Ballot): this {
     for (let answeredIdx = -1; this.#sentIdx(from) > answeredIdx;) {
       answeredIdx = this.#sentIdx(from);
@@ -107,7 +110,7 @@ export class StepNode {
     return this;
   }
 
-  /** Begins a flush and leaves it under way. */
+  /** Starts a flush without completing it. */
   startFlush(): this {
     this.storage.startFlush((outcome) => {
       if (outcome.kind === 'durable') this.omniPaxos.durable(outcome.position);
@@ -136,7 +139,7 @@ export class StepNode {
 
   // Effects
 
-  /** The messages that have left since the last look, heartbeats excepted. */
+  /** The messages sent since the last call, except for heartbeats. */
   sent(): MessageBody<string>[] {
     return this.sentMessages().map((message) => message.body);
   }
@@ -148,13 +151,13 @@ export class StepNode {
     return messages;
   }
 
-  /** Everything that has left since the last look, heartbeats included. */
+  /** All messages sent since the last call, including heartbeats. */
   allSent(): Message<string>[] {
     this.#take();
     return this.#taken.splice(0);
   }
 
-  /** The bodies of one kind that have left since the last look; what else left is forgotten. */
+  /** The bodies of one kind that were sent since the last call. Other messages are discarded. */
   sentOf<Kind extends BodyKind>(kind: Kind, to?: number): BodyOf<Kind>[] {
     this.#take();
     const messages = this.#taken;
@@ -193,7 +196,7 @@ export class StepNode {
     return this;
   }
 
-  /** Ticks through rounds in which unhappy peers answer, until a Prepare leaves. */
+  /** Ticks through rounds in which unhappy peers reply, until the node sends a Prepare. */
   takeOver(replyFrom: readonly number[] = this.peers): Ballot {
     for (let i = 0; i < 4 * ELECTION_TICKS; i++) {
       this.tick().flush();
@@ -223,7 +226,9 @@ export class StepNode {
     return n;
   }
 
-  /** Answers the heartbeat requests that have left; by default as an unhappy node without leader. */
+  /**
+   * Answers the heartbeat requests that were sent, by default as an unhappy node without a leader.
+   */
   answerHeartbeats(
     from: readonly number[],
     reply: (pid: number) => Partial<BodyOf<'heartbeatReply'>> = () => ({}),

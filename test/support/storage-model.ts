@@ -9,12 +9,15 @@ import { applyBatch, EMPTY_STATE } from '../../src/core/storage/format/stored-st
 
 export interface LogState {
   readonly state: StoredState;
-  /** From `compactedIdx` on. */
+  /** The entries from `compactedIdx` on. */
   readonly entries: readonly Uint8Array[];
 }
 
 export class StorageModel {
-  /** After batch `#firstPosition`, `#firstPosition + 1` … of this life. */
+  /**
+   * The states after batch `#firstPosition`, `#firstPosition + 1` and so on, since the last
+   * opening.
+   */
   #states: LogState[] = [{ state: EMPTY_STATE, entries: [] }];
   #firstPosition = 0;
 
@@ -38,19 +41,19 @@ export class StorageModel {
     return this.#firstPosition + this.#states.length - 1;
   }
 
-  /** From now on nothing before `position` will do. */
+  /** From now on, a recovered state before `position` is a loss of data. */
   durable(position: number): void {
     this.#states = this.#states.slice(position - this.#firstPosition);
     this.#firstPosition = position;
   }
 
-  /** Which position a log that was read back stands for; undefined where it is none of them. */
+  /** The position whose state equals the log that was read back, or undefined if there is none. */
   positionOf(found: LogState): number | undefined {
     const at = this.#states.findLastIndex((expected) => isSame(expected, found));
     return at < 0 ? undefined : this.#firstPosition + at;
   }
 
-  /** A new life begins with `found`, which must be one of the states. */
+  /** Starts a new process from `found`, which must be one of the allowed states. */
   reopened(found: LogState): void {
     this.#states = [found];
     this.#firstPosition = 0;

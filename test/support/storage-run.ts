@@ -46,7 +46,7 @@ export function runStorage(options: StorageRunOptions): StorageRunReport {
 
 export class LostData extends Error {}
 
-/** What a log says that was damaged at rest. */
+/** Whether the error is the rejection of a log that was damaged at rest. */
 function isRefusal(error: unknown): boolean {
   return (
     error instanceof OmnikvError &&
@@ -65,7 +65,7 @@ class StorageRun {
   readonly #segmentBytes: number;
   readonly #maxEntryBytes: number;
   readonly #isDamaging: boolean;
-  /** Draws of their own: the rest of a run is the same with and without snapshots. */
+  /** A separate random source, so that the rest of a run is the same with and without snapshots. */
   readonly #snapshots: Prng;
   #storage: PersistentStorage<Uint8Array> | undefined;
   #life = 0;
@@ -136,7 +136,7 @@ class StorageRun {
       if (this.#snapshots.chance(0.05)) this.#snapshot();
       this.#act(this.#prng.fraction());
     } catch (error) {
-      // Whatever a process did after its death is of no interest.
+      // Errors of a process that has already died are ignored.
       if (error instanceof LostData || this.#isAlive()) throw error;
     }
   }
@@ -174,7 +174,10 @@ class StorageRun {
       this.#fail(`position ${position} instead of ${expected}`);
   }
 
-  /** One chunk, then its name in the log, then what may go: each when the disk has ended. */
+  /**
+   * Writes one chunk, names it in the log, and removes what it covers. Each step waits for the
+   * disk.
+   */
   #snapshot(): void {
     const { snapshots } = this.#storage!;
     const prng = this.#snapshots;
@@ -185,7 +188,7 @@ class StorageRun {
     if (snapshotIdx <= lastIdx || this.#isSnapshotting) return;
     this.#isSnapshotting = true;
     const ended = (next: () => void) => (error: Error | undefined) => {
-      // Whoever dies in the middle of a call still hears that it failed.
+      // A process that dies in the middle of a call still receives the failure.
       if (error !== undefined) this.#isSnapshotting &&= life !== this.#life;
       else if (life === this.#life) next();
       else this.#fail('a dead process was told of a snapshot');
@@ -233,7 +236,7 @@ class StorageRun {
     while (this.#queue.step(untilUs));
   }
 
-  /** What the disk would hold if the power went now. */
+  /** Checks what the disk would hold after a power cut now. */
   #audit(): void {
     this.#count('audit');
     const found = this.#read(this.#open(this.#disk.durableCopy()));
@@ -252,7 +255,7 @@ class StorageRun {
     this.#trace.push(`${this.#queue.nowUs} ${how}`);
   }
 
-  /** False where the disk, or death, did not let it. */
+  /** Returns false if a disk fault or the death of the process prevented the opening. */
   #reopen(): boolean {
     try {
       const fileSystem = this.#beginLife();
@@ -316,7 +319,7 @@ class StorageRun {
     createDataDirectory({ fileSystem, random, path: PATH, identity: IDENTITY });
   }
 
-  /** Some lives end in the middle of what they do, before a call that was drawn. */
+  /** Some processes die in the middle of their work, before a randomly drawn call. */
   #beginLife(): FileSystem {
     this.#isSnapshotting = false;
     const { wrap } = this.#options;

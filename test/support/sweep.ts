@@ -9,7 +9,7 @@ const size = process.env.OMNIKV_SWEEPS ?? 'part';
 export const IS_WHOLE_SWEEP = size === 'whole';
 
 interface Sweep {
-  /** Enough to notice what breaks often. */
+  /** The size for `npm test`, which is enough to catch frequent failures. */
   readonly part: number;
   readonly whole: number;
 }

@@ -19,7 +19,10 @@ export class TempCluster {
 
   readonly #process: 'own' | 'shared';
 
-  /** `name`: the directory's path below a temporary one. `process`: of each command (cli.ts). */
+  /**
+   * `name` is the directory's path inside a temporary one. `process` selects how commands run
+   * (cli.ts).
+   */
   constructor(name = '', options: { readonly process?: 'own' | 'shared' } = {}) {
     this.#process = options.process ?? 'shared';
     this.root = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
@@ -28,7 +31,7 @@ export class TempCluster {
   }
 
   async run(args: readonly string[], options: CliOptions = {}): Promise<CliResult> {
-    // Its five seconds are for people; here a busy machine is no fault.
+    // The default timeout of five seconds suits people, but a busy test machine needs more.
     const isPatient = args[0] === 'wait' && !args.includes('--timeout');
     const words = isPatient ? [...args, '--timeout', '60s'] : args;
     return await runCli(words, { cwd: this.directory, process: this.#process, ...options });
@@ -51,7 +54,10 @@ export class TempCluster {
     await this.ok('start');
   }
 
-  /** What `status` says as soon as it ends so: a busy machine may hold an election at any time. */
+  /**
+   * Polls `status` until it exits with `exit`, because a busy machine may hold an election at any
+   * time.
+   */
   async statusOnce(exit: number): Promise<Envelope> {
     return await until(async () => {
       const answer = await this.json('status');
@@ -59,7 +65,7 @@ export class TempCluster {
     }, `status ${exit}`);
   }
 
-  /** Runs a command that must succeed; gives its standard output without the last newline. */
+  /** Runs a command that must succeed, and returns its standard output without the last newline. */
   async ok(...args: readonly string[]): Promise<string> {
     const result = await this.run(args);
     expect(result.status, `omnikv ${args.join(' ')}\n${result.stdout}${result.stderr}`).toBe(0);

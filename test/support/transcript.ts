@@ -10,7 +10,7 @@ import type { ProtocolEvent } from '../../src/core/omnipaxos/omnipaxos.js';
 import { describeMessage } from '../../src/core/simulator/base/describe-message.js';
 import type { Cluster } from './cluster.js';
 
-/** An event has no receivers: it may be of several nodes. */
+/** An event has no receivers, and may belong to several nodes. */
 interface Line {
   readonly from: Set<number>;
   readonly to: Set<number>;
@@ -27,7 +27,7 @@ export class Transcript {
   readonly #cluster: Cluster;
   readonly #beganAtMs: number;
   readonly #lines: string[];
-  /** What has been said at this moment: what has become of nodes first, and then messages. */
+  /** The current instant. Its lines list node events first, and then messages. */
   #moment = '';
   #events: Line[] = [];
   #messages: Line[] = [];

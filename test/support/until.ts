@@ -9,11 +9,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { sweep } from './sweep.js';
 
-/** Below the time of a test, so that what was waited for is told. */
+/** Shorter than a test's timeout, so that the error can say what was awaited. */
 const DEADLINE_MS = 60_000;
 const INTERVAL_MS = 5;
 
-/** Asks until the answer is neither false nor undefined, and gives it back. */
+/** Polls until the result is neither false nor undefined, and returns it. */
 export async function until<A>(
   ask: () => A | Promise<A>,
   what: string | (() => string),
@@ -53,7 +53,7 @@ export async function pace(): Promise<void> {
   if (LOAD_PAUSE_MS > 0) await sleep(LOAD_PAUSE_MS);
 }
 
-/** Does it again and again for so long: where something must not happen meanwhile. */
+/** Repeats a step for the duration, for tests in which something must not happen meanwhile. */
 export async function during(durationMs: number, step: () => Promise<void>): Promise<void> {
   const endMs = performance.now() + durationMs;
   while (performance.now() < endMs) await step();

@@ -60,7 +60,7 @@ function giveBack(host: Host): void {
   else next(host);
 }
 
-/** A command that takes too long is interrupted, and so says itself what it was waiting for. */
+/** A command that takes too long is interrupted, so that it reports what it was waiting for. */
 async function ask(host: Host, request: WarmRequest, timeoutMs: number): Promise<Answer> {
   const command = `omnikv ${request.args.join(' ')}`;
   const tooLong = `${command} took longer than ${timeoutMs} ms`;

@@ -1,6 +1,4 @@
-/**
- * A snapshot on the disk whose chunks say nothing: a log may name it.
- */
+/** A snapshot file with meaningless chunks, which a log can name. */
 
 import type { SnapshotStore } from '../../src/core/storage/index.js';
 

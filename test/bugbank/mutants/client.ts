@@ -1,6 +1,4 @@
-/**
- * Mistakes of clients: what they conclude from an answer, or from none, and what they send again.
- */
+/** Client bugs: wrong conclusions from a response or its absence, and wrong retries. */
 
 import assert from 'node:assert/strict';
 
@@ -16,7 +14,7 @@ const INCREMENT: Operation = { kind: 'increment', key: 'n', by: 1n };
 
 type Module = typeof FakeClusterModule;
 
-/** A cluster whose first node, the leader, does with its requests as the script says. */
+/** A cluster whose first node, the leader, handles requests as the script says. */
 async function clusterOf(
   load: Load,
   scriptOf: (module: Module) => FakeNode['script'],

@@ -32,7 +32,9 @@ async function append(log: Log, entries: readonly Uint8Array[]): Promise<void> {
   }
 }
 
-/** Fills two segments, then loses everything that was not synced; gives the entries found. */
+/**
+ * Fills two segments, loses everything that was not synced, and returns the entries that remain.
+ */
 async function entriesAfterPowerCut(load: Load, sync: 'always' | 'never'): Promise<number> {
   const { StorageBench, entry } = await loadBench(load);
   const { worstCase } = await load<typeof CrashStates>('test/support/crash-states.ts');

@@ -1,6 +1,4 @@
-/**
- * Incidents of "told before it was on the disk", in the protocol (P0 to P6).
- */
+/** Protocol incidents in which something was sent before it was durable (P0 to P6). */
 
 import assert from 'node:assert/strict';
 

@@ -84,7 +84,8 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
   {
     id: 32,
     title: "a new leader's Prepare phase counts the wrong flexible quorum",
-    // A read that a prepare quorum confirms is no bug: it meets every accept quorum, too.
+    // A read that a prepare quorum confirms is correct, because that quorum intersects every accept
+    // quorum.
     takenFrom: 'omnipaxos, util.rs quorums',
     edits: [
       {

@@ -1,6 +1,4 @@
-/**
- * The test support modules that kills are written with, loaded as the mutant has them.
- */
+/** The test support modules that the `kill` functions use, loaded with the mutant applied. */
 
 import type * as Steps from '../../support/step-node.js';
 import type { Load } from '../mutant.js';

@@ -1,6 +1,4 @@
-/**
- * Mistakes around members that change: each was tried while the protocol was designed, and cost a cluster.
- */
+/** Bugs in membership changes, each of which can destroy or stall a cluster. */
 
 import assert from 'node:assert/strict';
 

@@ -1,6 +1,4 @@
-/**
- * Incidents of logs that were cut, shifted, counted or decided wrongly.
- */
+/** Incidents of logs that were truncated, shifted, counted or decided wrongly. */
 
 import assert from 'node:assert/strict';
 

@@ -1,6 +1,4 @@
-/**
- * Incidents of requests that were executed twice, or judged too early.
- */
+/** Incidents of requests that were executed twice, or checked too early. */
 
 import assert from 'node:assert/strict';
 
@@ -14,7 +12,7 @@ const SESSIONS = 'src/core/kv/sessions.ts';
 
 const INCREMENT: Operation = { kind: 'increment', key: 'n', by: 1n };
 
-/** Applies the commands after limits for `sessionLimit` sessions; gives the counter. */
+/** Configures `sessionLimit` sessions, applies the commands, and returns the counter. */
 async function counterAfter(
   load: Load,
   commands: readonly Command[],

@@ -1,6 +1,4 @@
-/**
- * Incidents around snapshots and the log behind them (D25, D33, P9).
- */
+/** Incidents of snapshots and the trimmed log (D25, D33, P9). */
 
 import assert from 'node:assert/strict';
 
@@ -48,7 +46,10 @@ function request(sequence: number, operation = put(`k${sequence}`)): Command {
   return { kind: 'request', sessionId: 1, sequence, operation };
 }
 
-/** The state after `before`, read as a snapshot while `during` is applied; and what it was. */
+/**
+ * Returns the state after `before`, and its copy through a snapshot that is read while `during` is
+ * applied.
+ */
 async function copyOf(
   load: Load,
   before: readonly Command[],

@@ -45,7 +45,7 @@ function takeOverUnflushed(node: StepNode) {
 }
 
 describe('P1: Promise', () => {
-  test('leaves only after the promise is durable', () => {
+  test('is sent only after the promise is durable', () => {
     const node = new StepNode({ flushes: 'whenTold' });
     node.receive(1, prepare(n1)).startFlush();
     expect(node.sent()).toEqual([]);
@@ -55,7 +55,7 @@ describe('P1: Promise', () => {
   });
 });
 
-describe('P0: positions', () => {
+describe('P0: a message waits for the writes before it', () => {
   test('a duplicate Prepare, whose answer writes nothing, waits for the first write', () => {
     const node = new StepNode({ flushes: 'whenTold' });
     node.receive(1, prepare(n1)).startFlush();
@@ -83,7 +83,7 @@ describe('P0: positions', () => {
     expect(node.sentOf('accepted').at(-1)).toMatchObject({ acceptedIdx: 2 });
   });
 
-  test('the content of a waiting Promise is not computed again when it leaves', () => {
+  test('the content of a waiting Promise is not recomputed when it is sent', () => {
     const node = followerOf(n1, ['a']);
     node.receive(3, prepare(n2)).startFlush();
     node.receive(3, acceptSync(n2, 0, ['x', 'y'])).completeFlush();
@@ -92,7 +92,7 @@ describe('P0: positions', () => {
     ]);
   });
 
-  test('the leader counts what a position held when it was written, not what came later', () => {
+  test('the leader counts only the entries that a flush contained, not those appended during it', () => {
     const { node, n } = leader();
     node.append('a').startFlush().append('b').completeFlush();
     node.receive(1, { kind: 'accepted', ballot: n, acceptedIdx: 2 });
@@ -101,7 +101,7 @@ describe('P0: positions', () => {
 });
 
 describe('P2: a new leader', () => {
-  test('sends no Prepare and shows its ballot nowhere before its own promise is durable', () => {
+  test('sends no Prepare, and reveals its ballot in no message, before its own promise is durable', () => {
     const node = new StepNode({ flushes: 'whenTold' });
     const n = takeOverUnflushed(node);
     node.receive(1, {
@@ -125,7 +125,7 @@ describe('P2: a new leader', () => {
     expect(node.omniPaxos.status().phase).toBe('accept');
   });
 
-  test('a restarted one does not go on in its old ballot', () => {
+  test('does not continue in its old ballot after a restart', () => {
     const { node, n } = leader();
     const restarted = node.flush().restart();
     expect(restarted.omniPaxos.status()).toMatchObject({ role: 'follower', promise: n });
@@ -140,7 +140,7 @@ describe('P2: a new leader', () => {
 });
 
 describe('P3: Accepted', () => {
-  test('leaves only after the entries of an AcceptDecide are durable', () => {
+  test('is sent only after the entries of an AcceptDecide are durable', () => {
     const node = followerOf();
     node.receive(1, acceptDecide(n1, 0, ['a', 'b'])).startFlush();
     expect(node.sent()).toEqual([]);
@@ -148,7 +148,7 @@ describe('P3: Accepted', () => {
     expect(node.sentOf('accepted')).toMatchObject([{ ballot: n1, acceptedIdx: 2 }]);
   });
 
-  test('leaves only after the accepted round of an AcceptSync is durable, even an empty one', () => {
+  test('is sent only after the accepted round of an AcceptSync is durable, even an empty one', () => {
     const node = new StepNode({ flushes: 'whenTold' });
     node.receive(1, prepare(n1)).flush().sent();
     node.receive(1, acceptSync(n1, 0, [])).startFlush();
@@ -160,7 +160,7 @@ describe('P3: Accepted', () => {
 });
 
 describe('P4: AcceptSync', () => {
-  test('is one batch: cut, suffix, accepted round and decidedIdx', () => {
+  test('is written as one batch: truncation, suffix, accepted round and decidedIdx', () => {
     const node = followerOf(n1, ['a', 'x', 'y']);
     node.receive(3, prepare(n2)).flush();
     const before = node.storage.batches.length;
@@ -171,7 +171,7 @@ describe('P4: AcceptSync', () => {
     expect(node.disk.durable.log).toEqual(['a', 'b', 'c']);
   });
 
-  test('reaches all that the leader adopted, however long: accepted round n means the whole', () => {
+  test('covers all that the leader adopted, however long, because accepting a round implies all of it', () => {
     const node = new StepNode({ sizeOf: () => 3 * 1024 * 1024 });
     const suffix = { firstIdx: 0, entries: ['a', 'b'] };
     const n = node.lead(new Map([[1, { acceptedRound: n1, acceptedIdx: 2, suffix }]]));
@@ -235,7 +235,7 @@ describe('P5: the leader and its own disk', () => {
     expect(isHappy()).toBe(true);
   });
 
-  test('nobody takes over while its own flush has hung for an election timeout', () => {
+  test('a server does not take over while its own flush has hung for an election timeout', () => {
     const node = followerOf();
     node.receive(1, acceptDecide(n1, 0, ['a'])).startFlush();
     for (let i = 0; i < 6 * ELECTION_TICKS; i++) node.tick().answerHeartbeats([1, 3]);
@@ -247,7 +247,7 @@ describe('P5: the leader and its own disk', () => {
 });
 
 describe('P6: decidedIdx', () => {
-  test('travels with the next batch that holds entries', () => {
+  test('is written with the next batch that holds entries', () => {
     const node = followerOf();
     node.receive(1, acceptDecide(n1, 0, ['a', 'b']));
     node.receive(1, { kind: 'decide', ballot: n1, decidedIdx: 2 }).flush();
@@ -256,14 +256,14 @@ describe('P6: decidedIdx', () => {
     expect(node.restart().decidedIdx).toBe(2);
   });
 
-  test('is clamped to the log that is there after a restart', () => {
+  test('is clamped to the length of the recovered log after a restart', () => {
     const disk = new Disk<string>();
     Object.assign(disk.durable, { promise: n1, acceptedRound: n1, log: ['a'], decidedIdx: 5 });
     disk.durable.isUsed = true;
     expect(new StepNode({ disk }).decidedIdx).toBe(1);
   });
 
-  test('never passes the own accepted length', () => {
+  test("never exceeds the server's own accepted length", () => {
     const node = followerOf();
     node.receive(1, acceptDecide(n1, 0, ['a'], 7));
     expect(node.decidedIdx).toBe(1);
@@ -292,14 +292,14 @@ describe('A2: one input, one batch', () => {
 });
 
 describe('A3: fail recovery', () => {
-  test('used storage starts in Recover and asks every peer who leads', () => {
+  test('existing storage starts in Recover, and asks every peer for a Prepare', () => {
     const node = followerOf(n1, ['a']).restart();
     expect(node.omniPaxos.status()).toMatchObject({ phase: 'recover', promise: n1 });
     const asked = node.sentMessages().filter(({ body }) => body.kind === 'prepareRequest');
     expect(asked.map(({ to }) => to)).toEqual([1, 3]);
   });
 
-  test('failRecovery is idempotent and does not touch a node in step with its leader', () => {
+  test('failRecovery is idempotent, and does not affect a node in sync with its leader', () => {
     const node = followerOf(n1, ['a']).restart();
     node.input(() => {
       node.omniPaxos.failRecovery();
@@ -319,7 +319,7 @@ describe('A3: fail recovery', () => {
 });
 
 describe('D17: a storage error', () => {
-  test('stops the instance: no input is taken and nothing leaves', () => {
+  test('stops the instance, which accepts no input and sends nothing', () => {
     const node = followerOf();
     node.receive(1, acceptDecide(n1, 0, ['a']));
     node.storage.failFlush();
