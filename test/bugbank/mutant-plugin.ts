@@ -1,8 +1,9 @@
 /**
- * Loads modules as a mutant of the bug bank has them: `import('…/follower.ts?mutant=22')`.
+ * Loads modules with a mutant of the bug bank applied: `import('…/follower.ts?mutant=22')`.
  *
- * The query passes on to every relative import from which a changed file can be reached; all other
- * modules are shared with the tests, so a mutant costs only what it touches. Nothing is written.
+ * The query is passed on to every relative import from which a changed file can be reached. All
+ * other modules are shared with the tests, so a mutant costs only what it touches. No file is
+ * written.
  */
 
 import { readFileSync } from 'node:fs';

@@ -1,8 +1,8 @@
 /**
- * What an entry of the bug bank is: one real incident, as a small wrong change to our source.
+ * An entry of the bug bank is one real incident, expressed as a small wrong change to our source.
  *
- * The product carries no switch: `mutant-plugin.ts` applies the change when a module is loaded under
- * `?mutant=ID`. A change must be found at exactly one place, so that it cannot silently miss.
+ * The product has no switch for it: `mutant-plugin.ts` applies the change when a module is loaded
+ * under `?mutant=ID`. A change must match exactly one place, so that it cannot silently miss.
  */
 
 export interface Edit {

@@ -1,8 +1,8 @@
 /**
- * Five ways in which a store loses its promise, done to the answers of a good history.
+ * Five ways to corrupt the responses of a valid history.
  *
- * Each gives a history that certainly cannot be ordered, whatever the unknown outcomes were;
- * undefined where the history has no place for it.
+ * Each returns a history that is certainly not linearizable, whatever the unknown outcomes were, or
+ * undefined if the history has no suitable place.
  */
 
 import type { BasicEntry } from '../../src/core/checker/index.js';

@@ -1,7 +1,7 @@
 /**
- * What people see, drawn for two sizes of terminals and compared with files that were looked at.
+ * Draws each screen for two terminal sizes, and compares it with a reviewed snapshot file.
  *
- * `npx vitest run --project pure test/cli/screens.test.ts -u` writes them anew: look at what has changed.
+ * `npx vitest run --project pure test/cli/screens.test.ts -u` rewrites the files. Review the diff.
  */
 
 import { existsSync } from 'node:fs';

@@ -1,9 +1,9 @@
 /**
- * The contract of Storage, as tests: every implementation must pass it, ours and yours.
+ * The contract of Storage as tests, which every implementation must pass, including yours.
  *
- * Call `storageContract` at the top level of a test file with a factory. `makeEntry` gives an
- * entry for a number, `nameEntry` gives it back. Where `reopen` is given, the storage is
- * persistent and must come back as it was.
+ * Call `storageContract` at the top level of a test file with a factory. `makeEntry` turns a number
+ * into an entry, and `nameEntry` turns it back. If `reopen` is given, the storage is persistent and
+ * must reopen with the same content.
  */
 
 import { describe, expect, it } from 'vitest';

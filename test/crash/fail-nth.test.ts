@@ -1,8 +1,8 @@
 /**
- * Every call to the disk fails in turn, once or from then on, in every workload.
+ * In every workload, each disk call fails in turn, either once or from then on.
  *
- * D17: the instance ends there and writes nothing more. D18: the next process reads what the page
- * cache shows, which the disk may never get, and still loses nothing that is told from then on.
+ * D17: the instance stops there and writes nothing more. D18: the next process reads what the page
+ * cache shows, which may never reach the disk, and still loses nothing that it acknowledges.
  */
 
 import { afterAll, describe, expect, it } from 'vitest';

@@ -1,8 +1,9 @@
 /**
- * A full disk: writes are refused, reads go on, nothing is lost, and space heals it (D19).
+ * On a full disk, writes are rejected, reads continue, nothing is lost, and the cluster recovers
+ * once there is space (D19).
  *
- * Needs a small file system of its own; where none can be mounted the test is skipped, and the
- * rule stands on the tests of the replica.
+ * The test needs its own small file system. If none can be mounted, it is skipped, and only the
+ * replica's tests cover the rule.
  */
 
 import { execFileSync, spawnSync } from 'node:child_process';

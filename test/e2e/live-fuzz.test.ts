@@ -1,8 +1,8 @@
 /**
- * Malformed frames on the sockets of a live node, as a client and as a node: each connection is
- * closed, nothing leaks, and the node serves on (N5, N6, N10, R3).
+ * Sends malformed frames to a live node, posing as a client and as a peer. Each connection must be
+ * closed, nothing may leak, and the node must keep serving (N5, N6, N10, R3).
  *
- * Node 3 is never started, so that who speaks in its name takes no real link away.
+ * Node 3 is never started, so that posing as it displaces no real link.
  */
 
 import { readFileSync, readdirSync, mkdtempSync, rmSync } from 'node:fs';

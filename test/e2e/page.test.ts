@@ -1,8 +1,9 @@
 /**
- * The dashboard's page in a real Chromium, before clusters that do not exist: how it looks in every
- * state, theme and size, and what it sends for what a hand does. test/long/dashboard.test.ts does it to real nodes.
+ * The dashboard's page in a real Chromium, with synthetic clusters: how it looks in every state,
+ * theme and size, and what it sends for each user action. test/long/dashboard.test.ts uses real
+ * nodes.
  *
- * OMNIKV_SCREENSHOTS names a directory that keeps the pictures: look at them after a change of the page.
+ * OMNIKV_SCREENSHOTS names a directory for screenshots. Review them after a change of the page.
  */
 
 import { readFileSync } from 'node:fs';

@@ -1,7 +1,8 @@
 /**
- * Malformed frames, a million of them in the long suite, over the reader of frames and all decoders (N5, N10).
+ * Feeds malformed frames to the frame reader and all decoders, a million of them in the long suite
+ * (N5, N10).
  *
- * More, or others: npm run fuzz -- --frames 20000000 --seed 7
+ * To run more or other frames: npm run fuzz -- --frames 20000000 --seed 7
  */
 
 import { expect, it } from 'vitest';

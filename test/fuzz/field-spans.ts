@@ -1,8 +1,8 @@
 /**
- * Where the fields of an encoding lie, so that a mutation can know what it changes.
+ * The positions of an encoding's fields, so that a mutation knows what it changes.
  *
- * Found by watching the real decoder read a valid body: whatever is added to the wire is found
- * without a second description of it, which could be wrong or old.
+ * They are found by watching the real decoder read a valid body. New wire fields are therefore
+ * covered without a second description, which could be wrong or outdated.
  */
 
 import { ByteReader } from '../../src/core/codec/byte-reader.js';

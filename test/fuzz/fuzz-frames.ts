@@ -1,9 +1,9 @@
 /**
- * Malformed frames for the reader of frames and every decoder, the same for the same seed (N10).
+ * Seeded malformed frames for the frame reader and every decoder (N10).
  *
- * Each mutant must give a value or a typed error, in bounded memory; a value must be the one that
- * these bytes, and no others, stand for. What was refused is counted by its reason: a refusal that no
- * mutant ever reaches would be one that nobody has tested.
+ * Each mutant must give a value or a typed error, in bounded memory, and a value must encode to
+ * exactly these bytes. Rejections are counted by reason, because a rejection that no mutant reaches
+ * is untested.
  */
 
 import { Prng } from '../../src/core/simulator/base/prng.js';

@@ -1,9 +1,9 @@
 /**
- * E7: a server that promised a candidate which then died must not be lost to the leader for ever.
+ * E7: a server that promised a candidate which then died must eventually follow a leader again.
  *
- * The leader hangs for a moment, a candidate reaches one server only and dies, the leader goes on
- * with its quorum (H11). That one server has promised higher: it takes nothing of the leader's
- * ballot, and nobody leads the one that it promised.
+ * The leader hangs for a moment, a candidate reaches only one server and dies, and the leader
+ * continues with its quorum (H11). That one server has promised a higher ballot, so it rejects the
+ * leader's messages, and the ballot that it promised has no leader.
  */
 
 import { describe, expect, test } from 'vitest';

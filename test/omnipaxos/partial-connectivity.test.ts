@@ -1,8 +1,9 @@
 /**
- * E4: the budget of partial connectivity, over random phases of fixed scenarios.
+ * E4: the time budget under partial connectivity, over random phases of fixed scenarios.
  *
- * Times are election timeouts from the last cut to the first newly decided entry, one-way latency
- * at most 1 % of the timeout, without the hint of a closed connection unless the name says so.
+ * Times are in election timeouts, from the last cut to the first newly decided entry. The one-way
+ * latency is at most 1 % of the timeout. Nodes get no hint of a closed connection unless the test's
+ * name says so.
  */
 
 import { describe, expect, test } from 'vitest';

@@ -1,9 +1,11 @@
 /**
- * E4 over sizes: hub, chain, constrained and quorum-loss, three to seven nodes, drawn by a seed.
+ * E4 at all sizes: hub, chain, constrained and quorum-loss on three to seven nodes, drawn from a
+ * seed.
  *
- * While one node still reaches a quorum, something new is decided within the budget and the leader
- * then stays; where no node does, nothing is decided until the links heal. A failure prints its
- * seed. More of them: `OMNIKV_SEEDS=10000 OMNIKV_FIRST_SEED=300`.
+ * While one node still reaches a quorum, a new entry is decided within the budget, and the leader
+ * then stays. If no node does, nothing is decided until the links heal. A failure prints its seed.
+ *
+ * To run more seeds: `OMNIKV_SEEDS=10000 OMNIKV_FIRST_SEED=300`.
  */
 
 import { expect, test } from 'vitest';

@@ -1,8 +1,9 @@
 /**
- * Random faults, with the invariants after every event; then everything heals and must work again.
+ * Injects random faults and checks the invariants after every event. Then everything heals, and the
+ * cluster must work again.
  *
- * Each seed switches whole classes of faults on and off and draws each rate anew, so that some
- * seeds are calm and some are not. A failure prints its seed: `run(seed)` gives it again.
+ * Each seed switches whole classes of faults on and off and draws new rates, so that some seeds are
+ * calm and some are not. A failure prints its seed, and `run(seed)` reproduces it.
  */
 
 import { describe, expect, test } from 'vitest';

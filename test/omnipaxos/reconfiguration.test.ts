@@ -1,7 +1,7 @@
 /**
- * Clusters that grow, shrink, and replace whom they have lost, while entries go on being decided.
+ * Clusters that grow, shrink and replace lost nodes while they keep deciding entries.
  *
- * Virtual time; links take 0.05 to 1 ms, disks 0.1 to 0.5 ms.
+ * Time is virtual. Links take 0.05 to 1 ms, and disks 0.1 to 0.5 ms.
  */
 
 import { describe, expect, test, vi } from 'vitest';

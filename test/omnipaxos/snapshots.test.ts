@@ -1,7 +1,8 @@
 /**
- * Whole clusters whose logs are trimmed: whoever was away gets a snapshot, and then the rest.
+ * Whole clusters whose logs are trimmed: a node that was offline gets a snapshot, and then the rest
+ * of the log.
  *
- * Snapshots are plain lists here, and it takes a while to make or to copy one.
+ * Snapshots are plain lists here, and taking or copying one takes time.
  */
 
 import { describe, expect, test } from 'vitest';

@@ -1,8 +1,9 @@
 /**
- * Stories of the protocol, message by message, to be read: test/omnipaxos/transcripts/*.txt.
+ * Writes readable transcripts of the protocol, message by message:
+ * test/omnipaxos/transcripts/*.txt.
  *
- * `npx vitest run --project pure test/omnipaxos/transcripts.test.ts -u` writes them anew. Look at what
- * has changed, and whether the words between the lines are still true.
+ * `npx vitest run --project pure test/omnipaxos/transcripts.test.ts -u` rewrites them. Review the
+ * diff, and check that the explanations between the lines are still true.
  */
 
 import { expect, it } from 'vitest';

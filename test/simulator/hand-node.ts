@@ -1,7 +1,7 @@
 /**
- * A node whose every step is made by hand, to break one invariant at a time.
+ * A node that a test drives step by step, to break one invariant at a time.
  *
- * It follows no protocol: it writes, decides and says what the test tells it to.
+ * It follows no protocol: it writes, decides and sends what the test tells it to.
  */
 
 import { KvStateMachine, type Command, type CommandReply } from '../../src/core/kv/index.js';

@@ -1,7 +1,7 @@
 /**
- * File systems that break one promise each, as a storage would that forgot the call.
+ * File systems that each break one guarantee, as if the storage had omitted the call.
  *
- * A simulated disk that does not catch them proves nothing.
+ * The simulated disk must catch them, or its passing runs prove nothing.
  */
 
 import type { FileHandle, FileSystem } from '../../src/core/platform/ports/index.js';

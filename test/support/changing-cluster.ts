@@ -1,9 +1,9 @@
 /**
- * A cluster whose members change while everything fails: nodes join, leave, and lose their disks for ever.
+ * A cluster whose members change under faults: nodes join, leave, and lose their disks permanently.
  *
- * Virtual time, as in `cluster.ts`. Entries are strings, and so are stop signs. Beside the invariants of every cluster:
- * one stop sign counts for each configuration, and whoever has accepted in a configuration has the stop sign before it
- * on its disk (M1).
+ * Time is virtual, as in `cluster.ts`. Entries and stop signs are strings. Two invariants are added
+ * to those of every cluster: one stop sign is effective per configuration, and a node that has
+ * accepted in a configuration has the preceding stop sign on its disk (M1).
  */
 
 import { checkedTick } from './checked-tick.js';

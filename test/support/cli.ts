@@ -1,8 +1,8 @@
 /**
- * Runs `bin/run.js` as a user does: a process of its own, real files, real sockets.
+ * Runs `bin/run.js` as a user does: in its own process, with real files and real sockets.
  *
- * Where a test asks for a `shared` process, the same `main` runs in one that stays (warm-cli.ts);
- * options of node and most variables always get a process of their own.
+ * If a test asks for a `shared` process, the same `main` runs in a long-lived one (warm-cli.ts). A
+ * command with Node options or with most environment variables always gets its own process.
  */
 
 import { spawn, type ChildProcess } from 'node:child_process';

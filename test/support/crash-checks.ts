@@ -1,8 +1,8 @@
 /**
- * What must be true of every state that a crash may leave, and the counting of those states.
+ * The checks that every possible crash state must pass, and a counter of those states.
  *
- * `npm test` stops at some of the points at which a log may be cut short, the long suite at every one.
- * `OMNIKV_CRASH_STATES=many` goes through far more than a change needs.
+ * `npm test` tries some of the points at which a log can crash, and the long suite tries all.
+ * `OMNIKV_CRASH_STATES=many` tries far more states than a change normally needs.
  */
 
 import { worstCase, type CrashPlan, type CrashState } from './crash-states.js';

@@ -1,9 +1,9 @@
 /**
- * Which combinations of fates are tried at a point of a record, and every point of a record.
+ * Enumerates crash states: at each point of a record of disk changes, which unsynced units survive.
  *
- * At each point: nothing lost, all lost, only data, only names; every unit alone lost, torn,
- * garbled, and alone kept; pairs; and drawn mixtures. States that look the same on the disk and
- * have the same acknowledgements behind them count once.
+ * Each point tries nothing lost, all lost, only data, and only names; each unit alone lost, torn,
+ * garbled or kept; pairs; and random mixtures. States with the same disk content and the same
+ * acknowledgements count once.
  */
 
 import { Prng } from '../../src/core/simulator/base/prng.js';

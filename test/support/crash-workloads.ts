@@ -1,8 +1,8 @@
 /**
- * The lives of a log that are cut short at every point: one per thing a log does.
+ * The workloads that the crash tests interrupt at every point, one for each thing that a log does.
  *
- * Small on purpose: a state is cheap where the log is short, and every kind of change of the disk
- * occurs in each within a few dozen changes.
+ * They are small on purpose. A state is cheap to check if the log is short, and each workload makes
+ * every kind of disk change within a few dozen changes.
  */
 
 import { append, ballot, LogRun, type Operation } from './log-run.js';

@@ -1,7 +1,7 @@
 /**
- * What opening must say of a log in which some bytes have changed at rest.
+ * The expected result of opening a log in which some bytes have changed at rest.
  *
- * Worked out from the undamaged log and the rules (D21, D24), not from the code that recovers.
+ * It is derived from the undamaged log and the rules (D21, D24), not from the recovery code.
  */
 
 import { inspectLog, type InspectedItem } from '../../src/core/storage/index.js';

@@ -1,11 +1,14 @@
 /**
- * What must hold after every event of a test cluster, whatever the faults were.
+ * The invariants that must hold after every event of a test cluster, whatever the faults were.
  *
- * Checked: one value per decided position over all nodes ever; decided never shrinks nor changes;
- * promise and accepted round never go back (ControlledStorage); one leader per ballot and no
- * ballot used twice; an accept quorum's disks hold what is decided, with a round as high;
- * logs of equal accepted rounds agree behind both decidedIdx; what a message says is durable
- * before it leaves (P1, P2, P3); a linearizable read covers all that was decided before it.
+ * - Each decided position has one value, over all nodes and all time.
+ * - The decided log never shrinks or changes.
+ * - The promise and the accepted round never go back (ControlledStorage).
+ * - A ballot has one leader, and is never used twice.
+ * - The disks of an accept quorum hold what is decided, in a round at least as high.
+ * - Logs with equal accepted rounds agree on their undecided entries.
+ * - What a message claims is durable before it is sent (P1, P2, P3).
+ * - A linearizable read covers all that was decided before it.
  */
 
 import {

@@ -1,10 +1,10 @@
 /**
- * A life of a log on a disk in memory, step by step, and what must be true of it after a crash.
+ * Drives a log on an in-memory disk step by step, and states what must be true of it after a crash.
  *
  * `history[k]` is the whole log after the k-th batch. The disk's record notes how many batches had
- * been submitted and how many were acknowledged (an opened log acknowledges all that it shows), so
- * every later state of the disk can be judged: nothing acknowledged is missing, nothing that was
- * not yet submitted is there, and never a part of a batch.
+ * been submitted and acknowledged; an opened log acknowledges all that it shows. Every later state
+ * of the disk can therefore be checked: no acknowledged batch is missing, no unsubmitted one is
+ * present, and none is partial.
  */
 
 import { errorIdOf } from '../../src/core/errors.js';

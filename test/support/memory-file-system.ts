@@ -1,8 +1,8 @@
 /**
- * A file system in memory: every change is recorded, every call can fail, nothing is ever lost.
+ * An in-memory file system that records every change, can fail any call, and never loses data.
  *
- * What a power cut leaves of it is worked out from the record (power-loss.ts). A sync covers what
- * was written before it was *called*. Completion of writes and syncs is in the hands of the test.
+ * power-loss.ts derives from the record what a power cut would leave. A sync covers what was
+ * written before it was *called*. The test controls when writes and syncs complete.
  */
 
 import type { FileHandle, FileStatus, FileSystem } from '../../src/core/platform/ports/index.js';

@@ -1,7 +1,8 @@
 /**
- * Snapshot files in memory, which outlive the process of their node.
+ * In-memory snapshot files, which outlive the process of their node.
  *
- * Each call ends in a later step of the scheduler, as on a disk. `fail` makes every one end badly.
+ * Each call completes in a later step of the scheduler, as on a disk. Setting `failure` fails a
+ * writer's calls.
  */
 
 import type { Scheduler } from '../../src/core/platform/ports/index.js';

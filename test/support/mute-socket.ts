@@ -1,8 +1,8 @@
 /**
- * A socket before a node's own, whose first client gets a greeting and then no answer.
+ * A proxy in front of a node's socket, whose first client gets the handshake and then no response.
  *
- * Requests reach the node all the same, so what they change is changed: the case of an answer that
- * is lost. Who connects after that client left is served as ever.
+ * Requests still reach the node and take effect, which simulates a lost response. A client that
+ * connects after the first one has left is served normally.
  */
 
 import { renameSync } from 'node:fs';

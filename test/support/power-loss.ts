@@ -1,10 +1,11 @@
 /**
- * What a power cut may leave of a file system in memory.
+ * What a power cut may leave of an in-memory file system.
  *
- * The model follows the record of changes and knows, at every point, what is safe: per file the
- * 512-byte sectors and the size that a sync covered, per directory the names. Everything else is a
- * unit of its own that may be kept, lost or torn, whatever becomes of the others. It assumes only
- * that a write never harms bytes it was not given, and that a name is there or not.
+ * The model follows the record of changes, and knows at every point what is durable: for each file,
+ * the 512-byte sectors and the size that a sync covered, and for each directory, the names.
+ * Everything else is a separate unit that may be kept, lost or torn, independently of the others.
+ * The model assumes only that a write never harms other bytes, and that a name either exists or
+ * does not.
  */
 
 import {

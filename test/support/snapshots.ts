@@ -1,8 +1,8 @@
 /**
- * What an owner does with snapshots, in a test cluster: it makes them, gives them and takes them.
+ * The owner's side of snapshots in a test cluster: it takes, serves and installs them.
  *
- * A snapshot is the plain list of all entries below its index. Making one, copying one and checking one take
- * time, in which either side may crash, lose its link or remove the file.
+ * A snapshot is the plain list of all entries below its index. Taking, copying and checking one
+ * takes time, during which either side may crash, lose its link or remove the file.
  */
 
 import type { Configuration } from '../../src/core/membership.js';

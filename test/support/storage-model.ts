@@ -1,5 +1,5 @@
 /**
- * What a log on a disk may hold: the state after every batch, from the last one told durable on.
+ * The states that a log on disk may hold: the one after each batch, from the last durable batch on.
  *
  * The entries are kept by reference, so a position costs an array of references.
  */

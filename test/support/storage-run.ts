@@ -1,9 +1,9 @@
 /**
- * The real storage on a simulated disk, through lives and deaths drawn from a seed.
+ * The real storage on a simulated disk, through crashes and restarts drawn from a seed.
  *
- * Batches, flushes, kills and power cuts alternate at random; after every death the log is opened
- * again and must be one of the states that the batches made, none before what was told durable.
- * `wrap` breaks the file system on purpose: such a run must fail.
+ * Batches, flushes, kills and power cuts alternate at random. After every crash the log is
+ * reopened, and must be in the state after some batch, no earlier than the last one reported as
+ * durable. `wrap` breaks the file system on purpose, and such a run must fail.
  */
 
 import { OmnikvError } from '../../src/core/errors.js';

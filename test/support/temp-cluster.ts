@@ -1,8 +1,8 @@
 /**
  * A cluster in a temporary directory that leaves nothing behind, however a test ends.
  *
- * `dispose` asks omnikv first and then makes sure: what still runs with this directory in its
- * command line is killed by its own pid, never by name.
+ * `dispose` first lets omnikv clean up. It then kills any process that still has this directory in
+ * its command line, by pid and never by name.
  */
 
 import { mkdtempSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';

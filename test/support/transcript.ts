@@ -1,8 +1,8 @@
 /**
- * What the servers of a test cluster say to each other, as lines that a newcomer can read.
+ * The messages between the servers of a test cluster, as lines that a newcomer can read.
  *
- * One message to several servers is one line. What is lost again and again is shown once, and
- * heartbeats only if they are asked for.
+ * One message to several servers is one line. A message that is lost repeatedly is shown once, and
+ * heartbeats are shown only on request.
  */
 
 import type { Message, MessageBody } from '../../src/core/omnipaxos/model/messages.js';

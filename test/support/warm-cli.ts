@@ -1,8 +1,8 @@
 /**
- * Commands of a test file through one or two processes that stay (warm-cli-host.js).
+ * Runs the commands of a test file in one or two long-lived processes (warm-cli-host.js).
  *
- * For what a command does, prints and answers. What belongs to a process of its own, such as
- * signals, real pipes, locks against other processes and start-up, is tested with one.
+ * This suits tests of what a command does and prints. Signals, real pipes, locks against other
+ * processes and start-up need a separate process.
  */
 
 import { fork, type ChildProcess } from 'node:child_process';

@@ -1,8 +1,8 @@
 /**
  * The tutorial of the Rust library, from top to bottom, in TypeScript (Z1 to Z8).
  *
- * Every snippet has its test, through the public face alone. The owner's loop is the one of the
- * README. The network is a list of messages and time is a counter: that part is the user's.
+ * Every snippet has a test that uses only the public API. The owner's loop is the one in the
+ * README. The user supplies the network and time, which here are a list of messages and a counter.
  */
 
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

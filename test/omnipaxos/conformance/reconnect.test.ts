@@ -1,7 +1,8 @@
 /**
  * Conformance with the reference's reconnection scenarios: T11 to T15.
  *
- * No node hears of a closed or opened connection here: every repair is found by the protocol.
+ * No node is notified of a closed or opened connection here, so the protocol must find every
+ * repair.
  */
 
 import { describe, expect, test } from 'vitest';

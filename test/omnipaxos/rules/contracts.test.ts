@@ -1,7 +1,8 @@
 /**
- * What the log of a server refuses, whoever asks: its last line of defence (H1, P4, X3, D12).
+ * The operations that a server's log rejects from any caller, as a last line of defence (H1, P4,
+ * X3, D12).
  *
- * The roles never ask for any of this. If one ever does, the server stops instead of losing data.
+ * The roles never request any of these. If one ever does, the server stops instead of losing data.
  */
 
 import { describe, expect, test } from 'vitest';

@@ -1,7 +1,8 @@
 /**
  * Decided transfer: X1, X2, X3, X5, X12, and the first half of H18.
  *
- * Decided entries may come from any node; what they must not do is as important as what they do.
+ * Decided entries may come from any node, so these tests also check what a transfer must not
+ * change.
  */
 
 import { describe, expect, test } from 'vitest';

@@ -1,7 +1,7 @@
 /**
- * What must be on the disk before what: P0 to P6, A2, A3, D17.
+ * What must be durable before which message or decision: P0 to P6, A2, A3, D17.
  *
- * Flushes begin and end when the test says so. Each test is red where its rule is taken out.
+ * Flushes begin and end when the test says so. Each test fails if its rule is removed.
  */
 
 import { describe, expect, test } from 'vitest';

@@ -1,7 +1,7 @@
 /**
  * How logs become equal: H2, H3, L6, L8, H10, H17, H19, H22, L5.
  *
- * Hand-made messages to one instance. Each test is red where its rule is taken out.
+ * The tests send hand-made messages to one instance. Each test fails if its rule is removed.
  */
 
 import { describe, expect, test } from 'vitest';

@@ -1,7 +1,7 @@
 /**
- * How the members change: one stop sign ends a configuration, and the next one begins behind it.
+ * Membership changes: a stop sign ends a configuration, and the next one begins after it.
  *
- * One test for each shortcut that loses data or stops a cluster for ever.
+ * There is one test for each shortcut that would lose data or stall a cluster permanently.
  */
 
 import { describe, expect, test } from 'vitest';

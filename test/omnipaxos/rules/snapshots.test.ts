@@ -1,7 +1,9 @@
 /**
- * Snapshots in the core: entries go only behind one, and whoever lacks them is offered it.
+ * Snapshots in the protocol core: entries are trimmed only if a snapshot covers them, and a server
+ * that lacks them is offered the snapshot.
  *
- * The core never sees a snapshot. It knows for which entries one stands, and what its owner says of it.
+ * The core never sees a snapshot's content. It knows only the covered entries and the owner's
+ * description.
  */
 
 import { describe, expect, test } from 'vitest';

@@ -1,7 +1,8 @@
 /**
- * D32: a file that is written past the page cache holds what one in it would hold.
+ * D32: a file with direct writes has the same content as one written through the page cache.
  *
- * On real files; left out where the file system of the temporary directory takes no direct writes.
+ * The tests use real files, and are skipped if the temporary directory does not support direct
+ * writes.
  */
 
 import fs, { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

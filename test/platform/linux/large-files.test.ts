@@ -1,7 +1,8 @@
 /**
- * A large file past the page cache holds what was appended, byte for byte, whatever the pieces.
+ * A large file that bypasses the page cache holds exactly what was appended, in pieces of any size.
  *
- * On real files; left out where the file system of the temporary directory takes no direct access.
+ * The tests use real files, and are skipped if the temporary directory does not support direct
+ * access.
  */
 
 import fs, { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
