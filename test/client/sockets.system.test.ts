@@ -5,7 +5,8 @@
 
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { isEqualBytes, KvStateMachine } from '../../src/core/kv/index.js';
+import { hasEqualBytes } from '../../src/core/bytes.js';
+import { KvStateMachine } from '../../src/core/kv/index.js';
 import type { ClientGatewayConnection } from '../../src/core/transport/client-gateway-connection.js';
 import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/index.js';
 import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
@@ -90,7 +91,7 @@ it('carries every kind of call and value', async () => {
   await client.put('b', { kind: 'bytes', value: bytes });
   expect((await client.get('t'))?.value).toEqual({ kind: 'text', value: 'grüße 😀' });
   const large = (await client.get('b'))?.value;
-  expect(large?.kind === 'bytes' && isEqualBytes(large.value, bytes)).toBe(true);
+  expect(large?.kind === 'bytes' && hasEqualBytes(large.value, bytes)).toBe(true);
   const { items } = await client.scan({ isReverse: true });
   expect(items.map((item) => item.key)).toEqual(['t', 'n', 'b']);
   expect((await client.scan({ isKeysOnly: true })).items).toHaveLength(3);

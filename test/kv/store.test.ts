@@ -9,7 +9,7 @@ import type { OperationReply } from '../../src/core/kv/operations/command.js';
 import { type VersionedValue, MAX_U64, type Value } from '../../src/core/kv/model/value.js';
 import { executeStatement } from '../../src/core/kv/execute/execute-statement.js';
 import { Store } from '../../src/core/kv/store.js';
-import type { ScanBounds } from '../../src/core/kv/model/scan.js';
+import type { ScanRange } from '../../src/core/kv/model/scan.js';
 import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT, MAX_VALUE_BYTES } from '../../src/core/limits.js';
 import { anOperation, KEYS, type BaseOperation as Operation } from './arbitraries.js';
 
@@ -21,7 +21,7 @@ const put = (key: string, value: Value): Operation => ({
   value,
   condition: undefined,
 });
-const everything: ScanBounds = {
+const everything: ScanRange = {
   prefix: '',
   from: undefined,
   to: undefined,
@@ -70,7 +70,7 @@ class Model {
     return { kind: 'stored', version: index };
   }
 
-  scan(bounds: ScanBounds): { key: string; version: number }[] {
+  scan(bounds: ScanRange): { key: string; version: number }[] {
     const keys = [...this.data.keys()]
       .sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)))
       .filter((key) => key.startsWith(bounds.prefix))
@@ -85,7 +85,7 @@ class Model {
 
 const order = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
-const someBounds: fc.Arbitrary<ScanBounds> = fc.record({
+const someBounds: fc.Arbitrary<ScanRange> = fc.record({
   prefix: fc.constantFrom('', 'a', 'user/', '😀', 'zz', '\ud7ff', '\u{10ffff}'),
   from: fc.option(fc.constantFrom(...KEYS, '', 'user/'), { nil: undefined }),
   to: fc.option(fc.constantFrom(...KEYS, '', 'user/2\0'), { nil: undefined }),
@@ -120,7 +120,7 @@ it('answers and scans as the model does, in any order of operations and scans', 
 });
 
 describe('a scan backwards from the end of a prefix', () => {
-  const scanned = (keys: readonly string[], bounds: Partial<ScanBounds>): string[] => {
+  const scanned = (keys: readonly string[], bounds: Partial<ScanRange>): string[] => {
     const store = new Store();
     for (const [at, key] of keys.entries()) executeStatement(store, put(key, u64(1n)), at + 1);
     return store.scan({ ...everything, isReverse: true, ...bounds }).items.map((item) => item.key);

@@ -33,7 +33,6 @@ import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.
 import { realScheduler, sleep } from '../platform/node/real-time.js';
 import type { Logger } from '../platform/ports/index.js';
 import { serveHealth } from '../transport/port/health-server.js';
-import { AddressWait } from '../transport/port/bind.js';
 import { callWithPsk } from '../transport/port/psk-call.js';
 import type { PskService } from '../transport/port/psk-service.js';
 import { TlsListener } from '../transport/port/tls-listener.js';
@@ -130,12 +129,6 @@ class EmptyNode implements PskService {
 
   async run(): Promise<void> {
     const { network, http, logger } = this.#options;
-    const address = new AddressWait(logger);
-    const source = {
-      metrics: () => EMPTY_NODE_METRICS,
-      whyNotReady: () => address.whyWaiting ?? `the node has no data: ${this.#reason}`,
-    };
-    const health = http && (await serveHealth(http, source, logger));
     const listener = new TlsListener({
       endpoint: network.listen,
       pskServices: [this],
@@ -144,14 +137,18 @@ class EmptyNode implements PskService {
       scheduler: realScheduler,
       logger,
     });
+    const source = {
+      metrics: () => EMPTY_NODE_METRICS,
+      whyNotReady: () => listener.whyWaiting ?? `the node has no data: ${this.#reason}`,
+    };
+    const health = http && (await serveHealth(http, source, logger));
     try {
-      await address.begin(() => listener.listen());
+      await listener.open();
       // The address goes into the node's files, so nothing is installed while it may be wrong.
-      while (address.whyWaiting !== undefined && !this.#isRestored) await sleep(POLL_MS);
+      while (listener.whyWaiting !== undefined && !this.#isRestored) await sleep(POLL_MS);
       while (!(await this.#perform(nextStep(this.#own, await this.#askAll()))))
         await sleep(POLL_MS);
     } finally {
-      address.cancel();
       listener.close();
       await health?.close();
     }

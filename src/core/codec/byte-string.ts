@@ -39,6 +39,11 @@ export function writeByteString(bytes: ByteString, target: Uint8Array, offset: n
   else for (let at = 0; at < length; at++) target[offset + at] = bytes.charCodeAt(at);
 }
 
+/** Orders by bytes, as `memcmp` does. */
+export function compareBytes(a: ByteString, b: ByteString): number {
+  return a < b ? -1 : a === b ? 0 : 1;
+}
+
 export function arrayOfBytes(bytes: ByteString): Uint8Array {
   return Buffer.from(bytes, 'latin1');
 }

@@ -1,4 +1,4 @@
-/** Reads and writes the little-endian integers of 32 and 64 bits that frames and values use. */
+/** Reads and writes the little-endian integers of 32 and 64 bits that frames, values and files use. */
 
 /**
  * A bigint passes through typed arrays, because V8 compiles their accesses inline, while

@@ -20,7 +20,6 @@ import { withIo } from '../storage/format/storage-errors.js';
 import type { GateDecision } from '../transport/access-gate.js';
 import { tlsHandshakeLimit } from '../transport/connection-limits.js';
 import type { SocketServer } from '../transport/socket-server.js';
-import { MissingAddressError } from '../transport/port/bind.js';
 import { TlsListener } from '../transport/port/tls-listener.js';
 import type { ClientRequestBody, ServerReplyBody } from '../wire/client-messages.js';
 import type { TextByNode } from './node-directory.js';
@@ -84,7 +83,8 @@ export function clientOf(
 
 /**
  * Sends one request to one node over a connection of its own. Unlike a `Client`, this does not
- * retry, so the caller learns exactly why a node did not answer.
+ * retry, so the caller learns exactly why a node did not answer, and whether a change of the members
+ * may have been proposed.
  */
 export function askOnce(
   connector: Connector,
@@ -165,15 +165,8 @@ export class Listener {
       scheduler: nodeScheduler,
       logger,
     });
-    for (;;) {
-      try {
-        await this.#port.listen();
-        return;
-      } catch (error) {
-        if (!(error instanceof MissingAddressError)) throw error;
-        await startup.pause(error.message);
-      }
-    }
+    await this.#port.open();
+    while (this.#port.whyWaiting !== undefined) await startup.pause(this.#port.whyWaiting);
   }
 
   async close(): Promise<void> {

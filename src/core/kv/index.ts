@@ -4,6 +4,6 @@ export type { Command, CommandReply, OperationReply } from './operations/command
 export type { VersionedValue } from './model/value.js';
 export type { Condition, Operation } from './operations/index.js';
 export { KvStateMachine } from './kv-state-machine.js';
-export type { ScanBounds, ScanResult, StoredItem } from './model/scan.js';
+export type { ScanRange, ScanResult, StoredItem } from './model/scan.js';
 export type { Violation } from './model/validate.js';
-export { isEqualBytes, type Value } from './model/value.js';
+export type { Value } from './model/value.js';

@@ -19,7 +19,7 @@ import { estimateMemory, type MemoryUse } from './memory-use.js';
 import type { Expiry } from './model/expiry.js';
 import { BASE_LEVEL } from './model/format-constants.js';
 import { RECORD_BYTES } from './model/record.js';
-import type { RowPage, RowRange, ScanBounds, ScanResult } from './model/scan.js';
+import type { RowPage, RowRange, ScanRange, ScanResult } from './model/scan.js';
 import { NO_OBSERVER, type StateObserver } from './state-observer.js';
 import type { Ticket, TicketState } from './model/ticket.js';
 import type { VersionedValue } from './model/value.js';
@@ -199,7 +199,7 @@ export class KvApplication implements Application {
    * Returns items in the order of their keys' UTF-8 bytes, or in reverse, within the limits of one
    * response.
    */
-  scan(bounds: ScanBounds): ScanResult {
+  scan(bounds: ScanRange): ScanResult {
     return this.#store.scan(bounds);
   }
 

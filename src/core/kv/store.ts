@@ -14,7 +14,7 @@ import { KeyTable, NO_ROW } from './table/key-table.js';
 import { OrderedKeys } from './table/ordered-keys.js';
 import { Rows } from './table/rows.js';
 import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';
-import type { RowPage, RowRange, ScanBounds, ScanResult, StoredItem } from './model/scan.js';
+import type { RowPage, RowRange, ScanRange, ScanResult, StoredItem } from './model/scan.js';
 import type { KeySpace } from './execute/key-space.js';
 import { expiryOfTtl, NO_EXPIRY, type Expiry, type TtlChange } from './model/expiry.js';
 import { KEY_OVERHEAD_BYTES, MAX_EXPIRED_PER_ENTRY } from './model/format-constants.js';
@@ -124,7 +124,7 @@ export class Store implements KeySpace {
   }
 
   /** At most `limit` items and about MAX_SCAN_BYTES, but at least one item if there is any. */
-  scan(bounds: ScanBounds): ScanResult {
+  scan(bounds: ScanRange): ScanResult {
     const from = laterKey(bounds.prefix, bounds.from ?? '');
     const limit = Math.min(bounds.limit, MAX_SCAN_LIMIT);
     const range = { from, to: bounds.to };

@@ -20,7 +20,6 @@ import { nodeClock } from '../platform/node/node-clock.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import type { Logger, Timer } from '../platform/ports/index.js';
 import type { SocketServer } from '../transport/socket-server.js';
-import { AddressWait } from '../transport/port/bind.js';
 import type { ForwarderOptions } from '../transport/port/forwarder.js';
 import type { PskService } from '../transport/port/psk-service.js';
 import { contextOf } from '../transport/tls/tls-connect.js';
@@ -41,7 +40,6 @@ export interface NodeNetworkOptions {
 
 export class NodeNetwork {
   readonly #options: NodeNetworkOptions;
-  readonly #wait: AddressWait;
   #credentials: Credentials | undefined;
   #listener: TlsListener | undefined;
   #timer: Timer | undefined;
@@ -50,12 +48,11 @@ export class NodeNetwork {
 
   constructor(options: NodeNetworkOptions) {
     this.#options = options;
-    this.#wait = new AddressWait(options.logger);
   }
 
   /** Undefined unless the listen address is missing. */
   get whyWaiting(): string | undefined {
-    return this.#wait.whyWaiting;
+    return this.#listener?.whyWaiting;
   }
 
   /** Undefined until `loadCredentials` has resolved. */
@@ -94,8 +91,8 @@ export class NodeNetwork {
       logger,
     });
     this.#listener = listener;
-    await this.#wait.begin(async () => {
-      const address = formatEndpoint(await listener.listen());
+    await listener.open((bound) => {
+      const address = formatEndpoint(bound);
       logger.info('listening', { address, advertise: formatEndpoint(config.advertise) });
     });
     this.#checkLater();
@@ -128,7 +125,6 @@ export class NodeNetwork {
   /** Frees the port. The `SocketServer` closes the authenticated connections. */
   close(): void {
     this.#timer?.cancel();
-    this.#wait.cancel();
     this.#listener?.close();
   }
 

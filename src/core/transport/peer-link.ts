@@ -21,6 +21,7 @@
  * (N9).
  */
 
+import { backoff } from '../backoff.js';
 import {
   DEAD_LINK_MS,
   DEFAULT_ELECTION_TICK_TIMEOUT,
@@ -409,9 +410,7 @@ export class PeerLink {
     // Always redial a peer that is still connected to us. Such a peer sees no failure, and would
     // wait for responses forever.
     if (!this.#options.isKept() && this.#inbound === undefined) return;
-    const exponent = Math.min(this.#failureCount, 16);
-    const fullMs = Math.min(maxMs, RECONNECT_BACKOFF_MIN_MS * 2 ** exponent);
-    const delayMs = fullMs * (0.5 + random.fraction() / 2);
+    const delayMs = backoff(this.#failureCount, RECONNECT_BACKOFF_MIN_MS, maxMs, random);
     const timer = scheduler.after(delayMs, () => {
       this.#outbound = { kind: 'idle' };
       this.connect();

@@ -12,23 +12,12 @@ import type { VersionedValue } from '../kv/model/value.js';
 import type { FlexibleQuorum } from '../membership.js';
 import type { CertificateAccess, Offer, User } from '../kv/model/access.js';
 import type { KeySelector } from '../kv/model/change.js';
-import type { RowPage, RowRange } from '../kv/model/scan.js';
+import type { RowPage, RowRange, ScanRange } from '../kv/model/scan.js';
 import type { Ticket, TicketState } from '../kv/model/ticket.js';
 
 export type Consistency = 'linearizable' | 'local';
 
-export interface ScanRange {
-  readonly prefix: string;
-  /** The inclusive lower bound, or undefined for no lower bound. */
-  readonly from: string | undefined;
-  /** The exclusive upper bound, or undefined for no upper bound. */
-  readonly to: string | undefined;
-  readonly limit: number;
-  readonly isReverse: boolean;
-  readonly isKeysOnly: boolean;
-}
-
-export type { ClientCommand };
+export type { ClientCommand, ScanRange };
 
 /** The table in requests.ts defines how each kind is encoded and routed. */
 export type ClientRequestBody =

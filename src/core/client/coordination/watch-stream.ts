@@ -8,6 +8,7 @@
  * brought up to that index.
  */
 
+import { jittered } from '../../backoff.js';
 import { compareKeys } from '../../codec/utf8.js';
 import { OmnikvError } from '../../errors.js';
 import { decodeChanges, type KeyChange, type KeySelector } from '../../kv/model/change.js';
@@ -143,8 +144,7 @@ export class WatchStream {
     const page = this.#page;
     if (this.#isSynced) {
       // The jitter keeps the polls of many quiet watches from returning at the same moment.
-      const share = 0.5 + 0.5 * this.#context.ports.random.fraction();
-      this.#poll(Math.floor(MAX_LONG_POLL_MS * share));
+      this.#poll(Math.floor(jittered(MAX_LONG_POLL_MS, this.#context.ports.random)));
     } else if (page === undefined) this.#readPage();
     else if (this.#cursor < page.appliedIdx) this.#poll(0);
     else this.#deliverPage(page);

@@ -6,6 +6,7 @@
  * backoff has passed, even if other nodes name it as the leader.
  */
 
+import { backoff, jittered } from '../../backoff.js';
 import type { OmnikvError } from '../../errors.js';
 import type { Random } from '../../platform/ports/index.js';
 
@@ -129,17 +130,20 @@ export class Routing {
     this.askOthersFirst(pid);
     if (wasOpen) {
       // Losing an open connection does not predict a failure to reconnect, so retry soon.
-      health.retryAtMs = nowMs + this.#jittered(CONNECT_BACKOFF_MIN_MS);
+      health.retryAtMs = nowMs + jittered(CONNECT_BACKOFF_MIN_MS, this.#random);
       return;
     }
     health.failureCount += 1;
     health.previousFailureMs = health.lastFailureMs;
     health.lastFailureMs = nowMs;
-    const backoffMs = Math.min(
-      CONNECT_BACKOFF_MIN_MS * 2 ** (health.failureCount - 1),
-      CONNECT_BACKOFF_MAX_MS,
-    );
-    health.retryAtMs = nowMs + this.#jittered(backoffMs);
+    health.retryAtMs =
+      nowMs +
+      backoff(
+        health.failureCount - 1,
+        CONNECT_BACKOFF_MIN_MS,
+        CONNECT_BACKOFF_MAX_MS,
+        this.#random,
+      );
   }
 
   /**
@@ -205,16 +209,11 @@ export class Routing {
    * Returns the backoff before a call's next attempt, with jitter so that retries are spread out.
    */
   retryDelayMs(attemptCount: number): number {
-    const exponent = Math.min(attemptCount, 16);
-    return this.#jittered(Math.min(RETRY_BACKOFF_MIN_MS * 2 ** exponent, RETRY_BACKOFF_MAX_MS));
+    return backoff(attemptCount, RETRY_BACKOFF_MIN_MS, RETRY_BACKOFF_MAX_MS, this.#random);
   }
 
   #isUsable(pid: number, nowMs: number): boolean {
     const health = this.#pids.includes(pid) ? this.#health.get(pid) : undefined;
     return health !== undefined && (health.isOpen || health.retryAtMs <= nowMs);
-  }
-
-  #jittered(delayMs: number): number {
-    return delayMs * (0.5 + 0.5 * this.#random.fraction());
   }
 }

@@ -1,7 +1,7 @@
 import type { VersionedValue } from './value.js';
 
 /** Keys are ordered by their UTF-8 bytes. */
-export interface ScanBounds {
+export interface ScanRange {
   readonly prefix: string;
   /** The lower bound, inclusive. If undefined, the scan starts at the first key. */
   readonly from: string | undefined;

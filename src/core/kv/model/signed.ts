@@ -3,7 +3,8 @@
  * same, and which count as signed 64-bit integers.
  */
 
-import { isEqualBytes, isEqualValue, type Value } from './value.js';
+import { hasEqualBytes } from '../../bytes.js';
+import { isEqualValue, type Value } from './value.js';
 
 export const MIN_I64 = -(2n ** 63n);
 export const MAX_I64 = 2n ** 63n - 1n;
@@ -38,7 +39,7 @@ export function valueOfI64(number: bigint): Value {
 
 /** Compares a number by its decimal digits, and a string by its UTF-8. */
 export function hasSameBytes(a: Value, b: Value): boolean {
-  return a.kind === b.kind ? isEqualValue(a, b) : isEqualBytes(bytesOf(a), bytesOf(b));
+  return a.kind === b.kind ? isEqualValue(a, b) : hasEqualBytes(bytesOf(a), bytesOf(b));
 }
 
 function bytesOf({ kind, value }: Value): Uint8Array {

@@ -12,7 +12,7 @@ import {
   MAX_KEYS_PER_DELETE,
   MAX_VALUE_BYTES,
 } from '../../limits.js';
-import type { ScanBounds } from './scan.js';
+import type { ScanRange } from './scan.js';
 import { utf8SizeBytes } from '../../codec/utf8.js';
 import { isU64, MAX_U64, valueSizeBytes, type Value } from './value.js';
 
@@ -78,7 +78,7 @@ export function checkKeys(keys: readonly string[]): Violation | undefined {
 }
 
 /** A bound may be one byte longer than a key, so that it can follow the longest key. */
-export function checkScanBounds(bounds: ScanBounds): Violation | undefined {
+export function checkScanBounds(bounds: ScanRange): Violation | undefined {
   for (const text of [bounds.prefix, bounds.from ?? '', bounds.to ?? '']) {
     const sizeBytes = utf8SizeBytes(text);
     if (sizeBytes === undefined) return invalidKey('a bound of the scan has a lone surrogate');

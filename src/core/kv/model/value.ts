@@ -5,6 +5,7 @@
  * `+1` and `1e3`, so that no input changes silently.
  */
 
+import { hasEqualBytes } from '../../bytes.js';
 import { utf8SizeBytes } from '../../codec/utf8.js';
 
 export type Value =
@@ -36,7 +37,7 @@ export function isU64(number: bigint): boolean {
 
 /** Compares kind and content, so the number 5 differs from the string "5". */
 export function isEqualValue(a: Value, b: Value): boolean {
-  if (a.kind === 'bytes') return b.kind === 'bytes' && isEqualBytes(a.value, b.value);
+  if (a.kind === 'bytes') return b.kind === 'bytes' && hasEqualBytes(a.value, b.value);
   return a.kind === b.kind && a.value === b.value;
 }
 
@@ -50,10 +51,4 @@ export function valueSizeBytes(value: Value): number {
     case 'bytes':
       return value.value.byteLength;
   }
-}
-
-export function isEqualBytes(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.byteLength !== b.byteLength) return false;
-  for (let at = 0; at < a.byteLength; at++) if (a[at] !== b[at]) return false;
-  return true;
 }

@@ -2,9 +2,26 @@ import type { FlexibleQuorum } from '../../membership.js';
 import type { Pid } from './ballot.js';
 import type { StopSigns } from './stop-sign.js';
 
-/** The options of an `OmniPaxos` instance, usually supplied by `OmniPaxosConfig.build`. */
-export interface OmniPaxosOptions<T> {
+/** The options that `OmniPaxosConfig` passes on unchanged. */
+export interface ProtocolOptions {
+  /** At least 1. Every reconfiguration increases it. */
   readonly configurationId: number;
+  /** Default: majorities. */
+  readonly flexibleQuorum?: FlexibleQuorum | undefined;
+  /** Among ballots with the same number, the one with the highest priority wins. Default 0. */
+  readonly leaderPriority?: number | undefined;
+  /** An unresponsive leader is replaced after about this many ticks. Default 30. */
+  readonly electionTickTimeout?: number | undefined;
+  /** An unanswered message is resent after this many ticks plus a round trip. Default 20. */
+  readonly resendMessageTickTimeout?: number | undefined;
+  /** An incomplete batch is proposed after this many ticks. Default 1. */
+  readonly flushBatchTickTimeout?: number | undefined;
+  /** The number of entries that the leader collects before it proposes them. Default 1. */
+  readonly batchSize?: number | undefined;
+}
+
+/** The options of an `OmniPaxos` instance, usually supplied by `OmniPaxosConfig.build`. */
+export interface OmniPaxosOptions<T> extends ProtocolOptions {
   readonly pid: Pid;
   /** The other servers; empty for a cluster of one. */
   readonly peers: readonly Pid[];
@@ -13,15 +30,6 @@ export interface OmniPaxosOptions<T> {
    * part once a stop sign names it. From then on, its stored configuration takes precedence.
    */
   readonly isJoining?: boolean | undefined;
-  readonly flexibleQuorum?: FlexibleQuorum | undefined;
-  /** Breaks ties between ballots of equal n; larger wins. */
-  readonly leaderPriority?: number | undefined;
-  readonly electionTickTimeout?: number | undefined;
-  readonly resendMessageTickTimeout?: number | undefined;
-  /** The number of ticks after which an incomplete batch is proposed anyway. */
-  readonly flushBatchTickTimeout?: number | undefined;
-  /** The number of entries that a leader collects per batch. Followers forward immediately. */
-  readonly batchSize?: number | undefined;
   /** Compares two entries. The default is structural equality. */
   readonly isEqualEntry?: ((a: T, b: T) => boolean) | undefined;
   /** How stop signs are represented as entries. The default is an object `{ stopSign }`. */

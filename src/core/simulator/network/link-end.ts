@@ -7,6 +7,7 @@
  * silent connection (N17) is not modelled.
  */
 
+import { backoff } from '../../backoff.js';
 import {
   RECONNECT_BACKOFF_MAX_MS,
   RECONNECT_BACKOFF_MIN_MS,
@@ -128,12 +129,12 @@ export class LinkEnd {
       this.#outbound = IDLE;
       return;
     }
-    const exponent = Math.min(this.#failureCount, 16);
-    const fullMs = Math.min(RECONNECT_BACKOFF_MAX_MS, RECONNECT_BACKOFF_MIN_MS * 2 ** exponent);
     const waiting: Outbound = { kind: 'waiting' };
     this.#outbound = waiting;
     const { queue, prng } = this.#options;
-    queue.after(fullMs * US_PER_MS * (0.5 + prng.fraction() / 2), () => {
+    const minUs = RECONNECT_BACKOFF_MIN_MS * US_PER_MS;
+    const maxUs = RECONNECT_BACKOFF_MAX_MS * US_PER_MS;
+    queue.after(backoff(this.#failureCount, minUs, maxUs, prng), () => {
       if (this.#outbound === waiting) this.connect();
     });
   }

@@ -6,16 +6,13 @@
  * callers check lengths first.
  */
 
+import { readU32, writeU32 } from '../../codec/fixed-width.js';
+
+export { readU32, writeU32 };
+
 export function writeU16(bytes: Uint8Array, offset: number, value: number): void {
   bytes[offset] = value;
   bytes[offset + 1] = value >>> 8;
-}
-
-export function writeU32(bytes: Uint8Array, offset: number, value: number): void {
-  bytes[offset] = value;
-  bytes[offset + 1] = value >>> 8;
-  bytes[offset + 2] = value >>> 16;
-  bytes[offset + 3] = value >>> 24;
 }
 
 export function writeU64(bytes: Uint8Array, offset: number, value: number): void {
@@ -25,16 +22,6 @@ export function writeU64(bytes: Uint8Array, offset: number, value: number): void
 
 export function readU16(bytes: Uint8Array, offset: number): number {
   return bytes[offset]! | (bytes[offset + 1]! << 8);
-}
-
-export function readU32(bytes: Uint8Array, offset: number): number {
-  return (
-    (bytes[offset]! |
-      (bytes[offset + 1]! << 8) |
-      (bytes[offset + 2]! << 16) |
-      (bytes[offset + 3]! << 24)) >>>
-    0
-  );
 }
 
 export function readU64(bytes: Uint8Array, offset: number): number {

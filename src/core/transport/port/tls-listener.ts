@@ -19,7 +19,7 @@ import type { Clock, Logger, Scheduler } from '../../platform/ports/index.js';
 import { encodeHelloReply } from '../../wire/index.js';
 import { FrameSocket } from '../frame-socket.js';
 import { LogThrottle } from '../log-throttle.js';
-import { bind } from './bind.js';
+import { AddressWait, bind } from './bind.js';
 import { Forwarder, type ForwarderOptions } from './forwarder.js';
 import { HandshakeQueue } from './handshake-queue.js';
 import { servePskRequest, type PskService } from './psk-service.js';
@@ -80,11 +80,13 @@ export class TlsListener {
     handshake: 0,
     certificate: 0,
   };
+  readonly #wait: AddressWait;
   #isClosed = false;
 
   constructor(options: TlsListenerOptions) {
     this.#options = options;
     this.#log = new LogThrottle(options.logger, options.clock);
+    this.#wait = new AddressWait(options.logger);
     this.#tls = loadTls().createServer({
       ...contextOptions(options.node?.credentials),
       requestCert: true,
@@ -109,6 +111,19 @@ export class TlsListener {
       onDropped: (address, cause, detail) => this.#dropped(address, cause, detail),
     });
     this.#server = createServer(TCP_OPTIONS, (raw) => this.#queue.add(raw));
+  }
+
+  /** Undefined unless `open` is still waiting for the address. */
+  get whyWaiting(): string | undefined {
+    return this.#wait.whyWaiting;
+  }
+
+  /** Like `listen`, but if the address is missing, this resolves and opens the port once it exists. */
+  async open(onListening?: (bound: TcpEndpoint) => void): Promise<void> {
+    await this.#wait.begin(async () => {
+      const bound = await this.listen();
+      onListening?.(bound);
+    });
   }
 
   /**
@@ -138,6 +153,7 @@ export class TlsListener {
   /** Frees the port at once, and closes the connections that were not handed on. */
   close(): void {
     this.#isClosed = true;
+    this.#wait.cancel();
     this.#server.close();
     this.#queue.close();
     this.#forwarder.close();

@@ -1,6 +1,5 @@
 /** Helpers for the elements of any collection. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
 import type { Context } from '../../model/command.js';
 import type { Reply } from '../../model/reply.js';
 
@@ -38,8 +37,4 @@ export function pairsReply(
 ): Reply {
   if (context.protocol === 3) return context.items('array', count, pairs);
   return context.items('array', 2 * count, flattened(pairs));
-}
-
-export function compareBytes(a: ByteString, b: ByteString): number {
-  return a < b ? -1 : a === b ? 0 : 1;
 }

@@ -1,6 +1,6 @@
 /** SORT orders the elements of a list, set or sorted set, and can look up other keys for each. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES } from '../../../kv/model/format-constants.js';
 import type { List, MemberSet, SortedSet } from '../../../kv/redis/collections/collection.js';
 import { integerOf, optionOf } from '../../model/arguments.js';
@@ -15,7 +15,7 @@ import { parseWeight } from '../../model/double.js';
 import { CommandError, syntaxError, wrongType } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { chargeForSort, copyUnits, lookupUnits, reserveItems } from '../common/costs.js';
-import { compareBytes, mapped } from '../common/elements.js';
+import { mapped } from '../common/elements.js';
 
 type Sortable = List | MemberSet | SortedSet;
 

@@ -3,7 +3,7 @@
  * a plain set have the score 1.
  */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
 import type {
   MemberSet,
   ScoredMember,
@@ -29,7 +29,7 @@ import {
   reserveItems,
   STEP_UNITS,
 } from '../common/costs.js';
-import { compareBytes, mapped } from '../common/elements.js';
+import { mapped } from '../common/elements.js';
 import { MemberMap } from '../common/member-map.js';
 import { membersReply, storeMembers } from './scored-members.js';
 

@@ -3,7 +3,7 @@
  * the group's name first. A fork therefore takes constant time however many groups there are.
  */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
 import { Tree } from '../collections/tree.js';
 import { GROUPS_BYTES, GROUP_RECORD_BYTES, PENDING_BYTES } from '../collections/usage.js';
 import type { Consumer, Group, GroupEdit, Pending } from './edit.js';
@@ -179,20 +179,15 @@ export class Groups implements ReadonlyGroups {
   }
 }
 
-function compare(a: ByteString, b: ByteString): number {
-  if (a === b) return 0;
-  return a < b ? -1 : 1;
-}
-
 function byGroup(group: ByteString): Order<Pick<Group, 'group'>> {
-  return (item) => compare(item.group, group);
+  return (item) => compareBytes(item.group, group);
 }
 
 function byConsumer(
   group: ByteString,
   consumer: ByteString,
 ): Order<Pick<Consumer, 'group' | 'consumer'>> {
-  return (item) => compare(item.group, group) || compare(item.consumer, consumer);
+  return (item) => compareBytes(item.group, group) || compareBytes(item.consumer, consumer);
 }
 
 function thenById(order: Order<Pending>, from: StreamId, to = from): Order<Pending> {
