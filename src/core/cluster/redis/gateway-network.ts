@@ -94,7 +94,7 @@ function advertisedHosts({ fileSystem, layout, pids }: Cluster): readonly string
 }
 
 /** Any other name counts as a network address, whatever it resolves to at the moment. */
-function isLoopback({ host }: TcpEndpoint): boolean {
+export function isLoopback({ host }: TcpEndpoint): boolean {
   return host === 'localhost' || host === '::1' || /^127(?:\.\d+){3}$/.test(host);
 }
 

@@ -7,7 +7,7 @@ import { readRedisConfig, type RedisConfig } from '../../config/redis-config.js'
 import { OmnikvError } from '../../errors.js';
 import { reading } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
-import { gatewayNetwork, type GatewayNetwork } from './gateway-network.js';
+import { gatewayNetwork, isLoopback, type GatewayNetwork } from './gateway-network.js';
 
 export interface GatewaySettings {
   /** A port of 127.0.0.1, or 0 for any free one. */
@@ -20,6 +20,9 @@ export interface GatewaySettings {
 }
 
 const MAX_PASSWORD_BYTES = 1_024;
+/** Other hosts can guess in parallel. A loopback port has no minimum, as in release 0.2.0. */
+const MIN_NETWORK_PASSWORD_LENGTH = 16;
+const GOOD_PASSWORD = 'This command prints a good password: openssl rand -hex 16';
 const VARIABLE = 'OMNIKV_REDIS_PASSWORD';
 
 /**
@@ -33,14 +36,19 @@ export function gatewaySettings(
   const config = { ...(cluster && readsFile ? readRedisConfig(cluster) : {}), ...flags };
   const { port, masterName } = config;
   const network = gatewayNetwork(config, cluster);
-  return { port, password: passwordOf(config, flags), network, masterName };
+  const isExposed = network !== undefined && !isLoopback(network.listen);
+  return { port, password: passwordOf(config, flags, isExposed), network, masterName };
 }
 
-function passwordOf({ port, passwordFile }: RedisConfig, flags: RedisConfig): string | undefined {
+function passwordOf(
+  { port, passwordFile }: RedisConfig,
+  flags: RedisConfig,
+  isExposed: boolean,
+): string | undefined {
   const variable = process.env[VARIABLE] ?? '';
   const file = flags.passwordFile ?? (variable === '' ? passwordFile : undefined);
-  if (file !== undefined) return checked(readPassword(file), file);
-  if (variable !== '') return checked(variable, VARIABLE);
+  if (file !== undefined) return checked(readPassword(file), file, isExposed);
+  if (variable !== '') return checked(variable, VARIABLE, isExposed);
   if (port === undefined) return undefined;
   const message = `port ${port} needs a password, because every user of this machine can connect to it`;
   throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
@@ -67,11 +75,15 @@ function readPassword(path: string): string | undefined {
   return textOfFile(buffer.subarray(0, length))?.replace(/\r?\n$/, '');
 }
 
-function checked(password: string | undefined, source: string): string {
+function checked(password: string | undefined, source: string, isExposed: boolean): string {
   const isLine = password !== undefined && /^[^\r\n]+$/.test(password);
-  if (isLine && Buffer.byteLength(password) <= MAX_PASSWORD_BYTES) return password;
-  const message = `${source} must hold the password: one line of 1 to ${MAX_PASSWORD_BYTES} bytes of UTF-8`;
-  throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
-    suggestions: ['This command prints a good password: openssl rand -hex 16'],
-  });
+  if (!isLine || Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
+    const message = `${source} must hold the password: one line of 1 to ${MAX_PASSWORD_BYTES} bytes of UTF-8`;
+    throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, { suggestions: [GOOD_PASSWORD] });
+  }
+  if (isExposed && Array.from(password).length < MIN_NETWORK_PASSWORD_LENGTH) {
+    const message = `the password in ${source} needs at least ${MIN_NETWORK_PASSWORD_LENGTH} characters, because other hosts can reach the gateway`;
+    throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, { suggestions: [GOOD_PASSWORD] });
+  }
+  return password;
 }
