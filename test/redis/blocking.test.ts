@@ -3,6 +3,7 @@
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 
 import { OmnikvError } from '../../src/core/errors.js';
+import { REDIS_UNANSWERED_BUDGET_BYTES } from '../../src/core/limits.js';
 import { sweep } from '../support/sweep.js';
 import {
   SimulatedCluster,
@@ -111,6 +112,41 @@ test('nothing is popped for a client that has closed', async () => {
   connections[0]!.end();
   expect(await cluster.until(replies[0]!)).toBeUndefined();
   await remote.run('RPUSH q x');
+  await cluster.pass(200);
+  expect(await redis.run('LLEN q')).toEqual([1]);
+});
+
+/** Queues writes of 1 MB behind a blocked command. */
+async function queueWrites(connection: TestConnection, count: number) {
+  const write = ['SET', 'large', 'x'.repeat(1_000_000)];
+  const replies = Array.from({ length: count }, () => connection.send(write));
+  await cluster.pass(50);
+  return replies;
+}
+
+test('nothing is popped for a client that has closed behind a long pipeline', async () => {
+  const { connections } = await block('BLPOP q 0');
+  await queueWrites(connections[0]!, 8);
+  connections[0]!.end();
+  await cluster.pass(200);
+  await remote.run('RPUSH q x');
+  await cluster.pass(200);
+  expect(await redis.run('LLEN q', 'EXISTS large')).toEqual([1, 0]);
+});
+
+test('a blocked client with a long pipeline gets its element and all later replies', async () => {
+  const { connections, replies } = await block('BLPOP q 0');
+  const later = await queueWrites(connections[0]!, 7);
+  await remote.run('RPUSH q x');
+  expect(await cluster.until(replies[0]!)).toEqual(['q', 'x']);
+  expect((await cluster.until(Promise.all(later))).flat()).toEqual(Array(7).fill('+OK'));
+});
+
+test('a blocked client whose pipeline exceeds the memory budget is closed, and pops nothing', async () => {
+  const { connections, replies } = await block('BLPOP q 0');
+  await queueWrites(connections[0]!, Math.ceil(REDIS_UNANSWERED_BUDGET_BYTES / 1_000_000) + 1);
+  await remote.run('RPUSH q x');
+  expect(await cluster.until(replies[0]!)).toBeUndefined();
   await cluster.pass(200);
   expect(await redis.run('LLEN q')).toEqual([1]);
 });

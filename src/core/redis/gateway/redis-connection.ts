@@ -1,7 +1,7 @@
 /**
  * Connects one client's socket to its command pipeline, with back-pressure in both directions. The
  * connection stops reading while the pipeline is full, and the pipeline stops executing while the
- * client has too many unread replies.
+ * client has too many unread replies. A client that is blocked in a pop is always read from.
  *
  * Some clients send their unanswered commands again after a reconnect (G6). A connection therefore
  * answers every command that it has started before it closes. The exceptions are a client that is
@@ -345,7 +345,16 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   /** Before AUTH, commands are parsed one at a time, because each may lift the parser's limits. */
   #canParse(): boolean {
     if (!this.#hasUnparsedInput || this.#phase !== 'open') return false;
-    return this.isAuthenticated ? !this.#pipeline.isFull : this.#pipeline.isIdle;
+    if (!this.isAuthenticated) return this.#pipeline.isIdle;
+    return !this.#pipeline.isFull || this.#isWaitingToPop();
+  }
+
+  /**
+   * A disconnect shows only after all earlier input has been read. If the connection stopped reading
+   * now, it could pop an element for a client that is gone (G17).
+   */
+  #isWaitingToPop(): boolean {
+    return this.#phase === 'open' && this.#pipeline.waiter?.isRead === false;
   }
 
   #parseOne(): void {
@@ -393,6 +402,11 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     }
     budget.setUnanswered(this, this.#unansweredBytes + this.#pipeline.executingBytes);
     budget.setIncomplete(this, this.#parser.heldBytes + this.#pipeline.openTransactionBytes);
+    if (this.#isWaitingToPop() && !budget.mayRead(this)) {
+      this.#context.warn('blocked-client-closed', { client: this.id, inputBytes: this.inputBytes });
+      this.finish();
+      return;
+    }
     if (this.#phase === 'open' && this.#hasInputEnded && !this.#hasUnparsedInput) {
       this.#phase = 'finishing';
     }
