@@ -1,9 +1,9 @@
 /**
- * The hunt: how many seeds of the simulator does each mutant of the bug bank need to be noticed?
+ * Searches for a simulator seed that exposes each mutant of the bug bank.
  *
- * Each mutant is compiled aside, into reports/bugbank, and run over the seeds 1, 2, 3 …, which are
- * those of the simulator's own tests. A seed that fails on the source as it is proves nothing and is
- * passed over. With --write the seeds are recorded in test/bugbank/seeds.ts.
+ * Each mutant is compiled into reports/bugbank, and simulated with the seeds 1, 2, 3 and so on, as
+ * in the simulator's own tests. A seed that also fails without the mutation proves nothing, and is
+ * skipped. --write records the seeds in test/bugbank/seeds.ts.
  *
  * npm run bugbank -- --cap 2000 --only 1,2,3 --minutes 5 --write
  */
@@ -49,7 +49,7 @@ function compile(file, text, to) {
   writeFileSync(path, outputText);
 }
 
-/** The place of a mutant: everything as it is, but for its edits. */
+/** Copies the compiled source, applies the mutant's edits, and returns the copy's directory. */
 function prepare(mutant, applyEdits) {
   const directory = join(place, `mutant-${mutant.id}`);
   rmSync(directory, { recursive: true, force: true });

@@ -1,8 +1,6 @@
 /**
- * Writes docs/commands.md: every command, from what the commands say of themselves.
- *
- * npm run docs:commands builds first, then writes; --check only says whether the page is up to date.
- * What more than a few commands take is explained once, on top.
+ * Generates docs/commands.md from the help texts of the commands. With --check, it only fails if
+ * the page is out of date. `npm run docs:commands` builds the package and then runs this script.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -12,7 +10,7 @@ import { COMMAND_GROUPS } from '../build/src/cli/base/command-groups.js';
 
 const inRoot = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const PAGE = 'docs/commands.md';
-/** What is said of more commands than these is said once. */
+/** An option that more commands than this share is described once, at the top of the page. */
 const FEW = 5;
 
 const manifest = JSON.parse(readFileSync(inRoot('oclif.manifest.json'), 'utf8'));
@@ -29,7 +27,7 @@ function table(rows) {
   return ['| | |', '|---|---|', ...cells].join('\n');
 }
 
-/** `which nodes (all): 2 or 1,3 …`: what is asked for, and how it is written. */
+/** Splits a description such as `which nodes (all): 2 or 1,3` into its meaning and its syntax. */
 function argumentsOf(command) {
   return Object.values(command.args).map(({ name, description, multiple, required }) => {
     const [asked, ...form] = description.split(': ');
@@ -55,7 +53,7 @@ function flagsOf(command) {
   });
 }
 
-/** How often each thing is said; the key is what is said of what. */
+/** Counts the commands that use each pair of an option's name and its description. */
 function countSaid() {
   const said = new Map();
   const count = (name, text) => {
@@ -72,7 +70,7 @@ function countSaid() {
 const said = countSaid();
 const isShared = (name, text) => (said.get(`${name}\n${text}`) ?? 0) > FEW;
 
-/** Lines after the first are to be typed. */
+/** The first line of a description is prose, and any further lines are shell commands. */
 function descriptionOf({ description }) {
   if (description === undefined) return [];
   const [text, ...lines] = description.split('\n');
@@ -116,7 +114,7 @@ function contents() {
   }).join('\n');
 }
 
-/** What all commands take, then what many do. */
+/** Lists the options of all commands, and then those that many commands share. */
 function sharedTable() {
   const [{ flags }] = commands.values();
   const { dir, json } = flags;
@@ -159,8 +157,6 @@ function render() {
 const { code: page } = await format(PAGE, render(), { printWidth: 100, proseWrap: 'always' });
 if (!process.argv.includes('--check')) writeFileSync(inRoot(PAGE), page);
 else if (readFileSync(inRoot(PAGE), 'utf8') !== page) {
-  process.stderr.write(
-    `${PAGE} is not what the commands say; write it anew: npm run docs:commands\n`,
-  );
+  process.stderr.write(`${PAGE} is out of date; run npm run docs:commands\n`);
   process.exitCode = 1;
 }

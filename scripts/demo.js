@@ -1,9 +1,9 @@
 /**
- * The demo: does the whole job on three real processes, and shows each command and its answer.
+ * Starts three real nodes, crashes them, and checks that nothing is lost. Each command is shown
+ * with its output, and the first unexpected result ends the demo with status 1.
  *
- * Every answer is compared; the first difference ends the demo with status 1. It works in a
- * temporary directory whose name has a space and a letter beyond ASCII, and removes everything
- * at the end, also on Ctrl-C.
+ * The demo runs in a temporary directory whose name has a space and a non-ASCII letter. It removes
+ * the directory at the end, also after Ctrl-C.
  *
  * npm run demo
  */
@@ -28,16 +28,16 @@ function show(text) {
 }
 
 /**
- * Runs one command line of omnikv commands joined by `&&`, shows it, and compares.
+ * Runs and shows a line of omnikv commands joined by `&&`, and checks each result.
  *
- * @param {{ answer?: string, exit?: number }} expected `answer`: exactly what stdout must say
+ * @param {{ answer?: string, exit?: number }} expected `answer` is the exact standard output
  */
 async function step(lab, line, expected = {}) {
   process.stdout.write(`$ ${line}\n`);
   for (const command of line.split(' && ')) {
     const answer = await lab.run(command.split(' ').slice(1));
     show(answer.stdout);
-    // Else it tells how the work went on, which came before the answer.
+    // After a success, standard error has only progress messages.
     if (answer.exit !== 0) show(answer.stderr);
     const exit = expected.exit ?? 0;
     if (answer.exit !== exit) {
@@ -49,12 +49,12 @@ async function step(lab, line, expected = {}) {
   }
 }
 
-/** Keys and values that nobody would guess right by luck. */
+/** Returns a large, distinct value, so that a wrong read cannot match by chance. */
 function valueOf(index) {
   return 10_000_000_000_000_000_000n + BigInt(index) * 1_000_003n;
 }
 
-/** Puts at a concurrency, until one gets no answer; gives those that were acknowledged. */
+/** Sends concurrent puts until one fails. Returns the acknowledged ones, and the number that failed. */
 async function putMany(client, onAcknowledged) {
   const acknowledged = new Map();
   let unanswered = 0;
@@ -75,7 +75,7 @@ async function putMany(client, onAcknowledged) {
   return { acknowledged, unanswered };
 }
 
-/** In the middle of a turn of this program's event loop: no command would be quick enough. */
+/** Signals the nodes directly, because the puts would finish before `omnikv crash` had started. */
 function killAll(osPids) {
   process.stdout.write(`$ kill -KILL ${osPids.join(' ')}\n`);
   for (const osPid of osPids) process.kill(osPid, 'SIGKILL');

@@ -1,7 +1,8 @@
 /**
- * Malformed frames for every decoder, as many as wanted: npm run fuzz -- --frames 20000000 --seed 7
+ * Feeds malformed frames to every decoder. Two processes share the work, each with its own seed.
+ * A failure prints the seed and the frame's body.
  *
- * Two processes share them, each with a seed of its own; a failure prints the seed and the body.
+ * npm run fuzz -- --frames 20000000 --seed 7
  */
 
 import { spawn } from 'node:child_process';

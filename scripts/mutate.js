@@ -1,7 +1,7 @@
 /**
  * Mutation testing of one module: `npm run mutate -- kv`. The report is reports/mutation/MODULE.html.
  *
- * A machine that has other work to do: OMNIKV_MUTATE_WORKERS=1 nice -n 10 npm run mutate -- kv
+ * On a busy machine: OMNIKV_MUTATE_WORKERS=1 nice -n 10 npm run mutate -- kv
  */
 
 import { spawnSync } from 'node:child_process';

@@ -1,6 +1,6 @@
 /**
- * Records the dashboard while a hand breaks a real cluster of five, for the README: docs/dashboard.svg moves, and
- * is the page's own drawing at each moment; docs/dashboard.png is the whole page.
+ * Records the dashboard while this script injects faults into a real cluster of five nodes.
+ * docs/dashboard.svg is an animation of the page's graph, and docs/dashboard.png is a screenshot.
  *
  * npm run docs:picture (needs Chromium)
  */
@@ -28,7 +28,7 @@ function wrapped(text) {
   return lines;
 }
 
-/** In the page: its graph, its sentence, and the rules that the graph is drawn by. */
+/** Runs in the browser, and returns the graph, the status sentence and the graph's CSS rules. */
 function takeFrame() {
   const graph = document.querySelector('.graph');
   const parts = [graph, ...graph.querySelectorAll('*')];
@@ -47,14 +47,14 @@ function takeFrame() {
   };
 }
 
-/** Crash, cut by drawing, lose the quorum, heal: what the tour of `omnikv demo` does. */
+/** Follows the tour of `omnikv demo`: a crash, a cut link, a lost quorum and the repair. */
 async function record(page) {
   const frames = [];
   const take = async (holdMs) => frames.push({ holdMs, ...(await page.evaluate(takeFrame)) });
   const press = async (name) => await page.locator('.tour').getByRole('button', { name }).click();
   const goOn = async () => {
     await page.locator('.tour').getByRole('button', { name: 'Next' }).waitFor();
-    // The star has travelled, and everybody knows whom to follow.
+    // Wait until the leader's star has finished moving, and all nodes know the new leader.
     await sleep(1_500);
     await take(READING_MS);
     await press('Next');
@@ -78,7 +78,7 @@ async function record(page) {
   return frames;
 }
 
-/** A short line across the end of the link where no other one is. */
+/** Cuts a link by dragging across it near its first node, where no other link passes. */
 async function drawAcross(page, link, take) {
   const at = async (pid) => {
     const box = await page.locator(`.graph [data-node="${pid}"] .body`).boundingBox();

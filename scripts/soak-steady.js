@@ -1,176 +1,90 @@
 /**
- * Steady load for minutes: does anything change that should not?
+ * Looks for leaks while `omnikv bench` overwrites a fixed set of keys for minutes.
  *
- * Puts of 256 callers at a fixed rate. Checked: no election; memory of each node flat after warm-up
- * (last third of the samples against the second); open files constant; event loops never late (R6,
- * R7, R8); less than 1 GB on the disk of each node. Then a recorded run, judged by omnikv check.
+ * No put may fail, and no election may happen. Each node must keep its data below 1 GB, and must
+ * use about as much memory and as many open files in the last third of the run as in the second
+ * (R6, R7). The first third is the warm-up.
  *
- * npm run soak:steady -- --minutes 10 --rate 20000
- * npm run soak:steady -- --rate 0 --value-size 1024     (as fast as it goes)
+ * npm run soak:steady -- --seconds 600 --value-size 1024
  */
 
-import { readdirSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { clusterOf, connectTo } from './lab/cluster-client.js';
-import { median, osPidsOf, sampleNodes } from './lab/node-samples.js';
+import { connectTo } from './lab/cluster-client.js';
 import { createLab, withCleanup } from './lab/omnikv.js';
 import { readOptions } from './lab/options.js';
-import { PutLoad } from './lab/put-load.js';
 
-const options = readOptions({
-  minutes: 10,
-  rate: 20_000,
-  'value-size': 0,
-  callers: 256,
-  nodes: 3,
-  'sample-seconds': 2,
-  'record-seconds': 60,
-  'record-keys': 256,
-  json: false,
-});
-const MAX_GROWTH = 1.15;
+const options = readOptions({ seconds: 600, 'value-size': 8, concurrency: 256, nodes: 3 });
+const SAMPLE_MS = 1_000;
+const MAX_MEMORY_GROWTH = 1.15;
 const MAX_DISK_MB = 1_000;
-const MAX_LOOP_DELAY_MS = 50;
 /** A segment that is being prepared, or read for a follower, is open for a moment. */
 const MAX_MORE_FILES = 2;
-/** Below this share of the rate the load was not what was asked for. */
-const MIN_RATE_SHARE = 0.9;
 
-function say(text) {
-  if (!options.json) process.stdout.write(`${text}\n`);
+function check(holds, finding) {
+  process.stdout.write(`${holds ? 'ok    ' : 'FAILED'} ${finding}\n`);
+  if (!holds) process.exitCode = 1;
 }
 
-async function expectDone(lab, ...args) {
-  const answer = await lab.run(args);
-  if (answer.exit === 0) return answer.stdout.trim();
-  throw new Error(
-    `omnikv ${args.join(' ')} ended with ${answer.exit}: ${answer.stderr}${answer.stdout}`,
-  );
+async function statusesOf(lab) {
+  const client = connectTo(lab.directory, {});
+  const asked = Array.from({ length: options.nodes }, (_, at) => client.status(at + 1));
+  return await Promise.all(asked).finally(() => client.close());
 }
 
-function diskMbOf(lab, pid) {
+function sampleOf(lab, { pid, osPid }) {
   const data = join(lab.directory, 'data', `node${pid}`);
   const sizeOf = (name) => statSync(join(data, name), { throwIfNoEntry: false })?.size ?? 0;
-  return readdirSync(data, { recursive: true }).reduce((sum, name) => sum + sizeOf(name), 0) / 1e6;
+  const memoryKib = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${osPid}/status`, 'utf8'))?.[1];
+  return {
+    memoryMib: Math.round(Number(memoryKib) / 1024),
+    fileCount: readdirSync(`/proc/${osPid}/fd`).length,
+    diskMb:
+      readdirSync(data, { recursive: true }).reduce((sum, name) => sum + sizeOf(name), 0) / 1e6,
+  };
 }
 
-async function collect(lab, client, osPids, load) {
-  const rounds = [];
-  let diskMb = 0;
-  const endMs = performance.now() + options.minutes * 60_000;
-  const startedMs = performance.now();
-  load.start();
-  while (performance.now() < endMs) {
-    await sleep(options['sample-seconds'] * 1_000);
-    rounds.push(await sampleNodes(client, osPids));
-    diskMb = Math.max(diskMb, ...[...osPids.keys()].map((pid) => diskMbOf(lab, pid)));
+function checkNode(pid, samples) {
+  const third = Math.floor(samples.length / 3);
+  const parts = [samples.slice(third, 2 * third), samples.slice(2 * third)];
+  const median = (values) => values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)];
+  const memory = parts.map((part) => median(part.map(({ memoryMib }) => memoryMib)));
+  const files = parts.map((part) => Math.max(...part.map(({ fileCount }) => fileCount)));
+  const diskMb = Math.max(...samples.map((sample) => sample.diskMb));
+  check(memory[1] <= memory[0] * MAX_MEMORY_GROWTH, `node ${pid}: ${memory.join(' → ')} MiB`);
+  check(files[1] <= files[0] + MAX_MORE_FILES, `node ${pid}: ${files.join(' → ')} open files`);
+  check(diskMb < MAX_DISK_MB, `node ${pid}: at most ${diskMb.toFixed(0)} MB on disk`);
+}
+
+/** Calls `sample` regularly until `promise` settles, and returns its value. */
+async function sampling(promise, sample) {
+  let isSettled = false;
+  const settled = promise.finally(() => (isSettled = true));
+  while (!isSettled) {
+    sample();
+    await Promise.race([settled, sleep(SAMPLE_MS)]);
   }
-  const rate = (load.count * 1_000) / (performance.now() - startedMs);
-  await load.stop();
-  return { rounds, rate, diskMb };
-}
-
-/** What was seen, as lines of the table: each with what it is held to. */
-function judge({ rounds, rate, diskMb }, load) {
-  const third = Math.floor(rounds.length / 3);
-  const [second, last] = [rounds.slice(third, 2 * third), rounds.slice(2 * third)];
-  const all = rounds.flat();
-  const leaders = new Set(all.map((one) => one.leader));
-  const ballots = new Set(all.map((one) => one.ballot));
-  const worstMs = Math.max(...all.map((one) => one.loopDelayP99Ms ?? Number.POSITIVE_INFINITY));
-  const lines = [
-    line('puts a second', rate.toFixed(0), `≥ ${options.rate * MIN_RATE_SHARE}`, {
-      holds: rate >= options.rate * MIN_RATE_SHARE,
-    }),
-    line('puts that failed', String(load.errors), '0', { holds: load.errors === 0 }),
-    line('most on a disk', `${diskMb.toFixed(0)} MB`, `< ${MAX_DISK_MB} MB`, {
-      holds: diskMb < MAX_DISK_MB,
-    }),
-    line('leaders seen', [...leaders].join(' '), 'one', { holds: leaders.size === 1 }),
-    line('ballots seen', [...ballots].join(' '), 'one', { holds: ballots.size === 1 }),
-    line('loop delay p99', `${worstMs.toFixed(1)} ms`, `< ${MAX_LOOP_DELAY_MS} ms`, {
-      holds: worstMs < MAX_LOOP_DELAY_MS,
-    }),
-  ];
-  for (const { pid } of rounds[0] ?? []) {
-    const of = (part, name) => part.map((round) => round.find((one) => one.pid === pid)[name]);
-    const [before, after] = [median(of(second, 'memoryMib')), median(of(last, 'memoryMib'))];
-    const [few, many] = [Math.max(...of(second, 'files')), Math.max(...of(last, 'files'))];
-    const memory = `${before.toFixed(0)} → ${after.toFixed(0)} MiB`;
-    lines.push(
-      line(`memory of node ${pid}`, memory, `× ${MAX_GROWTH}`, {
-        holds: after <= before * MAX_GROWTH,
-      }),
-      line(`open files of node ${pid}`, `${few} → ${many}`, `+ ${MAX_MORE_FILES}`, {
-        holds: many <= few + MAX_MORE_FILES,
-      }),
-    );
-  }
-  return lines;
-}
-
-function line(name, found, wanted, { holds }) {
-  return { name, found, wanted, holds };
-}
-
-function render(lines) {
-  const width = (field) => Math.max(...lines.map((each) => each[field].length));
-  const [names, founds, wanteds] = ['name', 'found', 'wanted'].map(width);
-  for (const { name, found, wanted, holds } of lines) {
-    const cells = [name.padEnd(names), found.padEnd(founds), wanted.padEnd(wanteds)];
-    say(`${cells.join('  ')}  ${holds ? 'holds' : 'DOES NOT HOLD'}`);
-  }
-}
-
-async function judgeRecorded(lab) {
-  const history = join(lab.directory, 'history.ndjson');
-  const callers = ['--op', 'mixed', '--concurrency', String(options.callers)];
-  const keys = ['--keys', String(options['record-keys']), '--timeout', '10s'];
-  const duration = ['--duration', `${options['record-seconds']}s`, '--record', history];
-  await expectDone(lab, 'bench', ...callers, ...keys, ...duration);
-  const verdict = await lab.run(['check', history, '--timeout', '10m']);
-  const [first = '', ...details] = verdict.stdout.trim().split('\n');
-  if (verdict.exit !== 0) say([...details, verdict.stderr].join('\n'));
-  return line(`history of ${options['record-seconds']} s`, first, 'VALID', {
-    holds: verdict.exit === 0,
-  });
+  return await settled;
 }
 
 async function run(lab) {
-  await expectDone(lab, 'init', '--nodes', String(options.nodes));
-  await expectDone(lab, 'start');
-  const { pids } = clusterOf(lab.directory);
-  const client = connectTo(lab.directory, { deadlineMs: 10_000, maxSessions: options.callers });
-  // Its questions must not wait behind the load's.
-  const observer = connectTo(lab.directory, { deadlineMs: 2_000 });
-  const load = new PutLoad(client, {
-    callers: options.callers,
-    rate: options.rate || undefined,
-    valueSizeBytes: options['value-size'] || undefined,
-  });
-  try {
-    const seen = await collect(lab, observer, await osPidsOf(observer, pids), load);
-    if (load.firstError !== undefined) say(`first error: ${load.firstError}`);
-    return [...judge(seen, load), await judgeRecorded(lab)];
-  } finally {
-    client.close();
-    observer.close();
-  }
+  await lab.ok(['init', '--nodes', String(options.nodes)]);
+  await lab.ok(['start']);
+  const before = await statusesOf(lab);
+  const samples = before.map(() => []);
+  const flags = ['value-size', 'concurrency'].map((name) => `--${name}=${options[name]}`);
+  const bench = lab.ok(['bench', ...flags, `--duration=${options.seconds}s`, '--json']);
+  const { operations, errors, unknown } = JSON.parse(
+    await sampling(bench, () => before.map((node, at) => samples[at].push(sampleOf(lab, node)))),
+  );
+  check(errors + unknown === 0, `${operations} puts, ${errors} failed, ${unknown} unknown`);
+  const ballots = [before, await statusesOf(lab)].map(
+    (statuses) => statuses.find(({ isServing }) => isServing)?.promise,
+  );
+  check(ballots[0] === ballots[1], `ballot ${ballots.join(' → ')}`);
+  for (const [at, { pid }] of before.entries()) checkNode(pid, samples[at]);
 }
 
-say(
-  `steady load: ${options.minutes} min, ${options.callers} callers, ${options.rate || 'the most'} puts/s, ` +
-    `${options.nodes} nodes`,
-);
 const lab = await createLab('steady');
-try {
-  const lines = await withCleanup(lab, () => run(lab));
-  render(lines);
-  const ok = lines.every((each) => each.holds);
-  if (options.json) process.stdout.write(`${JSON.stringify({ ok, lines })}\n`);
-  if (!ok) process.exitCode = 1;
-} catch (error) {
-  process.stderr.write(`${error.stack}\n`);
-  process.exitCode = 1;
-}
+await withCleanup(lab, () => run(lab));

@@ -3,21 +3,19 @@
  * uses every new operation, and replaces a node. If the earlier release has a Redis gateway, that
  * gateway keeps running and must serve one connection throughout.
  *
- * No request may fail, no acknowledged write may be lost, and all nodes must have the same state. The
+ * No request may fail, the clients' history must be linearizable, and all nodes must have the same state. The
  * earlier commit is built once and cached.
  *
- * npm run soak:upgrade -- --from 18c3494f --concurrency 16 --pause-ms 0
+ * node scripts/upgrade.js --from 18c3494f --concurrency 16 --pause-ms 0
  */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { builtCommit, resolveCommit } from './lab/built-commit.js';
-import { CheckedLoad } from './lab/checked-load.js';
-import { connectTo, readAll } from './lab/cluster-client.js';
+import { underCheckedLoad } from './lab/checked-load.js';
 import { createLab, killIfAlive, processesOf, withCleanup } from './lab/omnikv.js';
 import { readOptions } from './lab/options.js';
-import { realPorts } from './lab/real-ports.js';
 import { connectToGateway, startRedisLoad } from './lab/redis-load.js';
 
 /** The first release. Its nodes cannot change their members. */
@@ -30,13 +28,7 @@ const UNAVAILABLE = 69;
 const GATEWAY_SOCKET = 'run/redis.sock';
 const options = readOptions({ from: PREVIOUS, concurrency: 16, 'pause-ms': 0 });
 
-async function expectDone(lab, args, bin) {
-  const { exit, stdout, stderr } = await lab.run(args, bin);
-  if (exit !== 0) throw new Error(`omnikv ${args.join(' ')} ended with ${exit}: ${stderr}`);
-  return stdout;
-}
-
-/** A node that knows no stop sign would never get past one (M6). */
+/** The members must not change while a node is too old to decode a stop sign (M6). */
 async function expectMembersToStay(lab) {
   const { exit, stderr } = await lab.run(['member', 'remove', '3']);
   if (exit !== 0 && stderr.includes('node 2 runs an earlier version')) return;
@@ -44,7 +36,7 @@ async function expectMembersToStay(lab) {
 }
 
 async function expectOutput(lab, args, pattern) {
-  const stdout = await expectDone(lab, args);
+  const stdout = await lab.ok(args);
   if (!pattern.test(stdout)) throw new Error(`omnikv ${args.join(' ')} printed ${stdout}`);
 }
 
@@ -96,59 +88,54 @@ async function useNewOperations(lab) {
   await expectOutput(lab, ['mget', 'count', 'moved'], /count\t3\nmoved\t2/);
   const stale = await lab.run(['del', 'count', '--if-version', String(version)]);
   if (stale.exit !== 5) throw new Error(`a stale conditional delete ended with ${stale.exit}`);
-  await expectDone(lab, ['quota', '1GiB']);
-  await expectDone(lab, ['expire', 'old', '1h']);
+  await lab.ok(['quota', '1GiB']);
+  await lab.ok(['expire', 'old', '1h']);
   await expectOutput(lab, ['lock', 'job', '--', 'echo', 'held'], /held/);
-  await expectDone(lab, ['put', 'brief', '1', '--ttl', '10ms']);
+  await lab.ok(['put', 'brief', '1', '--ttl', '10ms']);
   while ((await lab.run(['get', 'brief'])).exit === 0) await sleep(10);
   const watch = ['watch', 'brief', '--since', String(version), '--for', '3s', '--json'];
   await expectOutput(lab, watch, /"put".*\n.*"isExpired":true/);
 }
 
+async function restartNodes(lab, hasGateway) {
+  await sleep(1_000);
+  await lab.ok(['restart', '1']);
+  await lab.ok(['leader', 'move', '1']);
+  if (options.from === FIRST) await expectMembersToStay(lab);
+  else if (options.from === SECOND) await expectNewOperationsToWait(lab);
+  else await expectGatewayToStay(lab);
+  await lab.ok(['restart', '--rolling']);
+  await useNewOperations(lab);
+  if (hasGateway) await useNewGateway(lab);
+  await lab.ok(['member', 'replace', '3']);
+  await sleep(1_000);
+}
+
 async function upgrade(lab, earlier) {
   const hasGateway = ![FIRST, SECOND].includes(options.from);
-  await expectDone(lab, ['init', '--nodes', '3', ...(hasGateway ? ['--redis'] : [])], earlier);
-  await expectDone(lab, ['start'], earlier);
-  await expectDone(lab, ['put', 'old', 'kept', '--text'], earlier);
-  const client = connectTo(lab.directory, { maxSessions: options.concurrency });
+  await lab.ok(['init', '--nodes', '3', ...(hasGateway ? ['--redis'] : [])], earlier);
+  await lab.ok(['start'], earlier);
+  await lab.ok(['put', 'old', 'kept', '--text'], earlier);
   const { concurrency, 'pause-ms': pauseMs } = options;
-  const load = new CheckedLoad(client, { concurrency, pauseMs, keyPrefix: 'upgrade-' }, realPorts);
   const gateway = hasGateway ? connectToGateway(join(lab.directory, GATEWAY_SOCKET)) : undefined;
   const stopRedisLoad = gateway && startRedisLoad(gateway, pauseMs);
-  try {
-    load.start();
-    await sleep(1_000);
-    await expectDone(lab, ['restart', '1']);
-    await expectDone(lab, ['leader', 'move', '1']);
-    if (options.from === FIRST) await expectMembersToStay(lab);
-    else if (options.from === SECOND) await expectNewOperationsToWait(lab);
-    else await expectGatewayToStay(lab);
-    await expectDone(lab, ['restart', '--rolling']);
-    await useNewOperations(lab);
-    if (hasGateway) await useNewGateway(lab);
-    await expectDone(lab, ['member', 'replace', '3']);
-    await sleep(1_000);
-    await load.stop();
-    load.ledger.check(await readAll(client, 'upgrade-'), load.counterKey);
-    if (hasGateway) {
-      const rounds = await stopRedisLoad();
-      await expectOutput(lab, ['get', 'redis-counter'], new RegExp(`^${rounds}\n`));
-      process.stdout.write(`the gateway of ${options.from} served ${rounds} rounds of commands\n`);
-    }
-  } finally {
-    gateway?.close();
-    client.close();
-  }
-  await expectDone(lab, ['verify']);
-  await expectDone(lab, ['stop']);
-  await expectDone(lab, ['verify', '--files', 'all']);
-  const { acknowledged, unknown, violations } = load.ledger.counts();
-  const { failedCount } = load;
+  const report = await underCheckedLoad(lab, { concurrency, pauseMs }, async () => {
+    await restartNodes(lab, hasGateway);
+    if (!hasGateway) return;
+    const rounds = await stopRedisLoad();
+    await expectOutput(lab, ['get', 'redis-counter'], new RegExp(`^${rounds}\n`));
+    process.stdout.write(`the gateway of ${options.from} served ${rounds} rounds of commands\n`);
+  }).finally(() => gateway?.close());
+  await lab.ok(['verify']);
+  await lab.ok(['stop']);
+  await lab.ok(['verify', '--files', 'all']);
+  const { operationCount, errors, unknown, firstError } = report;
   process.stdout.write(
-    `${options.from} to here: ${acknowledged} acknowledged writes, ${failedCount} failed, ${unknown} unknown\n`,
+    `${options.from} to here: ${operationCount} acknowledged calls, ${errors} failed, ${unknown} unknown\n`,
   );
-  if (violations.length > 0) throw new Error(violations.join('\n'));
-  if (failedCount + unknown > 0) throw new Error('requests failed while nodes were restarted');
+  if (errors + unknown > 0) {
+    throw new Error('requests failed while nodes were restarted', { cause: firstError });
+  }
 }
 
 const commit = resolveCommit(options.from);

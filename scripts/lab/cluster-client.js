@@ -1,6 +1,4 @@
-/**
- * A library client of the cluster in a lab, and what its nodes say about themselves.
- */
+/** Connects the scripts to the cluster in a directory. */
 
 import { tmpdir } from 'node:os';
 import { findCluster } from '../../build/src/core/cluster/index.js';
@@ -8,7 +6,7 @@ import { openHandle } from '../../build/src/core/client/index.js';
 import { LegacyHandle } from '../../build/src/core/compat/client-handle.js';
 
 /** @param {string} directory */
-export function clusterOf(directory) {
+function clusterOf(directory) {
   return findCluster({
     workingDirectory: directory,
     directory,
@@ -20,13 +18,18 @@ export function clusterOf(directory) {
 }
 
 /** @param {string} directory @param {{ deadlineMs?: number, maxSessions?: number }} options */
-export function connectTo(directory, options) {
+export function openClient(directory, options) {
   const cluster = clusterOf(directory);
   const nodes = cluster.layout.endpoints();
-  return new LegacyHandle(openHandle({ clusterId: cluster.clusterId, nodes, ...options }).sender);
+  return openHandle({ clusterId: cluster.clusterId, nodes, ...options });
 }
 
-/** Every u64 under a prefix. @returns {Promise<Map<string, bigint>>} */
+/** Like `openClient`, with a method for each operation. */
+export function connectTo(directory, options) {
+  return new LegacyHandle(openClient(directory, options).sender);
+}
+
+/** Reads every number under a prefix. @returns {Promise<Map<string, bigint>>} */
 export async function readAll(client, prefix) {
   const items = new Map();
   for await (const page of client.scanPages({ prefix })) {

@@ -1,8 +1,9 @@
 /**
- * One mutant over consecutive seeds until one is noticed. For scripts/bugbank.js.
+ * A worker of scripts/bugbank.js. It simulates one mutant with consecutive seeds until a run fails
+ * that passes without the mutation, and prints the result as one line of JSON.
  *
- * Arguments: the place of the mutant, that of the source, the cap of seeds and of minutes, and the
- * first seed. Writes one line of JSON.
+ * Arguments: the directories of the mutant and of the unchanged source, the most seeds and the most
+ * minutes to spend, and the first seed.
  */
 
 import { join } from 'node:path';
@@ -16,7 +17,7 @@ async function simulatorAt(place) {
   return simulate;
 }
 
-/** What was broken; undefined where nothing was. */
+/** Returns the violation that the run found, or undefined if it passed. */
 function violationOf(simulate, seed) {
   try {
     const { verdict } = simulate({ seed });

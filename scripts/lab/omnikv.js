@@ -1,8 +1,6 @@
 /**
- * Runs `bin/run.js` as a user does, in a directory of its own, and cleans up behind itself.
- *
- * Plain JavaScript: the demo and the loops need no loader. Only processes of this directory are
- * ever signalled, and only after their command line was read.
+ * Runs `bin/run.js` as a user does, in a temporary directory (a "lab"), and cleans up afterwards.
+ * The cleanup signals only processes whose command line names that directory.
  */
 
 import { spawn } from 'node:child_process';
@@ -16,10 +14,16 @@ const BIN = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
 /**
  * @typedef {{ stdout: string, stderr: string, exit: number }} Answer
  * @typedef {{ directory: string, run: (args: readonly string[], bin?: string) => Promise<Answer>,
+ *   ok: (args: readonly string[], bin?: string) => Promise<string>,
  *   json: (args: readonly string[]) => Promise<any>, remove: () => Promise<void> }} Lab
  */
 
-/** @param {string} name @returns {Promise<Lab>} a new empty directory; commands run in it */
+/**
+ * Creates an empty directory in which commands run. `ok` returns the standard output of a command,
+ * and throws if the command fails.
+ *
+ * @param {string} name @returns {Promise<Lab>}
+ */
 export async function createLab(name) {
   const parent = await mkdtemp(join(tmpdir(), 'omnikv-'));
   const directory = join(parent, name);
@@ -28,6 +32,11 @@ export async function createLab(name) {
   return {
     directory,
     run,
+    ok: async (args, bin) => {
+      const { exit, stdout, stderr } = await run(args, bin);
+      if (exit === 0) return stdout;
+      throw new Error(`omnikv ${args.join(' ')} exited with ${exit}: ${stderr}${stdout}`);
+    },
     json: async (args) => {
       const answer = await run([...args, '--json']);
       try {
@@ -51,7 +60,7 @@ async function runCommand(words, directory) {
     cwd: directory,
     env: { ...environment, NO_COLOR: '1' },
     stdio: ['ignore', 'pipe', 'pipe'],
-    // Ctrl-C reaches the script, which cleans up; the command ends by itself.
+    // Ctrl-C must reach only the script, which cleans up while the command finishes.
     detached: true,
   });
   const [stdout, stderr, exit] = await Promise.all([
@@ -72,7 +81,7 @@ async function textOf(stream) {
   return Buffer.concat(chunks).toString('utf8');
 }
 
-/** Node processes whose command line names this cluster directory. @param {string} directory */
+/** Finds the processes whose command line names this directory. @param {string} directory */
 export async function processesOf(directory) {
   const found = [];
   for (const name of await readdir('/proc')) {
@@ -83,13 +92,13 @@ export async function processesOf(directory) {
         found.push({ osPid: Number(name), command: words.join(' ').trim() });
       }
     } catch {
-      // It ended while we looked.
+      // The process has exited meanwhile.
     }
   }
   return found;
 }
 
-/** Sockets that are bound in this directory or in the short one it uses. @param {string} directory */
+/** Lists the socket files in `run/`, and the bound sockets under the directory. @param {string} directory */
 export async function socketsOf(directory) {
   const run = await readdir(join(directory, 'run')).catch(() => []);
   const bound = (await readFile('/proc/net/unix', 'utf8')).split('\n');
@@ -108,7 +117,7 @@ export function killIfAlive(osPid, signal = 'SIGKILL') {
   }
 }
 
-/** Runs `work` and removes the lab behind it, also on Ctrl-C. @param {Lab} lab */
+/** Runs `work` and then removes the lab, also after an error or Ctrl-C. @param {Lab} lab */
 export async function withCleanup(lab, work) {
   let removal;
   const remove = () => (removal ??= lab.remove());

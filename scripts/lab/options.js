@@ -1,12 +1,10 @@
-/**
- * Flags of the scripts: numbers and switches, with an error for what is not known.
- */
+/** Parses the flags of a script. An unknown flag is an error. */
 
 import { parseArgs } from 'node:util';
 
 /**
  * @param {Record<string, number | string | boolean>} defaults
- * @returns {Record<string, any>} the same keys, with what was typed
+ * @returns {Record<string, any>} the defaults, overridden by the flags, which have their types
  */
 export function readOptions(defaults) {
   const options = Object.fromEntries(
@@ -20,7 +18,7 @@ export function readOptions(defaults) {
   for (const [name, text] of Object.entries(values)) {
     if (typeof defaults[name] !== 'number') chosen[name] = text;
     else if (/^\d+$/.test(text)) chosen[name] = Number(text);
-    else throw new Error(`--${name} ${text}: a whole number is wanted`);
+    else throw new Error(`--${name} ${text}: expected a whole number`);
   }
   return chosen;
 }

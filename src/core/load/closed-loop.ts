@@ -22,6 +22,8 @@ const PAUSE_AFTER_ERROR_MS = 10;
 interface LoopOptions {
   readonly concurrency: number;
   readonly durationMs: number;
+  /** Ends the loop before `durationMs` has passed. Calls in flight complete. */
+  readonly signal?: { readonly aborted: boolean } | undefined;
 }
 
 export interface ClosedLoopOptions extends WorkloadOptions, LoopOptions {}
@@ -114,8 +116,9 @@ class ClosedLoop {
 
   async #callUntil(endMs: number): Promise<void> {
     const { clock } = this.#ports;
+    const { signal } = this.#options;
     let startedMs = clock.nowMs();
-    while (startedMs < endMs && !this.#isAborted) {
+    while (startedMs < endMs && !this.#isAborted && signal?.aborted !== true) {
       try {
         await this.#call();
         const nowMs = clock.nowMs();
