@@ -1,6 +1,6 @@
 /**
- * Errors that our own classes do not know: those of another realm, as tests in Jest see the errors of
- * the file system, and those of the package's other copy.
+ * Errors that are not instances of our classes: those from another realm, as file system errors are
+ * under Jest, and those from another copy of the package.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -18,8 +18,8 @@ function foreignError(message: string, code: string): Error {
   return Object.assign(error, { code });
 }
 
-describe('an error that is no instance of our classes', () => {
-  it('has the advice that fits it if it is of the file system', () => {
+describe('an error that is not an instance of our classes', () => {
+  it('gets the matching advice if it comes from the file system', () => {
     const full = systemError(foreignError('no space left', 'ENOSPC'), 'writing');
     expect(full).toMatchObject({ code: 'OMNIKV_IO', message: 'writing: no space left' });
     expect(full.suggestions.join()).toContain('Free space');
@@ -27,7 +27,7 @@ describe('an error that is no instance of our classes', () => {
     expect(tooMany.code).toBe('OMNIKV_PROCESS_LIMIT');
   });
 
-  it('keeps its id if it is of another copy of the package', async () => {
+  it('keeps its id if it comes from another copy of the package', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'omnikv-errors-'));
     const refusal = foreignError('an entry has a name', 'OMNIKV_INVALID_ENTRY');
     const codec: EntryCodec<string> = {

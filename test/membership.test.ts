@@ -1,6 +1,4 @@
-/**
- * What two servers must agree on, and the first thing on which they do not (M12).
- */
+/** What two servers must agree on, and how the first difference is reported (M12). */
 
 import { describe, expect, it } from 'vitest';
 
@@ -9,7 +7,7 @@ import { differenceOf, membershipOf } from '../src/core/membership.js';
 const three = { configurationId: 1, pid: 1, peers: [3, 2] };
 
 describe('a membership (M12)', () => {
-  it('is the same on every server, whoever asks and in whatever order its peers stand', () => {
+  it('is the same on every server, in whatever order its peers are listed', () => {
     const other = { configurationId: 1, pid: 3, peers: [1, 2] };
     expect(membershipOf(three)).toEqual(membershipOf(other));
     expect(differenceOf(membershipOf(three), membershipOf(other))).toBeUndefined();
@@ -21,7 +19,7 @@ describe('a membership (M12)', () => {
     [3, 2],
     [4, 3],
     [5, 3],
-  ])('of %i servers has majorities of %i unless it says otherwise', (count, majority) => {
+  ])('of %i servers has quorums of %i by default', (count, majority) => {
     const peers = Array.from({ length: count - 1 }, (_, i) => i + 2);
     const membership = membershipOf({ configurationId: 1, pid: 1, peers });
     expect([membership.readQuorumSize, membership.writeQuorumSize]).toEqual([majority, majority]);
@@ -41,7 +39,7 @@ describe('a membership (M12)', () => {
       { flexibleQuorum: { readQuorumSize: 2, writeQuorumSize: 3 } },
       ['flexible_quorum', '2 to lead and 2 to accept', '2 to lead and 3 to accept'],
     ],
-  ])('that differs in %j is told apart, with what each side says', (change, expected) => {
+  ])('that differs in %j is detected, and both values are reported', (change, expected) => {
     const difference = differenceOf(membershipOf(three), membershipOf({ ...three, ...change }));
     expect([difference?.key, difference?.ours, difference?.theirs]).toEqual(expected);
   });

@@ -1,6 +1,4 @@
-/**
- * Messages of the log over a network of the program's own: bytes that may be cut anywhere.
- */
+/** The log's messages over a program's own network, as bytes that may be split anywhere. */
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -23,7 +21,7 @@ interface KeyValue {
 const codec = jsonCodec<KeyValue>();
 
 describe('encodeMessage and MessageReader', () => {
-  it('give back every message, wherever the network cuts the bytes', () => {
+  it('round-trip every message, wherever the network splits the bytes', () => {
     fc.assert(
       fc.property(
         fc.array(peerMessage, { minLength: 1, maxLength: 4 }),
@@ -41,14 +39,14 @@ describe('encodeMessage and MessageReader', () => {
     );
   });
 
-  it('refuse bytes that are no message, and go on refusing', () => {
+  it('reject bytes that are not a message, and everything after them', () => {
     const reader = new MessageReader(codec);
     const refusal = expect.objectContaining({ code: 'OMNIKV_PROTOCOL' }) as unknown;
     expect(() => reader.push(Buffer.from('GET / HTTP/1.1\r\n'))).toThrow(refusal);
     expect(() => reader.push(new Uint8Array(0))).toThrow(refusal);
   });
 
-  it('refuse entries that together take more than a message may', () => {
+  it('reject entries whose total size exceeds the limit of a message', () => {
     const entries = [1, 2, 3].map(() => new Uint8Array(6_000_000));
     const body = { kind: 'proposalForward', entries } as const;
     const refusal = expect.objectContaining({ code: 'OMNIKV_INVALID_ENTRY' }) as unknown;
@@ -64,7 +62,7 @@ describe('encodeMessage and MessageReader', () => {
   });
 });
 
-/** Three instances whose messages cross as bytes; `isCut` keeps one of them apart. */
+/** Three instances that exchange their messages as bytes. `isCut` isolates one of them. */
 class ByteCluster<T> {
   readonly servers = new Map<number, { omniPaxos: OmniPaxos<T>; storage: MemoryStorage<T> }>();
   readonly #readers = new Map<string, MessageReader<T>>();
@@ -107,7 +105,7 @@ class ByteCluster<T> {
 }
 
 describe('a log over bytes', () => {
-  it('brings a server level that missed more than one message can carry (R2)', () => {
+  it('catches up a server that missed more than one message can carry (R2)', () => {
     const cluster = new ByteCluster<{ readonly text: string; readonly count: bigint }>();
     const [first, second, third] = [1, 2, 3].map((pid) => cluster.servers.get(pid)!.omniPaxos);
     cluster.cutOff = 3;

@@ -29,23 +29,31 @@ describe('reaching a quorum', () => {
   it.each<[string, Lab, number[]]>([
     ['one node alone', { nodes: 1, leader: 1 }, [1]],
     ['all of three', { nodes: 3, leader: 1 }, [1, 2, 3]],
-    ['the chained cut leaves all', { nodes: 3, leader: 1, cut: ['1-3'] }, [1, 2, 3]],
-    ['the middle of quorum-loss', { nodes: 5, leader: 1, cut: star }, [4]],
-    ['the middle, before any heartbeat shows it', { nodes: 5, cut: star, isJustNow: true }, [4]],
+    ['all nodes do in the chained cut', { nodes: 3, leader: 1, cut: ['1-3'] }, [1, 2, 3]],
+    ['only the hub does in quorum-loss', { nodes: 5, leader: 1, cut: star }, [4]],
     [
-      'the larger half of a split',
+      'only the hub does in quorum-loss, even before a heartbeat shows it',
+      { nodes: 5, cut: star, isJustNow: true },
+      [4],
+    ],
+    [
+      'only the larger half of a split does',
       { nodes: 5, cut: ['1-3', '1-4', '1-5', '2-3', '2-4', '2-5'] },
       [3, 4, 5],
     ],
     ['nobody of minorities', { nodes: 3, cut: ['1-2', '1-3', '2-3'] }, []],
-    ['who is cut in one direction does not', { nodes: 3, leader: 1, cut: ['1>3', '2>3'] }, [1, 2]],
-    ['nobody counts a node that is down', { nodes: 3, leader: 1, down: [2, 3] }, []],
     [
-      'nobody counts a paused node',
+      'a node whose inbound links are cut does not',
+      { nodes: 3, leader: 1, cut: ['1>3', '2>3'] },
+      [1, 2],
+    ],
+    ['a node that is down does not count', { nodes: 3, leader: 1, down: [2, 3] }, []],
+    [
+      'a paused node does not count',
       { nodes: 5, leader: 1, paused: [3, 4, 5], isJustNow: true },
       [],
     ],
-    ['seven with three down', { nodes: 7, leader: 1, down: [5, 6, 7] }, [1, 2, 3, 4]],
+    ['four of seven do with three down', { nodes: 7, leader: 1, down: [5, 6, 7] }, [1, 2, 3, 4]],
   ])('%s', (_, lab, pids) => {
     expect(connected(lab)).toEqual(pids);
   });

@@ -60,11 +60,11 @@ describe('digests', () => {
 });
 
 it.each<[string, readonly Given[], number, number]>([
-  ['at the end of a log at rest', [{}, { at: 90 }], 0, 100],
-  ['ahead of a log that grows', [{}, {}], 10, 120],
-  ['the one that all wait for', [{ coming: 110 }, { coming: 110 }], 10, 110],
+  ['at the end of an idle log', [{}, { at: 90 }], 0, 100],
+  ['ahead of a growing log', [{}, {}], 10, 120],
+  ['the one that all nodes wait for', [{ coming: 110 }, { coming: 110 }], 10, 110],
   [
-    'the one that some have begun or made',
+    'the one that some nodes have begun or computed',
     [{ coming: 80 }, { made: { 80: 1 } }, { at: 70 }],
     10,
     80,

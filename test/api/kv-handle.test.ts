@@ -26,7 +26,7 @@ async function errorOf(cluster: FakeCluster, call: Promise<unknown>): Promise<un
 describe('values', () => {
   it.each([
     ['a text', 'hello'],
-    ['a text that looks like a number', '5'],
+    ['a string that looks like a number', '5'],
     ['no text', ''],
     ['a number', 5n],
     ['the largest number', 2n ** 64n - 1n],

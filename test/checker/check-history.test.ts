@@ -238,18 +238,26 @@ describe('limits', () => {
 
 describe('impossible responses', () => {
   test.each<[string, BasicOperation, BasicResult]>([
-    ['a put without condition fails one', put('k'), { kind: 'conditionFailed', actual: undefined }],
-    ['a put answers a number', put('k'), { kind: 'number', value: 1n }],
-    ['a get is stored', { kind: 'get', key: 'k' }, { kind: 'stored' }],
-    ['a delete is swapped', { kind: 'delete', key: 'k' }, { kind: 'swapped' }],
+    [
+      'an unconditional put fails a condition',
+      put('k'),
+      { kind: 'conditionFailed', actual: undefined },
+    ],
+    ['a put returns a number', put('k'), { kind: 'number', value: 1n }],
+    ['a get returns "stored"', { kind: 'get', key: 'k' }, { kind: 'stored' }],
+    ['a delete returns "swapped"', { kind: 'delete', key: 'k' }, { kind: 'swapped' }],
     [
       'a sum beyond 64 bits',
       { kind: 'increment', key: 'k', by: 1n },
       { kind: 'number', value: 2n ** 64n },
     ],
-    ['an overflow of nothing', { kind: 'increment', key: 'k', by: 1n }, { kind: 'overflow' }],
     [
-      'a swap that is stored',
+      'an increment of a missing key overflows',
+      { kind: 'increment', key: 'k', by: 1n },
+      { kind: 'overflow' },
+    ],
+    [
+      'a compare-and-set returns "stored"',
       { kind: 'compareAndSet', key: 'k', expected: u64(1), replacement: u64(2) },
       { kind: 'stored' },
     ],

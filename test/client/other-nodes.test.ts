@@ -79,8 +79,8 @@ describe('a redirect (C6)', () => {
 
 describe('a node that does not reach the leader (C9)', () => {
   it.each<[string, Fault]>([
-    ['says so at the deadline', answerOf(refused('OMNIKV_TIMEOUT'))],
-    ['says nothing in time', { kind: 'beSilent' }],
+    ['reports that at the deadline', answerOf(refused('OMNIKV_TIMEOUT'))],
+    ['does not respond in time', { kind: 'beSilent' }],
   ])(
     'fails at most one call if it %s, because the next call starts at another node',
     async (_name, fault) => {

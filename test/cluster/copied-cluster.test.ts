@@ -23,9 +23,9 @@ function states(...nodes: readonly (readonly [number, number, number])[]) {
 describe('copies of three nodes', () => {
   it.each([
     ['of one moment', states([4, 9, 9], [4, 9, 8], [4, 9, 9])],
-    ['one far behind, as one that was down', states([1, 2, 2], [4, 9, 9], [4, 9, 9])],
-    ['decided entries at two of them', states([4, 7, 7], [4, 9, 9], [4, 9, 7])],
-    ['a new leader has brought all to one follower', states([4, 9, 9], [5, 9, 9], [5, 9, 9])],
+    ['one is far behind, as if it had been down', states([1, 2, 2], [4, 9, 9], [4, 9, 9])],
+    ['two of them have the decided entries', states([4, 7, 7], [4, 9, 9], [4, 9, 7])],
+    ['a new leader has synced only one follower', states([4, 9, 9], [5, 9, 9], [5, 9, 9])],
     ['never started', states([0, 0, 0], [0, 0, 0], [0, 0, 0])],
   ])('are consistent: %s', (_what, copies) => {
     expect(findInconsistency(copies, 2)).toBeUndefined();

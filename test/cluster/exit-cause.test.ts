@@ -38,7 +38,7 @@ it.each<[string, Partial<ExitTraces>, string, string]>([
   ],
   ['kill -9', { lines: [WARNING] }, "not by the kernel's OOM killer", 'omnikv recover 2'],
   [
-    'a kill on a system that counts none',
+    'a kill on a system that does not count kills',
     { hasOomKills: undefined },
     'kill -9 or',
     'omnikv recover 2',

@@ -99,9 +99,9 @@ describe('run/links.json', () => {
     ['a negative delay', { from: 1, to: 2, delayMs: -1 }],
     ['a delay of more than a day', { from: 1, to: 2, jitterMs: 86_400_001 }],
     ['a probability over 1', { from: 1, to: 2, dropProbability: 1.01 }],
-    ['a rate of nothing', { from: 1, to: 2, bytesPerSecond: 0 }],
+    ['a rate of zero', { from: 1, to: 2, bytesPerSecond: 0 }],
     ['a cut that is neither true nor false', { from: 1, to: 2, isCut: 1 }],
-    ['half a millisecond of time', { from: 1, to: 2, expiresAtEpochMs: 0.5 }],
+    ['a fractional expiry time', { from: 1, to: 2, expiresAtEpochMs: 0.5 }],
   ])('counts as damaged and reads as empty if it contains %s', (_what, fault) => {
     const good = { from: 3, to: 4, isCut: true };
     expect(parse({ faults: [good] }).faults).toHaveLength(1);

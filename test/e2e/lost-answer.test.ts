@@ -35,7 +35,7 @@ describe('when the output cannot be written', () => {
     ['under --json', 'omnikv incr n --json'],
     ['with other flags', 'omnikv incr n --timeout 20s'],
     ['from a shell', "omnikv shell -c 'incr n'"],
-    ['where standard error is full as well', 'omnikv incr n 2>/dev/full'],
+    ['when standard error is full as well', 'omnikv incr n 2>/dev/full'],
   ])('a write %s exits with 75, because it took effect', async (_how, command) => {
     const before = BigInt(await cluster.ok('get', 'n'));
     const { status, stderr } = shell(`${command} >/dev/full`);

@@ -188,7 +188,7 @@ describe('cleanup', () => {
 
   it.each([
     ['when it is killed with a node paused', 'stay'],
-    ['when it ends and has forgotten to close the cluster', 'leave'],
+    ['when the test exits without closing the cluster', 'leave'],
   ])('leaves nothing %s', async (_name, mode) => {
     const child = spawn(process.execPath, [UNCLOSED, mode], {
       env: cliEnvironment(),

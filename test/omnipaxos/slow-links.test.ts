@@ -119,7 +119,7 @@ describe('with a round trip of 300 ms', () => {
   test.each([
     ['without jitter', 150_000, 150_000],
     ['with jitter of up to 100 %', 75_000, 150_000],
-    ['or of a second', 500_000, 500_000],
+    ['with round trips of a second', 500_000, 500_000],
   ])('E9: the first leader stays, %s', (_, min, max) => {
     const cluster = new Cluster({ seed: 7, nodes: 3, link: { latencyUs: { min, max } } });
     const leader = cluster.waitForLeader();

@@ -90,9 +90,9 @@ const ASK_AGAIN: RelayMessage = {
 
 describe('relayed traffic (X7)', () => {
   it.each([
-    ['a long answer leaves while little waits', 6 * MiB, 10_000, answerOf(10_000)],
-    ['a long answer is refused while much waits (R3)', 6 * MiB + 1, 10_000, ASK_AGAIN],
-    ['a short answer leaves whatever waits', 20 * MiB, 10, answerOf(10)],
+    ['a long response is sent while little is queued', 6 * MiB, 10_000, answerOf(10_000)],
+    ['a long response is rejected while much is queued (R3)', 6 * MiB + 1, 10_000, ASK_AGAIN],
+    ['a short response is sent however much is queued', 20 * MiB, 10, answerOf(10)],
   ])('%s', (_promise, waitingBytes, valueBytes, expected) => {
     const links = linksWith({ waitingBytes });
     sendRelay(links, 2, answerOf(valueBytes));

@@ -93,8 +93,8 @@ describe('IDENTITY', () => {
     ['a flag of a later version', 13, 'OMNIKV_UNSUPPORTED_FORMAT'],
     ['other first letters', 0, 'OMNIKV_CORRUPT_DATA'],
     ['another eighth letter', 7, 'OMNIKV_CORRUPT_DATA'],
-    ['a byte behind the pid', 36, 'OMNIKV_CORRUPT_DATA'],
-    ['a byte behind the directory', 56, 'OMNIKV_CORRUPT_DATA'],
+    ['a byte after the pid', 36, 'OMNIKV_CORRUPT_DATA'],
+    ['a byte after the directory', 56, 'OMNIKV_CORRUPT_DATA'],
     ['a last reserved byte', 123, 'OMNIKV_CORRUPT_DATA'],
   ])('D4: %s is rejected although the checksum is valid', (_, at, code) => {
     const bytes = encodeIdentity(IDENTITY);

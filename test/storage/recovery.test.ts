@@ -297,7 +297,7 @@ describe('damage to synced data is rejected without changing anything', () => {
 
   it.each([
     ['an lsn that jumps', ({ lsn }: StoredRecordHeader) => ({ lsn: lsn + 1 })],
-    ['an lsn that stands still', ({ lsn }: StoredRecordHeader) => ({ lsn: lsn - 1 })],
+    ['an lsn that does not advance', ({ lsn }: StoredRecordHeader) => ({ lsn: lsn - 1 })],
     ['a broken chain', () => ({ prevHeaderCrc: 7 })],
     [
       'a record that claims to be synced itself',

@@ -36,7 +36,7 @@ const counterOf = ({ machine }: FakeCluster): unknown => machine.store.get('n')?
 export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     id: 52,
-    title: 'a change whose connection broke is reported as failed',
+    title: 'a write whose connection broke is reported as failed',
     takenFrom: 'C4',
     edits: [
       {
@@ -55,7 +55,8 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 53,
-    title: 'a refusal ends a change that was sent before, as if nothing had happened',
+    title:
+      'a rejected retry is reported as a failure, although the first attempt may have taken effect',
     takenFrom: 'C4',
     edits: [
       {
@@ -74,7 +75,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 54,
-    title: 'what a server does not know is taken for "not executed"',
+    title: 'a server\'s "unknown" is treated as "not executed"',
     takenFrom: 'C4',
     edits: [
       {
@@ -92,7 +93,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 55,
-    title: 'a retry has a sequence number of its own',
+    title: 'a retry gets a new sequence number',
     takenFrom: 'K5',
     edits: [
       {
@@ -112,7 +113,8 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 56,
-    title: 'the next change takes the sequence number of one that ended unknown, and its answer',
+    title:
+      'the next write reuses the sequence number of one with an unknown outcome, and gets its reply',
     takenFrom: 'K5',
     edits: [
       {
@@ -134,7 +136,8 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 57,
-    title: 'a repeated one-shot names a newer index, and is executed again once it was forgotten',
+    title:
+      'a retry with an idempotency key uses a newer floor, and is executed again after its key was evicted',
     takenFrom: 'K7',
     edits: [
       {
@@ -153,7 +156,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 58,
-    title: 'a client asks the node that does not reach the leader again and again',
+    title: 'a client keeps asking a node that cannot reach the leader',
     takenFrom: 'C9',
     edits: [
       {
@@ -181,7 +184,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 59,
-    title: 'closing a handle reports as failed what had been sent',
+    title: 'closing a handle reports sent requests as failed',
     takenFrom: 'C4',
     edits: [
       {

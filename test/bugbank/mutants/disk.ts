@@ -54,7 +54,7 @@ export const DISK_MUTANTS: readonly Mutant[] = [
     id: 8,
     title: 'no directory sync after creating a file',
     takenFrom: 'etcd #6368; raft-wal, ALICE',
-    unseenBySimulator: 'its nodes begin on directories that were made before the run',
+    unseenBySimulator: 'the simulated nodes start on directories that were created before the run',
     edits: [
       {
         file: DATA_DIRECTORY,
@@ -89,10 +89,10 @@ export const DISK_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 11,
-    title: 'a checksum error in the middle of the log is taken for a torn end',
+    title: 'a checksum error in the middle of the log is mistaken for a torn end',
     takenFrom: 'protocol-aware recovery, FAST 2018',
     unseenBySimulator:
-      'it damages sealed segments, whose end the next segment proves; test/crash damages the last one',
+      'the simulator damages sealed segments, whose end the next segment confirms; test/crash damages the last one',
     edits: [
       {
         file: 'src/core/storage/recovery/log-scan.ts',
@@ -111,7 +111,7 @@ export const DISK_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 12,
-    title: 'stale bytes stay behind a torn tail that was cut',
+    title: 'stale bytes remain after a torn tail is truncated',
     takenFrom: 'etcd, ZeroToEnd',
     edits: [
       {
@@ -158,10 +158,10 @@ export const DISK_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 14,
-    title: 'a short write is taken for a full one',
+    title: 'a short write is mistaken for a full one',
     takenFrom: '148,576 of 300,000 bytes written, then ENOSPC',
     unseenBySimulator:
-      'its disk is the port above the system calls, where writes are whole or fail',
+      'the simulated disk sits above the system calls, where writes are complete or fail',
     edits: [
       {
         file: 'src/core/platform/node/write-fully.ts',
@@ -186,9 +186,9 @@ export const DISK_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 15,
-    title: 'data that lost its log is taken for a new node',
+    title: 'data that lost its log is mistaken for a new node',
     takenFrom: 'NATS #7556; raft-wal',
-    unseenBySimulator: 'it loses and damages bytes, never a file that was synced',
+    unseenBySimulator: 'the simulator loses and damages bytes, but never a synced file',
     edits: [
       {
         file: RECOVERY,
@@ -227,7 +227,7 @@ function drawIdentity(`,
   },
   {
     id: 42,
-    title: 'bytes submitted during an fdatasync count as durable by it',
+    title: 'bytes submitted during an fdatasync count as synced by it',
     takenFrom: 'P0',
     edits: [
       {
@@ -256,7 +256,7 @@ function drawIdentity(`,
     title: 'the next segment is visible before the last record of the current one is durable',
     takenFrom: 'D16',
     unseenBySimulator:
-      'with every flush synced, a segment is full only between flushes: the order holds by itself',
+      'if every flush is synced, a segment fills only between flushes, so the order holds anyway',
     edits: [
       {
         file: SEGMENT_WRITER,

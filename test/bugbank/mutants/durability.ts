@@ -12,7 +12,7 @@ const WAITS_FOR = 'src/core/omnipaxos/model/waits-for.ts';
 export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
     id: 1,
-    title: 'a Promise leaves before the promise is synced',
+    title: 'a Promise is sent before the promise is synced',
     takenFrom: 'openraft, io_ordering',
     edits: [
       {
@@ -32,7 +32,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 2,
-    title: 'an Accepted leaves before the entries are synced',
+    title: 'an Accepted is sent before the entries are synced',
     takenFrom: 'NATS #7564',
     edits: [
       {
@@ -102,10 +102,10 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 5,
-    title: 'the decided index is persisted ahead of the entries it stands on',
+    title: 'the decided index is persisted before the entries that it covers',
     takenFrom: 'rabbitmq/ra #562',
     unseenBySimulator:
-      'the storage clamps a decided index to the entries that are there (P6), so nothing comes of it',
+      'the storage clamps a decided index to the stored entries (P6), so the bug has no effect',
     edits: [
       {
         file: 'src/core/omnipaxos/log/replicated-log.ts',
@@ -127,10 +127,10 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 33,
-    title: 'a large AcceptSync goes in chunks, and the first one sets the accepted round',
+    title: 'a large AcceptSync is sent in chunks, and the first one sets the accepted round',
     takenFrom: 'P4',
     unseenBySimulator:
-      'not in 500 seeds: it takes a death between two chunks, and a leader that then trusts the first',
+      'not found in 500 seeds: it needs a crash between two chunks, and a leader that then trusts the first',
     edits: [
       {
         file: 'src/core/omnipaxos/roles/leader.ts',
@@ -176,7 +176,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 51,
-    title: 'quorum sizes that were edited over data fork the store',
+    title: 'editing the quorum sizes of existing data forks the store',
     takenFrom: 'omnikv 0.1, as its users tried it (M12)',
     edits: [
       {

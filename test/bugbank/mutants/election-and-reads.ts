@@ -28,7 +28,7 @@ async function assertReadWaitsForReadiness(load: Load): Promise<void> {
 export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
   {
     id: 17,
-    title: 'a leader that was paused serves a read from what it believes',
+    title: 'a leader that was paused serves a read without confirming that it still leads',
     takenFrom: 'etcd #20418',
     edits: [
       {
@@ -110,7 +110,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
     title: 'a heartbeat counts as a confirmation of a read',
     takenFrom: 'Q2',
     unseenBySimulator:
-      'not in 190 seeds: it takes a read at a deposed leader, and a client stays with who served it',
+      'not found in 190 seeds: it needs a read at a deposed leader, and a client stays with the node that served it',
     edits: [
       {
         file: PARTICIPANT,
@@ -143,7 +143,8 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
     id: 47,
     title: 'a read notes the decided length before the leader is ready',
     takenFrom: 'Q4',
-    unseenBySimulator: 'the replica asks the protocol only once it is ready: a second guard',
+    unseenBySimulator:
+      'a second guard hides it: the replica asks the protocol only once it is ready',
     edits: [
       {
         file: PARTICIPANT,

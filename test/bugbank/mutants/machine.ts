@@ -46,7 +46,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     id: 16,
     title: 'a wiped node comes back under its old id',
     takenFrom: 'openraft, FAQ; TigerBeetle, recovering.md',
-    unseenBySimulator: 'it loses and damages bytes, never a directory that was synced',
+    unseenBySimulator: 'the simulator loses and damages bytes, but never a synced directory',
     edits: [
       {
         file: 'src/core/server/node-storage.ts',
@@ -79,9 +79,9 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 24,
-    title: 'the length of a frame is trusted before it is held against the limit',
+    title: 'the length of a frame is trusted before it is checked against the limit',
     takenFrom: 'raft-wal, MaxEntrySize',
-    unseenBySimulator: 'its network carries what honest nodes send',
+    unseenBySimulator: 'the simulated network carries only what correct nodes send',
     edits: [
       {
         file: 'src/core/wire/frame-reader.ts',
@@ -140,7 +140,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 27,
-    title: 'a socket path longer than 107 bytes is cut silently',
+    title: 'a socket path longer than 107 bytes is truncated silently',
     takenFrom: 'Linux, sun_path',
     unseenBySimulator: NO_SOCKETS,
     edits: [
@@ -161,7 +161,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 28,
-    title: 'a process is known by its pid alone',
+    title: 'a process is identified by its pid alone',
     takenFrom: 'pids are used again, and a zombie has one too',
     unseenBySimulator: NO_SOCKETS,
     edits: [

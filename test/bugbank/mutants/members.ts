@@ -30,7 +30,7 @@ async function newNode(load: Load) {
 export const MEMBER_MUTANTS: readonly Mutant[] = [
   {
     id: 64,
-    title: 'a chunk of decided entries goes on behind a stop sign',
+    title: 'a chunk of decided entries continues past a stop sign',
     takenFrom: 'X10: nodes missed a configuration, and stayed behind for ever',
     edits: [
       {
@@ -69,7 +69,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 66,
-    title: 'a leader goes on behind its own stop sign',
+    title: 'a leader keeps appending after its own stop sign',
     takenFrom: 'M9: one position got two values in 86 of 100 runs',
     edits: [
       {
@@ -88,7 +88,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 67,
-    title: 'the configuration in force is not stored',
+    title: 'the current configuration is not stored',
     takenFrom: 'M4: after a restart a node votes in the old one, and has promised in the new one',
     edits: [
       {
@@ -108,10 +108,11 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 68,
-    title: 'who has promised a ballot of the next configuration runs in the old one',
+    title:
+      'a server that promised a ballot of the next configuration stands for election in the old one',
     takenFrom: 'M10: a promise would fall, and the node ends after each restart again',
     unseenBySimulator:
-      'dozens of seeds: the newer promise comes with a snapshot that ends right before the stop sign',
+      'not found in dozens of seeds: the newer promise must come with a snapshot that ends right before the stop sign',
     edits: [
       {
         file: 'src/core/omnipaxos/roles/leader-election.ts',
@@ -128,7 +129,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 69,
-    title: 'a snapshot does not say who the members are',
+    title: 'a snapshot does not record the members',
     takenFrom: 'canonical/raft #250, the other way round',
     edits: [
       {
@@ -149,10 +150,10 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 70,
-    title: 'a leader takes no decided length from others',
+    title: 'a leader ignores a decided length from other servers',
     takenFrom: 'X10: those who had voted for its stop sign were gone, and nobody could decide it',
     unseenBySimulator:
-      'dozens of seeds: even where members changed all the time, 2 of 3,000 runs of the bare protocol met it',
+      'not found in dozens of seeds: even with constant membership changes, only 2 of 3,000 runs of the bare protocol hit it',
     edits: [
       {
         file: 'src/core/omnipaxos/roles/catch-up.ts',
@@ -172,10 +173,10 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 71,
-    title: 'whoever led goes on without promises, also if it has found the stop sign',
+    title: 'the old leader continues without promises, even if it adopted the stop sign',
     takenFrom: 'M13: two leaders of one configuration, or one before and after a restart',
     unseenBySimulator:
-      '197 seeds: two leaders must both see the end of one configuration as chosen, before anybody else does',
+      'not found in 197 seeds: two leaders must both see the end of one configuration as chosen, before any other server does',
     edits: [
       {
         file: 'src/core/omnipaxos/roles/leader.ts',
@@ -195,10 +196,10 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 72,
-    title: 'a stop sign that was never chosen comes into force under a snapshot',
+    title: 'a stop sign that was never chosen takes effect because a snapshot covers it',
     takenFrom: 'H23: the node elected itself, and acknowledged writes alone',
     unseenBySimulator:
-      'ten thousand seeds held while our source had it: the snapshot must end where a stale log ends',
+      'ten thousand seeds passed while the source had this bug: the snapshot must end where a stale log ends',
     edits: [
       {
         file: REPLICATED_LOG,
@@ -219,10 +220,10 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 73,
-    title: 'a leader that has just started takes in a member who has learned nothing',
+    title: 'a leader that has just started admits a member that has learned nothing',
     takenFrom: 'M6: the quorum then waits for that one, and for ever if it dies',
     unseenBySimulator:
-      'ten thousand seeds held while our source had it: nobody asks for other members that soon',
+      'ten thousand seeds passed while the source had this bug: the simulator never requests a change that soon',
     edits: [
       {
         file: CONFIGURATIONS,
@@ -245,9 +246,10 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 75,
-    title: 'who is asked for entries that it lacks does not ask back',
+    title: 'a server that is asked for entries that it lacks does not request them from the sender',
     takenFrom: 'X10: two nodes each had what the other lacked, and both waited',
-    unseenBySimulator: '119 seeds: every other way to the missing entries must be closed, too',
+    unseenBySimulator:
+      'not found in 119 seeds: every other route to the missing entries must be closed too',
     edits: [
       {
         file: 'src/core/omnipaxos/roles/decided-transfer.ts',
@@ -264,7 +266,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 76,
-    title: 'the first leader of new members is ready before a quorum of them has the log',
+    title: 'the first leader of a new configuration is ready before a quorum of it has the log',
     takenFrom: 'M8: the removed nodes go, and one disk is left that has everything',
     edits: [
       {

@@ -13,7 +13,7 @@ const REPLICATED_LOG = 'src/core/omnipaxos/log/replicated-log.ts';
 export const REPLICATION_MUTANTS: readonly Mutant[] = [
   {
     id: 22,
-    title: 'an AcceptDecide that begins beyond the log is appended instead of asked for',
+    title: 'an AcceptDecide that begins beyond the log is appended, and the gap is not requested',
     takenFrom: 'omnipaxos, reconnect tests',
     edits: [
       {
@@ -102,7 +102,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 37,
-    title: 'installing decided entries drops the accepted suffix behind them',
+    title: 'installing decided entries drops the accepted suffix after them',
     takenFrom: 'X3: it may have been counted for a quorum',
     edits: [
       {
@@ -126,7 +126,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 38,
-    title: 'a stale leader installs decided entries and goes on leading',
+    title: 'a stale leader installs decided entries and keeps leading',
     takenFrom: 'X2',
     edits: [
       {
@@ -148,7 +148,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 43,
-    title: 'losing its quorum, a leader clears what it had not decided',
+    title: 'a leader that loses its quorum clears its undecided entries',
     takenFrom: 'H11: it may be chosen, now or later',
     edits: [
       {
@@ -178,7 +178,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     title: "a deposed leader's heartbeat still shows its log under the ballot of the election",
     takenFrom: 'H5',
     unseenBySimulator:
-      'not in 200 seeds: it takes a heartbeat of a deposed leader, and a node that still follows it',
+      'not found in 200 seeds: it needs a heartbeat of a deposed leader, and a node that still follows it',
     edits: [
       {
         file: PARTICIPANT,
@@ -205,7 +205,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 46,
-    title: 'an AcceptDecide is taken on the accepted round alone, the promise not looked at',
+    title: 'an AcceptDecide is accepted on the accepted round alone, without checking the promise',
     takenFrom: 'L5',
     edits: [
       {
@@ -234,7 +234,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     id: 48,
     title: "decided transfer carries the source's bare promise",
     takenFrom: 'X1: the ballot of a dead candidate deposes a healthy leader',
-    unseenBySimulator: 'what it costs is an election too many, and no invariant counts elections',
+    unseenBySimulator: 'the bug costs only an extra election, and no invariant counts elections',
     edits: [
       {
         file: 'src/core/omnipaxos/roles/decided-transfer.ts',

@@ -77,7 +77,7 @@ export const REQUEST_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 40,
-    title: 'a gap is judged before apply, from a state that lags behind the log',
+    title: 'a sequence gap is checked before apply, against a state that lags behind the log',
     takenFrom: 'C2',
     unseenBySimulator:
       'a client has one request in flight on a session, so its next one is never ahead of apply',
@@ -112,7 +112,8 @@ export const REQUEST_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 50,
-    title: 'a one-shot executes and is forgotten; its frame is sent again',
+    title:
+      'a request with an idempotency key is executed again when it is resent after its key was evicted',
     takenFrom: 'K6',
     edits: [
       {

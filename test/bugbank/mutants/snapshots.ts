@@ -72,7 +72,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     title: 'replay skips truncations at or below the snapshot',
     takenFrom: 'etcd #22442',
     unseenBySimulator:
-      'dozens of seeds: none restarts from a log that was cut right at its snapshot',
+      'not found in dozens of seeds: none restarts from a log that was truncated right at its snapshot',
     edits: [
       {
         file: 'src/core/storage/format/stored-state.ts',
@@ -179,7 +179,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 60,
-    title: 'the snapshot has later sessions than rows',
+    title: "a snapshot's sessions are newer than its rows",
     takenFrom: 'K1: entries behind it would count as executed',
     edits: [
       {
@@ -195,7 +195,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 61,
-    title: 'a free row that is taken while a snapshot is made is not kept for it',
+    title: 'a free row that is reused during a snapshot is not preserved for it',
     takenFrom: 'D25',
     edits: [
       {
@@ -244,7 +244,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
   },
   {
     id: 63,
-    title: 'a snapshot that is installed cuts what was accepted behind it',
+    title: 'installing a snapshot truncates the accepted entries after it',
     takenFrom: 'X4; right in Raft: hashicorp/raft #704',
     unseenBySimulator: 'the entries are lost only if every other disk that has them is lost too',
     edits: [
@@ -275,7 +275,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     title: 'a leader whose whole log is trimmed sends a follower nothing until the next write',
     takenFrom: 'openraft #1828',
     unseenBySimulator:
-      'its clients go on writing, and a node keeps log below its own snapshots (L7)',
+      'the simulated clients keep writing, and a node keeps log below its own snapshots (L7)',
     edits: [
       {
         file: 'src/core/omnipaxos/roles/leader.ts',

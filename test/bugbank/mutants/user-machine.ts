@@ -9,7 +9,7 @@ import type { Mutant } from '../mutant.js';
 export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
   {
     id: 91,
-    title: 'a command that throws keeps the half of its changes that it had made',
+    title: 'a command that throws keeps the changes that it had already made',
     takenFrom: 'rule F2',
     edits: [
       {

@@ -75,7 +75,7 @@ describe('E8: a follower that receives a HandOver', () => {
       },
     ],
     [
-      'where its last round did not reach a quorum (H15)',
+      'if its last round did not reach a quorum (H15)',
       () => node.tickFollowed(2 * ELECTION_TICKS, n1, []).receive(1, handOver()),
     ],
   ])('does nothing: %s', (_, tell) => {
