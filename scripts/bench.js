@@ -1,36 +1,28 @@
-/** Builds the package and runs one benchmark: `npm run bench -- [NAME] [ARGUMENTS]`. */
+/** Builds the package and runs one benchmark: `npm run bench -- NAME [ARGUMENTS]`. */
 
+import { existsSync, readdirSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { execaNode } from 'execa';
 
 import { inRoot } from './build/files.js';
 
-/** The entry point of each benchmark in bench/. The default, main.ts, measures throughput. */
-const BENCHMARKS = new Map([
-  ['coordination', 'coordination/main'],
-  ['core', 'core/main'],
-  ['dashboard', 'dashboard'],
-  ['failover', 'failover'],
-  ['gate', 'gate/main'],
-  ['growth', 'growth'],
-  ['handle', 'handle'],
-  ['hosts', 'hosts/main'],
-  ['machine', 'machine/main'],
-  ['members', 'members'],
-  ['memory', 'memory'],
-  ['partitions', 'partitions/main'],
-  ['redis', 'redis/main'],
+/** Each folder of bench/ that has a main.ts is a benchmark. */
+const ENTRIES = new Map([
+  ...readdirSync(inRoot('bench'))
+    .filter((folder) => existsSync(inRoot(`bench/${folder}/main.ts`)))
+    .map((folder) => [folder, `${folder}/main`]),
   ['redis-demo', 'redis/demo'],
-  ['restart', 'restart'],
-  ['snapshot', 'snapshot'],
-  ['start', 'start'],
-  ['sync', 'sync/main'],
-  ['table', 'table/main'],
-  ['throughput', 'table/throughput'],
 ]);
+const USERS_OF_REDIS_CLIENTS = ['redis', 'redis-demo', 'table'];
 
-const entry = BENCHMARKS.get(process.argv[2]);
 // The benchmark runs in this process, so it gets the signals and reads the remaining arguments.
-if (entry !== undefined) process.argv.splice(2, 1);
-await execaNode(inRoot('scripts/build/main.js'), { stdio: 'inherit' });
-await import(pathToFileURL(inRoot(`build/bench/${entry ?? 'main'}.js`)).href);
+const [name] = process.argv.splice(2, 1);
+if (!ENTRIES.has(name)) {
+  const names = [...ENTRIES.keys()].join(', ');
+  process.stderr.write(`Usage: npm run bench -- NAME [OPTIONS]\nThe benchmarks are ${names}.\n`);
+  process.exit(2);
+}
+const run = (script) => execaNode(inRoot(script), { stdio: 'inherit' });
+if (USERS_OF_REDIS_CLIENTS.includes(name)) await run('scripts/redis-clients.js');
+await run('scripts/build/main.js');
+await import(pathToFileURL(inRoot(`build/bench/${ENTRIES.get(name)}.js`)).href);

@@ -3,10 +3,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'omnikv/client';
 
-import { loadPuts } from '../bench-run.js';
-import { closedLoopRate, type Call } from '../closed-loop-rate.js';
-import { compare, type Comparison, type Contestants, type Rounds } from '../comparison.js';
-import { keyName } from '../keys.js';
+import { loadPuts } from '../systems/use-system.js';
+import { closedLoopRate, type Call } from '../load/closed-loop-rate.js';
+import { compare, type Comparison, type Contestants, type Rounds } from '../harness/comparison.js';
+import { keyName } from '../load/keys.js';
 import type { Coordinator } from './coordinator.js';
 import { etcdCoordinator } from './etcd-coordinator.js';
 import { omnikvCoordinator, watchPuts } from './omnikv-coordinator.js';

@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Kv } from 'omnikv/client';
 
-import { closedLoopRate, type Call } from '../closed-loop-rate.js';
-import { keyName } from '../keys.js';
+import { closedLoopRate, type Call } from '../load/closed-loop-rate.js';
+import { keyName } from '../load/keys.js';
 import type { Coordinator } from './coordinator.js';
 
 export function omnikvCoordinator(dir: string): Coordinator {

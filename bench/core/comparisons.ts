@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 
-import { compare, type Comparison, type Rounds } from '../comparison.js';
+import { compare, type Comparison, type Rounds } from '../harness/comparison.js';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const RATE_SCRIPT = fileURLToPath(new URL('rate.js', import.meta.url));

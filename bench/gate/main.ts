@@ -1,25 +1,30 @@
 /**
- * Is a commit slower than the one that it is built on?
+ * Compares the throughput of two commits. The exit status is 1 if HEAD has less than 0.9 of BASE's.
  *
- * npm run bench:gate -- BASE [HEAD] [--op put] [--concurrency 256] [--pairs 5] [--max-pairs 15]
+ * npm run bench:gate -- BASE [HEAD] [--op put] [--concurrency 256] [--pairs 9] [--max-pairs 15]
  *
- * Both are checked out and built beside each other and measured in turns A B A B by this checkout's
- * load. Pairs are added while they cannot tell; status 1 where HEAD is below 0.9 of BASE.
+ * A trial starts a cluster and a load process of each commit, warms both up, and measures three
+ * pairs. Processes differ by chance, for example in what V8 has optimised, so the pairs of a trial
+ * are not independent. The confidence interval therefore counts each trial as one sample.
  */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { runScript } from '../harness/script.js';
+import { say } from '../harness/targets.js';
+import { withLoad } from '../load/measure.js';
+import { countOf, readRunOptions, RUN_FLAGS, type RunOptions } from '../load/options.js';
 import { omnikvOf } from '../omnikv/omnikv-system.js';
-import { countOf, readRunOptions, RUN_FLAGS, type RunOptions } from '../options.js';
-import { runOnce, untilInterrupted } from '../run.js';
-import { checkOut, commitOf, removeCheckout } from './checkout.js';
+import { driverUrlOf, omnikvAlone } from '../systems/systems.js';
+import { withSystem } from '../systems/use-system.js';
+import { builtCommit, commitOf } from './builds.js';
+import { meanRatioOf, measurePair, orderOf, type Rates, type Side } from './pairs.js';
 import { intervalOf, lastVerdictOf, verdictOf, type Interval } from './verdict.js';
 
-/** A change may cost a tenth; below that lies what this can tell within minutes. */
+/** A run of a few minutes cannot detect a loss of less than a tenth. */
 const BOUND = 0.9;
-const OMNIKV_DRIVER = './omnikv/driver.js';
+const PAIRS_PER_TRIAL = 3;
+/** A side that was idle runs for this long before it is measured. */
+const LEAD_IN_MS = 500;
 
 interface GateOptions {
   readonly base: string;
@@ -29,80 +34,91 @@ interface GateOptions {
   readonly maxPairs: number;
 }
 
+type Builds = Readonly<Record<Side, string>>;
+
 function readOptions(): GateOptions {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
     options: {
       ...RUN_FLAGS,
       duration: { type: 'string', default: '3' },
-      pairs: { type: 'string', default: '5' },
+      pairs: { type: 'string', default: '9' },
       'max-pairs': { type: 'string', default: '15' },
     },
   });
   const [base, head = 'HEAD', ...more] = positionals;
-  if (base === undefined || more.length > 0) throw new Error('BASE [HEAD]: one or two commits');
-  const pairs = countOf('pairs', values.pairs);
-  if (pairs < 2) throw new Error('--pairs 1: an interval needs two');
+  if (base === undefined || more.length > 0) throw new Error('expected BASE [HEAD]');
+  const pairs = Math.max(2 * PAIRS_PER_TRIAL, countOf('pairs', values.pairs));
   const maxPairs = Math.max(pairs, countOf('max-pairs', values['max-pairs']));
   return { base, head, run: readRunOptions(values), pairs, maxPairs };
 }
 
-/** The throughput of a checkout. */
-type Rate = () => Promise<number>;
+function buildBoth(options: GateOptions): Builds {
+  const [base, head] = [commitOf(options.base), commitOf(options.head)];
+  say(`base ${base.slice(0, 12)}, head ${head.slice(0, 12)}: building unless cached`);
+  return { base: builtCommit(base), head: builtCommit(head) };
+}
 
-async function comparePairs(base: Rate, head: Rate, options: GateOptions): Promise<Interval> {
+/** Starts a cluster of a build, and a load process with the client of the same build. */
+function withSide<R>(
+  build: string,
+  run: RunOptions,
+  use: (measureRate: () => Promise<number>) => Promise<R>,
+): Promise<R> {
+  const measured = { ...omnikvAlone, system: omnikvOf('omnikv', build) };
+  return withSystem(measured, run.nodeCount, ({ address }) => {
+    const options = { ...run, address, warmUpMs: LEAD_IN_MS };
+    return withLoad({ driverUrl: driverUrlOf(measured), options }, (runRound) =>
+      use(async () => (await runRound()).result.opsPerSecond),
+    );
+  });
+}
+
+/** Returns the trial's ratio of head to base. */
+function runTrial(builds: Builds, run: RunOptions, trial: number): Promise<number> {
+  const [first, second] = orderOf(trial);
+  const warmUpPairs = Math.ceil(run.warmUpMs / (LEAD_IN_MS + run.durationMs));
+  return withSide(builds[first], run, (ofFirst) =>
+    withSide(builds[second], run, async (ofSecond) => {
+      const rateOf =
+        first === 'base' ? { base: ofFirst, head: ofSecond } : { base: ofSecond, head: ofFirst };
+      const pairs: Rates[] = [];
+      for (let turn = 0; pairs.length < PAIRS_PER_TRIAL; turn++) {
+        const { base, head } = await measurePair(rateOf, trial + turn);
+        if (turn < warmUpPairs) continue;
+        const number = trial * PAIRS_PER_TRIAL + pairs.push({ base, head });
+        const rates = `base ${Math.round(base)}/s, head ${Math.round(head)}/s`;
+        say(`pair ${number}: ${rates}: ${(head / base).toFixed(2)}`);
+      }
+      return meanRatioOf(pairs);
+    }),
+  );
+}
+
+/** Adds trials until the interval decides, or the pairs are used up. */
+async function compareBuilds(builds: Builds, options: GateOptions): Promise<Interval> {
   const ratios: number[] = [];
   for (;;) {
-    const baseRate = await base();
-    const headRate = await head();
-    const ratio = headRate / baseRate;
-    ratios.push(ratio);
-    const rates = `${Math.round(baseRate)} → ${Math.round(headRate)} a second`;
-    process.stderr.write(`pair ${ratios.length}: ${rates}: ${ratio.toFixed(2)}\n`);
-    if (ratios.length < options.pairs) continue;
+    ratios.push(await runTrial(builds, options.run, ratios.length));
+    const pairCount = ratios.length * PAIRS_PER_TRIAL;
+    if (pairCount < options.pairs) continue;
     const interval = intervalOf(ratios);
-    const isEnough = verdictOf(interval, BOUND) !== 'undecided';
-    if (isEnough || ratios.length >= options.maxPairs) return interval;
+    if (verdictOf(interval, BOUND) !== 'undecided' || pairCount >= options.maxPairs)
+      return interval;
   }
 }
 
-async function compare(options: GateOptions, directory: string): Promise<Interval> {
-  const signal = untilInterrupted();
-  const paths = { base: join(directory, 'base'), head: join(directory, 'head') };
-  try {
-    for (const side of ['base', 'head'] as const) {
-      const commit = await commitOf(options[side]);
-      process.stderr.write(`${side}: ${commit.slice(0, 12)}, installing and building\n`);
-      await checkOut(commit, paths[side]);
-      if (signal.aborted) throw new Error('interrupted');
-    }
-    const rateOf = (side: 'base' | 'head'): Rate => {
-      const entry = { system: omnikvOf(side, paths[side]), driver: OMNIKV_DRIVER };
-      return async () => (await runOnce(entry, options.run, signal)).result.opsPerSecond;
-    };
-    return await comparePairs(rateOf('base'), rateOf('head'), options);
-  } finally {
-    for (const path of Object.values(paths)) await removeCheckout(path);
-  }
-}
-
-try {
+async function gate(): Promise<void> {
   const options = readOptions();
-  // Both must be commits before anything is built.
-  for (const revision of [options.base, options.head]) await commitOf(revision);
-  const directory = await mkdtemp(join(tmpdir(), 'omnikv-gate-'));
-  const interval = await compare(options, directory).finally(async () => {
-    await rm(directory, { recursive: true, force: true });
-  });
-  const [ratio, low, high] = [interval.ratio, interval.low, interval.high].map((x) => x.toFixed(3));
+  const interval = await compareBuilds(buildBoth(options), options);
+  const { ratio, low, high } = interval;
   const verdict = lastVerdictOf(interval, BOUND);
-  const sure = verdictOf(interval, BOUND) === 'undecided' ? ' by its middle alone' : '';
+  const basis = verdictOf(interval, BOUND) === 'undecided' ? ' by the mean alone' : '';
   process.stdout.write(
-    `${options.head} / ${options.base}: ${ratio ?? ''}, 95 % between ${low ?? ''} and ${high ?? ''}: ` +
-      `${verdict}${sure} (bound ${BOUND})\n`,
+    `${options.head} / ${options.base}: ${ratio.toFixed(3)}, 95 % between ${low.toFixed(3)} and ` +
+      `${high.toFixed(3)}: ${verdict}${basis} (bound ${BOUND})\n`,
   );
   if (verdict === 'fails') process.exitCode = 1;
-} catch (error) {
-  process.stderr.write(`bench:gate: ${error instanceof Error ? error.message : String(error)}\n`);
-  process.exitCode = 2;
 }
+
+await runScript('bench:gate', gate, 2);

@@ -31,7 +31,7 @@ export async function startOverUnix(
   }
   await runOmnikv(directory, 'start');
   return {
-    driver: './hosts/driver.js',
+    driver: 'hosts/driver.js',
     address: directory,
     metricsUrls: ports.map((port) => `http://127.0.0.1:${port}/metrics`),
     stop: async () => void (await runOmnikv(directory, 'stop')),
@@ -63,7 +63,7 @@ export async function startOverTls(directory: string): Promise<LoadedCluster> {
       await invite('writer', 'app'),
       '--json',
     );
-    return { driver: './hosts/driver.js', address: fieldOf(joined, 'url'), stop };
+    return { driver: 'hosts/driver.js', address: fieldOf(joined, 'url'), stop };
   } catch (error) {
     await stop();
     throw error;
@@ -112,7 +112,7 @@ export async function startEtcdOverTls(directory: string): Promise<LoadedCluster
     throw error;
   }
   const address = JSON.stringify({ url, certificate, key });
-  return { driver: './peers/etcd-driver.js', address, stop: () => stopAll(children, 'SIGKILL') };
+  return { driver: 'peers/etcd-driver.js', address, stop: () => stopAll(children, 'SIGKILL') };
 }
 
 async function isLeader(statusUrl: string): Promise<boolean> {

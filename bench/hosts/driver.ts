@@ -2,7 +2,7 @@
 
 import { connectToCluster } from '../../src/core/cluster/directory/connect-to-cluster.js';
 import { locateCluster } from '../../src/core/cluster/directory/find-cluster.js';
-import type { Connect } from '../system.js';
+import type { Connect } from '../systems/system.js';
 
 export const connect: Connect = async ({ address, concurrency }) => {
   const name = address.startsWith('omnikv://') ? { url: address } : { directory: address };

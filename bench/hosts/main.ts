@@ -2,16 +2,17 @@
  * What several hosts cost: TLS on all links against Unix sockets and against etcd with TLS, scraping
  * the metrics, and the recovery from a silent partition.
  *
- * npm run bench:hosts -- --repetitions 3 --duration 2 --warm-up 5 --cut 30 --vs etcd,unix
+ * npm run bench -- hosts --repetitions 3 --duration 2 --warm-up 5 --cut 30 --vs etcd,unix
  *
  * Durations are in seconds. The partition needs root, and `--cut 0` leaves it out.
  */
 
-import { readArguments } from '../bench-options.js';
-import { loadPuts, runScript, withStarted } from '../bench-run.js';
-import { compare, targetOf, type Comparison, type Rounds } from '../comparison.js';
+import { readArguments } from '../harness/arguments.js';
+import { loadPuts } from '../systems/use-system.js';
+import { runScript, withStarted } from '../harness/script.js';
+import { compare, targetOf, type Comparison, type Rounds } from '../harness/comparison.js';
 import { etcd } from '../peers/etcd-system.js';
-import { reportTargets, say } from '../targets.js';
+import { reportTargets, say } from '../harness/targets.js';
 import { startEtcdOverTls, startOverTls, startOverUnix, type LoadedCluster } from './clusters.js';
 import { whyNoHosts } from './namespaces.js';
 import { measureSilentCut } from './silent-cut.js';
@@ -85,7 +86,7 @@ async function whileScraping(
   return rate;
 }
 
-await runScript('bench:hosts', async () => {
+await runScript('hosts', async () => {
   const given = readArguments({
     repetitions: '3',
     duration: '2',

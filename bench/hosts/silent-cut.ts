@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { DEFAULT_ELECTION_TICK_TIMEOUT, TICK_MS } from '../../src/core/limits.js';
 import { packagePath } from '../../src/core/package-path.js';
-import type { Comparison } from '../comparison.js';
+import type { Comparison } from '../harness/comparison.js';
 import { BIN } from '../omnikv/omnikv-system.js';
 import { untilReady } from '../processes.js';
 import { fieldOf } from './clusters.js';

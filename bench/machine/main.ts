@@ -2,19 +2,19 @@
  * A counter through `replicate`, against the store's `increment` in the same run. Each side has
  * three processes that sync their logs. The counter's callers run inside one of its nodes.
  *
- * npm run bench:machine -- --repetitions 3 --duration 2
+ * npm run bench -- machine --repetitions 3 --duration 2
  */
 
 import { fork, type ChildProcess } from 'node:child_process';
 import { connect } from 'omnikv/client';
 
-import { readArguments } from '../bench-options.js';
-import { runScript, withStarted } from '../bench-run.js';
-import { closedLoopRate } from '../closed-loop-rate.js';
-import { compare, targetOf, type Comparison, type Rounds } from '../comparison.js';
+import { readArguments } from '../harness/arguments.js';
+import { runScript, withStarted } from '../harness/script.js';
+import { closedLoopRate } from '../load/closed-loop-rate.js';
+import { compare, targetOf, type Comparison, type Rounds } from '../harness/comparison.js';
 import { omnikv } from '../omnikv/omnikv-system.js';
 import { stopAll } from '../processes.js';
-import { reportTargets } from '../targets.js';
+import { reportTargets } from '../harness/targets.js';
 import type { Question } from './node.js';
 
 const CALLERS = 256;
@@ -78,7 +78,7 @@ async function compareCounters(
   }
 }
 
-await runScript('bench:machine', async () => {
+await runScript('machine', async () => {
   const given = readArguments({ repetitions: '3', duration: '2' });
   const rounds = { count: given.count('repetitions'), durationMs: given.count('duration') * 1_000 };
   const figures = await withStarted(startCounter, ({ nodes }) =>

@@ -8,8 +8,8 @@ import type { HandleOptions } from '../../src/core/client/index.js';
 import type * as Compat from '../../src/core/compat/client.js';
 import type { Client } from '../../src/core/compat/client-types.js';
 import { existsSync } from 'node:fs';
-import type { Connect } from '../system.js';
-import { valueOf } from '../values.js';
+import type { Connect } from '../systems/system.js';
+import { valueOf } from '../load/values.js';
 
 interface Address {
   readonly clientUrl: string;

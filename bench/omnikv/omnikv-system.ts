@@ -11,7 +11,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { RunningNode, System } from '../system.js';
+import type { RunningNode, System } from '../systems/system.js';
 import { moduleUrl } from './module-url.js';
 
 const run = promisify(execFile);
@@ -23,7 +23,8 @@ export interface StatusOfNode {
   readonly osPid: number;
   readonly role: string;
   readonly appliedIdx: number;
-  readonly loopDelay?: { readonly p99Ms: number; readonly maxMs: number } | null;
+  /** The highest ballot that the node has promised. */
+  readonly promise?: string;
 }
 
 type Omnikv = (directory: string, ...args: readonly string[]) => Promise<string>;

@@ -1,7 +1,7 @@
 /**
  * Partial partitions on real processes: who goes on, for whom, and what healing costs.
  *
- * npm run bench:partitions -- --vs etcd --repetitions 3 --svg partitions.svg
+ * npm run bench -- partitions --vs etcd --repetitions 3 --svg partitions.svg
  *
  * Each run starts its system anew. Every history of omnikv is recorded and checked; one that is not
  * VALID is kept.
@@ -10,9 +10,9 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readArguments } from '../bench-options.js';
-import { runScript } from '../bench-run.js';
-import { reportTargets, say } from '../targets.js';
+import { readArguments } from '../harness/arguments.js';
+import { runScript, withStarted } from '../harness/script.js';
+import { reportTargets, say } from '../harness/targets.js';
 import type { PartitionedSystem } from './cluster.js';
 import { etcdBehindProxies } from './etcd-cluster.js';
 import { partitionedOmnikv } from './omnikv-cluster.js';
@@ -23,12 +23,6 @@ import { DEFAULT_SCENARIOS, scenariosNamed, type Scenario } from './scenario.js'
 
 const OTHERS: readonly PartitionedSystem[] = [etcdBehindProxies];
 
-/** Rejects at Ctrl-C, so that what was started is stopped and removed. */
-const interrupted = new Promise<never>((_, reject) => {
-  process.once('SIGINT', () => reject(new Error('interrupted')));
-});
-interrupted.catch(() => undefined);
-
 interface OneRun extends RunOptions {
   readonly system: PartitionedSystem;
   readonly scenario: Scenario;
@@ -37,23 +31,16 @@ interface OneRun extends RunOptions {
 }
 
 async function runOnce({ system, scenario, repetition, ...options }: OneRun): Promise<Run> {
-  const directory = await mkdtemp(join(tmpdir(), 'omnikv-bench-'));
   const { name, electionTimeoutMs } = system;
   const historyPath = join(
     options.historyDirectory,
     `${name}-${scenario.name}-${repetition}.ndjson`,
   );
-  try {
-    const cluster = await system.start({ directory, nodeCount: scenario.nodeCount, historyPath });
-    try {
-      const run = await Promise.race([runScenario(cluster, scenario, options), interrupted]);
-      return { ...run, system: name, electionTimeoutMs, repetition };
-    } finally {
-      await cluster.stop();
-    }
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
+  const run = await withStarted(
+    (directory) => system.start({ directory, nodeCount: scenario.nodeCount, historyPath }),
+    (cluster) => runScenario(cluster, scenario, options),
+  );
+  return { ...run, system: name, electionTimeoutMs, repetition };
 }
 
 async function systemsNamed(names: readonly string[]): Promise<readonly PartitionedSystem[]> {
@@ -93,7 +80,7 @@ async function runAll(given: ReturnType<typeof readArguments>, historyDirectory:
   return runs;
 }
 
-await runScript('bench:partitions', async () => {
+await runScript('partitions', async () => {
   const given = readArguments({
     ...{ vs: '', scenario: DEFAULT_SCENARIOS.join(','), repetitions: '1', callers: '4' },
     ...{ cut: '5', after: '2', svg: '', histories: '' },

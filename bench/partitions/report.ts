@@ -1,7 +1,7 @@
 /** The runs as a table and as targets: what was measured, what was promised. Pure. */
 
-import { median, renderTable } from '../report.js';
-import type { Target } from '../targets.js';
+import { median, renderTable } from '../harness/figures.js';
+import type { Target } from '../harness/targets.js';
 import type { ScenarioRun } from './run-scenario.js';
 import type { ScenarioName } from './scenario.js';
 

@@ -1,8 +1,8 @@
 /** etcd's Go client, which runs a whole load by itself and single calls through a pipe. */
 
-import { Latencies } from '../latencies.js';
-import type { StartLoad } from '../measure.js';
-import type { Driver, DriverOptions } from '../system.js';
+import { Latencies } from '../load/latencies.js';
+import type { StartLoad } from '../load/measure.js';
+import type { Driver, DriverOptions } from '../systems/system.js';
 import { startEtcdLoad } from './etcd-load.js';
 
 interface Samples {

@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-import { startLineProcess, type LineProcess } from '../line-process.js';
+import { startLineProcess, type LineProcess } from '../harness/line-process.js';
 
 /** `npm run bench:peers` builds both programs, in the version that go.mod names. */
 const BIN = new URL('../../../bench/peers/etcd/bin/', import.meta.url);
@@ -16,7 +16,7 @@ const ETCD_LOAD = fileURLToPath(new URL('etcd-load', BIN));
 /** On two cores, 1 and 4 connections are equally fast, and 16 or 64 are slower. */
 const CONNECTIONS = Number(process.env.BENCH_ETCD_CONNECTIONS ?? 1);
 
-type Command = 'load' | 'writes' | 'calls' | 'transactions' | 'locks' | 'watches';
+type Command = 'load' | 'calls' | 'transactions' | 'locks' | 'watches';
 
 export function missingEtcd(): string | undefined {
   if ([ETCD_SERVER, ETCD_LOAD].every((path) => existsSync(path))) return undefined;

@@ -3,7 +3,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { freePorts, startProcess, stopAll, untilReady } from '../processes.js';
-import type { RunningNode, System } from '../system.js';
+import type { RunningNode, System } from '../systems/system.js';
 import { ETCD_SERVER, missingEtcd } from './etcd-load.js';
 
 interface Status {

@@ -7,11 +7,11 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readArguments } from '../bench-options.js';
-import { runScript, withStarted } from '../bench-run.js';
+import { readArguments } from '../harness/arguments.js';
+import { runScript, withStarted } from '../harness/script.js';
 import { untilReady } from '../processes.js';
-import { median, renderTable } from '../report.js';
-import { say } from '../targets.js';
+import { median, renderTable } from '../harness/figures.js';
+import { say } from '../harness/targets.js';
 import { JobLoad, type JobCounts } from './job-load.js';
 import { omnikvWithGateway, strictRedisWithSentinel, type Replicated } from './replicated.js';
 

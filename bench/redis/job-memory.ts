@@ -1,12 +1,12 @@
 /** The memory that waiting BullMQ jobs need in one node, against what they need in Redis. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withStarted } from '../bench-run.js';
-import type { Comparison } from '../comparison.js';
+import { withStarted } from '../harness/script.js';
+import type { Comparison } from '../harness/comparison.js';
 import { statusOf } from '../omnikv/omnikv-system.js';
 import { startRedis } from '../peers/redis-system.js';
 import { residentMb } from '../processes.js';
-import { say } from '../targets.js';
+import { say } from '../harness/targets.js';
 import { loadBullMq } from './bullmq.js';
 import { omnikvWithGateway, socketOf } from './replicated.js';
 

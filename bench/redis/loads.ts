@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { closedLoopRate, type Call } from '../closed-loop-rate.js';
+import { closedLoopRate, type Call } from '../load/closed-loop-rate.js';
 import { untilReady } from '../processes.js';
 import { loadBullMq } from './bullmq.js';
 import { withRedis } from './ioredis.js';

@@ -7,13 +7,13 @@
  * `--warm-up` counts rounds. `--jobs` and `--rest` (seconds) apply to the row `memory`.
  */
 
-import { readArguments } from '../bench-options.js';
-import { runScript, withStarted } from '../bench-run.js';
-import { compare, targetOf, type Comparison, type Rounds } from '../comparison.js';
+import { readArguments } from '../harness/arguments.js';
+import { runScript, withStarted } from '../harness/script.js';
+import { compare, targetOf, type Comparison, type Rounds } from '../harness/comparison.js';
 import { missingFor } from '../peers/missing.js';
 import { startRedis } from '../peers/redis-system.js';
-import { median } from '../report.js';
-import { figure, reportTargets, type Target } from '../targets.js';
+import { median } from '../harness/figures.js';
+import { figure, reportTargets, type Target } from '../harness/targets.js';
 import { infoField, withRedis, type RedisClient } from './ioredis.js';
 import { compareJobMemory } from './job-memory.js';
 import { LOAD_ROWS, type Load, type LoadRow } from './loads.js';

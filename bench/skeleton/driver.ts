@@ -1,8 +1,8 @@
 /** The client of the skeleton: one connection, as many calls on it as wanted. */
 
 import * as net from 'node:net';
-import type { Connect } from '../system.js';
-import { valueOf } from '../values.js';
+import type { Connect } from '../systems/system.js';
+import { valueOf } from '../load/values.js';
 import { FrameWriter, readFrames, u32 } from './frames.js';
 import { OPERATION } from './operations.js';
 

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stopAll } from '../processes.js';
-import type { RunningNode, System } from '../system.js';
+import type { RunningNode, System } from '../systems/system.js';
 
 const ENTRY = fileURLToPath(new URL('./node.js', import.meta.url));
 

@@ -14,11 +14,10 @@ import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 
 import { reasonOf } from '../../src/core/errors.js';
-import { readArguments } from '../bench-options.js';
-import { runScript } from '../bench-run.js';
+import { readArguments } from '../harness/arguments.js';
+import { interruption, runScript } from '../harness/script.js';
 import { ETCD_SERVER } from '../peers/etcd-load.js';
-import { untilInterrupted } from '../run.js';
-import { renderTargets, say, type Target } from '../targets.js';
+import { renderTargets, say, type Target } from '../harness/targets.js';
 import { renderSection, withBlock, writeBlock } from './page.js';
 import { SECTIONS, type Section } from './sections.js';
 
@@ -64,11 +63,10 @@ await runScript('bench:table', async () => {
   const page = await readFile(path, 'utf8');
   for (const { name } of sections) withBlock(page, name, '');
   const [commit, machine] = [await describeCommit(), await describeMachine()];
-  const signal = untilInterrupted();
   const targets: Target[] = [];
   const failures: string[] = [];
   for (const section of sections) {
-    if (signal.aborted) throw new Error('interrupted');
+    if (interruption.aborted) throw new Error('interrupted');
     const startMs = performance.now();
     try {
       const rows = await section.measure(settings);

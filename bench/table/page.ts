@@ -2,7 +2,8 @@
 
 import { readFile, writeFile } from 'node:fs/promises';
 
-import type { Row, Section } from './sections.js';
+import type { Row } from '../harness/rows.js';
+import type { Section } from './sections.js';
 
 const END_MARKER = '<!-- end -->';
 

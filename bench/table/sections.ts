@@ -6,16 +6,11 @@
 import { fileURLToPath } from 'node:url';
 import { execaNode } from 'execa';
 
-import { format, formatRatio, targetOf, type Comparison } from '../comparison.js';
+import { format, type Comparison } from '../harness/comparison.js';
 import type { Run } from '../partitions/report.js';
-import { median } from '../report.js';
-import type { Target } from '../targets.js';
-
-export interface Row {
-  readonly cells: readonly [what: string, own: string, other: string, ratio: string];
-  /** The row's goal, if it has one. Goals are printed, and not written to the page. */
-  readonly target?: Target | undefined;
-}
+import { median } from '../harness/figures.js';
+import { rowOf, type Row } from '../harness/rows.js';
+import { interruption } from '../harness/script.js';
 
 export interface Settings {
   readonly repetitions: number;
@@ -54,7 +49,7 @@ const FAILURES_PER_REPETITION = 3;
 const STARTS_PER_REPETITION = 7;
 
 export const SECTIONS: readonly Section[] = [
-  { name: 'throughput', title: 'Puts and gets', measure: comparisonsOf('table/throughput.js') },
+  { name: 'throughput', title: 'Puts and gets', measure: comparisonsOf('throughput/main.js') },
   {
     name: 'coordination',
     title: 'Transactions, locks and watches',
@@ -82,47 +77,34 @@ export const SECTIONS: readonly Section[] = [
     name: 'skeleton',
     title: 'The cost of consensus',
     measure: comparisonsOf(
-      'table/throughput.js',
+      'throughput/main.js',
       () => '--vs skeleton --only puts,one-caller,large-puts',
     ),
+  },
+  {
+    name: 'sizing',
+    title: 'Memory, restarts and snapshots',
+    measure: ({ repetitions }) => figuresOf('sizing/main.js', `--repetitions ${repetitions}`),
   },
   { name: 'machine', title: 'Your own state machine', measure: comparisonsOf('machine/main.js') },
   { name: 'core', title: 'The log library', measure: coreRows },
   { name: 'start', title: 'The command line', measure: startRows },
 ];
 
-/** Returns a benchmark's JSON. An exit status of 1 with output only means that it missed a goal. */
-async function outputOf<T>(script: string, args: string): Promise<T> {
+/** Returns a benchmark's figures. An exit status of 1 with output only means that it missed a goal. */
+async function figuresOf<T>(script: string, args: string): Promise<T> {
   const path = fileURLToPath(new URL(`../${script}`, import.meta.url));
   const { stdout, timedOut } = await execaNode(path, [...args.trim().split(' '), '--json'], {
     reject: false,
     stderr: 'inherit',
     ipc: false,
     timeout: TIMEOUT_MS,
+    cancelSignal: interruption,
     killSignal: 'SIGINT',
     forceKillAfterDelay: CLEANUP_MS,
   });
   if (stdout === '') throw new Error(`${script} ${timedOut ? 'timed out' : 'printed no result'}`);
-  return JSON.parse(stdout) as T;
-}
-
-async function figuresOf<T>(script: string, args: string): Promise<T> {
-  return (await outputOf<{ readonly figures: T }>(script, args)).figures;
-}
-
-function rowOf(comparison: Comparison): Row {
-  const { what, unit, against, own, other, goal } = comparison;
-  // Capitalise a first word, but not the name of a program such as redis-benchmark.
-  const title = what.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase());
-  return {
-    cells: [
-      title,
-      format(own, unit),
-      `${against}: ${format(other, unit)}`,
-      formatRatio(own, other),
-    ],
-    target: goal && targetOf(comparison),
-  };
+  return (JSON.parse(stdout) as { readonly figures: T }).figures;
 }
 
 /** Measures with a script that takes the usual options, and whose figures are comparisons. */
@@ -139,7 +121,10 @@ function comparisonsOf(
 
 async function failoverRows({ repetitions }: Settings): Promise<Row[]> {
   const count = FAILURES_PER_REPETITION * repetitions;
-  const gaps = await figuresOf<Gap[]>('failover.js', `--repetitions ${count} --pauses ${count}`);
+  const gaps = await figuresOf<Gap[]>(
+    'failover/main.js',
+    `--repetitions ${count} --pauses ${count} --load 0`,
+  );
   return Object.entries(FAILURES).map(([failure, what]) => {
     const medianOf = (name: string): string => {
       const own = gaps.filter(({ system, signal }) => system === name && signal === failure);
@@ -199,7 +184,7 @@ async function coreRows({ repetitions }: Settings): Promise<Row[]> {
 
 async function startRows({ repetitions }: Settings): Promise<Row[]> {
   const args = `--repetitions ${STARTS_PER_REPETITION * repetitions} --starts 0`;
-  const { node, commands } = await figuresOf<StartTimes>('start.js', args);
+  const { node, commands } = await figuresOf<StartTimes>('start/main.js', args);
   return [
     rowOf({
       what: '`omnikv get` as a process',

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { keyDraw, keyName } from '../../bench/keys.js';
+import { keyDraw, keyName } from '../../bench/load/keys.js';
 
 /** `count` numbers, evenly from 0 to 1. */
 function evenly(count: number): () => number {

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { Latencies, mergeLatencies, sliceMsOf } from '../../bench/latencies.js';
+import { Latencies, mergeLatencies, sliceMsOf } from '../../bench/load/latencies.js';
 
 const WINDOW = { startMs: 1_000, durationMs: 1_000 };
 

@@ -1,6 +1,6 @@
 /** Measurements as a run makes them, for the tests of what is made of them. */
 
-import type { Measurement } from '../../bench/report.js';
+import type { Measurement } from '../../bench/load/report.js';
 
 export function measured(system: string, repetition: number, opsPerSecond: number): Measurement {
   const slices = [0, 100, 200].map((atMs) => ({ atMs, opsPerSecond, p50Ms: 1, p99Ms: 10 }));

@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import { partsOf } from '../../bench/load-options.js';
-import { readBenchOptions } from '../../bench/options.js';
+import { partsOf } from '../../bench/load/load-options.js';
+import { readBenchOptions } from '../../bench/load/options.js';
 
 it('without a word it is a closed loop of puts against the skeleton', () => {
   const { systems, run, repetitions } = readBenchOptions([]);

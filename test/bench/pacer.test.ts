@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { Pacer } from '../../bench/pacer.js';
+import { Pacer } from '../../bench/load/pacer.js';
 
 class ManualTime {
   nowMs = 0;

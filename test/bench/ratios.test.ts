@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { format, formatRatio } from '../../bench/comparison.js';
+import { format, formatRatio } from '../../bench/harness/comparison.js';
 import { readRoot } from '../style/sources.js';
 
 /** Returns the last figure with a unit in a table cell, such as 1730 for "etcd 3.7: 1,730/s". */

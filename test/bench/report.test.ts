@@ -4,8 +4,9 @@
 
 import { expect, it } from 'vitest';
 
-import { renderCsv } from '../../bench/csv.js';
-import { median, opsPerSecond, ratiosOf, renderRatios, renderResults } from '../../bench/report.js';
+import { renderCsv } from '../../bench/load/csv.js';
+import { median } from '../../bench/harness/figures.js';
+import { opsPerSecond, ratiosOf, renderRatios, renderResults } from '../../bench/load/report.js';
 import { measured } from './measurements.js';
 
 const DRIFTING = [

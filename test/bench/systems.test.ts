@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { systemsAgainst } from '../../bench/systems.js';
+import { systemsAgainst } from '../../bench/systems/systems.js';
 
 function namesAgainst(list: string): readonly string[] {
   return systemsAgainst(list).map(({ system }) => system.name);

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// These constants equal those of bench/load-process.ts and bench/keys.ts.
+// These constants equal those of bench/load/load-process.ts and bench/keys.ts.
 const (
 	drainTime    = 10 * time.Second
 	zipfExponent = 0.99

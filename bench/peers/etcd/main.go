@@ -41,7 +41,6 @@ type options struct {
 
 var commands = map[string]func(options, pool){
 	"load":         load,
-	"writes":       writes,
 	"calls":        calls,
 	"transactions": transactions,
 	"locks":        locks,
@@ -96,10 +95,10 @@ func inParallel(callers int, run func(caller int)) {
 	group.Wait()
 }
 
-// keyName equals the function of bench/keys.ts for the first million keys.
+// keyName equals the function of bench/load/keys.ts for the first million keys.
 func keyName(key int) string { return fmt.Sprintf("bench-%06d", key) }
 
-// valueOf equals the function of bench/values.ts.
+// valueOf equals the function of bench/load/values.ts.
 func valueOf(size int, sequence int64) string {
 	value := make([]byte, size)
 	if size >= 4 {

@@ -24,7 +24,7 @@ import {
 } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 
-/** The V8 flags of a spawned node. `npm run bench:memory` measures their effect. */
+/** The V8 flags of a spawned node. `npm run bench -- sizing` measures their effect. */
 export const NODE_ARGUMENTS = [
   // By default, V8 grows the young generation to 2 × 16 MB and does not release that memory.
   '--max-semi-space-size=8',

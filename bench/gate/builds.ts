@@ -1,0 +1,19 @@
+/** The cached builds of commits. scripts/ is JavaScript outside build/, so it is loaded by URL. */
+
+interface BuiltCommits {
+  readonly resolveCommit: (revision: string) => string | undefined;
+  /** Returns the directory of the build, and builds the commit first if the cache lacks it. */
+  readonly builtCommit: (commit: string) => string;
+}
+
+const MODULE = new URL('../../../scripts/lab/built-commit.js', import.meta.url);
+
+const { resolveCommit, builtCommit } = (await import(MODULE.href)) as BuiltCommits;
+
+export { builtCommit };
+
+export function commitOf(revision: string): string {
+  const commit = resolveCommit(revision);
+  if (commit === undefined) throw new Error(`${revision} is not a commit of this repository`);
+  return commit;
+}

@@ -1,0 +1,101 @@
+/** Measures two sides interleaved, because a shared machine drifts. */
+
+import { loadPuts, withSystem } from '../systems/use-system.js';
+import { median } from './figures.js';
+import type { RunningSystem } from '../systems/system.js';
+import { systemsAgainst, type MeasuredSystem } from '../systems/systems.js';
+import { say, type Target } from './targets.js';
+
+const FIGURE_DIGITS = 3;
+
+export interface Contestant {
+  readonly measured: MeasuredSystem;
+  readonly running: RunningSystem;
+  readonly directory: string;
+}
+
+export interface Contestants {
+  readonly own: Contestant;
+  readonly other: Contestant;
+}
+
+export interface Rounds {
+  readonly count: number;
+  readonly durationMs: number;
+  readonly warmUpRounds?: number;
+}
+
+type Measure = () => Promise<number>;
+type Goal = { readonly atLeast: number } | { readonly atMost: number };
+
+/** `own` and `other` are the medians of their rounds. */
+export interface Comparison {
+  readonly what: string;
+  readonly unit: '/s' | 'ms' | 'MB';
+  readonly against: string;
+  readonly own: number;
+  readonly other: number;
+  readonly goal: Goal | undefined;
+}
+
+/** Starts three nodes of each system and warms them up. One system is idle while the other is measured. */
+export async function withContestants<R>(
+  against: string,
+  use: (contestants: Contestants) => Promise<R>,
+): Promise<R> {
+  const [omnikv, peer] = systemsAgainst(against) as [MeasuredSystem, MeasuredSystem];
+  const warmed = <T>(measured: MeasuredSystem, next: (contestant: Contestant) => Promise<T>) =>
+    withSystem(measured, 3, async (running, directory) => {
+      await loadPuts(measured, running, { concurrency: 256, keyCount: 1_000, durationMs: 1_000 });
+      return await next({ measured, running, directory });
+    });
+  return await warmed(peer, (other) => warmed(omnikv, (own) => use({ own, other })));
+}
+
+/** Warm-up rounds, by default one, come first, so that the code of both sides is compiled. */
+export async function compare(
+  what: string,
+  unit: Comparison['unit'],
+  against: string,
+  [measureOwn, measureOther]: readonly [Measure, Measure],
+  { count, warmUpRounds = 1 }: Omit<Rounds, 'durationMs'>,
+  goal?: Goal,
+): Promise<Comparison> {
+  const pairs: { own: number; other: number }[] = [];
+  for (let round = 1 - warmUpRounds; round <= count; round++) {
+    const pair = { own: await measureOwn(), other: await measureOther() };
+    say(
+      `${what}: ${format(pair.own, unit)} against ${format(pair.other, unit)}${round <= 0 ? ' (warm-up)' : ''}`,
+    );
+    if (round > 0) pairs.push(pair);
+  }
+  const [own, other] = [
+    median(pairs.map(({ own }) => own)),
+    median(pairs.map(({ other }) => other)),
+  ];
+  return { what, unit, against, own, other, goal };
+}
+
+export function format(value: number, unit: Comparison['unit']): string {
+  const text = value.toLocaleString('en', { maximumSignificantDigits: FIGURE_DIGITS });
+  return unit === '/s' ? `${text}/s` : `${text} ${unit}`;
+}
+
+/** Divides the figures as `format` prints them, so that a reader who divides them gets the same. */
+export function formatRatio(own: number, other: number): string {
+  const printed = (value: number): number =>
+    Number(
+      value.toLocaleString('en', { maximumSignificantDigits: FIGURE_DIGITS, useGrouping: false }),
+    );
+  const ratio = printed(own) / printed(other);
+  return `${ratio.toLocaleString('en', { maximumSignificantDigits: 2 })} ×`;
+}
+
+export function targetOf({ what, unit, against, own, other, goal }: Comparison): Target {
+  const ratio = own / other;
+  const measured = `${format(own, unit)}, ${formatRatio(own, other)} ${against} (${format(other, unit)})`;
+  if (goal === undefined) return { what, measured, target: '', holds: undefined };
+  if ('atMost' in goal)
+    return { what, measured, target: `≤ ${goal.atMost} ×`, holds: ratio <= goal.atMost };
+  return { what, measured, target: `≥ ${goal.atLeast} ×`, holds: ratio >= goal.atLeast };
+}

@@ -1,0 +1,36 @@
+/** The rows of a table in docs/benchmarks.md. */
+
+import { format, formatRatio, targetOf, type Comparison } from './comparison.js';
+import { renderTable } from './figures.js';
+import { renderTargets, type Target } from './targets.js';
+
+export interface Row {
+  readonly cells: readonly [what: string, own: string, other: string, ratio: string];
+  /** The row's goal, if it has one. Goals are printed, and not written to the page. */
+  readonly target?: Target | undefined;
+}
+
+export function rowOf(comparison: Comparison): Row {
+  const { what, unit, against, own, other, goal } = comparison;
+  // Capitalise a first word, but not the name of a program such as redis-benchmark.
+  const title = what.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase());
+  return {
+    cells: [
+      title,
+      format(own, unit),
+      `${against}: ${format(other, unit)}`,
+      formatRatio(own, other),
+    ],
+    target: goal && targetOf(comparison),
+  };
+}
+
+/** Prints the rows and their goals, or JSON. A missed goal sets the exit status to 1. */
+export function reportRows(rows: readonly Row[], isJson: boolean): void {
+  const targets = rows.flatMap(({ target }) => target ?? []);
+  const isOk = targets.every(({ holds }) => holds !== false);
+  const tables = [renderTable(rows.map(({ cells }) => cells)), renderTargets(targets)];
+  const json = JSON.stringify({ ok: isOk, targets, figures: rows });
+  process.stdout.write(`${isJson ? json : tables.join('\n\n')}\n`);
+  if (!isOk) process.exitCode = 1;
+}

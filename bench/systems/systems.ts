@@ -1,0 +1,36 @@
+/** Every system that can be measured, and which of them a run is about. */
+
+import { omnikv } from '../omnikv/omnikv-system.js';
+import { etcd, etcdTuned } from '../peers/etcd-system.js';
+import { skeleton } from '../skeleton/skeleton-system.js';
+import type { System } from './system.js';
+
+export interface MeasuredSystem {
+  readonly system: System;
+  /** The path of the driver's module, relative to bench/. */
+  readonly driver: string;
+}
+
+export function driverUrlOf({ driver }: Pick<MeasuredSystem, 'driver'>): string {
+  return new URL(`../${driver}`, import.meta.url).href;
+}
+
+export const omnikvAlone: MeasuredSystem = { system: omnikv, driver: 'omnikv/driver.js' };
+
+const OTHERS: readonly MeasuredSystem[] = [
+  { system: skeleton, driver: 'skeleton/driver.js' },
+  { system: etcd, driver: 'peers/etcd-driver.js' },
+  { system: etcdTuned, driver: 'peers/etcd-driver.js' },
+];
+
+/** omnikv first, then those of `list` ("etcd,redis"), each once. */
+export function systemsAgainst(list: string): readonly MeasuredSystem[] {
+  const names = new Set(list.split(',').filter((name) => name !== ''));
+  const others = [...names].map((name) => {
+    const found = OTHERS.find(({ system }) => system.name === name);
+    if (found !== undefined) return found;
+    const known = OTHERS.map(({ system }) => system.name).join(', ');
+    throw new Error(`--vs ${name}: it is one of ${known}`);
+  });
+  return [omnikvAlone, ...others];
+}
