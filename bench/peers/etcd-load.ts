@@ -16,7 +16,7 @@ const ETCD_LOAD = fileURLToPath(new URL('etcd-load', BIN));
 /** On two cores, 1 and 4 connections are equally fast, and 16 or 64 are slower. */
 const CONNECTIONS = Number(process.env.BENCH_ETCD_CONNECTIONS ?? 1);
 
-type Command = 'load' | 'calls' | 'transactions' | 'locks' | 'watches';
+type Command = 'load' | 'calls' | 'transactions' | 'locks' | 'watches' | 'sick';
 
 export function missingEtcd(): string | undefined {
   if ([ETCD_SERVER, ETCD_LOAD].every((path) => existsSync(path))) return undefined;

@@ -58,6 +58,8 @@ export const SECTIONS: readonly Section[] = [
   { name: 'tls', title: 'TLS', measure: comparisonsOf('hosts/main.js', () => '--vs etcd --cut 0') },
   { name: 'failover', title: 'Failover', measure: failoverRows },
   { name: 'partitions', title: 'Partial partitions', measure: partitionRows },
+  // One repetition takes four minutes.
+  { name: 'sick', title: 'Sick nodes', measure: () => figuresOf('sick/main.js', '--duration 20') },
   {
     name: 'overhead',
     title: 'The cost of TTLs and idle watches',

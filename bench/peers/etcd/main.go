@@ -37,6 +37,9 @@ type options struct {
 
 	Name       string
 	IntervalMs float64
+
+	Members           []string
+	DeadlineMs, TTLMs float64
 }
 
 var commands = map[string]func(options, pool){
@@ -45,6 +48,7 @@ var commands = map[string]func(options, pool){
 	"transactions": transactions,
 	"locks":        locks,
 	"watches":      watches,
+	"sick":         sick,
 }
 
 var input = bufio.NewScanner(os.Stdin)
