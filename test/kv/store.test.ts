@@ -126,20 +126,20 @@ describe('a scan backwards from the end of a prefix', () => {
     return store.scan({ ...everything, isReverse: true, ...bounds }).items.map((item) => item.key);
   };
 
-  it('passes over the keys behind the prefix', () => {
+  it('skips the keys after the prefix', () => {
     expect(scanned(['a', 'ab', 'b', 'c'], { prefix: 'a' })).toEqual(['ab', 'a']);
     expect(scanned(['a', 'ab', 'b', 'c'], { prefix: 'a', to: 'c' })).toEqual(['ab', 'a']);
     expect(scanned(['a', 'ab', 'b', 'c'], { prefix: 'a', to: 'ab' })).toEqual(['a']);
   });
 
-  it('knows that the surrogates are no keys, and that nothing lies behind the last code point', () => {
+  it('handles the surrogate range, which holds no keys, and the last code point', () => {
     expect(scanned(['\ud7ffx', '\ue000'], { prefix: '\ud7ff' })).toEqual(['\ud7ffx']);
     expect(scanned(['a\u{10ffff}x', 'b'], { prefix: 'a\u{10ffff}' })).toEqual(['a\u{10ffff}x']);
     expect(scanned(['\u{10ffff}x'], { prefix: '\u{10ffff}' })).toEqual(['\u{10ffff}x']);
   });
 });
 
-it('keeps thousands of keys in order while they come and go', () => {
+it('keeps thousands of keys in order while they are added and removed', () => {
   fc.assert(
     fc.property(fc.infiniteStream(fc.nat(6_000)), fc.nat(4), (stream, scansEvery) => {
       const store = new Store();
@@ -163,7 +163,7 @@ it('keeps thousands of keys in order while they come and go', () => {
   );
 });
 
-it('does not grow with keys that come and go unseen', () => {
+it('does not grow when keys are added and removed without a scan', () => {
   const store = new Store();
   for (let round = 0; round < 20_000; round++) {
     executeStatement(store, put('k', u64(1n)), round);
@@ -174,7 +174,7 @@ it('does not grow with keys that come and go unseen', () => {
 });
 
 describe('a scan', () => {
-  it('ends at a limit of bytes, but never before its first item', () => {
+  it('stops at its byte limit, but always returns at least one item', () => {
     const store = new Store();
     const large: Value = { kind: 'bytes', value: new Uint8Array(MAX_VALUE_BYTES) };
     for (const key of ['a', 'b', 'c']) executeStatement(store, put(key, large), 1);
@@ -187,7 +187,7 @@ describe('a scan', () => {
     expect(MAX_SCAN_BYTES).toBeLessThanOrEqual(MAX_VALUE_BYTES);
   });
 
-  it('of keys only leaves out the values, and the bytes they would take', () => {
+  it('of keys only omits the values, and does not count their bytes', () => {
     const store = new Store();
     const large: Value = { kind: 'bytes', value: new Uint8Array(MAX_VALUE_BYTES) };
     for (const key of ['a', 'b', 'c']) executeStatement(store, put(key, large), 7);
@@ -202,7 +202,7 @@ describe('a scan', () => {
     ).toBe(true);
   });
 
-  it('has its own largest number of items', () => {
+  it('returns at most MAX_SCAN_LIMIT items', () => {
     const store = new Store();
     for (let at = 0; at <= MAX_SCAN_LIMIT; at++) executeStatement(store, put(`k${at}`, u64(1n)), 1);
     const { items, hasMore } = store.scan({ ...everything, limit: Number.MAX_SAFE_INTEGER });
@@ -223,7 +223,7 @@ describe('increment', () => {
     });
   });
 
-  it('changes nothing on overflow or on a text', () => {
+  it('changes nothing on overflow or on a string', () => {
     const store = new Store();
     executeStatement(store, put('n', u64(MAX_U64)), 1);
     executeStatement(store, put('t', text('5')), 2);

@@ -28,7 +28,7 @@ export async function runOnce({ open, lacks }, clients, skip) {
   expect(clients.errors).toEqual([]);
 }
 
-/** A busy machine may hold an election at any time, so this asks until a node leads. */
+/** A busy machine may hold an election at any time, so this polls until a node leads. */
 const findLeader = ({ dir }) =>
   until(async () => {
     const { failed, stdout } = await execa({ reject: false })`${OMNIKV} leader --json --dir ${dir}`;

@@ -1,8 +1,9 @@
 /**
- * A process with many client handles on one node, each a connection of its own, all open at once.
+ * A process that keeps many client handles open on one node, each with its own connection.
  *
- * Arguments: cluster id, pid, socket path, how many. Says `asked` with how each ping ended, by error
- * id, and holds its connections until it is told to end.
+ * The arguments are the cluster id, pid, socket path and number of clients. The process sends
+ * `asked` with the outcomes of the pings by error id, and holds its connections until it is told to
+ * exit.
  */
 
 import { openHandle } from '../../build/src/core/client/index.js';
@@ -18,7 +19,7 @@ const nodes = new Map([[Number(pid), () => unixEndpoint(path)]]);
 const clients = [];
 const ends = [];
 
-/** A busy machine may be too late for a handshake: only a node that is full is a reason to give up. */
+/** A handshake may time out on a busy machine, so the client gives up only if the node is full. */
 async function occupy(client) {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -39,7 +40,7 @@ async function ask() {
   }
 }
 
-// More at once, and this process would be too busy to hear what it is answered in time.
+// With more at once, this process would be too busy to read its responses in time.
 await Promise.all(Array.from({ length: AT_ONCE }, ask));
 process.on('message', () => {
   for (const client of clients) client.close();

@@ -1,9 +1,9 @@
 /**
- * Takes the guard of a directory again and again, and now and then dies while it holds it.
+ * Acquires the guard of a directory repeatedly, and occasionally dies while holding it.
  *
- * `node guard-rival.js DIRECTORY ADAPTER keep|fight`. While it holds the guard it is the one that
- * answers at an abstract socket, which the kernel gives to one process alone: whoever gets an answer
- * there has met a second holder, and ends with status 3. Each taking is a dot on standard output.
+ * Usage: `node guard-rival.js DIRECTORY ADAPTER keep|fight`. The holder responds on an abstract
+ * socket, which the kernel gives to only one process. A new holder that gets a response there has
+ * found a second holder, and exits with status 3. Each acquisition prints a dot.
  */
 
 import { statSync } from 'node:fs';
@@ -43,7 +43,7 @@ async function beTheOne() {
       server.listen({ path: referee, exclusive: true }, () => resolve(true));
     });
     if (isFree) return server;
-    // Of a process that was just killed the name is still there for a moment, but no answer.
+    // The socket name of a process that was just killed lingers for a moment, but nothing responds.
     if (await answers()) process.exit(3);
   }
 }

@@ -25,7 +25,7 @@ export interface Lab {
   /** Deposed leaders that have not noticed yet, as pid → n. */
   readonly oldLeaders?: Readonly<Record<number, number>>;
   readonly down?: readonly number[];
-  /** Those of the stopped nodes that have lost their data. */
+  /** The stopped nodes that have also lost their data. */
   readonly withoutData?: readonly number[];
   readonly paused?: readonly number[];
   /** Nodes that run but do not respond to `status`. */

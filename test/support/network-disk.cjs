@@ -1,4 +1,4 @@
-/** Loaded before a node (`--require`): every directory lies on an NFS disk, as far as statfs tells. */
+/** A preload for a node (`--require`), which makes statfs report every directory as NFS. */
 
 const fs = require('node:fs');
 const { syncBuiltinESMExports } = require('node:module');

@@ -1,8 +1,9 @@
 /**
- * Loaded before a program (`--require`): a machine without /proc, abstract sockets and direct writes.
+ * A preload (`--require`) that simulates a machine without /proc, abstract sockets and direct
+ * writes.
  *
- * Whoever asks for one is told that it is not there, as on other systems, and is written down in the
- * file that OMNIKV_TEST_ASKED names, because some would go on without a word.
+ * An attempt to use one fails as on other systems. It is also recorded in the file that
+ * OMNIKV_TEST_ASKED names, because some callers would ignore the failure.
  */
 
 const fs = require('node:fs');
@@ -18,8 +19,8 @@ function refuse(what) {
 }
 
 /**
- * Packages ask which Linux it is, by `process.platform`, which stays as it is here. One of them, `isWsl`, is part of the
- * command line's own files.
+ * Packages still probe Linux details, because `process.platform` is unchanged here. One of them,
+ * `isWsl`, is bundled into the command line's own files.
  */
 function writeDown(what) {
   const { stack } = new Error(what);

@@ -1,4 +1,6 @@
-/** Loaded before a program (`--require`): a disk that shows everything as 0777 and ignores chmod. */
+/**
+ * A preload (`--require`) that simulates a disk which shows everything as 0777 and ignores chmod.
+ */
 
 const fs = require('node:fs');
 const { syncBuiltinESMExports } = require('node:module');

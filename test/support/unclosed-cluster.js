@@ -1,7 +1,8 @@
 /**
- * A test process that starts a cluster, pauses a node, says where, and never closes the cluster.
+ * A test process that starts a cluster, pauses a node, reports the directory, and never closes the
+ * cluster.
  *
- * `stay`: it goes on until somebody kills it. `leave`: it has nothing more to do.
+ * With `stay` it runs until it is killed. With `leave` it exits by itself.
  */
 
 import test from 'node:test';

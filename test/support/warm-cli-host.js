@@ -16,7 +16,7 @@ const PIPE_BYTES = 65_536;
 
 class Exit {}
 
-/** Collects what a command writes; gives back how to stop collecting. */
+/** Collects what a command writes, and returns a function that stops collecting. */
 function capture(stream, chunks) {
   const original = stream.write;
   stream.write = (chunk, encoding, done) => {
