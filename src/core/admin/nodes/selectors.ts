@@ -5,8 +5,10 @@
 
 import { nearest } from '../../text.js';
 import { OmnikvError } from '../../errors.js';
+import { nowMs } from '../../platform/node/real-time.js';
 import { askUntil, nodesThatAre, servingLeader } from './node-contact.js';
-import { allPids, notHere, type ManagedCluster } from './managed-cluster.js';
+import { membersInForce, quorumSizeOf } from './current-members.js';
+import { allPids, notHere, type ManagedCluster, type NodeAnswer } from './managed-cluster.js';
 import { findMembers } from './remote-contact.js';
 
 export const NODE_WORDS = ['all', 'leader', 'followers', 'random', 'minority', 'down'] as const;
@@ -15,6 +17,8 @@ type Word = (typeof NODE_WORDS)[number];
 const LEADER_TIMEOUT_MS = 1_000;
 /** Leaves time to connect to a distant host. */
 const REMOTE_LEADER_TIMEOUT_MS = 3_000;
+/** On a busy machine, a cluster that can elect a leader may take this long to show one. */
+const EXPECTED_LEADER_TIMEOUT_MS = 15_000;
 
 export interface ResolveSelectorsOptions {
   /** The arguments that the user typed. Each may be a comma-separated list. */
@@ -101,9 +105,9 @@ async function resolveWord(
     case 'paused':
       return await nodesThatAre(cluster, 'paused');
     case 'leader':
-      return [(await findLeader(cluster, timeoutMs)).leader];
+      return [(await findLeader(cluster, timeoutMs, EXPECTED_LEADER_TIMEOUT_MS)).leader];
     case 'followers': {
-      const { leader, running } = await findLeader(cluster, timeoutMs);
+      const { leader, running } = await findLeader(cluster, timeoutMs, EXPECTED_LEADER_TIMEOUT_MS);
       return running.filter((pid) => pid !== leader);
     }
     case 'random':
@@ -116,21 +120,39 @@ async function resolveWord(
 }
 
 /**
- * Waits up to `timeoutMs` for a leader, because an election may be in progress. Throws
- * `OMNIKV_NO_QUORUM` after that time, or at once if no node is running.
+ * Waits up to `timeoutMs` for a leader, because an election may be in progress, and up to
+ * `expectedMs` while nothing is known to prevent one. Throws `OMNIKV_NO_QUORUM` after that time, or
+ * at once if no node is running.
  */
 export async function findLeader(
   cluster: ManagedCluster,
   timeoutMs: number,
+  expectedMs = timeoutMs,
 ): Promise<{ readonly leader: number; readonly running: readonly number[] }> {
-  return await askUntil(cluster, timeoutMs, (answers, isOver) => {
+  const untilMs = nowMs() + timeoutMs;
+  return await askUntil(cluster, expectedMs, async (answers, isOver) => {
     const running = answers.filter(({ process }) => process.kind === 'running');
     const leader = servingLeader(answers)?.pid;
     if (leader !== undefined) return { leader, running: running.map(({ pid }) => pid) };
-    if (running.length > 0 && !isOver) return undefined;
+    if (running.length > 0 && !isOver) {
+      const quorumSize = quorumSizeOf(await membersInForce(cluster, answers));
+      const listening = running.filter(({ pid }) => {
+        return !cluster.pids.includes(pid) || cluster.isListening(pid);
+      });
+      if (nowMs() < untilMs || canElect(listening, quorumSize)) return undefined;
+    }
     const message = `no node leads: ${running.length} of ${answers.length} nodes running`;
     throw new OmnikvError('OMNIKV_NO_QUORUM', message, { suggestions: ['omnikv status'] });
   });
+}
+
+/** Whether one of the running nodes has links without an injected cut to a quorum. */
+function canElect(running: readonly NodeAnswer[], quorumSize: number): boolean {
+  const isCut = (from: NodeAnswer, to: NodeAnswer) =>
+    from.status?.links[String(to.pid)]?.fault?.isCut === true;
+  return running.some(
+    (a) => running.filter((b) => !isCut(a, b) && !isCut(b, a)).length >= quorumSize,
+  );
 }
 
 function pick(pids: readonly number[], count: number, word: Word): readonly number[] {

@@ -1,0 +1,50 @@
+/** The selector `leader` outwaits a busy machine, but not a cluster that can elect no leader. */
+
+import { setTimeout } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+
+import type { ManagedCluster } from '../../src/core/admin/nodes/managed-cluster.js';
+import { resolveSelectors } from '../../src/core/admin/nodes/selectors.js';
+import { OmnikvError } from '../../src/core/errors.js';
+import { membershipOf } from '../../src/core/membership.js';
+import { labStatus, type Lab } from '../support/lab-status.js';
+
+/** Each node lets its first request time out, and then reports the state of `lab`. */
+function slowCluster(lab: Lab): ManagedCluster {
+  const asked = new Set<number>();
+  let requestCount = 0;
+  const send = async (_request: unknown, options: { node: number; deadlineMs: number }) => {
+    // A leader appears in the end, so that a wait that is too long changes the result.
+    const now = (requestCount += 1) > 15 ? { nodes: 3, leader: 2 } : lab;
+    const json = JSON.stringify(labStatus(now).nodes[options.node - 1]?.status);
+    if (asked.has(options.node)) return { json };
+    asked.add(options.node);
+    await setTimeout(options.deadlineMs);
+    throw new OmnikvError('OMNIKV_TIMEOUT', 'no response');
+  };
+  return {
+    pids: [1, 2, 3],
+    network: { isEnabled: false, remotePids: [] },
+    connect: () => Promise.resolve({ send, close: () => undefined }),
+    stateOf: (pid: number) => Promise.resolve(lab.down?.includes(pid) ? 'down' : 'running'),
+    isListening: () => true,
+    storedMembership: () =>
+      Promise.resolve(membershipOf({ configurationId: 1, pid: 1, peers: [2, 3] })),
+  } as unknown as ManagedCluster;
+}
+
+const leaderOf = (lab: Lab) =>
+  resolveSelectors(slowCluster(lab), { selectors: ['leader'], fallback: 'all' });
+
+it('finds the leader although the first round of status requests times out', async () => {
+  expect(await leaderOf({ nodes: 3, leader: 2 })).toEqual([2]);
+});
+
+it('does not wait for a leader if too few nodes run, or if all links are cut', async () => {
+  const labs = [{ down: [1, 3] }, { cut: ['1-2', '1-3', '2-3'] }];
+  await Promise.all(
+    labs.map(async (lab) => {
+      await expect(leaderOf({ nodes: 3, ...lab })).rejects.toThrow('no node leads');
+    }),
+  );
+});
