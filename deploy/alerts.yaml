@@ -58,6 +58,32 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync.
 
+      - alert: OmnikvDiskStalled
+        # The histogram above counts a sync only when it ends.
+        expr: omnikv_log_sync_pending_seconds and omnikv_is_disk_stalled == 1
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of {{ $labels.instance }} has not finished a sync for {{ $value | humanizeDuration }}.
+
+      - alert: OmnikvNodeFrozen
+        # A node that is blocked in a write cannot be scraped, so its peers report it.
+        expr: max by (job, peer) (omnikv_link_silent_seconds) > 10
+        for: 15s
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.peer }} of {{ $labels.job }} is connected, but has been silent for {{ $value | humanizeDuration }}. Its disk may have stalled. Run omnikv status on its host.
+
+      - alert: OmnikvCpuStarved
+        expr: avg_over_time(omnikv_is_cpu_starved[2m]) > 0.5
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} is starved of CPU. Check its CPU limit, and what else runs on its host.'
+
       - alert: OmnikvLinkDown
         expr: omnikv_link_up == 0
         for: 1m

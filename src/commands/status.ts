@@ -26,7 +26,7 @@ export default class Status extends ClusterCommand {
   static override readonly effect = 'reads';
   static override summary = 'Show who leads, how far each node is, and what is wrong.';
   static override description =
-    'Exit status: 0 healthy, 3 degraded (a leader, some nodes down, cut off or out of disk space), 69 no quorum, 1 states differ. ' +
+    'Exit status: 0 healthy, 3 degraded (a leader, some nodes down, cut off, stalled or out of disk space), 69 no quorum, 1 states differ. ' +
     'If a link is faulty, the matrix of links follows: rows send, columns receive. ' +
     '`omnikv explain LAG` explains a word of the table; `omnikv top` keeps the view updated.';
   static override examples = [

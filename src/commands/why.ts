@@ -17,6 +17,7 @@ import {
   withFailureRemedies,
   type ClusterExplanation,
 } from '../core/admin/index.js';
+import { adviceOn } from '../core/admin/diagnosis/describe-symptoms.js';
 import { dataDirectoryOf } from '../core/cluster/index.js';
 import { OmnikvError } from '../core/errors.js';
 
@@ -32,7 +33,7 @@ export default class Why extends ClusterCommand {
     'cluster that is stuck: the missing nodes and links, the addresses that were dialled, and the smallest remedies, as commands. ' +
     'Then what the nodes have logged lately: crashes, pauses, cuts, new leaders, and how long no client could ' +
     'write. ' +
-    'Exit status: 0 a leader serves, 3 full disks block writes, 69 no node leads with a quorum.';
+    'Exit status: 0 a leader serves, 3 full or stalled disks block writes, 69 no node leads with a quorum.';
   static override examples = ['<%= config.bin %> why', '<%= config.bin %> why --json'];
   static override flags = {
     all: boolean({ description: 'show all events in the logs of the nodes' }),
@@ -59,12 +60,16 @@ export default class Why extends ClusterCommand {
 }
 
 function errorOf(
-  { stuck, deadNodes = [], connections }: ClusterExplanation,
+  { stuck, deadNodes = [], sickNodes = [], connections }: ClusterExplanation,
   dataDirectory: string | undefined,
 ): OmnikvError | undefined {
   switch (stuck.kind) {
     case 'moves':
-      return stuck.disks === undefined ? undefined : refusedWrites([stuck.disks]);
+      return refusedWrites([
+        ...(stuck.disks === undefined ? [] : [stuck.disks]),
+        ...sickNodes.map((node) => ({ kind: 'sick', node }) as const),
+        ...(stuck.areWritesWaiting ? [{ kind: 'writesWait' } as const] : []),
+      ]);
     case 'willMove':
       return new OmnikvError('OMNIKV_NO_QUORUM', 'no node leads with a quorum yet', {
         suggestions: ['omnikv wait --for leader'],
@@ -81,6 +86,7 @@ function errorOf(
       const mayHaveMoved = unreachable.length + (connections?.dials.length ?? 0) > 0;
       const suggestions = withFailureRemedies(deadNodes, [
         ...commands,
+        ...adviceOn(sickNodes),
         ...(mayHaveMoved ? [MOVED] : []),
       ]);
       const message = `no ${unreachable.length > 0 ? 'reachable ' : ''}node reaches a quorum of ${needed}`;

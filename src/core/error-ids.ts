@@ -266,7 +266,7 @@ const registry = {
   OMNIKV_DEGRADED: {
     exit: EXIT.degraded,
     meaning:
-      'The cluster has a leader, but some nodes are down, paused, cut off or out of disk space.',
+      'The cluster has a leader, but some nodes are down, paused, cut off, stalled or out of disk space.',
     next: 'omnikv status names the nodes, and the command that helps.',
   },
   OMNIKV_NOT_LEADER: {

@@ -10,6 +10,7 @@ import { PeerProgress } from '../../src/core/replica/peer-progress.js';
 import { Exposition, Histogram } from '../../src/core/server/monitor/exposition.js';
 import { whyNotReady, type ReadinessSource } from '../../src/core/server/monitor/readiness.js';
 import { RequestTimer } from '../../src/core/server/monitor/request-meter.js';
+import type { Symptom } from '../../src/core/wire/node-status.js';
 
 describe('the text format', () => {
   it('escapes labels, and omits samples without a value', () => {
@@ -66,7 +67,7 @@ describe('readiness', () => {
   type Facts = Partial<Omit<ReadinessSource, 'status'>> &
     Partial<Record<'leads' | 'isServing' | 'hasQuorum' | 'isHappy' | 'isPeerHappy', boolean>>;
 
-  function reasonOf(facts: Facts): string | undefined {
+  function reasonOf(facts: Facts, symptoms: readonly Symptom[] = []): string | undefined {
     const { leads, isServing = false, hasQuorum = false, isHappy = false } = facts;
     const ballots = { ballot: ZERO_BALLOT, followed: ZERO_BALLOT };
     const lastReply = { ...ballots, isHappy: facts.isPeerHappy === true };
@@ -77,7 +78,7 @@ describe('readiness', () => {
       peers: [{ pid: 2, isConnected: true, acceptedIdx: undefined, lastReply }],
     };
     const usual = { isMember: true, isStopping: false, isLoading: false, hasCaughtUp: true };
-    return whyNotReady({ ...usual, ...facts, status: () => status as OmniPaxosStatus });
+    return whyNotReady({ ...usual, ...facts, status: () => status as OmniPaxosStatus }, symptoms);
   }
 
   it.each<[Facts, string | undefined]>([
@@ -94,6 +95,16 @@ describe('readiness', () => {
     [{ leads: true, isServing: true, isStopping: true }, 'the node is stopping'],
   ])('with %j: %s', (facts, reason) => {
     expect(reasonOf(facts)).toBe(reason);
+  });
+
+  it.each<[Symptom['kind'], string | undefined]>([
+    ['stalledDisk', 'the disk has stalled: a sync has not ended for 6.0 s'],
+    ['slowDisk', undefined],
+    ['starved', undefined],
+  ])('with the symptom %s: %s', (kind, reason) => {
+    for (const facts of [{ isHappy: true }, { leads: true, isServing: true }]) {
+      expect(reasonOf(facts, [{ kind, durationMs: 6_000 }])).toBe(reason);
+    }
   });
 
   it('allows a follower to be two heartbeats behind a growing log, and no more', () => {

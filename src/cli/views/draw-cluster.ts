@@ -12,6 +12,7 @@ import type {
   NonMemberOverview,
 } from '../../core/admin/status/cluster-overview.js';
 import type { LinkOverview } from '../../core/admin/status/link-overview.js';
+import { isStalled } from '../../core/admin/status/symptoms.js';
 import { diagnose } from '../../core/admin/diagnosis/diagnosis.js';
 import type { LinkFault } from '../../core/wire/link-fault.js';
 import { describeDiagnosis } from '../../core/admin/diagnosis/describe-diagnosis.js';
@@ -110,6 +111,12 @@ function reachOf(node: NodeOverview, overview: ClusterOverview): string {
 }
 
 function styleOf(node: NodeOverview): NodeStyle {
+  const style = styleByRole(node);
+  if (node.symptoms === undefined || style[1] === 'red') return style;
+  return [style[0], isStalled(node.symptoms) ? 'red' : 'yellow'];
+}
+
+function styleByRole(node: NodeOverview): NodeStyle {
   if (node.state === 'down') return STYLES.down;
   if (node.state === 'paused') return STYLES.paused;
   if (!node.isAnswering) return STYLES.unknown;

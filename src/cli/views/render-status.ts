@@ -4,7 +4,7 @@
  * The exit status reflects health: 0 healthy, 3 degraded, 69 no quorum, 1 states differ.
  */
 
-import { candidatesOf, overviewOf } from '../../core/admin/status/cluster-overview.js';
+import { candidatesOf, overviewOf, sickNodesOf } from '../../core/admin/status/cluster-overview.js';
 import type { ClusterStatus, NodeState } from '../../core/admin/index.js';
 import { lacksDiskSpace } from '../../core/admin/status/cluster-status.js';
 import { describeDifference } from '../../core/admin/status/compare-states.js';
@@ -17,6 +17,8 @@ import { formatDuration, shellQuote } from '../../core/text.js';
 import { counted } from '../terminal/counted.js';
 import { renderTable } from '../terminal/output.js';
 import { describeFailures, withFailureRemedies } from '../../core/admin/diagnosis/failures.js';
+import { adviceOn } from '../../core/admin/diagnosis/describe-symptoms.js';
+import { isStalled } from '../../core/admin/status/symptoms.js';
 import { isFault } from '../../core/admin/status/link-overview.js';
 
 const DETAIL_HEADER = ['NODE', 'PROCESS', 'UPTIME', 'RELEASE', 'BALLOT', 'DISK'] as const;
@@ -173,19 +175,13 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string | undefined)
   const cut = cutLinks(overview);
   const full = status.nodes.filter((node) => lacksDiskSpace(node.status)).map(({ pid }) => pid);
   const suggestions = [
+    ...adviceOn(sickNodesOf(overview)),
     ...(paused.length > 0 ? [`omnikv resume ${paused.join(',')}`] : []),
     ...(recoverable.length > 0 ? [`omnikv recover ${recoverable.join(',')}`] : []),
     ...(lost.length > 0 ? [`omnikv member replace ${lost.join(',')}`] : []),
     ...(unreachable.length > 0 ? [checkHosts(unreachable)] : []),
     ...(cut.length > 0 ? ['omnikv heal'] : []),
-    ...(full.length > 0
-      ? ['free space on that disk, or omnikv del large values: some space is reserved for deletes']
-      : []),
-    // If the leader's disk is full and another node has space, moving the leader can unblock
-    // writes.
-    ...(full.some((pid) => pid === status.leader) && status.nodes.some(hasFreeSpace)
-      ? ['omnikv leader move']
-      : []),
+    ...adviceOnFullDisks(status, full),
   ];
   if (
     status.health === 'noQuorum' &&
@@ -213,25 +209,43 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string | undefined)
       members.some(({ isRemote }) => isRemote === true) ? 'omnikv why' : 'omnikv logs',
     );
   }
-  const cause = describeCauses(members, { full, unreachable, cut });
+  const stalled = overview.nodes.filter((node) => isStalled(node.symptoms)).map(({ pid }) => pid);
+  const cause = describeCauses(members, {
+    full,
+    stalled,
+    unreachable,
+    cut,
+  });
   return new OmnikvError('OMNIKV_DEGRADED', `${running}; ${cause}`, {
     suggestions: withFailureRemedies(withData, suggestions),
   });
+}
+
+function adviceOnFullDisks(status: ClusterStatus, full: readonly number[]): string[] {
+  if (full.length === 0) return [];
+  // If the leader's disk is full and another node has space, moving the leader can unblock writes.
+  const canMove = full.some((pid) => pid === status.leader) && status.nodes.some(hasFreeSpace);
+  return [
+    'free space on that disk, or omnikv del large values: some space is reserved for deletes',
+    ...(canMove ? ['omnikv leader move'] : []),
+  ];
 }
 
 function describeCauses(
   members: ClusterStatus['nodes'],
   {
     full,
+    stalled,
     unreachable,
     cut,
-  }: Readonly<Record<'full' | 'unreachable' | 'cut', readonly (number | string)[]>>,
+  }: Readonly<Record<'full' | 'stalled' | 'unreachable' | 'cut', readonly (number | string)[]>>,
 ): string {
   const missing = members
     .filter((node) => node.state !== 'running' && node.isRemote !== true)
     .map((node) => node.pid);
   const causes = [
     ...(full.length > 0 ? [`disk nearly full: node ${full.join(', ')}`] : []),
+    ...(stalled.length > 0 ? [`stalled: node ${stalled.join(', ')}`] : []),
     ...(missing.length > 0 ? [`not running: ${missing.join(', ')}`] : []),
     ...(unreachable.length > 0 ? [`unreachable: ${unreachable.join(', ')}`] : []),
     ...(cut.length > 0 ? [`cut: ${cut.join(', ')}`] : []),

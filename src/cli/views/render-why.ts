@@ -17,19 +17,24 @@ import {
   nodeList,
 } from '../../core/admin/diagnosis/describe-diagnosis.js';
 import { describeConnections } from '../../core/admin/diagnosis/connections.js';
+import { adviceOn, describeSymptom } from '../../core/admin/diagnosis/describe-symptoms.js';
 import { printable } from '../../core/text.js';
 import type { JsonObject } from '../terminal/output.js';
 import { describeFailures, withFailureRemedies } from '../../core/admin/diagnosis/failures.js';
 
 /** Explains why the cluster is stuck, or else why the leader leads and what problems remain. */
 export function renderWhy(why: ClusterExplanation): string[] {
-  const { leader, stuck, deadNodes = [], connections } = why;
+  const { leader, stuck, deadNodes = [], sickNodes = [], connections } = why;
+  const sick = [
+    ...sickNodes.map(describeSymptom),
+    ...adviceOn(sickNodes).map((line) => `  ${line}`),
+  ];
   const dials = connections === undefined ? [] : describeConnections(connections).map(printable);
   const remedies = withFailureRemedies(deadNodes, []).map((remedy) => `  ${remedy}`);
   const deaths = [...describeFailures(deadNodes), ...remedies];
-  if (stuck.kind === 'stuck') return [...renderWhyStuck(stuck), ...dials, ...deaths];
+  if (stuck.kind === 'stuck') return [...renderWhyStuck(stuck), ...sick, ...dials, ...deaths];
   const [, ...remarks] = renderWhyStuck(stuck);
-  return [...renderWhyLeader(leader), ...remarks, ...dials, ...deaths];
+  return [...renderWhyLeader(leader), ...remarks, ...sick, ...dials, ...deaths];
 }
 
 export function whyToJson(why: ClusterExplanation): JsonObject {
@@ -38,6 +43,7 @@ export function whyToJson(why: ClusterExplanation): JsonObject {
     ...whyLeaderToJson(leader),
     ...whyStuckToJson(stuck),
     deadNodes,
+    sickNodes: why.sickNodes ?? [],
     failedDials: why.connections?.dials,
     because: renderWhy(why),
   };
@@ -159,6 +165,7 @@ export function renderWhyStuck(why: StuckExplanation): string[] {
       return [
         `not stuck: node ${why.leader} leads and reaches a quorum`,
         ...(why.disks === undefined ? [] : [`but ${describeRemark(why.disks)}`]),
+        ...(why.areWritesWaiting ? [`but ${describeRemark({ kind: 'writesWait' })}`] : []),
         ...why.snapshotSteps.map(describeRemark),
         ...describeJoining(why.joining),
         ...(why.stranded.length === 0
@@ -184,15 +191,17 @@ function describeJoining(pids: readonly number[]): string[] {
 function renderStuck(why: StuckExplanation & { readonly kind: 'stuck' }): string[] {
   const { needed, nodeCount, down, withoutData, paused, unreachable, cutLinks, nodes, remedies } =
     why;
+  const { stalled = [] } = why;
   const missing = [
     ...(down.length > 0 ? [`down: ${nodeList(down)}`] : []),
     ...(withoutData.length > 0 ? [`without data: ${nodeList(withoutData)}`] : []),
     ...(paused.length > 0 ? [`paused: ${nodeList(paused)}`] : []),
+    ...(stalled.length > 0 ? [`stalled: ${nodeList(stalled)}`] : []),
     ...(unreachable.length > 0 ? [`unreachable from this host: ${nodeList(unreachable)}`] : []),
     ...describeJoining(why.joining),
     ...(cutLinks.length > 0 ? [`cut: ${cutLinks.join(', ')}`] : []),
   ];
-  const hasKnownCause = withoutData.length + unreachable.length > 0;
+  const hasKnownCause = withoutData.length + unreachable.length + stalled.length > 0;
   return [
     `stuck: no ${unreachable.length > 0 ? 'reachable ' : ''}node reaches a quorum, ${needed} of ${nodeCount}`,
     ...(missing.length > 0 ? missing.map((line) => `  ${line}`) : []),
@@ -249,6 +258,7 @@ export function whyStuckToJson(why: StuckExplanation): JsonObject {
       return {
         isStuck: false,
         areWritesRefused: why.disks?.kind === 'writesRefused',
+        ...(why.areWritesWaiting && { areWritesWaiting: true }),
         leader: why.leader,
         stranded: why.stranded,
       };

@@ -156,6 +156,11 @@ export class ClusterLayout {
     return join(this.runDirectory, `node${pid}.spawn.json`);
   }
 
+  /** An empty file that exists while a node is starved of CPU. */
+  starvedFile(pid: number): string {
+    return join(this.runDirectory, `node${pid}.starved`);
+  }
+
   /** The file that records why a node failed to start or exited. */
   failureFile(pid: number): string {
     return join(this.runDirectory, `node${pid}.failure.json`);

@@ -10,7 +10,7 @@ import { decidedPerSecond, eventsBetween } from '../admin/events/cluster-events.
 import type { ClusterEvent } from '../admin/events/cluster-events.js';
 import type { ClusterOverview } from '../admin/status/cluster-overview.js';
 import { describeEvent } from '../admin/events/describe-events.js';
-import { describeDiagnosis } from '../admin/diagnosis/describe-diagnosis.js';
+import { describeDiagnosis, refusedWrites } from '../admin/diagnosis/describe-diagnosis.js';
 import type { Past } from '../admin/events/past-events.js';
 import { diagnose, type Diagnosis } from '../admin/diagnosis/diagnosis.js';
 import type { Scene, WriterStatus } from './scene.js';
@@ -109,8 +109,7 @@ export class Scenes {
 function healthOf(diagnosis: Diagnosis): Scene['health'] {
   switch (diagnosis.kind) {
     case 'leads': {
-      const areRefused = diagnosis.remarks.some(({ kind }) => kind === 'writesRefused');
-      return areRefused ? 'unavailable' : 'serving';
+      return refusedWrites(diagnosis.remarks) === undefined ? 'serving' : 'unavailable';
     }
     case 'takingOver':
       return 'changing';

@@ -10,6 +10,7 @@ import { dirname } from 'node:path';
 
 import { MAX_PORTABLE_SOCKET_PATH_BYTES, MAX_SOCKET_PATH_BYTES } from '../limits.js';
 import type { HeldDirectories } from './ports/held-directories.js';
+import { readCpuQuota } from './linux/cpu-quota.js';
 import { NodeDirectFiles } from './linux/direct-files.js';
 import { linuxDirectoryGuard, namedGuard } from './linux/directory-guard.js';
 import { readAbstractGuards } from './linux/guard-holders.js';
@@ -20,7 +21,7 @@ import { networkDiskOf } from './linux/network-disk.js';
 import { readOomKillCount } from './linux/oom-kills.js';
 import { readOpenFileLimit } from './linux/open-file-limit.js';
 import { linuxProcessList } from './linux/process-list.js';
-import { linuxProcesses } from './linux/processes.js';
+import { linuxProcesses, readProcessStat } from './linux/processes.js';
 import { setLowPriority } from './linux/session-priority.js';
 import { lowerOtherThreads } from './linux/thread-priority.js';
 import type { DirectFiles, DirectoryGuard, LargeFiles } from './ports/index.js';
@@ -52,6 +53,13 @@ export interface Machine {
    * The number of processes killed for lack of memory, or undefined if the system does not tell.
    */
   oomKillCount(): number | undefined;
+  /**
+   * Whether the main thread of a process runs or waits for a CPU, as opposed to being blocked.
+   * Undefined if the system does not tell.
+   */
+  isRunnable(osPid: number): boolean | undefined;
+  /** How many CPUs the quota of this process allows. Infinity if no quota is known. */
+  cpuQuota(): number;
   /** The file descriptors that would leak into a child process. Empty except on Linux. */
   inheritableFiles(): readonly number[];
   /** Closes the descriptors that the parent has named in `OMNIKV_INHERITED_FILES` (S10). */
@@ -97,6 +105,8 @@ const linux: Machine = {
   maxSocketPathBytes: MAX_SOCKET_PATH_BYTES,
   openFileLimit: readOpenFileLimit,
   oomKillCount: readOomKillCount,
+  isRunnable: (osPid) => readProcessStat(osPid)?.state === 'R',
+  cpuQuota: () => readCpuQuota(),
   inheritableFiles,
   closeInheritedFiles,
   setLowPriority: (isLowPriority) => setLowPriority(process.pid, isLowPriority),
@@ -124,6 +134,8 @@ function createPortable(): Machine {
     maxSocketPathBytes: MAX_PORTABLE_SOCKET_PATH_BYTES,
     openFileLimit: reportOpenFileLimit,
     oomKillCount: () => undefined,
+    isRunnable: () => undefined,
+    cpuQuota: () => Infinity,
     // Inherited descriptors cannot be told from Node's own here. On macOS, Node passes none on to
     // its children.
     inheritableFiles: () => [],

@@ -107,6 +107,7 @@ export class FaultyDisk {
       },
       syncBegan: () => pace.syncBegan(),
       syncEnded: () => pace.syncEnded(),
+      switchStep: (isWaiting) => pace.switchStep?.(isWaiting),
     };
   }
 

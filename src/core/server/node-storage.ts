@@ -10,7 +10,7 @@ import { machine } from '../platform/machine.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeRandom } from '../platform/node/node-random.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
-import { MeasuredSyncPace } from '../platform/node/measured-sync-pace.js';
+import { MeasuredSyncPace, type SyncObserver } from '../platform/node/measured-sync-pace.js';
 import { nodeClock } from '../platform/node/node-clock.js';
 import type { Logger } from '../platform/ports/index.js';
 import {
@@ -32,18 +32,20 @@ export interface OpenNodeStorageOptions {
   readonly disk?: FaultyDisk;
   /** Called after each sync of the log. */
   readonly onSync: (durationMs: number) => void;
+  /** Is also told of a sync that has not ended. */
+  readonly observer?: SyncObserver;
 }
 
 /** Opens the storage, which holds the directory lock until it is closed (D29). */
 export async function openNodeStorage(
   options: OpenNodeStorageOptions,
 ): Promise<PersistentStorage<Uint8Array>> {
-  const { layout, config, clusterId, logger, onSync } = options;
+  const { layout, config, clusterId, logger, onSync, observer } = options;
   const { pid } = config.omniPaxos;
   const { segmentBytes, sync } = config;
   const path = layout.nodeDataDirectory(pid);
   if (!config.isNetworkDiskAllowed) refuseNetworkDisk(path, pid, machine.networkDiskOf(path));
-  const real = storageOptionsOf({ path, identity: { clusterId, pid }, logger, onSync });
+  const real = storageOptionsOf({ path, identity: { clusterId, pid }, logger, onSync, observer });
   const storage = await PersistentStorage.open<Uint8Array>({
     ...real,
     ports: options.disk?.wrap(real.ports) ?? real.ports,
@@ -59,8 +61,9 @@ export function storageOptionsOf(options: {
   readonly identity: StorageIdentity;
   readonly logger: Logger;
   readonly onSync?: (durationMs: number) => void;
+  readonly observer?: SyncObserver;
 }): PersistentStorageOptions<Uint8Array> {
-  const { path, identity, logger, onSync } = options;
+  const { path, identity, logger, onSync, observer } = options;
   const { osPid, startTime, bootId } = machine.processes.current();
   return {
     path,
@@ -73,7 +76,7 @@ export function storageOptionsOf(options: {
       random: nodeRandom,
       scheduler: nodeScheduler,
       logger,
-      syncPace: new MeasuredSyncPace(nodeClock, onSync),
+      syncPace: new MeasuredSyncPace(nodeClock, onSync, observer),
       directFiles: machine.newDirectFiles(),
       largeFiles: machine.largeFiles,
     },

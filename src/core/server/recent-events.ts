@@ -5,6 +5,7 @@
 
 import { MAX_RECENT_EVENTS } from '../limits.js';
 import type { Clock, Logger } from '../platform/ports/index.js';
+import { SYMPTOM_EVENTS } from '../wire/node-status.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -18,6 +19,7 @@ const KEPT_EVENTS: ReadonlySet<string> = new Set([
   'quorum-lost',
   'quorum-back',
   'leader-ready',
+  ...Object.values(SYMPTOM_EVENTS).flatMap((event) => [event, `${event}-ended`]),
 ]);
 
 export class RecentEvents implements Logger {

@@ -7,6 +7,7 @@
  */
 
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
 
 import type { ClusterLayout } from '../config/cluster-layout.js';
 import { encodeRunDirectoryFile, type FailureFile, type RunFile } from '../config/run-file.js';
@@ -17,6 +18,7 @@ export class RunDirectory {
   readonly #layout: ClusterLayout;
   readonly #pid: number;
   #written: Uint8Array | undefined;
+  #marking: Promise<void> = Promise.resolve();
 
   constructor(layout: ClusterLayout, pid: number) {
     this.#layout = layout;
@@ -37,6 +39,7 @@ export class RunDirectory {
   }
 
   removeRunFile(): void {
+    rmSync(this.#layout.starvedFile(this.#pid), { force: true });
     rmSync(this.#layout.runFile(this.#pid), { force: true });
   }
 
@@ -44,8 +47,9 @@ export class RunDirectory {
     this.#write(this.#layout.failureFile(this.#pid), encodeRunDirectoryFile(failure));
   }
 
-  /** Removes the failure report of an earlier run. */
+  /** Removes what an earlier run reported about its troubles. */
   removeFailure(): void {
+    rmSync(this.#layout.starvedFile(this.#pid), { force: true });
     rmSync(this.#layout.failureFile(this.#pid), { force: true });
   }
 
@@ -58,6 +62,17 @@ export class RunDirectory {
     } catch {
       // Commands then give the advice for nodes that `omnikv start` spawns.
     }
+  }
+
+  /**
+   * Tells commands that the node may answer although they find it suspended, because a tool is
+   * throttling it. The write is asynchronous, as the disk may be sick too, and a failure is ignored.
+   */
+  markStarved(isStarved: boolean): void {
+    const path = this.#layout.starvedFile(this.#pid);
+    this.#marking = this.#marking
+      .then(() => (isStarved ? writeFile(path, '', { mode: 0o600 }) : rm(path, { force: true })))
+      .catch(() => undefined);
   }
 
   /** Records where the sockets are, when they cannot be in `run/` (N2). */

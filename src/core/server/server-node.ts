@@ -34,10 +34,12 @@ import { FaultLoader } from './fault-loader.js';
 import { FaultyDisk } from './faulty-disk.js';
 import { LowPriorityStart } from './low-priority-start.js';
 import { trackMemoryBudget } from './memory-budget.js';
+import { DiskWatch } from './monitor/disk-watch.js';
 import { Histogram } from './monitor/exposition.js';
 import { GatewayWatch } from './monitor/gateway-watch.js';
 import { NodeMonitor } from './monitor/node-monitor.js';
 import { RequestMeter } from './monitor/request-meter.js';
+import { SymptomWatch } from './monitor/symptom-watch.js';
 import { NodeHost, type NodeHostHandlers } from './node-host.js';
 import { NodeNetwork } from './node-network.js';
 import { openNodeStorage } from './node-storage.js';
@@ -89,6 +91,7 @@ export class ServerNode {
     return nodeFileSystem.status(this.#options.layout.nodeDataDirectory(member)) !== undefined;
   });
   readonly #loopDelay = new LoopDelay();
+  readonly #watch: SymptomWatch;
   readonly #startedAtMs = nodeClock.nowMs();
   readonly #recovered: RecoveredStatus | null;
   #isStopping = false;
@@ -98,10 +101,19 @@ export class ServerNode {
   static async open(options: ServerNodeOptions): Promise<ServerNode> {
     const { layout, config, logger, clusterId } = options;
     const syncDurations = new Histogram();
+    const observer = new DiskWatch();
     const onSync = (durationMs: number): void => syncDurations.record(durationMs);
     const disk = new FaultyDisk({ clock: nodeClock, scheduler: nodeScheduler });
-    const storage = await openNodeStorage({ layout, config, clusterId, logger, disk, onSync });
-    const node = new ServerNode(options, { storage, disk }, syncDurations);
+    const storage = await openNodeStorage({
+      layout,
+      config,
+      clusterId,
+      logger,
+      disk,
+      onSync,
+      observer,
+    });
+    const node = new ServerNode(options, { storage, disk }, { syncDurations, observer });
     const members = node.#replica.configuration?.members ?? [];
     await node.#network?.loadCredentials([
       ...members,
@@ -113,7 +125,7 @@ export class ServerNode {
   private constructor(
     options: ServerNodeOptions,
     { storage, disk }: { storage: PersistentStorage<Uint8Array>; disk: FaultyDisk },
-    syncDurations: Histogram,
+    { syncDurations, observer }: { syncDurations: Histogram; observer: DiskWatch },
   ) {
     const { config, logger } = options;
     this.#options = options;
@@ -149,6 +161,7 @@ export class ServerNode {
       onDataGone: options.onFatal,
     });
     this.gateway = new GatewayWatch(this.#options.layout);
+    this.#watch = this.#buildWatch(observer);
     this.monitor = this.#buildMonitor(syncDurations);
     logger.info('data-opened', { ...this.#recovered });
   }
@@ -177,12 +190,17 @@ export class ServerNode {
     this.#isContinued = true;
   }
 
-  /** Logs a pause, which closes no connection and would leave no other trace of an outage. */
-  #logPause(lateMs: number): void {
+  #onTickDelay(lateMs: number): void {
+    this.#loopDelay.record(lateMs);
+    this.monitor.loopDelays.record(lateMs);
     // Require SIGCONT, because an overloaded machine also makes ticks late.
     const wasPaused = this.#isContinued && lateMs >= this.#options.config.tickMs;
     this.#isContinued = false;
-    if (wasPaused) this.#options.logger.info('resumed', { pausedForMs: Math.round(lateMs) });
+    this.#watch.onTick(lateMs, wasPaused);
+    // A pause closes no connection, and would leave no other trace of an outage. The pauses of a
+    // throttled process would flood the log, which already says that the node is starved.
+    if (!wasPaused || this.#watch.find('starved') !== undefined) return;
+    this.#options.logger.info('resumed', { pausedForMs: Math.round(lateMs) });
   }
 
   /** Stops gracefully (S1, D20). Rejects if the last write to the disk fails. */
@@ -251,11 +269,7 @@ export class ServerNode {
       onRejected: (_peer, reason, message) => {
         if (reason === 'removed') onFatal(new OmnikvError('OMNIKV_NODE_REMOVED', message));
       },
-      onTickDelay: (lateMs) => {
-        this.#loopDelay.record(lateMs);
-        this.monitor.loopDelays.record(lateMs);
-        this.#logPause(lateMs);
-      },
+      onTickDelay: (lateMs) => this.#onTickDelay(lateMs),
       onFatal,
     };
   }
@@ -292,6 +306,22 @@ export class ServerNode {
     return service;
   }
 
+  #buildWatch(disk: DiskWatch): SymptomWatch {
+    const { runDirectory, logger } = this.#options;
+    return new SymptomWatch({
+      disk,
+      replica: this.#replica,
+      clock: nodeClock,
+      cpuMs: () => {
+        const { user, system } = process.cpuUsage();
+        return (user + system) / 1_000;
+      },
+      cpuQuota: () => machine.cpuQuota(),
+      onStarved: (isStarved) => runDirectory.markStarved(isStarved),
+      logger,
+    });
+  }
+
   #buildMonitor(syncDurations: Histogram): NodeMonitor {
     const { config, clusterId, version } = this.#options;
     return new NodeMonitor({
@@ -310,6 +340,7 @@ export class ServerNode {
       requests: this.#requests,
       memoryBudget: () => this.#memoryBudget(this.#replica.configuration?.members),
       syncDurations,
+      watch: this.#watch,
     });
   }
 
@@ -376,7 +407,7 @@ export class ServerNode {
     const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
     const whyNotListening = this.#network?.whyWaiting;
     const status: NodeStatus = {
-      ...describeProtocol(this.#replica.status(), this.#host.links),
+      ...describeProtocol(this.#replica.status(), this.#host.links, this.#watch.peers),
       osPid: process.pid,
       state: 'running',
       appliedIdx: this.#replica.appliedIdx,
@@ -400,6 +431,7 @@ export class ServerNode {
         ...this.#replica.warnings.map((text) => fitText(text, this.#options.supervision)),
       ],
       loopDelay: this.#loopDelay.summary(),
+      symptoms: this.#watch.symptoms,
       disk: this.#storage.diskSpace,
       digest: isLoading || !hasDigests ? undefined : this.#digest.read(this.#replica.isAtRest),
     };

@@ -4,11 +4,12 @@ import { formatBallot } from '../omnipaxos/model/ballot.js';
 import type { ElectionStatus, OmniPaxosStatus } from '../omnipaxos/omnipaxos.js';
 import type { PeerLinks } from '../transport/peer-links.js';
 import type { DialStatus, HeartbeatStatus, LinkStatus } from '../wire/node-status.js';
+import type { PeerWatch } from './monitor/peer-watch.js';
 
 type Links = Pick<PeerLinks, 'isUp' | 'faultTo' | 'failedDial'>;
 
 /** Returns the fields of `NodeStatus` that come from the protocol and the links. */
-export function describeProtocol(protocol: OmniPaxosStatus, links: Links) {
+export function describeProtocol(protocol: OmniPaxosStatus, links: Links, watch: PeerWatch) {
   const { election } = protocol;
   return {
     pid: protocol.pid,
@@ -22,7 +23,7 @@ export function describeProtocol(protocol: OmniPaxosStatus, links: Links) {
     decidedIdx: protocol.decidedIdx,
     acceptedIdx: protocol.acceptedIdx,
     compactedIdx: protocol.compactedIdx,
-    links: describeLinks(protocol, links),
+    links: describeLinks(protocol, links, watch),
     election: { ...heartbeatOf(election), hasQuorum: election.hasQuorum },
   };
 }
@@ -30,12 +31,14 @@ export function describeProtocol(protocol: OmniPaxosStatus, links: Links) {
 function describeLinks(
   { peers }: OmniPaxosStatus,
   links: Links,
+  watch: PeerWatch,
 ): Readonly<Record<string, LinkStatus>> {
   const described = peers.map(({ pid, acceptedIdx, lastReply }): [string, LinkStatus] => [
     String(pid),
     {
       state: links.isUp(pid) ? 'connected' : 'down',
       isHeard: lastReply !== undefined,
+      ...watch.timesOf(pid),
       acceptedIdx,
       heartbeat: lastReply && heartbeatOf(lastReply),
       fault: links.faultTo(pid),

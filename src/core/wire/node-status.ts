@@ -76,6 +76,8 @@ export interface NodeStatus {
   readonly disk?: DiskSpace;
   /** The event loop delay during the last minute (R8). */
   readonly loopDelay?: { readonly p99Ms: number; readonly maxMs: number };
+  /** What is wrong with the node's disk or CPU. Older nodes omit this field. */
+  readonly symptoms?: readonly Symptom[];
   /**
    * A hash of the state at `appliedIdx`, reported only for small states, and not always by a busy
    * node. It is equal on all nodes with the same applied index, whatever their version.
@@ -86,6 +88,21 @@ export interface NodeStatus {
   /** The snapshot covers all entries below this index; 0 if there is none. Older nodes omit it. */
   readonly snapshotIdx?: number;
 }
+
+export interface Symptom {
+  readonly kind: 'slowDisk' | 'stalledDisk' | 'starved';
+  /** The time of a slow or stalled sync, or the longest recent wait for the CPU. */
+  readonly durationMs: number;
+  /** Set for a slow disk if `durationMs` belongs to a sync that has not ended. */
+  readonly isUnfinished?: boolean;
+}
+
+/** The event that a node logs when a symptom begins. Its end has the suffix `-ended`. */
+export const SYMPTOM_EVENTS = {
+  slowDisk: 'disk-slow',
+  stalledDisk: 'disk-stalled',
+  starved: 'cpu-starved',
+} as const satisfies Record<Symptom['kind'], string>;
 
 export interface SnapshotDigest {
   readonly snapshotIdx: number;
@@ -111,6 +128,10 @@ export interface LinkStatus {
   readonly acceptedIdx?: number;
   /** True if the peer answered the last complete heartbeat round, so both directions work. */
   readonly isHeard?: boolean;
+  /** How long the peer has answered no heartbeat. Absent below a second, and on older nodes. */
+  readonly silentForMs?: number;
+  /** The same for a follower that answers heartbeats, but acknowledges no entry of this leader. */
+  readonly unacknowledgedForMs?: number;
   /** The peer's reply in the last complete heartbeat round. Absent if it sent none. */
   readonly heartbeat?: HeartbeatStatus;
   /** The fault that is injected into the frames that this node sends to the peer. */

@@ -12,6 +12,7 @@ export function healthOf({ health, picture: overview }: Scene): PageHealth {
   const { nodes, links, difference } = overview;
   const isFaultless =
     nodes.every((node) => node.state === 'running' && node.isAnswering && !node.isDiskFull) &&
+    nodes.every((node) => node.symptoms === undefined) &&
     links.every(({ state }) => state === 'works') &&
     difference === undefined;
   return health === 'serving' && !isFaultless ? 'degraded' : health;

@@ -13,8 +13,13 @@
  * | outside   | +    | dotted                        | joining or removed; has no vote    |
  */
 
-import type { ClusterOverview, NodeOverview, NonMemberOverview } from '../state/scene.js';
-import { entriesText } from './format.js';
+import type {
+  ClusterOverview,
+  NodeOverview,
+  NodeSymptom,
+  NonMemberOverview,
+} from '../state/scene.js';
+import { countdownText, entriesText } from './format.js';
 
 export type NodeKind = 'leads' | 'connected' | 'alone' | 'paused' | 'down' | 'silent' | 'outside';
 
@@ -24,7 +29,7 @@ export interface NodeView {
   readonly hasQuorum: boolean;
   /** The first text line: the node's role or state, in a few words. */
   readonly label: string;
-  /** The second text line: the progress of the node's log, or else a non-member's process state. */
+  /** The second text line: a symptom, the progress of the node's log, or a non-member's process state. */
   readonly note: string;
 }
 
@@ -104,7 +109,27 @@ function hasLeader(overview: ClusterOverview): boolean {
   return overview.nodes.some(({ pid, isQuorumConnected }) => pid === leader && isQuorumConnected);
 }
 
-function noteOf({ decidedIdx, lag = 0, hearsLeader, isLeader }: NodeOverview): string {
+const SYMPTOM_LABELS: Readonly<Record<NodeSymptom['kind'], string>> = {
+  slowDisk: 'slow disk',
+  stalledDisk: 'disk stalled',
+  starved: 'starved of CPU',
+  blocked: 'blocked',
+  busy: 'busy',
+  unacknowledged: 'probably stalled',
+};
+
+/** Formats each symptom of a node as `slow disk: 300 ms` or `disk stalled: 8 s`. */
+export function symptomTexts({ symptoms = [] }: NodeOverview): readonly string[] {
+  return symptoms.map(({ kind, durationMs }) => {
+    const time = durationMs < 2_000 ? `${durationMs} ms` : countdownText(durationMs - 500);
+    return `${SYMPTOM_LABELS[kind]}: ${time}`;
+  });
+}
+
+function noteOf(node: NodeOverview): string {
+  const { decidedIdx, lag = 0, hearsLeader, isLeader } = node;
+  const [symptom] = symptomTexts(node);
+  if (symptom !== undefined) return symptom;
   if (decidedIdx === undefined) return '';
   const isBehind = lag >= LAG_TO_SHOW || (lag > 0 && !hearsLeader && !isLeader);
   return isBehind ? `${entriesText(lag)} behind` : `log: ${entriesText(decidedIdx)}`;
@@ -125,6 +150,7 @@ function nonMemberView({ pid, standing, learned, state }: NonMemberOverview): No
 /** Describes a node for screen readers. */
 export function describeNode(overview: ClusterOverview, { pid, label }: NodeView): string {
   const node = overview.nodes.find((candidate) => candidate.pid === pid);
-  if (node?.isAnswering !== true) return `node ${pid}, ${label}`;
-  return `node ${pid}, ${label}, reaches ${node.reaches.length + 1} of ${overview.nodes.length}`;
+  const name = [`node ${pid}`, label, ...(node === undefined ? [] : symptomTexts(node))].join(', ');
+  if (node?.isAnswering !== true) return name;
+  return `${name}, reaches ${node.reaches.length + 1} of ${overview.nodes.length}`;
 }

@@ -12,7 +12,7 @@ import type {
 import type { Selection } from '../state/selection.js';
 import { ActionButtons, type ActionsProps } from './buttons.js';
 import { faultText } from './link-view.js';
-import { nodeViews } from './node-view.js';
+import { nodeViews, symptomTexts } from './node-view.js';
 import { bytesText, countText, entriesText } from './format.js';
 
 export interface SelectionCardProps extends Omit<ActionsProps, 'actions'> {
@@ -82,6 +82,7 @@ function nodeFacts(overview: ClusterOverview, node: NodeOverview): readonly Fact
   const reach = `reaches ${reaches.length + 1} of ${overview.nodes.length} nodes`;
   const behind = lag > 0 ? `, ${countText(lag)} behind` : '';
   const unknown = 'unknown';
+  const symptoms = symptomTexts(node);
   return [
     ['state', node.isAnswering ? `${state}, ${reach}` : (view?.label ?? state)],
     [
@@ -92,6 +93,7 @@ function nodeFacts(overview: ClusterOverview, node: NodeOverview): readonly Fact
     ],
     ['log', decidedIdx === undefined ? unknown : `${entriesText(decidedIdx)} decided${behind}`],
     ['disk', disk === undefined ? unknown : diskText(node.isDiskFull, disk.freeBytes)],
+    ...(symptoms.length === 0 ? [] : [['problem', symptoms.join(', ')] as const]),
   ];
 }
 

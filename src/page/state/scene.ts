@@ -14,5 +14,6 @@ export type {
 
 export type ClusterOverview = Scene['picture'];
 export type NodeOverview = ClusterOverview['nodes'][number];
+export type NodeSymptom = NonNullable<NodeOverview['symptoms']>[number];
 export type NonMemberOverview = ClusterOverview['outsiders'][number];
 export type LinkOverview = ClusterOverview['links'][number];

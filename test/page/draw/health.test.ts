@@ -10,6 +10,7 @@ it.each<[fault: Partial<Lab>, health: string]>([
   [{ paused: [5] }, 'degraded'],
   [{ silent: [5] }, 'degraded'],
   [{ full: [5] }, 'degraded'],
+  [{ says: { 5: { symptoms: [{ kind: 'stalledDisk', durationMs: 8_000 }] } } }, 'degraded'],
   [{ cut: ['4>5'] }, 'degraded'],
   [{ faults: { '4-5': { delayMs: 50 } } }, 'degraded'],
   [{ down: [3, 4, 5] }, 'unavailable'],

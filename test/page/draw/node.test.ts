@@ -34,6 +34,12 @@ describe('a node', () => {
       'node connected quorate | halo | sign dot | 2 | follower | log: 1,204 entries',
     ],
     [
+      'has a stalled disk',
+      { ...FIVE, says: { 2: { symptoms: [{ kind: 'stalledDisk', durationMs: 8_100 }] } } },
+      2,
+      'node connected quorate | halo | sign dot | 2 | follower | disk stalled: 8 s',
+    ],
+    [
       'leads (the star is one for all nodes)',
       FIVE,
       1,

@@ -3,9 +3,17 @@
 import { OmnikvError } from '../../errors.js';
 import type { SnapshotStep } from '../status/cluster-overview.js';
 import { describeDifference } from '../status/compare-states.js';
+import { adviceOn, describeSymptom } from './describe-symptoms.js';
 import type { Diagnosis, FullDisk, Remark } from './diagnosis.js';
 
+const WRITES_WAIT = 'writes wait, because too few disks work';
+
 export function describeDiagnosis(diagnosis: Diagnosis): string {
+  const { sickNodes = [] } = diagnosis;
+  return [describeLeadership(diagnosis), ...sickNodes.map(describeSymptom)].join('; ');
+}
+
+function describeLeadership(diagnosis: Diagnosis): string {
   switch (diagnosis.kind) {
     case 'leads': {
       const { pid, n, remarks, spare } = diagnosis;
@@ -78,6 +86,10 @@ export function describeRemark(remark: Remark): string {
       const takes = remark.disks.length === 1 ? 'it accepts' : 'they accept';
       return `${remark.disks.map(describeDisk).join(', ')}: ${takes} no new entries until there is space`;
     }
+    case 'sick':
+      return describeSymptom(remark.node);
+    case 'writesWait':
+      return WRITES_WAIT;
     case 'oldLeader':
       return `node ${remark.pid} still believes that it leads${inBallot(remark.n)} and can decide nothing`;
     case 'cutOff':
@@ -127,9 +139,14 @@ function describeSnapshotStep(step: SnapshotStep): string {
 }
 
 /**
- * The error that diagnostic commands report if full disks block writes; otherwise undefined (D19).
+ * The error that diagnostic commands report if full (D19) or stalled disks block writes; otherwise
+ * undefined.
  */
 export function refusedWrites(remarks: readonly Remark[]): OmnikvError | undefined {
+  if (remarks.some((remark) => remark.kind === 'writesWait')) {
+    const sick = remarks.flatMap((remark) => (remark.kind === 'sick' ? [remark.node] : []));
+    return new OmnikvError('OMNIKV_DEGRADED', WRITES_WAIT, { suggestions: adviceOn(sick) });
+  }
   const refused = remarks.find((remark) => remark.kind === 'writesRefused');
   if (refused === undefined) return undefined;
   const pids = refused.disks.map(({ pid }) => pid);

@@ -22,13 +22,20 @@ import {
   claimantOf,
   nodeIn,
   quorumSize,
+  sickNodesOf,
   type ClusterOverview,
   type NodeOverview,
   type SnapshotStep,
 } from '../status/cluster-overview.js';
 import type { Difference } from '../status/compare-states.js';
+import { isStalled, type SickNode } from '../status/symptoms.js';
 
-export type Diagnosis =
+export type Diagnosis = Leadership & {
+  /** Set if there are sick nodes and no node leads. With a leader, they are among the remarks. */
+  readonly sickNodes?: readonly SickNode[];
+};
+
+type Leadership =
   | {
       readonly kind: 'leads';
       readonly pid: number;
@@ -81,6 +88,9 @@ export type Remark =
   /** The leader's disk is full, or so many disks are full that no write quorum is left (D19). */
   | { readonly kind: 'writesRefused'; readonly disks: readonly FullDisk[] }
   | { readonly kind: 'fullDisks'; readonly disks: readonly FullDisk[] }
+  | { readonly kind: 'sick'; readonly node: SickNode }
+  /** So many disks have stalled that no write quorum is left. */
+  | { readonly kind: 'writesWait' }
   /** A former leader that has not noticed the new one. */
   | { readonly kind: 'oldLeader'; readonly pid: number; readonly n: number | undefined }
   | { readonly kind: 'cutOff'; readonly pids: readonly number[] }
@@ -116,6 +126,11 @@ export function diagnose(overview: ClusterOverview): Diagnosis {
     remarks.push(...warningRemarks(overview));
     return { kind: 'leads', pid, n: ballot?.n, remarks, spare };
   }
+  const sickNodes = sickNodesOf(overview);
+  return { ...diagnoseNoLeader(overview, leader), ...(sickNodes.length > 0 && { sickNodes }) };
+}
+
+function diagnoseNoLeader(overview: ClusterOverview, leader: NodeOverview | undefined): Leadership {
   const { nodes } = overview;
   const running = nodes.filter((node) => node.state === 'running').length;
   const needed = quorumSize(overview);
@@ -139,8 +154,10 @@ export function diagnose(overview: ClusterOverview): Diagnosis {
 function spareOf(overview: ClusterOverview, remarks: readonly Remark[]): number | undefined {
   const most = overview.nodes.length - quorumSize(overview);
   const spare = spareNodes(overview);
-  // With no remarks, a low count only means that some heartbeat replies are still on their way.
-  const isSettling = remarks.length === 0 && spare < most;
+  // With no failed node, a low count only means that some heartbeat replies are still on their way.
+  const isHarmless = (remark: Remark): boolean =>
+    remark.kind === 'sick' && ['slowDisk', 'starved'].includes(remark.node.kind);
+  const isSettling = remarks.every(isHarmless) && spare < most;
   // A single-node cluster obviously tolerates no failure, so the count is omitted.
   return overview.nodes.length === 1 || isSettling ? undefined : spare;
 }
@@ -148,7 +165,7 @@ function spareOf(overview: ClusterOverview, remarks: readonly Remark[]): number 
 function remarksOn(overview: ClusterOverview, leader: NodeOverview): Remark[] {
   const others = overview.nodes.filter((node) => node.pid !== leader.pid);
   const answering = others.filter((node) => node.isAnswering);
-  const remarks: Remark[] = diskRemarks(overview, leader);
+  const remarks: Remark[] = [...diskRemarks(overview, leader), ...symptomRemarks(overview)];
   if (overview.difference !== undefined)
     remarks.unshift({ kind: 'statesDiffer', ...overview.difference });
   for (const { pid, ballot } of answering.filter((node) => node.isLeader)) {
@@ -168,7 +185,9 @@ function remarksOn(overview: ClusterOverview, leader: NodeOverview): Remark[] {
     const absent = others.filter((node) => node.state === state);
     if (absent.length > 0) remarks.push({ kind: 'absent', state, pids: pidsOf(absent) });
   }
-  const silent = overview.nodes.filter((node) => node.state === 'running' && !node.isAnswering);
+  const silent = overview.nodes.filter((node) => {
+    return node.state === 'running' && !node.isAnswering && node.symptoms === undefined;
+  });
   if (silent.length > 0) remarks.push({ kind: 'silent', pids: pidsOf(silent) });
   for (const { pid, lag = 0 } of answering) {
     if (lag >= LAG_TO_MENTION) remarks.push({ kind: 'behind', pid, lag });
@@ -179,6 +198,15 @@ function remarksOn(overview: ClusterOverview, leader: NodeOverview): Remark[] {
 function warningRemarks(overview: ClusterOverview): Remark[] {
   const pids = pidsOf(overview.nodes.filter((node) => node.hasWarning));
   return pids.length === 0 ? [] : [{ kind: 'warnings', pids }];
+}
+
+function symptomRemarks(overview: ClusterOverview): Remark[] {
+  const remarks = sickNodesOf(overview).map((node): Remark => ({ kind: 'sick', node }));
+  const running = overview.nodes.filter((node) => node.state === 'running');
+  const working = running.filter((node) => !isStalled(node.symptoms));
+  const isStuck =
+    working.length < running.length && working.length < overview.quorum.writeQuorumSize;
+  return isStuck ? [...remarks, { kind: 'writesWait' }] : remarks;
 }
 
 function diskRemarks(overview: ClusterOverview, leader: NodeOverview): Remark[] {
@@ -204,12 +232,12 @@ function lacksLeaderContact(node: NodeOverview, leader: NodeOverview): boolean {
 
 /**
  * Remarks on links with injected faults. Cuts are listed only if they have no visible effect, which
- * means that all of `remarks` are about absent or lagging nodes.
+ * means that all of `remarks` are about absent, lagging or sick nodes.
  */
 function linkRemarks(overview: ClusterOverview, remarks: readonly Remark[]): Remark[] {
   const faulty = linkNames(overview.links.filter((link) => link.state === 'faulty'));
   const more: Remark[] = faulty.length === 0 ? [] : [{ kind: 'faultyLinks', links: faulty }];
-  const isHarmless = remarks.every(({ kind }) => kind === 'absent' || kind === 'behind');
+  const isHarmless = remarks.every(({ kind }) => ['absent', 'behind', 'sick'].includes(kind));
   const links = isHarmless ? cutLinks(overview) : [];
   return links.length === 0 ? more : [{ kind: 'harmlessCuts', links }, ...more];
 }
@@ -237,12 +265,12 @@ function pidsOf(nodes: readonly NodeOverview[]): readonly number[] {
 /** How many arbitrary nodes may fail, with the links as they are, before no node can lead. */
 function spareNodes(overview: ClusterOverview): number {
   const needed = quorumSize(overview);
-  // A node with a full disk accepts no entries, so it counts as failed.
-  const full = overview.nodes.filter((node) => node.isDiskFull).map(({ pid }) => pid);
-  const nodes = overview.nodes.filter((node) => node.isAnswering && !node.isDiskFull);
+  // A node with a full or stalled disk accepts no entries, so it counts as failed.
+  const failed = pidsOf(overview.nodes.filter((at) => at.isDiskFull || isStalled(at.symptoms)));
+  const nodes = overview.nodes.filter((node) => node.isAnswering && !failed.includes(node.pid));
   const canLead = (gone: readonly number[]) =>
     nodes.some(({ pid, reaches }) => {
-      const heard = reaches.filter((peer) => ![...gone, ...full].includes(peer)).length;
+      const heard = reaches.filter((peer) => ![...gone, ...failed].includes(peer)).length;
       return !gone.includes(pid) && heard + 1 >= needed;
     });
   const survivesAny = (count: number, gone: readonly number[] = [], from = 0): boolean => {

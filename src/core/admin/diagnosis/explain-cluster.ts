@@ -5,8 +5,14 @@
  */
 
 import { sleep } from '../../platform/node/real-time.js';
-import { NEW_FOR_MS, overviewOf, type ClusterOverview } from '../status/cluster-overview.js';
+import {
+  NEW_FOR_MS,
+  overviewOf,
+  sickNodesOf,
+  type ClusterOverview,
+} from '../status/cluster-overview.js';
 import { collectStatus, type ClusterStatus } from '../status/cluster-status.js';
+import type { SickNode } from '../status/symptoms.js';
 import { explainLeader, type LeaderExplanation, type NoLeaderExplanation } from './why-leader.js';
 import { explainStuck, type StuckExplanation } from './why-stuck.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
@@ -51,6 +57,7 @@ export interface ClusterExplanation {
   readonly leader: LeaderExplanation | NoLeaderExplanation;
   readonly stuck: StuckExplanation;
   readonly deadNodes?: readonly DeadNode[];
+  readonly sickNodes?: readonly SickNode[];
   readonly connections?: ConnectionProblems;
 }
 
@@ -61,5 +68,11 @@ export async function explainCluster(
   const { status, overview } = await collectOverview(cluster, options);
   const deadNodes = status.nodes.flatMap(({ pid, failure }) => (failure ? [{ pid, failure }] : []));
   const connections = connectionProblemsOf(status.nodes);
-  return { leader: explainLeader(overview), stuck: explainStuck(overview), deadNodes, connections };
+  return {
+    leader: explainLeader(overview),
+    stuck: explainStuck(overview),
+    deadNodes,
+    sickNodes: sickNodesOf(overview),
+    connections,
+  };
 }

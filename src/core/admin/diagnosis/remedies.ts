@@ -8,6 +8,7 @@
  */
 
 import { quorumSize, type ClusterOverview, type NodeOverview } from '../status/cluster-overview.js';
+import { isStalled } from '../status/symptoms.js';
 
 export type Remedy =
   | { readonly kind: 'recover' | 'resume'; readonly pid: number }
@@ -78,7 +79,9 @@ function optionOf(overview: ClusterOverview, node: NodeOverview): Option | undef
 }
 
 /** Returns the actions that make the node run, or undefined if no command can. */
-function remediesOfNode({ pid, state, hasData }: NodeOverview): readonly Remedy[] | undefined {
+function remediesOfNode(node: NodeOverview): readonly Remedy[] | undefined {
+  const { pid, state, hasData } = node;
+  if (isStalled(node.symptoms)) return undefined;
   switch (state) {
     case 'running':
     case 'starting':

@@ -5,6 +5,7 @@ import { overviewOf } from '../status/cluster-overview.js';
 import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
 import { gatewaysOf, gatewayToJson } from '../status/gateway-overview.js';
 import { storeOf } from '../status/store-usage.js';
+import { symptomsOf } from '../status/symptoms.js';
 import { describeDiagnosis } from './describe-diagnosis.js';
 import { diagnose } from './diagnosis.js';
 
@@ -58,7 +59,7 @@ function highestDecided(status: ClusterStatus): number {
 
 /**
  * Every field is always present. A value that the node did not report is null, false for a flag, or
- * empty for `links` and `warnings`.
+ * empty for `links`, `symptoms` and `warnings`.
  */
 function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
   const { status } = node;
@@ -94,6 +95,7 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     isDiskFull: status?.isDiskFull ?? false,
     disk: status?.disk ?? null,
     loopDelay: status?.loopDelay ?? null,
+    symptoms: symptomsOf(node, cluster.nodes),
     longPollCount: status?.store?.longPollCount ?? null,
     problem: node.problem ?? null,
     failure: node.failure ?? null,

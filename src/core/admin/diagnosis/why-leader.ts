@@ -5,6 +5,7 @@
 
 import { formatBallot, type Ballot } from '../../omnipaxos/model/ballot.js';
 import {
+  candidatesOf,
   claimantOf,
   compareShown,
   nodeIn,
@@ -13,6 +14,7 @@ import {
   type NodeOverview,
 } from '../status/cluster-overview.js';
 import type { NodeState } from '../nodes/managed-cluster.js';
+import { isStalled } from '../status/symptoms.js';
 import { linkNames } from './diagnosis.js';
 
 /** A ballot in the form that `why --json` prints. */
@@ -91,7 +93,7 @@ export function explainLeader(overview: ClusterOverview): LeaderExplanation | No
     needed: overview.quorum.writeQuorumSize,
     hasQuorum,
     restraints: others
-      .filter((node) => node.isAnswering)
+      .filter((node) => node.isAnswering && !isStalled(node.symptoms))
       .map((node) => ({ pid: node.pid, restraint: restraintOf(overview, leader, node) })),
   };
 }
@@ -105,7 +107,7 @@ function explainNone(overview: ClusterOverview): NoLeaderExplanation {
       state: node.state,
       reached: node.reaches.length + 1,
       peers: peersOf(overview, node),
-      isCandidate: node.isAnswering && node.isQuorumConnected,
+      isCandidate: candidatesOf(overview).includes(node),
     })),
   };
 }

@@ -12,6 +12,7 @@ import {
   type ClusterOverview,
   type SnapshotStep,
 } from '../status/cluster-overview.js';
+import { isStalled } from '../status/symptoms.js';
 import { smallestRemedies, type SmallestRemedies } from './remedies.js';
 import { cutLinks, diagnose, type Remark } from './diagnosis.js';
 import { peersOf, type PeerAnswer } from './why-leader.js';
@@ -29,6 +30,8 @@ export type StuckExplanation =
       readonly stranded: readonly number[];
       /** The disks that are nearly full, and whether writes are rejected as a result (D19). */
       readonly disks: DiskRemark | undefined;
+      /** Set if so many disks have stalled that nothing is decided, although a node leads. */
+      readonly areWritesWaiting?: true;
       readonly snapshotSteps: readonly SnapshotStep[];
       /** Nodes that are joining and cannot vote yet. */
       readonly joining: readonly number[];
@@ -47,6 +50,8 @@ export type StuckExplanation =
       readonly withoutData: readonly number[];
       readonly paused: readonly number[];
       readonly unreachable: readonly number[];
+      /** Nodes that run, but store nothing. Absent if there are none. */
+      readonly stalled?: readonly number[];
       readonly joining: readonly number[];
       readonly cutLinks: readonly string[];
       /** For each running node, how many nodes it reaches and why it misses the others. */
@@ -69,7 +74,9 @@ export function explainStuck(overview: ClusterOverview): StuckExplanation {
       return remark.kind === 'unheard' || remark.kind === 'cutOff' ? remark.pids : [];
     });
     const disks = diagnosis.remarks.find((remark) => 'disks' in remark);
-    return { kind: 'moves', leader: diagnosis.pid, stranded, disks, snapshotSteps, joining };
+    const isWaiting = diagnosis.remarks.some(({ kind }) => kind === 'writesWait');
+    const moves = { leader: diagnosis.pid, stranded, disks, snapshotSteps, joining };
+    return { kind: 'moves', ...moves, ...(isWaiting && { areWritesWaiting: true }) };
   }
   const candidates = candidatesOf(overview).map(({ pid }) => pid);
   const running = overview.nodes.filter(({ state }) => state === 'running');
@@ -78,6 +85,7 @@ export function explainStuck(overview: ClusterOverview): StuckExplanation {
   }
   const pidsThatAre = (state: string) =>
     overview.nodes.filter((node) => node.state === state).map(({ pid }) => pid);
+  const stalled = running.filter((node) => isStalled(node.symptoms)).map(({ pid }) => pid);
   return {
     kind: 'stuck',
     needed: quorumSize(overview),
@@ -86,6 +94,7 @@ export function explainStuck(overview: ClusterOverview): StuckExplanation {
     withoutData: overview.nodes.filter(({ hasData }) => !hasData).map(({ pid }) => pid),
     paused: pidsThatAre('paused'),
     unreachable: pidsThatAre('unreachable'),
+    ...(stalled.length > 0 && { stalled }),
     joining,
     cutLinks: cutLinks(overview),
     nodes: running.map((node) => ({

@@ -17,6 +17,7 @@ import {
 } from '../status/cluster-overview.js';
 import type { NodeState } from '../nodes/managed-cluster.js';
 import type { LinkOverview } from '../status/link-overview.js';
+import type { SickNode } from '../status/symptoms.js';
 import { linkNames } from '../diagnosis/diagnosis.js';
 
 export type LeaderChangeReason =
@@ -52,6 +53,7 @@ export type ClusterEvent =
       readonly to: NodeState;
     }
   | { readonly kind: 'diskFull' | 'diskRoom'; readonly pid: number }
+  | { readonly kind: 'symptomBegan' | 'symptomEnded'; readonly symptom: SickNode }
   | { readonly kind: 'membersChanged'; readonly members: readonly number[] }
   | { readonly kind: 'linksCut' | 'linksHealed'; readonly links: readonly string[] }
   /** `fault` is undefined if the links work normally again. */
@@ -74,6 +76,7 @@ export function eventsBetween(before: ClusterOverview, after: ClusterOverview): 
     ...nodeEvents(before, after),
     ...memberEvents(before, after),
     ...diskEvents(before, after),
+    ...symptomEvents(before, after),
     ...linkEvents(before, after),
     ...leaderEvents(before, after),
     ...relayEvents(before, after),
@@ -99,6 +102,23 @@ function diskEvents(before: ClusterOverview, after: ClusterOverview): ClusterEve
     const isKnown = isAnswering && old?.isAnswering === true;
     if (!isKnown || old.isDiskFull === isDiskFull) return [];
     return [{ kind: isDiskFull ? 'diskFull' : 'diskRoom', pid } as const];
+  });
+}
+
+/** A node that does not respond has not recovered, and neither has a slow disk that stalls. */
+function symptomEvents(before: ClusterOverview, after: ClusterOverview): ClusterEvent[] {
+  return after.nodes.flatMap(({ pid, isAnswering, symptoms: now = [] }) => {
+    const was = nodeIn(before, pid)?.symptoms ?? [];
+    const has = (symptoms: typeof now, kind: SickNode['kind']) =>
+      symptoms.some((symptom) => symptom.kind === kind);
+    const began = now.filter(({ kind }) => !has(was, kind));
+    const ended = was.filter(({ kind }) => {
+      return isAnswering && !has(now, kind) && !(kind === 'slowDisk' && has(now, 'stalledDisk'));
+    });
+    return [
+      ...ended.map((at) => ({ kind: 'symptomEnded', symptom: { pid, ...at } }) as const),
+      ...began.map((at) => ({ kind: 'symptomBegan', symptom: { pid, ...at } }) as const),
+    ];
   });
 }
 

@@ -4,6 +4,7 @@ import { formatDuration } from '../../text.js';
 import type { ClusterEvent, LeaderChangeReason } from './cluster-events.js';
 import { faultWords } from './describe-fault.js';
 import { inBallot, nodeList } from '../diagnosis/describe-diagnosis.js';
+import { describeRecovery, describeSymptom } from '../diagnosis/describe-symptoms.js';
 import type { PastEvent } from './past-events.js';
 import { linkNames } from '../diagnosis/diagnosis.js';
 
@@ -31,6 +32,10 @@ export function describeEvent(event: ClusterEvent): string {
       return `the disk of node ${event.pid} is nearly full`;
     case 'diskRoom':
       return `the disk of node ${event.pid} has free space again`;
+    case 'symptomBegan':
+      return describeSymptom(event.symptom);
+    case 'symptomEnded':
+      return describeRecovery(event.symptom);
     case 'linksCut':
       return `${linkList(event.links)} cut`;
     case 'linksHealed':
@@ -97,6 +102,9 @@ export function describePastEvent(event: PastEvent): string {
     case 'linksHealed':
     case 'linkFault':
       return describeEvent({ ...event, links: linkNames(event.links) });
+    case 'symptomBegan':
+    case 'symptomEnded':
+      return describeEvent(event);
     case 'quorumLost':
       return `node ${event.pid}, the leader, lost its quorum`;
     case 'quorumBack':

@@ -8,6 +8,8 @@
 
 import { parseBallot } from '../../omnipaxos/model/ballot.js';
 import type { LinkFault } from '../../wire/link-fault.js';
+import { SYMPTOM_EVENTS, type Symptom } from '../../wire/node-status.js';
+import type { SickNode } from '../status/symptoms.js';
 
 /** A line of a node's log. */
 export interface LoggedLine {
@@ -27,6 +29,7 @@ export type PastEvent = { readonly atEpochMs: number } & (
   | { readonly kind: NodeChange; readonly pids: readonly number[] }
   | (LinkChange & { readonly links: readonly Direction[] })
   | { readonly kind: 'membersChanged'; readonly members: readonly number[] }
+  | { readonly kind: 'symptomBegan' | 'symptomEnded'; readonly symptom: SickNode }
   | { readonly kind: 'quorumLost'; readonly pid: number }
   | { readonly kind: 'quorumBack'; readonly pid: number; readonly gapMs: number }
   | {
@@ -178,6 +181,7 @@ class PastReader {
         return;
       }
       default:
+        this.#events.push(...symptomEventsOf(entry));
     }
   }
 
@@ -303,6 +307,15 @@ class PastReader {
       return isSame({ kind: event.kind, ...fault }, change);
     });
   }
+}
+
+function symptomEventsOf({ pid, atEpochMs, event, fields }: Entry): PastEvent[] {
+  const kinds = Object.keys(SYMPTOM_EVENTS) as Symptom['kind'][];
+  const kind = kinds.find((each) => SYMPTOM_EVENTS[each] === event.replace(/-ended$/, ''));
+  if (kind === undefined) return [];
+  const durationMs = Number(fields.durationMs ?? fields.longestMs);
+  const symptom = { pid, kind, durationMs };
+  return [{ kind: event.endsWith('-ended') ? 'symptomEnded' : 'symptomBegan', symptom, atEpochMs }];
 }
 
 function faultsIn(fields: Entry['fields'], atEpochMs: number): readonly Fault[] {

@@ -27,6 +27,14 @@ export interface NodeAnswer {
   readonly status: NodeStatus | undefined;
   /** Why a running or unreachable node gave no status. */
   readonly problem: string | undefined;
+  /** Set if a running node on this host let the request time out. */
+  readonly unresponsive?: Unresponsiveness | undefined;
+}
+
+export interface Unresponsiveness {
+  readonly forMs: number;
+  /** Whether the process runs or waits for a CPU. Undefined if the system does not tell. */
+  readonly isRunnable: boolean | undefined;
 }
 
 /** Why a node exited without a command to stop it, and the remedy. */
@@ -77,6 +85,10 @@ export interface ManagedCluster {
   readonly stateOf: (pid: number) => Promise<NodeState>;
   /** False if a connection attempt is certain to fail. */
   readonly isListening: (pid: number) => boolean;
+  /** Whether a node on this host has recorded that it is starved of CPU. */
+  readonly isStarved?: (pid: number) => boolean;
+  /** Whether the process of a node on this host runs or waits for a CPU, if that is known. */
+  readonly isRunnable?: (pid: number) => boolean | undefined;
   readonly detailsOf: (answer: NodeAnswer) => Promise<NodeDetails>;
   /** The members to assume when no node reports a configuration. */
   readonly storedMembership: () => Promise<Membership>;

@@ -27,6 +27,8 @@ const MAX_ASK_MS = 1_000;
 const MAX_REMOTE_ASK_MS = 2_500;
 /** Even the last poll before a deadline gives a node time to respond, because it decides the error. */
 const MIN_ASK_MS = 500;
+/** A starved node that is still suspended after this time counts as paused. */
+const MAX_THROTTLED_MS = 3_000;
 
 /**
  * Polls all nodes until `evaluate` returns something other than undefined. Once `isOver` is true,
@@ -104,7 +106,14 @@ export class NodeContact {
 
   /** Asks a node on this host. */
   async askOne(pid: number, timeoutMs: number): Promise<NodeAnswer> {
-    const { stateOf, isListening } = this.#cluster;
+    const { isListening, isStarved, isRunnable } = this.#cluster;
+    const askedAtMs = nowMs();
+    // A tool that throttles a node suspends it most of the time, and yet the node answers.
+    const stateOf = async (node: number): Promise<NodeState> => {
+      const state = await this.#cluster.stateOf(node);
+      const mayRunSoon = nowMs() - askedAtMs < Math.min(timeoutMs, MAX_THROTTLED_MS);
+      return state === 'paused' && mayRunSoon && isStarved?.(node) === true ? 'running' : state;
+    };
     const process = { kind: await stateOf(pid) };
     const silent = { pid, process, status: undefined };
     if (process.kind !== 'running') return { ...silent, problem: undefined };
@@ -126,8 +135,15 @@ export class NodeContact {
       return { pid, process, status: await nodeStatus(client, pid, options), problem: undefined };
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
-      if (!ended.signal.aborted) return { ...silent, problem: error.message };
-      return { ...silent, process: { kind: await stateOf(pid) }, problem: undefined };
+      const forMs = Math.round(nowMs() - askedAtMs);
+      const kind = await stateOf(pid);
+      if (ended.signal.aborted || kind === 'paused') {
+        return { ...silent, process: { kind }, problem: undefined };
+      }
+      // Any other error than a timeout comes at once.
+      const hasWaited = forMs >= MIN_ASK_MS;
+      const unresponsive = hasWaited ? { forMs, isRunnable: isRunnable?.(pid) } : undefined;
+      return { ...silent, problem: error.message, unresponsive };
     } finally {
       timer.cancel();
     }

@@ -19,6 +19,7 @@ import type { NodeState } from '../nodes/managed-cluster.js';
 import type { Difference } from './compare-states.js';
 import { gatewaysOf, type GatewayOverview } from './gateway-overview.js';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
+import { isStalled, symptomsOf, type NodeSymptom, type SickNode } from './symptoms.js';
 import type { FlexibleQuorum } from '../../membership.js';
 
 /**
@@ -69,6 +70,8 @@ export interface NodeOverview {
   readonly disk: DiskSpace | undefined;
   /** The node reports at least one warning, such as a failed snapshot. */
   readonly hasWarning: boolean;
+  /** What is wrong with the node's disk or CPU. Absent if nothing is. */
+  readonly symptoms?: readonly NodeSymptom[];
 }
 
 /** A joining or removed node, which has no vote. */
@@ -160,9 +163,21 @@ export function claimantOf(overview: ClusterOverview): NodeOverview | undefined 
   return leaders.sort((a, b) => compareShown(b.ballot, a.ballot))[0];
 }
 
-/** The nodes that could lead, because they respond and reach a quorum. */
+/** The symptoms of all members. */
+export function sickNodesOf(overview: ClusterOverview): readonly SickNode[] {
+  return overview.nodes.flatMap(({ pid, symptoms = [] }) => {
+    return symptoms.map((symptom) => ({ pid, ...symptom }));
+  });
+}
+
+/** The nodes that could lead, because they respond and reach a quorum whose disks work. */
 export function candidatesOf(overview: ClusterOverview): readonly NodeOverview[] {
-  return overview.nodes.filter((node) => node.isAnswering && node.isQuorumConnected);
+  const stalled = overview.nodes.filter((node) => isStalled(node.symptoms)).map(({ pid }) => pid);
+  return overview.nodes.filter(({ pid, isAnswering, isQuorumConnected, reaches }) => {
+    if (!isAnswering || !isQuorumConnected || stalled.includes(pid)) return false;
+    const working = reaches.filter((peer) => !stalled.includes(peer));
+    return working.length === reaches.length || working.length + 1 >= quorumSize(overview);
+  });
 }
 
 /** Compares two ballots, treating an unknown ballot as the lowest. */
@@ -196,6 +211,7 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
   const isHappy = status?.election?.isHappy;
   const isRunning = view.state === 'running';
   const isNew = status !== undefined && status.uptimeMs < NEW_FOR_MS;
+  const symptoms = symptomsOf(view, facts.views);
   return {
     pid: view.pid,
     state: view.state,
@@ -229,6 +245,7 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
     isDiskFull: lacksDiskSpace(status),
     disk: status?.disk,
     hasWarning: (status?.warnings?.length ?? 0) > 0,
+    ...(symptoms.length > 0 && { symptoms }),
   };
 }
 

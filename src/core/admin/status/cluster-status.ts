@@ -22,7 +22,9 @@ import type {
   NodeAnswer,
   NodeDetails,
   NodeState,
+  Unresponsiveness,
 } from '../nodes/managed-cluster.js';
+import { isStalled, symptomsOf } from './symptoms.js';
 
 export interface NodeView extends NodeDetails {
   readonly pid: number;
@@ -34,11 +36,12 @@ export interface NodeView extends NodeDetails {
   readonly address?: string | undefined;
   /** Undefined if the node is not running or did not respond. */
   readonly status: NodeStatus | undefined;
+  readonly unresponsive?: Unresponsiveness | undefined;
 }
 
 /**
  * `degraded` means that a leader serves, but some member is down, unresponsive, cut off from
- * another member, out of disk space, or in a different state than the others.
+ * another member, out of disk space, stalled in a sync, or in a different state than the others.
  */
 export type ClusterHealth = 'healthy' | 'degraded' | 'noQuorum';
 
@@ -84,11 +87,12 @@ export async function describeAnswers(
       const byItself = answer.status?.configuration === null ? 'joining' : 'member';
       const standing =
         configuration === undefined ? byItself : standingOf(answer.pid, configuration);
-      const { pid, process, status } = answer;
+      const { pid, process, status, unresponsive } = answer;
       const isRemote = cluster.network.isEnabled && !cluster.pids.includes(pid);
       const details = isRemote ? remoteDetailsOf(answer) : await cluster.detailsOf(answer);
       const address = cluster.network.addressOf(pid);
-      return { ...details, pid, standing, state: process.kind, isRemote, address, status };
+      const state = process.kind;
+      return { ...details, pid, standing, state, isRemote, address, status, unresponsive };
     }),
   );
   const members = nodes.filter((node) => node.standing === 'member');
@@ -101,7 +105,8 @@ export async function describeAnswers(
   const leader = hasEnoughNodes ? claimant : undefined;
   const { differing } = new DigestBook().note(memberAnswers.flatMap(({ status }) => status ?? []));
   const isCut = cluster.network.isEnabled && hasSilentLink(memberAnswers);
-  const isWell = areAllHealthy(memberAnswers) && !isCut && differing === undefined;
+  const hasStall = members.some((member) => isStalled(symptomsOf(member, members)));
+  const isWell = areAllHealthy(memberAnswers) && !isCut && !hasStall && differing === undefined;
   return {
     clusterId: cluster.clusterId,
     health: leader === undefined ? 'noQuorum' : isWell ? 'healthy' : 'degraded',

@@ -6,6 +6,7 @@
 import type { ManagedCluster, NodeAnswer, NodeDetails } from '../../admin/nodes/managed-cluster.js';
 import { encodeLinksFile, readLinksFile, type LinksFile } from '../../config/links-file.js';
 import { OmnikvError } from '../../errors.js';
+import { machine } from '../../platform/machine.js';
 import { withCliLock } from '../directory/cli-lock.js';
 import { reading, writeFileAtomically } from '../directory/cluster-files.js';
 import { connectToCluster } from '../directory/connect-to-cluster.js';
@@ -43,6 +44,11 @@ export function manage(cluster: Cluster): LocalCluster {
       return process.kind;
     },
     isListening: (pid) => fileSystem.status(layout.socketPath(pid)) !== undefined,
+    isStarved: (pid) => fileSystem.status(layout.starvedFile(pid)) !== undefined,
+    isRunnable(pid) {
+      const process = inspected.get(pid);
+      return process?.kind === 'running' ? machine.isRunnable(process.osPid) : undefined;
+    },
     detailsOf: (answer) => detailsOf(cluster, answer, inspected.get(answer.pid)),
     storedMembership: async () => knownMembership(cluster) ?? (await membersByFiles(cluster)),
     readLinks,

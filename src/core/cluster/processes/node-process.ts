@@ -204,6 +204,7 @@ export function forgetNode({ fileSystem, layout }: Cluster, pid: number): void {
     layout.spawnFile(pid),
     layout.failureFile(pid),
     layout.supervisorFile(pid),
+    layout.starvedFile(pid),
   ];
   for (const path of paths) removeIfThere(fileSystem, path);
 }

@@ -9,6 +9,7 @@
 import { OmnikvError } from '../../errors.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { collectStatus, type ClusterStatus } from '../../admin/status/cluster-status.js';
+import { isStalled, symptomsOf } from '../../admin/status/symptoms.js';
 import {
   startNodes,
   type StartedNode,
@@ -90,7 +91,7 @@ async function rollingOrder(cluster: Cluster, pids: readonly number[]): Promise<
 
 /**
  * Throws `OMNIKV_DEGRADED` if stopping this node would lose the quorum only because other nodes are
- * not running.
+ * not running or have stalled.
  */
 async function requireSpare(cluster: Cluster, pid: number): Promise<void> {
   const { quorum, nodes } = await statusOf(cluster);
@@ -100,7 +101,13 @@ async function requireSpare(cluster: Cluster, pid: number): Promise<void> {
   if (members.find((node) => node.pid === pid)?.state !== 'running') return;
   const others = members.filter((node) => node.pid !== pid);
   const missing = others.filter(({ state }) => state !== 'running').map((node) => node.pid);
-  if (others.length < needed || others.length - missing.length >= needed) return;
+  const stalled = others.filter((node) => isStalled(symptomsOf(node, members)));
+  if (others.length < needed || others.length - missing.length - stalled.length >= needed) return;
+  if (stalled.length > 0) {
+    const which = stalled.map((node) => node.pid).join(', ');
+    const message = `without node ${pid} there would be no quorum: node ${which} has stalled`;
+    throw new OmnikvError('OMNIKV_DEGRADED', message, { suggestions: ['omnikv status'] });
+  }
   const state = others.some((node) => node.state === 'unreachable') ? 'unreachable' : 'not running';
   const message = `without node ${pid} there would be no quorum: node ${missing.join(', ')} is ${state}`;
   throw new OmnikvError('OMNIKV_DEGRADED', message, {

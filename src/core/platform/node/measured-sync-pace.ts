@@ -9,18 +9,28 @@
 import { LOOP_SYNC_LIMIT_MS, QUICK_SYNC_LEAD } from '../../limits.js';
 import type { Clock, SyncPace } from '../ports/index.js';
 
+/** Is told of each wait for the disk. There is one at a time. */
+export interface SyncObserver {
+  /** `isOnLoop` says that the sync may block the event loop. */
+  syncBegan(atMs: number, isOnLoop: boolean): void;
+  syncEnded(atMs: number): void;
+}
+
 export class MeasuredSyncPace implements SyncPace {
   readonly #clock: Clock;
   readonly #onSync: ((durationMs: number) => void) | undefined;
+  readonly #observer: SyncObserver | undefined;
   /**
    * The number of fast syncs minus the number of slow ones, from 0 to QUICK_SYNC_LEAD. A slow sync
    * at the maximum resets it to 0.
    */
   #lead = 0;
   #beganAtMs = 0;
+  #isSwitching = false;
 
-  constructor(clock: Clock, onSync?: (durationMs: number) => void) {
+  constructor(clock: Clock, onSync?: (durationMs: number) => void, observer?: SyncObserver) {
     this.#clock = clock;
+    this.#observer = observer;
     this.#onSync = onSync;
   }
 
@@ -30,12 +40,22 @@ export class MeasuredSyncPace implements SyncPace {
 
   syncBegan(): void {
     this.#beganAtMs = this.#clock.nowMs();
+    this.#observer?.syncBegan(this.#beganAtMs, this.isQuick);
   }
 
   syncEnded(): void {
-    const durationMs = this.#clock.nowMs() - this.#beganAtMs;
+    const nowMs = this.#clock.nowMs();
+    const durationMs = nowMs - this.#beganAtMs;
+    this.#observer?.syncEnded(nowMs);
     this.#onSync?.(durationMs);
     if (durationMs <= LOOP_SYNC_LIMIT_MS) this.#lead = Math.min(QUICK_SYNC_LEAD, this.#lead + 1);
     else this.#lead = this.isQuick ? 0 : Math.max(0, this.#lead - 1);
+  }
+
+  switchStep(isWaiting: boolean): void {
+    const nowMs = this.#clock.nowMs();
+    if (this.#isSwitching) this.#observer?.syncEnded(nowMs);
+    if (isWaiting) this.#observer?.syncBegan(nowMs, false);
+    this.#isSwitching = isWaiting;
   }
 }

@@ -88,6 +88,11 @@ export interface SyncPace {
   syncBegan(): void;
   /** Reports that the sync succeeded, on either the event loop or a thread. */
   syncEnded(): void;
+  /**
+   * Reports that the log waits for a step of a segment switch, or that it no longer does. Such a
+   * step can stall like a sync, but says nothing about the pace.
+   */
+  switchStep?(isWaiting: boolean): void;
 }
 
 /** The error that file and file system methods throw, or pass to `done`. */

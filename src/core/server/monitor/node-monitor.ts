@@ -14,10 +14,12 @@ import type { HealthSource } from '../../transport/port/health-server.js';
 import type { PeerLinks } from '../../transport/peer-links.js';
 import type { TlsListenerCounters } from '../../transport/port/tls-listener.js';
 import type { SocketServer } from '../../transport/socket-server.js';
+import type { Symptom } from '../../wire/node-status.js';
 import { Exposition, Histogram } from './exposition.js';
 import type { GatewayWatch } from './gateway-watch.js';
 import { whyNotReady } from './readiness.js';
 import type { RequestMeter } from './request-meter.js';
+import type { SymptomWatch } from './symptom-watch.js';
 
 export interface MonitoredNode {
   readonly pid: number;
@@ -39,6 +41,7 @@ export interface MonitoredNode {
   readonly requests: RequestMeter;
   readonly memoryBudget: () => MemoryBudget;
   readonly syncDurations: Histogram;
+  readonly watch: SymptomWatch;
 }
 
 export class NodeMonitor implements HealthSource {
@@ -60,9 +63,12 @@ export class NodeMonitor implements HealthSource {
   }
 
   whyNotReady(): string | undefined {
-    const { network, founding, replica, gateway } = this.#node;
+    const { network, founding, replica, gateway, watch } = this.#node;
     return (
-      network?.whyWaiting ?? founding?.whyWaiting ?? whyNotReady(replica) ?? gateway.whyNotReady()
+      network?.whyWaiting ??
+      founding?.whyWaiting ??
+      whyNotReady(replica, watch.symptoms) ??
+      gateway.whyNotReady()
     );
   }
 
@@ -75,6 +81,7 @@ export class NodeMonitor implements HealthSource {
     this.#writeStore(out);
     this.#writeMemory(out);
     this.#writeDisk(out);
+    this.#writeSymptoms(out);
     this.#node.gateway.writeMetrics(out);
     return out.toString();
   }
@@ -211,6 +218,26 @@ export class NodeMonitor implements HealthSource {
     out.gauge('omnikv_memory_budget_bytes', 'The memory that the data may take.', totalBytes);
     out.gauge('omnikv_heap_data_bytes', 'The V8 heap that the data takes.', use?.heapBytes);
     out.gauge('omnikv_heap_budget_bytes', 'The V8 heap that the data may take.', heapBytes);
+  }
+
+  #writeSymptoms(out: Exposition): void {
+    const { watch, replica } = this.#node;
+    const has = (kind: Symptom['kind']): boolean => watch.find(kind) !== undefined;
+    out.gauge('omnikv_is_disk_slow', 'Whether syncs are slow, but still end.', has('slowDisk'));
+    out.gauge('omnikv_is_disk_stalled', 'Whether a sync has stalled.', has('stalledDisk'));
+    out.gauge('omnikv_is_cpu_starved', 'Whether the node is starved of CPU.', has('starved'));
+    out.gauge(
+      'omnikv_log_sync_pending_seconds',
+      'How long the sync in flight has taken so far.',
+      watch.pendingSyncMs / 1_000,
+    );
+    out.gauge(
+      'omnikv_link_silent_seconds',
+      'How long the peer has answered no heartbeat although its connection is open.',
+      replica
+        .status()
+        .peers.map(({ pid }) => [{ peer: pid }, watch.peers.connectedSilenceMs(pid) / 1_000]),
+    );
   }
 
   #writeDisk(out: Exposition): void {

@@ -1,6 +1,8 @@
 /** Decides whether a node should get requests, which also paces a rolling upgrade. */
 
 import type { Replica } from '../../replica/replica.js';
+import { formatDuration } from '../../text.js';
+import type { Symptom } from '../../wire/node-status.js';
 
 export type ReadinessSource = Pick<
   Replica,
@@ -9,10 +11,18 @@ export type ReadinessSource = Pick<
 
 /**
  * Returns why the node is not ready, or undefined if it is. A ready node is a member that serves as
- * the leader, or that keeps up with a leader that it hears directly or through a neighbour.
+ * the leader, or that keeps up with a leader that it hears directly or through a neighbour. A
+ * stalled disk makes a node unready. A slow one does not, because all disks may be slow at once.
  */
-export function whyNotReady(replica: ReadinessSource): string | undefined {
+export function whyNotReady(
+  replica: ReadinessSource,
+  symptoms: readonly Symptom[] = [],
+): string | undefined {
   if (replica.isStopping) return 'the node is stopping';
+  const stall = symptoms.find(({ kind }) => kind === 'stalledDisk');
+  if (stall !== undefined) {
+    return `the disk has stalled: a sync has not ended for ${formatDuration(stall.durationMs)}`;
+  }
   if (replica.isLoading) return 'the node is loading a snapshot';
   if (!replica.isMember) return 'the node is not a member';
   const { role, isServing, election, peers } = replica.status();

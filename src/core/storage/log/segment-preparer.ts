@@ -20,7 +20,7 @@ export interface PreparedSegment {
   readonly sizeBytes: number;
 }
 
-type Taken = (error: Error | undefined, prepared?: PreparedSegment) => void;
+export type Taken = (error: Error | undefined, prepared?: PreparedSegment) => void;
 
 export interface SegmentPreparerOptions {
   readonly fileSystem: FileSystem;
@@ -42,7 +42,9 @@ export class SegmentPreparer {
   readonly #path: string;
   #spare: Filling | undefined;
   #targetBytes = 0;
-  #waiting: { readonly taken: Taken; readonly requiredBytes: number } | undefined;
+  #waiting:
+    | { readonly taken: Taken; readonly requiredBytes: number; readonly onPiece?: () => void }
+    | undefined;
   #stopped: (() => void) | undefined;
   #isStarved = false;
   #isHalted = false;
@@ -73,10 +75,11 @@ export class SegmentPreparer {
 
   /**
    * Passes the spare to `taken` once it has at least `requiredBytes`. The caller then owns it. If
-   * the spare cannot be prepared, `taken` gets the error, even that of a full disk.
+   * the spare cannot be prepared, `taken` gets the error, even that of a full disk. `onPiece` is
+   * called for each piece that is filled during the wait.
    */
-  take(requiredBytes: number, taken: Taken): void {
-    this.#waiting = { taken, requiredBytes };
+  take(requiredBytes: number, taken: Taken, onPiece?: () => void): void {
+    this.#waiting = { taken, requiredBytes, onPiece };
     if (this.#spare === undefined) {
       this.start();
       return;
@@ -117,6 +120,7 @@ export class SegmentPreparer {
         return;
       }
       spare.filledBytes += pieceBytes;
+      this.#waiting?.onPiece?.();
       this.#fill(spare);
     };
     spare.file.fill(spare.filledBytes, pieceBytes, (error) =>

@@ -28,7 +28,7 @@ import {
   segmentFileName,
   SEGMENT_HEADER_BYTES,
 } from '../format/segment-header.js';
-import type { PreparedSegment, SegmentPreparer } from './segment-preparer.js';
+import type { PreparedSegment, SegmentPreparer, Taken } from './segment-preparer.js';
 
 /** Up to this size, a write to a fast disk may block the event loop (R8). */
 const QUICK_WRITE_BYTES = 64 * 1024;
@@ -143,9 +143,14 @@ export class SegmentWriter {
   }
 
   /** Switches to a new segment with space for `requiredBytes` of records plus the Marks. */
-  switchSegment(requiredBytes: number, firstIdx: number, done: Done): void {
+  switchSegment(requiredBytes: number, firstIdx: number, switched: Done): void {
+    const done: Done = (error) => {
+      this.#options.syncPace?.switchStep?.(false);
+      switched(error);
+    };
     const sizeBytes = SEGMENT_HEADER_BYTES + requiredBytes + MARK_RESERVE_BYTES;
-    this.#options.preparer.take(sizeBytes, (error, prepared) => {
+    const taken: Taken = (error, prepared) => {
+      this.#beginStep();
       if (prepared === undefined) {
         done(error ?? new Error('no segment was prepared'));
         return;
@@ -155,7 +160,14 @@ export class SegmentWriter {
       this.#segment.file.sync((syncError) =>
         syncError ? done(syncError) : this.#seal(prepared, firstIdx, done),
       );
-    });
+    };
+    this.#beginStep();
+    this.#options.preparer.take(sizeBytes, taken, () => this.#beginStep());
+  }
+
+  /** Each step of a switch is timed by itself, so that a slow disk does not look stalled. */
+  #beginStep(): void {
+    this.#options.syncPace?.switchStep?.(true);
   }
 
   /** Closes the file, and syncs it first if flushes were not synced. No append may be in flight. */
@@ -229,11 +241,13 @@ export class SegmentWriter {
       this.#durableEnd = SEGMENT_HEADER_BYTES;
       done(undefined);
     };
+    this.#beginStep();
     file.write(header, 0, (writeError) => {
       if (writeError) {
         done(writeError);
         return;
       }
+      this.#beginStep();
       file.sync((syncError) => {
         if (syncError) {
           done(syncError);
@@ -245,6 +259,7 @@ export class SegmentWriter {
           done(renameError as Error);
           return;
         }
+        this.#beginStep();
         fileSystem.startDirectorySync(logPath, opened);
       });
     });

@@ -1,0 +1,69 @@
+/**
+ * Finds what is wrong with a node's disk or CPU. This module is pure.
+ *
+ * A node reports its own symptoms. If it cannot, because its event loop is blocked or its version
+ * is older, they are inferred from its process and from the reports of its peers.
+ */
+
+import type { NodeStatus, Symptom } from '../../wire/node-status.js';
+import type { NodeState, Unresponsiveness } from '../nodes/managed-cluster.js';
+
+export type NodeSymptom =
+  | Symptom
+  /** The process runs and has not responded for `durationMs`. If `busy`, it wants the CPU. */
+  | { readonly kind: 'blocked' | 'busy'; readonly durationMs: number }
+  /** A node of an older version answers heartbeats, but has acknowledged no entry. */
+  | { readonly kind: 'unacknowledged'; readonly durationMs: number };
+
+export type SickNode = NodeSymptom & { readonly pid: number };
+
+/** The part of a node's view that shows symptoms. */
+interface Examined {
+  readonly pid: number;
+  readonly state: NodeState;
+  readonly status: NodeStatus | undefined;
+  readonly unresponsive?: Unresponsiveness | undefined;
+}
+
+const OWN_KINDS: readonly string[] = ['slowDisk', 'stalledDisk', 'starved'];
+const BLOCKED_MS = 3_000;
+/** An entry can wait for two syncs, each of which may take 3 s on a disk that still works. */
+const UNACKNOWLEDGED_MS = 7_000;
+
+export function symptomsOf(node: Examined, all: readonly Examined[]): readonly NodeSymptom[] {
+  const { status, unresponsive } = node;
+  // A later version may report further kinds.
+  if (status?.symptoms !== undefined) {
+    return status.symptoms.filter(({ kind }) => OWN_KINDS.includes(kind));
+  }
+  if (node.state !== 'running') return [];
+  const links = all.flatMap((peer) => peer.status?.links[String(node.pid)] ?? []);
+  if (status !== undefined) return inferStall(status, all);
+  if (unresponsive === undefined || links.some(({ isHeard }) => isHeard === true)) return [];
+  // The peers reported when the wait for this node began.
+  const silences = links.flatMap(({ silentForMs }) => silentForMs ?? []);
+  const durationMs = unresponsive.forMs + (silences.length === 0 ? 0 : Math.min(...silences));
+  if (durationMs < BLOCKED_MS) return [];
+  return [{ kind: unresponsive.isRunnable === true ? 'busy' : 'blocked', durationMs }];
+}
+
+function inferStall(status: NodeStatus, all: readonly Examined[]): readonly NodeSymptom[] {
+  const { pid, isDiskFull, isLoading, fetched, noRoomForBytes } = status;
+  // A former leader that has not noticed its successor also waits in vain for acknowledgements.
+  const link = all.find((peer) => peer.status?.isServing === true)?.status?.links[String(pid)];
+  const durationMs = link?.unacknowledgedForMs ?? 0;
+  const hasOtherCause =
+    isDiskFull ||
+    isLoading === true ||
+    typeof fetched === 'number' ||
+    noRoomForBytes !== undefined ||
+    [link, ...Object.values(status.links)].some((each) => each?.fault !== undefined);
+  return hasOtherCause || durationMs < UNACKNOWLEDGED_MS
+    ? []
+    : [{ kind: 'unacknowledged', durationMs }];
+}
+
+/** Whether the node stores no entries, so that it counts as failed. */
+export function isStalled(symptoms: readonly NodeSymptom[] = []): boolean {
+  return symptoms.some(({ kind }) => ['stalledDisk', 'blocked', 'unacknowledged'].includes(kind));
+}
