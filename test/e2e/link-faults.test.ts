@@ -160,7 +160,7 @@ describe('scenario', () => {
     expect(restored.changed).toHaveLength(2);
   });
 
-  it('constrained isolates the leader, and leaves the other nodes connected only to the hub', async () => {
+  it('constrained names the leader and the hub, and cuts all links of the leader', async () => {
     await leader();
     await cluster.ok('link', 'all-all', '--delay', '1ms');
     const answer = await cluster.json('scenario', 'constrained', '--for', '1m');

@@ -124,7 +124,7 @@ describe('the id of a node', () => {
     });
   });
 
-  it('cannot be redeemed again, even by the same key, once the node has been a member', () => {
+  it('is not issued again, even to the same key, once the node has been a member', () => {
     const log = new AccessLog();
     const { id, pid } = log.joinNode();
     expect(log.redeem(id, { address: 'new:1' })).toMatchObject({ pid });

@@ -46,7 +46,7 @@ class Servers {
 }
 
 test.each(['for ever', 'with what it had not flushed'] as const)(
-  'a leader that ends a configuration and is lost %s leaves no server unable to both vote and stand for election (X1, M10)',
+  'a leader that ends a configuration and is lost %s leaves no server that can neither vote nor stand for election (X1, M10)',
   (how) => {
     const servers = new Servers();
     for (const pid of [1, 2, 3])

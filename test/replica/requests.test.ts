@@ -112,7 +112,7 @@ describe('a request', () => {
     expect(['executed', 'unknown']).toContain(old.replies.get(id)?.kind);
   });
 
-  it('waits its turn among many large ones, even across a hand-over, instead of being rejected (R10)', () => {
+  it('waits its turn among many large ones, even across a hand-over, without overload (R10)', () => {
     const world = new ReplicaWorld(3);
     const old = world.elect();
     world.ticks(70);

@@ -177,7 +177,7 @@ describe('a replica', () => {
     expect(before[0]).not.toBe(states(world)[0]);
   });
 
-  it('answers requests that arrived while it loaded its snapshot, but only after the load', () => {
+  it('serves nothing while it loads its snapshot, and answers the waiting requests afterwards', () => {
     const world = new ReplicaWorld(1, DISTANCES);
     fill(world, 150);
     const { value } = world.node(1).stateMachine.store.get('key 1')!;

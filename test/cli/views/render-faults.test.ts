@@ -71,7 +71,7 @@ describe('the output of the fault commands', () => {
   const faults = [fault(1, 2, CUT)];
   const unreached = [{ pid: 2, problem: 'it is paused' }];
 
-  it('lists the new fault, all active faults, and the nodes that have not applied them', () => {
+  it('lists the faults, and the nodes that have not applied the change', () => {
     const { output, stdout, stderr } = memoryOutput();
     renderBrokenLinks(output, { changed: faults, faults, unreached }, undefined);
     expect(stdout()).toBe('node 1 > node 2: cut\n');
