@@ -47,8 +47,8 @@ function request(sequence: number, operation = put(`k${sequence}`)): Command {
 }
 
 /**
- * Returns the state after `before`, and its copy through a snapshot that is read while `during` is
- * applied.
+ * Copies the state after `before` through a snapshot that is read while `during` is applied.
+ * Returns the copy, and the digest that it should have.
  */
 async function copyOf(
   load: Load,
