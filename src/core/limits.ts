@@ -443,6 +443,8 @@ export const REDIS_TRIAL_WORK = 1_500_000;
 /** No further command starts in a round, or in a turn of reads, after this much work or output (R8). */
 export const REDIS_ROUND_WORK = 750_000;
 export const REDIS_ROUND_BYTES = 512 * KiB;
+/** The work of the patterns that a gateway matches for one command or published message. */
+export const MAX_GATEWAY_MATCH_WORK = 2_000_000;
 /** The effects and replies of one command, script or EXEC that may write. */
 export const MAX_REDIS_UNIT_BYTES = 6 * MiB;
 /** A read with a larger reply does not share a batch with writes, whose replies enter the log. */

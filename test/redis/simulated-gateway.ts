@@ -8,6 +8,7 @@ import { setImmediate } from 'node:timers/promises';
 
 import { CallbackClient } from '../../src/core/client/callback-client.js';
 import { Client, type Request, type Sender } from '../../src/core/client/client.js';
+import type { Connector } from '../../src/core/client/dispatch/connector.js';
 import { createUser } from '../../src/core/admin/members/access.js';
 import type { OmnikvError } from '../../src/core/errors.js';
 import type { Arguments } from '../../src/core/keyspace/model/command.js';
@@ -17,6 +18,7 @@ import type { ClusterPorts } from '../../src/core/redis/requests/cluster.js';
 import { Life } from '../../src/core/simulator/base/life.js';
 import { Prng, seededRandom } from '../../src/core/simulator/base/prng.js';
 import { World } from '../../src/core/simulator/world.js';
+import type { ClientRequestBody } from '../../src/core/wire/client-messages.js';
 import { calmPlan } from '../simulator/calm-cluster.js';
 import { TestSocket } from './gateway-harness.js';
 import { encodeArguments } from './resp-streams.js';
@@ -77,14 +79,25 @@ export class SimulatedCluster {
       random: seededRandom(this.#prng.split(`gateway ${id}`)),
     };
     const { clientNetwork } = this.world;
-    const connector = clientNetwork.connectorFor(id, life);
+    const connect = clientNetwork.connectorFor(id, life);
+    const attempts: ClientRequestBody[] = [];
+    const connector: Connector = (pid, handlers) => {
+      const connection = connect(pid, handlers);
+      return {
+        send: (request) => {
+          attempts.push(request.body);
+          return connection.send(request);
+        },
+        close: () => connection.close(),
+      };
+    };
     const sender = new CallbackClient({
       findNodes: () => clientNetwork.pids,
       connector,
       ports,
       maxSessions: 256,
     });
-    return new SimulatedGateway(this, life, sender, ports);
+    return new SimulatedGateway(this, life, sender, ports, attempts);
   }
 
   /** Lets virtual time pass until the promise has settled. */
@@ -127,6 +140,8 @@ export class SimulatedGateway {
     readonly life: Life,
     sender: Sender,
     ports: ClusterPorts,
+    /** Every request that was sent to a node, with its retries. */
+    readonly attempts: readonly ClientRequestBody[],
   ) {
     this.client = new Client({
       send: (request, options, settle) => {

@@ -183,7 +183,14 @@ const requestBody: fc.Arbitrary<ClientRequestBody> = fc.oneof(
     waitMs: uint,
   }),
   fc.record({ kind: fc.constant('ticket' as const), ticket: uint, waitMs: uint }),
-  fc.record({ kind: fc.constant('redisRead' as const), batch: fc.uint8Array() }),
+  fc.record(
+    {
+      kind: fc.constant('redisRead' as const),
+      batch: fc.uint8Array(),
+      isShort: fc.constant(true as const),
+    },
+    { requiredKeys: ['kind', 'batch'] },
+  ),
   fc.record({ kind: fc.constant('redisMore' as const), id: uint }),
   fc.record({
     kind: fc.constant('redisEvents' as const),
@@ -239,7 +246,15 @@ const replyBody: fc.Arbitrary<ServerReplyBody> = fc.oneof(
     rowCount: uint,
     keyCount: uint,
   }),
-  fc.record({ kind: fc.constant('redisPart' as const), bytes: fc.uint8Array(), nextId: uint }),
+  fc.record(
+    {
+      kind: fc.constant('redisPart' as const),
+      bytes: fc.uint8Array(),
+      nextId: uint,
+      busyMs: fc.integer({ min: 1 }),
+    },
+    { requiredKeys: ['kind', 'bytes', 'nextId'] },
+  ),
   fc.record({ kind: fc.constant('changes' as const), changes: fc.uint8Array(), next: uint }),
   fc.record({
     kind: fc.constant('ticket' as const),

@@ -194,15 +194,19 @@ export class CallbackClient implements Sender {
     deadlineMs,
     signal,
     attemptMs,
+    busyMs,
     isPersistent,
     awaitsOutcome,
   }: SendOptions): CallLimits {
-    if ((deadlineMs ?? signal ?? attemptMs ?? isPersistent ?? awaitsOutcome) === undefined)
+    if (
+      (deadlineMs ?? signal ?? attemptMs ?? busyMs ?? isPersistent ?? awaitsOutcome) === undefined
+    )
       return this.#defaults;
     return {
       deadlineMs: deadlineMs ?? this.#defaults.deadlineMs,
       signal: signal ?? this.#defaults.signal,
       attemptMs,
+      busyMs,
       isPersistent: isPersistent ?? this.#defaults.isPersistent,
       awaitsOutcome,
     };

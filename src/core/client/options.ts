@@ -108,6 +108,8 @@ export interface SendOptions extends Omit<CallOptions, 'signal'> {
   readonly requestId?: string;
   /** How long one node may take before the next is asked. Default: until the deadline. */
   readonly attemptMs?: number;
+  /** The request may block the node's event loop for this long, so its silence is no failure. */
+  readonly busyMs?: number;
   /**
    * Keeps retrying while the cluster is down, instead of failing before the deadline. A rejected
    * certificate, or another cluster in the directory, still ends the call.

@@ -78,8 +78,11 @@ export type ClientRequestBody =
   | { readonly kind: 'users' }
   /** Creates an invitation. A repeated request with the same id returns the same invitation. */
   | ({ readonly kind: 'invite' } & NewInvitation)
-  /** Executes a batch of Redis commands that only read. The read is linearizable. */
-  | { readonly kind: 'redisRead'; readonly batch: Uint8Array }
+  /**
+   * Executes a batch of Redis commands that only read. The read is linearizable. With `isShort`, the
+   * leader does not start a command that would keep it silent for long, and responds with `busyMs`.
+   */
+  | { readonly kind: 'redisRead'; readonly batch: Uint8Array; readonly isShort?: true }
   /** Fetches the next part of a large answer to `redisRead`. Each id can be used once. */
   | { readonly kind: 'redisMore'; readonly id: number }
   /**
@@ -185,7 +188,13 @@ export type ServerReplyBody =
    */
   | { readonly kind: 'changes'; readonly changes: Uint8Array; readonly next: number }
   /** A part of the answer to `redisRead`. `nextId` fetches the next one, and is 0 for the last. */
-  | { readonly kind: 'redisPart'; readonly bytes: Uint8Array; readonly nextId: number }
+  | {
+      readonly kind: 'redisPart';
+      readonly bytes: Uint8Array;
+      readonly nextId: number;
+      /** Nothing was executed, because the first command may keep the leader silent for this long. */
+      readonly busyMs?: number;
+    }
   | { readonly kind: 'ticket'; readonly state: TicketState }
   /**
    * `json` is a serialised `NodeStatus`, or a `MachineStatus` if the node is embedded. JSON is

@@ -495,11 +495,17 @@ export const REQUESTS = {
     role: 'reader',
     // The node checks each access to a key while it executes the batch.
     reachOf: () => NO_DATA,
-    write: (writer, { batch }) => {
+    write: (writer, { batch, isShort = false }) => {
       refuse(checkBatch(batch));
       writer.bytes(batch);
+      writer.bool(isShort);
     },
-    read: (reader) => ({ kind: 'redisRead', batch: reader.bytes(MAX_REDIS_ENTRY_BYTES, 'batch') }),
+    read: (reader) => {
+      const batch = reader.bytes(MAX_REDIS_ENTRY_BYTES, 'batch');
+      return reader.bool()
+        ? { kind: 'redisRead', batch, isShort: true }
+        : { kind: 'redisRead', batch };
+    },
   },
   redisMore: {
     code: 31,

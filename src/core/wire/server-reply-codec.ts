@@ -209,10 +209,15 @@ export const REPLIES: ReplyTable = {
     write: (writer, body) => {
       writer.uint(body.nextId);
       writer.bytes(body.bytes);
+      writer.uint(body.busyMs ?? 0);
     },
     read: (reader) => {
       const nextId = reader.uint();
-      return { kind: 'redisPart', bytes: reader.bytes(MAX_REDIS_FRAME_BYTES, 'part'), nextId };
+      const bytes = reader.bytes(MAX_REDIS_FRAME_BYTES, 'part');
+      const busyMs = reader.uint();
+      return busyMs === 0
+        ? { kind: 'redisPart', bytes, nextId }
+        : { kind: 'redisPart', bytes, nextId, busyMs };
     },
   },
   ticket: {

@@ -29,6 +29,8 @@ export interface CallLimits {
   readonly signal: CallSignal | undefined;
   /** How long one node may take before the next is asked. Default: until the deadline. */
   readonly attemptMs?: number | undefined;
+  /** See `SendOptions.busyMs`. */
+  readonly busyMs?: number | undefined;
   readonly isPersistent?: boolean | undefined;
   readonly awaitsOutcome?: boolean | undefined;
 }
@@ -48,6 +50,7 @@ export class Call {
   readonly extensionMs: number;
   readonly signal: CallSignal | undefined;
   readonly attemptMs: number;
+  readonly busyMs: number;
   readonly isPersistent: boolean;
 
   isEnded = false;
@@ -80,6 +83,7 @@ export class Call {
     this.extensionMs = limits.awaitsOutcome === true ? limits.deadlineMs : 0;
     this.signal = limits.signal;
     this.attemptMs = limits.attemptMs ?? Infinity;
+    this.busyMs = limits.busyMs ?? 0;
     this.isPersistent = limits.isPersistent === true;
   }
 

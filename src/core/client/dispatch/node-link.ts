@@ -76,6 +76,8 @@ export class NodeLink {
    */
   #isResponseOwed = false;
   #pingId = 0;
+  /** The sent calls that may keep the node silent. Some may have been answered since. */
+  #longCalls: Call[] = [];
 
   constructor(pid: number, connector: Connector, owner: LinkOwner) {
     this.pid = pid;
@@ -145,12 +147,19 @@ export class NodeLink {
     }
     if (nowMs - this.#quietSinceMs < this.#silenceMs) return;
     if (this.#pingId !== 0) {
-      this.#giveUp('no sign of life');
+      if (nowMs - this.#quietSinceMs >= this.#silenceMs + this.#busyMs)
+        this.#giveUp('no sign of life');
       return;
     }
     this.#pingId = this.#sent.nextId();
     this.#quietSinceMs = nowMs;
     this.#connection?.send({ id: this.#pingId, deadlineMs: SILENCE_MS, body: { kind: 'ping' } });
+  }
+
+  /** For how long the calls in flight may keep the node silent. */
+  get #busyMs(): number {
+    const inFlight = this.#longCalls.filter(({ link }) => link === this);
+    return inFlight.reduce((mostMs, { busyMs }) => Math.max(mostMs, busyMs), 0);
   }
 
   #connect(): void {
@@ -209,6 +218,9 @@ export class NodeLink {
 
   #send(call: Call, nowMs: number): void {
     this.#sent.add(call);
+    if (call.busyMs > 0) {
+      this.#longCalls = [...this.#longCalls.filter(({ link }) => link === this), call];
+    }
     const remainingMs = (call.deadlineAtMs - nowMs) * DEADLINE_SHARE;
     const body = call.exchange.body(this.#owner.floorIdx);
     // Mark the attempt before sending it, so that a sent request is never mistaken for unsent.

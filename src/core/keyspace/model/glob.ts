@@ -41,7 +41,7 @@ export class Glob {
     return prefix;
   }
 
-  /** Pass a meter unless the length of the pattern or of the subject has a small bound. */
+  /** Pass a meter unless the length of the pattern has a small bound. */
   matches(subject: ByteString, meter?: Pick<Meter, 'charge'>): boolean {
     const pattern = this.#pattern;
     if (pattern === '*') return true;

@@ -6,6 +6,7 @@ import { Glob } from '../../keyspace/model/glob.js';
 import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import { MAX_REDIS_COMMAND_BYTES } from '../../limits.js';
+import { MatchMeter } from '../model/match-meter.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { readFigures } from './figures.js';
 import { withoutUnit } from './settings.js';
@@ -43,13 +44,15 @@ async function get(args: Arguments, client: ClientState): Promise<Reply> {
   if (patterns.length > MAX_PATTERNS) {
     return errorReply(`ERR omnikv allows at most ${MAX_PATTERNS} patterns in CONFIG GET`);
   }
-  const globs = patterns.map((pattern) => new Glob(pattern.toLowerCase()));
-  const isWanted = (name: string): boolean => globs.some((glob) => glob.matches(name));
+  const lowered = patterns.map((pattern) => pattern.toLowerCase());
+  const globs = lowered.map((pattern) => new Glob(pattern));
+  const meter = new MatchMeter();
+  const isWanted = (name: string): boolean => globs.some((glob) => meter.matches(glob, name));
   const fixed = await fixedSettings(client, isWanted('maxmemory'));
   const items = [...fixed, ...Object.entries(client.gateway.settings.all())].flatMap(
     ([name, value]) => {
       // Redis repeats the client's spelling of a name that is not a pattern.
-      const spelled = patterns.find((pattern) => pattern.toLowerCase() === name) ?? name;
+      const spelled = patterns[lowered.indexOf(name)] ?? name;
       return isWanted(name) ? [spelled, value] : [];
     },
   );

@@ -8,6 +8,7 @@ import { errorReply, type Reply } from '../../keyspace/model/reply.js';
 import { checkSignature } from '../../keyspace/model/signature.js';
 import { epochMs } from '../../platform/node/real-time.js';
 import type { NodeStatus } from '../../wire/node-status.js';
+import { MatchMeter } from '../model/match-meter.js';
 import type { Command } from '../pipeline/command-table.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { info } from './info.js';
@@ -57,7 +58,8 @@ function listCommands(args: Arguments, { gateway }: ClientState): Reply {
   const filter = args.slice(2, 4).join(' ').toLowerCase();
   if (args.length !== 5 || filter !== 'filterby pattern') throw syntaxError();
   const glob = new Glob(args[4]!.toLowerCase());
-  return names.filter((name) => glob.matches(name));
+  const meter = new MatchMeter();
+  return names.filter((name) => meter.matches(glob, name));
 }
 
 /** The last STORE counts, and the values of the other options may be spelled like one. */

@@ -16,6 +16,7 @@ import type { Reply } from '../../keyspace/model/reply.js';
 import { MAX_REDIS_SUBSCRIPTION_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import { copyOf } from '../model/units.js';
+import { MatchMeter } from '../model/match-meter.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
 import { EventFeed } from './event-feed.js';
@@ -286,20 +287,32 @@ export class Subscriptions {
       return;
     }
     send(this.topics.channel.get(channel), ['message', channel, message]);
+    const meter = new MatchMeter();
     for (const topic of this.topics.pattern.values()) {
-      if (topic.glob!.matches(channel)) send(topic, ['pmessage', topic.name, channel, message]);
+      try {
+        if (meter.matches(topic.glob!, channel))
+          send(topic, ['pmessage', topic.name, channel, message]);
+      } catch (error) {
+        if (!(error instanceof CommandError)) throw error;
+        this.#abortSubscribers(topic, 'matching a pattern of this subscriber takes too much work');
+      }
     }
   }
 
   /** Subscribers that still wait for their confirmation have missed nothing, and restart the feed. */
   #onGap(): void {
     this.#stop();
-    for (const { subscribers } of [...this.#allTopics()]) {
-      for (const [subscriber, fromIdx] of subscribers) {
-        if (fromIdx === Infinity) continue;
-        void this.remove(subscriber);
-        subscriber.abort('the gateway has fallen behind the published messages');
-      }
+    for (const topic of [...this.#allTopics()]) {
+      this.#abortSubscribers(topic, 'the gateway has fallen behind the published messages');
+    }
+  }
+
+  /** Disconnects the confirmed subscribers of a topic, because they may have missed a message. */
+  #abortSubscribers({ subscribers }: Topic, reason: string): void {
+    for (const [subscriber, fromIdx] of subscribers) {
+      if (fromIdx === Infinity) continue;
+      void this.remove(subscriber);
+      subscriber.abort(reason);
     }
   }
 }

@@ -7,6 +7,7 @@ import { Waiters } from '../events/waiters.js';
 import type { Connection, ConnectionCommand } from '../model/connection.js';
 import { Batcher } from '../requests/batcher.js';
 import { Cluster, type ClusterPorts } from '../requests/cluster.js';
+import { KeyListing } from '../requests/key-listing.js';
 import { CommandTable } from './command-table.js';
 import { Pipeline, type PipelineContext } from './pipeline.js';
 import { ScriptCache } from './script-cache.js';
@@ -15,6 +16,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
   readonly table: CommandTable<C>;
   readonly cluster: Cluster;
   readonly batcher: Batcher;
+  readonly keyListing: KeyListing;
   readonly waiters: Waiters;
   readonly subscriptions: Subscriptions;
   readonly users: Users;
@@ -28,6 +30,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
     this.table = new CommandTable(connectionCommands);
     this.cluster = new Cluster(client, ports);
     this.batcher = new Batcher(this.cluster);
+    this.keyListing = new KeyListing(this.batcher);
     this.waiters = new Waiters(this.cluster, this.batcher);
     this.users = new Users(ports.scheduler, this.batcher);
     this.subscriptions = new Subscriptions(this.cluster, this.batcher, this.users);

@@ -152,7 +152,7 @@ export class Pipeline<C extends Connection> implements Run {
    * command calls this, its own reply is still delivered.
    */
   close(): void {
-    this.#isClosed = true;
+    this.#isClosed = this.#planner.isClosed = true;
     this.#inbox.clear();
     this.#planned = [];
     this.#planner.reset();

@@ -10,6 +10,7 @@ import type { Connection } from '../model/connection.js';
 import { encodeError, encodeReply, OK_BYTES } from '../model/encode-reply.js';
 import { commandUnit, transactionUnit } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
+import type { KeyListing } from '../requests/key-listing.js';
 import {
   describeUnknown,
   type Command,
@@ -24,6 +25,7 @@ import { TOO_LARGE, Transaction, type Queued } from './transaction.js';
 export interface PlannerContext<C> {
   readonly table: CommandTable<C>;
   readonly batcher: Batcher;
+  readonly keyListing: KeyListing;
   readonly scripts: ScriptCache;
 }
 
@@ -45,6 +47,8 @@ export class Planner<C extends Connection> {
   #transaction: Transaction<C> | undefined;
   /** Each EXEC adds what its transaction held. The caller clears this when its plans have ended. */
   executingBytes = 0;
+  /** The caller sets this when no reply is wanted any more. */
+  isClosed = false;
 
   constructor(context: PlannerContext<C>, connection: C) {
     this.#context = context;
@@ -84,6 +88,7 @@ export class Planner<C extends Connection> {
       }
       return this.#transaction.enqueue(command, args) ? QUEUED : this.reject(`ERR ${TOO_LARGE}`);
     }
+    if (command.name === 'keys') return this.#planKeys(args);
     if (command.kind === 'data') return this.#planData(command, args);
     if (command.kind === 'transaction') return this.#control(command, args);
     return { kind: 'task', run: () => runLocally(command, args, connection) };
@@ -121,6 +126,13 @@ export class Planner<C extends Connection> {
     step.isLast = step.mayBlock = mayBlock(command, args);
     if (isFlush(command)) allowNativeFlush(step);
     return step;
+  }
+
+  #planKeys(args: Arguments): Plan {
+    const connection = this.#connection;
+    const list = (): Promise<ByteString> =>
+      this.#context.keyListing.list(args[1]!, connection, () => this.isClosed);
+    return { kind: 'task', run: () => list().catch(encodeFailedRead) };
   }
 
   #control({ name }: TransactionCommand, args: Arguments): Plan {

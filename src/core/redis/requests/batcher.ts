@@ -12,7 +12,7 @@ import { encodeBatch, unitBytes, type Unit } from '../../keyspace/batch/batch.js
 import { decodeResults, type BatchResult, type UnitResult } from '../../keyspace/batch/results.js';
 import { REDIS_BATCH_BYTES } from '../../limits.js';
 import type { Timer } from '../../platform/ports/index.js';
-import type { Cluster } from './cluster.js';
+import { longReadOptions, type Cluster } from './cluster.js';
 import { LargeReads } from './large-reads.js';
 
 /**
@@ -156,18 +156,23 @@ export class Batcher {
     });
   }
 
-  #read(runs: readonly Run[]): void {
+  /** `leaderBusyMs` is given once the leader has said that the first command is long. */
+  #read(runs: readonly Run[], leaderBusyMs?: number): void {
+    const batch = encodeRuns(runs);
+    const isShort = leaderBusyMs === undefined;
     this.#cluster.submit(
-      { kind: 'redisRead', batch: encodeRuns(runs) },
+      isShort ? { kind: 'redisRead', batch, isShort } : { kind: 'redisRead', batch },
       {
-        resolve: ({ bytes, nextId }) => {
-          if (nextId === 0) this.#deliver(runs, tryDecode(bytes));
+        resolve: ({ bytes, nextId, busyMs }) => {
+          if (busyMs !== undefined) this.#read(runs, busyMs);
+          else if (nextId === 0) this.#deliver(runs, tryDecode(bytes));
           else this.#readRest(runs, bytes, nextId);
         },
         reject: (error) => {
           for (const run of runs) run.failed(error);
         },
       },
+      isShort ? undefined : longReadOptions(leaderBusyMs),
     );
   }
 

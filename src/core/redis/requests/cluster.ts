@@ -17,6 +17,17 @@ const SEND_OPTIONS: SendOptions = {
   awaitsOutcome: true,
 };
 
+/** The options for a read that keeps the leader busy and silent for up to `busyMs` (G13). */
+export function longReadOptions(busyMs: number): SendOptions {
+  const { deadlineMs = 0, attemptMs = 0 } = SEND_OPTIONS;
+  return {
+    ...SEND_OPTIONS,
+    deadlineMs: deadlineMs + busyMs,
+    attemptMs: attemptMs + busyMs,
+    busyMs,
+  };
+}
+
 export interface ClusterPorts {
   readonly clock: Clock;
   readonly scheduler: Scheduler;

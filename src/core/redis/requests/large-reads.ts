@@ -34,7 +34,7 @@ export class LargeReads {
         parts.push(Buffer.from(bytes));
         sizeBytes += bytes.length;
         this.#heldBytes += bytes.length;
-        if (firstPart.length + sizeBytes > MAX_REDIS_REPLY_BYTES) throw tooLarge();
+        if (firstPart.length + sizeBytes > MAX_REDIS_REPLY_BYTES) throw replyTooLarge();
         id = nextId;
       }
       return Buffer.concat(parts);
@@ -50,7 +50,7 @@ export class LargeReads {
   }
 }
 
-function tooLarge(): OmnikvError {
+export function replyTooLarge(): OmnikvError {
   return new OmnikvError(
     'OMNIKV_TRANSACTION_TOO_LARGE',
     `a reply of omnikv has at most ${MAX_REDIS_REPLY_BYTES} bytes; read a range, or use a scan`,

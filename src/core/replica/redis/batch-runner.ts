@@ -40,6 +40,8 @@ export interface WaitingBatch {
   readonly serial: number | undefined;
   /** The first command needs more than a trial's work, so the batch waits for a `ClockHold`. */
   isLong: boolean;
+  /** The batch gets only its trial, because its sender would not wait for a long command. */
+  readonly isShort?: boolean | undefined;
 }
 
 export type RunOutcome = BatchOutcome | { readonly kind: 'malformed'; readonly refusal: Refusal };
@@ -84,7 +86,7 @@ export class BatchRunner {
     const { clockHold } = this.#options;
     if (!waiting.isLong) {
       const outcome = this.#run(executor, waiting, sinceIdx);
-      if (outcome.kind !== 'long') return outcome;
+      if (outcome.kind !== 'long' || waiting.isShort === true) return outcome;
       waiting.isLong = true;
     }
     if (!clockHold.mayRunLong()) return { kind: 'long' };

@@ -49,6 +49,11 @@ export class ClockHold {
     return this.#hold !== undefined || this.#announcedTicks !== undefined;
   }
 
+  /** For how long a command with the full budget may keep this node silent. */
+  get longCommandMs(): number {
+    return Math.ceil(this.#options.workLimit * MS_PER_WORK_UNIT);
+  }
+
   /**
    * Announces a long command, and returns whether it may run now. It may after the next tick,
    * because TLS writes the notice only once the event loop has run.
@@ -56,7 +61,7 @@ export class ClockHold {
   mayRunLong(): boolean {
     if (this.#announcedTicks !== undefined) return this.#announcedTicks > 0;
     this.#announcedTicks = 0;
-    this.#notify(this.#options.workLimit * MS_PER_WORK_UNIT);
+    this.#notify(this.longCommandMs);
     return false;
   }
 

@@ -11,13 +11,17 @@ import type { Executed, Executor } from '../../keyspace/execution/executor.js';
 import type { Scope } from '../../keyspace/execution/unit-context.js';
 import { headerOf, ReplyWriter } from '../../keyspace/model/reply-writer.js';
 import { MAX_UNREAD_ANSWER_BYTES, OVERDUE_READ_WAIT_MS } from '../../limits.js';
+import type { Clock } from '../../platform/ports/index.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { DEADLINE_PASSED, refuse, type Read, type Refusal } from '../requests/request.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
+import type { ClockHold } from './clock-hold.js';
 
 export interface ReadsOptions {
   readonly stateMachine: StateMachine;
   readonly runner: BatchRunner;
+  readonly clockHold: Pick<ClockHold, 'longCommandMs'>;
+  readonly clock: Clock;
   /** The first id of a part. Other nodes and earlier runs use distant ids. */
   readonly firstId: number;
 }
@@ -80,7 +84,10 @@ export class Reads {
     if (body.kind === 'redisMore') this.#sendMore(read, body.id);
     else if (body.kind !== 'redisRead') return;
     else if (this.#waitingBytes > MAX_WAITING_BYTES) refuse(read, TOO_MANY_WAITING);
-    else this.#keep({ read, batch: body.batch, serial, isLong: false, overdueAtMs: undefined });
+    else {
+      const { batch, isShort } = body;
+      this.#keep({ read, batch, serial, isShort, isLong: false, overdueAtMs: undefined });
+    }
   }
 
   /** Answers a slice of the reads. The state must not be loading. */
@@ -101,8 +108,9 @@ export class Reads {
         continue;
       }
       const outcome = runner.run(executor, waiting, stateMachine.appliedIdx);
-      if (outcome.kind === 'executed') this.#sendFirst(waiting.read, outcome, nowMs);
+      if (outcome.kind === 'executed') this.#sendFirst(waiting.read, outcome);
       else if (outcome.kind === 'malformed') refuse(waiting.read, outcome.refusal);
+      else if (outcome.kind === 'long' && waiting.isShort === true) this.#sendBusy(waiting.read);
       else {
         if (outcome.kind === 'overdue') waiting.overdueAtMs ??= nowMs;
         postponed.push(waiting);
@@ -123,7 +131,13 @@ export class Reads {
     for (const { read } of this.#takeWaiting()) refuse(read, refusal);
   }
 
-  #sendFirst(read: Read, executed: Executed, nowMs: number): void {
+  /** A gateway takes a silent node for dead, so it must know of a long command in advance (G13). */
+  #sendBusy({ sink, requestId }: Read): void {
+    const busyMs = this.#options.clockHold.longCommandMs;
+    sink.reply(requestId, { kind: 'redisPart', bytes: new Uint8Array(0), nextId: 0, busyMs });
+  }
+
+  #sendFirst(read: Read, executed: Executed): void {
     const { results, rest } = executed;
     if (rest === undefined && results.length <= PART_BYTES) {
       read.sink.reply(read.requestId, { kind: 'redisPart', bytes: results, nextId: 0 });
@@ -134,6 +148,8 @@ export class Reads {
     const next = parts.next().value!;
     const heldBytes = results.length + PART_BYTES;
     this.#dropOldest(heldBytes);
+    // The turn may have begun seconds ago, if the command was long.
+    const nowMs = this.#options.clock.nowMs();
     this.#send(read, { parts, next, serial: read.serial, heldBytes, untilMs: nowMs }, nowMs);
   }
 

@@ -43,7 +43,7 @@ export class RedisService {
       seed: firstId % 2 ** 31,
     });
     this.rounds = new Rounds({ ...options, runner, clockHold: this.clockHold });
-    this.reads = new Reads({ stateMachine, runner, firstId });
+    this.reads = new Reads({ ...options, runner, clockHold: this.clockHold });
     this.events = new EventFeed({
       stateMachine,
       prefixOf: (serial) => runner.rightsOf(serial, 0)?.prefix,

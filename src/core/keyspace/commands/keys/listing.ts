@@ -21,9 +21,18 @@ import { typeOf } from './keys.js';
 /** Each page is a round trip to a quorum, so a smaller COUNT is raised to this. */
 const MIN_PAGE_KEYS = 1_000;
 
+/** `PATTERN` is like KEYS, but returns null if the database is too large for one short step (R8). */
+export const FEW_KEYS = 'omnikv.keys';
+/** The most pages, of MAX_SCAN_LIMIT keys each, that `FEW_KEYS` examines. */
+const MAX_FEW_PAGES = 5;
+
 export const LISTING_COMMANDS: readonly Command[] = [
   readCommand('scan', -2, scan, { keys: NO_KEYS }),
-  readCommand('keys', 2, listKeys, { keys: NO_KEYS }),
+  readCommand('keys', 2, (args, context) => listKeys(args, context, Infinity), { keys: NO_KEYS }),
+  readCommand(FEW_KEYS, 2, (args, context) => listKeys(args, context, MAX_FEW_PAGES), {
+    keys: NO_KEYS,
+    isInternal: true,
+  }),
   readCommand('randomkey', 1, (_, { db }) => db.randomKey() ?? null, { keys: NO_KEYS }),
 ];
 
@@ -44,12 +53,14 @@ function scan(args: Arguments, context: Context): Reply {
   return [String(page.cursor), keys];
 }
 
-function listKeys(args: Arguments, context: Context): Reply {
+function listKeys(args: Arguments, context: Context, maxPages: number): Reply {
   const glob = new Glob(args[1]!);
   const { prefix } = glob;
   const keys: ByteString[] = [];
   let cursor = 0;
+  let pageCount = 0;
   do {
+    if (pageCount++ === maxPages) return null;
     const page = context.db.page(cursor, MAX_SCAN_LIMIT, prefix);
     const matching = page.items.filter((key) => glob.matches(key, context));
     reserveItems(context, matching.length, 1);

@@ -1,0 +1,34 @@
+/**
+ * Bounds the work of the patterns that the gateway matches itself, on the event loop that all its
+ * clients share. A match can take (pattern length × subject length) steps.
+ */
+
+import type { Meter } from '../../keyspace/model/command.js';
+import { CommandError } from '../../keyspace/model/errors.js';
+import type { Glob } from '../../keyspace/model/glob.js';
+import type { ByteString } from '../../codec/byte-string.js';
+import { MAX_GATEWAY_MATCH_WORK } from '../../limits.js';
+
+/** A match may always do this much work, so that a costly pattern cannot fail the ordinary ones. */
+const FREE_UNITS = 256;
+
+/** Matches the patterns of one command or message. */
+export class MatchMeter implements Pick<Meter, 'charge'> {
+  #sharedUnits = MAX_GATEWAY_MATCH_WORK;
+  #freeUnits = 0;
+
+  /** Throws a `CommandError` if the match is costly, and the matches together exceed the limit. */
+  matches(glob: Glob, subject: ByteString): boolean {
+    this.#freeUnits = FREE_UNITS;
+    return glob.matches(subject, this);
+  }
+
+  charge(units: number): void {
+    const excess = units - this.#freeUnits;
+    this.#freeUnits = Math.max(0, -excess);
+    if (excess <= 0 || (this.#sharedUnits -= excess) >= 0) return;
+    throw new CommandError(
+      `ERR matching the pattern needs more than ${MAX_GATEWAY_MATCH_WORK} units of work; use a simpler one`,
+    );
+  }
+}
