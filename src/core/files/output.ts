@@ -34,6 +34,11 @@ type Chunks = AsyncIterable<Uint8Array>;
 const STANDARD_OUTPUT: ReadonlySet<string> = new Set(['-', '/dev/stdout', '/dev/fd/1']);
 const PARTIAL_FILE = /\.omnikv-([0-9a-f]{8})-(\d+)\.tmp$/;
 const READER_POLL_MS = 20;
+/**
+ * A file is synced whenever it has grown by this much. One sync of a whole backup would keep the disk
+ * busy for so long that the nodes on the same disk could commit nothing.
+ */
+export const MAX_UNSYNCED_BYTES = 2 * 1_024 * 1_024;
 
 /** The partial files that this process is writing. */
 const ownPartialFiles = new Set<string>();
@@ -161,8 +166,14 @@ async function writeAndPublish(
 ) {
   const file = await open(partial, 'ax', 0o600);
   try {
+    let unsyncedBytes = 0;
     for await (const chunk of chunks) {
       await file.appendFile(chunk);
+      unsyncedBytes += chunk.length;
+      if (unsyncedBytes >= MAX_UNSYNCED_BYTES) {
+        await file.datasync();
+        unsyncedBytes = 0;
+      }
       options.signal?.throwIfAborted();
     }
     await file.datasync();
