@@ -8,6 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { KvStateMachine } from '../../src/core/kv/index.js';
 import {
   KEY_SORT_SLICE,
+  SLICE_MS,
   IDLE_AFTER_TICKS,
   MAX_WAITING_REQUESTS,
   SCAN_SLICE,
@@ -46,9 +47,9 @@ class CountingMachine extends KvStateMachine {
   constructor() {
     super();
     const sortKeys = this.store.sortKeys.bind(this.store);
-    this.store.sortKeys = (atMost) => {
+    this.store.sortKeys = (atMost, isSliceOver) => {
       this.sliceCount += 1;
-      return sortKeys(atMost);
+      return sortKeys(atMost, isSliceOver);
     };
   }
 }
@@ -60,7 +61,7 @@ function turnsOf(reader: Reader): number {
   return turns;
 }
 
-function benchOf() {
+function benchOf(clock = { nowMs: () => 0 }) {
   const stateMachine = new CountingMachine();
   stateMachine.apply(0, { kind: 'configure', sessionLimit: 1, oneShotLimit: 1 });
   stateMachine.apply(1, { kind: 'register', nonce: new Uint8Array(16) });
@@ -78,6 +79,7 @@ function benchOf() {
   const reader = new Reader({
     consensus,
     stateMachine,
+    clock,
     logClock: { isOverdue: () => false, timeLeftMs: () => undefined },
     isLoading: () => false,
     roundTripMs: () => 0,
@@ -119,6 +121,25 @@ describe('a scan of many new keys', () => {
       reader.answerScans();
     }
     expect(replies.get(1)?.kind).toBe('items');
+  });
+
+  it('R8: pauses a bulk sort when its time is over, and still ends under load', () => {
+    let clockReadCount = 0;
+    const { reader, replies, ask, put } = benchOf({ nowMs: () => clockReadCount++ });
+    let next = KEY_COUNT;
+    while (next < 20 * KEY_SORT_SLICE) put(next++);
+    ask(1, SCAN);
+    const counts: number[] = [];
+    while (reader.hasScans && counts.length < 1_000) {
+      for (let i = 0; i < 100; i++) put(next++);
+      const before = clockReadCount;
+      reader.answerScans();
+      counts.push(clockReadCount - before);
+    }
+    // The clock is read after each step, and each reading takes a millisecond here.
+    expect(Math.max(...counts)).toBeLessThanOrEqual(SLICE_MS + 2);
+    expect(counts.filter((count) => count > 0).length).toBeGreaterThan(10);
+    expect(replies.get(1)).toMatchObject({ items: [{ key: 'key-000000' }, { key: 'key-000001' }] });
   });
 
   it('is one of several: they share the slices', () => {
@@ -171,6 +192,7 @@ describe('R1: confirmed reads that wait for their index', () => {
     const reader = new Reader({
       consensus: { requestRead: (id: number) => void (groupId = id) } as Consensus,
       stateMachine,
+      clock: { nowMs: () => 0 },
       logClock: { isOverdue: () => false, timeLeftMs: () => undefined },
       isLoading: () => false,
       roundTripMs: () => 0,

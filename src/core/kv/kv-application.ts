@@ -4,6 +4,7 @@
  */
 
 import { assert } from '../assert.js';
+import { SlabCopies } from '../codec/slab-copies.js';
 import type { Application, LogTime } from './application.js';
 import type { Digest } from './digest.js';
 import { redisEntryOf, wrongTypeOf } from './execute/shared-key-space.js';
@@ -46,6 +47,8 @@ export class KvApplication implements Application {
   #redis!: RedisData;
   #executor!: Executor;
   #isLoading = false;
+  /** Holds the binary values that queries return, which are dropped once they are sent. */
+  readonly #copies = new SlabCopies();
 
   constructor(hashSeed: number | undefined) {
     this.#hashSeed = hashSeed;
@@ -152,7 +155,7 @@ export class KvApplication implements Application {
 
   /** The key's current value and version. */
   get(key: string): VersionedValue | undefined {
-    return this.#store.get(key);
+    return this.#store.get(key, this.#copies);
   }
 
   expiryOf(key: string): Expiry {
@@ -200,7 +203,7 @@ export class KvApplication implements Application {
    * response.
    */
   scan(bounds: ScanRange): ScanResult {
-    return this.#store.scan(bounds);
+    return this.#store.scan(bounds, this.#copies);
   }
 
   /** Returns keys in the order of their rows, which needs no sorting. */
@@ -210,11 +213,12 @@ export class KvApplication implements Application {
 
   /**
    * Does the work of sorting about this many keys into the order that scans need. Returns false if
-   * all are sorted. While a snapshot is loading, it does nothing and returns true.
+   * all are sorted. While a snapshot is loading, it does nothing and returns true. A bulk sort also
+   * pauses once `isSliceOver` returns true.
    */
-  sortKeys(atMost: number): boolean {
+  sortKeys(atMost: number, isSliceOver?: () => boolean): boolean {
     // One sort of the complete state is much faster than sorting it while it arrives.
-    return this.#isLoading || this.#store.sortKeys(atMost);
+    return this.#isLoading || this.#store.sortKeys(atMost, isSliceOver);
   }
 
   contentBytes(level: number): number {

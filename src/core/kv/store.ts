@@ -13,6 +13,7 @@ import type { StateHead } from './frozen-state.js';
 import { KeyTable, NO_ROW } from './table/key-table.js';
 import { OrderedKeys } from './table/ordered-keys.js';
 import { Rows } from './table/rows.js';
+import type { SlabCopies } from '../codec/slab-copies.js';
 import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';
 import type { RowPage, RowRange, ScanRange, ScanResult, StoredItem } from './model/scan.js';
 import type { KeySpace } from './execute/key-space.js';
@@ -57,9 +58,10 @@ export class Store implements KeySpace {
     return this.#table.size;
   }
 
-  get(key: string): VersionedValue | undefined {
+  /** See `RowValues.get` for `copies`. */
+  get(key: string, copies?: SlabCopies): VersionedValue | undefined {
     const row = this.#table.find(key);
-    return row === NO_ROW ? undefined : this.#rows.get(row);
+    return row === NO_ROW ? undefined : this.#rows.get(row, copies);
   }
 
   has(key: string): boolean {
@@ -124,7 +126,7 @@ export class Store implements KeySpace {
   }
 
   /** At most `limit` items and about MAX_SCAN_BYTES, but at least one item if there is any. */
-  scan(bounds: ScanRange): ScanResult {
+  scan(bounds: ScanRange, copies?: SlabCopies): ScanResult {
     const from = laterKey(bounds.prefix, bounds.from ?? '');
     const limit = Math.min(bounds.limit, MAX_SCAN_LIMIT);
     const range = { from, to: bounds.to };
@@ -136,7 +138,7 @@ export class Store implements KeySpace {
     for (const row of rows) {
       const key = this.#rows.keyOf(row)!;
       if (!key.startsWith(bounds.prefix)) break;
-      const value = bounds.isKeysOnly ? NO_VALUE : this.#rows.get(row).value;
+      const value = bounds.isKeysOnly ? NO_VALUE : this.#rows.get(row, copies).value;
       sizeBytes += (utf8SizeBytes(key) ?? 0) + valueSizeBytes(value) + ITEM_OVERHEAD_BYTES;
       if (items.length >= limit || (items.length > 0 && sizeBytes > MAX_SCAN_BYTES)) {
         return { items, hasMore: true };
@@ -175,8 +177,8 @@ export class Store implements KeySpace {
   }
 
   /** Sorts some new keys ahead of a scan. Returns false if none is left. Affects no result. */
-  sortKeys(atMost: number): boolean {
-    return this.#keys.sortIn(atMost);
+  sortKeys(atMost: number, isSliceOver?: () => boolean): boolean {
+    return this.#keys.sortIn(atMost, isSliceOver);
   }
 
   /** Yields all items in key order, which is the same on all nodes. */

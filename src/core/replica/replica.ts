@@ -13,7 +13,6 @@ import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
 import {
   DEADLINE_CHECK_TICKS,
   DEFAULT_REDIS_WORK_LIMIT,
-  KEY_SORT_SLICE,
   HAND_OVER_ROUND_TRIPS,
   MAX_LEADERLESS_TICKS,
   MAX_ROUND_TRIP_MS,
@@ -138,6 +137,7 @@ export class Replica {
     this.#reader = new Reader({
       consensus,
       stateMachine,
+      clock: options.ports.clock,
       logClock: this.#logClock,
       roundTripMs,
       isLoading: () => this.isLoading,
@@ -401,7 +401,7 @@ export class Replica {
       // node that is not a member yet) is excluded, because it only looks idle between the batches
       // of entries that it fetches.
       const maySort = this.isAtRest && this.isMember;
-      this.#isSorted = maySort && !this.#options.stateMachine.store.sortKeys(KEY_SORT_SLICE);
+      this.#isSorted = maySort && !this.#reader.sortSlice();
       this.#snapshots?.onTick(this.#diskRoom() === 'enough');
       this.#ticksSinceCheck += 1;
       if (this.#ticksSinceCheck < DEADLINE_CHECK_TICKS) return;

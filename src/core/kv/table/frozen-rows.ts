@@ -10,6 +10,7 @@
  */
 
 import { SNAPSHOT_CHUNK_BYTES } from '../../limits.js';
+import { Arena } from './arena.js';
 import { RowValues, type EncodedValue } from './row-values.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
 import { RECORD_BYTES } from '../model/record.js';
@@ -69,6 +70,7 @@ export class FrozenRows {
   /** The saved rows of each block, or undefined if none of its rows has changed. */
   readonly #kept: (KeptRows | undefined)[];
   readonly #keptValues = new RowValues();
+  readonly #arena = new Arena();
   /** The out-of-record data of the last part, whose saved values the next call releases. */
   #given: readonly BesideRecord[] = [];
   /** One buffer for all parts, because tens of megabytes of garbage would trigger a full GC. */
@@ -96,7 +98,7 @@ export class FrozenRows {
   keep(row: number): void {
     if (row < this.#nextRow || row >= this.#rowCount) return;
     const block = Math.floor(row / BLOCK_ROWS);
-    const kept = (this.#kept[block] ??= new KeptRows(block * BLOCK_ROWS));
+    const kept = (this.#kept[block] ??= new KeptRows(block * BLOCK_ROWS, this.#arena));
     if (kept.has(row)) return;
     this.#keptBytes += kept.add(row, this.#source);
     this.#keptValues.copyFrom(this.#source.values, row);
@@ -165,17 +167,23 @@ export class FrozenRows {
 /** The old records of a block of rows, in the order in which they were changed. */
 class KeptRows {
   readonly #firstRow: number;
-  readonly #isKept = new Uint8Array(BLOCK_ROWS / 8);
+  readonly #arena: Arena;
+  readonly #isKept: Uint8Array;
   readonly #keys = new Map<number, string>();
   /** The saved expiries by row within the block. Allocated when the first one is saved. */
   #expiries: Float64Array | undefined;
-  #rows = new Int32Array(FIRST_KEPT_ROWS);
-  #records = new Int32Array(FIRST_KEPT_ROWS * RECORD_INTS);
+  #rows: Int32Array;
+  #records: Int32Array;
   #count = 0;
   sizeBytes = 0;
 
-  constructor(firstRow: number) {
+  /** The first writes after a freeze reach many blocks at once, so their arrays share buffers. */
+  constructor(firstRow: number, arena: Arena) {
     this.#firstRow = firstRow;
+    this.#arena = arena;
+    this.#isKept = arena.allocate(Uint8Array, BLOCK_ROWS / 8);
+    this.#rows = arena.allocate(Int32Array, FIRST_KEPT_ROWS);
+    this.#records = arena.allocate(Int32Array, FIRST_KEPT_ROWS * RECORD_INTS);
   }
 
   has(row: number): boolean {
@@ -194,7 +202,8 @@ class KeptRows {
     const key = source.keyBeside(row);
     if (key !== undefined) this.#keys.set(row, key);
     const expiry = source.expiryOf(row);
-    if (expiry !== NO_EXPIRY) (this.#expiries ??= new Float64Array(BLOCK_ROWS))[at] = expiry;
+    if (expiry !== NO_EXPIRY)
+      (this.#expiries ??= this.#arena.allocate(Float64Array, BLOCK_ROWS))[at] = expiry;
     const sizeBytes = RECORD_BYTES + 4 + keyBytes(key);
     this.sizeBytes += sizeBytes;
     return sizeBytes;

@@ -206,7 +206,7 @@ export class KeySort {
 }
 
 /** Calls `work` for one piece of the range in each step. */
-export function* inSteps(
+function* inSteps(
   from: number,
   to: number,
   costPerRow: number,

@@ -12,7 +12,7 @@
  */
 
 import { assert } from '../../assert.js';
-import { inSteps, KeySort, type SortSteps } from './key-sort.js';
+import { KeySort, type SortSteps } from './key-sort.js';
 import { RowBlock } from './row-block.js';
 import type { Rows } from './rows.js';
 
@@ -110,21 +110,27 @@ export class OrderedKeys {
     return this.#addedCount;
   }
 
-  /** Does about the work of inserting this many noted rows. False when the order is complete. */
-  sortIn(atMost: number): boolean {
+  /**
+   * Does about the work of inserting this many noted rows. False when the order is complete.
+   *
+   * A rebuild also pauses once `isSliceOver` returns true. Its counted work says little about its
+   * time, because V8 may do milliseconds of garbage collection for each block that is allocated.
+   */
+  sortIn(atMost: number, isSliceOver?: () => boolean): boolean {
     if (atMost > 0 && this.#isRebuildFaster) this.#beginRebuild();
-    this.#advance(atMost);
+    this.#advance(atMost, isSliceOver);
     return this.#rebuild !== undefined || this.#notedCount > 0;
   }
 
-  #advance(atMost: number): void {
+  #advance(atMost: number, isSliceOver?: () => boolean): void {
     let left = atMost;
     while (left > 0 && this.#rebuild !== undefined) {
       const step = this.#rebuild.steps.next();
       if (step.done === true) {
         this.#rebuild = undefined;
         this.#leftoverCount = this.#notedCount;
-      } else left -= step.value / MOVES_PER_INSERT;
+      } else if (isSliceOver?.() === true) return;
+      else left -= step.value / MOVES_PER_INSERT;
     }
     for (; left > 0 && this.#notedCount > 0; left--) {
       const row = this.#takeNoted();
@@ -181,12 +187,15 @@ export class OrderedKeys {
 
   *#rebuildSteps(sort: KeySort, isChanged: Uint8Array): SortSteps {
     const order = yield* sort.steps();
-    yield* inSteps(0, order.length, APPEND_COST, (from, to) => {
+    // Each step allocates at most one block.
+    for (let from = 0; from < order.length; from += FIRST_BLOCK_ROWS) {
+      const to = Math.min(from + FIRST_BLOCK_ROWS, order.length);
       for (let at = from; at < to; at++) {
         const row = order[at]!;
         if (isChanged[row] === 0 && !this.#rows.isFree(row)) this.#append(row);
       }
-    });
+      yield (to - from) * APPEND_COST;
+    }
   }
 
   #append(row: number): void {

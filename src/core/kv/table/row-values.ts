@@ -12,9 +12,11 @@
  * not replicated state, and differs between nodes.
  */
 
+import type { SlabCopies } from '../../codec/slab-copies.js';
 import { readUtf8, writeUtf8 } from '../../codec/utf8.js';
 import { stringHeapBytes } from '../model/heap-size.js';
 import { valueSizeBytes, type Value } from '../model/value.js';
+import { Arena } from './arena.js';
 
 export type TextOrBytes = Exclude<Value, { readonly kind: 'u64' }>;
 
@@ -38,6 +40,7 @@ const BYTES = 2;
 export class RowValues {
   /** Two numbers per row: the form of its value, and its slot. */
   readonly #pages: (Uint32Array | undefined)[] = [];
+  readonly #arena = new Arena();
   /** The slot pools, by slot size. */
   readonly #slots = new Map<number, Slots>();
   readonly #large = new Map<number, TextOrBytes>();
@@ -65,12 +68,15 @@ export class RowValues {
     return pages.some((page) => page !== undefined);
   }
 
-  /** Returns the row's value. Later changes to the store do not affect the result. */
-  get(row: number): TextOrBytes | undefined {
+  /**
+   * Returns the row's value. Later changes to the store do not affect the result. A caller that
+   * soon drops the value passes `copies`, which saves a buffer for each binary value.
+   */
+  get(row: number, copies?: SlabCopies): TextOrBytes | undefined {
     const form = this.#formOf(row);
     if (form === 0) return undefined;
     if (isLarge(form)) return this.#large.get(row);
-    return decode({ kind: kindOf(form), bytes: this.#bytesOf(row, form) });
+    return decode({ kind: kindOf(form), bytes: this.#bytesOf(row, form) }, copies);
   }
 
   /** Returns a view of the row's value, which is valid until any row changes. */
@@ -155,7 +161,7 @@ export class RowValues {
 
   #pageOf(row: number): Uint32Array {
     while (row >> PAGE_BITS >= this.#pages.length) this.#pages.push(undefined);
-    return (this.#pages[row >> PAGE_BITS] ??= new Uint32Array(2 << PAGE_BITS));
+    return (this.#pages[row >> PAGE_BITS] ??= this.#arena.allocate(Uint32Array, 2 << PAGE_BITS));
   }
 
   /** There are eight slot sizes per power of two, so at most an eighth or seven bytes is wasted. */
@@ -245,7 +251,8 @@ function isLarge(form: number): boolean {
   return form >> KIND_BITS > MAX_SLOT_VALUE_BYTES;
 }
 
-function decode({ kind, bytes }: EncodedValue): TextOrBytes {
-  if (kind === 'bytes') return { kind, value: new Uint8Array(bytes) };
+function decode({ kind, bytes }: EncodedValue, copies?: SlabCopies): TextOrBytes {
+  if (kind === 'bytes')
+    return { kind, value: copies?.copy(bytes, 0, bytes.length) ?? new Uint8Array(bytes) };
   return { kind, value: readUtf8(bytes, 0, bytes.length)! };
 }

@@ -19,10 +19,12 @@
 import { assert } from '../../assert.js';
 import { stringHeapBytes } from '../model/heap-size.js';
 import type { VersionedValue, Value } from '../model/value.js';
+import { Arena } from './arena.js';
 import { copyRecord, FrozenRows, type RowsPart, type RowSource } from './frozen-rows.js';
 import { RECORD_BYTES, FREE, KEY_LENGTH_AT } from '../model/record.js';
 import { DEFAULT_HASH_SEED, hashKey, hashKeyBytes } from './key-hash.js';
 import { RowValues } from './row-values.js';
+import type { SlabCopies } from '../../codec/slab-copies.js';
 import { shortAscii } from '../../codec/short-ascii.js';
 import { compareKeys, utf8SizeBytes } from '../../codec/utf8.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
@@ -72,6 +74,7 @@ export class Rows implements RowSource {
   #keyBytes = 0;
   /** The expiries, in pages that are allocated when one of their rows first gets one (V8). */
   readonly #expiries: (Float64Array | undefined)[] = [];
+  readonly #arena = new Arena();
 
   constructor(readonly hashSeed = DEFAULT_HASH_SEED) {}
 
@@ -118,7 +121,10 @@ export class Rows implements RowSource {
 
   setExpiry(row: number, expiry: Expiry): void {
     this.#keep(row);
-    const page = (this.#expiries[row >> BESIDE_BITS] ??= new Float64Array(BESIDE_ROWS));
+    const page = (this.#expiries[row >> BESIDE_BITS] ??= this.#arena.allocate(
+      Float64Array,
+      BESIDE_ROWS,
+    ));
     page[row & BESIDE_MASK] = expiry;
   }
 
@@ -131,10 +137,11 @@ export class Rows implements RowSource {
     return this.#pageOf(row).versions[(row & PAGE_MASK) * RECORD_WORDS]!;
   }
 
-  get(row: number): VersionedValue {
+  /** See `RowValues.get`. */
+  get(row: number, copies?: SlabCopies): VersionedValue {
     const page = this.#pageOf(row);
     const word = (row & PAGE_MASK) * RECORD_WORDS;
-    const value = this.values.get(row) ?? { kind: 'u64', value: page.numbers[word + 1]! };
+    const value = this.values.get(row, copies) ?? { kind: 'u64', value: page.numbers[word + 1]! };
     return { value, version: page.versions[word]! };
   }
 

@@ -18,8 +18,10 @@ import {
   MAX_WAITING_REQUESTS,
   OVERDUE_READ_WAIT_MS,
   SCAN_SLICE,
+  SLICE_MS,
 } from '../../limits.js';
 import type { ReadOutcome } from '../../omnipaxos/omnipaxos.js';
+import type { Clock } from '../../platform/ports/index.js';
 import { isForLeader } from '../../wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Disposition } from './leadership.js';
@@ -31,6 +33,7 @@ import type { LogClock } from './log-clock.js';
 export interface ReaderOptions {
   readonly consensus: Consensus;
   readonly stateMachine: StateMachine;
+  readonly clock: Clock;
   readonly logClock: Pick<LogClock, 'isOverdue' | 'timeLeftMs'>;
   /** Returns true while a snapshot is loading, and the state must not be read. */
   readonly isLoading: () => boolean;
@@ -176,6 +179,15 @@ export class Reader {
     this.#confirmed = waiting;
   }
 
+  /** Sorts a slice of the new keys, and `extraCount` more. Returns true if some are left. */
+  sortSlice(extraCount = 0): boolean {
+    const { stateMachine, clock } = this.#options;
+    let endsAtMs: number | undefined;
+    // Most calls find nothing to sort, and need not read the clock.
+    const isSliceOver = (): boolean => clock.nowMs() >= (endsAtMs ??= clock.nowMs() + SLICE_MS);
+    return stateMachine.store.sortKeys(KEY_SORT_SLICE + extraCount, isSliceOver);
+  }
+
   /** Sorts a slice if scans wait for it, then answers a slice of them. Called once a turn. */
   answerScans(): void {
     this.#scannedCount = 0;
@@ -185,7 +197,7 @@ export class Reader {
     if (!this.hasScans || isLoading()) return;
     // Sorting must outrun writing, so a turn also sorts as many keys as it added (R11).
     const needsOrder = this.#scans.some(({ body }) => body.kind === 'scan');
-    if (needsOrder && stateMachine.store.sortKeys(KEY_SORT_SLICE + addedCount)) return;
+    if (needsOrder && this.sortSlice(addedCount)) return;
     let count = 0;
     for (; count < this.#scans.length && this.#scannedCount < SCAN_SLICE; count++) {
       this.#reply(this.#scans[count]!);
@@ -257,7 +269,7 @@ export class Reader {
   /** Whether a new scan must wait. If scans are queued, this turn has already sorted its slice. */
   #mustWait(kind: 'scan' | 'rows'): boolean {
     if (this.hasScans || this.#scannedCount >= SCAN_SLICE) return true;
-    return kind === 'scan' && this.#options.stateMachine.store.sortKeys(KEY_SORT_SLICE);
+    return kind === 'scan' && this.sortSlice();
   }
 
   #reply(read: Read): void {
