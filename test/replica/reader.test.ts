@@ -1,5 +1,5 @@
 /**
- * Scans of a store with many new keys: their order is made in slices, and nobody else waits (R8).
+ * Scans of a store with many new keys sort them in slices, so that other requests do not wait (R8).
  * The reads that a node holds are bounded (R1).
  */
 
@@ -40,7 +40,7 @@ function keyOf(i: number): string {
   return `key-${String(i < KEY_COUNT ? (i * 7_919) % KEY_COUNT : i).padStart(6, '0')}`;
 }
 
-/** Counts the slices beside doing the work. */
+/** Counts the slices as it sorts them. */
 class CountingMachine extends KvStateMachine {
   sliceCount = 0;
 
@@ -95,7 +95,7 @@ function benchOf(clock = { nowMs: () => 0 }) {
 }
 
 describe('a scan of many new keys', () => {
-  it('waits a slice a turn, sees every key in order, and holds up no other read', () => {
+  it('sorts one slice per turn, returns every key in order, and delays no other read', () => {
     const { reader, replies, ask, stateMachine } = benchOf();
     ask(1, SCAN);
     expect(replies.size).toBe(0);
@@ -142,7 +142,7 @@ describe('a scan of many new keys', () => {
     expect(replies.get(1)).toMatchObject({ items: [{ key: 'key-000000' }, { key: 'key-000001' }] });
   });
 
-  it('is one of several: they share the slices', () => {
+  it('shares the slices with other scans', () => {
     const { reader, replies, ask, stateMachine } = benchOf();
     for (let id = 1; id <= 50; id++) ask(id, SCAN);
     expect(stateMachine.sliceCount).toBe(1);
@@ -151,7 +151,7 @@ describe('a scan of many new keys', () => {
     expect(replies.size).toBe(50);
   });
 
-  it('is one of many large ones: a turn answers a few, and others are heard in between (R8)', () => {
+  it('among many large scans, is answered a few per turn, with other requests in between (R8)', () => {
     const { reader, replies, ask } = benchOf();
     ask(0, SCAN);
     turnsOf(reader);
@@ -167,7 +167,7 @@ describe('a scan of many new keys', () => {
     expect(replies.size).toBe(22);
   });
 
-  it('ends at its deadline, and when the node stops, as any read', () => {
+  it('ends at its deadline, and when the node stops, like any read', () => {
     const { reader, replies, ask } = benchOf();
     ask(1, SCAN);
     reader.expire(999);
@@ -232,7 +232,7 @@ describe('R1: confirmed reads that wait for their index', () => {
   });
 });
 
-it('a replica sorts new keys at rest, and answers a scan by itself', () => {
+it('a replica sorts new keys while idle, and completes a scan without further input', () => {
   const world = new ReplicaWorld(1);
   const leader = world.elect();
   const write = (from: number): void => {

@@ -1,6 +1,4 @@
-/**
- * Arbitrary values of everything that travels, up to the edges of what may be encoded.
- */
+/** Arbitrary values of every wire type, up to the limits of what can be encoded. */
 
 import fc from 'fast-check';
 
