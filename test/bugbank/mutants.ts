@@ -16,10 +16,11 @@ import { MEMBER_MUTANTS } from './mutants/members.js';
 import { REDIS_MUTANTS } from './mutants/redis.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
+import { SLOW_DISK_MUTANTS } from './mutants/slow-disks.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
 import { USER_MACHINE_MUTANTS } from './mutants/user-machine.js';
 
-export const INCIDENT_COUNT = 106;
+export const INCIDENT_COUNT = 111;
 
 export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,
@@ -35,6 +36,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ACCESS_MUTANTS,
   ...USER_MACHINE_MUTANTS,
   ...REDIS_MUTANTS,
+  ...SLOW_DISK_MUTANTS,
 ].sort((a, b) => a.id - b.id);
 
 export const NOT_APPLICABLE: readonly NotApplicable[] = [

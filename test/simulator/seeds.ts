@@ -6,8 +6,8 @@
 
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { REDIS_MARKS } from '../../src/core/simulator/base/marks.js';
-import { FIRST_REDIS_SEED } from '../../src/core/simulator/base/plan.js';
+import { REDIS_MARKS, SLOW_DISK_MARKS } from '../../src/core/simulator/base/marks.js';
+import { FIRST_REDIS_SEED, FIRST_SLOW_DISK_SEED } from '../../src/core/simulator/base/plan.js';
 import { MARKS, simulate } from '../../src/core/simulator/index.js';
 
 const SEEDS_PER_TEST = 25;
@@ -29,6 +29,14 @@ const RARE: ReadonlySet<string> = new Set([
   'stop sign cut',
   'history too hard to judge',
 ]);
+
+/** The marks of the features that the range of seeds from `first` adds. */
+function marksFrom(first: number): readonly string[] {
+  if (first >= FIRST_SLOW_DISK_SEED) return SLOW_DISK_MARKS;
+  if (first >= FIRST_REDIS_SEED) return REDIS_MARKS;
+  const later: ReadonlySet<string> = new Set([...REDIS_MARKS, ...SLOW_DISK_MARKS]);
+  return MARKS.filter((mark) => !later.has(mark));
+}
 
 export function describeSeeds(first: number, count: number): void {
   describe(`seeds ${first} to ${first + count - 1}`, () => {
@@ -52,9 +60,7 @@ export function describeSeeds(first: number, count: number): void {
     afterAll(() => {
       if (count < ENOUGH_SEEDS) return;
       // A mark that is never hit shows a gap in the generators or in the marks.
-      const ofRedis: ReadonlySet<string> = new Set(REDIS_MARKS);
-      const wanted = MARKS.filter((mark) => ofRedis.has(mark) === first >= FIRST_REDIS_SEED);
-      expect(wanted.filter((mark) => !met.has(mark) && !RARE.has(mark))).toEqual([]);
+      expect(marksFrom(first).filter((mark) => !met.has(mark) && !RARE.has(mark))).toEqual([]);
     });
   });
 }

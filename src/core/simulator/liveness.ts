@@ -45,7 +45,7 @@ const RETRY_CHANGE_MS = 50;
  * idle.
  */
 const PROBE_ID = 0;
-const PROBE_PLAN: ClientPlan = {
+export const PROBE_PLAN: ClientPlan = {
   weights: { put: 1 },
   keyCount: MAX_KEY_COUNT,
   largeShare: 0,
@@ -70,6 +70,7 @@ export function repairMachines(world: World): void {
   world.network.healAll();
   for (const node of world.nodes.values()) {
     node.disk.mend();
+    node.disk.slowDown(undefined);
     world.editQuorum(node.pid);
     // A node that has promised nothing yet may be running with edited quorum sizes. Kill it, so
     // that its next start reads the original ones.

@@ -7,7 +7,7 @@
  */
 
 import { checkHistory } from '../checker/index.js';
-import { drawPlan, FIRST_REDIS_SEED, type RunPlan } from './base/plan.js';
+import { drawPlan, FIRST_REDIS_SEED, FIRST_SLOW_DISK_SEED, type RunPlan } from './base/plan.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
 import {
   checkFetches,
@@ -19,6 +19,7 @@ import {
   requireSettledMembers,
 } from './liveness.js';
 import { Nemesis } from './nemesis.js';
+import { requireSlowProgress } from './slow-disks.js';
 import { Prng } from './base/prng.js';
 import { formatSeed } from './base/seed.js';
 import type { Mark } from './base/marks.js';
@@ -74,7 +75,8 @@ export function simulate(options: SimulationOptions): SimulationReport {
   const prng = new Prng(formatSeed(options.seed));
   const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, onTrace, workload } = options;
   const mayUseRedis = workload === undefined && options.seed >= FIRST_REDIS_SEED;
-  const plan = drawPlan(prng.split('plan'), { nodeCount, safetyMs, mayUseRedis });
+  const mayHaveSlowDisks = workload === undefined && options.seed >= FIRST_SLOW_DISK_SEED;
+  const plan = drawPlan(prng.split('plan'), { nodeCount, safetyMs, mayUseRedis, mayHaveSlowDisks });
   // The box breaks a cycle: the nemesis (the fault injector) needs the world (the simulated
   // cluster), which asks the nemesis to restart exited nodes.
   const nemesisBox: { nemesis?: Nemesis } = {};
@@ -87,6 +89,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
   });
   const nemesis = new Nemesis({
     plan: plan.nemesis,
+    slowDisks: plan.slowDisks,
     prng: prng.split('nemesis'),
     queue: world.queue,
     victim: world,
@@ -112,6 +115,10 @@ export function simulate(options: SimulationOptions): SimulationReport {
   if (world.violation === undefined) requireConvergence(world);
   if (world.violation === undefined) requireExpiry(world, plan);
   if (world.violation === undefined) checkFetches(world);
+  if (world.violation === undefined && plan.slowDisks !== undefined) {
+    requireSlowProgress(world, plan, plan.slowDisks);
+    if (world.violation === undefined) requireConvergence(world);
+  }
   if (world.violation === undefined) checkEnd(world);
   return report(options, world, plan.faults);
 }

@@ -19,7 +19,7 @@ import { Holders, LockUser } from './clients/lock-user.js';
 import { machineMix } from './clients/machine-mix.js';
 import { RedisUser } from './clients/redis-user.js';
 import { Watcher } from './clients/watcher.js';
-import { SimulatedClient } from './clients/simulated-client.js';
+import { SimulatedClient, type SimulatedClientOptions } from './clients/simulated-client.js';
 import { describeMessage } from './base/describe-message.js';
 import type { DiskEvent } from './disk/faults.js';
 import { EventQueue } from './base/event-queue.js';
@@ -162,7 +162,7 @@ export class World {
    * Adds a client without starting it. Its plan (operations, concurrency and deadlines) is drawn at
    * random if none is given.
    */
-  addClient(id: number, plan?: ClientPlan): SimulatedClient {
+  addClient(id: number, plan?: ClientPlan, actorsFor?: SimulatedClientOptions['actorsFor']): SimulatedClient {
     const { workload } = this.#options;
     const client = new SimulatedClient({
       id,
@@ -171,6 +171,7 @@ export class World {
       network: this.clientNetwork,
       history: this.history.recorder,
       plan,
+      ...(actorsFor && { actorsFor }),
       ...(workload && { mixFor: (_, prng) => machineMix(workload.drawCommand, prng) }),
     });
     this.clients.set(id, client);

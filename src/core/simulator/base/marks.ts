@@ -21,6 +21,9 @@ export const REDIS_MARKS = [
   'busy notice sent',
 ] as const;
 
+/** Only the runs with slow disks on all nodes reach these marks. */
+export const SLOW_DISK_MARKS = ['all disks slow', 'leader replaced on slow disks'] as const;
+
 export const MARKS = [
   'leader ready',
   'leadership lost',
@@ -102,6 +105,7 @@ export const MARKS = [
   'watch history gone',
   'invitation redeemed',
   ...REDIS_MARKS,
+  ...SLOW_DISK_MARKS,
 ] as const;
 
 export type Mark = (typeof MARKS)[number];

@@ -19,6 +19,7 @@ export type CrashWeights = Readonly<ReturnType<typeof drawCrash>>;
 export type NetworkPlan = Readonly<ReturnType<typeof drawNetwork>>;
 export type CoordinationPlan = Readonly<ReturnType<typeof drawCoordination>>;
 export type RedisPlan = Readonly<ReturnType<typeof drawRedis>>;
+export type SlowDiskPlan = Readonly<ReturnType<typeof drawSlowDisks>>;
 export type NemesisPlan = Readonly<ReturnType<typeof drawNemesis>>;
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7];
@@ -37,10 +38,14 @@ export const MAX_CLOCK_DRIFT = 0.04;
  */
 export const FIRST_REDIS_SEED = 1_001n;
 
+/** A quarter of the runs from this seed on have slow disks on all nodes. The lower seeds have none. */
+export const FIRST_SLOW_DISK_SEED = 1_501n;
+
 export interface DrawOptions {
   readonly nodeCount: number | undefined;
   readonly safetyMs: number;
   readonly mayUseRedis?: boolean;
+  readonly mayHaveSlowDisks?: boolean;
 }
 
 export function drawPlan(prng: Prng, options: DrawOptions) {
@@ -51,6 +56,11 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
   const nemesis = drawNemesis(prng.split('nemesis'), faults);
   const isCoordinating = prng.split('coordinates').chance(0.4);
   const usesRedis = options.mayUseRedis === true && prng.split('uses Redis').chance(0.5);
+  const slowShare = options.mayHaveSlowDisks === true ? 0.25 : 0;
+  const slowSyncMs = faults.draw('slow disks on all nodes', slowShare, 0, () => {
+    return logUniform(prng.split('slow sync'), 300, 3_000);
+  });
+  const slowDisks = slowSyncMs > 0 ? drawSlowDisks(prng.split('slow disks'), slowSyncMs) : undefined;
   const clientCount = prng.split('clients').int(1, 3);
   return {
     /**
@@ -60,8 +70,11 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
      */
     coordination: isCoordinating ? drawCoordination(prng.split('coordination')) : undefined,
     redis: usesRedis ? drawRedis(prng.split('Redis')) : undefined,
-    cluster,
-    disk,
+    slowDisks,
+    // Starting a segment takes four syncs, which with real segment sizes is too rare to matter.
+    cluster: slowDisks === undefined ? cluster : { ...cluster, segmentBytes: 262_144 },
+    // A synchronous sync takes no virtual time, so it cannot be slow.
+    disk: slowDisks === undefined ? disk : { ...disk, quickSyncProbability: 0 },
     network,
     nemesis,
     clients: {
@@ -153,6 +166,19 @@ function drawRedis(prng: Prng) {
     hasQuota: prng.chance(0.3),
     /** How often a script exceeds its budget, for which the nodes hold their clocks (G13). */
     greedyShare: prng.pick([0, 0, 0.3]),
+  };
+}
+
+/** How slow the disks become, in the safety phase and in a phase of their own (slow-disks.ts). */
+function drawSlowDisks(prng: Prng, syncMs: number) {
+  return {
+    /** Each sync takes between `minShare` of this time and all of it. */
+    syncMs,
+    minShare: prng.pick([1, 0.8, 0.5]),
+    /** The mean time between two changes of one disk's speed in the safety phase. */
+    changeEveryMs: prng.pick([300, 1_000, 3_000]),
+    /** With `stallAlone`, the other disks become fast again when the leader's stalls. */
+    leaderFault: prng.pick(['crash', 'stall', 'stallAlone'] as const),
   };
 }
 

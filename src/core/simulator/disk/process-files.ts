@@ -23,6 +23,7 @@ type Done = (error: Error | undefined) => void;
 
 /** An asynchronous call that is in flight. */
 interface Operation {
+  readonly isSync?: boolean;
   /** Applies the call to the disk, and returns its error if it fails. */
   readonly end: () => FileSystemError | undefined;
   /** Applies whatever part of the call takes effect although the process has died. */
@@ -33,6 +34,8 @@ export interface ProcessFilesOptions {
   readonly volume: Volume;
   readonly faults: Faults;
   readonly after: (delayUs: number, run: () => void) => void;
+  /** Holds a sync after its normal latency, while the disk is slow. Default: no delay. */
+  readonly delaySync?: (end: () => void) => void;
   readonly process: ProcessEvents;
 }
 
@@ -51,16 +54,18 @@ export class ProcessFiles implements FileSystem {
   readonly #volume: Volume;
   readonly #faults: Faults;
   readonly #after: ProcessFilesOptions['after'];
+  readonly #delaySync: ProcessFilesOptions['delaySync'];
   readonly #process: ProcessEvents;
   readonly #inFlight = new Set<Operation>();
   /** The files that `startRemove` has removed and that `onRemoved` has not reported yet. */
   readonly #removed = new Set<string>();
   #isDead = false;
 
-  constructor({ volume, faults, after, process }: ProcessFilesOptions) {
+  constructor({ volume, faults, after, delaySync, process }: ProcessFilesOptions) {
     this.#volume = volume;
     this.#faults = faults;
     this.#after = after;
+    this.#delaySync = delaySync;
     this.#process = process;
   }
 
@@ -299,16 +304,18 @@ export class ProcessFiles implements FileSystem {
     const abandon = (): void => {
       if (this.#faults.hasSyncEnded()) end();
     };
-    this.#start({ end, abandon }, this.#faults.syncLatencyUs(path), done);
+    this.#start({ isSync: true, end, abandon }, this.#faults.syncLatencyUs(path), done);
   }
 
   #start(operation: Operation, latencyUs: number, done: Done): void {
     this.#inFlight.add(operation);
-    this.#after(latencyUs, () => {
+    const end = (): void => {
       if (!this.#inFlight.delete(operation)) return;
       const error = operation.end();
       this.#process.tell(() => done(error));
-    });
+    };
+    const delaySync = operation.isSync === true ? this.#delaySync : undefined;
+    this.#after(latencyUs, delaySync === undefined ? end : () => delaySync(end));
   }
 
   #call(action: string, path: string): void {

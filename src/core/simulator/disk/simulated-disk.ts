@@ -13,6 +13,7 @@ import type { DiskPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 import { cutPower, type CrashSummary } from './crash.js';
 import { damageAtRest, damageSnapshot } from './damage.js';
+import { SyncDelay, type SlowSyncs } from './sync-delay.js';
 import { Faults, type DiskEvent } from './faults.js';
 import { ProcessFiles, type ProcessEvents } from './process-files.js';
 import { Volume } from './volume.js';
@@ -28,6 +29,7 @@ export class SimulatedDisk {
   readonly #options: SimulatedDiskOptions;
   readonly #volume = new Volume();
   readonly #faults: Faults;
+  readonly #syncDelay: SyncDelay;
   readonly #crashes: Prng;
   readonly #damages: Prng;
   #life: ProcessFiles | undefined;
@@ -36,6 +38,7 @@ export class SimulatedDisk {
     const { prng, plan, onEvent } = options;
     this.#options = options;
     this.#faults = new Faults({ prng, plan, onEvent });
+    this.#syncDelay = new SyncDelay(options.queue, prng.split('slow syncs'));
     this.#crashes = prng.split('crash');
     this.#damages = prng.split('damage');
   }
@@ -49,6 +52,7 @@ export class SimulatedDisk {
       volume: this.#volume,
       faults: this.#faults,
       after: (delayUs, run) => queue.after(delayUs, run),
+      delaySync: (end) => this.#syncDelay.delay(end),
       process,
     });
     return this.#life;
@@ -70,6 +74,16 @@ export class SimulatedDisk {
   /** Disables all errors, latency spikes and the capacity limit from now on. */
   mend(): void {
     this.#faults.mend();
+  }
+
+  /** Makes all later syncs slow, or with undefined ends the delay of every sync now. */
+  slowDown(slow: SlowSyncs | undefined): void {
+    this.#syncDelay.slowDown(slow);
+  }
+
+  /** Lets no later sync end until `slowDown` is called. */
+  stall(): void {
+    this.#syncDelay.stall();
   }
 
   /** Runs setup code with all faults and the capacity limit disabled. */

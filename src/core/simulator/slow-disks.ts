@@ -1,0 +1,192 @@
+/**
+ * The phase with slow disks, which runs on a healed cluster whose other clients have stopped.
+ *
+ * First all disks become slow. The leader must stay, writes must continue at the speed of the disks,
+ * and a lock whose TTL is a few syncs long must be kept (E11, E13). Then the leader crashes or its
+ * disk stalls. The others must elect a leader without any of them running twice (E12), and a deposed
+ * leader must let its clients go (E13).
+ */
+
+import { Claims } from '../client/coordination/claims.js';
+import { ballotsEqual, formatBallot, type Ballot } from '../omnipaxos/model/ballot.js';
+import type { RunPlan, SlowDiskPlan } from './base/plan.js';
+import type { Actor, ClientProcess } from './clients/simulated-client.js';
+import { PROBE_PLAN } from './liveness.js';
+import type { SimulatedNode } from './node/simulated-node.js';
+import type { World } from './world.js';
+
+const CLIENT_ID = 8;
+/** The time in which a healed cluster must have a leader that then stays for `STABLE_ROUNDS`. */
+const SETTLE_MS = 20_000;
+const STABLE_ROUNDS = 5;
+const LOCK_TTL_SYNCS = 5;
+/** The slow period covers more than one TTL. */
+const SLOW_SYNCS = 7;
+/** An entry waits for the flush in progress and for its own. */
+const MAX_GAP_SYNCS = 2;
+/**
+ * Five syncs until a stall is noticed, one until a follower may run, two for each side's promise,
+ * which may wait behind another flush, and two for the adopted log.
+ */
+const ELECTION_SYNCS = 12;
+const ELECTION_ROUNDS = 10;
+const RELEASE_MS = 1_000;
+
+export function requireSlowProgress(world: World, plan: RunPlan, slow: SlowDiskPlan): void {
+  new SlowDiskPhase(world, plan, slow).run();
+}
+
+class SlowDiskPhase {
+  readonly #world: World;
+  readonly #slow: SlowDiskPlan;
+  /** The allowance for one heartbeat round, or for a request's round trips. */
+  readonly #roundMs: number;
+
+  constructor(world: World, { cluster, network }: RunPlan, slow: SlowDiskPlan) {
+    this.#world = world;
+    this.#slow = slow;
+    this.#roundMs = cluster.electionTickTimeout * cluster.tickMs + (4 * network.distanceUs) / 1_000;
+  }
+
+  run(): void {
+    const world = this.#world;
+    const { syncMs } = this.#slow;
+    const holder = new LockHolder(LOCK_TTL_SYNCS * (syncMs + this.#roundMs));
+    const client = world.addClient(
+      CLIENT_ID,
+      { ...PROBE_PLAN, callerCount: 2, maxSessions: 2, thinkUs: 200_000, deadlineMs: 60_000 },
+      (process) => [holder.on(process)],
+    );
+    this.#stopDamagedNodes();
+    const leader = this.#awaitStableLeader();
+    if (leader === undefined) return;
+    client.start();
+    if (!this.#runFor(SETTLE_MS, () => holder.isHeld)) this.#fail('a free lock was not granted');
+    for (const node of world.nodes.values()) node.disk.slowDown(this.#slow);
+    world.marks.hit('all disks slow');
+    this.#requireSteadyLeader(leader);
+    if (!holder.isHeld) this.#fail(`a lock with a TTL of ${LOCK_TTL_SYNCS} syncs was lost`);
+    if (world.violation === undefined) this.#requireSuccessor(leader);
+    for (const node of world.nodes.values()) node.disk.slowDown(undefined);
+  }
+
+  /** A node with corrupted data may exit at any time, or at every start. A quorum remains. */
+  #stopDamagedNodes(): void {
+    for (const { pid, isDamaged } of this.#world.nodes.values()) {
+      if (!isDamaged) continue;
+      const isRunning = (): boolean => this.#world.stateOf(pid) === 'running';
+      if (this.#runFor(this.#roundMs, isRunning)) this.#world.kill(pid);
+    }
+  }
+
+  #awaitStableLeader(): SimulatedNode | undefined {
+    const untilUs = this.#world.queue.nowUs + SETTLE_MS * 1_000;
+    while (this.#world.queue.nowUs < untilUs && this.#world.violation === undefined) {
+      const leader = this.#members.find(isServing);
+      const ballot = leader?.consensus.getPromise();
+      this.#runFor(STABLE_ROUNDS * this.#roundMs);
+      if (ballot !== undefined && this.#otherThan(ballot) === undefined) return leader;
+    }
+    this.#fail('no leader stayed in a healed cluster');
+    return undefined;
+  }
+
+  #requireSteadyLeader({ consensus }: SimulatedNode): void {
+    const { queue } = this.#world;
+    const { syncMs } = this.#slow;
+    const ballot = consensus.getPromise();
+    const untilUs = queue.nowUs + SLOW_SYNCS * (syncMs + this.#roundMs) * 1_000;
+    const maxGapMs = MAX_GAP_SYNCS * syncMs + 5 * this.#roundMs;
+    while (queue.nowUs < untilUs && this.#world.violation === undefined) {
+      const decidedIdx = consensus.getDecidedIdx();
+      const hasDecided = this.#runFor(maxGapMs, () => consensus.getDecidedIdx() > decidedIdx);
+      const other = this.#otherThan(ballot);
+      if (other !== undefined) this.#fail(`${formatBallot(other)} ran against a working leader`);
+      if (!hasDecided) this.#fail(`nothing was decided for ${Math.round(maxGapMs)} ms`);
+    }
+  }
+
+  #requireSuccessor(old: SimulatedNode): void {
+    const world = this.#world;
+    const { syncMs, leaderFault } = this.#slow;
+    const others = this.#members.filter((node) => node !== old);
+    const { readQuorumSize, writeQuorumSize } = world.inForce;
+    if (others.length < Math.max(readQuorumSize, writeQuorumSize)) return;
+    if (leaderFault === 'crash') world.kill(old.pid);
+    else old.disk.stall();
+    if (leaderFault === 'stallAlone') for (const node of others) node.disk.slowDown(undefined);
+    const ballots = new Map<number, Ballot>();
+    const isElected = (): boolean => {
+      for (const { pid, consensus } of others) {
+        const ballot = consensus.getPromise();
+        if (ballot.pid !== pid) continue;
+        const isFirst = ballotsEqual(ballots.get(pid) ?? ballot, ballot);
+        if (!isFirst && leaderFault !== 'stallAlone') this.#fail(`node ${pid} ran twice`);
+        ballots.set(pid, ballot);
+      }
+      return others.some(isServing);
+    };
+    const budgetMs = Math.round(ELECTION_SYNCS * syncMs + ELECTION_ROUNDS * this.#roundMs);
+    if (!this.#runFor(budgetMs, isElected)) {
+      this.#fail(`node ${old.pid} was not replaced within ${budgetMs} ms of its ${leaderFault}`);
+    }
+    world.marks.hit('leader replaced on slow disks');
+    if (leaderFault === 'crash') return;
+    this.#runFor(RELEASE_MS);
+    const { pendingCount, longPollCount } = old.replica;
+    if (pendingCount + longPollCount > 0) this.#fail(`deposed node ${old.pid} holds its clients`);
+  }
+
+  get #members(): readonly SimulatedNode[] {
+    const world = this.#world;
+    return world.inForce.members.map((pid) => world.node(pid)).filter((node) => node.isAlive);
+  }
+
+  /** Returns a member's promise that differs from `ballot`, if there is one. */
+  #otherThan(ballot: Ballot): Ballot | undefined {
+    const promises = this.#members.map(({ consensus }) => consensus.getPromise());
+    return promises.find((promise) => !ballotsEqual(promise, ballot));
+  }
+
+  #runFor(ms: number, isReached?: () => boolean): boolean {
+    return this.#world.run(this.#world.queue.nowUs + Math.round(ms * 1_000), isReached);
+  }
+
+  #fail(what: string): void {
+    const message = `${what}, with syncs of up to ${Math.round(this.#slow.syncMs)} ms`;
+    this.#world.violation ??= { title: 'slow disks only slow the cluster down', message };
+  }
+}
+
+function isServing({ consensus }: SimulatedNode): boolean {
+  return consensus.getCurrentLeader()?.isReady === true && consensus.status().isServing;
+}
+
+/** Holds one lock, and keeps a second claim waiting for it, so that a node has a long poll. */
+class LockHolder {
+  readonly #ttlMs: number;
+  isHeld = false;
+
+  constructor(ttlMs: number) {
+    this.#ttlMs = Math.round(ttlMs);
+  }
+
+  on({ sender, ports }: ClientProcess): Actor {
+    const claims = new Claims(sender, ports);
+    const ignore = (): void => undefined;
+    const open = (held: () => void): void => {
+      const request = { name: 'slow', limit: 1, ttlMs: this.#ttlMs, label: '', waits: true };
+      claims.open(
+        { ...request, timeoutMs: Infinity, isPersistent: true },
+        { held, busy: ignore, failed: ignore, lost: () => (this.isHeld = false) },
+      );
+    };
+    const start = (): void => {
+      open(() => {
+        this.isHeld = true;
+        open(ignore);
+      });
+    };
+    return { isIdle: true, start, stopNew: () => claims.close(ignore) };
+  }
+}
