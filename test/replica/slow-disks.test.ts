@@ -90,6 +90,48 @@ it('a follower with a stalled disk rejects its watches once it falls behind', ()
   expect(follower.replies.get(id!)).toMatchObject({ code: 'OMNIKV_NOT_LEADER' });
 });
 
+describe('followers that a flush has frozen for 1 s (E14)', () => {
+  function frozenWorld(): { world: RedisWorld; leader: ReplicaNode; hasSuccessor: () => boolean } {
+    const world = new RedisWorld();
+    const { leader } = world;
+    const followers = world.followers(leader);
+    for (const { disk } of followers) {
+      disk.isImmediate = true;
+      disk.onFlush = () => {
+        disk.onFlush = () => undefined;
+        world.scheduler.advance(1_000);
+      };
+    }
+    leader.write(WRITE);
+    world.settle();
+    const hasSuccessor = () => followers.some(({ replica }) => replica.status().role === 'leader');
+    return { world, leader, hasSuccessor };
+  }
+
+  it('wait for a silent leader, but for at most four times as long', () => {
+    const { world, leader, hasSuccessor } = frozenWorld();
+    leader.isDown = true;
+    world.ticks(250);
+    expect(hasSuccessor()).toBe(false);
+    world.until(hasSuccessor, 300);
+  });
+
+  it('do not wait for a leader whose connections have closed', () => {
+    const { world, leader, hasSuccessor } = frozenWorld();
+    world.crash(leader.pid);
+    world.ticks(10);
+    expect(hasSuccessor()).toBe(true);
+  });
+
+  it('stop waiting once the leader has been heard again', () => {
+    const { world, leader, hasSuccessor } = frozenWorld();
+    world.ticks(100);
+    leader.isDown = true;
+    world.ticks(130);
+    expect(hasSuccessor()).toBe(true);
+  });
+});
+
 describe('a leader among disks that take 3 s per flush', () => {
   /** Runs one flush on every disk, while a native client keeps writing. */
   function flush(world: RedisWorld): void {

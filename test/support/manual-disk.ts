@@ -21,6 +21,8 @@ export class ManualDisk implements Storage<Uint8Array> {
   isFast = true;
   /** If true, a flush completes before `startFlush` returns (R8). */
   isImmediate = false;
+  /** Runs inside `startFlush`, where a test can let time pass. */
+  onFlush: () => void = () => undefined;
   flushCount = 0;
 
   get isUsed(): boolean {
@@ -55,6 +57,7 @@ export class ManualDisk implements Storage<Uint8Array> {
 
   startFlush(done: (outcome: FlushOutcome) => void): void {
     this.flushCount += 1;
+    this.onFlush();
     this.#flushing.push({ position: this.#submitted, done });
     if (this.isImmediate) this.completeFlush();
   }

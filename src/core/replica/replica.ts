@@ -30,6 +30,7 @@ import type { ReplicaRequest } from '../wire/client-request-codec.js';
 import type { ReceivedSideMessage } from '../wire/relay-codec.js';
 import { encodeCommand } from '../kv/operations/command-codec.js';
 import { Applier } from './applier.js';
+import { BlockedFlush } from './blocked-flush.js';
 import type { Consensus, OmniPaxosStatus } from './ports/consensus.js';
 import { DecideDelay } from './decide-delay.js';
 import { HandOver, type HandOverRequest, type OnHandOver } from './requests/hand-over.js';
@@ -79,6 +80,7 @@ export class Replica {
   readonly #messageGate: MessageGate;
   readonly #protocolLog: ProtocolLog;
   readonly #slowDisks: SlowDisks;
+  readonly #blockedFlush: BlockedFlush;
   readonly #decideDelay = new DecideDelay();
   readonly #peerProgress = new PeerProgress();
   readonly #diskRoom: () => DiskRoom;
@@ -109,6 +111,11 @@ export class Replica {
     const roundTripMs = (): number => this.roundTripMs;
     this.#protocolLog = new ProtocolLog(options.ports);
     this.#slowDisks = new SlowDisks(options);
+    this.#blockedFlush = new BlockedFlush({
+      consensus,
+      connected: this.#connected,
+      nowMs: () => options.ports.clock.nowMs(),
+    });
     this.#diskRoom = options.diskRoom ?? ((): DiskRoom => 'enough');
     const budget = options.memoryBudget;
     this.#memoryGuard = budget && new MemoryGuard({ consensus, stateMachine, budget });
@@ -381,6 +388,7 @@ export class Replica {
       if (message.body.kind === 'decidedRequest') this.#snapshots?.logAsked(message.body.fromIdx);
       if (message.body.kind === 'heartbeatRequest') {
         this.#peerProgress.heard(message.from, message.body.decidedIdx);
+        this.#blockedFlush.heartbeatFrom(message.from);
         const { progress } = message.body;
         if (progress !== undefined) this.#slowDisks.leaderAnnounced(progress.decidedIdx);
       }
@@ -391,7 +399,7 @@ export class Replica {
   /** Advances protocol time by one tick, regardless of how much real time has passed (P12). */
   tick(): void {
     this.#input(() => {
-      if (this.#redis.clockHold.onTick()) this.#consensus.tick();
+      if (this.#redis.clockHold.onTick() && this.#blockedFlush.onTick()) this.#consensus.tick();
       this.#slowDisks.onTick();
       const held = this.#decideDelay.takeHeld();
       if (held.length > 0) this.#options.handlers.onMessages(held);
@@ -680,6 +688,7 @@ export class Replica {
   #startFlush(): StoragePosition | undefined {
     if (this.#isFlushing || !this.#consensus.hasUnflushed) return undefined;
     this.#isFlushing = true;
+    const startedAtMs = this.#options.ports.clock.nowMs();
     let isStarting = true;
     let durable: StoragePosition | undefined;
     this.#options.storage.startFlush((outcome) => {
@@ -689,6 +698,7 @@ export class Replica {
       else this.#input(() => this.#consensus.durable(outcome.position));
     });
     isStarting = false;
+    if (durable !== undefined) this.#blockedFlush.completed(startedAtMs);
     return durable;
   }
 
