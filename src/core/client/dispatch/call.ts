@@ -57,6 +57,8 @@ export class Call {
   link: CallLink | undefined;
   /** The id of the request that is in flight on the link, or 0 if there is none. */
   requestId = 0;
+  /** The end of the time that the node was given for the request in flight. */
+  answerDueAtMs = Infinity;
   /** When to retry the call. Undefined while the call is at a link or waits for a session. */
   wakeAtMs: number | undefined;
   /** The node on which the last attempt failed. Other nodes are tried first. */

@@ -43,6 +43,9 @@ const NO_QUORUM_TIMEOUT_MS = 1_500;
  */
 const RELAY_PERIOD_MS = 1_000;
 
+/** A node that answers pings, but not a request this long after its deadline, is working on it. */
+const HELD_AFTER_MS = 200;
+
 /** The minimum interval between two calls of `findNodes`, unless the addresses may have changed. */
 const FIND_NODES_PERIOD_MS = 250;
 
@@ -455,7 +458,9 @@ export class Dispatcher implements LinkOwner {
   }
 
   #expire(call: Call): void {
-    if (call.extensionMs > 0 && call.exchange.isInDoubt) {
+    // A leader with slow disks is still opening the session, so the write is about to be sent (E13).
+    const isHeld = call.requestId !== 0 && this.nowMs() - call.answerDueAtMs >= HELD_AFTER_MS;
+    if (call.extensionMs > 0 && (call.exchange.isInDoubt || isHeld)) {
       call.deadlineAtMs = this.nowMs() + call.extensionMs;
       return;
     }

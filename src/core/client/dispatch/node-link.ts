@@ -226,6 +226,7 @@ export class NodeLink {
     // Mark the attempt before sending it, so that a sent request is never mistaken for unsent.
     call.exchange.attemptSent();
     const deadlineMs = Math.max(1, Math.floor(Math.min(remainingMs, call.attemptMs)));
+    call.answerDueAtMs = nowMs + deadlineMs;
     const isRelayable = this.#owner.needsRelayAt(nowMs);
     this.#isClogged = !this.#connection!.send({
       id: call.requestId,
