@@ -72,10 +72,10 @@ class SlowDiskPhase {
 
   /** A node with corrupted data may exit at any time, or at every start. A quorum remains. */
   #stopDamagedNodes(): void {
-    for (const { pid, isDamaged } of this.#world.nodes.values()) {
-      if (!isDamaged) continue;
-      const isRunning = (): boolean => this.#world.stateOf(pid) === 'running';
-      if (this.#runFor(this.#roundMs, isRunning)) this.#world.kill(pid);
+    // Let the restarts that are already scheduled happen.
+    this.#runFor(this.#roundMs);
+    for (const { pid, isDamaged, isAlive } of this.#world.nodes.values()) {
+      if (isDamaged && isAlive) this.#world.kill(pid);
     }
   }
 
