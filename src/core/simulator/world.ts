@@ -162,7 +162,11 @@ export class World {
    * Adds a client without starting it. Its plan (operations, concurrency and deadlines) is drawn at
    * random if none is given.
    */
-  addClient(id: number, plan?: ClientPlan, actorsFor?: SimulatedClientOptions['actorsFor']): SimulatedClient {
+  addClient(
+    id: number,
+    plan?: ClientPlan,
+    actorsFor?: SimulatedClientOptions['actorsFor'],
+  ): SimulatedClient {
     const { workload } = this.#options;
     const client = new SimulatedClient({
       id,

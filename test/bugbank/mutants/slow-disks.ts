@@ -41,7 +41,9 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
     title: 'a stalled leader stays because the other disks are slow',
     takenFrom: 'E11',
     firstSeed: FIRST_SLOW_DISK_SEED,
-    edits: [{ file: ELECTION, find: IS_BETTER, replace: `flushTicksOf(pid) < electionTickTimeout` }],
+    edits: [
+      { file: ELECTION, find: IS_BETTER, replace: `flushTicksOf(pid) < electionTickTimeout` },
+    ],
     async kill(load) {
       assert.equal(await isHappyAfterHang(load, 50), false);
     },
@@ -51,7 +53,9 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
     title: 'a candidate counts the rounds in which its heartbeats waited for its disk',
     takenFrom: 'omnikv 0.2.0, E12',
     firstSeed: FIRST_SLOW_DISK_SEED,
-    edits: [{ file: ELECTION, find: `if (wasRoundHeld || this.#isRoundHeld)`, replace: `if (false)` }],
+    edits: [
+      { file: ELECTION, find: `if (wasRoundHeld || this.#isRoundHeld)`, replace: `if (false)` },
+    ],
     async kill(load) {
       const { StepNode, ELECTION_TICKS } = await loadSteps(load);
       const node = new StepNode({ flushes: 'whenTold' });

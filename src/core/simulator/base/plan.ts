@@ -60,7 +60,8 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
   const slowSyncMs = faults.draw('slow disks on all nodes', slowShare, 0, () => {
     return logUniform(prng.split('slow sync'), 300, 3_000);
   });
-  const slowDisks = slowSyncMs > 0 ? drawSlowDisks(prng.split('slow disks'), slowSyncMs) : undefined;
+  const slowDisks =
+    slowSyncMs > 0 ? drawSlowDisks(prng.split('slow disks'), slowSyncMs) : undefined;
   const clientCount = prng.split('clients').int(1, 3);
   return {
     /**
