@@ -76,4 +76,8 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [104, 1011n],
   [105, 1018n],
   [106, 1005n],
+  [107, 1507n],
+  [108, 1502n],
+  [110, 1502n],
+  [111, 1510n],
 ]);

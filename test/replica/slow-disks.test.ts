@@ -93,6 +93,7 @@ it('a follower with a stalled disk rejects its watches once it falls behind', ()
 describe('followers that a flush has frozen for 1 s (E14)', () => {
   function frozenWorld(): { world: RedisWorld; leader: ReplicaNode; hasSuccessor: () => boolean } {
     const world = new RedisWorld();
+    world.ticks(60);
     const { leader } = world;
     const followers = world.followers(leader);
     for (const { disk } of followers) {

@@ -52,7 +52,7 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
     id: 109,
     title: 'a candidate counts the rounds in which its heartbeats waited for its disk',
     takenFrom: 'omnikv 0.2.0, E12',
-    firstSeed: FIRST_SLOW_DISK_SEED,
+    unseenBySimulator: 'it costs a second election only if a flush ends just before a round does',
     edits: [
       { file: ELECTION, find: `if (wasRoundHeld || this.#isRoundHeld)`, replace: `if (false)` },
     ],
