@@ -113,7 +113,7 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
       const random = { fraction: () => 0, bytes: (count: number) => new Uint8Array(count) };
       const renewals = new Renewals(sender, { clock: scheduler, scheduler, random });
       renewals.add(1, { ttlMs: 9_000, confirmedAtMs: scheduler.nowMs(), renewed: () => undefined });
-      for (let ms = 0; ms < 5_000; ms += 100) scheduler.advance(100);
+      for (let ms = 0; ms < 4_000; ms += 100) scheduler.advance(100);
       assert.deepEqual(sent, [false, true, true]);
     },
   },

@@ -11,7 +11,11 @@ import type { ClientPorts } from '../dispatch/connector.js';
 import { Alarm } from './alarm.js';
 import { persistent } from './persistent.js';
 
-const RENEWALS_PER_TTL = 3;
+/**
+ * A ticket is renewed after a third of its TTL, or after a quarter if the TTL is at least this long.
+ * A TTL of 10 s then outlasts the first renewal that waits for two syncs of 3 s (E13).
+ */
+const LONG_TTL_MS = 5_000;
 /**
  * On distant hosts, a round is due before the last one is confirmed. Rounds that waited for each
  * other would leave two full latencies between a send and the next confirmation.
@@ -81,7 +85,7 @@ export class Renewals {
   #renewAll(): void {
     const round = new AbortController();
     this.#rounds.add(round);
-    const periodMs = this.#shortestTtlMs / RENEWALS_PER_TTL;
+    const periodMs = periodMsOf(this.#shortestTtlMs);
     if (this.#rounds.size < MAX_ROUNDS) this.#alarm.setAfter(periodMs);
     if (this.#rounds.size === 1 && periodMs > SLOW_ROUND_MS) {
       this.#extraAlarm.setAfter(SLOW_ROUND_MS);
@@ -141,5 +145,9 @@ export class Renewals {
 }
 
 function dueAtMs({ confirmedAtMs, ttlMs }: Renewable): number {
-  return confirmedAtMs + ttlMs / RENEWALS_PER_TTL;
+  return confirmedAtMs + periodMsOf(ttlMs);
+}
+
+function periodMsOf(ttlMs: number): number {
+  return ttlMs / (ttlMs >= LONG_TTL_MS ? 4 : 3);
 }
