@@ -105,7 +105,7 @@ export class Replica {
   #arrivedAtMs: number | undefined;
 
   constructor(options: ReplicaOptions) {
-    const { pid, consensus, stateMachine, storage } = options;
+    const { pid, consensus, stateMachine } = options;
     this.#options = options;
     this.#consensus = consensus;
     const roundTripMs = (): number => this.roundTripMs;
@@ -132,15 +132,7 @@ export class Replica {
     this.#authorizer = new Authorizer(stateMachine, consensus.getDecidedIdx());
     this.#redis = this.#buildRedis();
     stateMachine.store.observe(this.#redis.observerBefore(this.#longPolls));
-    this.#proposer = new Proposer({
-      levels: this.#levels,
-      consensus,
-      stateMachine,
-      sizeOf: (entry) => storage.sizeOf(entry),
-      diskRoom: this.#diskRoom,
-      memoryGuard: this.#memoryGuard,
-      tableLimits: options.tableLimits ?? DEFAULT_TABLE_LIMITS,
-    });
+    this.#proposer = this.#buildProposer();
     this.#reader = new Reader({
       consensus,
       stateMachine,
@@ -543,6 +535,19 @@ export class Replica {
   #endPending(message: string): void {
     this.#proposer.endPending(message);
     this.#redis.rounds.endPending(message);
+  }
+
+  #buildProposer(): Proposer {
+    const { consensus, stateMachine, storage, tableLimits } = this.#options;
+    return new Proposer({
+      levels: this.#levels,
+      consensus,
+      stateMachine,
+      sizeOf: (entry) => storage.sizeOf(entry),
+      diskRoom: this.#diskRoom,
+      memoryGuard: this.#memoryGuard,
+      tableLimits: tableLimits ?? DEFAULT_TABLE_LIMITS,
+    });
   }
 
   #buildRedis(): RedisService {

@@ -120,8 +120,8 @@ export function simulate(options: SimulationOptions): SimulationReport {
     delete nemesisBox.nemesis;
     requireSlowProgress(world, plan, plan.slowDisks);
     nemesisBox.nemesis = nemesis;
-    if (world.violation === undefined) requireConvergence(world);
   }
+  if (world.violation === undefined && plan.slowDisks !== undefined) requireConvergence(world);
   if (world.violation === undefined) checkEnd(world);
   return report(options, world, plan.faults);
 }
