@@ -8,6 +8,7 @@
  */
 
 import { Claims } from '../client/coordination/claims.js';
+import type { OmnikvError } from '../errors.js';
 import { ballotsEqual, formatBallot, type Ballot } from '../omnipaxos/model/ballot.js';
 import type { RunPlan, SlowDiskPlan } from './base/plan.js';
 import type { Actor, ClientProcess } from './clients/simulated-client.js';
@@ -61,11 +62,12 @@ class SlowDiskPhase {
     const leader = this.#awaitStableLeader();
     if (leader === undefined) return;
     client.start();
-    if (!this.#runFor(SETTLE_MS, () => holder.isHeld)) this.#fail('a free lock was not granted');
+    const isReady = (): boolean => holder.isHeld || holder.isUnsupported;
+    if (!this.#runFor(SETTLE_MS, isReady)) this.#fail('a free lock was not granted');
     for (const node of world.nodes.values()) node.disk.slowDown(this.#slow);
     world.marks.hit('all disks slow');
     this.#requireSteadyLeader(leader);
-    if (!holder.isHeld) this.#fail(`a lock with a TTL of ${LOCK_TTL_SYNCS} syncs was lost`);
+    if (!isReady()) this.#fail(`a lock with a TTL of ${LOCK_TTL_SYNCS} syncs was lost`);
     if (world.violation === undefined) this.#requireSuccessor(leader);
     for (const node of world.nodes.values()) node.disk.slowDown(undefined);
   }
@@ -166,6 +168,8 @@ function isServing({ consensus }: SimulatedNode): boolean {
 class LockHolder {
   readonly #ttlMs: number;
   isHeld = false;
+  /** Locks need feature level 2, which a leader does not raise while a member is unknown to it. */
+  isUnsupported = false;
 
   constructor(ttlMs: number) {
     this.#ttlMs = Math.round(ttlMs);
@@ -174,11 +178,14 @@ class LockHolder {
   on({ sender, ports }: ClientProcess): Actor {
     const claims = new Claims(sender, ports);
     const ignore = (): void => undefined;
+    const failed = ({ code }: OmnikvError): void => {
+      this.isUnsupported ||= code === 'OMNIKV_UPGRADE_PENDING';
+    };
     const open = (held: () => void): void => {
       const request = { name: 'slow', limit: 1, ttlMs: this.#ttlMs, label: '', waits: true };
       claims.open(
         { ...request, timeoutMs: Infinity, isPersistent: true },
-        { held, busy: ignore, failed: ignore, lost: () => (this.isHeld = false) },
+        { held, busy: ignore, failed, lost: () => (this.isHeld = false) },
       );
     };
     const start = (): void => {
