@@ -22,6 +22,7 @@ const SHORT_RANGE = 48;
 const STEP_ROWS = 4_096;
 /** Reading a key usually misses the cache, so it costs about as much as moving this many rows. */
 const KEY_READ_COST = 8;
+const STEP_KEY_READS = STEP_ROWS / KEY_READ_COST;
 
 /**
  * A range that is in the order of its words. Runs of equal words from `from` on are still unsorted.
@@ -146,8 +147,8 @@ export class KeySort {
 
   *#readAllWords(from: number, to: number, offset: number, bits: number): SortSteps<boolean> {
     this.#differingBits = 0;
-    for (let at = from; at < to; at += STEP_ROWS) {
-      const end = Math.min(at + STEP_ROWS, to);
+    for (let at = from; at < to; at += STEP_KEY_READS) {
+      const end = Math.min(at + STEP_KEY_READS, to);
       if (!this.#readWords(at, end, offset, bits)) return false;
       this.#differingBits |= this.#words[at]! ^ this.#words[from]!;
       yield (end - at) * KEY_READ_COST;
