@@ -13,7 +13,7 @@ import type {
   RedisValue,
 } from '../../kv/redis/effect.js';
 import type { RedisEntry } from '../../kv/redis/redis-data.js';
-import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../limits.js';
+import { MAX_FLUSHED_NATIVE_KEYS, MAX_REDIS_UNIT_BYTES, MAX_VALUE_BYTES } from '../../limits.js';
 import { conversionUnits, maxFlatSizeOf } from '../commands/common/costs.js';
 import type { Database, Meter } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';
@@ -235,15 +235,26 @@ export class DatabaseView implements Database {
     return keys;
   }
 
-  /** Deletes and returns the strings whose keys would be native keys in database 0. */
+  /**
+   * Deletes and returns the strings whose keys would be native keys in database 0. It gives up as
+   * soon as they cannot fit one entry, so that a large database does not hold up the node (R8).
+   */
   #takeNativeStrings(): { key: ByteString; value: ByteString; ttlMs: number | undefined }[] {
-    return [...this.#allKeys()].flatMap((key) => {
+    const strings = [];
+    let effectBytes = 0;
+    for (const key of this.#allKeys()) {
       const value = this.get(key);
-      if (typeof value !== 'string' || !isNative(0, key, value)) return [];
-      const ttlMs = this.ttlMs(key);
-      this.delete(key);
-      return [{ key, value, ttlMs }];
-    });
+      if (typeof value !== 'string' || !isNative(0, key, value)) continue;
+      strings.push({ key, value, ttlMs: this.ttlMs(key) });
+      // One effect drops the key, and another one sets it.
+      effectBytes += 2 * key.length + value.length;
+      if (effectBytes <= MAX_REDIS_UNIT_BYTES) continue;
+      throw new DiscardError(
+        `ERR SWAPDB with database 0 moves each string, and at most ${MAX_REDIS_UNIT_BYTES} bytes in all; swap two other databases`,
+      );
+    }
+    for (const { key } of strings) this.delete(key);
+    return strings;
   }
 
   *#allKeys(): Generator<ByteString> {
