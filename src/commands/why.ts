@@ -11,13 +11,13 @@ import {
   whyToJson,
 } from '../cli/views/render-why.js';
 import {
+  adviceOn,
   explainCluster,
   pastEventToJson,
   refusedWrites,
   withFailureRemedies,
   type ClusterExplanation,
 } from '../core/admin/index.js';
-import { adviceOn } from '../core/admin/diagnosis/describe-symptoms.js';
 import { dataDirectoryOf } from '../core/cluster/index.js';
 import { OmnikvError } from '../core/errors.js';
 

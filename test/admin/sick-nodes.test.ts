@@ -89,10 +89,12 @@ describe('a node that reports a symptom', () => {
 });
 
 describe('a node that reports nothing', () => {
-  function frozen(link: Partial<LinkStatus>, forMs: number, isRunnable = false): string {
+  function frozen(link: Partial<LinkStatus>, forMs: number, process = {}): string {
     const status = seenByPeers(labStatus({ ...THREE, silent: [2] }), link);
     const nodes = status.nodes.map((node) => {
-      return node.pid === 2 ? { ...node, unresponsive: { forMs, isRunnable } } : node;
+      return node.pid === 2
+        ? { ...node, unresponsive: { forMs, isRunnable: false, ...process } }
+        : node;
     });
     return sentenceOn({ ...status, nodes });
   }
@@ -102,7 +104,15 @@ describe('a node that reports nothing', () => {
     expect(frozen(silence, 1_000)).toBe(
       'node 1 leads in ballot 4; node 2 has been blocked for 8.0 s, probably in a write to a stalled disk; may not survive another node failure',
     );
-    expect(frozen(silence, 1_000, true)).toContain('is busy or starved of CPU');
+    expect(frozen(silence, 1_000, { isRunnable: true })).toContain('is busy or starved of CPU');
+    expect(frozen({ isHeard: true }, 1_000, { isStarved: true })).toContain('starved of CPU');
+  });
+
+  it('is blocked without a witness if all nodes are frozen', () => {
+    const status = labStatus({ nodes: 3, silent: [1, 2, 3] });
+    const unresponsive = { forMs: 2_000, isRunnable: false };
+    const nodes = status.nodes.map((node) => ({ ...node, unresponsive }));
+    expect(sentenceOn({ ...status, nodes }).match(/has been blocked for 2.0 s/g)).toHaveLength(3);
   });
 
   it('merely does not answer if its peers hear it, or if the silence is short', () => {

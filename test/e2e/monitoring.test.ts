@@ -142,6 +142,23 @@ describe('the HTTP server', () => {
     }
   });
 
+  it('is not ready during a stall, which the status, the metrics and the log name', async () => {
+    await cluster.ok('disk', '1', '--stall');
+    await cluster.ok('put', 'key', '1', '--timeout', '60s');
+    const isStalled = async () => /^the disk has stalled/.test((await get('/readyz'))[1]);
+    await until(isStalled, 'the stall');
+    expect((await get('/readyz'))[0]).toBe(503);
+    const [, metrics] = await get('/metrics');
+    expect(valueOf(metrics, 'omnikv_is_disk_stalled')).toBe(1);
+    expect(valueOf(metrics, 'omnikv_log_sync_pending_seconds')).toBeGreaterThanOrEqual(5);
+    const { summary } = await cluster.statusOnce(3);
+    expect(summary).toMatch(/the disk of node 1 has stalled.*may not survive/);
+    await cluster.ok('disk', '1', '--heal');
+    const log = () => readFileSync(cluster.path('logs', 'node1.log'), 'utf8');
+    await until(() => log().includes('"disk-stalled-ended"'), 'the end of the stall');
+    await cluster.statusOnce(0);
+  });
+
   it('stays live without a quorum, but is ready only with one', async () => {
     const readiness = (status: number) => {
       return until(async () => (await get('/readyz'))[0] === status, `/readyz to be ${status}`);

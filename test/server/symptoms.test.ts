@@ -16,6 +16,7 @@ class WatchedNode {
   cpuMs = 0;
   cpuQuota = Infinity;
   isMember = true;
+  isPeerFrozen = false;
   readonly peer = { pid: 2, isConnected: true, isHeard: true, acceptedIdx: 7 };
   readonly lines: { readonly event: string; readonly fields: object | undefined }[] = [];
   /** Every kind of symptom that was ever reported. */
@@ -35,6 +36,7 @@ class WatchedNode {
       clock: this.#clock,
       cpuMs: () => this.cpuMs,
       cpuQuota: () => this.cpuQuota,
+      isFrozen: () => this.isPeerFrozen,
       onStarved: (isStarved) => this.starvedCalls.push(isStarved),
       logger: { info: log, warn: log, error: log },
       replica: {
@@ -243,10 +245,14 @@ describe('a healthy node has no symptom', () => {
 });
 
 describe('a peer', () => {
-  it('is logged and timed while it is silent on an open connection', () => {
+  it('is logged and timed while it is silent, and its host keeps or accepts a connection', () => {
     const node = new WatchedNode();
     node.peer.isHeard = false;
-    node.run(8_000);
+    node.run(4_000);
+    node.isPeerFrozen = true;
+    node.peer.isConnected = false;
+    node.run(4_000);
+    expect(node.watch.peers.connectedSilenceMs(2)).toBeCloseTo(8_000, -3);
     expect(node.watch.peers.timesOf(2).silentForMs).toBeCloseTo(8_000, -3);
     node.peer.isHeard = true;
     node.run(200);

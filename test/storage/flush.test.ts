@@ -221,6 +221,27 @@ describe('segments', () => {
     expect(seen).toEqual([{ kind: 'durable', position: 3 }]);
   });
 
+  it('reports each step of a switch, so that a stall in any of them is noticed', async () => {
+    const steps: boolean[] = [];
+    const ignore = (): void => undefined;
+    const switchStep = (isWaiting: boolean): void => void steps.push(isWaiting);
+    const syncPace = { isQuick: false, syncBegan: ignore, syncEnded: ignore, switchStep };
+    const { bench, log } = await manualLog({ syncPace });
+    append(log, 1, 3_300);
+    outcomes(log);
+    bench.fileSystem.completeAll();
+    steps.length = 0;
+    append(log, 2, 1_000);
+    outcomes(log);
+    const before = steps.length;
+    expect(steps.at(-1)).toBe(true);
+    bench.fileSystem.complete();
+    expect(steps.length).toBeGreaterThan(before);
+    expect(steps).not.toContain(false);
+    bench.fileSystem.completeAll();
+    expect(steps.at(-1)).toBe(false);
+  });
+
   it('mutant 44: the switch waits until the last record of the segment is durable', async () => {
     const { bench, log } = await manualLog();
     append(log, 1, 2_500);

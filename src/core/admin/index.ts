@@ -45,3 +45,4 @@ export { collectStatus, type ClusterStatus, type NodeView } from './status/clust
 export { verifyCluster, type VerifiedNode, type VerifyReport } from './status/verify-cluster.js';
 export { watchCluster, type ClusterSample } from './status/watch-cluster.js';
 export * as typedNames from './typed-names.js';
+export { adviceOn } from './diagnosis/describe-symptoms.js';

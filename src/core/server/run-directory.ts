@@ -47,7 +47,7 @@ export class RunDirectory {
     this.#write(this.#layout.failureFile(this.#pid), encodeRunDirectoryFile(failure));
   }
 
-  /** Removes what an earlier run reported about its troubles. */
+  /** Removes the failure report and the starvation marker of an earlier run. */
   removeFailure(): void {
     rmSync(this.#layout.starvedFile(this.#pid), { force: true });
     rmSync(this.#layout.failureFile(this.#pid), { force: true });

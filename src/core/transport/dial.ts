@@ -60,8 +60,12 @@ export interface DialOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+const FROZEN =
+  'although its host accepts connections; the process may be paused, or blocked by a stalled disk';
+
 export type DialFailure =
-  | { readonly kind: 'unreachable'; readonly detail: string }
+  /** `isFrozen` says that the host accepted the TCP connection, and the process stayed silent. */
+  | { readonly kind: 'unreachable'; readonly detail: string; readonly isFrozen?: true }
   /** Another cluster or another node answered. */
   | { readonly kind: 'wrongNode'; readonly detail: string }
   /** This end has no certificate, or does not accept that of the other end. */
@@ -113,7 +117,9 @@ export function dial(options: DialOptions, handlers: DialHandlers): () => void {
     handlers.onFailed(failure);
   };
   const timer = scheduler.after(timeoutMs, () => {
-    fail({ kind: 'unreachable', detail: `no answer within ${timeoutMs} ms` });
+    const detail = `no answer within ${timeoutMs} ms`;
+    if (connectedAddress === undefined) fail({ kind: 'unreachable', detail });
+    else fail({ kind: 'unreachable', detail: `${detail}, ${FROZEN}`, isFrozen: true });
   });
   const greet = (raw: Socket, hello: Hello): void => {
     const socket = new FrameSocket(raw, {

@@ -91,6 +91,8 @@ type Outbound =
 export interface FailedDial extends DialStatus {
   /** Whether another node or cluster answered at the address. */
   readonly isWrongNode: boolean;
+  /** Whether the host accepted the connection, and the process did not answer. */
+  readonly isFrozen: boolean;
 }
 
 const PEER_LIMITS = {
@@ -283,8 +285,11 @@ export class PeerLink {
     const credentials = this.#options.credentials?.();
     const address = formatEndpoint(endpoint);
     let resolved: string | undefined;
-    const note = (problem: string, isWrongNode = false): void => {
-      if (endpoint.kind === 'tcp') this.#failedDial = { address, resolved, problem, isWrongNode };
+    const note = (problem: string, failure?: DialFailure): void => {
+      if (endpoint.kind !== 'tcp') return;
+      const isWrongNode = failure?.kind === 'wrongNode';
+      const isFrozen = failure?.kind === 'unreachable' && failure.isFrozen === true;
+      this.#failedDial = { address, resolved, problem, isWrongNode, isFrozen };
     };
     const isFirst = this.#failedDial?.address !== address;
     if (isFirst) note('no answer yet');
@@ -297,7 +302,7 @@ export class PeerLink {
       {
         onOpen: (socket, { version }) => this.#opened(socket, version, endpoint),
         onFailed: (failure) => {
-          note(failure.detail, failure.kind === 'wrongNode');
+          note(failure.detail, failure);
           this.#dialFailed(failure, endpoint);
         },
       },

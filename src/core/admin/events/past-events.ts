@@ -8,7 +8,7 @@
 
 import { parseBallot } from '../../omnipaxos/model/ballot.js';
 import type { LinkFault } from '../../wire/link-fault.js';
-import { SYMPTOM_EVENTS, type Symptom } from '../../wire/node-status.js';
+import type { Symptom, SYMPTOM_EVENTS } from '../../wire/node-status.js';
 import type { SickNode } from '../status/symptoms.js';
 
 /** A line of a node's log. */
@@ -73,6 +73,12 @@ const TOGETHER_MS = 1_000;
 const NOTICED_WITHIN_MS = 2_000;
 /** If both ends log a closed connection within this time, neither of them has crashed. */
 const BOTH_ENDS_MS = 100;
+/** This module may import only types from `wire`. The type keeps the copy equal. */
+const EVENTS: typeof SYMPTOM_EVENTS = {
+  slowDisk: 'disk-slow',
+  stalledDisk: 'disk-stalled',
+  starved: 'cpu-starved',
+};
 /** The kinds of events that can cost a leader its quorum. */
 const CAUSES: ReadonlySet<string> = new Set(['linksCut', 'crashed', 'stopped', 'paused']);
 
@@ -310,8 +316,8 @@ class PastReader {
 }
 
 function symptomEventsOf({ pid, atEpochMs, event, fields }: Entry): PastEvent[] {
-  const kinds = Object.keys(SYMPTOM_EVENTS) as Symptom['kind'][];
-  const kind = kinds.find((each) => SYMPTOM_EVENTS[each] === event.replace(/-ended$/, ''));
+  const kinds = Object.keys(EVENTS) as Symptom['kind'][];
+  const kind = kinds.find((each) => EVENTS[each] === event.replace(/-ended$/, ''));
   if (kind === undefined) return [];
   const durationMs = Number(fields.durationMs ?? fields.longestMs);
   const symptom = { pid, kind, durationMs };

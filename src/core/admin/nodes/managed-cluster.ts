@@ -35,6 +35,8 @@ export interface Unresponsiveness {
   readonly forMs: number;
   /** Whether the process runs or waits for a CPU. Undefined if the system does not tell. */
   readonly isRunnable: boolean | undefined;
+  /** Whether the node has recorded that it is starved of CPU. */
+  readonly isStarved?: boolean | undefined;
 }
 
 /** Why a node exited without a command to stop it, and the remedy. */

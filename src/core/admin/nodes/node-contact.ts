@@ -142,7 +142,9 @@ export class NodeContact {
       }
       // Any other error than a timeout comes at once.
       const hasWaited = forMs >= MIN_ASK_MS;
-      const unresponsive = hasWaited ? { forMs, isRunnable: isRunnable?.(pid) } : undefined;
+      const unresponsive = hasWaited
+        ? { forMs, isRunnable: isRunnable?.(pid), isStarved: isStarved?.(pid) }
+        : undefined;
       return { ...silent, problem: error.message, unresponsive };
     } finally {
       timer.cancel();

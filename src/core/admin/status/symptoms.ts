@@ -5,6 +5,7 @@
  * is older, they are inferred from its process and from the reports of its peers.
  */
 
+import { HANDSHAKE_TIMEOUT_MS } from '../../limits.js';
 import type { NodeStatus, Symptom } from '../../wire/node-status.js';
 import type { NodeState, Unresponsiveness } from '../nodes/managed-cluster.js';
 
@@ -26,7 +27,9 @@ interface Examined {
 }
 
 const OWN_KINDS: readonly string[] = ['slowDisk', 'stalledDisk', 'starved'];
-const BLOCKED_MS = 3_000;
+/** A command waits this long for a handshake, which is all the evidence if every node is frozen. */
+const BLOCKED_MS = HANDSHAKE_TIMEOUT_MS;
+const BUSY_MS = 3_000;
 /** An entry can wait for two syncs, each of which may take 3 s on a disk that still works. */
 const UNACKNOWLEDGED_MS = 7_000;
 
@@ -39,12 +42,15 @@ export function symptomsOf(node: Examined, all: readonly Examined[]): readonly N
   if (node.state !== 'running') return [];
   const links = all.flatMap((peer) => peer.status?.links[String(node.pid)] ?? []);
   if (status !== undefined) return inferStall(status, all);
-  if (unresponsive === undefined || links.some(({ isHeard }) => isHeard === true)) return [];
+  if (unresponsive === undefined) return [];
+  if (unresponsive.isStarved === true) return [{ kind: 'busy', durationMs: unresponsive.forMs }];
+  if (links.some(({ isHeard }) => isHeard === true)) return [];
   // The peers reported when the wait for this node began.
   const silences = links.flatMap(({ silentForMs }) => silentForMs ?? []);
   const durationMs = unresponsive.forMs + (silences.length === 0 ? 0 : Math.min(...silences));
-  if (durationMs < BLOCKED_MS) return [];
-  return [{ kind: unresponsive.isRunnable === true ? 'busy' : 'blocked', durationMs }];
+  const isBusy = unresponsive.isRunnable === true;
+  if (durationMs < (isBusy ? BUSY_MS : BLOCKED_MS)) return [];
+  return [{ kind: isBusy ? 'busy' : 'blocked', durationMs }];
 }
 
 function inferStall(status: NodeStatus, all: readonly Examined[]): readonly NodeSymptom[] {

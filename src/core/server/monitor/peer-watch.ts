@@ -24,7 +24,16 @@ interface Peer {
 }
 
 export class PeerWatch {
+  readonly #isFrozen: (pid: number) => boolean;
   #peers = new Map<number, Peer>();
+
+  /**
+   * A silent TCP connection is closed after a while. `isFrozen` says whether the peer's host then
+   * accepts new ones, which counts like an open connection.
+   */
+  constructor(isFrozen: (pid: number) => boolean) {
+    this.#isFrozen = isFrozen;
+  }
 
   timesOf(pid: number): PeerTimes {
     const peer = this.#peers.get(pid);
@@ -52,8 +61,9 @@ export class PeerWatch {
           (acceptedIdx ?? 0) < protocol.acceptedIdx;
         const silentMs = isHeard ? 0 : (before?.silentMs ?? 0) + elapsedMs;
         const unacknowledgedMs = isAwaited ? (before?.unacknowledgedMs ?? 0) + elapsedMs : 0;
+        const isOpen = isConnected || this.#isFrozen(pid);
         const connectedSilentMs =
-          isHeard || !isConnected ? 0 : (before?.connectedSilentMs ?? 0) + elapsedMs;
+          isHeard || !isOpen ? 0 : (before?.connectedSilentMs ?? 0) + elapsedMs;
         return [pid, { silentMs, connectedSilentMs, unacknowledgedMs, acceptedIdx }];
       },
     );
