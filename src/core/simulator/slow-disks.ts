@@ -62,7 +62,7 @@ class SlowDiskPhase {
     const leader = this.#awaitStableLeader();
     if (leader === undefined) return;
     client.start();
-    const isReady = (): boolean => holder.isHeld || holder.isUnsupported;
+    const isReady = (): boolean => holder.isHeld || holder.isRejected;
     if (!this.#runFor(SETTLE_MS, isReady)) this.#fail('a free lock was not granted');
     for (const node of world.nodes.values()) node.disk.slowDown(this.#slow);
     world.marks.hit('all disks slow');
@@ -168,8 +168,8 @@ function isServing({ consensus }: SimulatedNode): boolean {
 class LockHolder {
   readonly #ttlMs: number;
   isHeld = false;
-  /** Locks need feature level 2, which a leader does not raise while a member is unknown to it. */
-  isUnsupported = false;
+  /** The quota may be used up, or a member that is down may keep the feature level too low. */
+  isRejected = false;
 
   constructor(ttlMs: number) {
     this.#ttlMs = Math.round(ttlMs);
@@ -179,7 +179,7 @@ class LockHolder {
     const claims = new Claims(sender, ports);
     const ignore = (): void => undefined;
     const failed = ({ code }: OmnikvError): void => {
-      this.isUnsupported ||= code === 'OMNIKV_UPGRADE_PENDING';
+      this.isRejected ||= code === 'OMNIKV_UPGRADE_PENDING' || code === 'OMNIKV_QUOTA_EXCEEDED';
     };
     const open = (held: () => void): void => {
       const request = { name: 'slow', limit: 1, ttlMs: this.#ttlMs, label: '', waits: true };
