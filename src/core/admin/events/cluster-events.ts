@@ -32,7 +32,7 @@ export type LeaderChangeReason =
       readonly of: number;
       readonly needed: number;
     }
-  /** The old leader still reaches a quorum: it handed over, restarted, or had a slow disk (P5). */
+  /** The old leader still reaches a quorum: it handed over, restarted, or had a slow disk (E11). */
   | { readonly kind: 'gaveWay'; readonly pid: number }
   /** The same node leads in a higher ballot. */
   | { readonly kind: 'anew' };
