@@ -16,7 +16,6 @@ class WatchedNode {
   cpuMs = 0;
   cpuQuota = Infinity;
   isMember = true;
-  isPeerFrozen = false;
   readonly peer = { pid: 2, isConnected: true, isHeard: true, acceptedIdx: 7 };
   readonly lines: { readonly event: string; readonly fields: object | undefined }[] = [];
   /** Every kind of symptom that was ever reported. */
@@ -36,7 +35,6 @@ class WatchedNode {
       clock: this.#clock,
       cpuMs: () => this.cpuMs,
       cpuQuota: () => this.cpuQuota,
-      isFrozen: () => this.isPeerFrozen,
       onStarved: (isStarved) => this.starvedCalls.push(isStarved),
       logger: { info: log, warn: log, error: log },
       replica: {
@@ -249,7 +247,7 @@ describe('a peer', () => {
     const node = new WatchedNode();
     node.peer.isHeard = false;
     node.run(4_000);
-    node.isPeerFrozen = true;
+    node.watch.peers.watchDials(() => true);
     node.peer.isConnected = false;
     node.run(4_000);
     expect(node.watch.peers.connectedSilenceMs(2)).toBeCloseTo(8_000, -3);

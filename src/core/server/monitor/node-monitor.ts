@@ -52,6 +52,7 @@ export class NodeMonitor implements HealthSource {
 
   constructor(node: MonitoredNode) {
     this.#node = node;
+    node.watch.peers.watchDials((peer) => node.links.failedDial(peer)?.isFrozen === true);
   }
 
   /** Counts a new leader, unless it is the same node that goes on after a membership change. */

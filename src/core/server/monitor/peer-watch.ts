@@ -24,14 +24,14 @@ interface Peer {
 }
 
 export class PeerWatch {
-  readonly #isFrozen: (pid: number) => boolean;
+  #isFrozen: (pid: number) => boolean = () => false;
   #peers = new Map<number, Peer>();
 
   /**
    * A silent TCP connection is closed after a while. `isFrozen` says whether the peer's host then
    * accepts new ones, which counts like an open connection.
    */
-  constructor(isFrozen: (pid: number) => boolean) {
+  watchDials(isFrozen: (pid: number) => boolean): void {
     this.#isFrozen = isFrozen;
   }
 

@@ -20,8 +20,6 @@ const SILENT_PEER_MS = 3_000;
 export interface SymptomWatchOptions {
   readonly disk: DiskWatch;
   readonly replica: { readonly isMember: boolean; status(): WatchedProtocol };
-  /** Returns whether the peer's host accepted the last dial, and the peer did not answer. */
-  readonly isFrozen?: (peer: number) => boolean;
   readonly clock: Clock;
   /** Returns the CPU time that the process has used. */
   readonly cpuMs: () => number;
@@ -33,7 +31,7 @@ export interface SymptomWatchOptions {
 }
 
 export class SymptomWatch {
-  readonly peers: PeerWatch;
+  readonly peers = new PeerWatch();
   readonly #options: SymptomWatchOptions;
   readonly #cpu: CpuWatch;
   readonly #logs: Readonly<Record<Symptom['kind'], ConditionLog>>;
@@ -44,7 +42,6 @@ export class SymptomWatch {
 
   constructor(options: SymptomWatchOptions) {
     this.#options = options;
-    this.peers = new PeerWatch(options.isFrozen ?? (() => false));
     this.#cpu = new CpuWatch(options.cpuQuota);
     this.#cpuMs = options.cpuMs();
     this.#logs = {
