@@ -1,7 +1,7 @@
 /**
- * The bug bank: the list of real incidents, each as a mutant or with the reason why it cannot be.
+ * The bug bank lists real incidents, each as a mutant or with the reason why it cannot occur.
  *
- * Numbers are those of the list that the design began with; they are never used twice.
+ * An incident's number is never reused.
  */
 
 import type { Mutant, NotApplicable } from './mutant.js';
@@ -42,7 +42,7 @@ export const MUTANTS: readonly Mutant[] = [
 export const NOT_APPLICABLE: readonly NotApplicable[] = [
   {
     id: 7,
-    title: 'the applied index is saved apart from the applied change (etcd 3.5)',
+    title: 'the applied index is saved separately from the applied change (etcd 3.5)',
     reason: 'no applied index is stored: the state is rebuilt from the log (P7)',
   },
   {

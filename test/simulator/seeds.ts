@@ -1,7 +1,8 @@
 /**
- * A range of seeds as tests: each group of seeds is one test, and all that was met is counted.
+ * Runs a range of seeds as tests. Each group of seeds is one test, and all coverage marks are
+ * counted.
  *
- * A failing seed is named by the command that replays it.
+ * A failure prints the command that replays its seed.
  */
 
 import { afterAll, describe, expect, it } from 'vitest';

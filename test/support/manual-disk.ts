@@ -17,7 +17,7 @@ export class ManualDisk implements Storage<Uint8Array> {
     readonly done: (outcome: FlushOutcome) => void;
   }[] = [];
   failure: Error | undefined;
-  /** If true, a flush completes in the next step of the scheduler. */
+  /** If true, a flush completes as soon as the test lets the world run. */
   isFast = true;
   /** If true, a flush completes before `startFlush` returns (R8). */
   isImmediate = false;
