@@ -1,6 +1,6 @@
 /**
- * A real Chromium for tests and figures, if there is one on this machine: on the PATH, or named by
- * OMNIKV_CHROMIUM. Nothing is downloaded.
+ * A real Chromium for tests and pictures, found on the PATH or through OMNIKV_CHROMIUM. Nothing is
+ * downloaded.
  */
 
 import { accessSync, constants } from 'node:fs';
@@ -8,7 +8,7 @@ import { delimiter, join } from 'node:path';
 import { chromium, type Browser } from 'playwright-core';
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome'];
-/** It shall talk to the page, and to nobody else. */
+/** These flags keep the browser from contacting anything but the page. */
 const ARGS = [
   '--disable-background-networking',
   '--disable-component-update',
@@ -42,7 +42,7 @@ export async function openBrowser(): Promise<Browser> {
   return await chromium.launch({ executablePath, args: [...ARGS, NO_GPU] });
 }
 
-/** What a suite says of itself that needs one. */
+/** A suffix for the name of a suite that needs a browser. */
 export function withoutBrowser(): string {
   return findChromium() === undefined ? ' (skipped: no browser)' : '';
 }

@@ -1,4 +1,4 @@
-/** Processes of the systems that are measured: stopped by whoever started them. */
+/** Starts, inspects and stops the processes of measured systems. Tests and scripts use this too. */
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -27,7 +27,7 @@ export async function stopProcess(
   child: ChildProcess,
   signal: NodeJS.Signals = 'SIGTERM',
 ): Promise<void> {
-  // Ctrl-C reaches the whole group: it may be gone.
+  // Ctrl-C signals the whole process group, so the child may have exited already.
   if (child.exitCode !== null || child.signalCode !== null) return;
   const ended = once(child, 'exit');
   child.kill(signal);
@@ -49,7 +49,7 @@ export function residentMb(osPid: number): number {
   return (Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1]) * 1_024) / 1e6;
 }
 
-/** Ports of loopback that are free now, all different. */
+/** Returns different loopback ports that are free at the moment. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const servers = Array.from({ length: count }, () => createServer());
   for (const server of servers) {
@@ -64,7 +64,7 @@ export async function freePorts(count: number): Promise<readonly number[]> {
   return ports;
 }
 
-/** Tries until `attempt` is true. What it throws meanwhile only counts at the end. */
+/** Repeats `attempt` until it returns true. Its last error becomes the cause of a timeout. */
 export async function untilReady(
   what: string,
   attempt: () => Promise<boolean>,

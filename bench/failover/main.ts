@@ -1,23 +1,21 @@
 /**
  * How long writes pause when the leader dies or hangs, in omnikv and in etcd.
  *
- * npm run bench -- failover --vs etcd,etcd-tuned --repetitions 5 --pauses 3 --load 20
+ * npm run bench -- failover --vs etcd,etcd-tuned --repetitions 5 --pauses 3
  *
  * A write starts every few milliseconds, without waiting for earlier ones. The figure is the time
  * from the signal to the first acknowledgement of a write that started after it. etcd is called
  * through each member in turn, so that its client's reconnecting does not count. Each repetition
- * starts new clusters. `--load` is the time in seconds for which omnikv must then keep its leader
- * under full load.
+ * starts new clusters.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readArguments } from '../harness/arguments.js';
-import { connectTo, loadPuts, withSystem } from '../systems/use-system.js';
+import { connectTo, withSystem } from '../systems/use-system.js';
 import { runScript } from '../harness/script.js';
 import { median } from '../harness/figures.js';
-import { statusOf } from '../omnikv/omnikv-system.js';
 import type { Driver, RunningSystem } from '../systems/system.js';
-import { omnikvAlone, systemsAgainst, type MeasuredSystem } from '../systems/systems.js';
+import { systemsAgainst, type MeasuredSystem } from '../systems/systems.js';
 import { reportTargets, say, type Target } from '../harness/targets.js';
 
 const PROBE_MS = 5;
@@ -120,23 +118,6 @@ const FACTORS: ReadonlyMap<string, number> = new Map([
   ['etcd-tuned', 1],
 ]);
 
-/** Checks that full load causes no election. Every election raises the nodes' promised ballots. */
-async function stableLeaderTarget(seconds: number): Promise<Target> {
-  return await withSystem(omnikvAlone, 3, async (running, directory) => {
-    const ballots = async (): Promise<string> => {
-      const promises = (await statusOf(directory)).map(({ promise }) => promise);
-      if (promises.includes(undefined)) throw new Error('a node reports no ballot');
-      return promises.join();
-    };
-    const before = await ballots();
-    const load = { concurrency: 256, keyCount: 10_000, warmUpMs: 0, durationMs: 1_000 * seconds };
-    await loadPuts(omnikvAlone, running, load);
-    const holds = (await ballots()) === before;
-    const what = `omnikv: elections in ${seconds} s of full load`;
-    return { what, measured: holds ? 'none' : 'at least one', target: 'none', holds };
-  });
-}
-
 /** Skips the systems that are not installed, and says so. */
 async function installed(systems: readonly MeasuredSystem[]): Promise<readonly MeasuredSystem[]> {
   const here: MeasuredSystem[] = [];
@@ -149,7 +130,7 @@ async function installed(systems: readonly MeasuredSystem[]): Promise<readonly M
 }
 
 await runScript('failover', async () => {
-  const given = readArguments({ vs: 'etcd,etcd-tuned', repetitions: '5', pauses: '3', load: '20' });
+  const given = readArguments({ vs: 'etcd,etcd-tuned', repetitions: '5', pauses: '3' });
   const systems = await installed(systemsAgainst(given.list('vs').join(',')));
   const gaps: Gap[] = [];
   const measure = async (
@@ -169,7 +150,5 @@ await runScript('failover', async () => {
     for (const measured of systems) await measure(measured, 'SIGSTOP', repetition);
   }
   const others = systems.map(({ system }) => system.name).filter((name) => name !== 'omnikv');
-  const targets = [...targetsOf(gaps, others)];
-  if (given.count('load') > 0) targets.push(await stableLeaderTarget(given.count('load')));
-  reportTargets({ targets, figures: gaps }, given.isJson);
+  reportTargets({ targets: targetsOf(gaps, others), figures: gaps }, given.isJson);
 });

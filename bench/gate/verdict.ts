@@ -1,18 +1,20 @@
 /**
- * Whether one commit is slower than another, from pairs of runs.
+ * Decides from ratios of throughput whether one commit is slower than another.
  *
- * What is looked at is the logarithm of each pair's ratio: a machine that drifts moves both runs of
- * a pair, and twice as fast weighs as much as half as fast. The interval is Student's, so it says
- * how sure so few pairs can be.
+ * The statistics use the logarithm of each ratio, so that twice as fast weighs as much as half as
+ * fast. The interval uses Student's t-distribution, because there are few samples.
  */
 
-/** Two-sided 95 %, for 1, 2, 3 … degrees of freedom. */
+/** The quantiles for a two-sided 95 % interval, with 1, 2, 3 … degrees of freedom. */
 const STUDENT_T = [
   ...[12.706, 4.303, 3.182, 2.776, 2.571, 2.447, 2.365, 2.306, 2.262, 2.228],
   ...[2.201, 2.179, 2.16, 2.145, 2.131, 2.12, 2.11, 2.101, 2.093, 2.086],
   ...[2.08, 2.074, 2.069, 2.064, 2.06, 2.056, 2.052, 2.048, 2.045, 2.042],
 ];
-/** Beyond the table; 1.96 is its limit, and a little too wide an interval does no harm. */
+/**
+ * The quantile for more samples than the table covers. The true value tends to 1.96, so the
+ * interval is slightly too wide.
+ */
 const STUDENT_T_BEYOND = 2.042;
 
 export interface Interval {
@@ -24,7 +26,7 @@ export interface Interval {
 
 export type Verdict = 'passes' | 'fails' | 'undecided';
 
-/** At least two ratios. */
+/** Needs at least two ratios. */
 export function intervalOf(ratios: readonly number[]): Interval {
   if (ratios.length < 2) throw new Error(`an interval of ${ratios.length} ratios`);
   const logs = ratios.map(Math.log);
@@ -35,13 +37,13 @@ export function intervalOf(ratios: readonly number[]): Interval {
   return { ratio: Math.exp(mean), low: Math.exp(mean - half), high: Math.exp(mean + half) };
 }
 
-/** Undecided while the bound lies within the interval: then more pairs may tell. */
+/** The result is undecided while the interval contains the bound. */
 export function verdictOf({ low, high }: Interval, bound: number): Verdict {
   if (low >= bound) return 'passes';
   return high < bound ? 'fails' : 'undecided';
 }
 
-/** When no more pairs are run, the ratio itself decides. */
+/** When no more pairs will run, the mean decides an undecided interval. */
 export function lastVerdictOf(interval: Interval, bound: number): 'passes' | 'fails' {
   const verdict = verdictOf(interval, bound);
   if (verdict !== 'undecided') return verdict;

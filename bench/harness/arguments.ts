@@ -1,4 +1,4 @@
-/** The options of a script: whole numbers from 0, lists, and --json. */
+/** Reads a script's options: whole numbers, comma-separated lists, and --json. */
 
 import { parseArgs } from 'node:util';
 
@@ -10,7 +10,7 @@ export interface BenchArguments {
   readonly isJson: boolean;
 }
 
-/** `defaults` names every option there is; --json is always one. */
+/** `defaults` names every option except --json, which all scripts accept. */
 export function readArguments(defaults: Readonly<Record<string, string>>): BenchArguments {
   const described = Object.entries(defaults).map(([name, value]) => {
     return [name, { type: 'string', default: value }] as const;
@@ -27,7 +27,7 @@ export function readArguments(defaults: Readonly<Record<string, string>>): Bench
     count: (name) => {
       const count = Number(textOf(name));
       if (Number.isSafeInteger(count) && count >= 0) return count;
-      throw new Error(`--${name} ${textOf(name)}: it is a whole number`);
+      throw new Error(`--${name} ${textOf(name)}: expected a whole number`);
     },
     list,
     subset: (name) => {

@@ -1,4 +1,4 @@
-/** What was measured against what was promised: one row each, and whether it holds. */
+/** Reports measurements beside their targets, and whether each target is met. */
 
 import { renderTable } from './figures.js';
 
@@ -6,7 +6,7 @@ export interface Target {
   readonly what: string;
   readonly measured: string;
   readonly target: string;
-  /** Undefined where nothing was promised: the row is there to compare with. */
+  /** Undefined if the row has no target. */
   readonly holds: boolean | undefined;
 }
 
@@ -17,11 +17,11 @@ export function figure(what: string, measured: string): Target {
 
 interface Outcome {
   readonly targets: readonly Target[];
-  /** Every figure that the targets were judged by, for --json. */
+  /** The figures behind the targets, for --json. */
   readonly figures: unknown;
 }
 
-/** Prints the table, or all figures as JSON. A target that does not hold is exit status 1. */
+/** Prints the table, or all figures as JSON. A missed target sets the exit status to 1. */
 export function reportTargets({ targets, figures }: Outcome, isJson: boolean): void {
   const isOk = targets.every(({ holds }) => holds !== false);
   if (isJson) {

@@ -1,4 +1,4 @@
-/** Every figure of every repetition, a line each. */
+/** Renders the figures as CSV, with one line for each repetition of each system. */
 
 import type { Measurement } from './report.js';
 
@@ -16,7 +16,7 @@ const COLUMNS: Readonly<Record<string, (measurement: Measurement) => string | nu
   disk_bytes: ({ disk }) => disk.allocatedBytes,
 };
 
-/** No cell needs quotes: names of systems are words. */
+/** No cell needs quotes, because the names of systems are single words. */
 export function renderCsv(measurements: readonly Measurement[]): string {
   const rows = measurements.map((measurement) =>
     Object.values(COLUMNS).map((column) => String(column(measurement))),

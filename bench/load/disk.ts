@@ -1,19 +1,21 @@
-/** What a node keeps on disk. */
+/** Measures a node's disk use. */
 
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
 export interface DiskUse {
-  /** Bytes of all files, each without the zeros at its end: what was set aside is not used. */
+  /** The size of all files without their trailing zeros, which are only preallocated space. */
   readonly usedBytes: number;
-  /** What the file system gave for them. */
+  /** The space that the file system has allocated. */
   readonly allocatedBytes: number;
 }
 
 const PIECE_BYTES = 1024 * 1024;
 const BLOCK_BYTES = 512;
 
-/** Of a file, or of a directory with all that is in it. A file that goes meanwhile counts nothing. */
+/**
+ * Measures a file, or a directory recursively. A file that is deleted meanwhile counts as empty.
+ */
 export async function diskUseOf(path: string): Promise<DiskUse> {
   try {
     const stats = await stat(path);
@@ -36,7 +38,7 @@ function sumOf(uses: readonly DiskUse[]): DiskUse {
   };
 }
 
-/** Reads from the end until a byte is not zero. */
+/** Reads backwards from the end of the file to the last byte that is not zero. */
 async function usedBytesOf(path: string, sizeBytes: number): Promise<number> {
   const file = await open(path);
   try {

@@ -1,19 +1,19 @@
-/** Which key a call is about, and what it is called. */
+/** Chooses and names the keys of a load. */
 
 export const KEY_DISTRIBUTIONS = ['uniform', 'zipf'] as const;
 export type KeyDistribution = (typeof KEY_DISTRIBUTIONS)[number];
 
-/** As in YCSB: with 1,000 keys every eighth call is about the first one. */
+/** YCSB's exponent. With 1,000 keys, every eighth call uses the first key. */
 const ZIPF_EXPONENT = 0.99;
 
 export interface KeyDrawOptions {
   readonly distribution: KeyDistribution;
   readonly keyCount: number;
-  /** In [0, 1). */
+  /** Returns a number in [0, 1). */
   readonly random: () => number;
 }
 
-/** Draws numbers of keys, from 0. */
+/** Returns a function that draws key numbers, which start at 0. */
 export function keyDraw({ distribution, keyCount, random }: KeyDrawOptions): () => number {
   if (distribution === 'uniform') return () => Math.floor(random() * keyCount);
   const sums = zipfSums(keyCount);
@@ -21,7 +21,10 @@ export function keyDraw({ distribution, keyCount, random }: KeyDrawOptions): () 
   return () => firstAbove(sums, random() * total);
 }
 
-/** Key k is drawn in proportion to 1 / (k + 1)^exponent; entry k is the sum up to and with k. */
+/**
+ * Key k is drawn in proportion to 1 / (k + 1)^exponent. Entry k is the sum of the weights of keys 0
+ * to k.
+ */
 function zipfSums(keyCount: number): Float64Array {
   const sums = new Float64Array(keyCount);
   let sum = 0;
@@ -47,9 +50,10 @@ const DIGITS = Array.from({ length: 1_000 }, (_, i) => String(i).padStart(3, '0'
 const FIRST_DIGITS = DIGITS.map((digits) => `bench-${digits}`);
 
 /**
- * `bench-` and the number, with six digits: keys are of one length, however many there are. By tables: V8
- * remembers each number that it has made a text of, and with a million of them to remember the load
- * process spends a tenth of its time on collecting garbage.
+ * Returns `bench-` and the number with at least six digits, so the first million keys have the same
+ * length. The digits come from tables, because V8 caches each number that it converts to a string.
+ * With a million numbers, that cache would cost the load process a tenth of its time in garbage
+ * collection.
  */
 export function keyName(key: number): string {
   const thousands = Math.floor(key / 1_000);

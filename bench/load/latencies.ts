@@ -1,10 +1,9 @@
 /**
- * What the calls of a run took: as one distribution, and over time.
+ * The latencies of a run, as one distribution and as slices of time.
  *
- * A call's latency counts if it began, or was meant to begin, in the measured time; its answer
- * counts for the throughput if it came in the measured time. So a stall at the end is not lost, and
- * answers to calls of the warm-up are not invented away. The histograms are HDR, in microseconds;
- * each load process has its own, and they are added up.
+ * A call counts towards the latency if it started, or was scheduled to start, in the measured time.
+ * It counts towards the throughput if it ended in the measured time. A stall at the end of a run
+ * therefore still shows. Each load process keeps its own HDR histograms, in microseconds.
  */
 
 import { build, decodeFromCompressedBase64, encodeIntoCompressedBase64 } from 'hdr-histogram-js';
@@ -15,7 +14,7 @@ const MIN_SLICE_MS = 100;
 const MAX_SLICES = 60;
 
 export interface LoadSlice {
-  /** Of its begin, from the begin of the measured time. */
+  /** The start of the slice, relative to the start of the measured time. */
   readonly atMs: number;
   readonly opsPerSecond: number;
   readonly p50Ms: number;
@@ -46,7 +45,7 @@ export class Latencies {
   readonly #startMs: number;
   readonly #durationMs: number;
   readonly #all = histogramWith(3);
-  /** By the time of the answer. */
+  /** A call belongs to the slice in which it ended. */
   readonly #slices: readonly Histogram[];
 
   constructor({ startMs, durationMs }: { readonly startMs: number; readonly durationMs: number }) {
@@ -56,7 +55,7 @@ export class Latencies {
     this.#slices = Array.from({ length: sliceCount }, () => histogramWith(2));
   }
 
-  /** `beganMs` is when the call was meant to begin. */
+  /** `beganMs` is the call's scheduled start. */
   record(beganMs: number, answeredMs: number): void {
     const microseconds = Math.min((answeredMs - beganMs) * 1_000, MAX_MICROSECONDS);
     const beganAtMs = beganMs - this.#startMs;
@@ -66,7 +65,7 @@ export class Latencies {
     this.#slices[Math.floor(answeredAtMs / sliceMsOf(this.#durationMs))]?.recordValue(microseconds);
   }
 
-  /** A call that was never answered took at least until now, and is no throughput. */
+  /** A call without a response took at least until now, and adds nothing to the throughput. */
   recordUnanswered(beganMs: number, nowMs: number): void {
     this.record(beganMs, Math.max(nowMs, this.#startMs + this.#durationMs));
   }
@@ -87,7 +86,7 @@ function histogramWith(numberOfSignificantValueDigits: 2 | 3): Histogram {
   });
 }
 
-/** All load processes together. */
+/** Adds up the histograms of all load processes. */
 export function mergeLatencies(parts: readonly EncodedLatencies[], durationMs: number): LoadResult {
   const sum = (digits: 2 | 3, encoded: readonly string[]): Histogram => {
     const total = histogramWith(digits);

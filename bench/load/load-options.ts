@@ -9,9 +9,12 @@ export interface LoadOptions {
   readonly operation: (typeof LOAD_OPERATIONS)[number];
   /** The share of gets in `mixed`. */
   readonly readRatio: number;
-  /** Calls that may be under way at once. */
+  /** The maximum number of calls in flight. */
   readonly concurrency: number;
-  /** Open loop: calls that begin each second. Undefined: each caller begins when it was answered. */
+  /**
+   * The calls per second of an open loop. If undefined, each caller starts a call when its previous
+   * one ends.
+   */
   readonly ratePerSecond?: number;
   readonly valueBytes: number;
   readonly keyCount: number;
@@ -21,7 +24,7 @@ export interface LoadOptions {
   readonly durationMs: number;
 }
 
-/** What one load process does of it: its own callers and its own rate. */
+/** One load process's share of the callers and of the rate. */
 export interface LoadPart extends LoadOptions {
   readonly processIndex: number;
 }

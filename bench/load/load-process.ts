@@ -18,13 +18,15 @@ import type { Connect, Driver } from '../systems/system.js';
 
 export interface PartResult {
   readonly latencies: EncodedLatencies;
-  /** Altogether, in the warm-up too; all are acknowledged, or there is no result. */
+  /**
+   * Includes the warm-up. All these puts were acknowledged, because a failed put ends the process.
+   */
   readonly putCount: number;
 }
 
-/** How long an open loop goes on with what is late, after the measured time. */
+/** How long an open loop continues with overdue calls after the measured time. */
 const DRAIN_MS = 10_000;
-/** Values of different processes differ. */
+/** Each process has its own range of sequence numbers, so that its values are unique. */
 const SEQUENCES_PER_PROCESS = 2 ** 40;
 
 class Calls {
@@ -41,7 +43,7 @@ class Calls {
     this.#readRatio = { put: 0, get: 1, mixed: part.readRatio }[part.operation];
   }
 
-  /** This process's share of the keys, so that no get finds nothing. */
+  /** Writes this process's share of the keys, so that every get finds a value. */
   async fill(): Promise<void> {
     if (this.#readRatio === 0) return;
     const { processIndex, processCount, keyCount, concurrency } = this.#part;
@@ -56,7 +58,7 @@ class Calls {
     await Promise.all(Array.from({ length: concurrency }, fillNext));
   }
 
-  /** No promise but the driver's: the load shares the machine with what it measures. */
+  /** Returns the driver's own promise, because another one would take CPU time from the nodes. */
   one(): Promise<unknown> {
     const key = this.#drawKey();
     return this.#readRatio > Math.random() ? this.#driver.get(keyName(key)) : this.#put(key);
@@ -90,7 +92,7 @@ async function closedLoop({ part, calls, latencies, endMs }: Loop): Promise<void
 
 async function openLoop(loop: Loop, perSecond: number): Promise<void> {
   const { part, calls, latencies, endMs } = loop;
-  // The processes begin one after the other within the first distance.
+  // The processes are staggered within the first interval.
   const shiftMs = (1_000 / perSecond) * (part.processIndex / part.processCount);
   const pacer = new Pacer({
     firstMs: performance.now() + shiftMs,

@@ -6,7 +6,7 @@ import { LOAD_OPERATIONS, type LoadOptions } from './load-options.js';
 import { WARM_UP_MS } from '../systems/system.js';
 import { systemsAgainst, type MeasuredSystem } from '../systems/systems.js';
 
-/** What each repetition of each system does. */
+/** The settings of one run of one system. */
 export interface RunOptions extends Omit<LoadOptions, 'address'> {
   readonly nodeCount: number;
 }
@@ -19,7 +19,7 @@ export interface BenchOptions {
   readonly csvPath?: string | undefined;
 }
 
-/** What describes a load, for every program of this room. */
+/** The flags that describe a load. `bench:gate` accepts them too. */
 export const RUN_FLAGS = {
   op: { type: 'string', default: 'put' },
   'read-ratio': { type: 'string', default: '0.5' },
@@ -58,7 +58,7 @@ export function readBenchOptions(args: readonly string[]): BenchOptions {
   };
 }
 
-/** Durations are whole seconds here. */
+/** The flags give durations in whole seconds. */
 export function readRunOptions(values: RunValues): RunOptions {
   const concurrency = countOf('concurrency', values.concurrency);
   const processCount = countOf('processes', values.processes);
@@ -84,17 +84,17 @@ export function readRunOptions(values: RunValues): RunOptions {
 export function countOf(name: string, text: string): number {
   const count = Number(text);
   if (Number.isSafeInteger(count) && count >= 1) return count;
-  throw new Error(`--${name} ${text}: it is a whole number from 1`);
+  throw new Error(`--${name} ${text}: expected a whole number from 1`);
 }
 
 function ratioOf(name: string, text: string): number {
   const ratio = text === '' ? NaN : Number(text);
   if (ratio >= 0 && ratio <= 1) return ratio;
-  throw new Error(`--${name} ${text}: it is a number from 0 to 1`);
+  throw new Error(`--${name} ${text}: expected a number from 0 to 1`);
 }
 
 function oneOf<const T extends string>(name: string, known: readonly T[], text: string): T {
   const found = known.find((word) => word === text);
   if (found !== undefined) return found;
-  throw new Error(`--${name} ${text}: it is one of ${known.join(', ')}`);
+  throw new Error(`--${name} ${text}: expected one of ${known.join(', ')}`);
 }

@@ -1,14 +1,14 @@
 /**
- * An open loop's clock: when each call is meant to begin, whoever is free then.
+ * Schedules the calls of an open loop.
  *
- * Calls are meant to begin at equal distances, however slow the answers are; one that finds no free
- * caller begins late and is measured from when it was meant to. What was not even begun by
- * `giveUpMs` is left over in `leftOver`, so that it can be counted and not forgotten.
+ * Calls are scheduled at equal intervals, however slow the responses are. A call that finds no free
+ * caller starts late, and is measured from its scheduled time. `leftOver` returns the calls that
+ * had not started by `giveUpMs`, so that they are still counted.
  */
 
 export interface PacerOptions {
   readonly firstMs: number;
-  /** No call is meant to begin from here on. */
+  /** No call is scheduled at or after this time. */
   readonly endMs: number;
   readonly giveUpMs: number;
   readonly perSecond: number;
@@ -29,7 +29,10 @@ export class Pacer {
     this.#callCount = Math.ceil(seconds * options.perSecond);
   }
 
-  /** When the next call was meant to begin, as soon as that is past; undefined after the last. */
+  /**
+   * Resolves to the next call's scheduled time once that has passed, or to undefined after the last
+   * call.
+   */
   async next(): Promise<number | undefined> {
     return await new Promise((resolve) => {
       this.#free.push(resolve);
@@ -37,7 +40,7 @@ export class Pacer {
     });
   }
 
-  /** The intended starts that no caller took. */
+  /** Returns the scheduled times of the calls that never started. */
   leftOver(): readonly number[] {
     const count = this.#callCount - this.#handedOut;
     return Array.from({ length: count }, (_, i) => this.#intendedMs(this.#handedOut + i));

@@ -1,6 +1,4 @@
-/**
- * What a run printed: the medians of the repetitions, and their ratios.
- */
+/** Renders the medians of a run's repetitions, and their ratios. */
 
 import { median, renderTable } from '../harness/figures.js';
 import type { RunResult } from './run.js';
@@ -27,7 +25,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'disk MB', digits: 1, of: ({ disk }) => disk.allocatedBytes / 1e6 },
 ];
 
-/** One row a system: the median of each figure over the repetitions. */
+/** Renders one row per system, with the median of each figure over the repetitions. */
 export function renderResults(measurements: readonly Measurement[]): string {
   const rows = systemsOf(measurements).map((system) => {
     const own = measurements.filter((measurement) => measurement.system === system);
@@ -70,7 +68,7 @@ export interface Comparison {
   readonly figure: (measurement: Measurement) => number;
 }
 
-/** One ratio for each repetition that has both. */
+/** Returns one ratio for each repetition that measured both systems. */
 export function ratiosOf(
   measurements: readonly Measurement[],
   { base, other, figure }: Comparison,

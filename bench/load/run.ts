@@ -8,7 +8,7 @@ import type { LoadResult } from './latencies.js';
 import { measure } from './measure.js';
 import type { RunOptions } from './options.js';
 
-/** The mean of the nodes. */
+/** The mean disk use of the nodes. */
 export interface NodeDisk {
   readonly usedBytesPerPut: number;
   readonly allocatedBytes: number;

@@ -1,7 +1,8 @@
 /**
- * The client of omnikv: a session for each caller.
+ * omnikv's client, with one session for each caller.
  *
- * It comes from the checkout whose cluster is measured; its types are this one's.
+ * The code is loaded from the checkout whose cluster is measured. The types are those of this
+ * checkout.
  */
 
 import type { HandleOptions } from '../../src/core/client/index.js';

@@ -1,7 +1,7 @@
 /**
- * A cluster of omnikv, made, started and stopped by its own command line.
+ * An omnikv cluster that is created, started and stopped through the command line.
  *
- * Of this checkout, or of another one that was built: then its client is the other one's, too.
+ * The cluster can also come from another built checkout, whose client is then used too.
  */
 
 import { unixEndpoint, type Endpoints } from '../../src/core/endpoint.js';
@@ -23,13 +23,14 @@ export interface StatusOfNode {
   readonly osPid: number;
   readonly role: string;
   readonly appliedIdx: number;
-  /** The highest ballot that the node has promised. */
-  readonly promise?: string;
 }
 
 type Omnikv = (directory: string, ...args: readonly string[]) => Promise<string>;
 
-/** The command line of a checkout. It gives what the command wrote, and rejects where it failed. */
+/**
+ * Runs a checkout's command line. The function returns the command's output, and rejects if it
+ * fails.
+ */
 function commandOf(rootPath: string): Omnikv {
   return async (directory, ...args) => {
     const binPath = join(rootPath, 'bin/run.js');
@@ -89,7 +90,7 @@ interface ClusterAddress {
   readonly nodes: Endpoints;
 }
 
-/** The directory of a run is short, so the sockets lie where they lie by default. */
+/** A run's directory has a short path, so the sockets are in their default location. */
 export async function nodesOf(directory: string, nodeCount: number): Promise<ClusterAddress> {
   const marker = toml.parse(await readFile(join(directory, 'config/cluster.toml'), 'utf8'));
   const sockets = Array.from({ length: nodeCount }, (_, i) => {

@@ -1,8 +1,6 @@
 /**
- * What the experiment needs of a system: its nodes as one client each sees them, what they say of
- * themselves, and a way to trouble the links between them.
- *
- * The same scenarios run on every system that has this; nothing else of it is known to them.
+ * What the partition benchmark needs from a system: a client for each node, each node's status, and
+ * faults for the links between nodes. The scenarios use only these interfaces.
  */
 
 import type { LinkTrouble } from './scenario.js';
@@ -11,32 +9,35 @@ import type { LinkTrouble } from './scenario.js';
 export interface NodeClient {
   /** Resolves when the write is acknowledged. */
   put(key: string, value: bigint): Promise<unknown>;
-  /** Linearizable. */
+  /** The read is linearizable. */
   get(key: string): Promise<unknown>;
   close(): void;
 }
 
 export interface NodeView {
   readonly node: number;
-  /** Reaches a quorum and serves, as far as it knows. */
+  /** Whether the node believes that it reaches a quorum and can serve. */
   readonly isLeading: boolean;
-  /** The round that it leads or follows; the larger one is the later. */
+  /** The round that the node leads or follows. A larger round is a later one. */
   readonly round: readonly number[];
   readonly decidedIdx: number;
 }
 
-/** Sets what is wrong with the links, of all of them at once. */
+/** Sets the faults of all links at once. */
 export interface Cutter {
-  /** Replaces what was set before; resolves when every node obeys. Nothing is: all is healed. */
+  /**
+   * Replaces all earlier faults, and resolves when every node applies the new ones. An empty list
+   * heals all links.
+   */
   set(troubles: readonly LinkTrouble[]): Promise<void>;
 }
 
 export interface Cluster extends Cutter {
   readonly nodes: readonly number[];
   connect(node: number): Promise<NodeClient>;
-  /** Undefined where it did not answer in time. */
+  /** Returns undefined if the node did not respond in time. */
   view(node: number): Promise<NodeView | undefined>;
-  /** After the load: the verdict on what was answered, undefined where nothing was recorded. */
+  /** Checks the recorded history after the load. Returns undefined if the system records none. */
   judge(): Promise<string | undefined>;
   stop(): Promise<void>;
 }
@@ -45,22 +46,22 @@ export interface ClusterOptions {
   /** An empty directory that belongs to the run. */
   readonly directory: string;
   readonly nodeCount: number;
-  /** Kept where it is given, beyond the directory of the run. */
+  /** The path of the history file, which outlives the run's directory. */
   readonly historyPath: string;
 }
 
 export interface PartitionedSystem {
   readonly name: string;
-  /** By default, of this system. */
+  /** The system's default election timeout. */
   readonly electionTimeoutMs: number;
-  /** Beyond cuts: loss and delay. */
+  /** Whether the links also support loss and delay, besides cuts. */
   readonly hasLossAndDelay: boolean;
   missing(): Promise<string | undefined>;
   /** Resolves when the first write would be served. */
   start(options: ClusterOptions): Promise<Cluster>;
 }
 
-/** Of every call of a client: longer than an election, shorter than a cut. */
+/** The deadline of a client's call, which is longer than an election and shorter than a cut. */
 export const CALL_DEADLINE_MS = 1_000;
-/** Of a question to a node about itself. */
+/** The deadline of a status request. */
 export const VIEW_DEADLINE_MS = 500;

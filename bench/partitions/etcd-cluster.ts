@@ -1,8 +1,8 @@
 /**
- * A cluster of etcd, default timings, each member behind a proxy of the harness.
+ * An etcd cluster with default timings, in which each member is behind a proxy of the benchmark.
  *
- * Each client is etcd's Go client with the address of one member, so no balancer is part of what is
- * measured.
+ * Each client is etcd's Go client with the address of one member, so load balancing does not affect
+ * the result.
  */
 
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ interface Member {
   readonly dataPath: string;
 }
 
-/** 64-bit numbers are decimal text in the gateway's JSON. */
+/** etcd's JSON gateway encodes 64-bit numbers as decimal strings. */
 interface MemberStatus {
   readonly header: { readonly member_id: string };
   readonly leader?: string;
@@ -81,7 +81,7 @@ function clusterOf(members: readonly Member[], { links, proxies, stop }: Parts):
     connect: (node) => clientOf(memberOf(node)),
     view: async (node) => await viewOf(memberOf(node)),
     set: async (troubles) => {
-      if (!hasOnlyCuts(troubles)) throw new Error('the proxies of etcd can cut and no more');
+      if (!hasOnlyCuts(troubles)) throw new Error("etcd's proxies support only cuts");
       links.set(troubles);
       for (const proxy of proxies) proxy.closeBroken();
       await Promise.resolve();
@@ -91,7 +91,7 @@ function clusterOf(members: readonly Member[], { links, proxies, stop }: Parts):
   };
 }
 
-/** Which member ids are which nodes, and between which of them nothing goes through. */
+/** Maps member ids to nodes, and knows which links are cut. */
 class CutLinks {
   #cut = new Set<string>();
   readonly #nodes = new Map<string, number>();

@@ -1,11 +1,12 @@
 /**
- * A member of etcd as its peers see it: a proxy in front of it, which can be told to drop what goes
- * one way between two members.
+ * A proxy in front of an etcd member's peer port, which can drop the traffic from one member to
+ * another.
  *
- * Who speaks, the first request of a connection tells (`X-Server-From`, the sender's member id in
- * hex); requests without it (version, probes) are passed on. What is dropped, is dropped in silence:
- * the connection stays open, an end included. Afterwards a connection that lost bytes is closed, for
- * what would come next on it makes no sense; so etcd learns at once of the healing.
+ * The first request of a connection names its sender in `X-Server-From`, as a member id in hex.
+ * Requests without that header, such as probes, are always forwarded. A cut is silent: the
+ * connection stays open, even if one side closes it. After healing, the proxy closes each
+ * connection that lost bytes, because its stream is corrupt. etcd therefore notices the healing at
+ * once.
  */
 
 import { once } from 'node:events';
@@ -15,7 +16,7 @@ const MAX_HEAD_BYTES = 16 * 1024;
 const HEAD_END = '\r\n\r\n';
 
 export interface ProxyOptions {
-  /** The member behind it. */
+  /** The member that the proxy forwards to. */
   readonly node: number;
   readonly listenPort: number;
   readonly targetPort: number;
@@ -43,7 +44,7 @@ export class EtcdProxy {
     return proxy;
   }
 
-  /** To be called after links were healed. */
+  /** Must be called after links are healed. */
   closeBroken(): void {
     for (const connection of this.#connections) connection.closeIfBroken();
   }
@@ -60,7 +61,7 @@ class ProxiedConnection {
   readonly #near: Socket;
   readonly #far: Socket;
   readonly #options: ProxyOptions;
-  /** What came before the sender was known. */
+  /** The bytes that arrived before the sender was known. */
   #head = '';
   #memberId: string | undefined;
   #isIdentified = false;
@@ -125,7 +126,7 @@ class ProxiedConnection {
     return sender !== undefined && this.#options.isCut(this.#options.node, sender);
   }
 
-  /** Asked anew each time: members connect before anybody knows which id is whose. */
+  /** The sender is looked up each time, because members connect before their ids are known. */
   #sender(): number | undefined {
     return this.#memberId === undefined ? undefined : this.#options.nodeOf(this.#memberId);
   }
@@ -136,19 +137,19 @@ class ProxiedConnection {
       this.#onClosed();
       return;
     }
-    // An end does not get through a cut either: the other side waits on.
+    // A cut also drops the end of the stream, so the other side keeps waiting.
     if (this.#isRequestCut() || this.#isAnswerCut()) this.#isBroken = true;
     else this.close();
   }
 }
 
-/** The member id in hex; undefined where the request has none. */
+/** Returns the sender's member id in hex, or undefined if the request has none. */
 export function senderOf(head: string): string | undefined {
   const [lines] = head.split(HEAD_END);
   return /^x-server-from:[ \t]*([0-9a-f]+)[ \t]*$/im.exec(lines ?? '')?.[1]?.toLowerCase();
 }
 
-/** No faster than it is taken. */
+/** Applies backpressure to the source. */
 function pass(chunk: Buffer, from: Socket, to: Socket): void {
   if (to.destroyed || to.write(chunk)) return;
   from.pause();

@@ -1,8 +1,8 @@
-/** What omnikv reads and writes as text: the faults of its links, and its ballots. Pure. */
+/** omnikv's text formats for link faults and ballots. */
 
 import type { LinkTrouble, Trouble } from './scenario.js';
 
-/** `run/links.json`, as its nodes read it. */
+/** Renders the content of `run/links.json`, which the nodes read. */
 export function linksFileOf(troubles: readonly LinkTrouble[]): string {
   const faults = troubles.map(({ from, to, trouble }) => ({ from, to, ...faultOf(trouble) }));
   return `${JSON.stringify({ faults, resets: [] })}\n`;
@@ -19,7 +19,7 @@ function faultOf(trouble: Trouble): Readonly<Record<string, boolean | number>> {
   }
 }
 
-/** `c1.n4.p0@2`: its numbers are in the order of their weight. */
+/** Parses a ballot such as `c1.n4.p0@2` into numbers, the most significant first. */
 export function roundOf(ballot: string): readonly number[] {
   return (ballot.match(/\d+/g) ?? []).map(Number);
 }

@@ -1,9 +1,9 @@
 /**
- * Callers at every node, each in a closed loop: puts and gets on few keys, no value written twice.
+ * Closed-loop callers at every node, which put and get a few keys and never write a value twice.
  *
- * A caller whose call hangs begins nothing for a second, so while the first new write is awaited
- * further ones begin at fixed moments at every node, whatever became of the others: otherwise the
- * clients' deadlines would be measured instead of the system.
+ * A caller whose call hangs is blocked for a second. Until the first write after a cut succeeds,
+ * extra writes therefore start at fixed intervals at every node. Otherwise the benchmark would
+ * measure the clients' deadlines.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,15 +12,17 @@ import type { Acknowledgement } from './windows.js';
 
 const KEY_COUNT = 32;
 const READ_SHARE = 0.25;
-/** The harness leaves the processors to the nodes: what is measured is not throughput. */
+/**
+ * Callers pause to leave CPU time to the nodes, because this benchmark does not measure throughput.
+ */
 const REST_MS = 2;
 const REST_AFTER_FAILURE_MS = 10;
 const PROBE_MS = 20;
-/** Values of one node's clients; beyond what any run can write. */
+/** Each node's clients have their own range of values, which is larger than any run needs. */
 const VALUES_PER_NODE = 2n ** 32n;
 
 export class Load {
-  /** Of writes. */
+  /** The acknowledged writes. */
   readonly acknowledgements: Acknowledgement[] = [];
   readonly #clients: ReadonlyMap<number, NodeClient>;
   readonly #beganMs = performance.now();
@@ -41,7 +43,9 @@ export class Load {
     return performance.now() - this.#beganMs;
   }
 
-  /** Until a write that began after `fromMs` is acknowledged, or until `signal`. */
+  /**
+   * Starts extra writes until one that began after `fromMs` is acknowledged, or `signal` aborts.
+   */
   async probe(fromMs: number, signal: AbortSignal): Promise<void> {
     const isAnswered = (): boolean => {
       const last = this.acknowledgements.at(-1);
@@ -62,7 +66,7 @@ export class Load {
     await Promise.all(this.#underWay);
   }
 
-  /** What was acknowledged last must be there. */
+  /** The final reads let the checker verify that the last acknowledged writes survived. */
   async readAll(): Promise<void> {
     const keys = Array.from({ length: KEY_COUNT }, (_, i) => [`key-${i}`, `probe-${i}`]).flat();
     const clients = [...this.#clients.values()];

@@ -1,10 +1,10 @@
 /**
- * Partial partitions on real processes: who goes on, for whom, and what healing costs.
+ * Partial partitions on real processes: which nodes keep serving, and how the cluster recovers.
  *
  * npm run bench -- partitions --vs etcd --repetitions 3 --svg partitions.svg
  *
- * Each run starts its system anew. Every history of omnikv is recorded and checked; one that is not
- * VALID is kept.
+ * Each run starts a new cluster. Every history of omnikv is recorded and checked, and its file is
+ * kept unless it is VALID.
  */
 
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -47,7 +47,7 @@ async function systemsNamed(names: readonly string[]): Promise<readonly Partitio
   const systems = [partitionedOmnikv];
   for (const name of names) {
     const system = OTHERS.find((other) => other.name === name);
-    if (system === undefined) throw new Error(`--vs ${name}: there is etcd`);
+    if (system === undefined) throw new Error(`--vs ${name}: only etcd is supported`);
     const missing = await system.missing();
     if (missing === undefined) systems.push(system);
     else say(`without ${name}: ${missing}`);
@@ -66,7 +66,7 @@ async function runAll(given: ReturnType<typeof readArguments>, historyDirectory:
   for (let repetition = 1; repetition <= given.count('repetitions'); repetition++) {
     for (const scenario of scenariosNamed(given.list('scenario'))) {
       for (const system of systems) {
-        // A proxy of bytes can cut and no more.
+        // etcd's proxies can cut links, but cannot add loss or delay.
         if (scenario.needsMoreThanCuts && !system.hasLossAndDelay) continue;
         const run = await runOnce({ ...options, system, scenario, repetition, historyDirectory });
         runs.push(run);
@@ -99,7 +99,7 @@ await runScript('partitions', async () => {
     }
     if (svgPath !== undefined) await writeFile(svgPath, plotRuns(runs));
     if (!given.isJson) process.stdout.write(`${renderRuns(runs)}\n\n`);
-    // Every write is too much for a reader; the picture shows them.
+    // The JSON omits the individual writes, which only the plot shows.
     const figures = runs.map(({ acknowledgements, ...run }) => {
       return { ...run, acknowledgedWrites: acknowledgements.length };
     });

@@ -1,7 +1,7 @@
 /**
- * A cluster of omnikv, default timings: real processes, started by the command line; links are cut
- * as `omnikv cut` does it, through `run/links.json`, but without a process for each command, so that
- * all of a pattern's links are cut at once.
+ * An omnikv cluster with default timings, started through the command line. The benchmark writes
+ * `run/links.json` itself instead of running `omnikv cut`, so that all links of a scenario are cut
+ * at once.
  */
 
 import { execFile } from 'node:child_process';
@@ -22,7 +22,7 @@ import { linksFileOf, roundOf } from './links-file.js';
 import type { LinkTrouble } from './scenario.js';
 import { SharedHistory } from './shared-history.js';
 
-/** Writes that are under way at one node at once, those of the probe included. */
+/** The maximum number of writes in flight at one node, including the probe's. */
 const MAX_SESSIONS = 256;
 const CHECK_DEADLINE = '2m';
 
@@ -77,14 +77,14 @@ async function viewOf(admin: Client, node: number): Promise<NodeView | undefined
   }
 }
 
-/** Whole or not at all: a node may read it at any time. */
+/** Replaces the file atomically, because a node may read it at any time. */
 async function writeLinks(directory: string, troubles: readonly LinkTrouble[]): Promise<void> {
   const path = join(directory, 'run/links.json');
   await writeFile(`${path}.new`, linksFileOf(troubles));
   await rename(`${path}.new`, path);
 }
 
-/** VALID, INVALID or UNDECIDED, as `omnikv check` says it: by its exit status. */
+/** Returns VALID, INVALID or UNDECIDED, according to the exit status of `omnikv check`. */
 async function check(historyPath: string): Promise<string> {
   const args = [BIN, 'check', historyPath, '--timeout', CHECK_DEADLINE];
   return await new Promise((resolve) => {

@@ -1,7 +1,8 @@
 /**
- * Acknowledged writes over time as a picture: a panel for each system and scenario, a line a node.
+ * Plots acknowledged writes over time, with one panel for each system and scenario, and one line
+ * per node.
  *
- * Of each the first repetition. What is grey happened under the cut. Pure.
+ * A panel shows the first repetition. The time of the cut has a grey background.
  */
 
 import { groupsOf, type Run } from './report.js';

@@ -1,4 +1,4 @@
-/** The runs as a table and as targets: what was measured, what was promised. Pure. */
+/** Renders the runs as a table, and compares them with their targets. */
 
 import { median, renderTable } from '../harness/figures.js';
 import type { Target } from '../harness/targets.js';
@@ -7,12 +7,12 @@ import type { ScenarioName } from './scenario.js';
 
 export interface Run extends ScenarioRun {
   readonly system: string;
-  /** Of the system, by default. */
+  /** The system's default election timeout. */
   readonly electionTimeoutMs: number;
   readonly repetition: number;
 }
 
-/** The runs of each system in each scenario, in the order in which they first came. */
+/** Groups the runs by system and scenario, in order of first appearance. */
 export function groupsOf(runs: readonly Run[]): readonly (readonly [string, readonly Run[]])[] {
   const groups = new Map<string, Run[]>();
   for (const run of runs) {
@@ -22,12 +22,12 @@ export function groupsOf(runs: readonly Run[]): readonly (readonly [string, read
   return [...groups];
 }
 
-/** Of omnikv, in election timeouts. */
+/** omnikv's targets, in election timeouts. */
 const MAX_MEDIAN_TIMEOUTS = 4;
 const MAX_TIMEOUTS = 5;
 const MIN_AVAILABILITY = 0.95;
 const MAX_LEVEL_MS = 1_000;
-/** Not the same as never: it was only waited for so long. */
+/** The benchmark waits only until the cut ends, so this does not mean "never". */
 const NONE = 'none during the cut';
 
 const TITLES = [
@@ -43,7 +43,7 @@ const TITLES = [
   'history',
 ];
 
-/** One row a run. */
+/** Renders one row per run. */
 export function renderRuns(runs: readonly Run[]): string {
   const rows = runs.map((run) => [
     `${run.system} ${run.scenario} ${run.repetition}`,
@@ -60,7 +60,10 @@ export function renderRuns(runs: readonly Run[]): string {
   return renderTable([TITLES, ...rows]);
 }
 
-/** Who is who, and the share of each: `1 L 100 %`; L the leader, H the hub, F the far follower. */
+/**
+ * Renders each node's role and availability, as in `1 L 100 %`. L is the leader, H the hub, and F
+ * the far follower.
+ */
 function availabilityText({ roles, availability }: Run): string {
   const { leader, hub, far } = roles;
   const letterOf = (node: number): string =>
@@ -70,12 +73,12 @@ function availabilityText({ roles, availability }: Run): string {
     .join(', ');
 }
 
-/** To the first new write; infinite where there was none. */
+/** Returns the election timeouts until the first new write, or Infinity if there was none. */
 function timeoutsOf({ firstNewWriteMs, electionTimeoutMs }: Run): number {
   return (firstNewWriteMs ?? Infinity) / electionTimeoutMs;
 }
 
-/** What was promised of omnikv; of the others, what was measured. */
+/** omnikv's rows have targets. Those of other systems only report measurements. */
 export function targetsOf(runs: readonly Run[]): readonly Target[] {
   return groupsOf(runs).flatMap(([title, group]) => {
     const [first] = group;
@@ -85,7 +88,7 @@ export function targetsOf(runs: readonly Run[]): readonly Target[] {
   });
 }
 
-/** Where there was none, all that is known is that it takes longer than the cut did. */
+/** If no write succeeded, the length of the cut is a lower bound. */
 function firstText({ firstNewWriteMs, cutAtMs, healedAtMs }: Run): string {
   return firstNewWriteMs?.toFixed(0) ?? `> ${(healedAtMs - cutAtMs).toFixed(0)}`;
 }
@@ -123,7 +126,7 @@ function duringCut(title: string, scenario: ScenarioName, runs: readonly Run[]):
   }
 }
 
-/** Down, but not for long. */
+/** The target for scenarios in which writes pause for an election. */
 function promptly(title: string, runs: readonly Run[]): Target {
   const timeouts = runs.map(timeoutsOf);
   const holds = median(timeouts) <= MAX_MEDIAN_TIMEOUTS && Math.max(...timeouts) <= MAX_TIMEOUTS;
@@ -153,7 +156,7 @@ function unnoticed(title: string, runs: readonly Run[]): readonly Target[] {
   ];
 }
 
-/** What every pattern has to leave behind. */
+/** The targets that apply to every scenario. */
 function always(title: string, runs: readonly Run[]): readonly Target[] {
   const level = runs.map(({ levelAfterMs }) => levelAfterMs ?? Infinity);
   const isSettled = runs.every(({ scenario }) => HEALS_UNNOTICED.has(scenario));
@@ -174,7 +177,10 @@ function always(title: string, runs: readonly Run[]): readonly Target[] {
   ];
 }
 
-/** Where a leader was found during the cut; the others end in the middle of an election. */
+/**
+ * In these scenarios a leader is elected during the cut. The others may end in the middle of an
+ * election.
+ */
 const HEALS_UNNOTICED: ReadonlySet<ScenarioName> = new Set<ScenarioName>([
   'quorum-loss',
   'constrained',

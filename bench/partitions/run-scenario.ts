@@ -1,5 +1,6 @@
 /**
- * One run of one scenario: load, cut, wait, heal, wait; then what it showed.
+ * Runs one scenario: starts the load, cuts links, waits, heals them, waits, and evaluates the
+ * result.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,7 +19,7 @@ import {
 } from './windows.js';
 
 const WARM_UP_MS = 1_000;
-/** Shorter than etcd's election timeout: the leader must still be the same afterwards. */
+/** This is shorter than etcd's election timeout, because the leader must not change meanwhile. */
 const PRELUDE_MS = 800;
 const LEADER_DEADLINE_MS = 10_000;
 const FLAP_MS = { min: 50, max: 500 };
@@ -33,23 +34,25 @@ export interface RunOptions {
 export interface ScenarioRun {
   readonly scenario: ScenarioName;
   readonly roles: Roles;
-  /** When the last node obeyed. */
+  /** When the last node had applied the cut. */
   readonly cutAtMs: number;
   readonly healedAtMs: number;
   readonly endMs: number;
-  /** How many entries the hub lacked when the pattern began. */
+  /** How many entries the hub lacked when the cut began. */
   readonly hubLag: number;
-  /** Undefined: none before the healing. */
+  /** Undefined if no new write succeeded before the healing. */
   readonly firstNewWriteMs: number | undefined;
-  /** By node, during the cut, 0 to 1. */
+  /** Each node's availability during the cut, from 0 to 1. */
   readonly availability: Readonly<Record<string, number>>;
   readonly emptyWindows: number;
   readonly emptyWindowsAfter: number;
-  /** From the cut until another leader was seen: what of the first new write was the election. */
+  /**
+   * The time from the cut until another leader was seen, which is the election's part of the pause.
+   */
   readonly newLeaderMs: number | undefined;
   readonly leaderChanges: number;
   readonly leaderChangesAfter: number;
-  /** Undefined: not before the end. */
+  /** Undefined if the nodes had not caught up when the run ended. */
   readonly levelAfterMs: number | undefined;
   readonly failureCount: number;
   readonly verdict: string | undefined;
@@ -122,7 +125,7 @@ async function goThrough(
   return { roles, hubLag, cutAtMs, healedAtMs, endMs: load.nowMs() };
 }
 
-/** The cut is on when it begins. */
+/** The links are already cut when this function is called. */
 async function flap(
   cut: () => Promise<void>,
   heal: () => Promise<void>,

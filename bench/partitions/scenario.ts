@@ -1,7 +1,6 @@
 /**
- * The patterns of partial connectivity: which links fail, chosen by the roles of that moment.
- *
- * Pure. A pattern always says what fails of all links; what it does not name works.
+ * The scenarios of partial connectivity. Each chooses the failing links by the nodes' current
+ * roles, and all other links work.
  */
 
 export type Trouble =
@@ -9,7 +8,7 @@ export type Trouble =
   | { readonly kind: 'drop'; readonly probability: number }
   | { readonly kind: 'delay'; readonly delayMs: number };
 
-/** What `from` sends to `to` meets this trouble. */
+/** The fault applies to the traffic from `from` to `to`. */
 export interface LinkTrouble {
   readonly from: number;
   readonly to: number;
@@ -18,9 +17,9 @@ export interface LinkTrouble {
 
 export interface Roles {
   readonly leader: number;
-  /** The follower that sees all the others where they see only it. */
+  /** The follower that keeps its links when all other links fail. */
   readonly hub: number;
-  /** A follower that is neither, except in a cluster of two. */
+  /** A follower other than the hub, unless the cluster has only two nodes. */
   readonly far: number;
   readonly nodes: readonly number[];
 }
@@ -38,12 +37,12 @@ export type ScenarioName =
 export interface Scenario {
   readonly name: ScenarioName;
   readonly nodeCount: number;
-  /** What fails for a while before the pattern begins, under writes. */
+  /** The links that fail for a while, under load, before the main cut. */
   readonly prelude?: (roles: Roles) => readonly LinkTrouble[];
   readonly pattern: (roles: Roles) => readonly LinkTrouble[];
-  /** The pattern comes and goes. */
+  /** Whether the cut is applied and healed repeatedly. */
   readonly isFlapping: boolean;
-  /** Loss or delay, which a proxy of bytes cannot do. */
+  /** Whether the scenario needs loss or delay, which etcd's proxies cannot inject. */
   readonly needsMoreThanCuts: boolean;
 }
 
@@ -59,7 +58,7 @@ export const SCENARIOS: readonly Scenario[] = [
     ...STEADY,
     name: 'constrained',
     nodeCount: 5,
-    // So that the only node that can take over has an outdated log.
+    // This leaves the only node that can take over with an outdated log.
     prelude: ({ leader, hub }) => bothWays([[leader, hub]], CUT),
     pattern: (roles) => [...onlyTheHub(roles), ...bothWays([[roles.leader, roles.hub]], CUT)],
   },
@@ -73,7 +72,7 @@ export const SCENARIOS: readonly Scenario[] = [
     ...STEADY,
     name: 'one-way',
     nodeCount: 5,
-    // The leader speaks and hears nobody.
+    // The leader can send, but receives nothing.
     pattern: ({ leader, nodes }) =>
       others(nodes, leader).map((from) => ({ from, to: leader, trouble: CUT })),
   },
@@ -101,7 +100,7 @@ export const SCENARIOS: readonly Scenario[] = [
   { ...STEADY, name: 'minorities', nodeCount: 5, pattern: minorities },
 ];
 
-/** The three that the issue is about; the others are run where they are named. */
+/** The scenarios of the published table. The others run only if `--scenario` names them. */
 export const DEFAULT_SCENARIOS: readonly ScenarioName[] = ['quorum-loss', 'constrained', 'chained'];
 
 export function scenariosNamed(names: readonly string[]): readonly Scenario[] {
@@ -109,7 +108,7 @@ export function scenariosNamed(names: readonly string[]): readonly Scenario[] {
     const scenario = SCENARIOS.find((known) => known.name === name);
     if (scenario !== undefined) return scenario;
     const known = SCENARIOS.map((each) => each.name).join(', ');
-    throw new Error(`--scenario ${name}: there are ${known}`);
+    throw new Error(`--scenario ${name}: the scenarios are ${known}`);
   });
 }
 
@@ -127,12 +126,12 @@ export function rolesOf(nodes: readonly number[], leader: number): Roles {
   return { leader, hub, far, nodes };
 }
 
-/** Everyone sees the hub, and nobody sees anybody else. */
+/** Cuts every link except those of the hub. */
 function onlyTheHub({ nodes, hub }: Roles): readonly LinkTrouble[] {
   return bothWays(pairsOf(others(nodes, hub)), CUT);
 }
 
-/** Groups of at most two: none of them is a majority. */
+/** Splits the nodes into groups of at most two, so that no group is a majority. */
 function minorities({ nodes, leader, hub }: Roles): readonly LinkTrouble[] {
   const rest = nodes.filter((node) => node !== leader && node !== hub);
   const groupOf = (node: number): number => Math.floor([leader, hub, ...rest].indexOf(node) / 2);

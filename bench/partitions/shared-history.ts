@@ -1,8 +1,8 @@
 /**
- * One history of several clients: each records its own calls, and all write into one file.
+ * One history for several clients, which record their own calls into the same file.
  *
- * Invariants: one clock for all, which gives no microsecond twice, so that the order of the file's
- * times is the order in which things happened; ids and callers differ between the clients.
+ * The clients share a clock that never returns the same microsecond twice, so the times in the file
+ * give the true order of events. Ids and caller numbers are unique across the clients.
  */
 
 import { closeSync, openSync, writeSync } from 'node:fs';
@@ -28,7 +28,7 @@ export class SharedHistory {
     this.#clientCount = clientCount;
   }
 
-  /** For the client with this number, from 0. */
+  /** Returns the recorder's settings for a client. Clients are numbered from 0. */
   recording(client: number): RecordHistoryOptions {
     return {
       writeLine: (line) => this.#write(renumbered(line, client, this.#clientCount)),
@@ -44,7 +44,8 @@ export class SharedHistory {
   }
 
   #write(line: string): void {
-    // What ends after the file was closed stays open in it: nobody waited for its outcome.
+    // A call that ends after the file is closed stays open in the history, so its outcome counts as
+    // unknown.
     if (!this.#isOpen) return;
     const isHeader = line.includes('"format"') && line.includes('"version"');
     if (isHeader && this.#hasHeader) return;
@@ -58,14 +59,14 @@ export class SharedHistory {
     this.#pending = '';
   }
 
-  /** Whole microseconds and a half: who multiplies and rounds down gets the whole ones back. */
+  /** Adds half a microsecond, so that converting to microseconds and rounding down is exact. */
   #nowMs(): number {
     this.#lastUs = Math.max(Math.floor(performance.now() * 1_000), this.#lastUs + 1);
     return (this.#lastUs + 0.5) / 1_000;
   }
 }
 
-/** The header has neither number and stays as it is. */
+/** The header has no id or caller, and is left unchanged. */
 export function renumbered(line: string, client: number, clientCount: number): string {
   const fields = JSON.parse(line) as NumberedLine;
   const own = (number: number): number => number * clientCount + client;

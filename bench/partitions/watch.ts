@@ -1,4 +1,4 @@
-/** Asks every node about itself, over and over: who leads, and how much is decided. */
+/** Polls every node for its leadership and its decided index. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster, NodeView } from './cluster.js';
@@ -24,7 +24,7 @@ export class Watch {
     await this.#done;
   }
 
-  /** The one that leads now; waits for it. */
+  /** Waits until a node leads, and returns it. */
   async leader(deadlineMs: number): Promise<number> {
     const endMs = performance.now() + deadlineMs;
     while (performance.now() < endMs) {
@@ -40,7 +40,8 @@ export class Watch {
     while (this.#isRunning) {
       const askedMs = this.#nowMs();
       const views = await viewsOf(this.#cluster);
-      // When all had answered: nothing is said to have been so before it was seen.
+      // The sample gets the time of the last response, so that nothing is dated before it was
+      // observed.
       this.samples.push({ askedMs, atMs: this.#nowMs(), views });
       await sleep(POLL_MS);
     }

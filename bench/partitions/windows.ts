@@ -1,5 +1,5 @@
 /**
- * What a run's acknowledgements and leaders say: windows, gaps, changes. Pure.
+ * Derives availability, gaps and leader changes from a run's acknowledgements and status samples.
  *
  * All times are milliseconds since the load began.
  */
@@ -20,7 +20,7 @@ export interface Span {
   readonly toMs: number;
 }
 
-/** Acknowledged writes of each whole window of the span. */
+/** Counts the acknowledged writes in each complete window of the span. */
 export function windowsOf(
   acknowledgements: readonly Acknowledgement[],
   { fromMs, toMs }: Span,
@@ -34,7 +34,10 @@ export function windowsOf(
   return counts;
 }
 
-/** The share of windows with an acknowledgement, 0 to 1; NaN where there is no whole window. */
+/**
+ * Returns the share of windows that have an acknowledgement, from 0 to 1, or NaN if the span has no
+ * complete window.
+ */
 export function availabilityOf(
   acknowledgements: readonly Acknowledgement[],
   node: number,
@@ -53,8 +56,8 @@ export function emptyWindows(acknowledgements: readonly Acknowledgement[], span:
 }
 
 /**
- * From the start of the span to the first acknowledgement of a write that began within it; undefined
- * where none was acknowledged before its end.
+ * Returns the time from the start of the span to the first acknowledgement of a write that began
+ * within it, or undefined if there was none before the span ended.
  */
 export function firstNewWriteMs(
   acknowledgements: readonly Acknowledgement[],
@@ -68,57 +71,61 @@ export function firstNewWriteMs(
 
 export interface Sample {
   readonly askedMs: number;
-  /** When all had answered. */
+  /** The time of the last response. */
   readonly atMs: number;
-  /** Of the nodes that answered. */
+  /** The statuses of the nodes that responded. */
   readonly views: readonly NodeView[];
 }
 
-/** A leader of a later round than any before it. */
-export interface Reign {
+/** A leader whose round is later than that of every earlier leader. */
+export interface Leadership {
   readonly node: number;
   readonly round: readonly number[];
-  /** When it was first seen. */
+  /** When this leader was first seen. */
   readonly sinceMs: number;
 }
 
 /**
- * Who led, one after the other. A deposed leader that has not noticed yet is not counted again: its
- * round is an older one.
+ * Returns the leaders in order. A deposed leader that still believes that it leads is not counted
+ * again, because its round is older.
  */
-export function reignsOf(samples: readonly Sample[]): readonly Reign[] {
-  const reigns: Reign[] = [];
+export function leadershipsOf(samples: readonly Sample[]): readonly Leadership[] {
+  const leaderships: Leadership[] = [];
   for (const { atMs, views } of samples) {
     const [latest] = views
       .filter(({ isLeading }) => isLeading)
       .toSorted((a, b) => compareRounds(b.round, a.round));
-    const last = reigns.at(-1);
+    const last = leaderships.at(-1);
     if (latest === undefined) continue;
     if (last !== undefined && compareRounds(latest.round, last.round) <= 0) continue;
-    reigns.push({ node: latest.node, round: latest.round, sinceMs: atMs });
+    leaderships.push({ node: latest.node, round: latest.round, sinceMs: atMs });
   }
-  return reigns;
+  return leaderships;
 }
 
 export function leaderChanges(samples: readonly Sample[], span: Span): number {
   return changesIn(samples, span).length;
 }
 
-/** From the start of the span until the first new leader was seen; undefined where none was. */
+/**
+ * Returns the time from the start of the span until a new leader was seen, or undefined if there
+ * was none.
+ */
 export function newLeaderMs(samples: readonly Sample[], span: Span): number | undefined {
   const [first] = changesIn(samples, span);
   return first === undefined ? undefined : first.sinceMs - span.fromMs;
 }
 
-function changesIn(samples: readonly Sample[], { fromMs, toMs }: Span): readonly Reign[] {
-  return reignsOf(samples)
+function changesIn(samples: readonly Sample[], { fromMs, toMs }: Span): readonly Leadership[] {
+  return leadershipsOf(samples)
     .slice(1)
     .filter(({ sinceMs }) => sinceMs > fromMs && sinceMs <= toMs);
 }
 
 /**
- * From the healing until every node has decided all that any of them had decided when it was done:
- * under load they are never level at one moment. Undefined where that was not seen.
+ * Returns the time from the healing until every node has decided all entries that any node had
+ * decided at the healing, or undefined if that was not observed. Under load, the nodes never have
+ * the same index at the same moment.
  */
 export function levelAfterMs(
   samples: readonly Sample[],

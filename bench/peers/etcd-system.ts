@@ -8,7 +8,7 @@ import { ETCD_SERVER, missingEtcd } from './etcd-load.js';
 
 interface Status {
   readonly header: { readonly member_id: string };
-  /** The member id of the leader; "0" or nothing where there is none. */
+  /** The member id of the leader. It is "0" or absent if there is no leader. */
   readonly leader?: string;
   readonly raftAppliedIndex?: string;
 }
@@ -18,14 +18,14 @@ export async function statusAt(url: string): Promise<Status> {
   return (await response.json()) as Status;
 }
 
-/** True where a linearizable read is served. */
+/** Returns true if the member serves a linearizable read. */
 async function isHealthy(url: string): Promise<boolean> {
   const response = await fetch(`${url}/health`);
   const answer = (await response.json()) as { readonly health: string };
   return answer.health === 'true';
 }
 
-/** `cluster`: name=peerUrl of all members, with commas. */
+/** `cluster` lists all members as name=peerUrl, separated by commas. */
 export function startEtcd(
   member: Readonly<Record<'name' | 'dataPath' | 'clientUrl' | 'peerUrl', string>>,
   cluster: string,
@@ -74,7 +74,7 @@ function etcdWith(name: string, timings: readonly string[]): System {
         await stopAll(children);
         throw error;
       }
-      // Asking the leader is the fastest: a follower would pass each call on.
+      // The client connects to the leader, because a follower would have to forward each call.
       const first = members[await leaderAt()] ?? members[0];
       return {
         address: first?.clientUrl ?? '',

@@ -1,9 +1,9 @@
-/** Whether a peer can run on this machine. */
+/** Checks that a program that a benchmark needs is installed. */
 
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
-/** What a peer needs, and how to get it; undefined where all is there. */
+/** Returns how to install the program, or undefined if it is on the PATH. */
 export function missingFor(peer: {
   readonly program: string;
   readonly debianPackage: string;

@@ -1,6 +1,6 @@
 /**
- * The skeleton's disk: group commit into a file that was filled with zeros before, used round and
- * round, so that a run of any length takes the same space.
+ * The skeleton's log: group commit into a preallocated file. The file is used as a ring, so a run
+ * of any length needs the same space.
  */
 
 import * as fs from 'node:fs';
@@ -15,7 +15,7 @@ export class AppendFile {
   #lastBatch = 0;
   #isBusy = false;
 
-  /** `durable` hears of the last batch that an fdatasync has covered. */
+  /** `durable` is called with the last batch that an fdatasync has covered. */
   constructor(path: string, durable: (batch: number) => void) {
     this.#descriptor = fs.openSync(path, 'w', 0o600);
     this.#durable = durable;

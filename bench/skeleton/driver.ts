@@ -1,4 +1,4 @@
-/** The client of the skeleton: one connection, as many calls on it as wanted. */
+/** The skeleton's client, which sends all calls over one connection. */
 
 import * as net from 'node:net';
 import type { Connect } from '../systems/system.js';

@@ -1,27 +1,20 @@
 /**
- * Frames: a length (u32), then that many bytes. No checksum, no limit: they are for a ceiling.
+ * A frame is a length (u32) followed by that many bytes. It has no checksum and no size limit,
+ * because the skeleton measures an upper bound.
  */
 
 import type { Socket } from 'node:net';
 
 const LENGTH_BYTES = 4;
 
-/** Of the length. */
-export type ByteOrder = 'little-endian' | 'big-endian';
-
 /** Calls `onFrame` with each body as a view of the chunk. */
-export function readFrames(
-  socket: Socket,
-  onFrame: (body: Buffer) => void,
-  byteOrder: ByteOrder = 'little-endian',
-): void {
-  const isBig = byteOrder === 'big-endian';
+export function readFrames(socket: Socket, onFrame: (body: Buffer) => void): void {
   let rest: Buffer = Buffer.alloc(0);
   socket.on('data', (chunk: Buffer) => {
     const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
     let at = 0;
     while (at + LENGTH_BYTES <= bytes.length) {
-      const length = isBig ? bytes.readUInt32BE(at) : bytes.readUInt32LE(at);
+      const length = bytes.readUInt32LE(at);
       const end = at + LENGTH_BYTES + length;
       if (end > bytes.length) break;
       onFrame(bytes.subarray(at + LENGTH_BYTES, end));
@@ -31,21 +24,18 @@ export function readFrames(
   });
 }
 
-/** Frames of one turn of the event loop, as one write. */
+/** Sends the frames of one turn of the event loop in a single write. */
 export class FrameWriter {
   readonly #socket: Socket;
-  readonly #byteOrder: ByteOrder;
   #parts: Buffer[] = [];
   #isDeferred = false;
 
-  constructor(socket: Socket, byteOrder: ByteOrder = 'little-endian') {
+  constructor(socket: Socket) {
     this.#socket = socket;
-    this.#byteOrder = byteOrder;
   }
 
   write(...parts: readonly Buffer[]): void {
     const length = u32(parts.reduce((sum, part) => sum + part.length, 0));
-    if (this.#byteOrder === 'big-endian') length.swap32();
     this.#parts.push(length, ...parts);
     if (this.#isDeferred) return;
     this.#isDeferred = true;

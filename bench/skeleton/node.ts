@@ -1,10 +1,10 @@
 /**
- * The ceiling: what a replicated put costs where nothing is agreed on.
+ * A node of the skeleton, which shows what a replicated put costs without consensus.
  *
- * A leader and its followers as processes on Unix sockets. A put is appended and fdatasynced by the
- * leader and by enough followers for a majority before its answer; a get asks a follower before
- * its answer. No elections, no recovery, no checksums: it loses data, and it is only there to be
- * measured against.
+ * A leader and its followers run as processes on Unix sockets. A put is acknowledged after a
+ * majority, including the leader, has appended and synced it. A get waits for a round trip to a
+ * majority. The skeleton has no elections, recovery or checksums, so it only serves as an upper
+ * bound.
  *
  * node node.js leader|follower SOCKET FILE [FOLLOWER_SOCKET…]
  */
@@ -15,9 +15,10 @@ import { FrameWriter, readFrames, u32 } from './frames.js';
 import { OPERATION } from './operations.js';
 
 const [role, socketPath, filePath, ...followerPaths] = process.argv.slice(2);
-if (socketPath === undefined || filePath === undefined) throw new Error('see the header');
+if (socketPath === undefined || filePath === undefined)
+  throw new Error('expected ROLE SOCKET FILE');
 
-/** What a batch waits for, and who is answered then. */
+/** A batch that waits for a majority, and the callbacks that then respond to its clients. */
 interface Batch {
   readonly number: number;
   readonly answers: readonly (() => void)[];
@@ -27,7 +28,9 @@ class Leader {
   readonly #data = new Map<string, Buffer>();
   readonly #file: AppendFile;
   readonly #followers: FrameWriter[];
-  /** The last batch that each has confirmed; the leader's own disk is the first. */
+  /**
+   * The last batch that each node has confirmed. The first element is for the leader's own disk.
+   */
   readonly #confirmed: number[];
   readonly #majority: number;
   #arrived: { readonly bytes: Buffer; readonly answer: () => void }[] = [];
@@ -66,7 +69,7 @@ class Leader {
     setImmediate(() => this.#turn());
   }
 
-  /** Everything that arrived in a turn is one batch. Without a byte to store, no disk is asked. */
+  /** All requests of one turn form a batch. A batch without writes skips the disk. */
   #turn(): void {
     this.#isTurnDeferred = false;
     const arrived = this.#arrived;

@@ -1,2 +1,5 @@
-/** A request: id (u32), operation (u8), length of the key (u8), key, value. A reply: id, value. */
+/**
+ * A request holds an id (u32), an operation (u8), the key's length (u8), the key and the value. A
+ * reply holds the id and the value.
+ */
 export const OPERATION = { put: 1, get: 2 } as const;

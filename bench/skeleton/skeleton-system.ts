@@ -1,4 +1,4 @@
-/** Starts and stops the processes of the ceiling skeleton. */
+/** Starts and stops the skeleton's processes. */
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,10 +1,10 @@
 /**
- * How soon the command line answers, beside the least that Node itself takes; and how soon a cluster
- * that starts takes its first write, from the command line and in a test.
+ * How long a command takes compared with an empty Node process, and how soon a new cluster accepts
+ * its first write, from the command line and in a test.
  *
  * npm run bench -- start --repetitions 21 --starts 5
  *
- * Each command is a process of its own, in turns A B A B: `node -e 0`, get, put, …
+ * Each command runs as its own process, interleaved with `node -e 0`.
  */
 
 import { execFile } from 'node:child_process';
@@ -20,7 +20,7 @@ import { reportTargets, say, type Target } from '../harness/targets.js';
 
 const MAX_RATIO = 1.6;
 const MAX_START_RATIO = 25;
-/** By the number of nodes. */
+/** The targets for a test cluster, by its number of nodes. */
 const MAX_TEST_RATIOS = new Map([
   [1, 7],
   [3, 12],
@@ -35,7 +35,7 @@ const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   del: ['del', 'other'],
   'get --meta': ['get', 'key', '--meta'],
 };
-/** What the target speaks of; the others are there to compare with. */
+/** The commands that have a target. The others are only reported. */
 const PROMISED = ['get', 'put', 'incr', 'cas', 'del'];
 
 interface Commands {

@@ -1,6 +1,6 @@
 /**
- * The yardstick of what is promised about time: how long this machine takes, in the same run, to
- * start Node and do nothing. A promise in milliseconds would judge the machine.
+ * Start times are compared with that of an empty Node process in the same run, because a target in
+ * milliseconds would depend on the machine.
  */
 
 import { execFile } from 'node:child_process';
@@ -11,19 +11,19 @@ import type { Target } from '../harness/targets.js';
 const run = promisify(execFile);
 const NODE = 'node -e 0';
 
-/** How long Node takes with these arguments, from start to end. */
+/** Returns how long a Node process with these arguments runs. */
 export async function millisecondsOf(args: readonly string[]): Promise<number> {
   const startedMs = performance.now();
   await run(process.execPath, [...args]);
   return performance.now() - startedMs;
 }
 
-/** Once; to be asked in turns with what it is compared with. */
+/** Measures one start. Callers interleave it with the command that they compare. */
 export async function nodeStartMs(): Promise<number> {
   return await millisecondsOf(['-e', '0']);
 }
 
-/** Medians beside each other. Without `maxRatio` nothing is promised. */
+/** Compares the medians. Without `maxRatio`, the row has no target. */
 export function besideNode(
   what: string,
   timesMs: readonly number[],

@@ -1,7 +1,8 @@
 /**
- * What a test waits for: from `startCluster()` to the first acknowledged write, in milliseconds.
+ * Prints the milliseconds from `startCluster()` to the first acknowledged write.
  *
- * A process of its own for each time: the first cluster of a test process loads what it needs.
+ * Each measurement needs a new process, because the first cluster of a test process also loads
+ * modules.
  */
 
 import { startCluster } from 'omnikv/testing';

@@ -1,15 +1,13 @@
 /**
- * What the benchmark measures: a system that it starts and stops, and a driver that calls it.
+ * The interfaces of a measured system, and of the driver that calls it.
  *
- * A system runs on this machine alone, in a directory of its own, and is as durable as its own
- * settings allow; which ones, `durability` says in the report. The driver runs in the load
- * processes and gets no more than what `address` holds.
+ * A system runs on this machine, in its own directory. The driver runs in the load processes, and
+ * knows only the system's `address`.
  */
 
 /**
- * What is measured is a server that has been running for a while. An engine that compiles while it
- * runs is not there in the first second: omnikv's puts are a fifth below what they are after ten,
- * ZooKeeper's two thirds.
+ * The benchmarks measure servers that have been running for a while. V8 compiles code as it runs,
+ * so omnikv's puts are a fifth slower in the first second than after ten.
  */
 export const WARM_UP_MS = 10_000;
 
@@ -22,26 +20,31 @@ export interface StartOptions {
 export interface RunningNode {
   readonly name: string;
   readonly osPid: number;
-  /** The directory whose bytes are this node's data. */
+  /** The directory that holds this node's data. */
   readonly dataPath: string;
-  /** Connects a driver to this node alone; undefined where the system's address is for all. */
+  /**
+   * Connects a driver to this node alone. Undefined if the system has one address for all nodes.
+   */
   readonly address?: string;
 }
 
 export interface RunningSystem {
-  /** What the driver needs to connect; passed to it as it is. */
+  /** An opaque string that the driver needs to connect. */
   readonly address: string;
   readonly nodes: readonly RunningNode[];
-  /** The node that leads now; undefined where nobody does, or where nodes do not lead. */
+  /** Returns the current leader, or undefined if there is none. */
   leader(): Promise<RunningNode | undefined>;
   stop(): Promise<void>;
 }
 
 export interface System {
   readonly name: string;
-  /** One line for the report: what an acknowledgement means. */
+  /** One line for the report that says what an acknowledgement guarantees. */
   readonly durability: string;
-  /** What is missing on this machine and how to install it; undefined where it can run. */
+  /**
+   * Returns what is missing on this machine and how to install it, or undefined if the system can
+   * run.
+   */
   missing(): Promise<string | undefined>;
   /** Resolves when the first write would be served. */
   start(options: StartOptions): Promise<RunningSystem>;
@@ -49,7 +52,7 @@ export interface System {
 
 export interface DriverOptions {
   readonly address: string;
-  /** Calls that may be under way at once. */
+  /** The maximum number of calls in flight. */
   readonly concurrency: number;
   readonly valueBytes: number;
 }
@@ -57,10 +60,10 @@ export interface DriverOptions {
 export interface Driver {
   /** Resolves when the write is acknowledged. `sequence` makes the value differ from call to call. */
   put(key: string, sequence: number): Promise<unknown>;
-  /** A read as strong as the system has one. Resolves for a missing key, too. */
+  /** Uses the system's strongest read. Also resolves if the key is missing. */
   get(key: string): Promise<unknown>;
   close(): Promise<void>;
 }
 
-/** A driver's module has this as `connect`. */
+/** A driver's module exports this as `connect`. */
 export type Connect = (options: DriverOptions) => Promise<Driver>;

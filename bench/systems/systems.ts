@@ -1,4 +1,4 @@
-/** Every system that can be measured, and which of them a run is about. */
+/** The systems that can be measured. */
 
 import { omnikv } from '../omnikv/omnikv-system.js';
 import { etcd, etcdTuned } from '../peers/etcd-system.js';
@@ -23,14 +23,16 @@ const OTHERS: readonly MeasuredSystem[] = [
   { system: etcdTuned, driver: 'peers/etcd-driver.js' },
 ];
 
-/** omnikv first, then those of `list` ("etcd,redis"), each once. */
+/**
+ * Returns omnikv, followed by the systems in a list such as "etcd,skeleton", without duplicates.
+ */
 export function systemsAgainst(list: string): readonly MeasuredSystem[] {
   const names = new Set(list.split(',').filter((name) => name !== ''));
   const others = [...names].map((name) => {
     const found = OTHERS.find(({ system }) => system.name === name);
     if (found !== undefined) return found;
     const known = OTHERS.map(({ system }) => system.name).join(', ');
-    throw new Error(`--vs ${name}: it is one of ${known}`);
+    throw new Error(`--vs ${name}: expected one of ${known}`);
   });
   return [omnikvAlone, ...others];
 }

@@ -125,7 +125,7 @@ async function failoverRows({ repetitions }: Settings): Promise<Row[]> {
   const count = FAILURES_PER_REPETITION * repetitions;
   const gaps = await figuresOf<Gap[]>(
     'failover/main.js',
-    `--repetitions ${count} --pauses ${count} --load 0`,
+    `--repetitions ${count} --pauses ${count}`,
   );
   return Object.entries(FAILURES).map(([failure, what]) => {
     const medianOf = (name: string): string => {

@@ -1,4 +1,4 @@
-/** Space that was set aside and not written counts as allocated, not as used. */
+/** Preallocated space counts as allocated, but not as used. */
 
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,7 @@ afterEach(async () => {
   await rm(directory, { recursive: true });
 });
 
-it('a file is used up to its last byte that is not zero', async () => {
+it('counts a file as used up to its last byte that is not zero', async () => {
   const bytes = Buffer.alloc(3 * 1024 * 1024);
   bytes[1_234] = 1;
   await writeFile(join(directory, 'segment'), bytes);
@@ -27,7 +27,7 @@ it('a file is used up to its last byte that is not zero', async () => {
   expect(use.allocatedBytes).toBeGreaterThanOrEqual(4 * 1024 * 1024);
 });
 
-it('adds up what is in directories, and an empty file is nothing', async () => {
+it('adds up directories recursively, and counts an empty file as zero', async () => {
   await mkdir(join(directory, 'log'));
   await writeFile(join(directory, 'log', 'a'), 'abc');
   await writeFile(join(directory, 'b'), 'de');
@@ -36,7 +36,7 @@ it('adds up what is in directories, and an empty file is nothing', async () => {
   expect((await diskUseOf(join(directory, 'b'))).usedBytes).toBe(2);
 });
 
-it('what is not there uses nothing', async () => {
+it('counts a missing path as zero', async () => {
   const use = await diskUseOf(join(directory, 'gone'));
   expect(use).toEqual({ usedBytes: 0, allocatedBytes: 0 });
 });

@@ -1,6 +1,4 @@
-/**
- * The skeleton's frames arrive whole, however the stream was cut.
- */
+/** The skeleton's frames arrive complete, however the stream is split. */
 
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
@@ -8,7 +6,7 @@ import { expect, it } from 'vitest';
 
 import { readFrames, u32 } from '../../bench/skeleton/frames.js';
 
-it.each([1, 3, 7, 1_000])('in pieces of %i bytes', (pieceBytes) => {
+it.each([1, 3, 7, 1_000])('reassembles frames that arrive in pieces of %i bytes', (pieceBytes) => {
   const bodies = ['', 'a', 'hello', 'x'.repeat(300)];
   const stream = Buffer.concat(bodies.flatMap((body) => [u32(body.length), Buffer.from(body)]));
   const socket = new PassThrough();

@@ -1,10 +1,10 @@
-/** Which keys a load is about. */
+/** How a load chooses and names its keys. */
 
 import { expect, it } from 'vitest';
 
 import { keyDraw, keyName } from '../../bench/load/keys.js';
 
-/** `count` numbers, evenly from 0 to 1. */
+/** Returns `count` numbers that are evenly spaced between 0 and 1. */
 function evenly(count: number): () => number {
   let i = 0;
   return () => (i++ + 0.5) / count;
@@ -33,7 +33,7 @@ it('zipf draws key k in proportion to 1 / (k + 1)^0.99', () => {
   expect(first / 100_000).toBeCloseTo(0.13, 2);
 });
 
-it('the edges of the random number stay within the keys', () => {
+it('draws valid keys for the smallest and the largest random number', () => {
   for (const distribution of ['uniform', 'zipf'] as const) {
     for (const random of [0, 1 - 2 ** -53]) {
       const draw = keyDraw({ distribution, keyCount: 5, random: () => random });
@@ -43,7 +43,7 @@ it('the edges of the random number stay within the keys', () => {
   }
 });
 
-it('keys below a million are called by six digits, further ones by more', () => {
+it('names the first million keys with six digits, and later keys with more', () => {
   for (const key of [0, 7, 99, 100, 999, 1_000, 1_007, 20_500, 999_999]) {
     expect(keyName(key)).toBe(`bench-${String(key).padStart(6, '0')}`);
   }

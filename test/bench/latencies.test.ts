@@ -1,4 +1,4 @@
-/** What calls took is one figure of all load processes, and nothing in it is lost or invented. */
+/** The latencies of all load processes add up to one result that counts each call once. */
 
 import { expect, it } from 'vitest';
 
@@ -12,7 +12,7 @@ function resultOf(calls: readonly (readonly [beganMs: number, answeredMs: number
   return mergeLatencies([latencies.encode()], WINDOW.durationMs);
 }
 
-it('counts a latency by the begin and the throughput by the answer', () => {
+it('counts a call for the latency by its start, and for the throughput by its end', () => {
   const result = resultOf([
     [900, 990],
     [950, 1_050],
@@ -38,7 +38,7 @@ it('a stall shows in the slice in which it ended', () => {
   expect((result.slices[7]?.p50Ms ?? 0) / 700).toBeCloseTo(1, 1);
 });
 
-it('a call that was never answered is a latency and no throughput', () => {
+it('counts a call without a response for the latency, but not for the throughput', () => {
   const latencies = new Latencies(WINDOW);
   latencies.recordUnanswered(1_500, 1_600);
   const result = mergeLatencies([latencies.encode()], WINDOW.durationMs);
@@ -58,7 +58,7 @@ it('adds up the load processes', () => {
   expect(result.p99Ms).toBeCloseTo(3, 1);
 });
 
-it('a long run has slices of a longer time', () => {
+it('uses longer slices for a long run', () => {
   expect(sliceMsOf(60_000)).toBe(1_000);
   expect(sliceMsOf(5_000)).toBe(100);
 });

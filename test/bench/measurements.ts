@@ -1,4 +1,4 @@
-/** Measurements as a run makes them, for the tests of what is made of them. */
+/** Sample measurements for the tests of the reports. */
 
 import type { Measurement } from '../../bench/load/report.js';
 

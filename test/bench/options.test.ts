@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { partsOf } from '../../bench/load/load-options.js';
 import { readBenchOptions } from '../../bench/load/options.js';
 
-it('without a word it is a closed loop of puts against the skeleton', () => {
+it('defaults to a closed loop of puts against the skeleton', () => {
   const { systems, run, repetitions } = readBenchOptions([]);
   expect(systems.map(({ system }) => system.name)).toEqual(['omnikv', 'skeleton']);
   expect(run).toMatchObject({ operation: 'put', concurrency: 256, processCount: 1 });
@@ -25,16 +25,16 @@ it('reads an open loop of several processes', () => {
 });
 
 it.each([
-  ['--rate 0', /--rate 0: it is a whole number from 1/],
-  ['--op scan', /--op scan: it is one of put, get, mixed/],
-  ['--read-ratio 1.5', /--read-ratio 1.5: it is a number from 0 to 1/],
+  ['--rate 0', /--rate 0: expected a whole number from 1/],
+  ['--op scan', /--op scan: expected one of put, get, mixed/],
+  ['--read-ratio 1.5', /--read-ratio 1.5: expected a number from 0 to 1/],
   ['--distribution normal', /one of uniform, zipf/],
   ['--processes 5 --concurrency 4', /each needs a caller/],
-])('refuses %s', (args, message) => {
+])('rejects %s', (args, message) => {
   expect(() => readBenchOptions(args.split(' '))).toThrow(message);
 });
 
-it('the parts of the processes make up the whole', () => {
+it('divides the callers and the rate among the load processes', () => {
   const args = '--rate 900 --concurrency 8 --processes 3'.split(' ');
   const parts = partsOf({ ...readBenchOptions(args).run, address: 'a' });
   expect(parts.map(({ concurrency }) => concurrency)).toEqual([3, 3, 2]);

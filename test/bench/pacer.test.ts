@@ -1,4 +1,4 @@
-/** An open loop begins its calls when they are meant to begin, and forgets none. */
+/** An open loop starts its calls on schedule, and accounts for every call. */
 
 import { expect, it } from 'vitest';
 
@@ -24,14 +24,16 @@ class ManualTime {
   }
 }
 
-/** What the callers were given, in order; each takes one call. */
+/**
+ * Returns the scheduled times that the callers receive, in order. Each caller asks for one call.
+ */
 function taken(pacer: Pacer, callers: number): (number | undefined)[] {
   const given: (number | undefined)[] = [];
   for (let i = 0; i < callers; i++) void pacer.next().then((at) => given.push(at));
   return given;
 }
 
-it('calls begin at equal distances', async () => {
+it('schedules calls at equal intervals', async () => {
   const time = new ManualTime();
   const given = taken(time.pacer({ perSecond: 100, endMs: 1_000, giveUpMs: 2_000 }), 3);
   await time.goTo(0);
@@ -44,7 +46,7 @@ it('calls begin at equal distances', async () => {
   expect(given).toEqual([0, 10, 20]);
 });
 
-it('after a stall, what is late is measured from when it was meant to begin', async () => {
+it('measures the calls that a stall delayed from their scheduled times', async () => {
   const time = new ManualTime();
   const pacer = time.pacer({ perSecond: 10, endMs: 1_000, giveUpMs: 2_000 });
   time.nowMs = 350;
@@ -53,7 +55,7 @@ it('after a stall, what is late is measured from when it was meant to begin', as
   expect(given).toEqual([0, 100, 200, 300]);
 });
 
-it('late calls are still handed out after the end, and then no more', async () => {
+it('hands out overdue calls after the end, but schedules no new ones', async () => {
   const time = new ManualTime();
   const pacer = time.pacer({ perSecond: 10, endMs: 300, giveUpMs: 2_000 });
   time.nowMs = 1_000;
@@ -63,7 +65,7 @@ it('late calls are still handed out after the end, and then no more', async () =
   expect(pacer.leftOver()).toEqual([]);
 });
 
-it('what nobody began in time is left over', async () => {
+it('reports the calls that never started as left over', async () => {
   const time = new ManualTime();
   const pacer = time.pacer({ perSecond: 10, endMs: 500, giveUpMs: 2_000 });
   const given = taken(pacer, 1);

@@ -1,4 +1,4 @@
-/** The parts of the partition experiment that speak: links file, shared history, etcd's proxy. */
+/** The I/O of the partition benchmark: the links file, the shared history and etcd's proxy. */
 
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -27,11 +27,11 @@ it('writes the links file as the nodes read it', () => {
   ]);
 });
 
-it('reads a ballot as numbers in the order of their weight', () => {
+it('parses a ballot into numbers, the most significant first', () => {
   expect(roundOf('c1.n12.p0@3')).toEqual([1, 12, 0, 3]);
 });
 
-it('two clients in one history share neither an id, nor a caller, nor a microsecond', () => {
+it('gives two clients in one history different ids, callers and timestamps', () => {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'history');
@@ -103,7 +103,7 @@ async function lineThroughProxy(): Promise<Line> {
     return { near, far, got };
   };
   const line = await dial(HEAD);
-  // As in a run: which member has which id is known once they are connected.
+  // As in a real run, the member ids become known only after the members have connected.
   members.set('8e9e05c52164694d', 1);
   onTestFinished(async () => {
     line.near.destroy();
@@ -113,7 +113,7 @@ async function lineThroughProxy(): Promise<Line> {
   return { ...line, cut, proxy, settled: async () => void (await dial(VERSION)).near.destroy() };
 }
 
-it('drops one direction in silence and passes the other', async () => {
+it('silently drops one direction of a link, and forwards the other', async () => {
   const { near, far, cut, got, settled } = await lineThroughProxy();
   cut.add('1>2');
   near.write('lost');

@@ -1,4 +1,4 @@
-/** The table, the targets and the picture of the runs of the partition experiment. */
+/** The table, the targets and the plot of the partition benchmark. */
 
 import { expect, it } from 'vitest';
 
@@ -51,7 +51,7 @@ function failing(...runs: readonly Run[]): readonly string[] {
   return targetsOf(runs).flatMap(({ what, holds }) => (holds === false ? [what] : []));
 }
 
-it('shows a row a run, with the roles that were chosen', () => {
+it('shows one row per run, with the roles of the nodes', () => {
   const [titles, own, other] = renderRuns([QUORUM_LOSS, ETCD]).split('\n');
   expect(titles).toMatch(/first write ms +timeouts/);
   expect(own).toMatch(/^omnikv quorum-loss 1 +900 +3\.00 +1 H 80 %, 2 L 80 %, 3 80 %/);
@@ -59,17 +59,17 @@ it('shows a row a run, with the roles that were chosen', () => {
   expect(other).toMatch(/^etcd quorum-loss 1 +> 5000 .* not yet *$/);
 });
 
-it('holds where every promise does', () => {
+it('meets all targets if every run is within its bounds', () => {
   expect(failing(QUORUM_LOSS, CHAINED)).toEqual([]);
 });
 
-it('one run over five timeouts, or a median over four, does not hold', () => {
+it('misses the target if one run takes over five timeouts, or the median over four', () => {
   const after = (firstNewWriteMs: number): Run => ({ ...QUORUM_LOSS, firstNewWriteMs });
   const what = 'omnikv quorum-loss: election timeouts to the first new write';
   expect(failing(after(900), after(900), after(1_500))).toEqual([]);
   expect(failing(after(900), after(900), after(1_501))).toEqual([what]);
   expect(failing(after(1_201))).toEqual([what]);
-  // The median that is shown is the one that is judged.
+  // The report shows the same median that it checks.
   expect(targetsOf([after(900), after(1_260)])[0]).toMatchObject({
     measured: 'median 3.60, worst 4.20',
     holds: true,
@@ -77,19 +77,19 @@ it('one run over five timeouts, or a median over four, does not hold', () => {
   expect(failing({ ...QUORUM_LOSS, firstNewWriteMs: undefined })).toEqual([what]);
 });
 
-it('a chained cut that somebody notices does not hold', () => {
+it('misses the target if a chained cut affects the leader or the clients', () => {
   expect(failing({ ...CHAINED, leaderChanges: 1 })).toHaveLength(1);
   expect(failing({ ...CHAINED, emptyWindows: 1 })).toHaveLength(1);
   expect(failing({ ...CHAINED, availability: { '1': 1, '2': 1, '3': 0.94 } })).toHaveLength(1);
 });
 
-it('neither does a healing that deposes a leader, or one that takes long', () => {
+it('misses the target if healing deposes the leader or takes too long', () => {
   expect(failing({ ...QUORUM_LOSS, leaderChangesAfter: 1 })).toHaveLength(1);
   expect(failing({ ...QUORUM_LOSS, levelAfterMs: 1_001 })).toHaveLength(1);
   expect(failing({ ...QUORUM_LOSS, levelAfterMs: undefined })).toHaveLength(1);
 });
 
-it('a history that was not found VALID never holds', () => {
+it('misses the target if a history is not VALID', () => {
   for (const verdict of ['INVALID', 'UNDECIDED', undefined]) {
     expect(failing({ ...CHAINED, verdict })).toEqual([
       'omnikv chained: histories that are not VALID',
@@ -97,14 +97,14 @@ it('a history that was not found VALID never holds', () => {
   }
 });
 
-it('where no quorum is, a new write must not be acknowledged', () => {
+it('misses the target if a write is acknowledged without a quorum', () => {
   expect(failing({ ...QUORUM_LOSS, scenario: 'minorities' })).toHaveLength(1);
   expect(failing({ ...QUORUM_LOSS, scenario: 'minorities', firstNewWriteMs: undefined })).toEqual(
     [],
   );
 });
 
-it('of others nothing is promised', () => {
+it('sets no targets for other systems', () => {
   expect(targetsOf([ETCD])).toEqual([
     {
       what: 'etcd quorum-loss: first new write',
@@ -115,7 +115,7 @@ it('of others nothing is promised', () => {
   ]);
 });
 
-it('draws a panel for each system and scenario, with a line a node, the cut and the healing', () => {
+it('draws a panel for each system and scenario, with one line per node, the cut and the healing', () => {
   const svg = plotRuns([QUORUM_LOSS, { ...QUORUM_LOSS, repetition: 2 }, CHAINED, ETCD]);
   expect(svg.match(/<polyline /g)).toHaveLength(5 + 3 + 5);
   expect(svg.match(/>cut 1\.0 s</g)).toHaveLength(3);

@@ -1,4 +1,4 @@
-/** Which links a pattern of partial connectivity cuts, and what of the others remains. */
+/** The links that each partition scenario cuts, and those that it leaves. */
 
 import { expect, it } from 'vitest';
 
@@ -30,7 +30,7 @@ function reachOf(troubles: readonly LinkTrouble[], node: number): readonly numbe
   );
 }
 
-it('takes hub and far from the followers of the leader of that moment', () => {
+it('chooses the hub and the far node among the followers of the current leader', () => {
   expect(rolesOf(FIVE, 3)).toEqual({ leader: 3, hub: 1, far: 5, nodes: FIVE });
   expect(rolesOf([1, 2, 3], 1)).toMatchObject({ leader: 1, hub: 2, far: 3 });
   expect(() => rolesOf(FIVE, 9)).toThrow('leads no followers');
@@ -43,7 +43,7 @@ it('quorum-loss: only the hub sees a majority, and the leader sees only the hub'
   expect(reachOf(troubles, 3)).toEqual([1, 3]);
 });
 
-it('constrained: the leader sees nobody, and the hub lags because it lost the leader first', () => {
+it('constrained: the leader is isolated, and the hub lags because it lost the leader first', () => {
   const troubles = patternOf('constrained');
   expect(reachOf(troubles, 3)).toEqual([3]);
   expect(reachOf(troubles, 1)).toEqual([1, 2, 4, 5]);
@@ -55,7 +55,7 @@ it('constrained: the leader sees nobody, and the hub lags because it lost the le
   ]);
 });
 
-it('chained: one link of the leader, both ways', () => {
+it('chained: one link of the leader fails in both directions', () => {
   const troubles = patternOf('chained', rolesOf([1, 2, 3], 2));
   expect(troubles.map(({ from, to }) => [from, to])).toEqual([
     [2, 3],
@@ -63,7 +63,7 @@ it('chained: one link of the leader, both ways', () => {
   ]);
 });
 
-it('one-way: the leader is heard by all and hears nobody', () => {
+it('one-way: the leader reaches all nodes, but receives nothing', () => {
   const troubles = patternOf('one-way');
   for (const other of [1, 2, 4, 5]) {
     expect(isThrough(troubles, 3, other)).toBe(true);
@@ -71,12 +71,12 @@ it('one-way: the leader is heard by all and hears nobody', () => {
   }
 });
 
-it('minorities: nobody sees more than two', () => {
+it('minorities: no group has more than two nodes', () => {
   const troubles = patternOf('minorities');
   for (const node of FIVE) expect(reachOf(troubles, node).length).toBeLessThanOrEqual(2);
 });
 
-it('no pattern names a direction twice, or a link of a node with itself', () => {
+it('no scenario lists a direction twice, or a link from a node to itself', () => {
   for (const { pattern, prelude, nodeCount } of SCENARIOS) {
     const nodes = FIVE.slice(0, nodeCount);
     for (const troubles of [pattern(rolesOf(nodes, 2)), prelude?.(rolesOf(nodes, 2)) ?? []]) {
@@ -87,13 +87,15 @@ it('no pattern names a direction twice, or a link of a node with itself', () => 
   }
 });
 
-it('says itself which patterns a proxy of bytes cannot do', () => {
+it('marks the scenarios that need more than cuts', () => {
   for (const { pattern, needsMoreThanCuts, nodeCount } of SCENARIOS) {
     const roles = rolesOf(FIVE.slice(0, nodeCount), 1);
     expect(hasOnlyCuts(pattern(roles))).toBe(!needsMoreThanCuts);
   }
 });
 
-it('an unknown scenario is refused with those that there are', () => {
-  expect(() => scenariosNamed(['chain'])).toThrow('--scenario chain: there are quorum-loss');
+it('rejects an unknown scenario, and lists the known ones', () => {
+  expect(() => scenariosNamed(['chain'])).toThrow(
+    '--scenario chain: the scenarios are quorum-loss',
+  );
 });

@@ -1,4 +1,4 @@
-/** What acknowledgements and leaders say: windows from the cut on, gaps, changes, catching up. */
+/** The figures that the partition benchmark derives from acknowledgements and status samples. */
 
 import { expect, it } from 'vitest';
 
@@ -10,7 +10,7 @@ import {
   leaderChanges,
   levelAfterMs,
   newLeaderMs,
-  reignsOf,
+  leadershipsOf,
   windowsOf,
   type Acknowledgement,
   type Sample,
@@ -31,27 +31,27 @@ const ACKNOWLEDGED = [
   acknowledged(2, 1_450, 1_500),
 ];
 
-it('counts in windows that begin at the cut; what ends at a border belongs to the later one', () => {
+it('starts the windows at the cut, and counts a write on a boundary in the later window', () => {
   expect(windowsOf(ACKNOWLEDGED, CUT)).toEqual([2, 0, 0, 1, 1]);
 });
 
-it('leaves out a last window that is not whole', () => {
+it('ignores an incomplete last window', () => {
   expect(windowsOf(ACKNOWLEDGED, { fromMs: 1_000, toMs: 1_199 })).toEqual([2]);
 });
 
-it('availability is by node, and windows without any are of the whole cluster', () => {
+it('computes availability per node, and empty windows for the whole cluster', () => {
   expect(availabilityOf(ACKNOWLEDGED, 1, CUT)).toBe(0.2);
   expect(availabilityOf(ACKNOWLEDGED, 2, CUT)).toBe(0.4);
   expect(availabilityOf(ACKNOWLEDGED, 3, CUT)).toBe(0);
   expect(emptyWindows(ACKNOWLEDGED, CUT)).toBe(2);
 });
 
-it('the first new write began after the cut, not before it', () => {
+it('counts only a write that began after the cut as the first new write', () => {
   expect(firstNewWriteMs(ACKNOWLEDGED, CUT)).toBe(99);
   expect(firstNewWriteMs(ACKNOWLEDGED.slice(0, 2), CUT)).toBeUndefined();
 });
 
-it('an acknowledgement after the healing says nothing about the cut', () => {
+it('ignores acknowledgements after the healing when it evaluates the cut', () => {
   expect(firstNewWriteMs([acknowledged(1, 1_400, 1_501)], CUT)).toBeUndefined();
 });
 
@@ -63,7 +63,7 @@ function sample(atMs: number, ...views: readonly NodeView[]): Sample {
   return { askedMs: atMs - 5, atMs, views };
 }
 
-it('a deposed leader that has not noticed is no change, and neither is a moment without one', () => {
+it('counts neither a stale leader nor a moment without a leader as a change', () => {
   const samples = [
     sample(10, view(1, [1, 1]), view(2, [1, 1], false)),
     sample(20),
@@ -71,7 +71,7 @@ it('a deposed leader that has not noticed is no change, and neither is a moment 
     sample(40, view(1, [1, 1]), view(2, [2, 2])),
     sample(50, view(1, [1, 1])),
   ];
-  expect(reignsOf(samples).map(({ node, sinceMs }) => [node, sinceMs])).toEqual([
+  expect(leadershipsOf(samples).map(({ node, sinceMs }) => [node, sinceMs])).toEqual([
     [1, 10],
     [2, 40],
   ]);
@@ -81,19 +81,19 @@ it('a deposed leader that has not noticed is no change, and neither is a moment 
   expect(newLeaderMs(samples, { fromMs: 40, toMs: 50 })).toBeUndefined();
 });
 
-it('the same node in a later round is a change', () => {
+it('counts the same node in a later round as a leader change', () => {
   const samples = [1, 2].map((n) => sample(n, view(3, [n, 3])));
   expect(leaderChanges(samples, { fromMs: 0, toMs: 9 })).toBe(1);
 });
 
-it('nodes are level once all have decided what any had at the healing', () => {
+it('considers nodes caught up once all have decided what any had decided at the healing', () => {
   const at = (atMs: number, ...decided: readonly number[]) =>
     sample(atMs, ...decided.map((decidedIdx, i) => view(i + 1, [1], false, decidedIdx)));
   const samples = [at(900, 50, 50), at(1_010, 100, 60), at(1_050, 160, 99), at(1_090, 200, 100)];
   expect(levelAfterMs(samples, 2, 1_000)).toBe(90);
   expect(levelAfterMs(samples.slice(0, 3), 2, 1_000)).toBeUndefined();
-  // Asked before the healing, answered after it.
+  // This poll started before the healing and ended after it.
   expect(levelAfterMs([at(1_001, 9, 9), at(1_050, 9, 9)], 2, 1_000)).toBe(50);
-  // Who does not answer is not level.
+  // A node that does not respond has not caught up.
   expect(levelAfterMs([at(1_010, 100, 60), at(1_050, 160)], 2, 1_000)).toBeUndefined();
 });

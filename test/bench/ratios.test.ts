@@ -4,11 +4,16 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { format, formatRatio } from '../../bench/harness/comparison.js';
+import { compareOutcomes } from '../../bench/sick/outcome.js';
 import { readRoot } from '../style/sources.js';
 
-/** Returns the last figure with a unit in a table cell, such as 1730 for "etcd 3.7: 1,730/s". */
+/**
+ * Returns the figure that a cell's ratio uses: the gap in a row about sick nodes, and otherwise the
+ * last figure, such as 1730 for "etcd 3.7: 1,730/s".
+ */
 function figureOf(cell: string): number {
-  return Number(/([\d,.]+)(?:\/s| ms| ×)$/.exec(cell)?.[1]?.replaceAll(',', ''));
+  const match = /gap ([\d,.]+) ms;/.exec(cell) ?? /([\d,.]+)(?:\/s| ms| MB| ×)$/.exec(cell);
+  return Number(match?.[1]?.replaceAll(',', ''));
 }
 
 function expectQuotient([own, other, ratio]: readonly string[]): void {
@@ -36,6 +41,12 @@ it('a ratio is the quotient of the figures as they are printed', () => {
     }),
   );
   expect(formatRatio(1_254, 1_005)).toBe('1.2 ×');
+});
+
+it('the ratio of a row about sick nodes is that of the gaps', () => {
+  const own = { gapMs: 1_540, medianMs: 3_050, isLockKept: true };
+  const etcd = { gapMs: 3_510, medianMs: Infinity, isLockKept: false };
+  expectQuotient(compareOutcomes('', own, etcd).cells.slice(1));
 });
 
 it.each(['README.md', 'docs/benchmarks.md'])('every ratio in %s fits its figures', (path) => {

@@ -19,12 +19,12 @@ const DRIFTING = [
 ];
 const COMPARISON = { base: 'omnikv', other: 'skeleton', figure: opsPerSecond };
 
-it('a median of an even number of values is the middle of the two in the middle', () => {
+it('takes the mean of the two middle values as the median of an even number', () => {
   expect(median([3, 1, 2])).toBe(2);
   expect(median([4, 1, 2, 3])).toBe(2.5);
 });
 
-it('compares each repetition with itself, in throughput and in p50', () => {
+it('compares the systems within each repetition, in throughput and in p50', () => {
   expect(ratiosOf(DRIFTING, COMPARISON)).toEqual([0.5, 0.5, 0.75]);
   expect(renderRatios(DRIFTING, 'omnikv').split('\n')[1]).toMatch(
     /^omnikv \/ skeleton +0\.50 +0\.50 +0\.75 +1\.00 +1\.00 +1\.00$/,

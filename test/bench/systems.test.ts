@@ -8,7 +8,7 @@ function namesAgainst(list: string): readonly string[] {
   return systemsAgainst(list).map(({ system }) => system.name);
 }
 
-it('omnikv comes first, each other once and in the order that was asked for', () => {
+it('lists omnikv first, and then each other system once in the given order', () => {
   expect(namesAgainst('etcd,skeleton,etcd')).toEqual(['omnikv', 'etcd', 'skeleton']);
 });
 
@@ -16,6 +16,6 @@ it('omnikv can be measured alone', () => {
   expect(namesAgainst('')).toEqual(['omnikv']);
 });
 
-it('a name that nobody has is refused with those that exist', () => {
-  expect(() => systemsAgainst('etcd,oracle')).toThrow(/oracle: it is one of skeleton, etcd, /);
+it('rejects an unknown system, and lists the known ones', () => {
+  expect(() => systemsAgainst('etcd,oracle')).toThrow(/oracle: expected one of skeleton, etcd, /);
 });
