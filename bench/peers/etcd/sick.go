@@ -65,9 +65,9 @@ func sick(o options, clients pool) {
 	printJSON(map[string]any{"writes": writes, "isLockKept": held.Count == 1})
 }
 
-// renew starts a renewal every third of the TTL, as both systems' clients do.
+// renew starts a renewal every quarter of the TTL, as omnikv's client does.
 func renew(member *clientv3.Client, lease clientv3.LeaseID, ttl time.Duration) {
-	for range time.Tick(ttl / 3) {
+	for range time.Tick(ttl / 4) {
 		go func() {
 			ctx, cancel := context.WithTimeout(context.Background(), ttl)
 			defer cancel()
