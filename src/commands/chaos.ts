@@ -1,5 +1,5 @@
 /**
- * omnikv chaos: kills and pauses nodes for a while, then brings them all back.
+ * omnikv chaos: kills and pauses nodes or breaks their disks for a while, then restores them all.
  *
  * The seed determines the kinds of faults, their times and the random choices, but not which node
  * is the leader at that moment.
@@ -17,7 +17,12 @@ import {
 } from '../cli/views/render-chaos.js';
 import { drawSeed, formatSeed, randomOf, seedFlag } from '../cli/proof/seeds.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { CHAOS_KINDS, parseChaosKinds, runChaos } from '../core/cluster/index.js';
+import {
+  CHAOS_KINDS,
+  DEFAULT_CHAOS_MIX,
+  parseChaosKinds,
+  runChaos,
+} from '../core/cluster/index.js';
 
 export default class Chaos extends ClusterCommand {
   static override summary = 'Kill and pause nodes of the running cluster for a while.';
@@ -27,7 +32,7 @@ export default class Chaos extends ClusterCommand {
     'error. Load the cluster meanwhile with bench --record, and check the result with check and verify.';
   static override examples = [
     '<%= config.bin %> chaos --for 1s --seed 42',
-    '<%= config.bin %> chaos --for 1s --mix pause --json',
+    '<%= config.bin %> chaos --for 1s --mix pause,disk --json',
   ];
   static override flags = {
     for: durationFlag({ description: 'how long', ...byDefault(60_000) }),
@@ -36,8 +41,8 @@ export default class Chaos extends ClusterCommand {
       description: 'repeat a run (default: a random seed, which is printed)',
     }),
     mix: string({
-      description: 'crash, pause or both',
-      default: 'crash,pause',
+      description: 'a list of crash, pause and disk (a slow or stalled disk)',
+      default: DEFAULT_CHAOS_MIX,
       helpValue: 'KINDS',
     }),
     'quorum-loss': boolean({ description: 'break any number of nodes at once, even a majority' }),

@@ -3,20 +3,26 @@
 import { describe, expect, it } from 'vitest';
 
 import {
-  CHAOS_KINDS,
   chooseVictim,
+  DEFAULT_CHAOS_MIX,
   drawFault,
   parseChaosKinds,
   type PlannedFault,
 } from '../../src/core/cluster/chaos-draws.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
 
-function faultsOf(seed: string, count = 500): readonly PlannedFault[] {
+function faultsOf(seed: string, count = 500, mix = DEFAULT_CHAOS_MIX): readonly PlannedFault[] {
   const prng = new Prng(seed);
-  return Array.from({ length: count }, () => drawFault(prng, CHAOS_KINDS));
+  return Array.from({ length: count }, () => drawFault(prng, parseChaosKinds(mix)!));
 }
 
 describe('the draws of chaos', () => {
+  it('include slow and stalled disks only if the mix names them', () => {
+    expect(new Set(faultsOf('a').map(({ kind }) => kind))).toEqual(new Set(['crash', 'pause']));
+    const kinds = faultsOf('a', 100, 'pause,disk').map(({ kind, disk }) => `${kind} ${disk?.kind}`);
+    expect(new Set(kinds)).toEqual(new Set(['pause undefined', 'disk stall', 'disk delay']));
+  });
+
   it('use the listed fault kinds, and reject unknown names', () => {
     expect(parseChaosKinds('pause')).toEqual(['pause']);
     expect(parseChaosKinds(' crash, pause')).toEqual(['crash', 'pause']);

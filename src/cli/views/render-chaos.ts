@@ -13,10 +13,16 @@ function describeStep(action: ChaosAction): string {
   const { pid } = action;
   switch (action.kind) {
     case 'crash':
-    case 'pause': {
+    case 'pause':
+    case 'disk': {
       const who = action.isLeader ? `node ${pid}, the leader,` : `node ${pid}`;
-      return `${action.kind} ${who} for ${formatDuration(action.holdMs)}`;
+      const { disk } = action;
+      const verb = disk === undefined ? action.kind : `${disk.kind} the disk of`;
+      const by = disk?.kind === 'delay' ? ` by ${formatDuration(disk.delayMs)}` : '';
+      return `${verb} ${who}${by} for ${formatDuration(action.holdMs)}`;
     }
+    case 'heal':
+      return `heal the disk of node ${pid}`;
     case 'resume':
       return `resume node ${pid}`;
     case 'recover': {
@@ -32,9 +38,11 @@ export function actionToJson({ kind, ...rest }: ChaosAction): JsonObject {
 }
 
 export function describeChaos(report: ChaosReport): string {
-  const { crashCount, pauseCount, leaderCount, runningCount, nodeCount, leader } = report;
-  const faults = `${crashCount + pauseCount} faults`;
-  const kinds = `${crashCount} crash, ${pauseCount} pause, ${leaderCount} of them on the leader`;
+  const { crashCount, pauseCount, diskCount, leaderCount, runningCount, nodeCount, leader } =
+    report;
+  const faults = `${crashCount + pauseCount + diskCount} faults`;
+  const disks = diskCount === 0 ? '' : `${diskCount} disk, `;
+  const kinds = `${crashCount} crash, ${pauseCount} pause, ${disks}${leaderCount} of them on the leader`;
   const after = leader === undefined ? 'no leader' : `node ${leader} leads`;
   const took = formatDuration(report.elapsedMs);
   return `${faults} in ${took} (${kinds}); ${after}, ${runningCount} of ${nodeCount} nodes running`;

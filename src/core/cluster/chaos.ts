@@ -1,5 +1,6 @@
 /**
- * Crashes and pauses nodes of a running cluster for a while, then restores the cluster.
+ * Crashes and pauses nodes of a running cluster, or breaks their disks, for a while, then restores
+ * the cluster.
  *
  * One lane runs for each node that may be out at the same time. A lane is a loop that waits,
  * injects a fault, holds it, and brings the node back. However the run ends, every node is resumed
@@ -10,6 +11,8 @@
 import { OmnikvError } from '../errors.js';
 import { DEFAULT_START_TIMEOUT_MS } from '../limits.js';
 import { nowMs, sleep } from '../platform/node/real-time.js';
+import type { DiskFault } from '../wire/disk-fault.js';
+import { breakDisks, healDisks } from '../admin/faults/disk-faults.js';
 import {
   chooseVictim,
   drawFault,
@@ -41,8 +44,13 @@ export interface ChaosOptions {
 
 /** One step of a run. `atMs` is the time since the run started. */
 export type ChaosAction = { readonly atMs: number; readonly pid: number } & (
-  | { readonly kind: ChaosKind; readonly isLeader: boolean; readonly holdMs: number }
-  | { readonly kind: 'resume' }
+  | {
+      readonly kind: ChaosKind;
+      readonly isLeader: boolean;
+      readonly holdMs: number;
+      readonly disk?: DiskFault;
+    }
+  | { readonly kind: 'resume' | 'heal' }
   | {
       readonly kind: 'recover';
       readonly fromIdx: number;
@@ -56,7 +64,8 @@ export interface ChaosReport {
   readonly elapsedMs: number;
   readonly crashCount: number;
   readonly pauseCount: number;
-  /** How many of the crashes and pauses hit the leader. */
+  readonly diskCount: number;
+  /** How many of the faults hit the leader. */
   readonly leaderCount: number;
   readonly leader: number | undefined;
   readonly runningCount: number;
@@ -67,6 +76,8 @@ export interface ChaosReport {
 
 const ASK_MS = 250;
 const LOCK_RETRY_MS = 100;
+/** A disk fault expires this long after its planned end, in case the run is killed. */
+const DISK_EXPIRY_MARGIN_MS = 5_000;
 
 /**
  * Throws `OMNIKV_NODE_DOWN` if a node is not running, and `OMNIKV_USAGE` if `atOnce` is `minority`
@@ -101,7 +112,7 @@ class Chaos {
   readonly #startedMs = nowMs();
   /** Nodes that currently have a fault, or that did not come back from one. */
   readonly #taken = new Set<number>();
-  readonly #counts = { crash: 0, pause: 0, leader: 0 };
+  readonly #counts = { crash: 0, pause: 0, disk: 0, leader: 0 };
   #problem: OmnikvError | undefined;
 
   constructor(cluster: LocalCluster, options: ChaosOptions) {
@@ -146,6 +157,7 @@ class Chaos {
       elapsedMs: this.#elapsedMs,
       crashCount: this.#counts.crash,
       pauseCount: this.#counts.pause,
+      diskCount: this.#counts.disk,
       leaderCount: this.#counts.leader,
       leader,
       runningCount,
@@ -164,15 +176,23 @@ class Chaos {
 
   /** Injects one fault and undoes it. Returns false if either step failed. */
   async #injectAndUndo(fault: PlannedFault, pid: number, isLeader: boolean): Promise<boolean> {
-    const { kind, holdMs } = fault;
+    const { kind, holdMs, disk } = fault;
     const pids = [pid];
     try {
-      await this.#retryWhileBusy(async () => await this.#break(kind, pid));
+      await this.#retryWhileBusy(async () => await this.#break(fault, pid));
       this.#counts[kind] += 1;
       if (isLeader) this.#counts.leader += 1;
-      this.#options.onAction({ atMs: this.#elapsedMs, pid, kind, isLeader, holdMs });
+      this.#options.onAction({
+        atMs: this.#elapsedMs,
+        pid,
+        kind,
+        isLeader,
+        holdMs,
+        ...(disk && { disk }),
+      });
       await this.#sleep(holdMs);
       if (kind === 'crash') await this.#recover(pid);
+      else if (kind === 'disk') await this.#healDisk(pid);
       else {
         const { nodes } = await resumeNodes(this.#cluster, { pids });
         if (nodes[0]?.outcome === 'down') throw await this.#died(pid, 'while it was paused');
@@ -185,12 +205,24 @@ class Chaos {
     }
   }
 
-  async #break(kind: ChaosKind, pid: number): Promise<void> {
+  async #break({ kind, holdMs, disk }: PlannedFault, pid: number): Promise<void> {
     if ((await inspectNode(this.#cluster, pid)).kind === 'down') {
       throw await this.#died(pid, 'while no fault was injected');
     }
-    if (kind === 'crash') await crashNodes(this.#cluster, { pids: [pid] });
-    else await pauseNodes(this.#cluster, { pids: [pid] });
+    const pids = [pid];
+    if (disk !== undefined) {
+      const durationMs = holdMs + DISK_EXPIRY_MARGIN_MS;
+      await breakDisks(this.#cluster, { pids, fault: disk, durationMs });
+    } else if (kind === 'crash') await crashNodes(this.#cluster, { pids });
+    else await pauseNodes(this.#cluster, { pids });
+  }
+
+  async #healDisk(pid: number): Promise<void> {
+    await this.#retryWhileBusy(async () => await healDisks(this.#cluster, { pids: [pid] }));
+    if ((await inspectNode(this.#cluster, pid)).kind === 'down') {
+      throw await this.#died(pid, 'while its disk had a fault');
+    }
+    this.#options.onAction({ atMs: this.#elapsedMs, pid, kind: 'heal' });
   }
 
   async #recover(pid: number): Promise<void> {

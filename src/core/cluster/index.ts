@@ -4,7 +4,7 @@
  * This module prints nothing; it reports progress through `onStep`.
  */
 
-export { CHAOS_KINDS, parseChaosKinds } from './chaos-draws.js';
+export { CHAOS_KINDS, DEFAULT_CHAOS_MIX, parseChaosKinds } from './chaos-draws.js';
 export { runChaos, type ChaosAction, type ChaosReport } from './chaos.js';
 export { destroyCluster, finishDestroy, type DestroyReport } from './destroy-cluster.js';
 export { addressBookOf } from './directory/cluster-addresses.js';

@@ -15,6 +15,7 @@ import {
   CHAOS_KINDS,
   connectToCluster,
   crashNodes,
+  DEFAULT_CHAOS_MIX,
   discardCluster,
   localProvisioner,
   manage,
@@ -192,7 +193,7 @@ export class RunningTestCluster implements TestCluster {
 
   async chaos(options: ChaosOptions): Promise<void> {
     await this.#track(async () => {
-      const { seed = 1, mix = CHAOS_KINDS.join(',') } = options;
+      const { seed = 1, mix = DEFAULT_CHAOS_MIX } = options;
       const durationMs = durationOf('chaos', options.forMs);
       if (durationMs === undefined) refuse('chaos needs forMs', 'cluster.chaos({ forMs: 1_000 })');
       const kinds = parseChaosKinds(mix);

@@ -23,7 +23,7 @@ export interface ChaosOptions {
   readonly forMs: number;
   /** Seeds the schedule of faults. Default: 1, so every run has the same schedule. */
   readonly seed?: number;
-  /** The kinds of fault: `crash`, `pause` or `crash,pause` (the default). */
+  /** The kinds of fault: a list of `crash`, `pause` and `disk`. Default: `crash,pause`. */
   readonly mix?: string;
 }
 
@@ -84,7 +84,7 @@ export interface TestCluster extends AsyncDisposable {
   /** Transfers leadership gracefully, and returns the id of the new leader. */
   moveLeader(): Promise<number>;
   /**
-   * Repeatedly kills and pauses a minority of the nodes. Afterwards every node is running again.
+   * Repeatedly injects faults into a minority of the nodes. Afterwards every node is running again.
    * Rejects if a node is not running at the start, exits on its own or does not come back, or if
    * the cluster cannot spare a node.
    */
