@@ -2,6 +2,7 @@
  * A persistent log on a disk in memory, with everything in the hands of the test.
  */
 
+import type { AsyncFiles } from '../../src/core/platform/ports/async-files.js';
 import type { Random, Scheduler, SyncPace } from '../../src/core/platform/ports/index.js';
 import { bytesCodec, PersistentStorage } from '../../src/core/storage/index.js';
 import type {
@@ -66,6 +67,7 @@ export interface BenchOptions {
   readonly path?: string;
   readonly identity?: StorageIdentity;
   readonly syncPace?: SyncPace;
+  readonly asyncFiles?: AsyncFiles;
 }
 
 export class StorageBench {
@@ -93,6 +95,7 @@ export class StorageBench {
         random: new CountingRandom(),
         logger: { info: () => undefined, warn: record, error: record },
         syncPace: options.syncPace,
+        asyncFiles: options.asyncFiles,
       },
     };
   }

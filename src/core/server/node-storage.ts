@@ -7,6 +7,7 @@ import type { ClusterLayout } from '../config/cluster-layout.js';
 import type { NodeConfig } from '../config/node-config.js';
 import { OmnikvError } from '../errors.js';
 import { machine } from '../platform/machine.js';
+import { nodeAsyncFiles } from '../platform/node/node-async-files.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeRandom } from '../platform/node/node-random.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
@@ -79,6 +80,7 @@ export function storageOptionsOf(options: {
       syncPace: new MeasuredSyncPace(nodeClock, onSync, observer),
       directFiles: machine.newDirectFiles(),
       largeFiles: machine.largeFiles,
+      asyncFiles: nodeAsyncFiles,
     },
   };
 }

@@ -80,9 +80,10 @@ export class RunFileWatchdog {
   async check(): Promise<void> {
     const { layout, logger } = this.#options;
     // If the disk hangs, these calls block a pool thread and not the event loop (R8). They also
-    // warm the kernel's cache for the synchronous calls below.
+    // warm the kernel's cache for the synchronous calls below. They run one after another, as the
+    // pool has only four threads.
     const paths = [`${this.#dataPath}/IDENTITY`, layout.socketPointerFile, layout.clusterFile];
-    await Promise.allSettled(paths.map((path) => stat(path)));
+    for (const path of paths) await stat(path).catch(() => undefined);
     if (this.#isStopped) return;
     try {
       this.#checkData();

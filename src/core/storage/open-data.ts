@@ -103,7 +103,8 @@ export function openHeldData<T>(
     }
   };
   const { segmentBytes, sync } = logOptions;
-  const logFiles = new LogFiles({ fileSystem, scheduler, directFiles, sync });
+  const avoidsBlocking = options.ports.asyncFiles !== undefined;
+  const logFiles = new LogFiles({ fileSystem, scheduler, directFiles, sync, avoidsBlocking });
   const log = recoverLog({
     fileSystem,
     logFiles,

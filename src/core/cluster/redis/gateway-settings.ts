@@ -1,6 +1,7 @@
 /** Combines flags, the environment and `config/redis.toml` into the settings of a Redis gateway. */
 
 import { closeSync, openSync, readSync } from 'node:fs';
+import { readFile, stat } from 'node:fs/promises';
 
 import { textOfFile } from '../../config/file-text.js';
 import { readRedisConfig, type RedisConfig } from '../../config/redis-config.js';
@@ -23,6 +24,8 @@ const MAX_PASSWORD_BYTES = 1_024;
 /** Other hosts can guess in parallel. A loopback port has no minimum, as in release 0.2.0. */
 const MIN_NETWORK_PASSWORD_LENGTH = 16;
 const GOOD_PASSWORD = 'This command prints a good password: openssl rand -hex 16';
+/** Reading this much is enough to notice a file that is too long. */
+const READ_BYTES = 2 * MAX_PASSWORD_BYTES;
 const VARIABLE = 'OMNIKV_REDIS_PASSWORD';
 
 /**
@@ -34,20 +37,58 @@ export function gatewaySettings(
   { readsFile = true } = {},
 ): GatewaySettings {
   const config = { ...(cluster && readsFile ? readRedisConfig(cluster) : {}), ...flags };
+  return settingsOf(cluster, config, { flags, readFile: readPassword });
+}
+
+/**
+ * Like `gatewaySettings`, for a process whose event loop must not wait for the password file (R8).
+ * A pipe is not read a second time, because it may have no writer any more.
+ */
+export async function rereadGatewaySettings(
+  cluster: Cluster,
+  flags: RedisConfig,
+  previous: GatewaySettings,
+): Promise<GatewaySettings> {
+  const config = { ...readRedisConfig(cluster), ...flags };
+  const file = passwordFileOf(config, flags);
+  let { password } = previous;
+  if (file !== undefined) {
+    const status = await stat(file);
+    if (status.isFile())
+      password = status.size > READ_BYTES ? undefined : lineOf(await readFile(file));
+  }
+  return settingsOf(cluster, config, { flags, readFile: () => password });
+}
+
+interface PasswordSources {
+  readonly flags: RedisConfig;
+  readonly readFile: (path: string) => string | undefined;
+}
+
+function settingsOf(
+  cluster: Cluster | undefined,
+  config: RedisConfig,
+  sources: PasswordSources,
+): GatewaySettings {
   const { port, masterName } = config;
   const network = gatewayNetwork(config, cluster);
   const isExposed = network !== undefined && !isLoopback(network.listen);
-  return { port, password: passwordOf(config, flags, isExposed), network, masterName };
+  return { port, password: passwordOf(config, sources, isExposed), network, masterName };
+}
+
+function passwordFileOf({ passwordFile }: RedisConfig, flags: RedisConfig): string | undefined {
+  return flags.passwordFile ?? ((process.env[VARIABLE] ?? '') === '' ? passwordFile : undefined);
 }
 
 function passwordOf(
-  { port, passwordFile }: RedisConfig,
-  flags: RedisConfig,
+  config: RedisConfig,
+  sources: PasswordSources,
   isExposed: boolean,
 ): string | undefined {
   const variable = process.env[VARIABLE] ?? '';
-  const file = flags.passwordFile ?? (variable === '' ? passwordFile : undefined);
-  if (file !== undefined) return checked(readPassword(file), file, isExposed);
+  const { port } = config;
+  const file = passwordFileOf(config, sources.flags);
+  if (file !== undefined) return checked(sources.readFile(file), file, isExposed);
   if (variable !== '') return checked(variable, VARIABLE, isExposed);
   if (port === undefined) return undefined;
   const message = `port ${port} needs a password, because every user of this machine can connect to it`;
@@ -58,9 +99,9 @@ function passwordOf(
   });
 }
 
-/** Reads only as much as is needed to notice a file that is too long. The file may be a pipe. */
+/** The file may be a pipe. */
 function readPassword(path: string): string | undefined {
-  const buffer = Buffer.alloc(2 * MAX_PASSWORD_BYTES);
+  const buffer = Buffer.alloc(READ_BYTES);
   let length = 0;
   reading(path, () => {
     const descriptor = openSync(path, 'r');
@@ -72,7 +113,11 @@ function readPassword(path: string): string | undefined {
       closeSync(descriptor);
     }
   });
-  return textOfFile(buffer.subarray(0, length))?.replace(/\r?\n$/, '');
+  return lineOf(buffer.subarray(0, length));
+}
+
+function lineOf(bytes: Uint8Array): string | undefined {
+  return textOfFile(bytes)?.replace(/\r?\n$/, '');
 }
 
 function checked(password: string | undefined, source: string, isExposed: boolean): string {

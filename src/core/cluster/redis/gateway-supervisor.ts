@@ -5,6 +5,7 @@
  */
 
 import type { ChildProcess } from 'node:child_process';
+import { appendFile } from 'node:fs/promises';
 
 import type { RedisConfig } from '../../config/redis-config.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../errors.js';
@@ -16,7 +17,11 @@ import type { Cluster } from '../directory/find-cluster.js';
 import { waitUntilGone } from '../processes/node-process.js';
 import { awaitReady, spawnGateway } from './gateway-process.js';
 import { findGateway } from './gateway-record.js';
-import { gatewaySettings, type GatewaySettings } from './gateway-settings.js';
+import {
+  gatewaySettings,
+  rereadGatewaySettings,
+  type GatewaySettings,
+} from './gateway-settings.js';
 
 const FIRST_DELAY_MS = 100;
 /** The delay doubles up to this. A gateway that has run for longer starts the series anew. */
@@ -106,8 +111,14 @@ export class GatewaySupervisor implements GatewayCompanion {
       this.#logger.warn('gateway-exited', { cause, restartInMs: delayMs });
       await sleep(delayMs, signal).catch(() => undefined);
       if (isStopping()) return;
+      // Spawning opens the log file synchronously. If the disk is stalled, this call waits instead,
+      // in a pool thread, and the node keeps running (R8).
+      await appendFile(this.#cluster.layout.redisLogFile, '', { mode: 0o600 }).catch(
+        () => undefined,
+      );
+      await this.#readSettings();
+      if (isStopping()) return;
       this.restartCount++;
-      this.#readSettings();
       await this.#spawn().catch((error: unknown) => {
         if (isStopping()) return;
         this.#logger.error('gateway-not-started', {
@@ -119,9 +130,9 @@ export class GatewaySupervisor implements GatewayCompanion {
   }
 
   /** A mistake in a file that was edited meanwhile must not keep the gateway down. */
-  #readSettings(): void {
+  async #readSettings(): Promise<void> {
     try {
-      this.#settings = gatewaySettings(this.#cluster, this.#flags);
+      this.#settings = await rereadGatewaySettings(this.#cluster, this.#flags, this.#settings);
     } catch (error) {
       this.#logger.warn('gateway-settings-kept', { reason: reasonOf(error) });
     }

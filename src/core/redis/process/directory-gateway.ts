@@ -4,6 +4,7 @@
  */
 
 import { lstatSync, symlinkSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { withCliLock } from '../../cluster/directory/cli-lock.js';
@@ -101,6 +102,8 @@ async function watchFiles(options: DirectoryGatewayOptions): Promise<void> {
   let isFailing = false;
   for (;;) {
     await sleep(RUN_FILE_CHECK_MS, signal).catch(() => undefined);
+    // If the disk hangs, this call blocks a pool thread, and the synchronous ones below never start.
+    await stat(cluster.layout.clusterFile).catch(() => undefined);
     if (signal.aborted) return;
     if (isGone(cluster)) {
       const message = `the cluster in ${cluster.layout.directory} was moved, removed or replaced`;

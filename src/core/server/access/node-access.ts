@@ -7,18 +7,14 @@
 import { existsSync } from 'node:fs';
 
 import { readAuthority } from '../../certificates/index.js';
-import {
-  encodeAddressesFile,
-  readAddressesFile,
-  type KnownRoster,
-} from '../../config/addresses-file.js';
+import { readAddressesFile } from '../../config/addresses-file.js';
 import type { ClusterLayout } from '../../config/cluster-layout.js';
 import type { NodeConfig } from '../../config/node-config.js';
 import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../endpoint.js';
-import { reasonOf } from '../../errors.js';
 import type { Caller, Identity } from '../../identity.js';
 import { isRemoved, NO_ACCESS, type AccessState } from '../../kv/model/access.js';
 import { ROSTER_POLL_MS } from '../../limits.js';
+import { nodeAsyncFiles } from '../../platform/node/node-async-files.js';
 import { nodeClock } from '../../platform/node/node-clock.js';
 import { nodeFileSystem } from '../../platform/node/node-file-system.js';
 import { nodeRandom } from '../../platform/node/node-random.js';
@@ -27,7 +23,6 @@ import type { Logger } from '../../platform/ports/index.js';
 import type { StateMachine } from '../../replica/ports/state-machine.js';
 import type { Replica } from '../../replica/replica.js';
 import type { Refusal } from '../../replica/requests/request.js';
-import { replaceFile } from '../../storage/directory/data-directory.js';
 import type { GateDecision } from '../../transport/access-gate.js';
 import type { PeerLinks } from '../../transport/peer-links.js';
 import { decodeAnnouncement, encodeAnnouncement } from '../../wire/announcement-codec.js';
@@ -35,6 +30,7 @@ import type { MemberAddress } from '../../wire/client-messages.js';
 import { NETWORK_VERSION } from '../../wire/handshake-codec.js';
 import type { AnswerTo } from '../../wire/requests.js';
 import { AddressBook } from './address-book.js';
+import { AddressesWriter } from './addresses-writer.js';
 import { Invitations } from './invitations.js';
 import { OwnRequests } from './own-requests.js';
 import { RosterKeeper } from './roster-keeper.js';
@@ -59,6 +55,7 @@ export class NodeAccess {
   readonly #options: NodeAccessOptions;
   readonly #pid: number;
   readonly #book: AddressBook;
+  readonly #writer: AddressesWriter;
   readonly #keeper: RosterKeeper;
   #state: AccessState = NO_ACCESS;
   #usesNetwork: boolean;
@@ -71,7 +68,8 @@ export class NodeAccess {
     const { tickMs, network } = config;
     const address = network && formatEndpoint(network.advertise);
     const cached = readAddressesFile(nodeFileSystem, layout.addressesFile(pid));
-    const book = new AddressBook({ pid, address }, cached, (roster) => this.#save(roster));
+    this.#writer = new AddressesWriter(nodeAsyncFiles, layout.addressesFile(pid), logger);
+    const book = new AddressBook({ pid, address }, cached, (roster) => this.#writer.save(roster));
     const requests = new OwnRequests(replica, nodeRandom);
     this.#options = options;
     this.#pid = pid;
@@ -104,6 +102,11 @@ export class NodeAccess {
       wallMs: () => Date.now(),
       logger,
     });
+  }
+
+  /** Resolves when `addresses.json` is no longer being written. */
+  get saved(): Promise<void> {
+    return this.#writer.saved;
   }
 
   /**
@@ -227,14 +230,5 @@ export class NodeAccess {
     this.#polledAtMs = nowMs;
     // The keeper calls the replica, which must not happen inside a turn.
     nodeScheduler.defer(() => this.#keeper.poll());
-  }
-
-  #save(roster: KnownRoster): void {
-    const { layout, logger } = this.#options;
-    try {
-      replaceFile(nodeFileSystem, layout.addressesFile(this.#pid), encodeAddressesFile(roster));
-    } catch (error) {
-      logger.warn('addresses-not-saved', { error: reasonOf(error) });
-    }
   }
 }

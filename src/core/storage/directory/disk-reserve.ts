@@ -9,6 +9,7 @@
  */
 
 import { DISK_RESERVE_SEGMENTS, LOG_RESERVE_SEGMENTS } from '../../limits.js';
+import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import type { FileSystem, Logger, Scheduler, Timer } from '../../platform/ports/index.js';
 
 const REFRESH_MS = 1_000;
@@ -23,6 +24,8 @@ export type DiskRoom = 'enough' | 'forDeletes' | 'none';
 
 export interface DiskReserveOptions {
   readonly fileSystem: FileSystem;
+  /** If present, only the first query blocks, and `room` returns the last result during the others. */
+  readonly asyncFiles: AsyncFiles | undefined;
   readonly scheduler: Scheduler;
   readonly logger: Logger | undefined;
   readonly path: string;
@@ -34,6 +37,8 @@ export class DiskReserve {
   readonly #options: DiskReserveOptions;
   #timer: Timer | undefined;
   #room: DiskRoom = 'enough';
+  #isQuerying = false;
+  #hasQueried = false;
   #isClosed = false;
   #snapshotBytes = 0;
   #freeBytes: number | undefined;
@@ -51,17 +56,22 @@ export class DiskReserve {
   }
 
   /**
-   * Returns which writes the free space allows. Calls `refreshed` if the cached result had expired
-   * and the result is not `none`.
+   * Returns which writes the free space allows. If the cached result had expired, calls `refreshed`
+   * once the new result is known, unless that is `none`.
    */
   room(refreshed: () => void): DiskRoom {
-    if (this.#timer !== undefined || this.#isClosed) return this.#room;
-    this.#room = this.#query();
-    const isNear = (this.#freeBytes ?? Infinity) < this.#reserveBytes + NEAR_BYTES;
-    this.#timer = this.#options.scheduler.after(isNear ? NEAR_REFRESH_MS : REFRESH_MS, () => {
-      this.#timer = undefined;
+    if (this.#timer !== undefined || this.#isQuerying || this.#isClosed) return this.#room;
+    this.#isQuerying = true;
+    this.#query((result) => {
+      this.#isQuerying = false;
+      if (this.#isClosed) return;
+      this.#record(result);
+      const isNear = (this.#freeBytes ?? Infinity) < this.#reserveBytes + NEAR_BYTES;
+      this.#timer = this.#options.scheduler.after(isNear ? NEAR_REFRESH_MS : REFRESH_MS, () => {
+        this.#timer = undefined;
+      });
+      if (this.#room !== 'none') refreshed();
     });
-    if (this.#room !== 'none') refreshed();
     return this.#room;
   }
 
@@ -92,15 +102,30 @@ export class DiskReserve {
     return DISK_RESERVE_SEGMENTS * this.#options.segmentBytes + this.#snapshotBytes;
   }
 
-  #query(): DiskRoom {
-    const { fileSystem, logger, path } = this.#options;
-    try {
-      this.#freeBytes = fileSystem.freeBytes(path);
-      if (this.#freeBytes >= this.#reserveBytes) return 'enough';
-      return this.hasRoomFor(0) ? 'forDeletes' : 'none';
-    } catch (error) {
-      logger?.error('storage.freeBytesFailed', { path, error: String(error) });
-      return this.#room;
+  #query(done: (result: number | Error) => void): void {
+    const { fileSystem, asyncFiles, path } = this.#options;
+    if (asyncFiles !== undefined && this.#hasQueried) {
+      asyncFiles.freeBytes(path, done);
+      return;
     }
+    this.#hasQueried = true;
+    let result: number | Error;
+    try {
+      result = fileSystem.freeBytes(path);
+    } catch (error) {
+      result = error as Error;
+    }
+    done(result);
+  }
+
+  #record(result: number | Error): void {
+    const { logger, path } = this.#options;
+    if (typeof result !== 'number') {
+      logger?.error('storage.freeBytesFailed', { path, error: String(result) });
+      return;
+    }
+    this.#freeBytes = result;
+    if (result >= this.#reserveBytes) this.#room = 'enough';
+    else this.#room = this.hasRoomFor(0) ? 'forDeletes' : 'none';
   }
 }

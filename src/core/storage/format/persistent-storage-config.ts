@@ -6,6 +6,7 @@
 
 import { OmnikvError } from '../../errors.js';
 import { DEFAULT_SEGMENT_BYTES, MAX_SEGMENT_BYTES, MIN_SEGMENT_BYTES } from '../../limits.js';
+import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import type {
   DirectFiles,
   DirectoryGuard,
@@ -64,6 +65,11 @@ export interface StoragePorts {
   readonly directFiles?: DirectFiles | undefined;
   /** Direct I/O for snapshots. By default they go through the page cache. */
   readonly largeFiles?: LargeFiles | undefined;
+  /**
+   * Moves the remaining disk calls of an open log to other threads. By default the calling thread
+   * makes small writes to the page cache, creates files and queries the free space.
+   */
+  readonly asyncFiles?: AsyncFiles | undefined;
 }
 
 /** Where and how a log is stored. */

@@ -18,6 +18,8 @@ const ZEROS = new Uint8Array(FILL_BYTES);
 export interface BufferedLogFileOptions {
   readonly scheduler: Scheduler;
   readonly sync: 'always' | 'never';
+  /** Leaves even small writes to a thread, because a stalled disk can block the page cache too. */
+  readonly avoidsBlocking?: boolean;
   /** Returns the storage's first disk error, after which nothing may be written or synced (D17). */
   readonly failure: () => Error | undefined;
 }
@@ -32,7 +34,7 @@ export class BufferedLogFile implements LogFile {
   }
 
   write(bytes: Uint8Array, position: number, done: Done): void {
-    if (bytes.length > INLINE_WRITE_BYTES) {
+    if (this.#options.avoidsBlocking === true || bytes.length > INLINE_WRITE_BYTES) {
       this.#handle.write(bytes, position, (error) => this.#written(error, done));
       return;
     }

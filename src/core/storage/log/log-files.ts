@@ -19,6 +19,8 @@ export interface LogFilesOptions {
   readonly scheduler: Scheduler;
   readonly directFiles: DirectFiles | undefined;
   readonly sync: 'always' | 'never';
+  /** Whether a write whose sync runs in a thread must itself run in a thread (R8). */
+  readonly avoidsBlocking: boolean;
 }
 
 export class LogFiles {
@@ -58,6 +60,12 @@ export class LogFiles {
 
   #buffered(handle: FileHandle): LogFile {
     const { scheduler, sync } = this.#options;
-    return new BufferedLogFile(handle, { scheduler, sync, failure: () => this.#failure });
+    const avoidsBlocking = this.#options.avoidsBlocking && sync === 'always';
+    return new BufferedLogFile(handle, {
+      scheduler,
+      sync,
+      avoidsBlocking,
+      failure: () => this.#failure,
+    });
   }
 }

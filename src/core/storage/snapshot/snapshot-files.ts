@@ -9,6 +9,7 @@
 import { assert } from '../../assert.js';
 import { SNAPSHOT_RUN_BYTES } from '../../limits.js';
 import type { LogIndex } from '../../omnipaxos/model/ballot.js';
+import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import type { FileSystem, LargeFile, LargeFiles, Logger } from '../../platform/ports/index.js';
 import { removing, type BackgroundCalls, type DiskCall } from './background-calls.js';
 import { BufferedLargeFile } from './buffered-large-file.js';
@@ -21,6 +22,7 @@ export interface SnapshotFilesOptions {
   readonly fileSystem: FileSystem;
   /** Direct I/O for snapshots. If undefined, they go through the page cache. */
   readonly largeFiles: LargeFiles | undefined;
+  readonly asyncFiles: AsyncFiles | undefined;
   readonly calls: BackgroundCalls;
   readonly logger: Logger | undefined;
   /** The data directory. */

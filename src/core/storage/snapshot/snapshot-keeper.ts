@@ -45,7 +45,7 @@ export class SnapshotKeeper implements SnapshotStore {
 
   constructor(options: SnapshotKeeperOptions) {
     const { ports, path, snapshotIdx, segments, removing, syncLog, failed } = options;
-    const { fileSystem, largeFiles, logger } = ports;
+    const { fileSystem, largeFiles, asyncFiles, logger } = ports;
     const calls = new BackgroundCalls(ports.scheduler);
     this.#options = options;
     this.#calls = calls;
@@ -53,6 +53,7 @@ export class SnapshotKeeper implements SnapshotStore {
     this.#files = new SnapshotFiles({
       fileSystem,
       largeFiles,
+      asyncFiles,
       calls,
       logger,
       path,

@@ -7,6 +7,7 @@
 
 import { assert } from '../../assert.js';
 import { OmnikvError } from '../../errors.js';
+import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import type { FileSystem, LargeFile, Logger } from '../../platform/ports/index.js';
 import { isOutOfSpace } from '../../system-error.js';
 import { crc32 } from '../../codec/checksum.js';
@@ -17,6 +18,7 @@ import { corruptData, ioError } from '../format/storage-errors.js';
 
 export interface FileSnapshotWriterOptions {
   readonly fileSystem: FileSystem;
+  readonly asyncFiles: AsyncFiles | undefined;
   readonly calls: BackgroundCalls;
   readonly logger: Logger | undefined;
   readonly directory: string;
@@ -99,13 +101,13 @@ export class FileSnapshotWriter implements SnapshotWriter {
   }
 
   *#writing(chunk: Uint8Array): Generator<DiskCall, void> {
-    const file = this.#opened();
+    const file = yield* this.#opened();
     yield (done) => file.append(chunk, done);
   }
 
   *#finishing(): Generator<DiskCall, void> {
     const { fileSystem, directory, file, temporary, isReplacing } = this.#options;
-    const written = this.#opened();
+    const written = yield* this.#opened();
     yield (done) => written.sync(done);
     // Check for abandonment after every disk call. By then a newer writer may use the same name, or
     // the cleanup of old snapshots may have removed this file.
@@ -151,15 +153,16 @@ export class FileSnapshotWriter implements SnapshotWriter {
     return corruptData(this.#options.file, position, 'the disk does not return what was written');
   }
 
-  #opened(): LargeFile {
+  *#opened(): Generator<DiskCall, LargeFile> {
     if (this.#file !== undefined) return this.#file;
-    const { fileSystem, directory, temporary, open } = this.#options;
+    const { fileSystem, asyncFiles, directory, temporary, open } = this.#options;
     // Some copy tools skip empty directories, so `snap/` may be missing.
     if (fileSystem.status(directory) === undefined) {
       fileSystem.makeDirectory(directory);
       fileSystem.syncDirectory(parentOf(directory));
     }
-    fileSystem.open(temporary, 'create').close();
+    if (asyncFiles === undefined) fileSystem.open(temporary, 'create').close();
+    else yield (done) => asyncFiles.create(temporary, done);
     this.#path = temporary;
     this.#file = open(temporary);
     return this.#file;

@@ -1,0 +1,36 @@
+/** The real `AsyncFiles`. Each call uses one thread of the pool at a time. */
+
+import { open, rename, rm, statfs, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { promisify } from 'node:util';
+
+import type { AsyncFiles } from '../ports/async-files.js';
+import { freeBytesOf, nodeFileSystem } from './node-file-system.js';
+
+const syncDirectory = promisify((path: string, done: (error: Error | undefined) => void) => {
+  nodeFileSystem.startDirectorySync(path, done);
+});
+
+async function replace(path: string, bytes: Uint8Array): Promise<undefined> {
+  const temporary = `${path}.tmp`;
+  await rm(temporary, { force: true });
+  await writeFile(temporary, bytes, { flag: 'wx', mode: 0o600, flush: true });
+  await rename(temporary, path);
+  await syncDirectory(dirname(path));
+}
+
+async function create(path: string): Promise<undefined> {
+  await (await open(path, 'wx', 0o600)).close();
+}
+
+/** Calls `done` outside the promise, so that an exception in it is an uncaught one. */
+function settle<Result>(call: Promise<Result>, done: (result: Result | Error) => void): void {
+  const deliver = (result: Result | Error): void => process.nextTick(done, result);
+  call.then(deliver, deliver);
+}
+
+export const nodeAsyncFiles: AsyncFiles = {
+  create: (path, done) => settle(create(path), done),
+  replace: (path, bytes, done) => settle(replace(path, bytes), done),
+  freeBytes: (path, done) => settle(statfs(path).then(freeBytesOf), done),
+};

@@ -1,0 +1,45 @@
+import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+
+import { readAddressesFile } from '../../src/core/config/addresses-file.js';
+import { silentLogger } from '../../src/core/platform/node/file-logger.js';
+import { nodeAsyncFiles } from '../../src/core/platform/node/node-async-files.js';
+import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
+import { AddressesWriter } from '../../src/core/server/access/addresses-writer.js';
+
+const rosterAt = (idx: number) => ({ idx, lastPid: 3, nodes: [] });
+
+function newDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'omnikv-addresses-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  return directory;
+}
+
+describe('the writer of addresses.json (R8)', () => {
+  it('saves the latest roster privately, and skips those that came during a write', async () => {
+    const directory = newDirectory();
+    const path = join(directory, 'addresses.json');
+    writeFileSync(`${path}.tmp`, 'left by a crash');
+    const replace = vi.fn(nodeAsyncFiles.replace.bind(nodeAsyncFiles));
+    const writer = new AddressesWriter({ replace }, path, silentLogger);
+    writer.save(rosterAt(1));
+    await Promise.resolve();
+    for (const idx of [2, 3, 4]) writer.save(rosterAt(idx));
+    await writer.saved;
+    expect(replace).toHaveBeenCalledTimes(2);
+    expect(readAddressesFile(nodeFileSystem, path)).toEqual(rosterAt(4));
+    expect(readdirSync(directory)).toEqual(['addresses.json']);
+    expect(statSync(path).mode & 0o777).toBe(0o600);
+  });
+
+  it('only logs a failure', async () => {
+    const warn = vi.fn();
+    const path = join(newDirectory(), 'gone', 'addresses.json');
+    const writer = new AddressesWriter(nodeAsyncFiles, path, { ...silentLogger, warn });
+    writer.save(rosterAt(1));
+    await writer.saved;
+    expect(warn).toHaveBeenCalledWith('addresses-not-saved', expect.anything());
+  });
+});
