@@ -9,7 +9,7 @@ import { boolean } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { drawCluster, hasOddLink } from '../cli/views/draw-cluster.js';
 import { durationFlag, timeoutFlag } from '../cli/base/flags.js';
-import { renderFaults } from '../cli/views/render-faults.js';
+import { diskFaultLines, renderFaults } from '../cli/views/render-faults.js';
 import {
   detailTable,
   faultsBeyondMatrix,
@@ -60,6 +60,9 @@ export default class Status extends ClusterCommand {
         hasLinks: flags.detail || hasOddLink(overview),
       }),
       ...faults.map((fault) => `link ${fault}`),
+      ...diskFaultLines(status.diskFaults ?? [], Date.now()).map(
+        (line) => `injected into the ${line}`,
+      ),
       ...usageLines(status, flags.detail),
       ...(flags.detail ? ['', ...detailTable(status), ...loopDelays(status)] : []),
     ];

@@ -28,6 +28,9 @@ it('each action keeps its original delay after the first one', () => {
 it.each([
   ['cut 1-3 2-3', "cluster.cut('1-3 2-3')"],
   ['cut 1-3 --for 5s', "omnikv('cut', '1-3', '--for', '5s')"],
+  ['disk 2 --delay 300ms', "cluster.slowDisk('2', { delayMs: 300 })"],
+  ['disk 2 --stall', "cluster.stallDisk('2')"],
+  ['disk 2 --heal', "cluster.healDisk('2')"],
   ['leader move', 'cluster.moveLeader()'],
   ['leader move 2', "omnikv('leader', 'move', '2')"],
   ['scenario chained', "omnikv('scenario', 'chained')"],

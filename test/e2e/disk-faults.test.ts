@@ -34,6 +34,10 @@ describe('omnikv disk', () => {
     expect(await cluster.json('disk', '2', '--stall')).toMatchObject({ changed: [stalled] });
     expect(await cluster.ok('disk', '1', '--heal')).toMatch(/^disk of node 1: healed$/m);
     expect(await cluster.json('disk')).toMatchObject({ faults: [stalled] });
+    expect(await cluster.json('status')).toMatchObject({ diskFaults: [stalled] });
+    const { stdout, stderr } = await cluster.run(['status']);
+    expect(stdout).toContain('injected into the disk of node 2: stalled');
+    expect(stderr).not.toContain('stored fault');
     expect(await cluster.json('heal', '1-2')).not.toHaveProperty('changedDisks');
     expect(await cluster.json('heal')).toMatchObject({ changedDisks: [stalled] });
     expect(await cluster.json('disk')).toMatchObject({ faults: [] });
@@ -60,6 +64,12 @@ describe('omnikv disk', () => {
     await cluster.ok('put', 'b', '2', '--timeout', '30s');
   });
 
+  it('is healed again when chaos ends', async () => {
+    const output = await cluster.ok('chaos', '--for', '2500ms', '--seed', '42', '--mix', 'disk');
+    expect(output).toMatch(/(stall|delay) the disk of node (\d).*\n.*heal the disk of node \2\n/);
+    expect(await cluster.json('disk')).toMatchObject({ faults: [] });
+  });
+
   it('lets a stalled node stop cleanly, and keeps the fault across a restart', async () => {
     await cluster.ok('disk', '2', '--stall');
     await cluster.ok('put', 'c', '3', '--timeout', '30s');
@@ -68,6 +78,10 @@ describe('omnikv disk', () => {
     await cluster.ok('start', '2');
     const events = eventsOf(2);
     expect(events.slice(events.lastIndexOf('starting'))).toContain('disk-fault');
+    await cluster.ok('disk', 'all', '--stall');
+    await cluster.ok('crash', 'all');
+    const { error } = await cluster.json('recover', '--timeout', '1s');
+    expect(error?.suggestions).toContain('omnikv disk --heal');
   });
 });
 

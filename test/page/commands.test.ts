@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest';
 
 import { actionsOn, healing, scenarios } from '../../src/page/state/commands.js';
+import { nodeViews } from '../../src/page/draw/node-view.js';
 import type { Lab } from '../support/lab-status.js';
 import { sceneOf } from '../support/made-up-scenes.js';
 
@@ -27,7 +28,11 @@ it.each<[what: string, lab: Lab, pid: number, commands: readonly string[]]>([
   ['is down', { ...FIVE, down: [3] }, 3, ['r: recover 3', 'p: -', 'i: cut 3-others', 'l: -']],
   ['is alone', { nodes: 1, leader: 1 }, 1, ['x: crash 1', 'p: pause 1', 'i: -', 'l: -']],
 ])('a node that %s', (_, lab, pid, commands) => {
-  expect(offered(lab, pid)).toEqual(commands);
+  expect(offered(lab, pid)).toEqual([
+    ...commands,
+    `d: disk ${pid} --delay 300ms`,
+    `s: disk ${pid} --stall`,
+  ]);
 });
 
 it('a link can be cut, in one direction too, made slow or lossy, and healed', () => {
@@ -55,4 +60,16 @@ it('heal is always offered, and is highlighted if there is something to heal', (
   const tone = (lab: Lab) => healing(sceneOf(lab).picture).tone;
   expect(tone(FIVE)).toBe('plain');
   expect(tone({ ...FIVE, cut: ['1>3'] })).toBe('primary');
+});
+
+it('a node with an injected disk fault shows it, and offers to heal it', () => {
+  const diskFaults = [{ pid: 2, fault: { kind: 'stall' }, expiresAtEpochMs: undefined }] as const;
+  const picture = { ...sceneOf(FIVE).picture, diskFaults };
+  const actions = actionsOn(picture, { kind: 'node', pid: 2 }).slice(-2);
+  expect(actions.map(({ words }) => words?.join(' '))).toEqual([
+    'disk 2 --delay 300ms',
+    'disk 2 --heal',
+  ]);
+  expect(healing(picture).tone).toBe('primary');
+  expect(nodeViews(picture)[1]?.note).toBe('disk set to stall');
 });

@@ -92,7 +92,21 @@ export function statusNotes(status: ClusterStatus): string[] {
   }
   const store = storeOf(status);
   const warning = store && quotaWarning(store);
-  return [...notes, ...unappliedFaultNotes(status), ...(warning === undefined ? [] : [warning])];
+  return [
+    ...notes,
+    ...unappliedFaultNotes(status),
+    ...unappliedDiskNotes(status),
+    ...(warning === undefined ? [] : [warning]),
+  ];
+}
+
+/** An interrupted `disk` has not told the node, or the node's version knows no disk faults. */
+function unappliedDiskNotes({ diskFaults = [], nodes }: ClusterStatus): string[] {
+  return diskFaults.flatMap(({ pid }) => {
+    const status = nodes.find((node) => node.pid === pid)?.status;
+    if (status === undefined || status.diskFault !== undefined) return [];
+    return `disk of node ${pid}: a stored fault takes effect at the next restart; omnikv heal removes it`;
+  });
 }
 
 /** An interrupted `cut` or `link` has stored its faults without telling the nodes. */

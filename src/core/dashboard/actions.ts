@@ -24,6 +24,7 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   cut: [FOR, '--reset'],
   heal: [],
   link: [...SHAPE, FOR],
+  disk: ['--delay', '--stall', '--heal', FOR],
   scenario: [FOR, '--reset'],
   'leader move': [],
   put: ['--node', '--text', '--ttl'],

@@ -85,8 +85,19 @@ function stepOf(words: readonly string[]): string {
     return `await cluster.${command}(${rest.length === 0 ? '' : quoted(rest.join(' '))});`;
   }
   if (words.join(' ') === 'leader move') return 'await cluster.moveLeader();';
+  const diskStep = command === 'disk' ? diskStepOf(rest) : undefined;
+  if (diskStep !== undefined) return `await cluster.${diskStep};`;
   const keyStep = command === 'get' || command === 'put' ? keyStepOf(command, rest) : undefined;
   return keyStep ?? `await omnikv(${words.map(quoted).join(', ')});`;
+}
+
+/** Returns undefined for a form of the command that the page never sends. */
+function diskStepOf([nodes = '', ...flags]: readonly string[]): string | undefined {
+  const text = flags.join(' ');
+  if (text === '--stall') return `stallDisk(${quoted(nodes)})`;
+  if (text === '--heal') return `healDisk(${quoted(nodes)})`;
+  const [, delayMs] = /^--delay (\d+)ms$/.exec(text) ?? [];
+  return delayMs && `slowDisk(${quoted(nodes)}, { delayMs: ${inGroups(Number(delayMs))} })`;
 }
 
 /**

@@ -213,6 +213,7 @@ export class ServerNode {
     this.#network?.close();
     await this.#host.socketServer.close();
     this.#options.runDirectory.removeRunFile();
+    await this.access.saved;
     await this.#storage.close();
   }
 
@@ -433,6 +434,7 @@ export class ServerNode {
       loopDelay: this.#loopDelay.summary(),
       symptoms: this.#watch.symptoms,
       disk: this.#storage.diskSpace,
+      diskFault: this.#disk.fault,
       digest: isLoading || !hasDigests ? undefined : this.#digest.read(this.#replica.isAtRest),
     };
     return JSON.stringify(status);

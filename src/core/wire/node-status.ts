@@ -4,6 +4,7 @@
  */
 
 import type { Configuration } from '../membership.js';
+import type { DiskFault } from './disk-fault.js';
 import type { LinkFault } from './link-fault.js';
 
 export interface NodeStatus {
@@ -74,6 +75,8 @@ export interface NodeStatus {
    * The last measurement of the data disk. It counts as full when free space is below the reserve.
    */
   readonly disk?: DiskSpace;
+  /** The fault that is injected into this node's disk. */
+  readonly diskFault?: DiskFault | undefined;
   /** The event loop delay during the last minute (R8). */
   readonly loopDelay?: { readonly p99Ms: number; readonly maxMs: number };
   /** What is wrong with the node's disk or CPU. Older nodes omit this field. */

@@ -14,6 +14,7 @@ export function healthOf({ health, picture: overview }: Scene): PageHealth {
     nodes.every((node) => node.state === 'running' && node.isAnswering && !node.isDiskFull) &&
     nodes.every((node) => node.symptoms === undefined) &&
     links.every(({ state }) => state === 'works') &&
+    overview.diskFaults === undefined &&
     difference === undefined;
   return health === 'serving' && !isFaultless ? 'degraded' : health;
 }

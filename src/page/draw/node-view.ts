@@ -65,7 +65,8 @@ function viewOf(
 ): NodeView {
   const kind = kindOf(node, leader);
   const { pid, isQuorumConnected: hasQuorum } = node;
-  return { pid, kind, hasQuorum, label: labelOf(overview, node, kind), note: noteOf(node) };
+  const note = noteOf(node, diskFaultText(overview, pid));
+  return { pid, kind, hasQuorum, label: labelOf(overview, node, kind), note };
 }
 
 function kindOf(node: NodeOverview, leader: number | undefined): NodeKind {
@@ -126,9 +127,16 @@ export function symptomTexts({ symptoms = [] }: NodeOverview): readonly string[]
   });
 }
 
-function noteOf(node: NodeOverview): string {
+/** Describes the fault that is injected into a node's disk. An idle node shows no symptom of it. */
+export function diskFaultText({ diskFaults }: ClusterOverview, pid: number): string | undefined {
+  const fault = diskFaults?.find((at) => at.pid === pid)?.fault;
+  if (fault === undefined) return undefined;
+  return fault.kind === 'stall' ? 'disk set to stall' : `disk delay: ${fault.delayMs} ms`;
+}
+
+function noteOf(node: NodeOverview, diskFault: string | undefined): string {
   const { decidedIdx, lag = 0, hearsLeader, isLeader } = node;
-  const [symptom] = symptomTexts(node);
+  const [symptom = diskFault] = symptomTexts(node);
   if (symptom !== undefined) return symptom;
   if (decidedIdx === undefined) return '';
   const isBehind = lag >= LAG_TO_SHOW || (lag > 0 && !hearsLeader && !isLeader);

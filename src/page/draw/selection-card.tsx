@@ -12,7 +12,7 @@ import type {
 import type { Selection } from '../state/selection.js';
 import { ActionButtons, type ActionsProps } from './buttons.js';
 import { faultText } from './link-view.js';
-import { nodeViews, symptomTexts } from './node-view.js';
+import { diskFaultText, nodeViews, symptomTexts } from './node-view.js';
 import { bytesText, countText, entriesText } from './format.js';
 
 export interface SelectionCardProps extends Omit<ActionsProps, 'actions'> {
@@ -83,6 +83,7 @@ function nodeFacts(overview: ClusterOverview, node: NodeOverview): readonly Fact
   const behind = lag > 0 ? `, ${countText(lag)} behind` : '';
   const unknown = 'unknown';
   const symptoms = symptomTexts(node);
+  const diskFault = diskFaultText(overview, pid);
   return [
     ['state', node.isAnswering ? `${state}, ${reach}` : (view?.label ?? state)],
     [
@@ -93,6 +94,7 @@ function nodeFacts(overview: ClusterOverview, node: NodeOverview): readonly Fact
     ],
     ['log', decidedIdx === undefined ? unknown : `${entriesText(decidedIdx)} decided${behind}`],
     ['disk', disk === undefined ? unknown : diskText(node.isDiskFull, disk.freeBytes)],
+    ...(diskFault === undefined ? [] : [['fault', diskFault] as const]),
     ...(symptoms.length === 0 ? [] : [['problem', symptoms.join(', ')] as const]),
   ];
 }

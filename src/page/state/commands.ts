@@ -20,7 +20,7 @@ export interface Action {
   readonly tone: 'plain' | 'danger' | 'primary';
 }
 
-const ONE_HOST_ONLY = 'Link faults need all nodes on this host.';
+const ONE_HOST_ONLY = 'Link and disk faults need all nodes on this host.';
 const OWN_HOST_ONLY = "Only a command on the node's own host can do this.";
 
 function spansHosts({ nodes, outsiders }: ClusterOverview): boolean {
@@ -31,19 +31,20 @@ function disabled(action: Action, reason: string): Action {
   return { ...action, words: undefined, description: reason };
 }
 
-/** Disables a link fault if the nodes are on several hosts. */
+/** Disables a link or disk fault if the nodes are on several hosts. */
 function faultAction(overview: ClusterOverview, action: Action): Action {
   return spansHosts(overview) ? disabled(action, ONE_HOST_ONLY) : action;
 }
 
-/** The Heal button is always shown, and is highlighted while a link has a fault. */
+/** The Heal button is always shown, and is highlighted while a link or a disk has a fault. */
 export function healing(overview: ClusterOverview): Action {
-  const isBroken = overview.links.some(({ fault }) => fault !== undefined);
+  const isBroken =
+    overview.diskFaults !== undefined || overview.links.some(({ fault }) => fault !== undefined);
   const tone = isBroken ? 'primary' : 'plain';
   return faultAction(overview, {
     key: 'h',
     label: 'Heal',
-    description: 'Removes the faults of all links.',
+    description: 'Removes the faults of all links and disks.',
     words: ['heal'],
     tone,
   });
@@ -92,7 +93,23 @@ export function actionsOn(overview: ClusterOverview, selection: Selection): read
   const onProcess = processActions(pid, state).map((action) => {
     return isRemote ? disabled(action, OWN_HOST_ONLY) : action;
   });
-  return [...onProcess, ...memberActions(pid, node, overview)];
+  const onDisk = diskActions(pid, overview).map((action) => faultAction(overview, action));
+  return [...onProcess, ...memberActions(pid, node, overview), ...onDisk];
+}
+
+function diskActions(pid: number, { diskFaults }: ClusterOverview): readonly Action[] {
+  const kind = diskFaults?.find((at) => at.pid === pid)?.fault.kind;
+  const action = (key: string, label: string, ...flags: readonly string[]): Action => {
+    return { key, label, words: ['disk', String(pid), ...flags], tone: 'plain' };
+  };
+  const heal = (key: string): Action => ({
+    ...action(key, 'Heal disk', '--heal'),
+    tone: 'primary',
+  });
+  return [
+    kind === 'delay' ? heal('d') : action('d', 'Slow disk', '--delay', '300ms'),
+    kind === 'stall' ? heal('s') : action('s', 'Stall disk', '--stall'),
+  ];
 }
 
 function processActions(pid: number, state: NodeOverview['state']): readonly Action[] {

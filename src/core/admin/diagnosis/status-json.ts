@@ -1,6 +1,7 @@
 /** The output of `status` as one sentence and as JSON, for every front end that shows it. */
 
 import type { DirectedFault } from '../../wire/link-fault.js';
+import { diskFaultToJson } from '../events/describe-fault.js';
 import { overviewOf } from '../status/cluster-overview.js';
 import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
 import { gatewaysOf, gatewayToJson } from '../status/gateway-overview.js';
@@ -26,6 +27,7 @@ export function statusToJson(status: ClusterStatus): Json {
     members: status.configuration?.members ?? null,
     configurationId: status.configuration?.configurationId ?? null,
     faults: status.faults.map(faultToJson),
+    diskFaults: (status.diskFaults ?? []).map(diskFaultToJson),
     store: storeToJson(status),
     gateways: gatewaysOf(status.nodes).map(gatewayToJson),
     nodes: status.nodes.map((node) => nodeToJson(node, status)),

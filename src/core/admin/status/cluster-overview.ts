@@ -20,6 +20,7 @@ import type { Difference } from './compare-states.js';
 import { gatewaysOf, type GatewayOverview } from './gateway-overview.js';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
 import { isStalled, symptomsOf, type NodeSymptom, type SickNode } from './symptoms.js';
+import type { NodeDiskFault } from '../../wire/disk-fault.js';
 import type { FlexibleQuorum } from '../../membership.js';
 
 /**
@@ -107,12 +108,14 @@ export interface ClusterOverview {
   readonly snapshotSteps: readonly SnapshotStep[];
   readonly difference: Difference | undefined;
   readonly links: readonly LinkOverview[];
+  /** The injected disk faults. Absent if there is none. */
+  readonly diskFaults?: readonly NodeDiskFault[];
   /** Absent if no node reports a Redis gateway. */
   readonly gateways?: readonly GatewayOverview[];
 }
 
 export function overviewOf(status: ClusterStatus): ClusterOverview {
-  const { leader, quorum, difference } = status;
+  const { leader, quorum, difference, diskFaults = [] } = status;
   const views = status.nodes.filter(({ standing }) => standing === 'member');
   const links = linksBetween(views, status.faults);
   const decidedIdx = Math.max(0, ...status.nodes.map((view) => view.status?.decidedIdx ?? 0));
@@ -123,6 +126,7 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   const gateways = gatewaysOf(status.nodes);
   const states = {
     ...(gateways.length > 0 && { gateways }),
+    ...(diskFaults.length > 0 && { diskFaults }),
     difference,
     snapshotSteps: status.nodes.flatMap((view) => snapshotStepOf(view.status) ?? []),
   };

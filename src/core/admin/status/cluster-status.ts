@@ -4,8 +4,10 @@
 
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
 import { epochMs } from '../../platform/node/real-time.js';
+import type { NodeDiskFault } from '../../wire/disk-fault.js';
 import type { DirectedFault } from '../../wire/link-fault.js';
 import type { LinkStatus, NodeStatus } from '../../wire/node-status.js';
+import { diskFaultsOf } from '../faults/disk-faults.js';
 import { linkFaultsOf } from '../faults/link-faults.js';
 import { NodeContact, servingLeader } from '../nodes/node-contact.js';
 import { leaderByHearsay } from '../nodes/remote-contact.js';
@@ -57,6 +59,8 @@ export interface ClusterStatus {
   readonly quorum: FlexibleQuorum;
   /** The injected link faults from `run/links.json`, including those of unresponsive nodes. */
   readonly faults: readonly DirectedFault[];
+  /** The injected disk faults from the same file. */
+  readonly diskFaults?: readonly NodeDiskFault[];
   readonly nodes: readonly NodeView[];
   /** Set if members have applied the same entries and hold different states (D38). */
   readonly difference?: Difference | undefined;
@@ -114,7 +118,7 @@ export async function describeAnswers(
     configuration,
     runningCount,
     quorum,
-    faults: faultsIn(cluster),
+    ...faultsIn(cluster),
     nodes,
     difference: differing && differenceOf(differing),
   };
@@ -134,11 +138,11 @@ function remoteDetailsOf({ status, problem }: NodeAnswer): NodeDetails {
 }
 
 /** An unreadable links file must not make the whole status fail. */
-function faultsIn(cluster: ManagedCluster): readonly DirectedFault[] {
+function faultsIn(cluster: ManagedCluster): Pick<ClusterStatus, 'faults' | 'diskFaults'> {
   try {
-    return linkFaultsOf(cluster);
+    return { faults: linkFaultsOf(cluster), diskFaults: diskFaultsOf(cluster) };
   } catch {
-    return [];
+    return { faults: [] };
   }
 }
 

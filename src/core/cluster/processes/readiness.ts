@@ -12,6 +12,7 @@ import type { Membership } from '../../membership.js';
 import type { NodeStatus } from '../../wire/node-status.js';
 import type { OnStep, NodeAnswer } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
+import { diskFaultsOf } from '../../admin/faults/disk-faults.js';
 import { learnedOf } from '../../admin/status/cluster-overview.js';
 import { failureOf, type LaunchedNode } from './launch-nodes.js';
 import { askUntil, servingLeader } from '../../admin/nodes/node-contact.js';
@@ -259,9 +260,12 @@ class ReadinessWaiter {
     const unadmitted = this.#unadmitted(answers).filter((pid) => this.#first.has(pid));
     for (const pid of unadmitted)
       facts.push(`node ${pid} does not vote yet, and keeps trying to join`);
+    const stalled = diskFaultsOf(this.#cluster).filter(({ fault }) => fault.kind === 'stall');
+    for (const { pid } of stalled) facts.push(`the disk of node ${pid} has an injected stall`);
     const message = `after ${seconds} s ${facts.join('; ')}`;
     const slowest = silent[0] ?? this.#awaited[0];
     const suggestions = ['omnikv status', `omnikv logs ${slowest?.pid ?? ''}`.trim()];
+    if (stalled.length > 0) suggestions.unshift('omnikv disk --heal');
     if (waiting.length > 0) suggestions.unshift(WRONG_ADDRESS);
     for (const pid of unadmitted) {
       const address = this.#cluster.network.addressOf(pid) ?? `node ${pid}`;
