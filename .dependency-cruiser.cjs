@@ -13,6 +13,7 @@ const ANY = ['[^/]+'];
 const PORTS = 'platform/ports';
 const BALLOT = 'omnipaxos/model/ballot';
 const LINK_FAULT = 'wire/link-fault';
+const DISK_FAULT = 'wire/disk-fault';
 const REAL_TIME = 'platform/node/real-time';
 
 // prettier-ignore
@@ -25,7 +26,7 @@ const MODULES = {
   machine:   { imports: ['kv/operations'], types: ['kv'], node: ['util'] },
   platform:  { node: ['child_process', 'crypto', 'fs', 'net', 'os', 'path', 'perf_hooks', 'process', 'timers'] },
   wire:      { imports: ['kv/model', 'kv/operations', 'kv/redis/snapshot-parts'], types: ['kv', 'omnipaxos'] },
-  config:    { imports: ['omnipaxos', PORTS, LINK_FAULT, 'platform/node/node-file-system'], types: ['kv/model'], node: ['path', 'zlib'], packages: ['@iarna/toml', 'zod'] },
+  config:    { imports: ['omnipaxos', PORTS, LINK_FAULT, DISK_FAULT, 'platform/node/node-file-system'], types: ['kv/model'], node: ['path', 'zlib'], packages: ['@iarna/toml', 'zod'] },
   certificates: { imports: ['kv/model', 'platform/node/node-file-system'], types: ['config'], node: ['child_process', 'crypto', 'fs', 'path', 'stream/consumers'], packages: ['@peculiar/x509', 'reflect-metadata'] },
   storage:   { imports: ['wire', BALLOT, PORTS], types: ['omnipaxos'] },
   founding:  { imports: ['certificates', 'kv/model'], node: ['crypto'] },
@@ -39,7 +40,7 @@ const MODULES = {
   compat:    { imports: ['checker/recording', 'client', 'kv/model', 'kv/operations', REAL_TIME], types: ['kv', 'omnipaxos', 'wire', PORTS], node: ['util'] },
   load:      { imports: ['client', PORTS], types: ['kv'] },
   simulator: { imports: ['checker', 'client/(callback-client|coordination)', 'keyspace/batch', 'kv', 'machine', 'omnipaxos', 'replica', 'storage', 'wire', PORTS], types: ['client', 'keyspace/model'] },
-  admin:     { imports: ['client', 'config', 'kv/model', 'platform/node/node-random', BALLOT, LINK_FAULT, REAL_TIME], types: ['kv', 'wire'], node: ['crypto'] },
+  admin:     { imports: ['client', 'config', 'kv/model', 'platform/node/node-random', BALLOT, LINK_FAULT, DISK_FAULT, REAL_TIME], types: ['kv', 'wire'], node: ['crypto'] },
   cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'platform', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['proper-lockfile'] },
   api:       { imports: ['client', 'cluster/directory', 'compat'] },
   files:     { imports: ['platform'], node: ANY },

@@ -19,10 +19,10 @@ export {
   type ClusterExplanation,
 } from './diagnosis/explain-cluster.js';
 export { describeFailures, findDeadNodes, withFailureRemedies } from './diagnosis/failures.js';
-export { faultToJson, sentenceOn, statusToJson } from './diagnosis/status-json.js';
+export { diskFaultToJson, faultToJson, sentenceOn, statusToJson } from './diagnosis/status-json.js';
 export { parseWaitCondition, waitFor } from './diagnosis/wait-for.js';
 export { pastEventToJson } from './events/describe-events.js';
-export { diskFaultToJson } from './events/describe-fault.js';
+export { MAX_FAULT_DELAY_MS } from '../config/links-file.js';
 export {
   breakDisks,
   diskFaultsOf,

@@ -117,7 +117,7 @@ export class PersistentStorage<T> implements Storage<T> {
   }
 
   private constructor(options: PersistentStorageOptions<T>, data: OpenedData) {
-    const { fileSystem, scheduler, logger, syncPace, asyncFiles } = options.ports;
+    const { fileSystem, scheduler, logger, syncPace } = options.ports;
     const { identity, log, logFiles, logOptions, path } = data;
     const { segmentBytes, sync } = logOptions;
     const logPath = logPathOf(path);
@@ -158,14 +158,7 @@ export class PersistentStorage<T> implements Storage<T> {
         this.#preparer.start();
       },
     });
-    this.#reserve = new DiskReserve({
-      fileSystem,
-      asyncFiles,
-      scheduler,
-      logger,
-      path,
-      segmentBytes,
-    });
+    this.#reserve = new DiskReserve({ ...options.ports, logger, path, segmentBytes });
     this.#membership = new MembershipFile(fileSystem, path);
     this.#snapshots = new SnapshotKeeper({
       ...data,

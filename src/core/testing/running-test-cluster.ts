@@ -34,6 +34,7 @@ import {
   healAll,
   healDisks,
   healLinks,
+  MAX_FAULT_DELAY_MS,
   moveLeader,
   parseWaitCondition,
   resolveLinks,
@@ -41,7 +42,6 @@ import {
   verifyCluster,
   waitFor,
 } from '../admin/index.js';
-import { MAX_FAULT_DELAY_MS } from '../config/links-file.js';
 import { OmnikvError } from '../errors.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS, DEFAULT_START_TIMEOUT_MS } from '../limits.js';
 import { nowMs, sleep } from '../platform/node/real-time.js';

@@ -1,7 +1,7 @@
 /** The output of `status` as one sentence and as JSON, for every front end that shows it. */
 
 import type { DirectedFault } from '../../wire/link-fault.js';
-import { diskFaultToJson } from '../events/describe-fault.js';
+import type { NodeDiskFault } from '../../wire/disk-fault.js';
 import { overviewOf } from '../status/cluster-overview.js';
 import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
 import { gatewaysOf, gatewayToJson } from '../status/gateway-overview.js';
@@ -121,6 +121,15 @@ export function faultToJson({ from, to, fault, expiresAtEpochMs }: DirectedFault
     to,
     ...fault,
     bytesPerSecond: fault.bytesPerSecond ?? null,
+    expiresAtEpochMs: expiresAtEpochMs ?? null,
+  };
+}
+
+export function diskFaultToJson({ pid, fault, expiresAtEpochMs }: NodeDiskFault): Json {
+  return {
+    pid,
+    isStalled: fault.kind === 'stall',
+    delayMs: fault.kind === 'delay' ? fault.delayMs : 0,
     expiresAtEpochMs: expiresAtEpochMs ?? null,
   };
 }

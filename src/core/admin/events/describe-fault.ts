@@ -1,5 +1,5 @@
 import { formatByteRate, formatDuration, formatPercent } from '../../text.js';
-import type { DiskFault, NodeDiskFault } from '../../wire/disk-fault.js';
+import type { DiskFault } from '../../wire/disk-fault.js';
 import type { LinkFault } from '../../wire/link-fault.js';
 
 /** Describes a link fault briefly, such as `cut` or `cut, delay 50 ms`. */
@@ -26,13 +26,4 @@ export function faultWords(fault: LinkFault): string {
 /** Describes a disk fault briefly: `stalled` or `delay 300 ms`. */
 export function diskFaultWords(fault: DiskFault): string {
   return fault.kind === 'stall' ? 'stalled' : `delay ${formatDuration(fault.delayMs)}`;
-}
-
-export function diskFaultToJson({ pid, fault, expiresAtEpochMs }: NodeDiskFault) {
-  return {
-    pid,
-    isStalled: fault.kind === 'stall',
-    delayMs: fault.kind === 'delay' ? fault.delayMs : 0,
-    expiresAtEpochMs: expiresAtEpochMs ?? null,
-  };
 }

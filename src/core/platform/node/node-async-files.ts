@@ -2,14 +2,15 @@
 
 import { open, rename, rm, statfs, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { promisify } from 'node:util';
 
 import type { AsyncFiles } from '../ports/async-files.js';
 import { freeBytesOf, nodeFileSystem } from './node-file-system.js';
 
-const syncDirectory = promisify((path: string, done: (error: Error | undefined) => void) => {
-  nodeFileSystem.startDirectorySync(path, done);
-});
+function syncDirectory(path: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    nodeFileSystem.startDirectorySync(path, (error) => (error ? reject(error) : resolve()));
+  });
+}
 
 async function replace(path: string, bytes: Uint8Array): Promise<undefined> {
   const temporary = `${path}.tmp`;

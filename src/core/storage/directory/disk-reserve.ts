@@ -25,7 +25,7 @@ export type DiskRoom = 'enough' | 'forDeletes' | 'none';
 export interface DiskReserveOptions {
   readonly fileSystem: FileSystem;
   /** If present, only the first query blocks, and `room` returns the last result during the others. */
-  readonly asyncFiles: AsyncFiles | undefined;
+  readonly asyncFiles?: AsyncFiles | undefined;
   readonly scheduler: Scheduler;
   readonly logger: Logger | undefined;
   readonly path: string;
