@@ -30,7 +30,9 @@ const withTtlInSlots: Normalizer = (reply, ...rest) =>
 function gatewayGenerator(scripts: readonly ScriptCase[]): Generator {
   const other = (c: Choices): Command =>
     c.prng.pick([
-      [c.word('SCRIPT FUNCTION'), c.word('FLUSH flush bogus'), ...c.options(1, 'SYNC', 'now')],
+      ['SCRIPT', c.word('FLUSH flush bogus'), ...c.options(1, 'SYNC', 'now')],
+      // For any other subcommand, the gateway says that it has no functions.
+      ['FUNCTION', c.word('FLUSH flush'), ...c.options(1, 'SYNC', 'now')],
       ['SCRIPT', 'EXISTS', 'x', ...scripts.map(({ sha1 }) => sha1)],
       ['EVALSHA', c.prng.pick(['x', '0'.repeat(40)]), c.integer(), 'a'],
       ['NOSUCHCOMMAND', ...c.some(0, 3, () => c.value())],

@@ -5,7 +5,8 @@ import { createHash } from 'node:crypto';
 import type { Arguments } from '../../src/core/keyspace/model/command.js';
 import type { Exchange } from '../../src/core/transfer/index.js';
 
-const HOUR_MS = 3_600_000;
+/** Times are compared in days, so that even a copy that takes hours equals its source. */
+const DAY_MS = 86_400_000;
 const BINARY = '\xff\0\r\n\xc3';
 
 const range = (length: number) => Array.from({ length }, (_, at) => String(at));
@@ -15,10 +16,10 @@ const words = (text: string) => text.split(' ');
 export function* sampleCommands(size: number): Generator<Arguments> {
   yield* [
     words('SET native 41'),
-    ['SET', BINARY, BINARY, 'PX', String(HOUR_MS)],
+    ['SET', BINARY, BINARY, 'PX', String(DAY_MS)],
     ['SET', '', ''],
     ['HSET', 'hash', 'z', '1', BINARY, '\xc3\xa9', '', '\xef\xbb\xbfbom'],
-    ['PEXPIRE', 'hash', String(2 * HOUR_MS)],
+    ['PEXPIRE', 'hash', String(2 * DAY_MS)],
     ['RPUSH', 'list', 'b', 'a', 'b', '', '\x01'.repeat(2 ** 20)],
     ['SADD', 'k'.repeat(2 ** 16), ...range(300)],
     words('ZADD zset -inf low inf high 0.1 a 1e300 b 5e-324 c 7 d'),
@@ -28,7 +29,7 @@ export function* sampleCommands(size: number): Generator<Arguments> {
     ['XGROUP', 'CREATE', 'stream', BINARY, '2-7', 'ENTRIESREAD', '2'],
     words('XREADGROUP GROUP first ann COUNT 4 STREAMS stream >'),
     ['XREADGROUP', 'GROUP', BINARY, BINARY, ...words('COUNT 1 STREAMS stream >')],
-    words(`XCLAIM stream first bob 0 2-7 IDLE ${3 * HOUR_MS} RETRYCOUNT 9`),
+    words(`XCLAIM stream first bob 0 2-7 IDLE ${3 * DAY_MS} RETRYCOUNT 9`),
     words('XGROUP CREATECONSUMER stream first unused'),
     // Two pending entries lose their entry, and the last id is above every entry.
     words('XDEL stream 3-7 6-7'),
@@ -59,7 +60,7 @@ export function* sampleCommands(size: number): Generator<Arguments> {
     'large:stream',
     '>',
   ];
-  yield ['PEXPIRE', 'large:list', String(5 * HOUR_MS)];
+  yield ['PEXPIRE', 'large:list', String(5 * DAY_MS)];
   yield words('SELECT 0');
 }
 
@@ -83,7 +84,7 @@ export function* manyKeys(keyCount: number): Generator<Arguments> {
       ['XADD', key, `${at}-1`, 'field', value],
     ];
     yield collections[at % 10] ?? ['SET', key, value];
-    if (at % 7 === 0) yield ['EXPIRE', key, '36000'];
+    if (at % 7 === 0) yield ['PEXPIRE', key, String(10 * DAY_MS)];
   }
 }
 
@@ -98,7 +99,7 @@ const READS: Readonly<Record<string, (key: string) => Arguments>> = {
 
 /**
  * Reads every key whole, with other commands than the copy uses. Returns one sorted line for each
- * key, with its TTL in hours and a digest of its content. `startMs` is the Unix time of the test.
+ * key, with its TTL in days and a digest of its content. `startMs` is the Unix time of the test.
  */
 export async function dump(exchange: Exchange, startMs: number): Promise<string[]> {
   const lines: string[] = [];
@@ -112,7 +113,7 @@ export async function dump(exchange: Exchange, startMs: number): Promise<string[
       const ttls = (await ask((key) => ['PTTL', key])) as number[];
       const values = await ask((key, at) => READS[types[at]!]!(key));
       for (const [at, key] of keys.entries()) {
-        const ttl = ttls[at] === -1 ? 'never' : Math.round(ttls[at]! / HOUR_MS);
+        const ttl = ttls[at] === -1 ? 'never' : Math.round(ttls[at]! / DAY_MS);
         const content = JSON.stringify([key, comparable(types[at]!, values[at], startMs)]);
         const digest = createHash('sha1').update(content).digest('base64');
         lines.push(`${db} ${JSON.stringify(key.slice(0, 20))} ${types[at]} ${ttl} ${digest}`);
@@ -135,5 +136,5 @@ function withoutClocks(value: unknown, startMs: number, label?: unknown): unknow
     return value.map((each, at) => withoutClocks(each, startMs, value[at - 1]));
   if (typeof value !== 'number') return value;
   if (typeof label === 'string' && label.startsWith('radix-tree')) return 0;
-  return value > 1e12 ? Math.round((value - startMs) / HOUR_MS) : value;
+  return value > 1e12 ? Math.round((value - startMs) / DAY_MS) : value;
 }

@@ -5,6 +5,7 @@ import {
   type Generator,
   type Normalizer,
 } from '../choices.js';
+import type { WireReply } from '../exchange.js';
 import { shapeOf, unordered, unorderedPage } from '../normalizers.js';
 
 export const ANY_KEYS: Generator = {
@@ -20,6 +21,8 @@ export const ANY_KEYS: Generator = {
     pexpiretime: slotOf(1, true),
     keys: (reply) => unordered(reply),
     scan: (reply) => unorderedPage(reply),
+    sort: upToZeroByte,
+    sort_ro: upToZeroByte,
     randomkey: shapeOf,
     time: shapeOf,
     // Redis's encodings and sizes also depend on the history of a key.
@@ -27,6 +30,12 @@ export const ANY_KEYS: Generator = {
     memory: (reply) => String(reply).replace(/^:\d+$/, 'a size'),
   },
 };
+
+/** With ALPHA, Redis compares only up to a zero byte, and leaves the order of such ties open. */
+function upToZeroByte(reply: WireReply, command: Command): WireReply {
+  if (!Array.isArray(reply) || !command.includes('ALPHA')) return reply;
+  return reply.map((element) => String(element).split('\0')[0]!);
+}
 
 export function slotOf(unitMs: number, isAbsolute: boolean): Normalizer {
   return (reply, _, startMs) => {
