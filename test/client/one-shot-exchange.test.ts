@@ -44,6 +44,16 @@ describe('a new request with an idempotency key', () => {
     expect(oneShot.requestId).toBe(`${'01'.repeat(16)}@12`);
   });
 
+  it('fetches a newer floor for a renewal within the prefix of its credential', () => {
+    const settle = { resolve: () => undefined, reject: () => undefined };
+    const renew: Operation = { kind: 'renew', tickets: [7] };
+    const oneShot = new OneShotExchange(renew, undefined, () => nonceOf(1), settle, 'app/lock');
+    oneShot.body(0);
+    oneShot.attemptSent();
+    expect(oneShot.answered({ kind: 'executed', reply: expired })).toBe('sendAgain');
+    expect(oneShot.body(0)).toMatchObject({ kind: 'scan', range: { prefix: 'app/lock' } });
+  });
+
   it('is in doubt from when it is sent until it is rejected or answered', () => {
     const { oneShot, answered, ends } = begin();
     oneShot.body(0);

@@ -145,7 +145,13 @@ export class CallbackClient implements Sender {
       : badRequestId(requestId);
     if (error !== undefined) settle.reject(error);
     else {
-      const exchange = new OneShotExchange(operation, repeated, this.#newNonce, settle);
+      const exchange = new OneShotExchange(
+        operation,
+        repeated,
+        this.#newNonce,
+        settle,
+        options.readableKey,
+      );
       this.#begin(exchange, { first: node }, options);
     }
   }

@@ -106,6 +106,11 @@ export interface SendOptions extends Omit<CallOptions, 'signal'> {
   readonly isOneShot?: boolean;
   /** With `isOneShot`, retries that request, from any process. It takes effect at most once. */
   readonly requestId?: string;
+  /**
+   * With `isOneShot` and an operation without keys, a key within the credential's prefix. The client
+   * reads it if it needs a newer floor (K7).
+   */
+  readonly readableKey?: string | undefined;
   /** How long one node may take before the next is asked. Default: until the deadline. */
   readonly attemptMs?: number;
   /** The request may block the node's event loop for this long, so its silence is no failure. */

@@ -332,7 +332,7 @@ function wordsOf(call: string, text: unknown, example: string): readonly string[
 
 function durationOf(call: string, forMs: unknown): number | undefined {
   if (forMs === undefined) return undefined;
-  if (typeof forMs === 'number' && forMs > 0 && forMs < 2 ** 31) return forMs;
+  if (typeof forMs === 'number' && forMs > 0 && forMs < 2 ** 31) return Math.ceil(forMs);
   return refuse(`${call}: forMs is ${nameOf(forMs)}`, 'forMs is a number of milliseconds: 500');
 }
 

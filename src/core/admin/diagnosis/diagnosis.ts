@@ -202,7 +202,11 @@ function warningRemarks(overview: ClusterOverview): Remark[] {
 
 function symptomRemarks(overview: ClusterOverview): Remark[] {
   const remarks = sickNodesOf(overview).map((node): Remark => ({ kind: 'sick', node }));
-  const running = overview.nodes.filter((node) => node.state === 'running');
+  // A node that this host cannot reach may still serve the leader.
+  const heard = overview.nodes.find((node) => node.pid === overview.leader)?.reaches ?? [];
+  const running = overview.nodes.filter(
+    ({ pid, state }) => state === 'running' || (state === 'unreachable' && heard.includes(pid)),
+  );
   const working = running.filter((node) => !isStalled(node.symptoms));
   const isStuck =
     working.length < running.length && working.length < overview.quorum.writeQuorumSize;

@@ -89,6 +89,10 @@ export class Claim implements Renewable {
     this.#alarm = new Alarm(context.ports, () => this.#onAlarm());
   }
 
+  get name(): string {
+    return this.#request.name;
+  }
+
   get ttlMs(): number {
     return this.#request.ttlMs;
   }

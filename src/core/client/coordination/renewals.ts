@@ -38,6 +38,8 @@ const SLOW_ROUND_MS = 500;
 const EXTRA_ROUNDS_PER_TTL = 8;
 
 export interface Renewable {
+  /** The name of the lock. */
+  readonly name: string;
   readonly ttlMs: number;
   /** When the last confirmed acquire or renewal was sent. The TTL cannot have started earlier. */
   readonly confirmedAtMs: number;
@@ -114,7 +116,8 @@ export class Renewals {
   ): void {
     const all = [...this.#owners.keys()];
     const attemptMs = Math.min(Math.max(this.#shortestTtlMs / 2, MIN_ATTEMPT_MS), MAX_ATTEMPT_MS);
-    const options = { ...persistent(round.signal, attemptMs), isOneShot };
+    const readableKey = this.#owners.get(all[0]!)?.name;
+    const options = { ...persistent(round.signal, attemptMs), isOneShot, readableKey };
     const sentAtMs = this.#ports.clock.nowMs();
     let openCount = Math.ceil(all.length / MAX_TICKETS_PER_OPERATION);
     let pauseMs = 0;

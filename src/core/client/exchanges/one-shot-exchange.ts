@@ -27,6 +27,7 @@ export class OneShotExchange implements Exchange {
   readonly #operation: Operation;
   readonly #newNonce: () => Uint8Array;
   readonly #settle: Settle<OperationReply>;
+  readonly #readableKey: string | undefined;
   #nonce: Uint8Array;
   /** Undefined before the first attempt. */
   #floorIdx: number | undefined;
@@ -34,13 +35,18 @@ export class OneShotExchange implements Exchange {
   #isAwaiting = false;
   #wasLost: boolean;
 
-  /** `repeated` identifies an earlier call with an unknown outcome that this call retries. */
+  /**
+   * `repeated` identifies an earlier call with an unknown outcome that this call retries.
+   * `readableKey` is `SendOptions.readableKey`.
+   */
   constructor(
     operation: Operation,
     repeated: RequestId | undefined,
     newNonce: () => Uint8Array,
     settle: Settle<OperationReply>,
+    readableKey?: string,
   ) {
+    this.#readableKey = readableKey;
     this.#operation = operation;
     this.#newNonce = newNonce;
     this.#settle = settle;
@@ -60,7 +66,7 @@ export class OneShotExchange implements Exchange {
 
   body(floorIdx: number): ClientRequestBody {
     const operation = this.#operation;
-    if (this.#isFloorTooOld) return floorReadOf(operation);
+    if (this.#isFloorTooOld) return floorReadOf(operation, this.#readableKey);
     this.#floorIdx ??= floorIdx;
     const command = { kind: 'oneShot', nonce: this.#nonce, floorIdx: this.#floorIdx } as const;
     return { kind: 'execute', command: { ...command, operation } };
@@ -109,11 +115,15 @@ export class OneShotExchange implements Exchange {
   }
 }
 
-/** A `get` fails for a Redis collection, which a delete may name, whereas a scan skips it. */
-function floorReadOf(operation: Operation): ClientRequestBody {
-  const key = keysOf(operation)[0] ?? ANY_KEY;
+/** A `get` fails for a Redis collection, which a delete or a lock may name, whereas a scan skips it. */
+function floorReadOf(operation: Operation, readableKey: string | undefined): ClientRequestBody {
+  const key = keysOf(operation)[0] ?? readableKey ?? ANY_KEY;
   const consistency = 'linearizable';
-  if (operation.kind !== 'delete' && operation.kind !== 'transaction') {
+  if (
+    readableKey === undefined &&
+    operation.kind !== 'delete' &&
+    operation.kind !== 'transaction'
+  ) {
     return { kind: 'get', key, consistency };
   }
   const bounds = { prefix: key, from: undefined, to: undefined };

@@ -11,6 +11,7 @@ import { MAX_GATEWAY_MATCH_WORK } from '../../limits.js';
 
 /** A match may always do this much work, so that a costly pattern cannot fail the ordinary ones. */
 const FREE_UNITS = 256;
+const FREE_UNITS_PER_BYTE = 2;
 
 /** Matches the patterns of one command or message. */
 export class MatchMeter implements Pick<Meter, 'charge'> {
@@ -19,7 +20,7 @@ export class MatchMeter implements Pick<Meter, 'charge'> {
 
   /** Throws a `CommandError` if the match is costly, and the matches together exceed the limit. */
   matches(glob: Glob, subject: ByteString): boolean {
-    this.#freeUnits = FREE_UNITS;
+    this.#freeUnits = FREE_UNITS + FREE_UNITS_PER_BYTE * subject.length;
     return glob.matches(subject, this);
   }
 
