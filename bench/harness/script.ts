@@ -69,7 +69,7 @@ export async function runScript(
   } catch (error) {
     process.stderr.write(`${name}: ${error instanceof Error ? error.message : String(error)}\n`);
     await Promise.allSettled(unfinished);
-    // An abandoned measurement may still have clients that reconnect for ever.
+    // An abandoned measurement may still have clients that reconnect forever.
     process.exit(failureStatus);
   }
 }

@@ -27,6 +27,7 @@ const TIMEOUT_MS = 60_000 + FRAMES / 5;
 const OUT_OF_REACH = [
   // These do not fit in a mutant. test/wire/limits.test.ts and frame-batch.test.ts cover them.
   'too many items',
+  'a command that is too large',
   'more than ${maxItems} items in a frame',
   // test/kv/malformed-operations.test.ts covers these.
   'a TTL of 0',

@@ -166,14 +166,20 @@ describe('bad input', () => {
       await harness.ask(bystander, 'CLIENT SETNAME bystander\n');
       const random = prng(2);
       for (let count = 0; count < streamCount; count += 100) {
+        let loginCount = 0;
         for (let index = 0; index < 100; index++) {
           const socket = harness.connect(index % 10 === 0);
-          for (const chunk of randomChunks(mutatedStream(random), random)) socket.send(chunk);
+          const stream = mutatedStream(random);
+          if (Buffer.from(stream).includes('AUTH')) loginCount += 1;
+          for (const chunk of randomChunks(stream, random)) socket.send(chunk);
           socket.stream.push(null);
         }
         expect(await harness.ask(bystander, 'CLIENT GETNAME\n')).toBe('$9\r\nbystander\r\n');
-        expect(harness.gateway.clients.size).toBe(1);
+        // The reply to a wrong password may be delayed, and its connection stays until then.
+        expect(harness.gateway.clients.size).toBeLessThanOrEqual(1 + loginCount);
         harness.scheduler.advance(CLIENT_READ_TIMEOUT_MS);
+        await harness.ask(bystander, 'PING\n');
+        expect(harness.gateway.clients.size).toBe(1);
       }
       expect(harness.warnings).not.toContain('connection-failed');
       expect(harness.warnings).not.toContain('connection-aborted');

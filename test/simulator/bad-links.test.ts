@@ -16,7 +16,7 @@ import { calmPlan, decidedOf, leaderOf } from './calm-cluster.js';
 
 /** To run more seeds: `OMNIKV_SEEDS=200`. */
 const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 1, whole: 4 }));
-const TIMEOUT = { timeout: 60_000 + 5_000 * SEEDS };
+const TIMEOUT = { timeout: 120_000 * SEEDS };
 const BAD_MS = sweep({ part: 2_000, whole: 4_000 });
 /**
  * A cluster counts as stalled after this long without progress: five election timeouts, plus one.

@@ -26,6 +26,8 @@ import {
   FrameReader,
   peekPeerSender,
 } from '../../src/core/wire/index.js';
+import { ByteWriter } from '../../src/core/codec/byte-writer.js';
+import { writeRequest } from '../../src/core/wire/client-request-codec.js';
 import { bodyOf, join, readAll, valueOf } from './frames.js';
 
 const request = (
@@ -235,4 +237,18 @@ describe('messages between nodes', () => {
       expect(entry?.buffer.byteLength).toBeLessThanOrEqual(2 * result.body.length);
     }
   });
+});
+
+it('a native command above its limit is rejected, although a Redis batch may be larger', () => {
+  const value: Value = { kind: 'bytes', value: new Uint8Array(MAX_VALUE_BYTES) };
+  const operation: Operation = {
+    kind: 'compareAndSet',
+    key: 'a',
+    expected: value,
+    replacement: value,
+  };
+  const command = { kind: 'request', sessionId: 1, sequence: 1, operation } as const;
+  const writer = new ByteWriter(new Uint8Array(16));
+  writeRequest(writer, { id: 1, deadlineMs: 1, body: { kind: 'execute', command } }, Infinity);
+  expect(JSON.stringify(decodeClientRequest(writer.finish()))).toContain('too large');
 });

@@ -37,6 +37,11 @@ const EXPIRY_ALLOWANCE_MS = 200;
  * several snapshots, but not endless ones.
  */
 export const MAX_FETCHES = 4;
+/**
+ * A simulated node may replace its snapshot within this time. On a longer round trip, the offered
+ * snapshot is therefore often gone when the first request for it arrives.
+ */
+const SNAPSHOT_LIFE_MS = 200;
 /** How often a rejected membership change is retried. */
 const RETRY_CHANGE_MS = 50;
 
@@ -192,9 +197,11 @@ export function requireExpiry(world: World, plan: RunPlan): void {
  * Fails if a node has begun to fetch too many snapshots since the core made progress and the faults
  * ended.
  */
-export function checkFetches(world: World): void {
+export function checkFetches(world: World, plan?: RunPlan): void {
+  const isDistant = plan !== undefined && roundTripMs(plan) > SNAPSHOT_LIFE_MS;
+  const maxCount = isDistant ? 2 * MAX_FETCHES : MAX_FETCHES;
   for (const [pid, count] of world.fetchCounts) {
-    if (count <= MAX_FETCHES) continue;
+    if (count <= maxCount) continue;
     const message = `node ${pid} has begun to fetch ${count} snapshots`;
     world.violation ??= new InvariantViolation(20, message);
   }

@@ -114,7 +114,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
   if (world.violation === undefined && isChanging) requireNewMember(world);
   if (world.violation === undefined) requireConvergence(world);
   if (world.violation === undefined) requireExpiry(world, plan);
-  if (world.violation === undefined) checkFetches(world);
+  if (world.violation === undefined) checkFetches(world, plan);
   if (world.violation === undefined && plan.slowDisks !== undefined) {
     // A node with corrupted data would otherwise restart every few milliseconds of this long phase.
     delete nemesisBox.nemesis;

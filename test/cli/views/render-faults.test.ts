@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { faultLines, healedLines, renderFaults } from '../../../src/cli/views/render-faults.js';
 import {
   renderBrokenLinks,
-  renderHealedLinks,
+  renderHealed,
   renderScenario,
 } from '../../../src/cli/views/render-links.js';
 import {
@@ -80,10 +80,10 @@ describe('the output of the fault commands', () => {
 
   it('lists what was healed, or says that there was nothing to heal', () => {
     const healed = memoryOutput();
-    renderHealedLinks(healed.output, { changed: faults, faults: [], unreached: [] });
+    renderHealed(healed.output, { changed: faults, faults: [], healedDisks: [], unreached: [] });
     expect(healed.stdout()).toBe('node 1 > node 2: healed\n');
     const whole = memoryOutput();
-    renderHealedLinks(whole.output, { changed: [], faults: [], unreached: [] });
+    renderHealed(whole.output, { changed: [], faults: [], healedDisks: [], unreached: [] });
     expect(whole.stdout()).toBe('');
     expect(whole.stderr()).toContain('nothing to heal: no link was cut, slow or lossy');
   });
