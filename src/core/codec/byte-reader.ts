@@ -11,13 +11,14 @@ import { fastViewOf, readByteString, type ByteString } from './byte-string.js';
 import { readUtf8 } from './utf8.js';
 import { DecodeFailure } from './decode-failure.js';
 import { readU64 } from './fixed-width.js';
+import { readRecurringString } from './recent-strings.js';
 import type { SlabCopies } from './slab-copies.js';
 
 /**
  * What `bytes()` returns. Views are the cheapest, but keep the whole source alive. Copies in shared
  * slabs are cheaper than separate copies, and keep their slab alive.
  */
-export type BytesAs = 'copies' | 'views' | SlabCopies;
+export type BytesAs = 'copies' | 'views' | Pick<SlabCopies, 'copy'>;
 
 export class ByteReader {
   #position = 0;
@@ -114,6 +115,14 @@ export class ByteReader {
     this.skip(length);
     this.#buffer ??= fastViewOf(this.source);
     return readByteString(this.#buffer, this.#position - length, this.#position);
+  }
+
+  /** Like `byteString()`, for a string that was probably read a moment ago. */
+  recurringByteString(maxBytes: number, what: string): ByteString {
+    const length = this.uintUpTo(maxBytes, what);
+    this.skip(length);
+    this.#buffer ??= fastViewOf(this.source);
+    return readRecurringString(this.#buffer, this.#position - length, this.#position);
   }
 
   /** The read position in `source`, for callers that create their own views. */

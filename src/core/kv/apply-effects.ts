@@ -6,10 +6,11 @@
  * most once, and a key that exists before and after keeps its row.
  */
 
+import { ByteReader } from '../codec/byte-reader.js';
 import type { ByteString } from '../codec/byte-string.js';
 import { expiryOfTtl, NO_EXPIRY, type Expiry } from './model/expiry.js';
 import type { Store } from './store.js';
-import { readEffects } from './redis/effect-codec.js';
+import { readEffect } from './redis/effect-codec.js';
 import type { Effect, KeyEffect } from './redis/effect.js';
 import { bytesOfValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
 import type { RedisData } from './redis/redis-data.js';
@@ -27,7 +28,9 @@ export function applyEffects(
   index: number,
 ): void {
   const applier = new EffectApplier(store, redis);
-  for (const effect of readEffects(effects)) {
+  const reader = new ByteReader(effects);
+  while (reader.remainingBytes > 0) {
+    const effect = readEffect(reader);
     applier.apply(effect);
     store.observer.onEffect?.(index, effect);
   }

@@ -28,6 +28,8 @@ export class ChangeLog {
   /** The last entry that is known to hold the effects of Redis commands. */
   #effectsIdx = -1;
   #firstIdx: number;
+  /** The last key that was recorded. A command often changes one key several times. */
+  readonly #last = { index: -1, db: 0, key: '' };
 
   /** The log is complete for all entries from `firstIdx` on. */
   constructor(firstIdx: number, capacity = REDIS_CHANGE_RECORDS) {
@@ -78,6 +80,11 @@ export class ChangeLog {
   }
 
   #addKey(index: number, db: number, key: ByteString): void {
+    const last = this.#last;
+    if (index === last.index && db === last.db && key === last.key) return;
+    last.index = index;
+    last.db = db;
+    last.key = key;
     hashKey(db, key);
     this.#add(index, hashes[0]!, hashes[1]!);
   }

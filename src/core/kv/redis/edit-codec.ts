@@ -29,13 +29,17 @@ export const EDIT_FORMATS: EditFormats<Edit> = {
       writer.byteString(field);
       writer.byteString(value);
     },
-    read: (reader) => ({ kind: 'hashPut', field: readElement(reader), value: readElement(reader) }),
+    read: (reader) => ({
+      kind: 'hashPut',
+      field: readRecurring(reader),
+      value: readRecurring(reader),
+    }),
   },
   hashRemove: {
     tag: 17,
     type: 'hash',
     write: (writer, { field }) => writer.byteString(field),
-    read: (reader) => ({ kind: 'hashRemove', field: readElement(reader) }),
+    read: (reader) => ({ kind: 'hashRemove', field: readRecurring(reader) }),
   },
   listInsert: {
     tag: 18,
@@ -115,6 +119,11 @@ export function formatOfTag(tag: number): EditFormat<Edit> {
 /** Reads a string value, a field or a member. */
 export function readElement(reader: ByteReader): ByteString {
   return reader.byteString(MAX_VALUE_BYTES, 'value length');
+}
+
+/** Many small hashes have the same fields, and often the same values. */
+function readRecurring(reader: ByteReader): ByteString {
+  return reader.recurringByteString(MAX_VALUE_BYTES, 'value length');
 }
 
 function writeMember(writer: ByteWriter, { member }: { member: ByteString }): void {

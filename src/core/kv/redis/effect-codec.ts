@@ -78,7 +78,7 @@ export function readDatabase(reader: ByteReader): number {
 }
 
 export function readRedisKey(reader: ByteReader): ByteString {
-  return reader.byteString(MAX_REDIS_KEY_BYTES, 'key length');
+  return reader.recurringByteString(MAX_REDIS_KEY_BYTES, 'key length');
 }
 
 function writeKeyEffect(writer: ByteWriter, effect: KeyEffect): void {

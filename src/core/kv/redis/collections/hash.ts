@@ -80,7 +80,7 @@ export class StoredHash implements Hash {
         old = fields[at + 1];
         this.#fields = value === undefined ? fields.toSpliced(at, 2) : fields.with(at + 1, value);
       } else if (value !== undefined) {
-        this.#fields = fields.toSpliced(fields.length, 0, shared(field), value);
+        this.#fields = fields.toSpliced(fields.length, 0, field, value);
         if (this.size > MAX_FLAT_SIZE) this.#fields = indexOf(this);
       }
     }
@@ -108,15 +108,4 @@ function pairOf({ name, value }: Field): HashField {
 
 function indexOf(hash: Hash): NameIndex<Field> {
   return NameIndex.of(Array.from(hash.entries(), ([name, value]) => fieldOf(name, value)));
-}
-
-const MAX_SHARED_LENGTH = 64;
-const recentFields = Array.from({ length: 4_096 }, () => '');
-
-/** Many small hashes have the same fields. Returns an equal string that others use, if known. */
-function shared(field: ByteString): ByteString {
-  if (field.length > MAX_SHARED_LENGTH) return field;
-  const slot = hashOfName(field) % recentFields.length;
-  if (recentFields[slot] !== field) recentFields[slot] = field;
-  return recentFields[slot];
 }

@@ -1,0 +1,31 @@
+/**
+ * Decodes byte strings that tend to recur, such as the keys in a series of effects, or the fields and
+ * options of a queue's jobs. Finding a recent string is faster than creating one, and the values that
+ * store it share its memory. The result is always equal to that of `readByteString`.
+ */
+
+import { readByteString, type ByteString } from './byte-string.js';
+
+const MAX_LENGTH = 128;
+const SLOT_BITS = 10;
+/** Keys usually share a prefix and differ at the end. */
+const HASHED_LAST_BYTES = 8;
+
+const recent: ByteString[] = Array.from({ length: 1 << SLOT_BITS }, () => '');
+
+export function readRecurringString(bytes: Uint8Array, from: number, to: number): ByteString {
+  const length = to - from;
+  if (length > MAX_LENGTH) return readByteString(bytes, from, to);
+  let hash = length;
+  for (let at = Math.max(from, to - HASHED_LAST_BYTES); at < to; at++) {
+    hash = (31 * hash + bytes[at]!) | 0;
+  }
+  const slot = Math.imul(hash, 0x9e3779b1) >>> (32 - SLOT_BITS);
+  const known = recent[slot]!;
+  if (known.length === length) {
+    let at = length - 1;
+    while (at >= 0 && known.charCodeAt(at) === bytes[from + at]) at--;
+    if (at < 0) return known;
+  }
+  return (recent[slot] = readByteString(bytes, from, to));
+}

@@ -1,0 +1,18 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+
+import { readRecurringString } from '../../src/core/codec/recent-strings.js';
+
+it('a recurring string equals its bytes, also after strings that differ only at the start', () => {
+  const head = fc.uint8Array({ maxLength: 3, min: 253 });
+  const tail = fc.uint8Array({ maxLength: 140, size: 'max' });
+  fc.assert(
+    fc.property(fc.array(head, { minLength: 8 }), tail, (heads, end) => {
+      for (const start of heads) {
+        const bytes = Buffer.from([7, ...start, ...end, 7]);
+        const expected = bytes.toString('latin1', 1, bytes.length - 1);
+        expect(readRecurringString(bytes, 1, bytes.length - 1)).toBe(expected);
+      }
+    }),
+  );
+});
