@@ -16,6 +16,7 @@ import {
 } from '../../src/core/limits.js';
 import {
   decodeClientRequest,
+  decodeClientRequests,
   decodeCommand,
   decodePeerMessage,
   decodeServerReply,
@@ -238,6 +239,25 @@ describe('messages between nodes', () => {
     }
   });
 });
+
+it.each([10, 1_000, 20_000])(
+  'a command with a value of %i bytes does not retain the large buffer that it arrived in',
+  (sizeBytes) => {
+    const value: Value = { kind: 'bytes', value: new Uint8Array(sizeBytes).fill(1) };
+    const command = request({ kind: 'put', key: 'a', value });
+    const body = { kind: 'execute', command } as const;
+    const frame = encodeClientRequest({ id: 1, deadlineMs: 1, body });
+    for (const paddingBytes of [0, 1 << 20]) {
+      const chunk = join([frame, new Uint8Array(paddingBytes)]);
+      const kept: (Uint8Array | undefined)[] = [];
+      decodeClientRequests(bodyOf(chunk.subarray(0, frame.length)), ({ commandBytes }) => {
+        kept.push(commandBytes);
+      });
+      expect(kept).toEqual([encodeCommand(command)]);
+      expect(kept[0]!.buffer.byteLength).toBeLessThanOrEqual(128 * 1024);
+    }
+  },
+);
 
 it('a native command above its limit is rejected, although a Redis batch may be larger', () => {
   const value: Value = { kind: 'bytes', value: new Uint8Array(MAX_VALUE_BYTES) };

@@ -17,16 +17,39 @@ export class SlabCopies {
 
   copy(source: Uint8Array, from: number, to: number): Uint8Array {
     const sizeBytes = to - from;
-    if (sizeBytes <= MAX_HEAP_BYTES || sizeBytes > MAX_SLAB_COPY_BYTES) {
-      return Uint8Array.prototype.slice.call(source, from, to);
-    }
+    if (!fitsSlab(sizeBytes)) return Uint8Array.prototype.slice.call(source, from, to);
+    const copy = this.allocate(sizeBytes);
+    copy.set(source.subarray(from, to));
+    return copy;
+  }
+
+  /** Returns zeros. No part of a slab is ever reused. */
+  allocate(sizeBytes: number): Uint8Array {
+    if (!fitsSlab(sizeBytes)) return new Uint8Array(sizeBytes);
     if (this.#usedBytes + sizeBytes > this.#slab.byteLength) {
       this.#slab = new ArrayBuffer(SLAB_BYTES);
       this.#usedBytes = 0;
     }
-    const copy = new Uint8Array(this.#slab, this.#usedBytes, sizeBytes);
-    copy.set(source.subarray(from, to));
     this.#usedBytes += sizeBytes;
-    return copy;
+    return new Uint8Array(this.#slab, this.#usedBytes - sizeBytes, sizeBytes);
   }
+}
+
+function fitsSlab(sizeBytes: number): boolean {
+  return sizeBytes > MAX_HEAP_BYTES && sizeBytes <= MAX_SLAB_COPY_BYTES;
+}
+
+/**
+ * Stands in for `SlabCopies` if the source is never overwritten and is about as large as a slab. A
+ * view of it then keeps no more memory alive than a copy would.
+ */
+export const SLAB_VIEWS: Pick<SlabCopies, 'copy'> = {
+  copy: (source, from, to) =>
+    to - from <= MAX_HEAP_BYTES
+      ? Uint8Array.prototype.slice.call(source, from, to)
+      : source.subarray(from, to),
+};
+
+export function isSlabSized({ buffer }: Uint8Array): boolean {
+  return buffer.byteLength <= 2 * SLAB_BYTES;
 }

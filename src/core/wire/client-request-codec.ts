@@ -14,7 +14,7 @@ import type { ByteReader } from '../codec/byte-reader.js';
 import type { ByteWriter } from '../codec/byte-writer.js';
 import { DecodeFailure } from '../codec/decode-failure.js';
 import { decodeAll, decodeEach, type Decoded, type ProtocolError } from '../codec/decoded.js';
-import { SlabCopies } from '../codec/slab-copies.js';
+import { isSlabSized, SLAB_VIEWS, SlabCopies } from '../codec/slab-copies.js';
 import { OmnikvError } from '../errors.js';
 import { MAX_CLIENT_FRAME_BYTES, MAX_REDIS_FRAME_BYTES } from '../limits.js';
 import type { ClientRequest, ClientRequestBody } from './client-messages.js';
@@ -48,7 +48,7 @@ export interface ReceivedRequest<
   readonly body: Body;
   /**
    * The encoded command of an `execute` request, identical to the output of `encodeCommand`. The
-   * bytes are a copy, so the caller may keep them. Undefined for other kinds, for a batch of
+   * caller may keep these bytes. Undefined for other kinds, for a batch of
    * Redis commands, and for a request that did not arrive in a frame.
    */
   readonly commandBytes: Uint8Array | undefined;
@@ -84,16 +84,16 @@ export function decodeClientRequest(body: Uint8Array): Decoded<ReceivedRequest> 
   return decodeAll(body, readRequest);
 }
 
-/** Decodes the requests of one frame and passes them to `take` in order. */
+/**
+ * Decodes the requests of one frame and passes them to `take` in order. They may refer to `body`,
+ * which must not change afterwards.
+ */
 export function decodeClientRequests(
   body: Uint8Array,
   take: (request: ReceivedRequest) => void,
 ): ProtocolError | undefined {
-  return decodeEach(
-    body,
-    { read: readRequest, maxItems: MAX_ITEMS_PER_FRAME, bytesAs: copies },
-    take,
-  );
+  const bytesAs = isSlabSized(body) ? SLAB_VIEWS : copies;
+  return decodeEach(body, { read: readRequest, maxItems: MAX_ITEMS_PER_FRAME, bytesAs }, take);
 }
 
 /** A relaying node passes a slightly larger `maxBytes`, because its own id may be longer (X7). */
@@ -129,11 +129,11 @@ export function readRequest(reader: ByteReader): ReceivedRequest {
   if (spec === undefined) throw new DecodeFailure(`request kind ${code} is not known`);
   const from = reader.offset;
   const body = spec.read(reader);
-  // A view would keep the whole received chunk alive for as long as the entry is in the log's tail.
   const isEntry = body.kind === 'execute' && !isRedisRequest(body);
   if (isEntry && reader.offset - from > MAX_CLIENT_FRAME_BYTES) {
     throw new DecodeFailure('a command that is too large');
   }
-  const commandBytes = isEntry ? copies.copy(reader.source, from, reader.offset) : undefined;
+  const keeper = reader.bytesAs === SLAB_VIEWS ? SLAB_VIEWS : copies;
+  const commandBytes = isEntry ? keeper.copy(reader.source, from, reader.offset) : undefined;
   return { id, deadlineMs, body, isRelayable, commandBytes };
 }

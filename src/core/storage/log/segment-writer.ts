@@ -12,6 +12,7 @@
  * on any error (D17).
  */
 
+import { SlabCopies } from '../../codec/slab-copies.js';
 import type { FileSystem, LogFile, SyncPace } from '../../platform/ports/index.js';
 import type { DirectoryIdentity } from '../format/identity.js';
 import { recordSeed } from '../format/identity.js';
@@ -58,6 +59,8 @@ type Done = (error: Error | undefined) => void;
 export class SegmentWriter {
   readonly #options: SegmentWriterOptions;
   readonly #seed: number;
+  /** The log's tail keeps these buffers, and releases them in order. */
+  readonly #buffers = new SlabCopies();
   #segment: OpenSegment;
   #offset: number;
   #durableEnd: number;
@@ -114,7 +117,7 @@ export class SegmentWriter {
    * synchronous, and `done` is called before this method returns (R8).
    */
   append(drafts: readonly RecordDraft[], done: Done): void {
-    const buffer = new Uint8Array(totalBytes(drafts));
+    const buffer = this.#buffers.allocate(totalBytes(drafts));
     const start = this.#offset;
     let head = this.#head;
     let at = 0;
