@@ -65,7 +65,7 @@ export class Executor {
         if (this.#namesCollection(operation)) return this.#executeOnCollections(operation, index);
         return this.#executeOnOverlay(operation, index);
       case 'acquire':
-        return this.#locks.acquire(operation, index, this.#freeBytes);
+        return this.#locks.acquire(operation, index, this.#freeBytes());
       case 'renew':
         return { kind: 'renewed', states: operation.tickets.map((id) => this.#locks.renew(id)) };
       case 'release':
@@ -87,17 +87,17 @@ export class Executor {
   /**
    * The quota that is left. Never negative, so operations that do not grow the state still pass.
    */
-  get #freeBytes(): number {
+  #freeBytes(): number {
     if (this.#quotaBytes === undefined) return Infinity;
     return Math.max(0, this.#quotaBytes - this.usedBytes);
   }
 
   #surelyFits(operation: KeyOperation): boolean {
-    return this.#freeBytes >= LARGEST_KEY_BYTES || !mayGrow(operation);
+    return this.#freeBytes() >= LARGEST_KEY_BYTES || !mayGrow(operation);
   }
 
   #fits(overlay: Overlay): boolean {
-    return this.#quotaBytes === undefined || overlay.growthBytes <= this.#freeBytes;
+    return this.#quotaBytes === undefined || overlay.growthBytes <= this.#freeBytes();
   }
 
   #executeOnOverlay(operation: KeyOperation | Transaction, index: number): OperationReply {
@@ -120,7 +120,7 @@ export class Executor {
     const reply = this.#executeOn(keys, operation, index);
     if (keys.wrongType !== undefined) return keys.wrongType;
     if (reply.kind === 'aborted') return reply;
-    if (overlay.growthBytes - keys.freedBytes > this.#freeBytes) return QUOTA_EXCEEDED;
+    if (overlay.growthBytes - keys.freedBytes > this.#freeBytes()) return QUOTA_EXCEEDED;
     for (const key of Array.from(keys.removedKeys, bytesOfText)) {
       this.#redis.writable(0).remove(key);
       this.#store.observer.onEffect?.(index, { kind: 'drop', db: 0, key, isExpired: false });

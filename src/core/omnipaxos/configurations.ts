@@ -200,8 +200,8 @@ export class Configurations<T> {
    * ends in a stop sign, and after a snapshot is installed.
    */
   follow(): void {
-    while (this.#isOver) {
-      const stopSign = this.#decidedStopSign;
+    while (this.#isOver()) {
+      const stopSign = this.#decidedStopSign();
       const isSuccessor = stopSign !== undefined && this.#isSuccessor(stopSign.next);
       const ended = this.#part.end();
       this.#readOutcomes.push(...this.#part.takeReadOutcomes());
@@ -241,14 +241,14 @@ export class Configurations<T> {
     );
   }
 
-  get #decidedStopSign() {
+  #decidedStopSign() {
     const { stopSign, decidedIdx, acceptedIdx } = this.#log;
     return stopSign !== undefined && decidedIdx === acceptedIdx ? stopSign : undefined;
   }
 
   /** Whether the configuration was ended by its stop sign or by a snapshot from a later one. */
-  get #isOver(): boolean {
-    if (this.#decidedStopSign !== undefined) return true;
+  #isOver(): boolean {
+    if (this.#decidedStopSign() !== undefined) return true;
     const id = this.#log.configuration?.configurationId ?? 0;
     return id !== this.members.configurationId;
   }

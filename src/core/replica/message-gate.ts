@@ -46,13 +46,13 @@ export class MessageGate {
       case 'decidedEntries':
         // A follower without disk space drops entries, so it looks like a slow peer and the quorum
         // continues without it. Only the leader makes an exception for deletes (D19).
-        return body.entries.length === 0 || this.#hasSpaceForLog;
+        return body.entries.length === 0 || this.#hasSpaceForLog();
       default:
         return true;
     }
   }
 
-  get #hasSpaceForLog(): boolean {
+  #hasSpaceForLog(): boolean {
     return this.#options.diskRoom() !== 'none' && this.#options.snapshotLeavesSpace();
   }
 }

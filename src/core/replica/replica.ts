@@ -268,7 +268,7 @@ export class Replica {
       this.underWayCount > 0 ||
       this.#decideDelay.isHolding ||
       this.#handOver.isUnderWay ||
-      this.#hasRequests ||
+      this.#hasRequests() ||
       this.#reader.isWaiting ||
       this.#redis.isWaiting ||
       this.#snapshots?.isWaiting === true;
@@ -679,7 +679,7 @@ export class Replica {
     const hasAppended = this.#levels.afterApply();
     const hasNews = this.#handleEvents();
     this.#options.handlers.onTurnEnd();
-    const hasNext = hasMore || hasNews || (durable !== undefined && this.#isWaiting);
+    const hasNext = hasMore || hasNews || (durable !== undefined && this.#isWaiting());
     // Reads must wait while a snapshot is loading. The end of the load schedules a turn.
     const hasReads = (this.#longPolls.hasDue || this.#reader.hasScans) && !this.isLoading;
     const hasWork = this.#redis.hasWork || (!isDraining && this.#logClock.hasWork);
@@ -708,13 +708,13 @@ export class Replica {
   }
 
   /** Whether there is work that needs another turn, and that a flush may have unblocked. */
-  get #isWaiting(): boolean {
+  #isWaiting(): boolean {
     if (this.#consensus.hasUnflushed || this.#handOver.isUnderWay) return true;
-    return this.#hasRequests;
+    return this.#hasRequests();
   }
 
   /** Whether writes are waiting to be proposed, or reads to start their confirmation round. */
-  get #hasRequests(): boolean {
+  #hasRequests(): boolean {
     return this.#proposer.waitingCount + this.#reader.waitingCount > 0;
   }
 
@@ -729,7 +729,7 @@ export class Replica {
    */
   #admit(): boolean {
     const { rounds } = this.#redis;
-    const hasRequests = this.#hasRequests || rounds.isWaiting;
+    const hasRequests = this.#hasRequests() || rounds.isWaiting;
     const disposition = hasRequests ? this.#disposition() : undefined;
     const nowMs = hasRequests ? this.#options.ports.clock.nowMs() : 0;
     const isDraining = disposition !== undefined && rounds.admit(disposition, nowMs);

@@ -80,7 +80,7 @@ export class TickDriver {
 
   #arm(): void {
     const { clock, scheduler } = this.#options;
-    const timer = scheduler.after(Math.max(0, this.#timerDueAtMs - clock.nowMs()), () => {
+    const timer = scheduler.after(Math.max(0, this.#timerDueAtMs() - clock.nowMs()), () => {
       if (this.#missedCount() === 0) this.#tick();
       else {
         scheduler.defer(() => {
@@ -91,19 +91,19 @@ export class TickDriver {
     this.#timer = timer;
   }
 
-  get #timerDueAtMs(): number {
+  #timerDueAtMs(): number {
     return this.#dueAtMs + this.#quietCount * this.#options.tickMs;
   }
 
   /** Ticks that are due in addition to the one whose timer has fired. */
   #missedCount(): number {
     const { clock, tickMs } = this.#options;
-    return Math.max(0, Math.floor((clock.nowMs() - this.#timerDueAtMs) / tickMs));
+    return Math.max(0, Math.floor((clock.nowMs() - this.#timerDueAtMs()) / tickMs));
   }
 
   #tick(): void {
     const { clock, tickMs, onTicks, quietTicks } = this.#options;
-    const lateMs = Math.max(0, clock.nowMs() - this.#timerDueAtMs);
+    const lateMs = Math.max(0, clock.nowMs() - this.#timerDueAtMs());
     const missedCount = this.#missedCount();
     const count = this.#quietCount + missedCount + 1;
     this.#dueAtMs += count * tickMs;

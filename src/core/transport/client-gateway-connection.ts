@@ -103,7 +103,7 @@ export class ClientGatewayConnection {
     this.#sendStallTimer = new StallTimer({
       scheduler,
       timeoutMs: CLIENT_SEND_TIMEOUT_MS,
-      movedBytes: () => (this.#isReceiving ? socket.traffic.bytesReceived : undefined),
+      movedBytes: () => (this.#isReceiving() ? socket.traffic.bytesReceived : undefined),
       stalled: () =>
         socket.close({ kind: 'requestStalled', detail: 'the rest of a request never arrived' }),
     });
@@ -127,7 +127,7 @@ export class ClientGatewayConnection {
   }
 
   /** Whether a large request is partly received and the server is ready to read the rest. */
-  get #isReceiving(): boolean {
+  #isReceiving(): boolean {
     return this.#reservation !== undefined && !this.#isHeld;
   }
 

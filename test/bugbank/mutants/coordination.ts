@@ -148,7 +148,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: LOG_CLOCK,
-        find: 'else if (isAnyDue || hasUnstartedTtls || logMs >= this.#progressAtMs)',
+        find: 'else if (isAnyDue || hasUnstartedTtls || logMs >= this.#progressAtMs())',
         replace: 'else if (hasUnstartedTtls)',
       },
     ],
@@ -287,8 +287,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: EXECUTOR,
-        find: 'this.#freeBytes >= LARGEST_KEY_BYTES',
-        replace: 'this.#freeBytes > 0',
+        find: 'this.#freeBytes() >= LARGEST_KEY_BYTES',
+        replace: 'this.#freeBytes() > 0',
       },
     ],
     async kill(load) {

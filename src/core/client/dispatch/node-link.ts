@@ -147,7 +147,7 @@ export class NodeLink {
     }
     if (nowMs - this.#quietSinceMs < this.#silenceMs) return;
     if (this.#pingId !== 0) {
-      if (nowMs - this.#quietSinceMs >= this.#silenceMs + this.#busyMs)
+      if (nowMs - this.#quietSinceMs >= this.#silenceMs + this.#busyMs())
         this.#giveUp('no sign of life');
       return;
     }
@@ -157,7 +157,7 @@ export class NodeLink {
   }
 
   /** For how long the calls in flight may keep the node silent. */
-  get #busyMs(): number {
+  #busyMs(): number {
     const inFlight = this.#longCalls.filter(({ link }) => link === this);
     return inFlight.reduce((mostMs, { busyMs }) => Math.max(mostMs, busyMs), 0);
   }

@@ -71,7 +71,7 @@ export class Routing {
   }
 
   get nodeCount(): number {
-    return this.#counted.length;
+    return this.#counted().length;
   }
 
   get reachableCount(): number {
@@ -79,7 +79,7 @@ export class Routing {
   }
 
   /** A seed leads to one of the members, so seeds are counted only while no member is known. */
-  get #counted(): readonly number[] {
+  #counted(): readonly number[] {
     const members = this.#pids.filter((pid) => pid > 0);
     return members.length === 0 ? this.#pids : members;
   }
@@ -183,7 +183,7 @@ export class Routing {
 
   /** Whether a majority of the nodes has rejected this client's certificate since `sinceMs`. */
   isRejectedSince(sinceMs: number): boolean {
-    const rejecting = this.#counted.filter((pid) => {
+    const rejecting = this.#counted().filter((pid) => {
       const { lastError, lastFailureMs } = this.#health.get(pid)!;
       const code = lastError?.code;
       const isRejection = code === 'OMNIKV_CERTIFICATE' || code === 'OMNIKV_NOT_ALLOWED';
@@ -194,7 +194,7 @@ export class Routing {
 
   /** Whether so many nodes refuse connections that the rest are not a majority. */
   isMajorityDown(): boolean {
-    const up = this.#counted.filter((pid) => (this.#health.get(pid)?.failureCount ?? 0) < 2);
+    const up = this.#counted().filter((pid) => (this.#health.get(pid)?.failureCount ?? 0) < 2);
     return 2 * up.length <= this.nodeCount;
   }
 

@@ -132,7 +132,7 @@ export class Overlay {
     const nativeCount = hasNative ? this.#state.keyCount : 0;
     const rank = Math.floor(random * (nativeCount + (base?.size ?? 0)));
     if (rank >= nativeCount) return base?.size ? base.keyAt(rank - nativeCount) : undefined;
-    const fromRow = Math.floor((rank / nativeCount) * this.#rowCount);
+    const fromRow = Math.floor((rank / nativeCount) * this.#rowCount());
     const [key] = this.#state.listRows({ fromRow, limit: 1, prefix: '' }).keys;
     return key && bytesOfText(key);
   }
@@ -152,7 +152,7 @@ export class Overlay {
     } while (fromRow !== 0);
   }
 
-  get #rowCount(): number {
+  #rowCount(): number {
     return this.#state.listRows({ fromRow: 0, limit: 0, prefix: '' }).rowCount;
   }
 
@@ -165,7 +165,7 @@ export class Overlay {
       const { keys, nextRow } = this.#state.listRows(range);
       items = keys.map(bytesOfText).filter((key) => key.startsWith(prefix));
       // Deleted keys leave free rows, which a page must pass.
-      const passedRows = Math.max(0, (nextRow || this.#rowCount) - cursor);
+      const passedRows = Math.max(0, (nextRow || this.#rowCount()) - cursor);
       examined = Math.min(count, this.#state.keyCount) + Math.floor(passedRows / ROWS_PER_KEY);
       if (nextRow !== 0) return { items, cursor: nextRow, examined };
     }
@@ -297,10 +297,10 @@ function hasTtl(entry: RedisEntry | undefined): boolean {
 
 /** The native table stores a number in its key's record, so a counter never grows. */
 function usageIn(db: number, key: ByteString, value: RedisValue): number {
-  if (typeof value !== 'string' || !isNative(db, key, value)) return usageOf(key, value);
-  const mayBeNumber = value.length <= MAX_U64_DIGITS && value.charCodeAt(0) <= DIGIT_9;
-  const isNumber = mayBeNumber && parseU64(value) !== undefined;
-  return KEY_OVERHEAD_BYTES + key.length + (isNumber ? 0 : value.length);
+  const mayBeNumber =
+    typeof value === 'string' && value.length <= MAX_U64_DIGITS && value.charCodeAt(0) <= DIGIT_9;
+  const isNumber = mayBeNumber && parseU64(value) !== undefined && isNative(db, key, value);
+  return isNumber ? KEY_OVERHEAD_BYTES + key.length : usageOf(key, value);
 }
 
 /** The literal bytes of a pattern may end inside a character, or be no UTF-8 at all. */

@@ -115,7 +115,7 @@ export class UnitContext implements Context, ViewOwner {
   }
 
   /** Whether the running command is the whole unit, and not part of an EXEC or a script. */
-  get #isLone(): boolean {
+  #isLone(): boolean {
     return this.#depth === 1 && !this.#unit.isTransaction;
   }
 
@@ -178,12 +178,12 @@ export class UnitContext implements Context, ViewOwner {
   }
 
   block(wait: Wait, otherwise: Reply): Reply {
-    if (this.#isLone) this.wait = wait;
+    if (this.#isLone()) this.wait = wait;
     return otherwise;
   }
 
   items(aggregate: Aggregate, length: number, items: Iterable<Reply>): Reply {
-    if (length > MAX_EAGER_ITEMS && this.#isLone) {
+    if (length > MAX_EAGER_ITEMS && this.#isLone()) {
       if (this.#scope.mode !== 'round') return { kind: 'lazy', aggregate, length, items };
       if (this.isRead) throw new Postponed('largeRead');
     }

@@ -41,35 +41,35 @@ export class RedisData {
 
   /** The number of keys. Like the next two sums, it leaves out the gateways' subscriptions. */
   get keyCount(): number {
-    return this.#sums.keyCount;
+    return this.#sums().keyCount;
   }
 
   get expiringCount(): number {
-    return this.#sums.expiringCount;
+    return this.#sums().expiringCount;
   }
 
   /** What the keys count under the quota. */
   get usedBytes(): number {
-    return this.#sums.usedBytes;
+    return this.#sums().usedBytes;
   }
 
   /** Estimates the memory, all of which is on the heap. */
   get memoryBytes(): number {
-    return this.#sums.memoryBytes;
+    return this.#sums().memoryBytes;
   }
 
   /** About what the keys take in a snapshot. */
   get storedBytes(): number {
-    return this.#sums.storedBytes;
+    return this.#sums().storedBytes;
   }
 
   get hasUnstartedTtls(): boolean {
-    return this.#sums.hasUnstartedTtls;
+    return this.#sums().hasUnstartedTtls;
   }
 
   /** The earliest deadline in log time, or Infinity. */
   get nextDeadlineMs(): number {
-    return this.#sums.nextDeadlineMs;
+    return this.#sums().nextDeadlineMs;
   }
 
   /** Ensures, in constant time, that no collection fetched so far is ever edited in place again. */
@@ -131,7 +131,7 @@ export class RedisData {
     }
   }
 
-  get #sums(): Totals {
+  #sums(): Totals {
     return (this.#totals ??= totalsOf(this.#databases));
   }
 }

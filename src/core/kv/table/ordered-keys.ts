@@ -117,7 +117,7 @@ export class OrderedKeys {
    * time, because V8 may do milliseconds of garbage collection for each block that is allocated.
    */
   sortIn(atMost: number, isSliceOver?: () => boolean): boolean {
-    if (atMost > 0 && this.#isRebuildFaster) this.#beginRebuild();
+    if (atMost > 0 && this.#isRebuildFaster()) this.#beginRebuild();
     this.#advance(atMost, isSliceOver);
     return this.#rebuild !== undefined || this.#notedCount > 0;
   }
@@ -171,7 +171,7 @@ export class OrderedKeys {
    * Rows that arrived during a rebuild do not start another, or a scan could wait forever under
    * load (R11).
    */
-  get #isRebuildFaster(): boolean {
+  #isRebuildFaster(): boolean {
     const newCount = this.#notedCount - 2 * this.#leftoverCount;
     const leastCount = Math.max(MIN_REBUILD_ROWS, this.#rows.rowCount / REBUILD_SPEEDUP);
     return this.#rebuild === undefined && newCount > leastCount;

@@ -191,7 +191,7 @@ export class Follower<T> {
   reconnected(pid: Pid): void {
     const { promise } = this.#context.log;
     if (ballotsEqual(promise, ZERO_BALLOT)) return;
-    if (pid === promise.pid && this.#canPromiseAgain) this.#sendPromise();
+    if (pid === promise.pid && this.#canPromiseAgain()) this.#sendPromise();
     else if (this.phase !== 'accept' || pid === promise.pid) this.#requestPrepare(pid);
   }
 
@@ -200,7 +200,7 @@ export class Follower<T> {
   }
 
   resend(): void {
-    if (this.isWaiting && !this.#isAnswerUnderWay) this.ask();
+    if (this.isWaiting && !this.#isAnswerUnderWay()) this.ask();
   }
 
   /** Whether this server is waiting for a leader or for missing entries. */
@@ -216,26 +216,26 @@ export class Follower<T> {
   ask(): void {
     this.#askedAtTick.set('whereToStart', this.#tick);
     this.#askedAtIdx = this.#context.log.acceptedIdx;
-    if (this.#asksLeader) this.#sendPromise();
+    if (this.#asksLeader()) this.#sendPromise();
     else for (const pid of this.#context.members.peers) this.#requestPrepare(pid);
   }
 
-  get #asksLeader(): boolean {
-    return this.#canPromiseAgain && !this.#isRecovering;
+  #asksLeader(): boolean {
+    return this.#canPromiseAgain() && !this.#isRecovering;
   }
 
   /**
    * Whether the leader's reply may still be in transit. The reply carries entries and can outlast
    * any timeout, so it counts as lost only once a later heartbeat has been answered (L8).
    */
-  get #isAnswerUnderWay(): boolean {
+  #isAnswerUnderWay(): boolean {
     const { asked, election, log } = this.#context;
     const { pid } = log.promise;
     const round = Math.max(this.#promisedInRound, asked.get(pid)?.round ?? 0);
-    return this.#asksLeader && !election.hasAnsweredSince(pid, round);
+    return this.#asksLeader() && !election.hasAnsweredSince(pid, round);
   }
 
-  get #canPromiseAgain(): boolean {
+  #canPromiseAgain(): boolean {
     const { log, pid } = this.#context;
     if (log.promise.pid === pid) return false;
     return (

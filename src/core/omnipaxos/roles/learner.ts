@@ -118,11 +118,11 @@ export class Learner<T> implements Part<T> {
     // If more is to come, the next chunk has already been requested or a snapshot is being fetched,
     // so wait before polling again.
     const isMoreToCome = this.#context.log.decidedIdx < body.decidedIdx;
-    this.#waitsSinceTick = isMoreToCome || this.#isRemoved ? this.#ticks : undefined;
+    this.#waitsSinceTick = isMoreToCome || this.#isRemoved() ? this.#ticks : undefined;
   }
 
   /** A removed server never votes again (M5), so it polls less often to spare the members. */
-  get #isRemoved(): boolean {
+  #isRemoved(): boolean {
     const { log, pid } = this.#context;
     return pid <= (log.configuration?.lastPid ?? 0);
   }

@@ -39,7 +39,7 @@ export class RedisService {
     const runner = new BatchRunner({
       ...options,
       clockHold: this.clockHold,
-      changeLog: () => this.#changes,
+      changeLog: () => this.#changes(),
       seed: firstId % 2 ** 31,
     });
     this.rounds = new Rounds({ ...options, runner, clockHold: this.clockHold });
@@ -73,7 +73,7 @@ export class RedisService {
       },
       onTouch: (key) => this.#onNativeChange(this.#options.stateMachine.appliedIdx, key),
       onEffect: (index, effect) => {
-        this.#changes.addEffect(index, effect);
+        this.#changes().addEffect(index, effect);
         this.events.record(index, effect);
       },
       onTicket: (ticket) => next.onTicket(ticket),
@@ -106,7 +106,7 @@ export class RedisService {
     this.events.rejectAll(refusal);
   }
 
-  get #changes(): ChangeLog {
+  #changes(): ChangeLog {
     return (this.#changeLog ??= new ChangeLog(this.#options.stateMachine.appliedIdx));
   }
 

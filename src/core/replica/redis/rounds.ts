@@ -97,7 +97,7 @@ export class Rounds {
 
   /** Whether batches were waiting for the log to be applied, which it now is. */
   get isDue(): boolean {
-    return this.#awaitsApply && this.#waiting.length > 0 && this.#isApplied;
+    return this.#awaitsApply && this.#waiting.length > 0 && this.#isApplied();
   }
 
   submit(waiter: Waiter, command: ClientCommand, serial: number | undefined): void {
@@ -151,7 +151,7 @@ export class Rounds {
     }
     // This also appends the proposals that the protocol has buffered, which would precede the round.
     if (this.#waiting.length === 0 || !this.#options.consensus.appendNow([])) return false;
-    if (this.#isApplied) {
+    if (this.#isApplied()) {
       // Another entry would make a long command wait for the log again, and its notice lapse.
       if (this.#waiting[0]!.isLong && !this.#options.clockHold.mayRunLong()) return true;
       this.#runRound();
@@ -200,7 +200,7 @@ export class Rounds {
     }
   }
 
-  get #isApplied(): boolean {
+  #isApplied(): boolean {
     const { consensus, stateMachine } = this.#options;
     return !stateMachine.isLoading && stateMachine.appliedIdx === consensus.getAcceptedIdx();
   }

@@ -95,7 +95,7 @@ export class HandOver {
     const { connected, consensus } = this.#options;
     if (connected.has(task.asked) && nowMs < task.attemptEndsAtMs) return;
     task.asked = 0;
-    const wanted = task.to === 0 ? this.#peers : [task.to];
+    const wanted = task.to === 0 ? this.#peers() : [task.to];
     const reachable = wanted.filter((pid) => connected.has(pid));
     if (reachable.length === 0) {
       const who = task.to === 0 ? 'any other node' : `node ${task.to}`;
@@ -113,7 +113,7 @@ export class HandOver {
     }
   }
 
-  get #peers(): readonly number[] {
+  #peers(): readonly number[] {
     const { pid, consensus } = this.#options;
     return consensus.getConfiguration()?.members.filter((member) => member !== pid) ?? [];
   }
@@ -128,7 +128,7 @@ export class HandOver {
   #refusal(to: number): Refusal | undefined {
     const { pid, consensus } = this.#options;
     const leader = consensus.getCurrentLeader()?.pid ?? 0;
-    if (to !== 0 && to !== pid && !this.#peers.includes(to)) {
+    if (to !== 0 && to !== pid && !this.#peers().includes(to)) {
       return { code: 'OMNIKV_UNKNOWN_NODE', message: `node ${to} is not a member`, leader };
     }
     if (leader !== pid) {

@@ -76,14 +76,14 @@ export class LogClock {
     const isNeeded = nextDeadlineMs !== Infinity || hasUnstartedTtls || machineName !== undefined;
     if (!isNeeded) return Infinity;
     if (this.#options.consensus.getCurrentLeader()?.isReady !== true) return Infinity;
-    const nextEntryMs = Math.min(nextDeadlineMs, this.#progressAtMs);
+    const nextEntryMs = Math.min(nextDeadlineMs, this.#progressAtMs());
     const isSoon = hasUnstartedTtls || nextEntryMs - this.#logMs < this.#maxStepMs;
     return isSoon ? 0 : MAX_QUIET_TICKS;
   }
 
   /** Whether the next turn would append more entries to remove keys that are due. */
   get hasWork(): boolean {
-    return this.#hasBacklog && this.#readAtMs !== undefined && !this.#isPending;
+    return this.#hasBacklog() && this.#readAtMs !== undefined && !this.#isPending();
   }
 
   /**
@@ -98,13 +98,13 @@ export class LogClock {
     const logMs = this.#read();
     if (logMs === undefined) return;
     const isAnyDue = nextDeadlineMs < logMs;
-    if (this.#isPending) {
+    if (this.#isPending()) {
       if (((hasWrites && isAnyDue) || readsClock) && logMs > this.#appendedMs)
         this.#append(logMs, 1);
       return;
     }
-    if (this.#hasBacklog) this.#append(logMs, BACKLOG_ENTRIES);
-    else if (isAnyDue || hasUnstartedTtls || logMs >= this.#progressAtMs) this.#append(logMs, 1);
+    if (this.#hasBacklog()) this.#append(logMs, BACKLOG_ENTRIES);
+    else if (isAnyDue || hasUnstartedTtls || logMs >= this.#progressAtMs()) this.#append(logMs, 1);
     else if (readsClock && logMs > this.#options.stateMachine.nowMs) this.#append(logMs, 1);
   }
 
@@ -115,7 +115,7 @@ export class LogClock {
   afterWrites(ttlCount: number): void {
     if (ttlCount === 0) return;
     const logMs = this.#read();
-    const extraCount = this.#hasBacklog ? Math.ceil(ttlCount / MAX_EXPIRED_PER_ENTRY) : 0;
+    const extraCount = this.#hasBacklog() ? Math.ceil(ttlCount / MAX_EXPIRED_PER_ENTRY) : 0;
     if (logMs !== undefined) this.#append(logMs, 1 + extraCount);
   }
 
@@ -149,18 +149,18 @@ export class LogClock {
     if (Math.abs(wallMs() - this.#appendedWallMs) >= STAMP_MS) this.#append(logMs, 1);
   }
 
-  get #progressAtMs(): number {
+  #progressAtMs(): number {
     const { nextDeadlineMs, nowMs } = this.#options.stateMachine;
     return (
       nowMs + Math.min(Math.max((nextDeadlineMs - nowMs) / 4, MIN_PROGRESS_MS), MAX_PROGRESS_MS)
     );
   }
 
-  get #isPending(): boolean {
+  #isPending(): boolean {
     return this.#options.stateMachine.appliedIdx < this.#appendedIdx;
   }
 
-  get #hasBacklog(): boolean {
+  #hasBacklog(): boolean {
     const { nextDeadlineMs, nowMs } = this.#options.stateMachine;
     return nextDeadlineMs < nowMs;
   }

@@ -67,7 +67,7 @@ export class SlowDisks {
   graceMsOf(command: ClientCommand): number {
     const { recentTicks, ageTicks } = this.#decideTime;
     if (recentTicks < SLOW_QUORUM_TICKS || ageTicks >= STALLED_QUORUM_TICKS) return 0;
-    if (!this.#isServing || !isSentInAttempts(command)) return 0;
+    if (!this.#isServing() || !isSentInAttempts(command)) return 0;
     const { tickMs = TICK_MS } = this.#options;
     return Math.min(GRACE_FLUSHES * recentTicks * tickMs, MAX_GRACE_MS);
   }
@@ -80,10 +80,10 @@ export class SlowDisks {
     const { consensus, storage } = this.#options;
     this.#flushTime.tick(storage.durablePosition, consensus.hasUnflushed ? Infinity : 0);
     this.#decideTime.tick(consensus.getDecidedIdx(), consensus.getAcceptedIdx());
-    if (!this.#isServing) this.#decideTime.restart();
+    if (!this.#isServing()) this.#decideTime.restart();
   }
 
-  get #isServing(): boolean {
+  #isServing(): boolean {
     const { consensus } = this.#options;
     if (consensus.getCurrentLeader()?.isReady !== true) return false;
     return consensus.refusal(0) !== 'OMNIKV_NO_QUORUM';

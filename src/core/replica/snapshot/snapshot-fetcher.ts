@@ -88,7 +88,7 @@ export class SnapshotFetcher {
 
   /** The fetched share, from 0 to 1, of the log that was decided when the offer was made. */
   get learned(): number {
-    return (this.#progress * this.snapshotIdx) / this.#options.offer.decidedIdx;
+    return (this.#progress() * this.snapshotIdx) / this.#options.offer.decidedIdx;
   }
 
   /** The current size of the partial file. */
@@ -96,7 +96,7 @@ export class SnapshotFetcher {
     return this.#position;
   }
 
-  get #progress(): number {
+  #progress(): number {
     return this.#position / this.#options.offer.snapshot.sizeBytes;
   }
 
@@ -113,7 +113,7 @@ export class SnapshotFetcher {
     const endIdx = Math.max(offer.decidedIdx, newOffer.decidedIdx);
     const logBehind = endIdx - newOffer.snapshot.snapshotIdx;
     const sparesMost = 2 * logBehind < offer.decidedIdx - offer.snapshot.snapshotIdx;
-    if (isFirst && this.#progress < 0.5 && sparesMost) return true;
+    if (isFirst && this.#progress() < 0.5 && sparesMost) return true;
     return [...connected].every((pid) => this.#without.has(pid) || this.#silent.has(pid));
   }
 
@@ -149,7 +149,7 @@ export class SnapshotFetcher {
       if (this.#asked.has(number) || this.#early.has(number)) continue;
       const to = number === 0 ? this.#sourceOfHead() : this.#nextSource();
       if (to !== undefined) this.#ask(to, number, nowMs);
-      else if (this.#isGoneEverywhere) this.#giveUp();
+      else if (this.#isGoneEverywhere()) this.#giveUp();
       if (to === undefined) return;
     }
   }
@@ -220,7 +220,7 @@ export class SnapshotFetcher {
   }
 
   /** Whether some peers are connected, and none of them has the snapshot. */
-  get #isGoneEverywhere(): boolean {
+  #isGoneEverywhere(): boolean {
     return this.#options.connected.size > 0 && this.#sources().length === 0;
   }
 

@@ -233,7 +233,7 @@ export class Snapshotter {
 
   /** Whether a snapshot is needed, which a tick will start. */
   get isWaiting(): boolean {
-    return this.#requests.length > 0 || this.#isDue || this.#isDamaged || this.#hasShrunk;
+    return this.#requests.length > 0 || this.#isDue || this.#isDamaged || this.#hasShrunk();
   }
 
   /**
@@ -246,13 +246,13 @@ export class Snapshotter {
     this.#reserveSpace();
     this.#isUrgent = !hasDiskReserve;
     this.#endIfInTheWay();
-    if (hasDiskReserve && this.#isDue && !this.#isFarBehind) this.#begin(true);
-    this.#shrunkSinceMs = this.#hasShrunk ? (this.#shrunkSinceMs ?? nowMs) : undefined;
+    if (hasDiskReserve && this.#isDue && !this.#isFarBehind()) this.#begin(true);
+    this.#shrunkSinceMs = this.#hasShrunk() ? (this.#shrunkSinceMs ?? nowMs) : undefined;
     if (nowMs < this.#retryAtMs) return;
     if (this.#isDamaged) this.#begin();
     const isReclaimDue = nowMs - (this.#shrunkSinceMs ?? nowMs) >= RECLAIM_DELAY_MS;
-    if (hasDiskReserve && isReclaimDue && !this.#isFarBehind) this.#begin(true);
-    if (hasDiskReserve || !this.#wouldFreeMuch) return;
+    if (hasDiskReserve && isReclaimDue && !this.#isFarBehind()) this.#begin(true);
+    if (hasDiskReserve || !this.#wouldFreeMuch()) return;
     this.#retryAtMs = nowMs + SNAPSHOT_RETRY_MS;
     this.#begin();
   }
@@ -261,8 +261,8 @@ export class Snapshotter {
    * Whether the state has shrunk to half of the last snapshot. Halving bounds the cost: all
    * snapshots that shrinking triggers together are smaller than the one they started from.
    */
-  get #hasShrunk(): boolean {
-    const freedBytes = this.#lastSizeBytes - this.#nextSizeBytes;
+  #hasShrunk(): boolean {
+    const freedBytes = this.#lastSizeBytes - this.#nextSizeBytes();
     return freedBytes >= Math.max(this.#options.distances.pointBytes, this.#lastSizeBytes / 2);
   }
 
@@ -272,11 +272,11 @@ export class Snapshotter {
    * a damaged one, or must free disk space.
    */
   #endIfInTheWay(): void {
-    if (this.#making === undefined || this.#isAwaited) return;
+    if (this.#making === undefined || this.#isAwaited()) return;
     if (this.#options.isFetched(this.#loggedBytes)) this.end();
   }
 
-  get #isAwaited(): boolean {
+  #isAwaited(): boolean {
     return this.#isUrgent || this.#isDamaged || this.#requests.length > 0;
   }
 
@@ -285,7 +285,7 @@ export class Snapshotter {
    * subtracted as far as removing the old file will free them again.
    */
   #reserveSpace(): void {
-    const nextSizeBytes = this.#nextSizeBytes;
+    const nextSizeBytes = this.#nextSizeBytes();
     const growth = Math.max(0, nextSizeBytes - this.#lastSizeBytes);
     const taken = Math.max(0, (this.#making?.sizeBytes ?? 0) - growth);
     this.#options.store.reserve(Math.max(0, nextSizeBytes - taken));
@@ -296,20 +296,20 @@ export class Snapshotter {
    */
   get leavesSpaceForLog(): boolean {
     const making = this.#making;
-    const restBytes = Math.max(0, this.#nextSizeBytes - (making?.sizeBytes ?? 0));
+    const restBytes = Math.max(0, this.#nextSizeBytes() - (making?.sizeBytes ?? 0));
     return making === undefined || this.#options.store.hasRoomFor(restBytes);
   }
 
   /** The estimated size of the next snapshot. */
-  get #nextSizeBytes(): number {
+  #nextSizeBytes(): number {
     const growth = this.#options.stateMachine.contentBytes - this.#lastContentBytes;
     return Math.max(0, this.#lastSizeBytes + growth);
   }
 
   /** Whether a snapshot fits and would free enough space, from the log and from deleted keys. */
-  get #wouldFreeMuch(): boolean {
+  #wouldFreeMuch(): boolean {
     const { distances, store } = this.#options;
-    const nextSizeBytes = this.#nextSizeBytes;
+    const nextSizeBytes = this.#nextSizeBytes();
     const logBytes = this.#marks[0].loggedBytes - this.#logBeginsAtBytes;
     const least = Math.min(distances.pointBytes, Math.max(distances.pointBytes, nextSizeBytes) / 8);
     const freedBytes = logBytes + this.#lastSizeBytes - nextSizeBytes;
@@ -341,11 +341,11 @@ export class Snapshotter {
     const leastBytes = Math.max(size / 2, Math.min(size, LARGE_SNAPSHOT_BYTES));
     let step = 1;
     while (step * pointBytes < leastBytes) step *= 2;
-    return point % step === 0 && !this.#isFarBehind;
+    return point % step === 0 && !this.#isFarBehind();
   }
 
   /** Whether the node is catching up on so many entries that a snapshot would soon be outdated. */
-  get #isFarBehind(): boolean {
+  #isFarBehind(): boolean {
     const { appliedIdx } = this.#options.stateMachine;
     const { pointBytes, keptBytes } = this.#options.distances;
     const waiting = this.#options.consensus.getDecidedIdx() - appliedIdx;
@@ -422,7 +422,7 @@ export class Snapshotter {
    */
   #isInHurry({ frozen, loggedBytes }: Making): boolean {
     const mostBytes = Math.max(frozen.keptBytes, this.#loggedBytes - loggedBytes);
-    return this.#isAwaited || mostBytes > MAX_FROZEN_BYTES;
+    return this.#isAwaited() || mostBytes > MAX_FROZEN_BYTES;
   }
 
   #finish(making: Making): void {

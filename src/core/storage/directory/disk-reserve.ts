@@ -66,7 +66,7 @@ export class DiskReserve {
       this.#isQuerying = false;
       if (this.#isClosed) return;
       this.#record(result);
-      const isNear = (this.#freeBytes ?? Infinity) < this.#reserveBytes + NEAR_BYTES;
+      const isNear = (this.#freeBytes ?? Infinity) < this.#reserveBytes() + NEAR_BYTES;
       this.#timer = this.#options.scheduler.after(isNear ? NEAR_REFRESH_MS : REFRESH_MS, () => {
         this.#timer = undefined;
       });
@@ -78,7 +78,7 @@ export class DiskReserve {
   /** The result of the last successful query, or undefined if there was none. */
   get space(): { readonly freeBytes: number; readonly reserveBytes: number } | undefined {
     const freeBytes = this.#freeBytes;
-    return freeBytes === undefined ? undefined : { freeBytes, reserveBytes: this.#reserveBytes };
+    return freeBytes === undefined ? undefined : { freeBytes, reserveBytes: this.#reserveBytes() };
   }
 
   /**
@@ -98,7 +98,7 @@ export class DiskReserve {
     this.#isClosed = true;
   }
 
-  get #reserveBytes(): number {
+  #reserveBytes(): number {
     return DISK_RESERVE_SEGMENTS * this.#options.segmentBytes + this.#snapshotBytes;
   }
 
@@ -125,7 +125,7 @@ export class DiskReserve {
       return;
     }
     this.#freeBytes = result;
-    if (result >= this.#reserveBytes) this.#room = 'enough';
+    if (result >= this.#reserveBytes()) this.#room = 'enough';
     else this.#room = this.hasRoomFor(0) ? 'forDeletes' : 'none';
   }
 }
