@@ -19,6 +19,9 @@ import { compareJobMemory } from './job-memory.js';
 import { LOAD_ROWS, type Load, type LoadRow } from './loads.js';
 import { omnikvWithGateway, redisWithSentinel, socketOf, type Replicated } from './replicated.js';
 
+/** The first row meets new processes, and V8 needs about ten seconds to compile their hot code. */
+const COLD_START_ROUNDS = 3;
+
 async function usageOf(client: RedisClient): Promise<{ cpuUs: number; commands: number }> {
   const read = async (name: string) => Number(await infoField(client, name));
   const cpuUs = 1e6 * ((await read('used_cpu_user')) + (await read('used_cpu_sys')));
@@ -105,7 +108,8 @@ await runScript('redis', async () => {
       withStarted(startRedis, async (redis) => {
         const paths = [socketOf(omnikv), redis.socketPath] as const;
         for (const row of rows) {
-          const { comparison, cost } = await compareLoad(row, paths, rounds);
+          const warmUpRounds = rounds.warmUpRounds + (row === rows[0] ? COLD_START_ROUNDS : 0);
+          const { comparison, cost } = await compareLoad(row, paths, { ...rounds, warmUpRounds });
           figures.push(comparison);
           // Redis also counts the commands inside a script, so its figure for jobs would mislead.
           if (row.name !== 'jobs') costs.push(cost);
