@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { startCluster } from '../../src/core/testing/index.js';
 import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
 
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());
@@ -62,6 +63,17 @@ describe('omnikv disk', () => {
     expect((await cluster.run(['put', 'a', '1', '--timeout', '300ms'])).status).not.toBe(0);
     await cluster.ok('disk', '--heal');
     await cluster.ok('put', 'b', '2', '--timeout', '30s');
+  });
+
+  it('makes a rolling restart refuse to stop a node that the quorum needs', async () => {
+    await cluster.ok('disk', '3', '--stall');
+    await cluster.ok('put', 'd', '4', '--timeout', '30s');
+    await until(
+      async () => /has stalled/.test((await cluster.run(['why'])).stdout),
+      'why to name the stalled disk',
+    );
+    const { error } = await cluster.json('restart', '1,2', '--rolling');
+    expect(error?.message).toContain('there would be no quorum: node 3 has stalled');
   });
 
   it('is healed again when chaos ends', async () => {
