@@ -20,9 +20,16 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
+let valueCount = 0;
+
 /** For each type, the edit that adds element `n` to a collection of `n` elements. */
 const ADDITIONS = {
-  hash: (n: number): Edit => ({ kind: 'hashPut', field: `field:${n}`, value: `value:${n}` }),
+  // Hashes share equal values, but the estimate must hold if all values differ.
+  hash: (n: number): Edit => ({
+    kind: 'hashPut',
+    field: `field:${n}`,
+    value: `value:${valueCount++}`,
+  }),
   list: (n: number): Edit => ({ kind: 'listInsert', at: n >> 1, value: `value:${n}` }),
   set: (n: number): Edit => ({ kind: 'setAdd', member: `member:${n}` }),
   zset: (n: number): Edit => ({
