@@ -40,6 +40,15 @@ async function expectOutput(lab, args, pattern) {
   if (!pattern.test(stdout)) throw new Error(`omnikv ${args.join(' ')} printed ${stdout}`);
 }
 
+/** An earlier node confirms that it has reloaded its faults, but it ignores those of disks. */
+async function expectDiskFaultToBeReported(lab) {
+  const { stderr } = await lab.run(['disk', '2', '--delay', '1ms']);
+  await lab.ok(['disk', '--heal']);
+  if (!stderr.includes('node 2 has not applied the change: it runs an earlier version')) {
+    throw new Error(`disk beside earlier nodes said: ${stderr}`);
+  }
+}
+
 /** An upgraded leader must not write an entry that its followers cannot read (O4). */
 async function expectNewOperationsToWait(lab) {
   await expectOutput(lab, ['get', 'old', '--meta'], /kept/);
@@ -104,6 +113,7 @@ async function restartNodes(lab, hasGateway) {
   if (options.from === FIRST) await expectMembersToStay(lab);
   else if (options.from === SECOND) await expectNewOperationsToWait(lab);
   else await expectGatewayToStay(lab);
+  await expectDiskFaultToBeReported(lab);
   await lab.ok(['restart', '--rolling']);
   await useNewOperations(lab);
   if (hasGateway) await useNewGateway(lab);
