@@ -33,14 +33,19 @@ interface Observed {
 }
 
 /** The timeout is long, so that a busy machine is not mistaken for a silent server. */
-function connect(pid: number, clusterId = CLUSTER, handshakeTimeoutMs = 60_000): Observed {
+function connect(
+  pid: number,
+  clusterId = CLUSTER,
+  handshakeTimeoutMs = 60_000,
+  scheduler = nodeScheduler,
+): Observed {
   const replies: ServerReply[] = [];
   const ends: { error: OmnikvError; wasOpen: boolean }[] = [];
   const connection = new ClientConnection({
     endpoint: unixEndpoint(world.path(pid)),
     clusterId,
     pid,
-    scheduler: nodeScheduler,
+    scheduler,
     handshakeTimeoutMs,
     handlers: {
       opened: (server) => {
@@ -199,6 +204,30 @@ describe('an open connection', () => {
     expect(client.ends).toEqual([]);
   });
 
+  it('writes a large group of requests before the turn ends, and keeps their order', async () => {
+    const node = world.node(1, [2]);
+    await node.server.listen();
+    let held: (() => void)[] | undefined;
+    const defer = (task: () => void) => (held ? void held.push(task) : nodeScheduler.defer(task));
+    const client = connect(1, CLUSTER, 60_000, { ...nodeScheduler, defer });
+    await until(() => client.server !== undefined && node.clients.length === 1, 'it opens');
+    const received: number[] = [];
+    node.clients[0]?.setHandlers({
+      onRequest: ({ id }) => received.push(id),
+      onClose: () => undefined,
+    });
+    const ids = Array.from({ length: 300 }, (_, at) => at + 1);
+
+    held = [];
+    for (const id of ids) client.connection.send({ id, deadlineMs: 100, body: { kind: 'ping' } });
+    await until(() => received.length === 256, 'two groups arrive');
+    for (const task of held) task();
+
+    await until(() => received.length === ids.length, 'the rest arrives');
+    expect(received).toEqual(ids);
+    client.connection.close();
+  });
+
   it('C4: reports that it had been open when it breaks', async () => {
     const [client, node] = await opened();
     await node.server.close();
@@ -235,7 +264,8 @@ describe('an open connection', () => {
     const request = { id: 1, deadlineMs: 1, body: { kind: 'execute', command } } as const;
     let sent = 1;
     while (client.connection.send(request)) sent++;
-    expect(sent).toBe(3);
+    // The kernel's buffer may take a request at once.
+    expect(sent).toBeOneOf([3, 4]);
     await until(() => client.drains === 1, 'there is room again');
     await until(() => received === sent, 'all arrive');
     client.connection.close();

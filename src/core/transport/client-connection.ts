@@ -45,6 +45,14 @@ export interface ClientConnectionOptions {
   readonly handlers: ConnectionHandlers;
 }
 
+/**
+ * The connection writes this many requests or bytes without waiting for the end of the event loop
+ * turn. Many concurrent callers would otherwise move as one group, so that the nodes are idle
+ * while the client works, and the client is idle while the nodes work. Smaller groups cost the nodes
+ * more syncs and system calls than the overlap gains.
+ */
+const EARLY_FLUSH = { count: 128, sizeBytes: 48 * 1024 };
+
 export class ClientConnection {
   readonly #options: ClientConnectionOptions;
   readonly #cancelDial: () => void;
@@ -102,8 +110,10 @@ export class ClientConnection {
   send(request: ClientRequest): boolean {
     if (this.#socket === undefined) return false;
     const full = this.#requests.add(request);
-    if (full === undefined) this.#socket.flushLater();
-    else this.#socket.send(full);
+    if (full !== undefined) this.#socket.queue(full);
+    const { count, sizeBytes } = this.#requests;
+    if (count >= EARLY_FLUSH.count || sizeBytes >= EARLY_FLUSH.sizeBytes) this.#socket.flush();
+    else this.#socket.flushLater();
     const waitingBytes = this.#socket.waitingBytes + this.#requests.sizeBytes;
     this.#isWaitingForDrain ||= waitingBytes >= CLIENT_HIGH_WATER_BYTES;
     return !this.#isWaitingForDrain;
