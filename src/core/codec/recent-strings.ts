@@ -1,7 +1,7 @@
 /**
  * Decodes byte strings that tend to recur, such as the keys in a series of effects, or the fields and
- * options of a queue's jobs. Finding a recent string is faster than creating one, and the values that
- * store it share its memory. The result is always equal to that of `readByteString`.
+ * options of a queue's jobs. The values that store a recent string share its memory.
+ * The result is always equal to that of `readByteString`.
  */
 
 import { readByteString, type ByteString } from './byte-string.js';

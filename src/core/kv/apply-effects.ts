@@ -28,6 +28,7 @@ export function applyEffects(
   index: number,
 ): void {
   const applier = new EffectApplier(store, redis);
+  // This loop runs for every Redis write, so it avoids the generator of `readEffects`.
   const reader = new ByteReader(effects);
   while (reader.remainingBytes > 0) {
     const effect = readEffect(reader);
