@@ -6,11 +6,13 @@ import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import { backoff } from '../../src/core/backoff.js';
 import { bytesOfHex } from '../../src/core/bytes.js';
 import { readCredentials } from '../../src/core/certificates/index.js';
 import { tcpEndpoint } from '../../src/core/endpoint.js';
 import { packagePath } from '../../src/core/package-path.js';
 import { epochMs, sleep } from '../../src/core/platform/node/real-time.js';
+import { Prng, seededRandom } from '../../src/core/simulator/base/prng.js';
 import { Hosts, lacksHosts, type Host } from '../support/hosts.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
@@ -92,19 +94,23 @@ describe('a burst of connections', () => {
     );
     const clusterId = bytesOfHex(credentials.identity.clusterId);
 
+    const random = seededRandom(new Prng(1));
+
     for (let round = 0; round < 3; round++) {
       const world = new TlsWorld();
       const startMs = epochMs();
       for (let count = 0; count < 300; count++) {
         world.plain(endpoint).write(new Uint8Array(count).fill(count % 2 === 0 ? 0x16 : count));
       }
-      const connect = async (): Promise<boolean> => {
-        const isOpen = 'appliedIdx' in (await world.client(endpoint, credentials, { clusterId }));
-        // A real client backs off in the same way.
-        if (!isOpen) await sleep(250);
-        return isOpen;
+      // One process plays all clients, and on a slow machine it cannot finish their handshakes within
+      // the node's timeout. The retries therefore spread out until the machine keeps up with them.
+      const connect = async (): Promise<void> => {
+        for (let failureCount = 0; ; failureCount++) {
+          if ('appliedIdx' in (await world.client(endpoint, credentials, { clusterId }))) return;
+          await sleep(backoff(failureCount, 1_000, 120_000, random));
+        }
       };
-      await Promise.all(Array.from({ length: 400 }, () => until(connect, 'a client connects')));
+      await Promise.all(Array.from({ length: 400 }, connect));
       console.log(`400 clients connected in ${epochMs() - startMs} ms`);
       await world.close();
     }
