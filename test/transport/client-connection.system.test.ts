@@ -207,8 +207,10 @@ describe('an open connection', () => {
   it('writes a large group of requests before the turn ends, and keeps their order', async () => {
     const node = world.node(1, [2]);
     await node.server.listen();
-    let held: (() => void)[] | undefined;
-    const defer = (task: () => void) => (held ? void held.push(task) : nodeScheduler.defer(task));
+    const held: (() => void)[] = [];
+    let isHolding = false;
+    const defer = (task: () => void) =>
+      isHolding ? void held.push(task) : nodeScheduler.defer(task);
     const client = connect(1, CLUSTER, 60_000, { ...nodeScheduler, defer });
     await until(() => client.server !== undefined && node.clients.length === 1, 'it opens');
     const received: number[] = [];
@@ -218,7 +220,7 @@ describe('an open connection', () => {
     });
     const ids = Array.from({ length: 300 }, (_, at) => at + 1);
 
-    held = [];
+    isHolding = true;
     for (const id of ids) client.connection.send({ id, deadlineMs: 100, body: { kind: 'ping' } });
     await until(() => received.length === 256, 'two groups arrive');
     for (const task of held) task();
