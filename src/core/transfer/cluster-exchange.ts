@@ -6,6 +6,7 @@ import { encodeBatch, type Unit } from '../keyspace/batch/batch.js';
 import { decodeResults, type UnitResult } from '../keyspace/batch/results.js';
 import { FIRST_HASH_CURSOR } from '../keyspace/execution/overlay.js';
 import type { Arguments } from '../keyspace/model/command.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../limits.js';
 import { parseAnswer, RejectionError, type Answer, type Exchange } from './exchange.js';
 
 type Sender = Pick<Client, 'send'>;
@@ -62,10 +63,22 @@ function answerOf(result: UnitResult): Answer {
   return result.reply === '' ? null : parseAnswer(result.reply);
 }
 
+/** A long command keeps the leader silent, and the client must not take that for a failure (G13). */
+function allowingSilence(options: SendOptions, busyMs: number): SendOptions {
+  const { deadlineMs = DEFAULT_COMMAND_TIMEOUT_MS } = options;
+  return { ...options, deadlineMs: deadlineMs + busyMs, busyMs };
+}
+
 async function read(client: Sender, batch: Uint8Array, options: SendOptions): Promise<Uint8Array> {
   for (let attempt = 1; ; attempt++) {
     try {
-      let part = await client.send({ kind: 'redisRead', batch }, options);
+      let part = await client.send({ kind: 'redisRead', batch, isShort: true }, options);
+      if (part.busyMs !== undefined) {
+        part = await client.send(
+          { kind: 'redisRead', batch },
+          allowingSilence(options, part.busyMs),
+        );
+      }
       const parts = [part.bytes];
       while (part.nextId !== 0) {
         part = await client.send({ kind: 'redisMore', id: part.nextId }, options);
