@@ -22,8 +22,9 @@ test('G13: a long read allows for the silence that the leader has announced', as
     longReads.push(options);
     return { bytes: resultsOf('*1\r\n$3\r\nkey\r\n'), nextId: 0 };
   };
-  const exchange = clusterExchange({ send } as unknown as Client, { deadlineMs: 2_000 });
+  const options = { deadlineMs: 2_000, attemptMs: 1_000 };
+  const exchange = clusterExchange({ send } as unknown as Client, options);
 
   expect(await exchange(0, [['KEYS', '*']])).toEqual([['key']]);
-  expect(longReads).toEqual([{ deadlineMs: 7_000, busyMs: 5_000 }]);
+  expect(longReads).toEqual([{ deadlineMs: 7_000, attemptMs: 6_000, busyMs: 5_000 }]);
 });

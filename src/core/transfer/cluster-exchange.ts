@@ -1,12 +1,12 @@
 /** Runs Redis commands at a cluster's leader, without a gateway. */
 
 import type { Client, SendOptions } from '../client/index.js';
+import { longReadOptions } from '../client/long-read.js';
 import { errorIdOf } from '../errors.js';
 import { encodeBatch, type Unit } from '../keyspace/batch/batch.js';
 import { decodeResults, type UnitResult } from '../keyspace/batch/results.js';
 import { FIRST_HASH_CURSOR } from '../keyspace/execution/overlay.js';
 import type { Arguments } from '../keyspace/model/command.js';
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../limits.js';
 import { parseAnswer, RejectionError, type Answer, type Exchange } from './exchange.js';
 
 type Sender = Pick<Client, 'send'>;
@@ -63,12 +63,6 @@ function answerOf(result: UnitResult): Answer {
   return result.reply === '' ? null : parseAnswer(result.reply);
 }
 
-/** A long command keeps the leader silent, and the client must not take that for a failure (G13). */
-function allowingSilence(options: SendOptions, busyMs: number): SendOptions {
-  const { deadlineMs = DEFAULT_COMMAND_TIMEOUT_MS } = options;
-  return { ...options, deadlineMs: deadlineMs + busyMs, busyMs };
-}
-
 async function read(client: Sender, batch: Uint8Array, options: SendOptions): Promise<Uint8Array> {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -76,7 +70,7 @@ async function read(client: Sender, batch: Uint8Array, options: SendOptions): Pr
       if (part.busyMs !== undefined) {
         part = await client.send(
           { kind: 'redisRead', batch },
-          allowingSilence(options, part.busyMs),
+          longReadOptions(options, part.busyMs),
         );
       }
       const parts = [part.bytes];

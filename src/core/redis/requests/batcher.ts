@@ -6,13 +6,14 @@
  * keep the order of `submit`, because blocked clients are served in that order.
  */
 
+import { longReadOptions } from '../../client/long-read.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
 import { OmnikvError } from '../../errors.js';
 import { encodeBatch, unitBytes, type Unit } from '../../keyspace/batch/batch.js';
 import { decodeResults, type BatchResult, type UnitResult } from '../../keyspace/batch/results.js';
 import { REDIS_BATCH_BYTES } from '../../limits.js';
 import type { Timer } from '../../platform/ports/index.js';
-import { longReadOptions, type Cluster } from './cluster.js';
+import { SEND_OPTIONS, type Cluster } from './cluster.js';
 import { LargeReads } from './large-reads.js';
 
 /**
@@ -172,7 +173,7 @@ export class Batcher {
           for (const run of runs) run.failed(error);
         },
       },
-      isShort ? undefined : longReadOptions(leaderBusyMs),
+      isShort ? undefined : longReadOptions(SEND_OPTIONS, leaderBusyMs),
     );
   }
 

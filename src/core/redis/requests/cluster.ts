@@ -10,23 +10,12 @@ import type { Clock, Random, Scheduler } from '../../platform/ports/index.js';
  * repeated under its session and sequence number until the cluster answers, because a Redis client
  * takes every error to mean that nothing happened (G5).
  */
-const SEND_OPTIONS: SendOptions = {
+export const SEND_OPTIONS: SendOptions = {
   deadlineMs: DEFAULT_COMMAND_TIMEOUT_MS,
   attemptMs: 2_000,
   isPersistent: true,
   awaitsOutcome: true,
 };
-
-/** The options for a read that keeps the leader busy and silent for up to `busyMs` (G13). */
-export function longReadOptions(busyMs: number): SendOptions {
-  const { deadlineMs = 0, attemptMs = 0 } = SEND_OPTIONS;
-  return {
-    ...SEND_OPTIONS,
-    deadlineMs: deadlineMs + busyMs,
-    attemptMs: attemptMs + busyMs,
-    busyMs,
-  };
-}
 
 export interface ClusterPorts {
   readonly clock: Clock;
