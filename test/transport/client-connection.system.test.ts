@@ -265,9 +265,10 @@ describe('an open connection', () => {
     const command = { kind: 'request', sessionId: 1, sequence: 1, operation } as const;
     const request = { id: 1, deadlineMs: 1, body: { kind: 'execute', command } } as const;
     let sent = 1;
-    while (client.connection.send(request)) sent++;
-    // The kernel's buffer may take a request at once.
-    expect(sent).toBeOneOf([3, 4]);
+    while (sent < 100 && client.connection.send(request)) sent++;
+    // Three requests fill the queue. The kernel takes some more, depending on its socket buffer.
+    expect(sent).toBeGreaterThanOrEqual(3);
+    expect(sent).toBeLessThan(100);
     await until(() => client.drains === 1, 'there is room again');
     await until(() => received === sent, 'all arrive');
     client.connection.close();
