@@ -1,7 +1,8 @@
 /**
  * Decodes byte strings that tend to recur, such as the keys in a series of effects, or the fields and
- * options of a queue's jobs. The values that store a recent string share its memory.
- * The result is always equal to that of `readByteString`.
+ * options of a queue's jobs. A small cache returns the same string for the same bytes, which saves
+ * an allocation and lets stored values share memory. The result always equals that of
+ * `readByteString`.
  */
 
 import { readByteString, type ByteString } from './byte-string.js';
