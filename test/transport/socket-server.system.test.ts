@@ -9,7 +9,12 @@ import { createServer } from 'node:net';
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { MAX_CLIENT_INFLIGHT_REQUESTS, MAX_PENDING_HANDSHAKES } from '../../src/core/limits.js';
+import {
+  CLIENT_READ_TIMEOUT_MS,
+  MAX_REDIS_SEND_BUFFER_BYTES,
+  MAX_CLIENT_INFLIGHT_REQUESTS,
+  MAX_PENDING_HANDSHAKES,
+} from '../../src/core/limits.js';
 import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
 import type { Scheduler, Timer } from '../../src/core/platform/ports/index.js';
 import {
@@ -31,17 +36,22 @@ import { CLUSTER, hello, OTHER_CLUSTER, peerFrame, World } from './fixtures.js';
 const HANDSHAKE_MS = 400;
 
 /**
- * Handshakes time out only when a test says so, because a clock would also end those that a busy
- * machine delays.
+ * The timers of one duration fire only when a test says so. A clock would also end the handshakes
+ * that a busy machine delays, and a test would have to wait for a long timeout.
  */
-class HandshakeTimers implements Scheduler {
+class HeldTimers implements Scheduler {
   readonly #waiting = new Set<() => void>();
   readonly defer = (task: () => void): void => {
     nodeScheduler.defer(task);
   };
 
+  constructor(
+    readonly heldMs: number,
+    readonly others: Scheduler,
+  ) {}
+
   after(delayMs: number, task: () => void): Timer {
-    if (delayMs !== HANDSHAKE_MS) return nodeScheduler.after(delayMs, task);
+    if (delayMs !== this.heldMs) return this.others.after(delayMs, task);
     this.#waiting.add(task);
     return { cancel: () => void this.#waiting.delete(task) };
   }
@@ -58,10 +68,12 @@ class HandshakeTimers implements Scheduler {
 
 let world: World;
 let node: TestNode;
-let handshakes: HandshakeTimers;
+let handshakes: HeldTimers;
+let readTimeouts: HeldTimers;
 beforeEach(async () => {
   world = new World();
-  handshakes = new HandshakeTimers();
+  readTimeouts = new HeldTimers(CLIENT_READ_TIMEOUT_MS, nodeScheduler);
+  handshakes = new HeldTimers(HANDSHAKE_MS, readTimeouts);
   node = world.node(1, [2], {
     handshakeTimeoutMs: HANDSHAKE_MS,
     scheduler: handshakes,
@@ -296,7 +308,10 @@ describe('garbage', () => {
 });
 
 describe('back-pressure on clients', () => {
-  it('R4: disconnects a client that does not read its responses', async () => {
+  it.each([
+    { cause: 'its buffer is full', unreadBytes: 1.5 * MAX_REDIS_SEND_BUFFER_BYTES, isLate: false },
+    { cause: 'the timeout passes', unreadBytes: 0.5 * MAX_REDIS_SEND_BUFFER_BYTES, isLate: true },
+  ])('R4: disconnects a client that reads nothing when $cause', async ({ unreadBytes, isLate }) => {
     const connection = await client();
     const ended: string[] = [];
     node.clients[0]?.setHandlers({
@@ -306,8 +321,11 @@ describe('back-pressure on clients', () => {
     connection.socket.pause();
     const json = 'x'.repeat(100_000);
     const answer = { id: 1, body: { kind: 'status', json } } as const;
-    for (let i = 0; i < 60; i++) node.clients[0]?.reply(answer);
-    await until(() => ended.length === 1, 'the client is given up');
+    for (let sent = 0; sent < unreadBytes; sent += json.length) node.clients[0]?.reply(answer);
+    await until(() => {
+      if (isLate) readTimeouts.runOut();
+      return ended.length === 1;
+    }, 'the client is disconnected');
     expect(node.server.counters().slowClients).toBe(1);
     expect(node.clients[0]?.isClosed).toBe(true);
     await expectServing();
