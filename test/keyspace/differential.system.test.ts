@@ -9,7 +9,7 @@ import { hasRedis7, withRealRedis } from './differential/real-redis.js';
 import { LocalRedis } from './local-redis.js';
 
 const SEEDS = Array.from({ length: sweep({ part: 1, whole: 20 }) }, (_, seed) => seed);
-const STEP_COUNT = 10_000;
+const STEP_COUNT = sweep({ part: 4_000, whole: 10_000 });
 
 /** These commands can change keys that the test does not watch, or change nothing but have an effect. */
 const UNWATCHED = /^(?:copy|flushall|flushdb|swapdb|zunionstore|x.*)$/i;

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import { describe, expect, it } from 'vitest';
 
 import {
@@ -65,7 +67,8 @@ describe('the request parser', () => {
     const longest = new Array<string>(MAX_REDIS_ARGUMENTS).fill('a');
     const line = 'a'.repeat(MAX_REDIS_INLINE_BYTES);
     const chunks = [encodeCommand(...largest), encodeArguments(longest), `${line}\n`];
-    expect(parseChunks(chunks)).toEqual([largest, longest, [line]]);
+    // Vitest's own comparison takes seconds for a million arguments.
+    expect(isDeepStrictEqual(parseChunks(chunks), [largest, longest, [line]])).toBe(true);
   });
 
   it('rejects a large command at its header, holds none of it, and continues after it', () => {

@@ -42,7 +42,8 @@ export class SimulatedCluster {
   constructor(seed: string, { breakProbability = 0, sessionLimit = 1_024 }: SimulatedOptions = {}) {
     this.#prng = new Prng(seed);
     const plan = calmPlan(this.#prng.split('plan'), 3);
-    const files = { segmentBytes: 8 << 20, tailCacheBytes: 16 << 20 };
+    // Each audit of a disk copies and scans a whole segment, so segments stay small.
+    const files = { segmentBytes: 256 << 10, tailCacheBytes: 16 << 20 };
     this.world = new World({
       plan: {
         ...plan,
