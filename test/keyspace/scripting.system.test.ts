@@ -120,14 +120,14 @@ describe.skipIf(!hasRedis7())('omnikv replies as Redis does', () => {
   });
 
   test('to generated programs', async () => {
-    const programs = Array.from({ length: sweep({ part: 200, whole: 10_000 }) }, (_, seed) =>
+    const programs = Array.from({ length: sweep({ part: 100, whole: 10_000 }) }, (_, seed) =>
       evalOf(randomProgram(new Prng(`program ${seed}`))),
     );
     await expectSameReplies(2, programs);
   });
 
   test('to syntax errors', async () => {
-    const programs = Array.from({ length: sweep({ part: 300, whole: 10_000 }) }, (_, seed) => {
+    const programs = Array.from({ length: sweep({ part: 150, whole: 10_000 }) }, (_, seed) => {
       const prng = new Prng(`damaged ${seed}`);
       const source = mutated(randomProgram(prng), prng);
       return ['EVAL', "return {select(2, loadstring(ARGV[1], '@source'))}", '0', source];

@@ -15,7 +15,7 @@ let gateway: SimulatedGateway;
 let redis: TestConnection;
 
 beforeAll(() => {
-  cluster = new SimulatedCluster('commands');
+  cluster = new SimulatedCluster('commands', { segmentBytes: 4 << 20 });
 });
 
 beforeEach(async () => {

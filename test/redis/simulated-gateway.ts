@@ -27,6 +27,11 @@ export interface SimulatedOptions {
   /** The probability that a frame breaks its connection between the gateway and a node. */
   readonly breakProbability?: number;
   readonly sessionLimit?: number;
+  /**
+   * Each removal of a segment causes an audit, which scans a whole segment. Small segments are
+   * therefore faster, unless a test writes megabytes.
+   */
+  readonly segmentBytes?: number;
 }
 
 /** A string is split at its spaces. */
@@ -39,11 +44,11 @@ export class SimulatedCluster {
   /** Set when a promise may have been settled, so that its callbacks run before time moves on. */
   #hasWoken = false;
 
-  constructor(seed: string, { breakProbability = 0, sessionLimit = 1_024 }: SimulatedOptions = {}) {
+  constructor(seed: string, options: SimulatedOptions = {}) {
+    const { breakProbability = 0, sessionLimit = 1_024, segmentBytes = 256 << 10 } = options;
     this.#prng = new Prng(seed);
     const plan = calmPlan(this.#prng.split('plan'), 3);
-    // Each audit of a disk copies and scans a whole segment, so segments stay small.
-    const files = { segmentBytes: 256 << 10, tailCacheBytes: 16 << 20 };
+    const files = { segmentBytes, tailCacheBytes: 16 << 20 };
     this.world = new World({
       plan: {
         ...plan,

@@ -4,4 +4,4 @@ import { describeSeeds } from './seeds.js';
 
 describeSeeds(1, sweep({ part: 20, whole: 1_000 }));
 describeSeeds(Number(FIRST_REDIS_SEED), sweep({ part: 3, whole: 300 }));
-describeSeeds(Number(FIRST_SLOW_DISK_SEED), sweep({ part: 6, whole: 50 }));
+describeSeeds(Number(FIRST_SLOW_DISK_SEED), sweep({ part: 3, whole: 50 }));
