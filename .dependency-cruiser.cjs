@@ -44,7 +44,7 @@ const MODULES = {
   cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'platform', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['proper-lockfile'] },
   api:       { imports: ['client', 'cluster/directory', 'compat'] },
   files:     { imports: ['platform'], node: ANY },
-  transfer:  { imports: ['keyspace/batch', 'keyspace/execution/overlay', 'kv/model'], types: ['client', 'keyspace'], node: ['net'], packages: ['ioredis'] },
+  transfer:  { imports: ['client/long-read', 'keyspace/batch', 'keyspace/execution/overlay', 'kv/model'], types: ['client', 'keyspace'], node: ['net'], packages: ['ioredis'] },
   formats:   { imports: ['files', 'kv/model', 'transfer/key-piece'], node: ['buffer', 'stream', 'util'], packages: ['@streamparser/json', 'csv-parse', 'zod'] },
   backup:    { imports: ['client', 'cluster', 'files', 'formats', 'kv', 'platform', 'storage', 'wire', BALLOT], types: ['config', 'transfer'], node: ['path', 'timers'] },
   redis:     { imports: ['certificates', 'keyspace', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
