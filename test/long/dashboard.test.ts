@@ -186,6 +186,20 @@ describe.skipIf(findChromium() === undefined)(`the dashboard${withoutBrowser()}`
     await Promise.all(pages.map((shown) => shown.close()));
   });
 
+  it('names a stalled disk, and shows the leader that took over', async () => {
+    const old = await leaderOn(page);
+    await page.locator('.writers').getByRole('button', { name: 'Start' }).click();
+    await clickOn(`[data-node="${old}"] .body`);
+    await press('Stall disk');
+    await leaderOn(page, old);
+    const stalled = page.locator(`.node[data-node="${old}"]`, { hasText: 'disk stalled' });
+    await stalled.waitFor();
+    await press('Heal disk');
+    await stalled.waitFor({ state: 'detached' });
+    await page.locator('.writers').getByRole('button', { name: 'Stop' }).click();
+    await until(isWhole, 'all nodes follow again');
+  });
+
   it('reconnects by itself after the command was killed, without affecting the cluster', async () => {
     const nodes = cluster.livingProcesses();
     command.kill('SIGKILL');
