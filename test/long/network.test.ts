@@ -106,7 +106,9 @@ describe('a burst of connections', () => {
       // the node's timeout. The retries therefore spread out until the machine keeps up with them.
       const connect = async (): Promise<void> => {
         for (let failureCount = 0; ; failureCount++) {
-          if ('appliedIdx' in (await world.client(endpoint, credentials, { clusterId }))) return;
+          const hello = await world.client(endpoint, credentials, { clusterId });
+          if ('appliedIdx' in hello) return;
+          if (!['OMNIKV_UNREACHABLE', 'OMNIKV_TOO_MANY_CLIENTS'].includes(hello.code)) throw hello;
           await sleep(backoff(failureCount, 1_000, 120_000, random));
         }
       };
