@@ -103,6 +103,11 @@ describe('the libraries', () => {
     ['cmsgpack.pack({1, -1, 256}, 0.5):byte(1, -1)', '147 1 255 205 1 0 202 63 0 0 0'],
     ['cmsgpack.unpack(cmsgpack.pack(-2^40, "a", 0.1))', '-1099511627776 a 0.1'],
     ["struct.unpack('>hBc0s', struct.pack('>hBc0s', -2, 2, 'ab', 'c'))", '-2 ab c 8'],
+    ["#struct.unpack('dc0', struct.pack('d', 2 ^ 64))", '0'],
+    ...['fmod', 'pow', 'atan2', 'ldexp'].map((name) => [
+      `select(2, pcall(math.${name}, {}, {})):match('#%d')`,
+      '#2',
+    ]),
   ])('evaluate %s', (expressions, expected) => {
     expect(values(expressions)).toBe(expected);
   });

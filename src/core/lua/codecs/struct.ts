@@ -9,7 +9,7 @@ import {
   stringArgument,
 } from '../runtime/arguments.js';
 import { charge, chargeComparison } from '../runtime/meter.js';
-import { toInteger, toNumber } from '../runtime/numbers.js';
+import { toNumber, toUnsigned } from '../runtime/numbers.js';
 import { fail } from '../runtime/stack.js';
 import { beforeZero, repeat, StringBuilder, substring } from '../runtime/strings.js';
 import type { Value } from '../runtime/values.js';
@@ -119,7 +119,7 @@ function unpack(args: Value[]): Value[] {
   if (at === -1) failOnArgument(2, 'offset must be 1 or greater');
   const values: Value[] = [];
   const checkRemaining = (size: number): void => {
-    if (at < 0 || size < 0 || at + size > data.length) failOnArgument(1, 'data string too short');
+    if (at < 0 || at + size > data.length) failOnArgument(1, 'data string too short');
   };
   while (reader.advance()) {
     const { option, isLittleEndian } = reader;
@@ -131,7 +131,8 @@ function unpack(args: Value[]): Value[] {
       values.push(decodeFloat(data, at, size, isLittleEndian));
     } else if (option === 'c') {
       if (size === 0) {
-        size = toInteger(toNumber(values.pop()) ?? fail("format 'c0' needs a previous size"));
+        const previous = toNumber(values.pop()) ?? fail("format 'c0' needs a previous size");
+        size = Number(toUnsigned(previous));
         checkRemaining(size);
       }
       values.push(substring(data, at, at + size));

@@ -18,10 +18,12 @@ function unary(compute: (x: number) => number, units = 0): Native {
   };
 }
 
+/** Checks the second argument first, as GCC's build of Redis does, so that errors name the same one. */
 function binary(compute: (x: number, y: number) => number): Native {
   return (args) => {
     charge(4);
-    return compute(numberArgument(args, 0), numberArgument(args, 1));
+    const y = numberArgument(args, 1);
+    return compute(numberArgument(args, 0), y);
   };
 }
 
@@ -63,7 +65,8 @@ export function mathLibrary(seed: () => number): Members {
     huge: Infinity,
     ldexp: (args) => {
       charge(16);
-      return scale(numberArgument(args, 0), intArgument(args, 1));
+      const exponent = intArgument(args, 1);
+      return scale(numberArgument(args, 0), exponent);
     },
     log: unary(Math.log, 3),
     log10: unary(Math.log10, 3),
