@@ -7,6 +7,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
+import { removeDirectoryInUse } from '../support/remove-directory.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
 const NO_LINUX = fileURLToPath(new URL('../support/no-linux.cjs', import.meta.url));
@@ -54,7 +55,7 @@ it('a cluster starts, loses its leader, recovers and stops without Linux-only fe
   await cluster.statusOnce(0);
   expect(await ok('status')).toContain('leads');
   // Nodes must be found even without their run files. Retry, because they recreate files meanwhile.
-  rmSync(cluster.path('run'), { recursive: true, maxRetries: 10 });
+  removeDirectoryInUse(cluster.path('run'));
   await ok('stop');
   expect(cluster.livingProcesses()).toEqual([]);
   await ok('log', 'verify', 'all');

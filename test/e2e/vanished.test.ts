@@ -8,6 +8,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
+import { removeDirectoryInUse } from '../support/remove-directory.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
@@ -51,8 +52,7 @@ describe('a running cluster recreates (S12)', () => {
   it('all of run/, so that commands reach the nodes and the nodes reach each other', async () => {
     const cluster = await started();
     const before = cluster.livingProcesses();
-    // Retry, because the nodes create files in the directory meanwhile.
-    rmSync(cluster.path('run'), { recursive: true, maxRetries: 10 });
+    removeDirectoryInUse(cluster.path('run'));
     const socketOf = (pid: number): string => cluster.path('run', `node${pid}.sock`);
     await until(() => [1, 2, 3].every((pid) => existsSync(socketOf(pid))), 'sockets made again');
     expect(await cluster.ok('get', 'key')).toBe('5');
@@ -69,7 +69,7 @@ describe('a running cluster recreates (S12)', () => {
     const pointer = cluster.path('run', 'sockets');
     const pointed = () => readFileSync(pointer, 'utf8').split('\n')[0] ?? '';
     const first = pointed();
-    rmSync(first, { recursive: true, maxRetries: 10 });
+    removeDirectoryInUse(first);
     const socketOf = (pid: number): string => join(first, `node${pid}.sock`);
     await until(() => [1, 2, 3].every((pid) => existsSync(socketOf(pid))), 'sockets made again');
     expect(await cluster.ok('get', 'key')).toBe('5');
@@ -79,7 +79,7 @@ describe('a running cluster recreates (S12)', () => {
     const [, owner = ''] = readFileSync(pointer, 'utf8').split('\n');
     writeFileSync(pointer, `${login}/omnikv-x\n${owner}\n`);
     await until(() => existsSync(`${login}/omnikv-x/node3.sock`), 'a socket where it was');
-    rmSync(login, { recursive: true, maxRetries: 10 });
+    removeDirectoryInUse(login);
     expect((await cluster.run(['get', 'key', '--timeout', '100ms'])).status).toBe(69);
     const processes = cluster.livingProcesses();
     await cluster.ok('start');
@@ -92,7 +92,7 @@ describe('a running cluster recreates (S12)', () => {
 describe('a loss that cannot be repaired is reported (S12)', () => {
   it('a node whose data directory is removed exits instead of writing to unlinked files', async () => {
     const cluster = await started();
-    rmSync(cluster.path('data', 'node2'), { recursive: true, maxRetries: 10 });
+    removeDirectoryInUse(cluster.path('data', 'node2'));
     await cluster.ok('wait', '--for', 'node=2:down');
     expect(await cluster.ok('logs', '2')).toContain('OMNIKV_DATA_MISSING');
     expect(await cluster.ok('get', 'key')).toBe('5');
@@ -101,8 +101,7 @@ describe('a loss that cannot be repaired is reported (S12)', () => {
 
   it('nodes exit when their cluster directory is removed, and do not recreate it', async () => {
     const cluster = await started('lab');
-    // Its nodes still write there.
-    rmSync(cluster.path(), { recursive: true, maxRetries: 10 });
+    removeDirectoryInUse(cluster.path());
     await until(() => cluster.livingProcesses().length === 0, 'all nodes end');
     expect(existsSync(cluster.path())).toBe(false);
     mkdirSync(cluster.path());
