@@ -9,6 +9,7 @@ import { ALL_RIGHTS, type Rights } from '../../src/core/keyspace/model/rights.js
 import { findCommand } from '../../src/core/keyspace/commands/table.js';
 import { ReplyWriter } from '../../src/core/keyspace/model/reply-writer.js';
 import { KvApplication } from '../../src/core/kv/kv-application.js';
+import { HIGHEST_LEVEL } from '../../src/core/kv/model/format-constants.js';
 import { NO_OBSERVER } from '../../src/core/kv/state-observer.js';
 import { hashKey } from '../../src/core/kv/table/key-hash.js';
 import { DEFAULT_REDIS_WORK_LIMIT, MAX_REDIS_ALLOCATED_BYTES } from '../../src/core/limits.js';
@@ -34,6 +35,7 @@ export class LocalRedis {
   index = 1;
   logMs = 1_000;
   wallMs = 1_800_000_000_000;
+  level = HIGHEST_LEVEL;
   db = 0;
   protocol: 2 | 3 = 2;
   rights: Rights = ALL_RIGHTS;
@@ -98,6 +100,7 @@ export class LocalRedis {
       wallMs,
       changeLog,
       freeSpace,
+      level: this.level,
       node: this,
       random: () => (hashKey(String(this.#randomCount++)) >>> 0) / 2 ** 32,
       onBug: (error) => {

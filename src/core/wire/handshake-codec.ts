@@ -27,7 +27,12 @@ import { decodeAll } from '../codec/decoded.js';
 import { oneOf, pid, record, u8, uint, uintUpTo, type Field } from '../codec/fields.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { MAX_MESSAGE_BYTES, writeMessage } from '../codec/message-text.js';
-import { COORDINATION_LEVEL, NETWORK_LEVEL, REDIS_LEVEL } from '../kv/model/format-constants.js';
+import {
+  COORDINATION_LEVEL,
+  LARGE_DATA_LEVEL,
+  NETWORK_LEVEL,
+  REDIS_LEVEL,
+} from '../kv/model/format-constants.js';
 
 /**
  * The inclusive range of protocol versions that this build supports. Each version adds:
@@ -39,8 +44,9 @@ import { COORDINATION_LEVEL, NETWORK_LEVEL, REDIS_LEVEL } from '../kv/model/form
  * - 8: feature level 2, watches and multi-key reads
  * - 9: feature level 3, and the requests and frames of clusters on several hosts
  * - 10: feature level 4, and the requests and frames for Redis commands that the leader executes
+ * - 11: feature level 5, and the requests for large Redis commands, replies and messages
  */
-export const PROTOCOL_VERSIONS = { lowest: 2, highest: 10 } as const;
+export const PROTOCOL_VERSIONS = { lowest: 2, highest: 11 } as const;
 export const HAND_OVER_VERSION = 3;
 export const RELAY_VERSION = 4;
 const MEMBERSHIP_VERSION = 5;
@@ -51,12 +57,14 @@ export const DIGEST_VERSION = 7;
 export const COORDINATION_VERSION = 8;
 export const NETWORK_VERSION = 9;
 export const REDIS_VERSION = 10;
+export const LARGE_DATA_VERSION = 11;
 
 /**
  * The first protocol version whose nodes can apply the entries of a feature level, which is the
  * version of the log's format.
  */
 export function versionOfLevel(level: number): number {
+  if (level >= LARGE_DATA_LEVEL) return LARGE_DATA_VERSION;
   if (level >= REDIS_LEVEL) return REDIS_VERSION;
   if (level >= NETWORK_LEVEL) return NETWORK_VERSION;
   return level === COORDINATION_LEVEL ? COORDINATION_VERSION : PROTOCOL_VERSIONS.lowest;

@@ -57,7 +57,7 @@ import { optional, record, uint, uintUpTo } from '../codec/fields.js';
 import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.js';
 import { readKey, VALUE_KIND, writeKey } from '../kv/model/value-codec.js';
 import { accessStateField } from '../kv/model/access.js';
-import { HIGHEST_LEVEL, REDIS_LEVEL } from '../kv/model/format-constants.js';
+import { HIGHEST_LEVEL, LARGE_DATA_LEVEL, REDIS_LEVEL } from '../kv/model/format-constants.js';
 import { readExpiry, writeExpiry } from '../kv/model/expiry.js';
 import { TICKET_FIELDS, type Ticket } from '../kv/model/ticket.js';
 import { readRedisPart, writeRedisPart } from '../kv/redis/snapshot-parts.js';
@@ -95,6 +95,8 @@ const COORDINATION_VERSION = 2;
 const ACCESS_VERSION = 3;
 /** From feature level 4 on, a snapshot may hold Redis keys and the replies to Redis commands. */
 const REDIS_VERSION = 4;
+/** From feature level 5 on, a snapshot may hold large Redis values. */
+const LARGE_DATA_VERSION = 5;
 const CLUSTER_ID_BYTES = 16;
 const BODY_CRC_AT = 24;
 const HEADER_CRC_AT = 28;
@@ -345,7 +347,9 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
 }
 
 function versionOf(head: SnapshotHead): number {
-  if ((head.coordination?.level ?? 0) >= REDIS_LEVEL) return REDIS_VERSION;
+  const level = head.coordination?.level ?? 0;
+  if (level >= LARGE_DATA_LEVEL) return LARGE_DATA_VERSION;
+  if (level >= REDIS_LEVEL) return REDIS_VERSION;
   if (head.access !== undefined) return ACCESS_VERSION;
   return head.coordination === undefined ? BASE_VERSION : COORDINATION_VERSION;
 }
@@ -382,7 +386,7 @@ function readHead(reader: ByteReader): SnapshotHead {
   const magic = reader.fixedBytes(MAGIC.length);
   if (hexOf(magic) !== hexOf(MAGIC)) throw new DecodeFailure('not a snapshot: wrong magic number');
   const version = reader.uint();
-  if (version < BASE_VERSION || version > REDIS_VERSION) {
+  if (version < BASE_VERSION || version > LARGE_DATA_VERSION) {
     throw new DecodeFailure(`version ${version} of snapshots is not known`);
   }
   return {

@@ -25,6 +25,13 @@ export interface ViewOwner extends Meter {
   readonly overlay: Overlay;
   /** The log time by the leader's clock. */
   readonly logMs: number;
+  /** The feature level of the state. */
+  readonly level: number;
+  /**
+   * Call this before an effect that older nodes cannot read. If the level is lower, the unit runs
+   * again after the leader has raised it, or is discarded if a node is too old (O8).
+   */
+  requireLevel(level: number): void;
   random(): number;
   emit(effect: Effect): Collection | undefined;
   /** Removes a key whose deadline has passed. Returns false if the key must count as existing. */

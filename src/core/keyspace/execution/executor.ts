@@ -74,10 +74,16 @@ export interface Executed {
   readonly rest: { readonly reply: LazyReply; readonly protocol: ProtocolVersion } | undefined;
 }
 
-/** The first unit needs its full budget (`long`), or waits for a key's removal (`overdue`). */
-export type BatchOutcome = Executed | { readonly kind: 'long' | 'overdue' };
+/**
+ * Why a unit must run later: it needs its full budget (`long`), the removal of a key (`overdue`), or
+ * a higher feature level (`needsLevel`).
+ */
+export type Delay = 'long' | 'overdue' | 'needsLevel';
 
-type UnitOutcome = UnitResult | LazyReply | { readonly kind: Stop | 'long' | 'overdue' };
+/** A batch is delayed as a whole if its first unit is. */
+export type BatchOutcome = Executed | { readonly kind: Delay };
+
+type UnitOutcome = UnitResult | LazyReply | { readonly kind: Stop | Delay };
 
 /** A shared buffer for results. This is safe, as batches run synchronously and are not nested. */
 const scratch = new Uint8Array(32 * 1_024);
@@ -135,6 +141,7 @@ export class Executor {
       switch (outcome.kind) {
         case 'long':
         case 'overdue':
+        case 'needsLevel':
           return count === 0 ? { kind: outcome.kind } : executed('none');
         case 'none':
         case 'needsScripts':

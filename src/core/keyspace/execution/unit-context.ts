@@ -25,6 +25,10 @@ export interface Scope {
   readonly random: () => number;
   /** Without it, there are no users. */
   readonly logIn?: Context['logIn'];
+  /** The feature level of the state. */
+  readonly level: number;
+  /** Returns why the leader cannot raise the feature level that far, or undefined if it can. */
+  readonly obstacleTo?: (level: number) => ByteString | undefined;
   /** See `Context.node`. */
   readonly node: object;
   /**
@@ -36,7 +40,7 @@ export interface Scope {
 
 /** Stops a batch before a unit that must run later, or in another kind of batch. */
 export class Postponed extends Error {
-  constructor(readonly reason: 'overdue' | 'largeRead') {
+  constructor(readonly reason: 'overdue' | 'largeRead' | 'needsLevel') {
     super(reason);
   }
 }
@@ -85,6 +89,10 @@ export class UnitContext implements Context, ViewOwner {
 
   get wallMs(): number {
     return this.#scope.wallMs;
+  }
+
+  get level(): number {
+    return this.#scope.level;
   }
 
   get node(): object {
@@ -201,6 +209,14 @@ export class UnitContext implements Context, ViewOwner {
     this.#checkEntrySize();
     this.#budget.charge(EFFECT_UNITS + ((draft.sizeBytes - before) >> 4));
     return collection;
+  }
+
+  requireLevel(level: number): void {
+    if (level <= this.#scope.level) return;
+    const obstacle = this.#scope.obstacleTo?.(level);
+    throw obstacle === undefined
+      ? new Postponed('needsLevel')
+      : new DiscardError(`ERR ${obstacle}`);
   }
 
   removeOverdue(db: number, key: ByteString): boolean {

@@ -22,7 +22,9 @@ export const COORDINATION_LEVEL = 2;
 export const NETWORK_LEVEL = 3;
 /** The level that adds the effects of Redis commands, with their databases and data types. */
 export const REDIS_LEVEL = 4;
-export const HIGHEST_LEVEL = 4;
+/** The level that adds large Redis values, commands of several entries, and long and absolute TTLs. */
+export const LARGE_DATA_LEVEL = 5;
+export const HIGHEST_LEVEL = 5;
 
 /** Ten years. Sums of the replicated time and a TTL stay far below 2^53. */
 export const MAX_TTL_MS = 3_650 * 86_400_000;
@@ -90,6 +92,8 @@ export const REDIS_DATABASES = 16;
 export const SUBSCRIPTIONS_DATABASE = 16;
 /** The limit on a Redis key or channel. Values, fields and members have `MAX_VALUE_BYTES`. */
 export const MAX_REDIS_KEY_BYTES = 64 * KiB;
+/** The limit on a Redis string, field, member or message, from level 5 on. */
+export const MAX_REDIS_VALUE_BYTES = 64 * MiB;
 /** The limit on a stream entry: its id, and its fields and values with their lengths. */
 export const MAX_STREAM_ENTRY_BYTES = 2 * MiB;
 /** The limit on the effects and the replies of one log entry together. */

@@ -1,6 +1,6 @@
 /** Runs batches of Redis commands with this node's clocks, limits and credentials. */
 
-import { bytesOfText } from '../../codec/byte-string.js';
+import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
 import { reasonOf } from '../../errors.js';
 import type { ChangeLog } from '../../keyspace/execution/change-log.js';
@@ -14,6 +14,7 @@ import { MAX_REDIS_ALLOCATED_BYTES, REDIS_ROUND_BYTES, REDIS_TRIAL_WORK } from '
 import type { Logger } from '../../platform/ports/index.js';
 import type { Authorizer } from '../access/authorizer.js';
 import type { StateMachine } from '../ports/state-machine.js';
+import type { FeatureLevels } from '../requests/feature-levels.js';
 import type { LogClock } from '../requests/log-clock.js';
 import type { MemoryBudget } from '../requests/memory-guard.js';
 import type { Refusal } from '../requests/request.js';
@@ -24,6 +25,7 @@ export interface BatchRunnerOptions {
   readonly stateMachine: StateMachine;
   readonly logClock: Pick<LogClock, 'nowMs'>;
   readonly authorizer: Pick<Authorizer, 'grantOf'>;
+  readonly levels: Pick<FeatureLevels, 'obstacleTo'>;
   readonly clockHold: ClockHold;
   readonly changeLog: () => ChangeLog;
   readonly wallMs: () => number;
@@ -72,6 +74,8 @@ export class BatchRunner {
       logMs: logClock.nowMs(),
       wallMs: Math.max(0, Math.floor(wallMs())),
       random: this.#random,
+      level: stateMachine.level,
+      obstacleTo: this.#obstacleTo,
       node: this,
       logIn: (name, passwordHash) => this.#users.logIn(name, passwordHash),
       changeLog: changeLog(),
@@ -132,6 +136,11 @@ export class BatchRunner {
       return { kind: 'malformed', refusal: { code: 'OMNIKV_USAGE', message, leader: 0 } };
     }
   }
+
+  readonly #obstacleTo = (level: number): ByteString | undefined => {
+    const refusal = this.#options.levels.obstacleTo(level);
+    return refusal && bytesOfText(`${refusal.code} ${refusal.message}`);
+  };
 
   readonly #random = (): number =>
     (hashKey(String(this.#randomCount++), this.#options.seed) >>> 0) / 2 ** 32;

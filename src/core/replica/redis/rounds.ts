@@ -12,7 +12,7 @@ import { bytesOfText } from '../../codec/byte-string.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { beginResults, endResults } from '../../keyspace/batch/results.js';
 import type { Executed, Executor, FreeSpace } from '../../keyspace/execution/executor.js';
-import { REDIS_LEVEL } from '../../kv/model/format-constants.js';
+import { LARGE_DATA_LEVEL, REDIS_LEVEL } from '../../kv/model/format-constants.js';
 import type { ClientCommand, CommandReply, EffectsCommand } from '../../kv/operations/command.js';
 import { encodeCommand } from '../../kv/operations/command-codec.js';
 import { MAX_WAITING_BATCH_BYTES, MAX_WAITING_REQUESTS } from '../../limits.js';
@@ -40,7 +40,7 @@ export interface RoundsOptions {
   readonly stateMachine: StateMachine;
   readonly runner: BatchRunner;
   readonly clockHold: Pick<ClockHold, 'mayRunLong'>;
-  readonly levels: Pick<FeatureLevels, 'admit'>;
+  readonly levels: Pick<FeatureLevels, 'admit' | 'obstacleTo'>;
   readonly logClock: Pick<LogClock, 'nowMs'>;
   readonly memoryGuard: Pick<MemoryGuard, 'freeMemory'> | undefined;
   readonly diskRoom: () => DiskRoom;
@@ -81,6 +81,8 @@ export class Rounds {
   #awaitsApply = false;
   /** Whether the last round filled the links, so that no native write could follow it (R10). */
   #hasFilledLinks = false;
+  /** Whether a command of the last round waits for a higher feature level. */
+  #needsLevel = false;
   #ttlCount = 0;
 
   constructor(options: RoundsOptions) {
@@ -155,7 +157,9 @@ export class Rounds {
       // Another entry would make a long command wait for the log again, and its notice lapse.
       if (this.#waiting[0]!.isLong && !this.#options.clockHold.mayRunLong()) return true;
       this.#runRound();
-      this.#awaitsApply = this.#pending.size > 0;
+      // The level entry must follow the round, whose entries name their own indices (G7).
+      if (this.#needsLevel) this.#options.levels.admit(LARGE_DATA_LEVEL);
+      this.#awaitsApply = !this.#isApplied();
       return false;
     }
     // The log time advances only while the leader keeps reading its clock (V4).
@@ -226,6 +230,7 @@ export class Rounds {
     const { consensus, stateMachine, runner } = this.#options;
     this.endPending('another entry took the place of the request');
     const { executor, draft } = runner.begin('round', this.#freeSpace());
+    this.#needsLevel = false;
     const round: Batch[] = [];
     const entries: Uint8Array[] = [];
     const sessions = new Set<number>();
@@ -282,6 +287,7 @@ export class Rounds {
     }
     const outcome = runner.run(executor, batch, index);
     if (outcome.kind === 'malformed') return outcome.refusal;
+    this.#needsLevel ||= outcome.kind === 'needsLevel';
     return outcome.kind === 'executed' ? outcome : 'wait';
   }
 

@@ -68,9 +68,16 @@ export class FeatureLevels {
    * Says whether an operation of this level may be proposed now, and raises the level if necessary.
    */
   admit(level: number): 'admitted' | 'wait' | Refusal {
-    const { consensus, stateMachine, pid } = this.#options;
-    if (level <= stateMachine.level) return 'admitted';
+    if (level <= this.#options.stateMachine.level) return 'admitted';
     if (!this.#leadsIn(this.#currentIn) || this.#isRaising(level)) return 'wait';
+    const obstacle = this.obstacleTo(level);
+    if (obstacle === undefined) this.#raise(level);
+    return obstacle ?? 'wait';
+  }
+
+  /** Returns why this leader cannot raise the level, or undefined if it can. Appends nothing. */
+  obstacleTo(level: number): Refusal | undefined {
+    const { consensus, pid } = this.#options;
     const older = this.#olderPeer(level);
     if (older !== undefined) {
       return upgradePending(
@@ -84,8 +91,7 @@ export class FeatureLevels {
         `node ${unknown} is not reachable, so its version is unknown. Start it, or run: omnikv member remove ${unknown}`,
       );
     }
-    this.#raise(level);
-    return 'wait';
+    return undefined;
   }
 
   #isRaising(level: number): boolean {
