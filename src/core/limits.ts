@@ -445,13 +445,30 @@ export const REDIS_ROUND_WORK = 750_000;
 export const REDIS_ROUND_BYTES = 512 * KiB;
 /** The work of the patterns that a gateway matches for one command or published message. */
 export const MAX_GATEWAY_MATCH_WORK = 2_000_000;
-/** The effects and replies of one command, script or EXEC that may write. */
+/**
+ * The effects and replies of one command, script or EXEC that need no feature level 5, and that every
+ * node has the memory and the disk space for.
+ */
 export const MAX_REDIS_UNIT_BYTES = 6 * MiB;
+/**
+ * The encoded effects of one command, script or EXEC, and one encoded batch. Both leave space for
+ * the keys and lengths that go with 256 MiB of values.
+ */
+export const MAX_REDIS_CHANGE_BYTES = 320 * MiB;
+export const MAX_REDIS_BATCH_BYTES = 320 * MiB;
+/** Larger effects span several log entries of this size, and a larger reply is held (G20, G23). */
+export const REDIS_PART_BYTES = 1 * MiB;
+/** A node applies this many effects of one entry before it yields to the event loop (R8). */
+export const REDIS_SLICE_EFFECTS = 4_096;
+/** A held reply that its gateway has not fetched is dropped after this long (G23). */
+export const HELD_REPLY_TTL_MS = 600_000;
+/** After a command with large messages, a node keeps that much more history for this long (G16). */
+export const LARGE_MESSAGE_HISTORY_MS = 30_000;
 /** A read with a larger reply does not share a batch with writes, whose replies enter the log. */
 export const MAX_SHARED_READ_BYTES = 32 * KiB;
 /** The batches of Redis commands that may wait for a round. */
 export const MAX_WAITING_BATCH_BYTES = 64 * MiB;
-/** The native keys that one atomic flush deletes. A gateway deletes more in parts. */
+/** A flush deletes this many native keys one by one. More need an effect of feature level 5. */
 export const MAX_FLUSHED_NATIVE_KEYS = 10_000;
 /** How many changes of keys a node remembers for WATCH (G15). */
 export const REDIS_CHANGE_RECORDS = 512 * 1024;
@@ -484,8 +501,8 @@ export const MAX_REDIS_INCOMPLETE_BYTES = 256 * MiB;
 export const MAX_REDIS_TOTAL_UNREAD_BYTES = 512 * MiB;
 /** A Redis connection with this many bytes of commands that have not started is not read from. */
 export const MAX_REDIS_WAITING_BYTES = 4 * MiB;
-/** The encoded reply to one Redis read. */
-export const MAX_REDIS_REPLY_BYTES = 256 * MiB;
+/** The encoded replies of one command, script or EXEC: four of the largest values, and their headers. */
+export const MAX_REDIS_REPLY_BYTES = 257 * MiB;
 /** While a gateway holds more of the replies that are still arriving, only the oldest continues. */
 export const REDIS_PARTIAL_REPLY_BYTES = 64 * MiB;
 /** Commands share a request to the cluster up to about this size. */

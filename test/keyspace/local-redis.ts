@@ -123,7 +123,7 @@ export class LocalRedis {
       return decodeResults(Buffer.concat(parts));
     });
     if (mode === 'round') {
-      for (const { effects } of entries) store.applyEffects(effects, this.index++);
+      for (const { effects } of entries) store.beginEffects(effects, this.index++).run(Infinity);
       if (store.hasUnstartedTtls) this.advance(0);
     }
     return answers;

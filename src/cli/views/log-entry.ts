@@ -44,8 +44,14 @@ function describeCommand(command: Command): string {
       return `clock ${command.logMs} ms`;
     case 'level':
       return `feature level ${command.level}`;
-    case 'effects':
-      return `${describeEffects(command.effects)}  (${command.sessionId}:${command.sequence})`;
+    case 'effects': {
+      const { effects, partBytes, sessionId, sequence } = command;
+      const what =
+        partBytes === undefined ? describeEffects(effects) : `commit ${partBytes} bytes of parts`;
+      return `${what}  (${sessionId}:${sequence})`;
+    }
+    case 'part':
+      return `part of a large Redis command: ${command.bytes.length} bytes at ${command.offset}`;
     case 'register':
       return 'register a session';
     case 'request':
@@ -62,8 +68,12 @@ function describeOperation(operation: Operation): string {
 
 function commandToJson(command: Command): JsonObject {
   if (command.kind === 'effects') {
-    const { kind, sessionId, sequence, effects } = command;
-    return { kind, sessionId, sequence, effects: effectsToJson(effects) };
+    const { kind, sessionId, sequence, effects, partBytes } = command;
+    const json = { kind, sessionId, sequence, effects: effectsToJson(effects) };
+    return partBytes === undefined ? json : { ...json, partBytes };
+  }
+  if (command.kind === 'part') {
+    return { kind: command.kind, offset: command.offset, sizeBytes: command.bytes.length };
   }
   return {
     ...command,

@@ -16,6 +16,7 @@ import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeRandom } from '../platform/node/node-random.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import { bytesCodec, PersistentStorage } from '../storage/index.js';
+import { fragmentsOf } from '../kv/redis/snapshot-fragments.js';
 import { SnapshotEncoder } from '../wire/snapshot-codec.js';
 import { ended, stopIfAborted } from './ended.js';
 import { RestoredState } from './restored-state.js';
@@ -108,8 +109,10 @@ async function fillNode(
     for (const part of source.parts()) {
       const own = state.convert(part);
       if (own === undefined) continue;
-      const chunk = encoder.encode(own);
-      await ended((done) => writer.write(chunk, done));
+      for (const each of own.kind === 'redisKeys' ? fragmentsOf(own) : [own]) {
+        const chunk = encoder.encode(each);
+        await ended((done) => writer.write(chunk, done));
+      }
       stopIfAborted(signal, 'restore');
     }
     await ended((done) => writer.write(encoder.end(), done));

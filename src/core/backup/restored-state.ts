@@ -8,7 +8,7 @@
  */
 
 import { isDue, NO_EXPIRY, type Expiry } from '../kv/model/expiry.js';
-import { SUBSCRIPTIONS_DATABASE } from '../kv/model/format-constants.js';
+import { REDIS_DATABASES } from '../kv/model/format-constants.js';
 import type { CommandReply } from '../kv/operations/replies.js';
 import { ageingOf, NO_AGEING, type Ageing } from './ageing.js';
 import type { StatePart } from './state-source.js';
@@ -54,9 +54,11 @@ export class RestoredState {
         for (const expiry of part.expiries ?? []) this.#countExpiry(expiry);
         return part;
       case 'redisKeys':
-        if (part.db === SUBSCRIPTIONS_DATABASE) return undefined;
+        if (part.db >= REDIS_DATABASES) return undefined;
         for (const { expiry } of part.pieces) this.#countExpiry(expiry);
         return part;
+      case 'fragment':
+        return undefined;
       case 'machineState':
         return part;
     }

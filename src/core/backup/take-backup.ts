@@ -10,7 +10,7 @@
 import type { ClusterLocation } from '../cluster/directory/find-cluster.js';
 import { errorIdOf } from '../errors.js';
 import { writeOutput } from '../files/index.js';
-import { SUBSCRIPTIONS_DATABASE } from '../kv/model/format-constants.js';
+import { REDIS_DATABASES } from '../kv/model/format-constants.js';
 import { countKeys } from '../kv/model/record.js';
 import type { SnapshotPart } from '../wire/snapshot-codec.js';
 import { stopIfAborted } from './ended.js';
@@ -66,6 +66,6 @@ export async function takeBackup(
 
 function keyCountOf(part: SnapshotPart): number {
   if (part.kind === 'rows') return countKeys(part.records);
-  if (part.kind !== 'redisKeys' || part.db === SUBSCRIPTIONS_DATABASE) return 0;
+  if (part.kind !== 'redisKeys' || part.db >= REDIS_DATABASES) return 0;
   return part.pieces.filter(({ isContinued }) => !isContinued).length;
 }

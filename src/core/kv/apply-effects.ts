@@ -11,8 +11,8 @@ import type { ByteString } from '../codec/byte-string.js';
 import { expiryOfTtl, NO_EXPIRY, type Expiry } from './model/expiry.js';
 import type { Store } from './store.js';
 import { readEffect } from './redis/effect-codec.js';
-import type { Effect, KeyEffect } from './redis/effect.js';
-import { bytesOfValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
+import type { Edit, Effect, KeyEffect } from './redis/effect.js';
+import { bytesOfValue, fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
 import type { RedisData } from './redis/redis-data.js';
 import { patched } from './redis/values.js';
 
@@ -21,45 +21,94 @@ type NativeChange =
   | { readonly kind: 'kept'; readonly value: ByteString | undefined; readonly expiry: Expiry }
   | { readonly kind: 'removed'; readonly isExpired: boolean };
 
-export function applyEffects(
-  store: Store,
-  redis: RedisData,
-  effects: Uint8Array,
-  index: number,
-): void {
-  const applier = new EffectApplier(store, redis);
-  // This loop runs for every Redis write, so it avoids the generator of `readEffects`.
-  const reader = new ByteReader(effects);
-  while (reader.remainingBytes > 0) {
-    const effect = readEffect(reader);
-    applier.apply(effect);
-    store.observer.onEffect?.(index, effect);
-  }
-  applier.commit(index);
-}
+type RangeEdit = Extract<Edit, { readonly count: number }>;
 
-class EffectApplier {
+const FLUSHED: NativeChange = { kind: 'removed', isExpired: false };
+/** An effect counts as one step, and as another for each such amount of its bytes. */
+const STEP_BYTES = 2_048;
+/** A longer range of a collection is removed in several steps. */
+const MAX_RANGE_COUNT = 256;
+
+export class EffectApplier {
   readonly #store: Store;
   readonly #redis: RedisData;
+  readonly #reader: ByteReader;
+  readonly #index: number;
   /** The order of first change determines the rows that new keys get (O12). */
   readonly #changes = new Map<string, NativeChange>();
+  /** Whether a flush has deleted the native keys that are not in `#changes`. */
+  #isFlushed = false;
+  /** The work that precedes the next effect. Each value is a number of steps. */
+  #unfinished: Iterator<number, void> | undefined;
+  #hasCommitted = false;
 
-  constructor(store: Store, redis: RedisData) {
+  constructor(store: Store, redis: RedisData, effects: Uint8Array, index: number) {
     this.#store = store;
     this.#redis = redis;
+    this.#reader = new ByteReader(effects);
+    this.#index = index;
   }
 
-  apply(effect: Effect): void {
-    if (effect.kind === 'clear') this.#redis.clear(effect.db);
-    else if (effect.kind === 'swap') this.#redis.swap(effect.db, effect.otherDb);
-    else if (effect.kind !== 'publish') this.#applyToKey(effect);
+  /** Does about this many steps of the work, and returns true if all of it is done. */
+  run(stepCount: number): boolean {
+    const reader = this.#reader;
+    for (let steps = 0; steps < stepCount;) {
+      if (this.#unfinished !== undefined) {
+        const next = this.#unfinished.next();
+        if (next.done === true) this.#unfinished = undefined;
+        else steps += next.value;
+      } else if (reader.remainingBytes > 0) {
+        const from = reader.offset;
+        const effect = readEffect(reader);
+        this.#apply(effect);
+        this.#store.observer.onEffect?.(this.#index, effect);
+        steps += 1 + (reader.offset - from) / STEP_BYTES;
+      } else if (this.#hasCommitted || (this.#changes.size === 0 && !this.#isFlushed)) return true;
+      else {
+        this.#hasCommitted = true;
+        this.#unfinished = this.#commit();
+      }
+    }
+    return false;
   }
 
-  commit(index: number): void {
+  #apply(effect: Effect): void {
+    if (effect.kind === 'clear') {
+      this.#redis.clear(effect.db);
+      if (effect.hasNative !== true) return;
+      this.#changes.clear();
+      this.#isFlushed = true;
+    } else if (effect.kind === 'swap') this.#redis.swap(effect.db, effect.otherDb);
+    else if (effect.kind === 'edit' && isLongRange(effect.edit)) {
+      this.#unfinished = this.#removeRange(effect, effect.edit);
+    } else if (effect.kind !== 'publish') this.#applyToKey(effect);
+  }
+
+  *#removeRange({ db, key }: KeyEffect, edit: RangeEdit): Generator<number, void> {
+    const sizeOf = (): number => {
+      const value = this.#redis.database(db).get(key)?.value;
+      return typeof value === 'object' ? value.size : 0;
+    };
+    for (let left = edit.count; left > 0; left -= MAX_RANGE_COUNT) {
+      const [count, oldSize] = [Math.min(left, MAX_RANGE_COUNT), sizeOf()];
+      this.#applyToKey({ kind: 'edit', db, key, edit: { ...edit, count } });
+      if (oldSize - sizeOf() < count) return;
+      yield count;
+    }
+  }
+
+  *#commit(): Generator<number, void> {
+    const [store, index] = [this.#store, this.#index];
+    for (let row = 0; this.#isFlushed && row < store.rows.rowCount; row++) {
+      const key = store.rows.keyOf(row);
+      if (key !== undefined && !this.#changes.has(key)) store.remove(key, index);
+      yield 1;
+    }
     for (const [key, change] of this.#changes) {
-      if (change.kind === 'removed') this.#store.remove(key, index, change.isExpired);
-      else if (change.value === undefined) this.#store.setExpiry(key, change.expiry);
-      else this.#store.setWithExpiry(key, valueOfBytes(change.value), index, change.expiry);
+      if (change.kind === 'removed') store.remove(key, index, change.isExpired);
+      else if (change.value === undefined) store.setExpiry(key, change.expiry);
+      else store.setWithExpiry(key, valueOfBytes(change.value), index, change.expiry);
+      yield change.kind === 'kept' ? 1 + (change.value?.length ?? 0) / STEP_BYTES : 1;
     }
   }
 
@@ -111,8 +160,9 @@ class EffectApplier {
     expiry: Expiry,
   ): void {
     const database = this.#redis.writable(db);
-    if (native === undefined) {
+    if (native === undefined || !fitsNativeValue(value)) {
       database.put(key, value, expiry);
+      this.#removeNative(native, false);
       return;
     }
     if (database.size > 0) database.remove(key);
@@ -122,22 +172,26 @@ class EffectApplier {
   #expiryOf({ db, key }: KeyEffect, native: string | undefined): Expiry {
     const entry = this.#redis.database(db).get(key);
     if (entry !== undefined || native === undefined) return entry?.expiry ?? NO_EXPIRY;
-    const change = this.#changes.get(native);
+    const change = this.#changeOf(native);
     if (change === undefined) return this.#store.expiryOf(native);
     return change.kind === 'kept' ? change.expiry : NO_EXPIRY;
   }
 
   #nativeValue(native: string | undefined): ByteString | undefined {
     if (native === undefined) return undefined;
-    const change = this.#changes.get(native);
+    const change = this.#changeOf(native);
     if (change?.kind === 'removed') return undefined;
     if (change?.value !== undefined) return change.value;
     const found = this.#store.get(native);
     return found && bytesOfValue(found.value);
   }
 
+  #changeOf(native: string): NativeChange | undefined {
+    return this.#changes.get(native) ?? (this.#isFlushed ? FLUSHED : undefined);
+  }
+
   #hasNative(native: string): boolean {
-    const change = this.#changes.get(native);
+    const change = this.#changeOf(native);
     return change === undefined ? this.#store.has(native) : change.kind === 'kept';
   }
 
@@ -152,4 +206,10 @@ class EffectApplier {
     const value = change?.kind === 'kept' ? change.value : undefined;
     this.#changes.set(native, { kind: 'kept', value, expiry });
   }
+}
+
+function isLongRange(edit: Edit): edit is RangeEdit {
+  const { kind } = edit;
+  const isRange = kind === 'listRemove' || kind === 'zsetRemoveRange' || kind === 'streamTrim';
+  return isRange && edit.count > MAX_RANGE_COUNT;
 }

@@ -15,6 +15,7 @@ import { replySizeBytes } from './operations/replies.js';
 import type { FrozenRows, RowsPart } from './table/frozen-rows.js';
 import { RECORD_BYTES } from './model/record.js';
 import type { FrozenRedisData } from './redis/redis-data.js';
+import { fragmentsOf, type FragmentPart } from './redis/snapshot-fragments.js';
 import { redisParts, splitRedisPart, type RedisKeysPart } from './redis/snapshot-parts.js';
 import { ticketBytes } from './locks.js';
 import type { OneShot } from './one-shots.js';
@@ -70,7 +71,8 @@ export type ContentPart =
   | { readonly kind: 'machineState'; readonly bytes: Uint8Array }
   | { readonly kind: 'tickets'; readonly tickets: readonly Ticket[] }
   | RowsPart
-  | RedisKeysPart;
+  | RedisKeysPart
+  | FragmentPart;
 
 /** What the application contributes to the head of a snapshot. */
 type ContentHead = Pick<StateHead, 'rowCount' | 'firstFreeRow'> & Pick<Coordination, 'quotaBytes'>;
@@ -129,7 +131,7 @@ export function frozenKeys(
   function* parts(): Generator<ContentPart> {
     for (const some of slicesOf(tickets, ticketBytes)) yield { kind: 'tickets', tickets: some };
     for (let part = rows.next(); part !== undefined; part = rows.next()) yield part;
-    yield* redisParts(redis.databases);
+    for (const part of redisParts(redis.databases)) yield* fragmentsOf(part);
   }
   return {
     ...head,
@@ -144,6 +146,7 @@ export function* splitPart(part: StatePart, count: number): Generator<StatePart,
   switch (part.kind) {
     case 'head':
     case 'machineState':
+    case 'fragment':
       yield part;
       return;
     case 'sessions':

@@ -28,7 +28,7 @@ import type { Command, OperationReply } from './operations/command.js';
 import { keysOf, type ApplicationOperation, type Operation } from './operations/index.js';
 import { isMachineOperation } from './operations/machine.js';
 import type { WrongType } from './operations/replies.js';
-import { applyEffects } from './apply-effects.js';
+import { EffectApplier } from './apply-effects.js';
 import { RedisData } from './redis/redis-data.js';
 import { loadRedisPart, redisParts, writeRedisPart } from './redis/snapshot-parts.js';
 import { Store } from './store.js';
@@ -121,9 +121,9 @@ export class KvApplication implements Application {
     return this.#executor.execute(operation, index);
   }
 
-  /** Applies the encoded Redis effects of the entry at `index`. The leader has checked the quota. */
-  applyEffects(effects: Uint8Array, index: number): void {
-    applyEffects(this.#store, this.#redis, effects, index);
+  /** Prepares the encoded Redis effects of the entry at `index`. The leader has checked the quota. */
+  beginEffects(effects: Uint8Array, index: number): EffectApplier {
+    return new EffectApplier(this.#store, this.#redis, effects, index);
   }
 
   advance({ nowMs }: LogTime, index: number): void {
@@ -254,7 +254,7 @@ export class KvApplication implements Application {
     assert(part.kind !== 'machineState', "the store's snapshot holds no state of a machine");
     if (part.kind === 'rows') this.#store.load(part);
     else if (part.kind === 'redisKeys') loadRedisPart(this.#redis, part);
-    else for (const ticket of part.tickets) this.#locks.add(ticket);
+    else if (part.kind === 'tickets') for (const ticket of part.tickets) this.#locks.add(ticket);
   }
 
   endLoading(appliedIdx: number): void {

@@ -21,6 +21,8 @@ import type {
   OperationReply,
 } from './operations/command.js';
 import { wrongMachine, type Application } from './application.js';
+import type { EffectApplier } from './apply-effects.js';
+import { CommandParts } from './command-parts.js';
 import { Digest } from './digest.js';
 import { afterStopSign, executeAccess } from './execute/execute-access.js';
 import { accessStateField, NO_ACCESS, type AccessState } from './model/access.js';
@@ -56,6 +58,9 @@ export class KvStateMachine {
    */
   #configuration: Configuration | undefined;
   #access = NO_ACCESS;
+  readonly #parts = new CommandParts();
+  /** Set while the effects of the next entry are partly applied. */
+  #effects: EffectApplier | undefined;
 
   /**
    * `hashSeed` is a 32-bit integer for the hash table. It has no effect on the replicated state.
@@ -123,8 +128,34 @@ export class KvStateMachine {
   apply(index: number, command: Command): CommandReply {
     assert(index === this.#appliedIdx, 'entries are applied in log order');
     const reply = this.#applyCommand(index, command);
+    if (command.kind !== 'part' && this.#parts.isOpen) this.#parts.discard();
     this.#appliedIdx = index + 1;
     return reply;
+  }
+
+  /**
+   * Applies about `stepCount` effects of the next entry, so that a large one need not block the
+   * event loop (R8). Returns true if none is left. The state must not be read until the caller has
+   * finished the entry with `apply` (G21).
+   */
+  applyAhead(index: number, command: EffectsCommand, stepCount: number): boolean {
+    if (this.#effects === undefined) {
+      const effects = this.#effectsOf(index, command);
+      if (effects === undefined || !this.isNextOfSession(command.sessionId, command.sequence))
+        return true;
+      this.#effects = this.store.beginEffects(effects, index);
+    }
+    return this.#effects.run(stepCount);
+  }
+
+  /** False while a snapshot is partly loaded, or an entry is partly applied. */
+  get isReadable(): boolean {
+    return !this.#isLoading && this.#effects === undefined;
+  }
+
+  /** Whether the last applied entry is a part of a command, which a snapshot would lose (G22). */
+  get hasParts(): boolean {
+    return this.#parts.isOpen;
   }
 
   /** Prefetches what the next commands need into the CPU cache. Does not change the state. */
@@ -175,7 +206,7 @@ export class KvStateMachine {
    */
   freeze(): FrozenState {
     const tables = this.#tables;
-    assert(tables !== undefined && !this.#isLoading, 'there is a state that can be frozen');
+    assert(tables !== undefined && this.isReadable, 'there is a state that can be frozen');
     const { sessions, oneShots } = tables;
     const { machineName } = this;
     const content = this.#application.freeze();
@@ -213,6 +244,8 @@ export class KvStateMachine {
       const { sessionLimit, oneShotLimit, evictedIdx } = part;
       this.#requireOwn('snapshot', part.machineName);
       this.#isLoading = true;
+      this.#parts.discard();
+      this.#effects = undefined;
       this.#configuration = part.configuration;
       this.#access = part.access ?? NO_ACCESS;
       this.#level = part.coordination?.level ?? BASE_LEVEL;
@@ -238,6 +271,9 @@ export class KvStateMachine {
       case 'redisKeys':
       case 'machineState':
         this.#application.load(part);
+        return;
+      case 'fragment':
+        // The decoder returns the joined part in the place of the last fragment.
         return;
     }
   }
@@ -292,6 +328,9 @@ export class KvStateMachine {
       }
       case 'effects':
         return this.#applyEffects(index, command, tables.sessions);
+      case 'part':
+        this.#parts.add(index, command);
+        return CONFIGURED;
       case 'oneShot': {
         const nonce = nonceKey(command.nonce);
         const verdict = tables.oneShots.classify(nonce, command.floorIdx, index);
@@ -305,11 +344,18 @@ export class KvStateMachine {
   }
 
   /** Effects that were computed for another state must change nothing (G7). */
+  #effectsOf(index: number, command: EffectsCommand): Uint8Array | undefined {
+    if (command.index !== index) return undefined;
+    return this.#parts.effectsOf(command);
+  }
+
   #applyEffects(index: number, command: EffectsCommand, sessions: SessionTable): CommandReply {
-    if (command.index !== index) return CONFIGURED;
+    const effects = this.#effectsOf(index, command);
+    if (effects === undefined) return CONFIGURED;
     const verdict = sessions.classify(command.sessionId, command.sequence);
     if (verdict.kind === 'answered') return verdict.reply;
-    this.store.applyEffects(command.effects, index);
+    (this.#effects ?? this.store.beginEffects(effects, index)).run(Infinity);
+    this.#effects = undefined;
     // A view would keep the whole entry in memory.
     const results = new Uint8Array(command.results);
     const answer: CommandReply = { kind: 'executed', reply: { kind: 'redisResults', results } };

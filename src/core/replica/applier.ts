@@ -37,11 +37,15 @@ export interface ApplierOptions {
   readonly listener: AppliedListener;
   /** Called after an entry with the effects of Redis commands was applied. */
   readonly onEffects: (command: EffectsCommand, reply: CommandReply) => void;
+  /** How many Redis effects of one entry are applied in a turn. */
+  readonly sliceEffects: number;
   readonly snapshots: Pick<Snapshots, 'isLoading' | 'applied'> | undefined;
 }
 
 export class Applier {
   readonly #options: ApplierOptions;
+  /** The entry whose effects are partly applied. */
+  #unfinished: { readonly command: EffectsCommand; readonly sizeBytes: number } | undefined;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
@@ -54,6 +58,13 @@ export class Applier {
   applySlice(): boolean {
     const { consensus, stateMachine, clock, snapshots } = this.#options;
     if (snapshots?.isLoading === true) return false;
+    const unfinished = this.#unfinished;
+    this.#unfinished = undefined;
+    // A snapshot may have replaced the state in the meantime.
+    if (unfinished !== undefined && !stateMachine.isReadable) {
+      this.#applyEffects(unfinished.command, unfinished.sizeBytes);
+      return true;
+    }
     const decidedIdx = consensus.getDecidedIdx();
     if (stateMachine.appliedIdx >= decidedIdx) return false;
     const endsAtMs = clock.nowMs() + SLICE_MS;
@@ -62,6 +73,7 @@ export class Applier {
       for (let from = 0; from < entries.length;) {
         const to = endOfGroup(entries, from);
         this.#applyGroup(entries, from, to);
+        if (!stateMachine.isReadable) return true;
         from = to;
         // Check the time after each group, because code that V8 has not compiled yet is twenty
         // times slower.
@@ -87,13 +99,28 @@ export class Applier {
     }
     stateMachine.readAhead(commands);
     commands.forEach((command, i) => {
+      if (command.kind === 'effects') {
+        this.#applyEffects(command, entries[from + i]!.length);
+        return;
+      }
       const reply = stateMachine.apply(firstIdx + i, command);
       snapshots?.applied(entries[from + i]!.length);
       const proposal = own[i];
       if (proposal !== undefined)
         listener.answer(proposal, replyFor(proposal, entries[from + i]!, reply));
-      else if (command.kind === 'effects') this.#options.onEffects(command, reply);
     });
+  }
+
+  #applyEffects(command: EffectsCommand, sizeBytes: number): void {
+    const { stateMachine, snapshots, sliceEffects, onEffects } = this.#options;
+    const index = stateMachine.appliedIdx;
+    if (!stateMachine.applyAhead(index, command, sliceEffects)) {
+      this.#unfinished = { command, sizeBytes };
+      return;
+    }
+    const reply = stateMachine.apply(index, command);
+    snapshots?.applied(sizeBytes);
+    onEffects(command, reply);
   }
 }
 

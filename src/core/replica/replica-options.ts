@@ -6,6 +6,7 @@ import type { Storage } from '../omnipaxos/model/storage-port.js';
 import type { DiskRoom } from '../storage/directory/disk-reserve.js';
 import type { SideMessage } from '../wire/relay-codec.js';
 import type { Consensus } from './ports/consensus.js';
+import type { SpareDisk } from './redis/capacity.js';
 import type { MemoryBudget } from './requests/memory-guard.js';
 import type { TableLimits } from './requests/proposer.js';
 import type { SnapshotSettings } from './snapshot/snapshots.js';
@@ -41,6 +42,8 @@ export interface ReplicaOptions {
   readonly handlers: ReplicaHandlers;
   /** Returns which writes the free disk space allows (D19). Default: all of them. */
   readonly diskRoom?: () => DiskRoom;
+  /** Returns the disk space that a large Redis command may use. Default: no limit. */
+  readonly spareDisk?: () => SpareDisk | undefined;
   /** Returns how much memory the state may use (R12). Default: no limit. */
   readonly memoryBudget?: () => MemoryBudget;
   /**
@@ -69,6 +72,10 @@ export interface ReplicaOptions {
   readonly tickMs?: number;
   /** The work that one Redis command, script or EXEC may do. Default: `DEFAULT_REDIS_WORK_LIMIT`. */
   readonly redisWorkLimit?: number | undefined;
+  /** Default: `REDIS_PART_BYTES`. The simulator uses less, because its commands are small. */
+  readonly redisPartBytes?: number;
+  /** Default: `REDIS_SLICE_EFFECTS`. The simulator uses less for the same reason. */
+  readonly redisSliceEffects?: number;
   /** How much history the node keeps for watches. */
   readonly historySizes?: HistorySizes;
   /** If omitted, the log is never compacted, and a log that refers to a snapshot cannot be used. */

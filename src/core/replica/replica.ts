@@ -17,6 +17,8 @@ import {
   MAX_LEADERLESS_TICKS,
   MAX_ROUND_TRIP_MS,
   IDLE_AFTER_TICKS,
+  REDIS_PART_BYTES,
+  REDIS_SLICE_EFFECTS,
   SHUTDOWN_HAND_OVER_MS,
   TICK_MS,
 } from '../limits.js';
@@ -141,7 +143,7 @@ export class Replica {
       roundTripMs,
       isLoading: () => this.isLoading,
       makeSnapshot: (read) => this.#makeSnapshot(read),
-      readRedis: (read) => this.#redis.reads.submit(read),
+      readRedis: (read) => this.#redis.read(read),
     });
     this.#snapshots = options.snapshots && this.#buildSnapshots(options.snapshots);
     this.#applier = new Applier({
@@ -150,6 +152,7 @@ export class Replica {
       clock: options.ports.clock,
       listener: this.#proposer,
       onEffects: (command, reply) => this.#redis.rounds.onApplied(command, reply),
+      sliceEffects: options.redisSliceEffects ?? REDIS_SLICE_EFFECTS,
       snapshots: this.#snapshots,
     });
     this.#handOver = new HandOver({ pid, consensus, connected: this.#connected, roundTripMs });
@@ -320,7 +323,8 @@ export class Replica {
       } else if (isHandledBy(body, 'longPolls')) {
         const refusal = this.#longPollRefusal();
         if (refusal !== undefined) refuse(waiter, refusal);
-        else if (body.kind === 'redisEvents') this.#redis.events.submit(waiter, body, serial);
+        else if (body.kind === 'redisEvents' || body.kind === 'redisMessages')
+          this.#redis.events.submit(waiter, body, serial);
         else this.#longPolls.submit(waiter, body);
       } else {
         this.#reader.submit({
@@ -532,6 +536,11 @@ export class Replica {
     }
   }
 
+  /** False while a snapshot is loading, or a large entry is partly applied (G21). */
+  #isReadable(): boolean {
+    return !this.isLoading && this.#options.stateMachine.isReadable;
+  }
+
   #endPending(message: string): void {
     this.#proposer.endPending(message);
     this.#redis.rounds.endPending(message);
@@ -570,7 +579,9 @@ export class Replica {
       authorizer: this.#authorizer,
       memoryGuard: this.#memoryGuard,
       diskRoom: this.#diskRoom,
-      isLoading: () => this.isLoading,
+      spareDisk: this.#options.spareDisk,
+      partBytes: this.#options.redisPartBytes ?? REDIS_PART_BYTES,
+      isReadable: () => this.#isReadable(),
     });
   }
 
@@ -674,9 +685,9 @@ export class Replica {
     for (const outcome of consensus.takeReadyReads()) this.#reader.handleOutcome(outcome);
     this.#reader.answerScans();
     this.#reader.answerConfirmed(nowMs);
-    if (!this.isLoading) this.#longPolls.answer(nowMs, this.#snapshots?.startedIdx);
+    if (this.#isReadable()) this.#longPolls.answer(nowMs, this.#snapshots?.startedIdx);
     this.#redis.answer(nowMs, this.#snapshots?.startedIdx ?? 0);
-    const hasAppended = this.#levels.afterApply();
+    const hasAppended = this.#levels.afterApply() || this.#redis.rounds.afterApply();
     const hasNews = this.#handleEvents();
     this.#options.handlers.onTurnEnd();
     const hasNext = hasMore || hasNews || (durable !== undefined && this.#isWaiting());

@@ -11,7 +11,7 @@ import type { KvStateMachine } from '../kv/kv-state-machine.js';
 import type { Clock } from '../platform/ports/index.js';
 import { DIGEST_VALUE_LENGTH, MAX_DIGEST_KEYS, MAX_DIGEST_KEYS_AT_WORK } from '../limits.js';
 
-type State = Pick<KvStateMachine, 'appliedIdx' | 'digest' | 'isLoading'> & {
+type State = Pick<KvStateMachine, 'appliedIdx' | 'digest' | 'isReadable'> & {
   readonly store: Pick<KvStateMachine['store'], 'keyCount' | 'valueLength'> & {
     readonly redis: Pick<KvStateMachine['store']['redis'], 'memoryBytes'>;
   };
@@ -34,11 +34,11 @@ export class CurrentDigest {
   }
 
   /**
-   * Undefined if the state is too large or still loading, or if the node is busy (not `isAtRest`)
+   * Undefined if the state is too large or cannot be read now, or if the node is busy (not `isAtRest`)
    * and the last digest is too recent.
    */
   read(isAtRest: boolean): string | undefined {
-    if (this.#stateMachine.isLoading) return undefined;
+    if (!this.#stateMachine.isReadable) return undefined;
     const { appliedIdx, store } = this.#stateMachine;
     const { valueLength } = store;
     const keyCount = store.keyCount + store.redis.memoryBytes / REDIS_BYTES_PER_KEY;

@@ -169,6 +169,7 @@ export class NodeHost {
       stateMachine,
       ports: { clock: nodeClock, scheduler: nodeScheduler, logger },
       diskRoom: () => storage.diskRoom(),
+      spareDisk: () => storage.spareDisk,
       ...(memoryBudget && { memoryBudget }),
       snapshots: { store: storage.snapshots, clusterId: this.#options.clusterId },
       firstRelayId: Math.floor(nodeRandom.fraction() * 2 ** 48),

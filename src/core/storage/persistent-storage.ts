@@ -320,6 +320,15 @@ export class PersistentStorage<T> implements Storage<T> {
     return this.#reserve.space;
   }
 
+  /**
+   * The free space above the disk's reserves.
+   *
+   * @internal
+   */
+  get spareDisk(): DiskReserve['spare'] {
+    return this.#reserve.spare;
+  }
+
   /** False if the disk is nearly full. The free space is cached for up to a second. */
   hasDiskReserve(): boolean {
     return this.diskRoom() === 'enough';

@@ -1,8 +1,8 @@
 /** Runs Redis commands at a cluster's leader, without a gateway. */
 
-import type { Client, SendOptions } from '../client/index.js';
-import { longReadOptions } from '../client/long-read.js';
-import { errorIdOf } from '../errors.js';
+import { Client } from '../client/client.js';
+import type { SendOptions } from '../client/index.js';
+import { LargeBatches, readWhole } from '../client/large-batches.js';
 import { encodeBatch, type Unit } from '../keyspace/batch/batch.js';
 import { decodeResults, type UnitResult } from '../keyspace/batch/results.js';
 import { FIRST_HASH_CURSOR } from '../keyspace/execution/overlay.js';
@@ -10,8 +10,6 @@ import type { Arguments } from '../keyspace/model/command.js';
 import { parseAnswer, RejectionError, type Answer, type Exchange } from './exchange.js';
 
 type Sender = Pick<Client, 'send'>;
-
-const MAX_READ_ATTEMPTS = 3;
 
 /** Several commands form one transaction. */
 export function unitOf(db: number, commands: readonly Arguments[]): Unit {
@@ -28,16 +26,17 @@ export function firstRedisCursor(db: number): number {
 export function clusterExchange(client: Sender, options: SendOptions): Exchange {
   return async (db, commands) => {
     const units = commands.map((args) => unitOf(db, [args]));
-    return await runAll(units, (batch) => read(client, batch, options));
+    return await runAll(units, (batch) => readWhole(client, batch, options));
   };
 }
 
 /** Runs the units in order, each exactly once. A unit that fails does not stop the later ones. */
 export async function runWrites(
-  client: Sender,
+  { sender }: Pick<Client, 'sender'>,
   units: readonly Unit[],
   options: SendOptions,
 ): Promise<readonly Answer[]> {
+  const client = new Client(new LargeBatches(sender, Math.random));
   return await runAll(units, async (batch) => {
     return (await client.send({ kind: 'redis', batch }, options)).results;
   });
@@ -61,27 +60,4 @@ function answerOf(result: UnitResult): Answer {
   if (result.kind === 'transaction') return result.replies.map(parseAnswer);
   // A unit without commands has no reply.
   return result.reply === '' ? null : parseAnswer(result.reply);
-}
-
-async function read(client: Sender, batch: Uint8Array, options: SendOptions): Promise<Uint8Array> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      let part = await client.send({ kind: 'redisRead', batch, isShort: true }, options);
-      if (part.busyMs !== undefined) {
-        part = await client.send(
-          { kind: 'redisRead', batch },
-          longReadOptions(options, part.busyMs),
-        );
-      }
-      const parts = [part.bytes];
-      while (part.nextId !== 0) {
-        part = await client.send({ kind: 'redisMore', id: part.nextId }, options);
-        parts.push(part.bytes);
-      }
-      return Buffer.concat(parts);
-    } catch (error) {
-      // A new leader does not have the rest of its predecessor's answer.
-      if (errorIdOf(error) !== 'OMNIKV_HISTORY_GONE' || attempt === MAX_READ_ATTEMPTS) throw error;
-    }
-  }
 }

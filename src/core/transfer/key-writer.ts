@@ -27,13 +27,13 @@ export class KeyWriter {
   keyCount = 0;
   /** The sum of `workOf` over the stored pieces. */
   doneWork = 0;
-  readonly #client: Pick<Client, 'send'>;
+  readonly #client: Pick<Client, 'sender'>;
   readonly #options: SendOptions;
   #writes: Write[] = [];
   #sizeBytes = 0;
   #inFlight: Promise<void> | undefined;
 
-  constructor(client: Pick<Client, 'send'>, options: SendOptions) {
+  constructor(client: Pick<Client, 'sender'>, options: SendOptions) {
     this.#client = client;
     this.#options = options;
   }

@@ -96,6 +96,27 @@ export type ClientRequestBody =
       readonly wantsKeys: boolean;
       readonly wantsMessages: boolean;
     }
+  /**
+   * Fetches more of the messages that the entry at `index` has published, from byte `offset` of
+   * message `number` on. A response to `redisEvents` says if that is necessary.
+   */
+  | {
+      readonly kind: 'redisMessages';
+      readonly index: number;
+      readonly number: number;
+      readonly offset: number;
+    }
+  /**
+   * Carries a piece of a batch that does not fit one frame, to which a later request refers by `id`.
+   * A `totalBytes` of 0 releases the batch.
+   */
+  | {
+      readonly kind: 'redisUpload';
+      readonly id: number;
+      readonly totalBytes: number;
+      readonly offset: number;
+      readonly bytes: Uint8Array;
+    }
   /** Proposes a membership change (M6). */
   | ({ readonly kind: 'reconfigure' } & Reconfiguration);
 

@@ -40,6 +40,7 @@ import {
   COORDINATION_VERSION,
   DIGEST_VERSION,
   HAND_OVER_VERSION,
+  LARGE_DATA_VERSION,
   MEMBERS_VERSION,
   NETWORK_VERSION,
   PROTOCOL_VERSIONS,
@@ -162,6 +163,20 @@ const eventsPoll = record<Omit<RequestOf<'redisEvents'>, 'kind'>>({
   waitMs: uint,
   wantsKeys: bool,
   wantsMessages: bool,
+});
+const messagesPiece = record<Omit<RequestOf<'redisMessages'>, 'kind'>>({
+  index: uint,
+  number: uint,
+  offset: uint,
+});
+const uploadPiece = record<Omit<RequestOf<'redisUpload'>, 'kind'>>({
+  id: uint,
+  totalBytes: uint,
+  offset: uint,
+  bytes: {
+    write: (writer, bytes) => writer.bytes(bytes),
+    read: (reader) => reader.bytes(MAX_REDIS_ENTRY_BYTES, 'piece'),
+  },
 });
 const prefix = bound('prefix');
 const rowRange = record<RowRange>({ fromRow: uint, limit, prefix });
@@ -532,6 +547,32 @@ export const REQUESTS = {
     reachOf: () => NO_DATA,
     write: (writer, body) => eventsPoll.write(writer, body),
     read: (reader) => ({ kind: 'redisEvents', ...eventsPoll.read(reader) }),
+  },
+  redisMessages: {
+    code: 34,
+    sinceVersion: LARGE_DATA_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'longPolls',
+    reply: 'changes',
+    role: 'reader',
+    // The node leaves out the messages outside the credential's prefix.
+    reachOf: () => NO_DATA,
+    write: (writer, body) => messagesPiece.write(writer, body),
+    read: (reader) => ({ kind: 'redisMessages', ...messagesPiece.read(reader) }),
+  },
+  redisUpload: {
+    code: 35,
+    sinceVersion: LARGE_DATA_VERSION,
+    route: 'leader',
+    isRelayable: true,
+    handler: 'reader',
+    reply: 'pong',
+    role: 'reader',
+    // The node checks the rights when it executes the batch.
+    reachOf: () => NO_DATA,
+    write: (writer, body) => uploadPiece.write(writer, body),
+    read: (reader) => ({ kind: 'redisUpload', ...uploadPiece.read(reader) }),
   },
 } as const satisfies RequestTable;
 

@@ -24,6 +24,7 @@
  *            7 tickets    each: id | name | limit | TTL | label | optional fence | expiry
  *            8 sparse rows   first row | see sparse-rows.ts | data outside records, as in kind 4
  *            9 Redis keys    see kv/redis/snapshot-parts.ts
+ *           10 fragment   size of a body of kind 9 | a slice of it; the next slices follow at once
  *           20 head of a user's machine   its name | as kind 1
  *           21 state of a user's machine  a piece of text, see machine/machine-application.ts
  *
@@ -60,6 +61,7 @@ import { accessStateField } from '../kv/model/access.js';
 import { HIGHEST_LEVEL, LARGE_DATA_LEVEL, REDIS_LEVEL } from '../kv/model/format-constants.js';
 import { readExpiry, writeExpiry } from '../kv/model/expiry.js';
 import { TICKET_FIELDS, type Ticket } from '../kv/model/ticket.js';
+import { FragmentJoiner, readFragment, writeFragment } from '../kv/redis/snapshot-fragments.js';
 import { readRedisPart, writeRedisPart } from '../kv/redis/snapshot-parts.js';
 import { isSparse, readSparseRecords, writeSparseRecords } from './sparse-rows.js';
 
@@ -110,6 +112,7 @@ const KIND = {
   tickets: 7,
   sparseRows: 8,
   redisKeys: 9,
+  fragment: 10,
   machineHead: 20,
   machineState: 21,
 } as const;
@@ -209,12 +212,16 @@ export class SnapshotEncoder {
   }
 }
 
-/** Decodes the chunks of one snapshot, and checks their order, index, count and digest. */
+/**
+ * Decodes the chunks of one snapshot, and checks their order, index, count and digest. For the last
+ * fragment of a part it returns that whole part, so callers can ignore fragments.
+ */
 export class SnapshotDecoder {
   /** The expected index. If the caller gave none, it is taken from the first chunk. */
   #snapshotIdx: number | undefined;
   #chunkCount = 0;
   #digest = 0;
+  readonly #fragments = new FragmentJoiner();
 
   constructor(snapshotIdx?: number) {
     this.#snapshotIdx = snapshotIdx;
@@ -233,11 +240,15 @@ export class SnapshotDecoder {
     const belongs =
       snapshotIdx === this.#snapshotIdx &&
       number === this.#chunkCount &&
-      (part.kind === 'head') === (number === 0);
+      (part.kind === 'head') === (number === 0) &&
+      (part.kind === 'fragment' || !this.#fragments.isOpen);
     this.#chunkCount += 1;
     if (part.kind !== 'end') this.#digest = nextDigest(this.#digest, bodyCrc);
     const isEndRight =
       part.kind !== 'end' || (part.chunkCount === this.#chunkCount && part.digest === this.#digest);
+    if (belongs && part.kind === 'fragment') {
+      return decodeAll(new Uint8Array(0), () => this.#fragments.add(part) ?? part);
+    }
     if (belongs && isEndRight) return decoded;
     return {
       ok: false,
@@ -337,6 +348,9 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
     case 'redisKeys':
       writeRedisPart(writer, part);
       return;
+    case 'fragment':
+      writeFragment(writer, part);
+      return;
     case 'machineState':
       writer.bytes(part.bytes);
       return;
@@ -375,6 +389,8 @@ function readBody(reader: ByteReader, kind: number): SnapshotPart {
       return { kind: 'tickets', tickets: readItems(reader, () => ticket.read(reader)) };
     case KIND.redisKeys:
       return readRedisPart(reader);
+    case KIND.fragment:
+      return readFragment(reader);
     case KIND.end:
       return { kind: 'end', chunkCount: reader.uint(), digest: reader.uint() };
     default:

@@ -7,6 +7,7 @@ import { ByteReader } from '../../codec/byte-reader.js';
 import { readByteString, type ByteString } from '../../codec/byte-string.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
+import { decodeAll } from '../../codec/decoded.js';
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import type { Arguments } from '../model/command.js';
 import type { ProtocolVersion } from '../model/reply.js';
@@ -23,6 +24,8 @@ export interface Unit {
   /** The serial number of the user's credential, or 0 for the gateway's own. */
   readonly user: number;
   readonly watches: readonly Watch[];
+  /** Whether the unit's batch has passed `allowHeldReply`. Only the decoder sets this. */
+  readonly takesHeldReply?: boolean;
 }
 
 /** An EXEC aborts if the key was changed by an entry at or after `sinceIdx`. */
@@ -35,6 +38,9 @@ export interface Watch {
 }
 
 const FLAGS = { isTransaction: 1, isRetry: 2, isResp3: 4, hasWatches: 8 } as const;
+/** These flags of a batch's first byte apply to the whole batch. Older nodes ignore the first. */
+const TAKES_HELD_REPLY = 64;
+const IS_UPLOADED = 128;
 /** A generous size of a unit or an argument without its bytes. */
 const HEADER_BYTES = 8;
 
@@ -82,6 +88,31 @@ function writeUnit(writer: ByteWriter, unit: Unit): void {
   }
 }
 
+/** Marks the batch, in place, as one whose sender can fetch a held reply (G23). */
+export function allowHeldReply(batch: Uint8Array): Uint8Array {
+  if (batch.length > 0) batch[0]! |= TAKES_HELD_REPLY;
+  return batch;
+}
+
+export function takesHeldReply(batch: Uint8Array): boolean {
+  return ((batch[0] ?? 0) & TAKES_HELD_REPLY) !== 0;
+}
+
+/** Returns a batch that stands for the one which was uploaded under this id. */
+export function uploadReference(id: number): Uint8Array {
+  const writer = new ByteWriter(new Uint8Array(2 * HEADER_BYTES));
+  writer.u8(IS_UPLOADED);
+  writer.uint(id);
+  return writer.finish();
+}
+
+/** Returns undefined unless the batch is a well-formed `uploadReference`. */
+export function uploadIdOf(batch: Uint8Array): number | undefined {
+  if (batch[0] !== IS_UPLOADED) return undefined;
+  const id = decodeAll(batch.subarray(1), (reader) => reader.uint());
+  return id.ok ? id.value : undefined;
+}
+
 const NO_WATCHES: readonly Watch[] = [];
 
 /**
@@ -89,10 +120,12 @@ const NO_WATCHES: readonly Watch[] = [];
  * of one string, so code that keeps one beyond the batch must copy it.
  */
 export class BatchReader {
+  readonly #takesHeldReply: boolean;
   readonly #reader: ByteReader;
   readonly #text: ByteString;
 
   constructor(batch: Uint8Array) {
+    this.#takesHeldReply = takesHeldReply(batch);
     this.#reader = new ByteReader(batch);
     this.#text = readByteString(batch);
   }
@@ -116,6 +149,7 @@ export class BatchReader {
       db,
       user,
       watches: (flags & FLAGS.hasWatches) === 0 ? NO_WATCHES : this.#watches(),
+      takesHeldReply: this.#takesHeldReply,
     };
   }
 

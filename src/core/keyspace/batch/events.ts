@@ -16,30 +16,47 @@ export type RedisEvent = { readonly index: number } & (
   | { readonly kind: 'message'; readonly channel: ByteString; readonly message: ByteString }
 );
 
-const eventKind = oneOf({ key: 1, database: 2, message: 3 }, 'event kind');
+/**
+ * Ends a response in the middle of an entry's messages, which go on at byte `offset` of message
+ * `number`. If `offset` is not 0, the next response begins with more of this one's last message.
+ * A gateway of protocol 10 cannot decode this, and disconnects its subscribers (G16).
+ */
+export interface MoreMessages {
+  readonly kind: 'more';
+  readonly index: number;
+  readonly number: number;
+  readonly offset: number;
+}
 
-export function writeEvent(writer: ByteWriter, event: RedisEvent): void {
+const eventKind = oneOf({ key: 1, database: 2, message: 3, more: 4 }, 'event kind');
+
+export function writeEvent(writer: ByteWriter, event: RedisEvent | MoreMessages): void {
   writer.uint(event.index);
   eventKind.write(writer, event.kind);
   if (event.kind === 'message') {
     writer.byteString(event.channel);
     writer.byteString(event.message);
-    return;
+  } else if (event.kind === 'more') {
+    writer.uint(event.number);
+    writer.uint(event.offset);
+  } else {
+    writer.u8(event.db);
+    if (event.kind === 'key') writer.byteString(event.key);
   }
-  writer.u8(event.db);
-  if (event.kind === 'key') writer.byteString(event.key);
 }
 
 /** Decodes the events of one response, which follow each other without a count. */
-export function decodeEvents(bytes: Uint8Array): Decoded<readonly RedisEvent[]> {
+export function decodeEvents(bytes: Uint8Array): Decoded<readonly (RedisEvent | MoreMessages)[]> {
   return decodeAll(bytes, (reader) => {
     const name = (): ByteString => reader.byteString(MAX_REDIS_KEY_BYTES, 'name length');
-    const events: RedisEvent[] = [];
+    const events: (RedisEvent | MoreMessages)[] = [];
     while (reader.remainingBytes > 0) {
       const index = reader.uint();
       const kind = eventKind.read(reader);
       if (kind === 'database') events.push({ index, kind, db: reader.u8() });
       else if (kind === 'key') events.push({ index, kind, db: reader.u8(), key: name() });
+      else if (kind === 'more')
+        events.push({ index, kind, number: reader.uint(), offset: reader.uint() });
       else {
         const channel = name();
         const message = reader.byteString(MAX_VALUE_BYTES, 'message length');

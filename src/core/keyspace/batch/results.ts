@@ -8,7 +8,7 @@
 
 import { ByteReader } from '../../codec/byte-reader.js';
 import { readByteString, type ByteString } from '../../codec/byte-string.js';
-import type { ByteWriter } from '../../codec/byte-writer.js';
+import { ByteWriter } from '../../codec/byte-writer.js';
 import { oneOf } from '../../codec/fields.js';
 import type { Wait } from '../model/command.js';
 
@@ -53,6 +53,11 @@ const code = oneOf(
   },
   'result kind',
 );
+
+/** These codes take the place of all results. Only senders of protocol 11 get them. */
+const HELD = 32;
+const NEEDS_UPLOAD = 33;
+const MAX_INDEX_BYTES = 8;
 
 /** An answer consists of its index, its results, and a `Stop` or the rest. */
 export function beginResults(writer: ByteWriter, sinceIdx: number): void {
@@ -106,4 +111,51 @@ export function decodeResults(bytes: Uint8Array): BatchResult {
       return { results, stop: 'none', sinceIdx };
     } else return { results, stop: kind, sinceIdx };
   }
+}
+
+/** The encoded results without their index. */
+export function bodyOfResults(results: Uint8Array): Uint8Array {
+  const reader = new ByteReader(results);
+  reader.uint();
+  return results.subarray(reader.offset);
+}
+
+/** Joins an index and the pieces of a body. */
+export function resultsAt(sinceIdx: number, pieces: readonly Uint8Array[]): Uint8Array {
+  const sizeBytes = pieces.reduce((sum, piece) => sum + piece.length, MAX_INDEX_BYTES);
+  const writer = new ByteWriter(new Uint8Array(sizeBytes));
+  beginResults(writer, sinceIdx);
+  for (const piece of pieces) writer.fixedBytes(piece);
+  return writer.finish();
+}
+
+/** Names the body of the results, which held-reply.ts describes. */
+export interface HeldReply {
+  readonly name: ByteString;
+  readonly pieceCount: number;
+}
+
+export function heldResults(sinceIdx: number, { name, pieceCount }: HeldReply): Uint8Array {
+  const writer = new ByteWriter(new Uint8Array(64));
+  beginResults(writer, sinceIdx);
+  writer.u8(HELD);
+  writer.byteString(name);
+  writer.uint(pieceCount);
+  return writer.finish();
+}
+
+/** The answer to a batch that refers to an upload which the leader lacks. Nothing was executed. */
+export function needsUploadResults(sinceIdx: number): Uint8Array {
+  return resultsAt(sinceIdx, [Uint8Array.of(NEEDS_UPLOAD)]);
+}
+
+/** Returns what the sender must do before it has results that `decodeResults` can read, if anything. */
+export function nextStepOf(
+  results: Uint8Array,
+): 'upload' | (HeldReply & { readonly sinceIdx: number }) | undefined {
+  const reader = new ByteReader(results);
+  const sinceIdx = reader.uint();
+  const kind = reader.u8();
+  if (kind !== HELD) return kind === NEEDS_UPLOAD ? 'upload' : undefined;
+  return { sinceIdx, name: reader.byteString(results.length, 'name'), pieceCount: reader.uint() };
 }

@@ -7,6 +7,7 @@ import { CONNECTION_COMMANDS } from './connection.js';
 import { DATA_COMMANDS } from './data-commands.js';
 import { FIGURE_COMMANDS } from './figures.js';
 import { GATEWAY_SERVICES } from './gateways.js';
+import { HELD_REPLY_COMMANDS } from './held-replies.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
 
 export const COMMANDS: readonly Command[] = [
@@ -16,6 +17,7 @@ export const COMMANDS: readonly Command[] = [
   ...PUBSUB_COMMANDS,
   ...FIGURE_COMMANDS,
   ...GATEWAY_SERVICES,
+  ...HELD_REPLY_COMMANDS,
 ];
 
 /** Has each name in lower and in upper case, so that the usual spellings need no conversion. */

@@ -2,7 +2,12 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import { isDue, NO_EXPIRY, timeLeftMs } from '../../kv/model/expiry.js';
-import { MAX_REDIS_KEY_BYTES, MAX_TTL_MS } from '../../kv/model/format-constants.js';
+import {
+  LARGE_DATA_LEVEL,
+  MAX_REDIS_KEY_BYTES,
+  MAX_SMALL_STREAM_ENTRY_BYTES,
+  MAX_TTL_MS,
+} from '../../kv/model/format-constants.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
 import type {
   Collection,
@@ -13,11 +18,12 @@ import type {
   RedisValue,
 } from '../../kv/redis/effect.js';
 import type { RedisEntry } from '../../kv/redis/redis-data.js';
-import { MAX_FLUSHED_NATIVE_KEYS, MAX_REDIS_UNIT_BYTES, MAX_VALUE_BYTES } from '../../limits.js';
+import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../limits.js';
 import { conversionUnits, maxFlatSizeOf } from '../commands/common/costs.js';
 import type { Database, Meter } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';
 import { isNative, type Overlay } from './overlay.js';
+import { checkValueSize } from './size-limits.js';
 import { checkDatabase, checkName, checkWriter, type Rights } from '../model/rights.js';
 
 /** What a view needs from the command, script or EXEC that uses it. */
@@ -43,6 +49,8 @@ const LOOKUP_UNITS = 20;
 const EXAMINED_KEY_UNITS = 5;
 const LISTED_KEY_UNITS = 10;
 const BYTES_PER_UNIT = 32;
+/** The memory of a string that SWAPDB moves, besides its key and value. */
+const MOVED_KEY_BYTES = 64;
 const MAX_PAGE_KEYS = 10_000;
 const RANDOM_KEY_ATTEMPTS = 16;
 /** A sample favours a native key that follows many free rows, so a small database is listed instead. */
@@ -95,7 +103,7 @@ export class DatabaseView implements Database {
   }
 
   set(key: ByteString, value: ByteString, ttl?: number | 'keep'): void {
-    checkValueSize(value.length);
+    checkValueSize(value.length, this.#owner);
     const keptTtlMs = this.#dropCollection(key);
     const keepsTtl = ttl === 'keep';
     this.#write({ kind: 'set', db: this.index, key, value, keepsTtl });
@@ -105,7 +113,7 @@ export class DatabaseView implements Database {
 
   patch(key: ByteString, offset: number, bytes: ByteString): number {
     const length = Math.max(this.string(key)?.length ?? 0, offset + bytes.length);
-    checkValueSize(length);
+    checkValueSize(length, this.#owner);
     // Every node copies the whole string when it applies the effect.
     this.#owner.charge(length >> 3);
     this.#write({ kind: 'patch', db: this.index, key, offset, bytes });
@@ -150,7 +158,9 @@ export class DatabaseView implements Database {
   edit<Type extends CollectionType>(key: ByteString, type: Type, edit: Edit): CollectionOf<Type> {
     const oldSize = this.collection(key, type)?.size ?? 0;
     // A stream entry packs several values, and XADD has checked it against a limit of its own.
-    if (edit.kind !== 'streamAdd') checkEdit(edit);
+    if (edit.kind !== 'streamAdd') checkEdit(edit, this.#owner);
+    else if (edit.entry.length > MAX_SMALL_STREAM_ENTRY_BYTES)
+      this.#owner.requireLevel(LARGE_DATA_LEVEL);
     const edited = this.#write({ kind: 'edit', db: this.index, key, edit })!;
     this.#chargeConversion(edited, oldSize);
     return edited as CollectionOf<Type>;
@@ -158,7 +168,12 @@ export class DatabaseView implements Database {
 
   clear(): void {
     if (this.counts().keyCount === 0) return;
-    if (this.index === 0) for (const key of this.#nativeKeys()) this.delete(key);
+    const nativeKeys = this.index === 0 ? this.#nativeKeys() : [];
+    if (nativeKeys === undefined) {
+      this.#clearWithNativeKeys();
+      return;
+    }
+    for (const key of nativeKeys) this.delete(key);
     this.#write({ kind: 'clear', db: this.index });
   }
 
@@ -229,36 +244,39 @@ export class DatabaseView implements Database {
     if (wasFlat !== isFlat) this.#owner.charge(conversionUnits(collection));
   }
 
-  #nativeKeys(): readonly ByteString[] {
+  /** Returns undefined if there are too many to delete them one by one. */
+  #nativeKeys(): readonly ByteString[] | undefined {
     const keys: ByteString[] = [];
     let sizeBytes = 0;
     for (const key of this.#owner.overlay.nativeKeys()) {
       sizeBytes += key.length;
-      if (keys.push(key) <= MAX_FLUSHED_NATIVE_KEYS && sizeBytes <= MAX_VALUE_BYTES) continue;
-      throw new DiscardError(
-        'ERR too many native keys for one atomic step: flush database 0 outside MULTI and scripts',
-      );
+      if (keys.push(key) > MAX_FLUSHED_NATIVE_KEYS || sizeBytes > MAX_VALUE_BYTES) return undefined;
     }
     return keys;
   }
 
-  /**
-   * Deletes and returns the strings whose keys would be native keys in database 0. It gives up as
-   * soon as they cannot fit one entry, so that a large database does not hold up the node (R8).
-   */
+  #clearWithNativeKeys(): void {
+    checkWriter(this.#rights);
+    try {
+      this.#owner.requireLevel(LARGE_DATA_LEVEL);
+    } catch (error) {
+      if (!(error instanceof DiscardError)) throw error;
+      // Gateways recognise the beginning of this text, and then delete the keys in parts.
+      throw new DiscardError(
+        'ERR too many native keys for one atomic step until every node is upgraded: flush database 0 outside MULTI and scripts',
+      );
+    }
+    this.#write({ kind: 'clear', db: 0, hasNative: true });
+  }
+
+  /** Deletes and returns the strings whose keys would be native keys in database 0. */
   #takeNativeStrings(): { key: ByteString; value: ByteString; ttlMs: number | undefined }[] {
     const strings = [];
-    let effectBytes = 0;
     for (const key of this.#allKeys()) {
       const value = this.get(key);
       if (typeof value !== 'string' || !isNative(0, key, value)) continue;
+      this.#owner.allocate(MOVED_KEY_BYTES + key.length + value.length);
       strings.push({ key, value, ttlMs: this.ttlMs(key) });
-      // One effect drops the key, and another one sets it.
-      effectBytes += 2 * key.length + value.length;
-      if (effectBytes <= MAX_REDIS_UNIT_BYTES) continue;
-      throw new DiscardError(
-        `ERR SWAPDB with database 0 moves each string, and at most ${MAX_REDIS_UNIT_BYTES} bytes in all; swap two other databases`,
-      );
     }
     for (const { key } of strings) this.delete(key);
     return strings;
@@ -290,17 +308,10 @@ export function keyTooLong({ length }: ByteString): DiscardError {
   );
 }
 
-export function checkValueSize(sizeBytes: number): void {
-  if (sizeBytes <= MAX_VALUE_BYTES) return;
-  throw new DiscardError(
-    `ERR a value in omnikv has at most ${MAX_VALUE_BYTES} bytes, not ${sizeBytes}`,
-  );
-}
-
 /** Checks every string of an edit against the limit on values. */
-function checkEdit(part: unknown): void {
-  if (typeof part === 'string') checkValueSize(part.length);
+function checkEdit(part: unknown, owner: ViewOwner): void {
+  if (typeof part === 'string') checkValueSize(part.length, owner);
   else if (typeof part === 'object' && part !== null) {
-    for (const name in part) checkEdit((part as Record<string, unknown>)[name]);
+    for (const name in part) checkEdit((part as Record<string, unknown>)[name], owner);
   }
 }

@@ -9,11 +9,11 @@
 import { bytesOfText, textOfBytes, type ByteString } from '../../codec/byte-string.js';
 import type { KvApplication } from '../../kv/kv-application.js';
 import { expiryOfTtl, NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
-import { KEY_OVERHEAD_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import { KEY_OVERHEAD_BYTES, REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import { parseU64 } from '../../kv/model/value.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
 import type { Collection, Effect, KeyEffect, RedisValue } from '../../kv/redis/effect.js';
-import { bytesOfValue, nativeKeyOf } from '../../kv/redis/native-keys.js';
+import { bytesOfValue, fitsNativeValue, nativeKeyOf } from '../../kv/redis/native-keys.js';
 import type { RedisDatabase, RedisEntry } from '../../kv/redis/redis-data.js';
 import {
   applyEdit,
@@ -189,8 +189,8 @@ export class Overlay {
     layer.keyCount += Number(slot !== undefined) - Number(old !== undefined);
     layer.expiringCount += Number(hasTtl(slot)) - Number(hasTtl(old));
     const growthBytes = (slot === undefined ? 0 : usageIn(db, key, slot.value)) - oldBytes;
-    // Subscriptions take memory but are outside the quota, so dropping one frees none of it.
-    if (growthBytes > 0 || db !== SUBSCRIPTIONS_DATABASE) this.growthBytes += growthBytes;
+    // Hidden keys take memory but are outside the quota, so dropping one frees none of it.
+    if (growthBytes > 0 || db < REDIS_DATABASES) this.growthBytes += growthBytes;
     return edited;
   }
 
@@ -284,7 +284,7 @@ export interface ExaminedPage extends Page<ByteString> {
 
 /** Whether this value at this key belongs in the native table. */
 export function isNative(db: number, key: ByteString, value: RedisValue | undefined): boolean {
-  return typeof value === 'string' && nativeKeyOf(db, key) !== undefined;
+  return typeof value === 'string' && fitsNativeValue(value) && nativeKeyOf(db, key) !== undefined;
 }
 
 function emptyLayer(): Layer {

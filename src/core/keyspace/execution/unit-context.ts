@@ -1,7 +1,12 @@
 /** The `Context` of one unit: a command, a script or an EXEC, which takes effect atomically. */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import {
+  LARGE_DATA_LEVEL,
+  MAX_REDIS_KEY_BYTES,
+  REDIS_DATABASES,
+  REPLIES_DATABASE,
+} from '../../kv/model/format-constants.js';
 import type { Collection, Effect } from '../../kv/redis/effect.js';
 import { MAX_REDIS_UNIT_BYTES } from '../../limits.js';
 import type { Unit } from '../batch/batch.js';
@@ -10,9 +15,10 @@ import type { Arguments, Command, Context, Database, Login, Wait } from '../mode
 import { CommandError, DiscardError } from '../model/errors.js';
 import type { Aggregate, ProtocolVersion, Reply } from '../model/reply.js';
 import type { Budget } from './budget.js';
-import { checkValueSize, DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
+import { DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
 import type { Draft } from './draft.js';
 import type { Overlay, State } from './overlay.js';
+import { AMPLE_CAPACITY, checkLargeUnit, checkValueSize, type Capacity } from './size-limits.js';
 import { ALL_RIGHTS, checkName, checkWriter, type Rights } from '../model/rights.js';
 
 /** What the units of one round, or of one batch of reads, share. */
@@ -29,6 +35,8 @@ export interface Scope {
   readonly level: number;
   /** Returns why the leader cannot raise the feature level that far, or undefined if it can. */
   readonly obstacleTo?: (level: number) => ByteString | undefined;
+  /** Asked for each unit that outgrows one log entry. Default: `AMPLE_CAPACITY`. */
+  readonly capacity?: () => Capacity;
   /** See `Context.node`. */
   readonly node: object;
   /**
@@ -62,6 +70,7 @@ export class UnitContext implements Context, ViewOwner {
   readonly #budget: Budget;
   readonly #startBytes: number;
   #replyBytes = 0;
+  #capacity: Capacity | undefined;
   #depth = 0;
   #isRead: boolean | undefined;
   db: Database;
@@ -140,8 +149,8 @@ export class UnitContext implements Context, ViewOwner {
   }
 
   database(index: number): DatabaseView {
-    if (!(index >= 0 && index <= SUBSCRIPTIONS_DATABASE)) throw new RangeError(`database ${index}`);
-    const rights = index === SUBSCRIPTIONS_DATABASE ? ALL_RIGHTS : this.#rights;
+    if (!(index >= 0 && index <= REPLIES_DATABASE)) throw new RangeError(`database ${index}`);
+    const rights = index >= REDIS_DATABASES ? ALL_RIGHTS : this.#rights;
     return new DatabaseView(index, this, rights);
   }
 
@@ -161,7 +170,7 @@ export class UnitContext implements Context, ViewOwner {
     checkWriter(this.#rights);
     this.checkRights(channel);
     if (channel.length > MAX_REDIS_KEY_BYTES) throw keyTooLong(channel);
-    checkValueSize(message.length);
+    checkValueSize(message.length, this);
     this.emit({ kind: 'publish', channel, message });
   }
 
@@ -236,11 +245,14 @@ export class UnitContext implements Context, ViewOwner {
   }
 
   #checkEntrySize(): void {
-    const sizeBytes = this.#scope.draft.sizeBytes - this.#startBytes + this.#replyBytes;
-    if (sizeBytes <= MAX_REDIS_UNIT_BYTES) return;
-    throw new DiscardError(
-      `ERR the changes and replies of one command, script or transaction have at most ${MAX_REDIS_UNIT_BYTES} bytes, so it was discarded. ` +
-        'Split it, and read large data without writing',
-    );
+    const { draft, capacity } = this.#scope;
+    const changeBytes = draft.sizeBytes - this.#startBytes;
+    const replyBytes = this.#replyBytes;
+    if (changeBytes + replyBytes <= MAX_REDIS_UNIT_BYTES) return;
+    this.requireLevel(LARGE_DATA_LEVEL);
+    const isGrowing = draft.overlay.growthBytes > 0;
+    const takesHeldReply = this.#unit.takesHeldReply === true;
+    this.#capacity ??= capacity?.() ?? AMPLE_CAPACITY;
+    checkLargeUnit({ changeBytes, replyBytes, isGrowing, takesHeldReply }, this.#capacity);
   }
 }

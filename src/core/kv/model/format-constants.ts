@@ -90,11 +90,17 @@ export const MAX_ADDRESS_BYTES = 259;
 export const REDIS_DATABASES = 16;
 /** A further database, in which gateways record their subscriptions. No client can select it. */
 export const SUBSCRIPTIONS_DATABASE = 16;
-/** The limit on a Redis key or channel. Values, fields and members have `MAX_VALUE_BYTES`. */
+/** Another hidden database, from level 5 on, which holds large replies until they are fetched. */
+export const REPLIES_DATABASE = 17;
+/** The limit on a Redis key or channel. */
 export const MAX_REDIS_KEY_BYTES = 64 * KiB;
 /** The limit on a Redis string, field, member or message, from level 5 on. */
 export const MAX_REDIS_VALUE_BYTES = 64 * MiB;
 /** The limit on a stream entry: its id, and its fields and values with their lengths. */
-export const MAX_STREAM_ENTRY_BYTES = 2 * MiB;
+export const MAX_STREAM_ENTRY_BYTES = MAX_REDIS_VALUE_BYTES + MiB;
+/** The same limit at level 4, at which all other Redis values have `MAX_VALUE_BYTES`. */
+export const MAX_SMALL_STREAM_ENTRY_BYTES = 2 * MiB;
 /** The limit on the effects and the replies of one log entry together. */
 export const MAX_REDIS_ENTRY_BYTES = 7 * MiB;
+/** The limit on the effects of a command that spans several entries, including its held reply. */
+export const MAX_REDIS_PARTS_BYTES = 1_024 * MiB;

@@ -12,6 +12,8 @@
  *                6 level      | feature level
  *                7 stopSign   | configuration that ends | the next one
  *                8 effects    | its own index | session id | sequence | effects | results
+ *                9 part       | its own index | bound on all parts | offset | bytes
+ *               10 effects    | its own index | session id | sequence | size of its parts | results
  *               20 configure  | session limit | oneShot limit | name of a user's machine
  *
  * Each operation's file defines its bytes. The encoding is canonical: equal commands have equal
@@ -21,7 +23,7 @@
  */
 
 import { assert } from '../../assert.js';
-import type { Command, EffectsCommand } from './command.js';
+import type { Command, EffectsCommand, PartCommand } from './command.js';
 import { NONCE_BYTES } from '../model/nonce.js';
 import { readOperation, writeOperation } from './index.js';
 import { machineNameField } from './machine.js';
@@ -33,7 +35,11 @@ import type { Decoded } from '../../codec/decoded.js';
 import { decodeAll } from '../../codec/decoded.js';
 import { pid, record, uint, type Field } from '../../codec/fields.js';
 import type { StopSigns } from '../../omnipaxos/model/stop-sign.js';
-import { HIGHEST_LEVEL, MAX_REDIS_ENTRY_BYTES } from '../model/format-constants.js';
+import {
+  HIGHEST_LEVEL,
+  MAX_REDIS_ENTRY_BYTES,
+  MAX_REDIS_PARTS_BYTES,
+} from '../model/format-constants.js';
 
 const COMMAND_KIND = {
   configure: 1,
@@ -44,8 +50,10 @@ const COMMAND_KIND = {
   level: 6,
   stopSign: 7,
   effects: 8,
+  part: 9,
 } as const satisfies Record<Command['kind'], number>;
 
+const COMMIT_PARTS = 10;
 const CONFIGURE_MACHINE = 20;
 
 export const members: Field<readonly number[]> = {
@@ -107,12 +115,17 @@ export function isClockEntry(entry: Uint8Array): boolean {
 }
 
 export function isEffectsEntry(entry: Uint8Array): boolean {
-  return entry[0] === COMMAND_KIND.effects;
+  return entry[0] === COMMAND_KIND.effects || entry[0] === COMMIT_PARTS;
+}
+
+function codeOf(command: Command): number {
+  if (command.kind === 'configure' && command.machineName !== undefined) return CONFIGURE_MACHINE;
+  if (command.kind === 'effects' && command.partBytes !== undefined) return COMMIT_PARTS;
+  return COMMAND_KIND[command.kind];
 }
 
 export function writeCommand(writer: ByteWriter, command: Command): void {
-  const namesMachine = command.kind === 'configure' && command.machineName !== undefined;
-  writer.u8(namesMachine ? CONFIGURE_MACHINE : COMMAND_KIND[command.kind]);
+  writer.u8(codeOf(command));
   switch (command.kind) {
     case 'configure':
       writer.uint(command.sessionLimit);
@@ -134,8 +147,15 @@ export function writeCommand(writer: ByteWriter, command: Command): void {
       writer.uint(command.index);
       writer.uint(command.sessionId);
       writer.uint(command.sequence);
-      writer.bytes(command.effects);
+      if (command.partBytes === undefined) writer.bytes(command.effects);
+      else writer.uint(command.partBytes);
       writer.bytes(command.results);
+      return;
+    case 'part':
+      writer.uint(command.index);
+      writer.uint(command.maxTotalBytes);
+      writer.uint(command.offset);
+      writer.bytes(command.bytes);
       return;
     case 'register':
       writeNonce(writer, command.nonce);
@@ -174,6 +194,10 @@ export function readCommand(reader: ByteReader): Command {
       return { kind: 'level', level: reader.uintUpTo(HIGHEST_LEVEL, 'feature level') };
     case COMMAND_KIND.effects:
       return readEffectsCommand(reader);
+    case COMMAND_KIND.part:
+      return readPart(reader);
+    case COMMIT_PARTS:
+      return readCommit(reader);
     case COMMAND_KIND.register:
       return { kind: 'register', nonce: reader.fixedBytes(NONCE_BYTES) };
     case COMMAND_KIND.request:
@@ -202,6 +226,28 @@ function readEffectsCommand(reader: ByteReader): EffectsCommand {
     sessionId: reader.uint(),
     sequence: reader.uint(),
     effects: reader.bytes(MAX_REDIS_ENTRY_BYTES, 'effects'),
+    results: reader.bytes(MAX_REDIS_ENTRY_BYTES, 'results'),
+  };
+}
+
+function readPart(reader: ByteReader): PartCommand {
+  return {
+    kind: 'part',
+    index: reader.uint(),
+    maxTotalBytes: reader.uintUpTo(MAX_REDIS_PARTS_BYTES, 'size of all parts'),
+    offset: reader.uint(),
+    bytes: reader.bytes(MAX_REDIS_ENTRY_BYTES, 'part'),
+  };
+}
+
+function readCommit(reader: ByteReader): EffectsCommand {
+  return {
+    kind: 'effects',
+    index: reader.uint(),
+    sessionId: reader.uint(),
+    sequence: reader.uint(),
+    effects: new Uint8Array(0),
+    partBytes: reader.uint(),
     results: reader.bytes(MAX_REDIS_ENTRY_BYTES, 'results'),
   };
 }

@@ -55,6 +55,7 @@ export type Command =
    */
   | { readonly kind: 'clock'; readonly logMs: number; readonly wallMs: number }
   | EffectsCommand
+  | PartCommand
   /** Raises the feature level, which says which operations all nodes support. */
   | { readonly kind: 'level'; readonly level: number };
 
@@ -71,6 +72,19 @@ export interface EffectsCommand {
   readonly effects: Uint8Array;
   /** The replies, which the session stores for a retry. */
   readonly results: Uint8Array;
+  /** If present, the effects are this many bytes in the preceding parts, and `effects` is empty. */
+  readonly partBytes?: number;
+}
+
+/** A slice of effects that are too large for one entry. An `EffectsCommand` commits them (G20). */
+export interface PartCommand {
+  readonly kind: 'part';
+  readonly index: number;
+  /** An upper bound for the size of all parts, so that a node can collect them in one buffer. */
+  readonly maxTotalBytes: number;
+  /** The size of the preceding parts. */
+  readonly offset: number;
+  readonly bytes: Uint8Array;
 }
 
 export function isClientCommand(command: Command): command is ClientCommand {

@@ -4,7 +4,7 @@ import type { ByteReader } from '../../codec/byte-reader.js';
 import type { ByteString } from '../../codec/byte-string.js';
 import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
-import { MAX_VALUE_BYTES } from '../../limits.js';
+import { MAX_REDIS_VALUE_BYTES } from '../model/format-constants.js';
 import type { CollectionType, Edit } from './effect.js';
 import { STREAM_EDIT_FORMATS } from './stream/edit.js';
 
@@ -118,12 +118,12 @@ export function formatOfTag(tag: number): EditFormat<Edit> {
 
 /** Reads a string value, a field or a member. */
 export function readElement(reader: ByteReader): ByteString {
-  return reader.byteString(MAX_VALUE_BYTES, 'value length');
+  return reader.byteString(MAX_REDIS_VALUE_BYTES, 'value length');
 }
 
 /** Many small hashes have the same fields, and often the same values. */
 function readRecurring(reader: ByteReader): ByteString {
-  return reader.recurringByteString(MAX_VALUE_BYTES, 'value length');
+  return reader.recurringByteString(MAX_REDIS_VALUE_BYTES, 'value length');
 }
 
 function writeMember(writer: ByteWriter, { member }: { member: ByteString }): void {

@@ -8,9 +8,12 @@ import { ByteReader } from '../../codec/byte-reader.js';
 import type { ByteString } from '../../codec/byte-string.js';
 import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
-import { MAX_VALUE_BYTES } from '../../limits.js';
 import { readTtl, writeTtl } from '../model/expiry.js';
-import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../model/format-constants.js';
+import {
+  MAX_REDIS_KEY_BYTES,
+  MAX_REDIS_VALUE_BYTES,
+  REPLIES_DATABASE,
+} from '../model/format-constants.js';
 import { formatOfEdit, formatOfTag, readElement } from './edit-codec.js';
 import type { Effect, KeyEffect } from './effect.js';
 
@@ -25,8 +28,14 @@ const TAGS = {
   swap: 7,
   publish: 8,
 } as const satisfies Record<Exclude<Effect['kind'], 'edit'>, number>;
+/** This tag is a whole effect: it clears database 0 together with the native keys. */
+const CLEAR_WITH_NATIVE = 9;
 
 export function writeEffect(writer: ByteWriter, effect: Effect): void {
+  if (effect.kind === 'clear' && effect.hasNative === true) {
+    writer.u8(CLEAR_WITH_NATIVE);
+    return;
+  }
   writer.u8(effect.kind === 'edit' ? formatOfEdit(effect.edit).tag : TAGS[effect.kind]);
   if (effect.kind === 'publish') {
     writer.byteString(effect.channel);
@@ -49,6 +58,7 @@ export function readEffect(reader: ByteReader): Effect {
   if (tag === TAGS.publish) {
     return { kind: 'publish', channel: readRedisKey(reader), message: readElement(reader) };
   }
+  if (tag === CLEAR_WITH_NATIVE) return { kind: 'clear', db: 0, hasNative: true };
   const db = readDatabase(reader);
   if (tag === TAGS.clear) return { kind: 'clear', db };
   if (tag === TAGS.swap) return { kind: 'swap', db, otherDb: readDatabase(reader) };
@@ -59,7 +69,8 @@ export function readEffect(reader: ByteReader): Effect {
     case TAGS.patch: {
       const offset = reader.uint();
       const bytes = readElement(reader);
-      if (offset + bytes.length > MAX_VALUE_BYTES) throw new DecodeFailure('a patch is too long');
+      if (offset + bytes.length > MAX_REDIS_VALUE_BYTES)
+        throw new DecodeFailure('a patch is too long');
       return { kind: 'patch', db, key, offset, bytes };
     }
     case TAGS.drop:
@@ -74,7 +85,7 @@ export function readEffect(reader: ByteReader): Effect {
 }
 
 export function readDatabase(reader: ByteReader): number {
-  return reader.uintUpTo(SUBSCRIPTIONS_DATABASE, 'database');
+  return reader.uintUpTo(REPLIES_DATABASE, 'database');
 }
 
 export function readRedisKey(reader: ByteReader): ByteString {

@@ -40,9 +40,12 @@ export type KeyEffect = { readonly db: number; readonly key: ByteString } & (
   | { readonly kind: 'edit'; readonly edit: Edit }
 );
 
-/** `clear` and `swap` leave the native keys alone, which are dropped or moved one by one. */
+/**
+ * `swap` leaves the native keys alone, which are moved one by one. So does `clear`, unless it has
+ * `hasNative`, which needs database 0 and feature level 5.
+ */
 export type Effect =
   | KeyEffect
-  | { readonly kind: 'clear'; readonly db: number }
+  | { readonly kind: 'clear'; readonly db: number; readonly hasNative?: true }
   | { readonly kind: 'swap'; readonly db: number; readonly otherDb: number }
   | { readonly kind: 'publish'; readonly channel: ByteString; readonly message: ByteString };

@@ -11,7 +11,7 @@ import {
   textOfBytes,
   type ByteString,
 } from '../../codec/byte-string.js';
-import { MAX_KEY_BYTES } from '../../limits.js';
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../limits.js';
 import { parseU64, type Value } from '../model/value.js';
 
 const DIGIT_0 = 0x30;
@@ -21,6 +21,11 @@ const DIGIT_9 = 0x39;
 export function nativeKeyOf(db: number, key: ByteString): string | undefined {
   if (db !== 0 || key.length === 0 || key.length > MAX_KEY_BYTES) return undefined;
   return textOfBytes(key);
+}
+
+/** A larger string stays in the Redis data, where only Redis clients can read it. */
+export function fitsNativeValue(bytes: ByteString): boolean {
+  return bytes.length <= MAX_VALUE_BYTES;
 }
 
 /**

@@ -42,16 +42,17 @@ export class EventFeed {
       { kind: 'redisEvents', since, waitMs, wantsKeys, wantsMessages: !wantsKeys },
       {
         resolve: ({ changes, next }) => {
-          const deliver = (): void => {
+          const deliver = (events: readonly RedisEvent[] | undefined): void => {
             if (cancellation.aborted) return;
             this.#cancellation = undefined;
-            const events = decodeEvents(changes);
-            if (events.ok) this.#reader.onEvents(events.value, Math.max(next, since));
-            else this.#reader.onGap();
+            if (events === undefined) this.#reader.onGap();
+            else this.#reader.onEvents(events, Math.max(next, since));
           };
-          const ready = changes.length > 0 ? this.#reader.beforeEvents?.() : undefined;
-          if (ready === undefined) deliver();
-          else void ready.then(deliver);
+          this.#complete([], changes, cancellation, (events) => {
+            const ready = changes.length > 0 ? this.#reader.beforeEvents?.() : undefined;
+            if (ready === undefined) deliver(events);
+            else void ready.then(() => deliver(events));
+          });
         },
         reject: (error) => {
           if (cancellation.aborted) return;
@@ -66,6 +67,42 @@ export class EventFeed {
       },
       persistentPoll(cancellation, waitMs),
     );
+  }
+
+  /**
+   * Adds a response to `events`, and fetches the rest if it ends within the messages of an entry.
+   * `done` gets undefined if some cannot be read.
+   */
+  #complete(
+    events: RedisEvent[],
+    response: Uint8Array,
+    cancellation: Cancellation,
+    done: (events: readonly RedisEvent[] | undefined) => void,
+    isContinued = false,
+  ): void {
+    const decoded = decodeEvents(response);
+    if (!decoded.ok) {
+      done(undefined);
+      return;
+    }
+    for (const [at, event] of decoded.value.entries()) {
+      if (event.kind === 'more') {
+        this.#cluster.submit(
+          { ...event, kind: 'redisMessages' },
+          {
+            resolve: ({ changes }) =>
+              this.#complete(events, changes, cancellation, done, event.offset > 0),
+            reject: () => done(undefined),
+          },
+          persistentPoll(cancellation, POLL_MS),
+        );
+        return;
+      }
+      const start = at === 0 && isContinued ? events.pop() : undefined;
+      if (start?.kind !== 'message' || event.kind !== 'message') events.push(event);
+      else events.push({ ...start, message: start.message + event.message });
+    }
+    done(events);
   }
 
   stop(): void {

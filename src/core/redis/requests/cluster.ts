@@ -1,6 +1,8 @@
 /** The gateway's way to the cluster, with the retry policy that all its requests share. */
 
-import type { Client, Request, ResponseTo, SendOptions } from '../../client/index.js';
+import { Client } from '../../client/client.js';
+import type { Request, ResponseTo, SendOptions } from '../../client/index.js';
+import { LargeBatches } from '../../client/large-batches.js';
 import type { Settle } from '../../client/exchanges/exchange.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
 import type { Clock, Random, Scheduler } from '../../platform/ports/index.js';
@@ -30,7 +32,7 @@ export class Cluster {
     client: Client,
     readonly ports: ClusterPorts,
   ) {
-    this.#client = client;
+    this.#client = new Client(new LargeBatches(client.sender, () => ports.random.fraction()));
   }
 
   send<R extends Request>(request: R, options = SEND_OPTIONS): Promise<ResponseTo<R>> {

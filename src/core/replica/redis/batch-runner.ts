@@ -7,6 +7,7 @@ import type { ChangeLog } from '../../keyspace/execution/change-log.js';
 import { Draft } from '../../keyspace/execution/draft.js';
 import { Executor, type BatchOutcome, type FreeSpace } from '../../keyspace/execution/executor.js';
 import { ALL_RIGHTS, commonRights, type Rights } from '../../keyspace/model/rights.js';
+import type { Capacity } from '../../keyspace/execution/size-limits.js';
 import type { Scope } from '../../keyspace/execution/unit-context.js';
 import { includesRole } from '../../kv/model/rights.js';
 import { hashKey } from '../../kv/table/key-hash.js';
@@ -30,6 +31,7 @@ export interface BatchRunnerOptions {
   readonly changeLog: () => ChangeLog;
   readonly wallMs: () => number;
   readonly memoryBudget: (() => MemoryBudget) | undefined;
+  readonly capacity: () => Capacity;
   readonly workLimit: number;
   /** Seeds commands such as SPOP. */
   readonly seed: number;
@@ -76,6 +78,7 @@ export class BatchRunner {
       random: this.#random,
       level: stateMachine.level,
       obstacleTo: this.#obstacleTo,
+      capacity: this.#options.capacity,
       node: this,
       logIn: (name, passwordHash) => this.#users.logIn(name, passwordHash),
       changeLog: changeLog(),

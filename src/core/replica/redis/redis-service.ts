@@ -2,22 +2,26 @@
 
 import { bytesOfText } from '../../codec/byte-string.js';
 import { ChangeLog } from '../../keyspace/execution/change-log.js';
+import type { Capacity } from '../../keyspace/execution/size-limits.js';
 import type { StateObserver } from '../../kv/state-observer.js';
-import type { Refusal } from '../requests/request.js';
+import { refuse, type Read, type Refusal } from '../requests/request.js';
 import { BatchRunner, type BatchRunnerOptions } from './batch-runner.js';
+import { capacityOf, type CapacitySources } from './capacity.js';
 import { ClockHold, type ClockHoldOptions } from './clock-hold.js';
 import { EventFeed } from './event-feed.js';
 import { Reads } from './reads.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
+import { UPLOAD_GONE, Uploads } from './uploads.js';
 
 export interface RedisServiceOptions
   extends
-    Omit<RoundsOptions, 'runner' | 'clockHold'>,
+    Omit<RoundsOptions, 'runner' | 'clockHold' | 'uploads' | 'capacity'>,
+    Pick<CapacitySources, 'spareDisk'>,
     Pick<BatchRunnerOptions, 'authorizer' | 'memoryBudget' | 'wallMs' | 'workLimit' | 'logger'>,
     Pick<ClockHoldOptions, 'pid' | 'clock' | 'connected' | 'send'> {
   /** A number that is far from those of other nodes, and of this node's earlier runs. */
   readonly firstId: number;
-  readonly isLoading: () => boolean;
+  readonly isReadable: () => boolean;
 }
 
 /** The part of an observer that concerns native keys and locks. */
@@ -29,6 +33,7 @@ export class RedisService {
   readonly events: EventFeed;
   readonly clockHold: ClockHold;
   readonly #options: RedisServiceOptions;
+  readonly #uploads: Uploads;
   /** Undefined until this node first meets a Redis command, so that other stores pay nothing. */
   #changeLog: ChangeLog | undefined;
 
@@ -36,16 +41,20 @@ export class RedisService {
     const { stateMachine, firstId } = options;
     this.#options = options;
     this.clockHold = new ClockHold(options);
+    const capacity = (): Capacity => capacityOf(options);
+    const uploads = (this.#uploads = new Uploads(() => capacity().memoryBytes));
     const runner = new BatchRunner({
       ...options,
+      capacity,
       clockHold: this.clockHold,
       changeLog: () => this.#changes(),
       seed: firstId % 2 ** 31,
     });
-    this.rounds = new Rounds({ ...options, runner, clockHold: this.clockHold });
+    this.rounds = new Rounds({ ...options, runner, uploads, capacity, clockHold: this.clockHold });
     this.reads = new Reads({ ...options, runner, clockHold: this.clockHold });
     this.events = new EventFeed({
       stateMachine,
+      maxLargeBytes: () => capacity().memoryBytes,
       prefixOf: (serial) => runner.rightsOf(serial, 0)?.prefix,
     });
   }
@@ -57,7 +66,7 @@ export class RedisService {
 
   /** Whether the next turn would make progress. */
   get hasWork(): boolean {
-    return this.rounds.isDue || (this.reads.hasWork && !this.#options.isLoading());
+    return this.rounds.isDue || (this.reads.hasWork && this.#options.isReadable());
   }
 
   /** Returns the observer of the state, which passes the native changes on to `next`. */
@@ -85,9 +94,20 @@ export class RedisService {
     };
   }
 
+  /** Takes a request that the reader has confirmed. */
+  read(read: Read): void {
+    const { body, serial } = read;
+    if (body.kind === 'redisUpload') this.#uploads.submit(read, body);
+    else if (body.kind === 'redisRead') {
+      const batch = this.#uploads.resolve(body.batch, serial);
+      if (batch === undefined) refuse(read, UPLOAD_GONE);
+      else this.reads.submit(batch === body.batch ? read : { ...read, body: { ...body, batch } });
+    } else this.reads.submit(read);
+  }
+
   /** Called in every turn, after entries were applied. `snapshotIdx` is that of the newest snapshot. */
   answer(nowMs: number, snapshotIdx: number): void {
-    if (this.#options.isLoading()) return;
+    if (!this.#options.isReadable()) return;
     this.reads.answer(nowMs);
     this.events.answer(nowMs, snapshotIdx);
   }
@@ -95,6 +115,8 @@ export class RedisService {
   expire(nowMs: number): void {
     this.rounds.expire(nowMs);
     this.reads.expire(nowMs);
+    this.events.expire(nowMs);
+    this.#uploads.expire();
   }
 
   /** Rejects everything that has not been appended. */
@@ -102,7 +124,7 @@ export class RedisService {
     this.rounds.refuseWaiting(refusal);
     this.reads.refuseAll(refusal);
     // A gateway gets a current cursor first, so that it misses nothing after a restart.
-    if (!this.#options.isLoading()) this.events.answer(Infinity, 0);
+    if (this.#options.isReadable()) this.events.answer(Infinity, 0);
     this.events.rejectAll(refusal);
   }
 

@@ -6,16 +6,28 @@
  * order on an overlay, and their entries are appended in one call or not at all. An entry is never
  * buffered, forwarded or proposed again. If its outcome becomes unknown, the gateway resends the
  * commands under the same session and sequence number (G8).
+ *
+ * A batch with large effects or results ends its round. Its entries follow in later turns (G20).
  */
 
 import { bytesOfText } from '../../codec/byte-string.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
-import { beginResults, endResults } from '../../keyspace/batch/results.js';
+import { takesHeldReply } from '../../keyspace/batch/batch.js';
+import { beginResults, endResults, needsUploadResults } from '../../keyspace/batch/results.js';
 import type { Executed, Executor, FreeSpace } from '../../keyspace/execution/executor.js';
-import { LARGE_DATA_LEVEL, REDIS_LEVEL } from '../../kv/model/format-constants.js';
+import type { Capacity } from '../../keyspace/execution/size-limits.js';
+import {
+  LARGE_DATA_LEVEL,
+  REDIS_LEVEL,
+  REPLIES_DATABASE,
+} from '../../kv/model/format-constants.js';
 import type { ClientCommand, CommandReply, EffectsCommand } from '../../kv/operations/command.js';
 import { encodeCommand } from '../../kv/operations/command-codec.js';
-import { MAX_WAITING_BATCH_BYTES, MAX_WAITING_REQUESTS } from '../../limits.js';
+import {
+  MAX_REDIS_CHANGE_BYTES,
+  MAX_WAITING_BATCH_BYTES,
+  MAX_WAITING_REQUESTS,
+} from '../../limits.js';
 import { ballotsEqual, type Ballot } from '../../omnipaxos/model/ballot.js';
 import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
 import type { Consensus } from '../ports/consensus.js';
@@ -34,6 +46,8 @@ import {
 } from '../requests/request.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
 import type { ClockHold } from './clock-hold.js';
+import { LargeWrite } from './large-write.js';
+import type { Uploads } from './uploads.js';
 
 export interface RoundsOptions {
   readonly consensus: Consensus;
@@ -44,11 +58,22 @@ export interface RoundsOptions {
   readonly logClock: Pick<LogClock, 'nowMs'>;
   readonly memoryGuard: Pick<MemoryGuard, 'freeMemory'> | undefined;
   readonly diskRoom: () => DiskRoom;
+  readonly uploads: Pick<Uploads, 'resolve'>;
+  readonly capacity: () => Capacity;
+  /** Larger effects span several entries, and larger results are held. */
+  readonly partBytes: number;
 }
 
 interface Batch extends Waiter, WaitingBatch {
   readonly command: Extract<ClientCommand, { kind: 'request' }>;
+  /** The size of the request, which is small if it refers to an upload. */
+  readonly sizeBytes: number;
+  readonly lacksUpload: boolean;
+  /** The batch has a large reply, and waits until those of other batches are released. */
+  awaitsRelease: boolean;
 }
+
+type Outcome = Pick<Executed, 'effects' | 'results'>;
 
 /** With the limits on a round's output, this keeps a round within the undecided log. */
 const MAX_ROUND_BATCHES = 1_024;
@@ -76,6 +101,8 @@ export class Rounds {
   #waitingBytes = 0;
   /** The batches of the last round that are not applied yet, by the index of their entry. */
   readonly #pending = new Map<number, Batch>();
+  /** The last batch of the round, while its parts are being appended. */
+  #large: { readonly batch: Batch; readonly write: LargeWrite } | undefined;
   #ballot: Ballot | undefined;
   /** Whether the waiting batches lack only an applied log. */
   #awaitsApply = false;
@@ -90,15 +117,16 @@ export class Rounds {
   }
 
   get pendingCount(): number {
-    return this.#pending.size;
+    return this.#pending.size + Number(this.#large !== undefined);
   }
 
   get isWaiting(): boolean {
-    return this.#waiting.length + this.#pending.size > 0;
+    return this.#waiting.length + this.pendingCount > 0;
   }
 
-  /** Whether batches were waiting for the log to be applied, which it now is. */
+  /** Whether the log takes another part, or is applied now that batches were waiting for that. */
   get isDue(): boolean {
+    if (this.#large !== undefined) return this.#large.write.isDue;
     return this.#awaitsApply && this.#waiting.length > 0 && this.#isApplied();
   }
 
@@ -112,6 +140,7 @@ export class Rounds {
       this.#waiting.length >= MAX_WAITING_REQUESTS ||
       this.#waitingBytes + batch.length > MAX_WAITING_BATCH_BYTES;
     const { sink, requestId, arrivedAtMs, deadlineAtMs } = waiter;
+    const whole = this.#options.uploads.resolve(batch, serial);
     if (isFull) refuse(waiter, TOO_MANY_WAITING);
     else
       this.#keep({
@@ -120,21 +149,26 @@ export class Rounds {
         arrivedAtMs,
         deadlineAtMs,
         command,
-        batch,
+        batch: whole ?? batch,
+        sizeBytes: batch.length,
+        lacksUpload: whole === undefined,
+        awaitsRelease: false,
         serial,
-        isLong: false,
+        isLong: whole !== undefined && whole !== batch,
       });
   }
 
   /**
    * Runs a round, lets the batches wait, or rejects them. Returns true if the caller must append
-   * nothing in this turn, so that the log is applied and a round can run.
+   * nothing in this turn, so that the log is applied and a round can run, or because the parts of a
+   * large command must follow each other.
    */
   admit(disposition: Disposition, nowMs: number): boolean {
     this.#awaitsApply = false;
-    if (this.#pending.size > 0 && !this.#leadsIn(this.#ballot)) {
+    if (this.pendingCount > 0 && !this.#leadsIn(this.#ballot)) {
       this.endPending('the leader changed before the request was decided');
     }
+    if (this.#large !== undefined) return this.#appendPart();
     if (this.#waiting.length === 0) return false;
     if (disposition.kind === 'wait') {
       const { timeoutMs, refusal } = disposition;
@@ -156,7 +190,7 @@ export class Rounds {
     if (this.#isApplied()) {
       // Another entry would make a long command wait for the log again, and its notice lapse.
       if (this.#waiting[0]!.isLong && !this.#options.clockHold.mayRunLong()) return true;
-      this.#runRound();
+      if (this.#runRound() === 'large') return this.#appendPart();
       // The level entry must follow the round, whose entries name their own indices (G7).
       if (this.#needsLevel) this.#options.levels.admit(LARGE_DATA_LEVEL);
       this.#awaitsApply = !this.#isApplied();
@@ -166,6 +200,17 @@ export class Rounds {
     this.#options.logClock.nowMs();
     this.#awaitsApply = true;
     return true;
+  }
+
+  /**
+   * Discards the parts of a command that will never be committed, because they hold memory and delay
+   * snapshots on every node (G22). Returns true if an entry was appended.
+   */
+  afterApply(): boolean {
+    const { consensus, stateMachine } = this.#options;
+    if (!stateMachine.hasParts || this.#large !== undefined || !this.#isApplied()) return false;
+    // An entry with the current level changes nothing else.
+    return consensus.appendNow([encodeCommand({ kind: 'level', level: stateMachine.level })]);
   }
 
   /** How many TTLs the rounds since the last call have set. */
@@ -189,6 +234,7 @@ export class Rounds {
   endPending(message: string): void {
     for (const batch of this.#pending.values()) answerUnknown(batch, message);
     this.#pending.clear();
+    this.#abandon(message);
   }
 
   refuseWaiting(refusal: Refusal): void {
@@ -202,6 +248,26 @@ export class Rounds {
       this.#pending.delete(index);
       answerUnknown(batch, 'the deadline passed before the request was known to be decided');
     }
+  }
+
+  /** Returns true while further entries of the large write must follow. */
+  #appendPart(): boolean {
+    const { consensus, diskRoom } = this.#options;
+    const { batch, write } = this.#large!;
+    const state = diskRoom() === 'none' ? 'abandoned' : write.appendNext();
+    if (state === 'abandoned') this.#abandon('the commands must be executed again');
+    else if (state === 'committed') {
+      this.#large = undefined;
+      this.#pending.set(write.index, batch);
+      this.#hasFilledLinks = !consensus.canReplicateMore;
+    }
+    this.#awaitsApply = state !== 'unfinished';
+    return state === 'unfinished';
+  }
+
+  #abandon(message: string): void {
+    if (this.#large !== undefined) answerUnknown(this.#large.batch, message);
+    this.#large = undefined;
   }
 
   #isApplied(): boolean {
@@ -226,7 +292,7 @@ export class Rounds {
     return levels.admit(REDIS_LEVEL);
   }
 
-  #runRound(): void {
+  #runRound(): 'large' | 'done' {
     const { consensus, stateMachine, runner } = this.#options;
     this.endPending('another entry took the place of the request');
     const { executor, draft } = runner.begin('round', this.#freeSpace());
@@ -235,6 +301,7 @@ export class Rounds {
     const entries: Uint8Array[] = [];
     const sessions = new Set<number>();
     let { freeReplyBytes } = stateMachine;
+    let large: { readonly batch: Batch; readonly outcome: Outcome } | undefined;
     for (const batch of this.#takeWaiting()) {
       const { sessionId, sequence } = batch.command;
       const stored = stateMachine.findReply(batch.command);
@@ -245,11 +312,13 @@ export class Rounds {
       // The state does not show yet what the earlier entries do to this session. They may use it or
       // evict it, and later batches would then build on effects that are never applied (G10).
       const isUncertain = sessions.has(sessionId) || (round.length > 0 && freeReplyBytes < 0);
-      const mustWait = isUncertain || executor.isFull || round.length === MAX_ROUND_BATCHES;
+      const isOver = large !== undefined || executor.isFull || round.length === MAX_ROUND_BATCHES;
+      const mustWait = isUncertain || isOver || (batch.awaitsRelease && this.#holdsTooMuch());
       const index = stateMachine.appliedIdx + entries.length;
       const executed = mustWait ? 'wait' : this.#execute(executor, batch, index);
       if (executed === 'wait') this.#keep(batch);
       else if ('code' in executed) refuse(batch, executed);
+      else if (this.#isLarge(batch, executed)) large = { batch, outcome: executed };
       else {
         const { effects, results } = executed;
         entries.push(
@@ -260,23 +329,64 @@ export class Rounds {
         freeReplyBytes -= results.length;
       }
     }
-    if (entries.length === 0) return;
+    if (entries.length === 0 && large === undefined) return 'done';
     if (!consensus.appendNow(entries)) {
-      for (const batch of round) this.#keep(batch);
-      return;
+      for (const batch of large === undefined ? round : [...round, large.batch]) this.#keep(batch);
+      return 'done';
     }
     this.#ballot = consensus.getCurrentLeader()?.ballot;
     this.#hasFilledLinks = !consensus.canReplicateMore;
     round.forEach((batch, at) => this.#pending.set(stateMachine.appliedIdx + at, batch));
     for (const { kind } of draft.effects) if (kind === 'expire') this.#ttlCount += 1;
+    if (large === undefined) return 'done';
+    return this.#beginLarge(large.batch, large.outcome, stateMachine.appliedIdx + entries.length);
+  }
+
+  #isLarge(batch: Batch, { effects, results }: Outcome): boolean {
+    const { stateMachine, partBytes } = this.#options;
+    if (effects.length + results.length <= partBytes) return false;
+    if (stateMachine.level < LARGE_DATA_LEVEL) return false;
+    return effects.length > 0 || this.#isHeld(batch, results);
+  }
+
+  #isHeld({ batch }: Batch, results: Uint8Array): boolean {
+    return results.length > this.#options.partBytes && takesHeldReply(batch);
+  }
+
+  /** Held replies have a bound of their own, which the last one may exceed (G23). */
+  #holdsTooMuch(): boolean {
+    const { stateMachine, capacity } = this.#options;
+    const heldBytes = stateMachine.store.redis.database(REPLIES_DATABASE).usedBytes;
+    return heldBytes > Math.min(MAX_REDIS_CHANGE_BYTES, capacity().memoryBytes);
+  }
+
+  #beginLarge(batch: Batch, { effects, results }: Outcome, index: number): 'large' | 'done' {
+    const { consensus, stateMachine, partBytes } = this.#options;
+    const { sessionId, sequence } = batch.command;
+    const isHeld = this.#isHeld(batch, results);
+    batch.awaitsRelease = isHeld && this.#holdsTooMuch();
+    if (batch.awaitsRelease) {
+      this.#keep(batch);
+      return 'done';
+    }
+    const replyName = isHeld ? `${stateMachine.nonceOfSession(sessionId)}${sequence}` : undefined;
+    const write = new LargeWrite({
+      consensus,
+      partBytes,
+      index,
+      sessionId,
+      sequence,
+      effects,
+      results,
+      replyName,
+    });
+    this.#large = { batch, write };
+    this.#ttlCount += Number(isHeld);
+    return 'large';
   }
 
   /** Every batch gets an entry, even one without effects, so that no duplicate can run (G10). */
-  #execute(
-    executor: Executor,
-    batch: Batch,
-    index: number,
-  ): Pick<Executed, 'effects' | 'results'> | Refusal | 'wait' {
+  #execute(executor: Executor, batch: Batch, index: number): Outcome | Refusal | 'wait' {
     const { stateMachine, runner } = this.#options;
     // Only the applied entry may say that a session has expired: this node may be deposed (C2).
     if (!stateMachine.isNextOfSession(batch.command.sessionId, batch.command.sequence)) {
@@ -285,6 +395,8 @@ export class Rounds {
       endResults(writer, 'none');
       return { effects: new Uint8Array(0), results: writer.finish() };
     }
+    if (batch.lacksUpload)
+      return { effects: new Uint8Array(0), results: needsUploadResults(index) };
     const outcome = runner.run(executor, batch, index);
     if (outcome.kind === 'malformed') return outcome.refusal;
     this.#needsLevel ||= outcome.kind === 'needsLevel';
@@ -318,7 +430,7 @@ export class Rounds {
 
   #keep(batch: Batch): void {
     this.#waiting.push(batch);
-    this.#waitingBytes += batch.batch.length;
+    this.#waitingBytes += batch.sizeBytes;
   }
 
   #takeWaiting(): readonly Batch[] {

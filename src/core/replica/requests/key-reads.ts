@@ -5,7 +5,7 @@
 
 import { valueSizeBytes, type Value } from '../../kv/model/value.js';
 import type { WrongType } from '../../kv/operations/replies.js';
-import { MAX_LISTED_TICKETS, MAX_READ_BYTES } from '../../limits.js';
+import { MAX_LISTED_TICKETS, MAX_READ_BYTES, MAX_VALUE_BYTES } from '../../limits.js';
 import type { ServerReplyBody, ValueWithTtl } from '../../wire/client-messages.js';
 import type { RequestOf } from '../../wire/requests.js';
 import type { StateMachine } from '../ports/state-machine.js';
@@ -18,9 +18,14 @@ interface Sources {
 
 const NO_VALUE: Value = { kind: 'bytes', value: new Uint8Array(0) };
 
-/** The response to a read or write of a Redis collection. All releases know its error id. */
+const TYPE_NAMES: Partial<Record<string, string>> = {
+  zset: 'sorted set',
+  string: `string of more than ${MAX_VALUE_BYTES} bytes`,
+};
+
+/** The response to a read or write of a Redis collection or large string. All releases know its error id. */
 export function rejectWrongType({ key, type }: WrongType): ServerReplyBody {
-  const name = type === 'zset' ? 'sorted set' : type;
+  const name = TYPE_NAMES[type] ?? type;
   const message = `key ${JSON.stringify(key)} holds a Redis ${name}; use a Redis client for it, or delete it`;
   return { kind: 'refused', code: 'OMNIKV_INVALID_KEY', message, leader: 0 };
 }

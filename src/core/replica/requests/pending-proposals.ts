@@ -55,6 +55,7 @@ export class PendingProposals {
       case 'clock':
       case 'level':
       case 'effects':
+      case 'part':
         return undefined;
     }
   }

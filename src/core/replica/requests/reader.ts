@@ -115,7 +115,8 @@ export class Reader {
     if (isFull) this.#refuse(read, TOO_MANY_WAITING);
     else if (isForLeader(read.body)) this.#arrived.push(read);
     else if (this.#options.isLoading()) this.#refuse(read, LOADING);
-    else this.#answer(read);
+    else if (this.#options.stateMachine.isReadable) this.#answer(read);
+    else this.#confirmed.push({ readIdx: 0, reads: [read] });
   }
 
   /**
@@ -159,11 +160,11 @@ export class Reader {
   }
 
   /**
-   * Answers the confirmed reads whose index is applied, unless a snapshot is loading. A scan, or a
+   * Answers the confirmed reads whose index is applied, unless the state cannot be read. A scan, or a
    * read of a key that has expired but is not removed yet, may wait longer.
    */
   answerConfirmed(nowMs: number): void {
-    if (this.#confirmed.length + this.#overdue.length === 0 || this.#options.isLoading()) return;
+    if (this.#confirmed.length + this.#overdue.length === 0 || !this.#isReadable()) return;
     const { appliedIdx, nextDeadlineMs } = this.#options.stateMachine;
     const answer = (read: Read): void => {
       if (nextDeadlineMs !== Infinity && this.#waitsForExpiry(read, nowMs))
@@ -191,10 +192,10 @@ export class Reader {
   /** Sorts a slice if scans wait for it, then answers a slice of them. Called once a turn. */
   answerScans(): void {
     this.#scannedCount = 0;
-    const { stateMachine, isLoading } = this.#options;
+    const { stateMachine } = this.#options;
     const addedCount = Math.max(0, stateMachine.store.addedKeyCount - this.#addedKeyCount);
     this.#addedKeyCount = stateMachine.store.addedKeyCount;
-    if (!this.hasScans || isLoading()) return;
+    if (!this.hasScans || !this.#isReadable()) return;
     // Sorting must outrun writing, so a turn also sorts as many keys as it added (R11).
     const needsOrder = this.#scans.some(({ body }) => body.kind === 'scan');
     if (needsOrder && this.sortSlice(addedCount)) return;
@@ -232,6 +233,11 @@ export class Reader {
     this.#confirmed = [];
     this.#overdue = [];
     this.#scans = [];
+  }
+
+  /** No read may see a snapshot that is partly loaded, or an entry that is partly applied (G21). */
+  #isReadable(): boolean {
+    return !this.#options.isLoading() && this.#options.stateMachine.isReadable;
   }
 
   #release({ body }: Read): void {
@@ -308,6 +314,7 @@ export class Reader {
         return;
       case 'redisRead':
       case 'redisMore':
+      case 'redisUpload':
         this.#options.readRedis(read);
         return;
       case 'snapshot':

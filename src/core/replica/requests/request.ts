@@ -70,6 +70,7 @@ const LISTED_KEY_BYTES = 24;
 export function keyBytesOf(body: ClientRequestBody): number {
   if (body.kind === 'get') return body.key.length;
   if (body.kind === 'redisRead') return body.batch.length;
+  if (body.kind === 'redisUpload') return body.bytes.length;
   if (body.kind === 'locks' || body.kind === 'rows') return body.prefix.length;
   if (body.kind === 'getMany') {
     return body.keys.reduce((sum, key) => sum + LISTED_KEY_BYTES + key.length, 0);

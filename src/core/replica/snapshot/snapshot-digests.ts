@@ -18,8 +18,8 @@ export interface SnapshotDigestsOptions {
   readonly stateMachine: Pick<StateMachine, 'appliedIdx' | 'freeze'>;
   readonly ports: Pick<ReplicaPorts, 'clock' | 'scheduler'>;
   /**
-   * The metadata that a snapshot's first chunk would have if it began now. Undefined while a
-   * snapshot is loading.
+   * The metadata that a snapshot's first chunk would have if it began now. Undefined while the
+   * state cannot be read.
    */
   readonly head: () => Head | undefined;
 }

@@ -130,7 +130,8 @@ export class Snapshots {
       ports: options.ports,
       head: () => {
         const { loggedBytes } = this.#snapshotter;
-        return this.isLoading ? undefined : { clusterId, loggedBytes };
+        const isReadable = !this.isLoading && options.stateMachine.isReadable;
+        return isReadable ? { clusterId, loggedBytes } : undefined;
       },
     });
   }

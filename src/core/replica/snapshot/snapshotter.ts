@@ -130,6 +130,8 @@ export class Snapshotter {
   #retryAtMs = 0;
   /** Whether a point has passed whose snapshot is not on disk yet. */
   #isDue = false;
+  /** Whether the last entry, or a part of the current command, has passed a point. */
+  #isAtPoint = false;
   /** Whether the disk is nearly full, so that clients depend on a snapshot to free space. */
   #isUrgent = false;
   #lastIdx = 0;
@@ -156,14 +158,21 @@ export class Snapshotter {
     const keptBytes = hasLog ? this.#options.distances.keptBytes : 0;
     this.#logBeginsAtBytes = Math.max(0, loggedBytes - keptBytes);
     this.#quietUntilBytes = this.#nextStop(loggedBytes);
-    this.#isDue = false;
+    this.#isDue = this.#isAtPoint = false;
   }
 
   /** Must be called after each applied entry, with its encoded size. */
   applied(sizeBytes: number): void {
     const before = this.#loggedBytes;
     this.#loggedBytes += sizeBytes;
-    if (this.#loggedBytes < this.#quietUntilBytes) return;
+    if (this.#loggedBytes >= this.#quietUntilBytes) this.#passStop(before);
+    // A snapshot has no place for the parts of a command, so it begins after their commit (G22).
+    if (!this.#isAtPoint || this.#options.stateMachine.hasParts) return;
+    this.#isAtPoint = false;
+    this.#begin(!this.#isUrgent);
+  }
+
+  #passStop(before: number): void {
     this.#quietUntilBytes = this.#nextStop(this.#loggedBytes);
     const { pointBytes, keptBytes } = this.#options.distances;
     const hasPassed = (distance: number): boolean =>
@@ -174,8 +183,7 @@ export class Snapshotter {
     }
     const point = Math.floor(this.#loggedBytes / pointBytes);
     if (!hasPassed(pointBytes) || !this.#isTaken(point)) return;
-    this.#isDue = true;
-    this.#begin(!this.#isUrgent);
+    this.#isDue = this.#isAtPoint = true;
   }
 
   /**
@@ -357,6 +365,7 @@ export class Snapshotter {
     if (this.#making !== undefined) return;
     if (this.#options.isOnHold(this.#loggedBytes, canWait)) return;
     const { stateMachine, store } = this.#options;
+    if (stateMachine.hasParts || !stateMachine.isReadable) return;
     // Nothing was applied since the last snapshot.
     if (this.covers(stateMachine.appliedIdx)) return;
     const frozen = stateMachine.freeze();

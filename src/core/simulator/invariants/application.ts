@@ -154,8 +154,7 @@ export class Application {
 
   /** Replays the log from the start, and compares the state of every live node with the result. */
   atEnd(nodes: Iterable<ObservedNode>): void {
-    // A state machine must not be read while it is loading a snapshot.
-    const alive = [...nodes].filter((node) => node.isAlive && !node.stateMachine.isLoading);
+    const alive = [...nodes].filter((node) => node.isAlive && node.stateMachine.isReadable);
     alive.sort((a, b) => a.stateMachine.appliedIdx - b.stateMachine.appliedIdx);
     const machine = this.#newStateMachine(REPLAYING);
     let digest: string | undefined;
@@ -309,6 +308,7 @@ function requestKey(command: Command): string | undefined {
     case 'stopSign':
     case 'clock':
     case 'level':
+    case 'part':
       return undefined;
     case 'register':
       return `register ${nonceKey(command.nonce)}`;

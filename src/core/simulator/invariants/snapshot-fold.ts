@@ -8,8 +8,8 @@ import type { KvStateMachine } from '../../kv/kv-state-machine.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { decodeCommand } from '../../kv/operations/command-codec.js';
 import {
-  decodeChunk,
   readChunkHeader,
+  SnapshotDecoder,
   SnapshotEncoder,
   type SnapshotHead,
 } from '../../wire/snapshot-codec.js';
@@ -107,10 +107,11 @@ function load(
 ): SnapshotHead {
   const broken = (what: string): InvariantViolation =>
     new InvariantViolation(15, `snapshot ${snapshotIdx} of node ${pid}: ${what}`);
+  const decoder = new SnapshotDecoder(snapshotIdx);
   let head: SnapshotHead | undefined;
   for (let at = 0; at < file.length;) {
     const sizeBytes = readChunkHeader(file, at)?.sizeBytes ?? 0;
-    const chunk = decodeChunk(file.subarray(at, at + sizeBytes));
+    const chunk = decoder.decode(file.subarray(at, at + sizeBytes));
     if (!chunk.ok) throw broken(`${chunk.error.reason} at ${at}`);
     const part = chunk.value;
     at += sizeBytes;

@@ -81,6 +81,14 @@ export class DiskReserve {
     return freeBytes === undefined ? undefined : { freeBytes, reserveBytes: this.#reserveBytes() };
   }
 
+  /** The free space above each of the two reserves, or undefined if no query has succeeded. */
+  get spare(): { readonly sizeBytes: number; readonly forDeletesBytes: number } | undefined {
+    const freeBytes = this.#freeBytes;
+    if (freeBytes === undefined) return undefined;
+    const logBytes = LOG_RESERVE_SEGMENTS * this.#options.segmentBytes;
+    return { sizeBytes: freeBytes - this.#reserveBytes(), forDeletesBytes: freeBytes - logBytes };
+  }
+
   /**
    * Whether `sizeBytes` plus the space kept for the log were free at the last successful query.
    * True if no query has succeeded.

@@ -12,7 +12,6 @@ import {
   nextId,
   type StreamId,
 } from '../../../kv/redis/stream/id.js';
-import { MAX_VALUE_BYTES } from '../../../limits.js';
 import { integerOf, optionOf } from '../../model/arguments.js';
 import {
   readCommand,
@@ -90,14 +89,9 @@ function chooseId(wanted: WantedId, lastId: StreamId, wallMs: number): StreamId 
 
 function checkedEntry(id: StreamId, items: Arguments): StreamEntry {
   const entry = packEntry(id, items);
-  if (entry.length <= MAX_VALUE_BYTES) return entry;
-  if (
-    entry.length > MAX_STREAM_ENTRY_BYTES ||
-    items.some((item) => item.length > MAX_VALUE_BYTES)
-  ) {
+  if (entry.length > MAX_STREAM_ENTRY_BYTES) {
     throw new DiscardError(
-      `ERR a stream entry has at most ${MAX_STREAM_ENTRY_BYTES} bytes, and each field or value ` +
-        `at most ${MAX_VALUE_BYTES}; split the data over several entries`,
+      `ERR a stream entry in omnikv has at most ${MAX_STREAM_ENTRY_BYTES} bytes with its fields, not ${entry.length}`,
     );
   }
   return entry;

@@ -1,0 +1,36 @@
+/**
+ * The commands with which a gateway fetches and releases a large reply. They check no rights: the
+ * name of a reply contains the random nonce of its session, which only the sender knows.
+ */
+
+import { REPLIES_DATABASE } from '../../kv/model/format-constants.js';
+import { FETCH_REPLY, RELEASE_REPLY } from '../batch/held-reply.js';
+import { integerOf } from '../model/arguments.js';
+import {
+  NO_KEYS,
+  readCommand,
+  writeCommand,
+  type Arguments,
+  type Command,
+  type Context,
+} from '../model/command.js';
+import type { Reply } from '../model/reply.js';
+
+function fetch([, name = '', number = '']: Arguments, context: Context): Reply {
+  const pieces = context.database(REPLIES_DATABASE).collection(name, 'list');
+  const at = integerOf(number);
+  if (pieces === undefined || at < 0 || at >= pieces.size) return null;
+  const [piece = null] = pieces.range(at, at + 1);
+  return piece;
+}
+
+function release([, name = '']: Arguments, context: Context): Reply {
+  return Number(context.database(REPLIES_DATABASE).delete(name));
+}
+
+const INTERNAL = { keys: NO_KEYS, isInternal: true };
+
+export const HELD_REPLY_COMMANDS: readonly Command[] = [
+  readCommand(FETCH_REPLY, 3, fetch, INTERNAL),
+  writeCommand(RELEASE_REPLY, 2, release, INTERNAL),
+];
