@@ -1,6 +1,7 @@
 /** The commands for expiry, transactions and the quota, on a real cluster. */
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { HIGHEST_LEVEL } from '../../src/core/kv/model/format-constants.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
@@ -62,7 +63,11 @@ it('status shows the quota and warns when it is nearly used up', async () => {
   const { stdout, stderr } = await cluster.run(['status']);
   expect(stdout).toContain('(100 %)');
   expect(stderr).toContain('the quota is used up');
-  expect((await jsonOf('status')).store).toMatchObject({ level: 4, usedBytes, ticketCount: 0 });
+  expect((await jsonOf('status')).store).toMatchObject({
+    level: HIGHEST_LEVEL,
+    usedBytes,
+    ticketCount: 0,
+  });
   await cluster.ok('quota', 'none');
   expect(await cluster.ok('status')).not.toContain('quota');
 });

@@ -2,7 +2,9 @@
 
 import { describe, expect, it } from 'vitest';
 
+import { HIGHEST_LEVEL } from '../../src/core/kv/model/format-constants.js';
 import type { Operation } from '../../src/core/kv/operations/index.js';
+import { PROTOCOL_VERSIONS } from '../../src/core/wire/index.js';
 import { put, ReplicaWorld } from '../support/replica-world.js';
 
 const NEW_OPERATION: Operation = { kind: 'decrement', key: 'n', by: 1n };
@@ -28,11 +30,11 @@ function olderCluster() {
 
 describe('the feature level', () => {
   it('is raised at once in a new cluster, which can then use it with a node down', () => {
-    const world = new ReplicaWorld(3, undefined, { versionOf: () => 10 });
+    const world = new ReplicaWorld(3, undefined, { versionOf: () => PROTOCOL_VERSIONS.highest });
     world.crash(3);
     const leader = world.elect();
     world.settle();
-    expect(leader.stateMachine.level).toBe(4);
+    expect(leader.stateMachine.level).toBe(HIGHEST_LEVEL);
   });
 
   it('is not raised while a member is older, and the error names that member', () => {

@@ -270,7 +270,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/replica/requests/feature-levels.ts',
-        find: 'if (level <= stateMachine.level)',
+        find: 'if (level <= this.#options.stateMachine.level)',
         replace: 'if (level <= HIGHEST_LEVEL)',
       },
     ],
