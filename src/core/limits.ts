@@ -476,29 +476,31 @@ export const REDIS_CHANGE_RECORDS = 512 * 1024;
 export const REDIS_MESSAGE_HISTORY_BYTES = 32 * MiB;
 export const REDIS_KEY_HISTORY_BYTES = 2 * MiB;
 
-/** The limits on one Redis command or transaction. The bytes are those of all arguments (G2). */
-export const MAX_REDIS_ARGUMENTS = 1_048_576;
-export const MAX_REDIS_COMMAND_BYTES = 6 * MiB;
+/**
+ * The limits on one Redis command or transaction. The bytes are those of all arguments: four of the
+ * largest values, and 1 MiB for their keys. A gateway with little memory lowers these and the other
+ * limits on its memory (`redis/model/memory-limits.ts`, G2).
+ */
+export const MAX_REDIS_ARGUMENTS = 16_777_216;
+export const MAX_REDIS_COMMAND_BYTES = 257 * MiB;
 export const MAX_REDIS_INLINE_BYTES = 64 * KiB;
 /** The longest name that a Redis client may give itself or its library. */
 export const MAX_REDIS_NAME_BYTES = 1 * KiB;
 export const MAX_REDIS_CONNECTIONS = 32_768;
 /**
- * A Redis connection with this many bytes of unread replies executes no further command. The limit
- * is high because some clients write a whole pipeline before they read.
+ * A Redis connection with this many bytes of unread replies executes no further command, and gets no
+ * further message. Some clients write a whole pipeline before they read, and one command may publish
+ * 256 MiB, to which the protocol adds a header for each message.
  */
-export const MAX_REDIS_UNREAD_BYTES = 32 * MiB;
+export const MAX_REDIS_UNREAD_BYTES = 384 * MiB;
+/** A subscriber with this many unread bytes is disconnected if it stops reading. */
+export const REDIS_SUBSCRIBER_BACKLOG_BYTES = 32 * MiB;
+/** The replies of the commands that the gateway executes itself in one transaction. */
+export const MAX_GATEWAY_REPLY_BYTES = 8 * MiB;
 /** What a Redis connection may buffer in each direction even when the gateway is short of memory. */
 export const REDIS_RESERVED_BYTES = 64 * KiB;
-/**
- * Budgets for all Redis connections together. Above the first two, the connections that use more
- * than their reserve wait. Above the third, the oldest incomplete command or open transaction
- * is rejected, and above the fourth, the connection with the most unread replies is closed.
- */
+/** Above this size of all unanswered commands, connections that use more than their reserve wait. */
 export const REDIS_UNANSWERED_BUDGET_BYTES = 64 * MiB;
-export const REDIS_UNREAD_BUDGET_BYTES = 128 * MiB;
-export const MAX_REDIS_INCOMPLETE_BYTES = 256 * MiB;
-export const MAX_REDIS_TOTAL_UNREAD_BYTES = 512 * MiB;
 /** A Redis connection with this many bytes of commands that have not started is not read from. */
 export const MAX_REDIS_WAITING_BYTES = 4 * MiB;
 /** The encoded replies of one command, script or EXEC: four of the largest values, and their headers. */

@@ -2,11 +2,10 @@ import { describe, expect, it } from 'vitest';
 
 import {
   CLIENT_READ_TIMEOUT_MS,
-  MAX_REDIS_COMMAND_BYTES,
-  MAX_REDIS_UNREAD_BYTES,
+  MAX_GATEWAY_REPLY_BYTES,
   MAX_REDIS_WAITING_BYTES,
 } from '../../src/core/limits.js';
-import { DEFAULT_MEMORY_LIMITS } from '../../src/core/redis/gateway/memory-budget.js';
+import { DEFAULT_MEMORY_LIMITS } from '../../src/core/redis/model/memory-limits.js';
 import { sweep } from '../support/sweep.js';
 import { prng } from '../wire/mutation.js';
 import { GatewayHarness } from './gateway-harness.js';
@@ -70,7 +69,7 @@ describe('connection commands', () => {
 
   it('stop running in a transaction whose reply has become too large', async () => {
     const harness = new GatewayHarness();
-    const queued = 'CLIENT GETNAME\n'.repeat(MAX_REDIS_UNREAD_BYTES / KiB);
+    const queued = 'CLIENT GETNAME\n'.repeat(MAX_GATEWAY_REPLY_BYTES / KiB);
     const commands = `CLIENT SETNAME ${'n'.repeat(KiB)}\nMULTI\n${queued}EXEC\nPING\n`;
     const received = await harness.ask(harness.connect(), commands);
     expect(received.slice(-300)).toMatch(/-ERR omnikv did not run this command.*\r\n\+PONG\r\n$/);
@@ -149,10 +148,12 @@ describe('bad input', () => {
   );
 
   it('that is too large fails its transaction at once, and keeps the connection', async () => {
-    const harness = new GatewayHarness();
+    const harness = withLimits({ commandBytes: MiB });
     const socket = harness.connect();
-    const command = encodeCommand('SET', 'a', 'v'.repeat(MAX_REDIS_COMMAND_BYTES));
-    expect(await harness.ask(socket, `MULTI\n${command.slice(0, 40)}`)).toMatch(/-ERR .*6291456/);
+    const command = encodeCommand('SET', 'a', 'v'.repeat(MiB));
+    expect(await harness.ask(socket, `MULTI\n${command.slice(0, 40)}`)).toMatch(
+      /-ERR .*1048576 bytes.*little memory/,
+    );
     expect(await harness.ask(socket, `${command.slice(40)}EXEC\n`)).toMatch(/^-EXECABORT/);
   });
 

@@ -3,7 +3,7 @@
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 
 import { OmnikvError } from '../../src/core/errors.js';
-import { REDIS_SUBSCRIBERS_TTL_MS } from '../../src/core/limits.js';
+import { CLIENT_READ_TIMEOUT_MS, REDIS_SUBSCRIBERS_TTL_MS } from '../../src/core/limits.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,
@@ -132,5 +132,7 @@ test('a subscriber that does not read is disconnected', async () => {
   subscriber.socket.stopReading();
   await publisher.run(['PUBLISH', 'a', 'x'.repeat(1_000_000)]);
   await cluster.pass(500);
+  expect(subscriber.isClosed).toBe(false);
+  await cluster.pass(CLIENT_READ_TIMEOUT_MS);
   expect(subscriber.isClosed).toBe(true);
 });

@@ -1,12 +1,6 @@
-import { isDeepStrictEqual } from 'node:util';
-
 import { describe, expect, it } from 'vitest';
 
-import {
-  MAX_REDIS_ARGUMENTS,
-  MAX_REDIS_COMMAND_BYTES,
-  MAX_REDIS_INLINE_BYTES,
-} from '../../src/core/limits.js';
+import { MAX_REDIS_INLINE_BYTES } from '../../src/core/limits.js';
 import { errorReply, NULL_ARRAY, OK, type Reply } from '../../src/core/keyspace/model/reply.js';
 import { ReplyWriter } from '../../src/core/keyspace/model/reply-writer.js';
 import { RequestParser } from '../../src/core/redis/resp/request-parser.js';
@@ -62,23 +56,24 @@ describe('the request parser', () => {
     expect(parseChunks(stream)).toEqual(expected);
   });
 
+  const limits = { argumentCount: 1_000, commandBytes: 100_000 };
+
   it('accepts commands of exactly the largest sizes', () => {
-    const largest = ['a', 'b'.repeat(MAX_REDIS_COMMAND_BYTES - 1)];
-    const longest = new Array<string>(MAX_REDIS_ARGUMENTS).fill('a');
+    const largest = ['a', 'b'.repeat(limits.commandBytes - 1)];
+    const longest = new Array<string>(limits.argumentCount).fill('a');
     const line = 'a'.repeat(MAX_REDIS_INLINE_BYTES);
     const chunks = [encodeCommand(...largest), encodeArguments(longest), `${line}\n`];
-    // Vitest's own comparison takes seconds for a million arguments.
-    expect(isDeepStrictEqual(parseChunks(chunks), [largest, longest, [line]])).toBe(true);
+    expect(parseChunks(chunks, new RequestParser(limits))).toEqual([largest, longest, [line]]);
   });
 
   it('rejects a large command at its header, holds none of it, and continues after it', () => {
-    const parser = new RequestParser();
-    const header = `*3\r\n$1\r\na\r\n$${MAX_REDIS_COMMAND_BYTES}\r\n`;
-    expect(parseChunks([header], parser)).toEqual([skipped('6291456 bytes')]);
-    expect(parseChunks(['x'.repeat(MAX_REDIS_COMMAND_BYTES), '\r\n$1\r\nb'], parser)).toEqual([]);
+    const parser = new RequestParser(limits);
+    const header = `*3\r\n$1\r\na\r\n$${limits.commandBytes}\r\n`;
+    expect(parseChunks([header], parser)).toEqual([skipped('100000 bytes')]);
+    expect(parseChunks(['x'.repeat(limits.commandBytes), '\r\n$1\r\nb'], parser)).toEqual([]);
     expect(parser.heldBytes).toBe(0);
-    const count = MAX_REDIS_ARGUMENTS + 1;
-    expect(parseChunks([`\r\n*${count}\r\n`], parser)).toEqual([skipped('1048576 arguments')]);
+    const count = limits.argumentCount + 1;
+    expect(parseChunks([`\r\n*${count}\r\n`], parser)).toEqual([skipped('1000 arguments')]);
     expect(parseChunks(['$1\r\na\r\n'.repeat(count), 'PING\r\n'], parser)).toEqual([['PING']]);
   });
 

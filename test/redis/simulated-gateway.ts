@@ -14,6 +14,10 @@ import type { OmnikvError } from '../../src/core/errors.js';
 import type { Arguments } from '../../src/core/keyspace/model/command.js';
 import type { UserOffer } from '../../src/core/kv/model/access.js';
 import { Gateway } from '../../src/core/redis/gateway/gateway.js';
+import {
+  DEFAULT_MEMORY_LIMITS,
+  type MemoryLimits,
+} from '../../src/core/redis/model/memory-limits.js';
 import type { ClusterPorts } from '../../src/core/redis/requests/cluster.js';
 import { Life } from '../../src/core/simulator/base/life.js';
 import { Prng, seededRandom } from '../../src/core/simulator/base/prng.js';
@@ -69,7 +73,7 @@ export class SimulatedCluster {
     });
   }
 
-  startGateway(): SimulatedGateway {
+  startGateway(limits: Partial<MemoryLimits> = {}): SimulatedGateway {
     const id = ++this.#gatewayCount;
     const life = new Life({
       queue: this.world.queue,
@@ -103,7 +107,7 @@ export class SimulatedCluster {
       ports,
       maxSessions: 256,
     });
-    return new SimulatedGateway(this, life, sender, ports, attempts);
+    return new SimulatedGateway(this, life, sender, ports, attempts, limits);
   }
 
   /** Lets virtual time pass until the promise has settled. */
@@ -148,6 +152,7 @@ export class SimulatedGateway {
     ports: ClusterPorts,
     /** Every request that was sent to a node, with its retries. */
     readonly attempts: readonly ClientRequestBody[],
+    limits: Partial<MemoryLimits>,
   ) {
     this.client = new Client({
       send: (request, options, settle) => {
@@ -167,6 +172,7 @@ export class SimulatedGateway {
       version: '1.2.3',
       password: undefined,
       maxConnections: 20_000,
+      memoryLimits: { ...DEFAULT_MEMORY_LIMITS, ...limits },
     });
   }
 

@@ -7,6 +7,7 @@ import type { Subscriber, Subscriptions } from '../events/subscriptions.js';
 import type { ConnectedUser, Users } from '../events/users.js';
 import type { Waiter } from '../events/waiter.js';
 import type { Caller, ConnectionCommand } from '../model/connection.js';
+import type { MemoryLimits } from '../model/memory-limits.js';
 import type { Command } from '../pipeline/command-table.js';
 import type { ScriptCache } from '../pipeline/script-cache.js';
 import type { Batcher } from '../requests/batcher.js';
@@ -26,6 +27,7 @@ export interface GatewayState {
   /** The TCP port, or 0 if there is none. */
   readonly port: number;
   readonly maxConnections: number;
+  readonly limits: MemoryLimits;
   readonly uptimeMs: number;
   readonly clients: ReadonlySet<ClientState>;
   readonly totals: Totals;

@@ -5,7 +5,6 @@ import { asCString, wrongArity } from '../../keyspace/model/errors.js';
 import { Glob } from '../../keyspace/model/glob.js';
 import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import { MAX_REDIS_COMMAND_BYTES } from '../../limits.js';
 import { MatchMeter } from '../model/match-meter.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { readFigures } from './figures.js';
@@ -32,7 +31,7 @@ async function fixedSettings(
     'min-replicas-to-write': 0,
     'notify-keyspace-events': '',
     port: gateway.port,
-    'proto-max-bulk-len': MAX_REDIS_COMMAND_BYTES,
+    'proto-max-bulk-len': gateway.limits.commandBytes,
     save: '',
     timeout: 0,
   };

@@ -1,20 +1,17 @@
 /** SUBSCRIBE, UNSUBSCRIBE and their variants, which answer with one push message for each name. */
 
-import { unitBytes } from '../../keyspace/batch/batch.js';
 import { CHECK_TOPICS, type TopicKind } from '../../keyspace/commands/pubsub.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { errorReply } from '../../keyspace/model/reply.js';
 import { NO_REPLY, type Answer } from '../model/connection.js';
-import { commandUnit, MAX_UNIT_BYTES } from '../model/units.js';
+import { commandUnit } from '../model/units.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 
 async function subscribe(kind: TopicKind, args: Arguments, client: ClientState): Promise<Answer> {
   const { batcher, subscriptions, users } = client.gateway;
   const names = args.slice(1);
   const unit = commandUnit([CHECK_TOPICS, kind, ...names], client);
-  if (unitBytes(unit) > MAX_UNIT_BYTES) {
-    return errorReply('ERR the command is too large; split it into several');
-  }
+  subscriptions.checkCapacity(client, names);
   users.noteSubscriber(client.user);
   const { result, sinceIdx } = await batcher.execute(unit, true);
   if (result.kind === 'discarded') return errorReply(result.error);

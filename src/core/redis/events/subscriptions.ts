@@ -12,11 +12,12 @@ import type { RedisEvent } from '../../keyspace/batch/events.js';
 import { shardChannelOf, type TopicKind } from '../../keyspace/commands/pubsub.js';
 import { CommandError } from '../../keyspace/model/errors.js';
 import { Glob } from '../../keyspace/model/glob.js';
-import type { Reply } from '../../keyspace/model/reply.js';
 import { MAX_REDIS_SUBSCRIPTION_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import { copyOf } from '../model/units.js';
 import { MatchMeter } from '../model/match-meter.js';
+import { memoryAdvice, type MemoryLimits } from '../model/memory-limits.js';
+import { Push } from '../model/push.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
 import { EventFeed } from './event-feed.js';
@@ -24,10 +25,12 @@ import { SubscriberCounts } from './subscriber-counts.js';
 import type { Users } from './users.js';
 
 export interface Subscriber {
+  /** The serial number of the client's user. */
+  readonly user: number;
   /** The names to which the client is subscribed. Only `Subscriptions` changes them. */
   readonly topics: Readonly<Record<TopicKind, Set<ByteString>>>;
   /** Writes a push message, which `flush` sends. */
-  push(items: readonly Reply[]): void;
+  push(message: Push): void;
   flush(): void;
   /** The subscriber would miss a message, so its connection must close. */
   abort(reason: string): void;
@@ -79,9 +82,14 @@ export class Subscriptions {
   /** The callers that wait for the cursor to reach an index. */
   #afterDelivery: { readonly index: number; readonly resolve: () => void }[] = [];
   #renewal: Timer | undefined;
+  readonly #maxBytes: number;
   #sizeBytes = 0;
+  readonly #userBytes = new Map<number, number>();
+  /** The user and the memory of each subscriber. AUTH can change the user of a RESP3 subscriber. */
+  readonly #accounts = new Map<Subscriber, { readonly user: number; sizeBytes: number }>();
 
-  constructor(cluster: Cluster, batcher: Batcher, users: Users) {
+  constructor(cluster: Cluster, batcher: Batcher, users: Users, limits: MemoryLimits) {
+    this.#maxBytes = limits.subscriptionBytes;
     this.#scheduler = cluster.ports.scheduler;
     this.#counts = new SubscriberCounts(cluster, batcher, () => this.#allTopics());
     this.#feed = new EventFeed(cluster, 'messages', {
@@ -90,6 +98,21 @@ export class Subscriptions {
       onEvents: (events, nextIdx) => this.#unlessWriting(() => this.#onEvents(events, nextIdx)),
       onGap: () => this.#unlessWriting(() => this.#onGap()),
     });
+  }
+
+  /**
+   * Throws a `CommandError` if the gateway has no memory for these subscriptions. A user gets at most
+   * half of what the other users leave, so that they can still subscribe.
+   */
+  checkCapacity({ user }: Subscriber, names: readonly ByteString[]): void {
+    const ownBytes = this.#userBytes.get(user) ?? 0;
+    const leftBytes = this.#maxBytes - (this.#sizeBytes - ownBytes);
+    const limit = user === 0 ? leftBytes : Math.floor(leftBytes / 2);
+    if (names.reduce((sum, name) => sum + memoryOf(name), ownBytes) <= limit) return;
+    throw new CommandError(
+      `ERR the subscriptions of this user may occupy at most ${limit} bytes` +
+        (memoryAdvice(this.#maxBytes, MAX_REDIS_SUBSCRIPTION_BYTES) || '; start a further gateway'),
+    );
   }
 
   /**
@@ -102,14 +125,7 @@ export class Subscriptions {
     names: readonly ByteString[],
     readIdx: number,
   ): Promise<void> {
-    let sizeBytes = this.#sizeBytes;
-    for (const name of names) sizeBytes += name.length + OVERHEAD_BYTES;
-    if (sizeBytes > MAX_REDIS_SUBSCRIPTION_BYTES) {
-      throw new CommandError(
-        `ERR the subscriptions of one gateway occupy at most ${MAX_REDIS_SUBSCRIPTION_BYTES} ` +
-          'bytes; use a pattern, or start a further gateway',
-      );
-    }
+    this.checkCapacity(subscriber, names);
     const topics = names.map((name) => this.#join(subscriber, kind, name));
     let count = countOf(subscriber, kind);
     for (const { name } of topics) subscriber.topics[kind].add(name);
@@ -120,7 +136,7 @@ export class Subscriptions {
             subscribers.set(subscriber, sinceIdx);
             count++;
           }
-          subscriber.push([`${PREFIXES[kind]}subscribe`, name, count]);
+          subscriber.push(new Push([`${PREFIXES[kind]}subscribe`, name, count]));
         }
         this.#follow(sinceIdx);
         resolve();
@@ -154,7 +170,7 @@ export class Subscriptions {
     }
     for (const name of names.length > 0 ? names : [null]) {
       if (name !== null) this.#leave(subscriber, kind, name);
-      subscriber.push([`${PREFIXES[kind]}unsubscribe`, name, countOf(subscriber, kind)]);
+      subscriber.push(new Push([`${PREFIXES[kind]}unsubscribe`, name, countOf(subscriber, kind)]));
     }
   }
 
@@ -194,7 +210,7 @@ export class Subscriptions {
     this.topics[kind].set(topic.name, topic);
     if (!topic.subscribers.has(subscriber)) {
       topic.subscribers.set(subscriber, Infinity);
-      this.#sizeBytes += name.length + OVERHEAD_BYTES;
+      this.#account(subscriber, memoryOf(name));
     }
     this.#counts.noteChange(topic);
     return topic;
@@ -204,9 +220,17 @@ export class Subscriptions {
     if (!subscriber.topics[kind].delete(name)) return;
     const topic = this.topics[kind].get(name)!;
     topic.subscribers.delete(subscriber);
-    this.#sizeBytes -= name.length + OVERHEAD_BYTES;
+    this.#account(subscriber, -memoryOf(name));
     if (!topic.leaving.delete(subscriber)) this.#counts.noteChange(topic);
     if (topic.subscribers.size === 0) this.topics[kind].delete(name);
+  }
+
+  #account(subscriber: Subscriber, addedBytes: number): void {
+    const account = this.#accounts.get(subscriber) ?? { user: subscriber.user, sizeBytes: 0 };
+    if ((account.sizeBytes += addedBytes) === 0) this.#accounts.delete(subscriber);
+    else this.#accounts.set(subscriber, account);
+    this.#userBytes.set(account.user, (this.#userBytes.get(account.user) ?? 0) + addedBytes);
+    this.#sizeBytes += addedBytes;
   }
 
   #write(done: (sinceIdx: number | undefined) => void): void {
@@ -274,11 +298,12 @@ export class Subscriptions {
 
   #deliver(event: Extract<RedisEvent, { kind: 'message' }>, receivers: Set<Subscriber>): void {
     const { index, channel, message } = event;
-    const send = (topic: Topic | undefined, items: readonly Reply[]): void => {
+    const send = (topic: Topic | undefined, items: readonly ByteString[]): void => {
+      const push = new Push(items);
       for (const [subscriber, fromIdx] of topic?.subscribers ?? []) {
         if (index < fromIdx || index > (topic!.leaving.get(subscriber) ?? index)) continue;
         receivers.add(subscriber);
-        subscriber.push(items);
+        subscriber.push(push);
       }
     };
     const shard = shardChannelOf(channel);
@@ -315,6 +340,10 @@ export class Subscriptions {
       subscriber.abort(reason);
     }
   }
+}
+
+function memoryOf(name: ByteString): number {
+  return OVERHEAD_BYTES + name.length;
 }
 
 /** Redis counts sharded channels apart from the other subscriptions. */

@@ -16,8 +16,9 @@ import { Settings } from '../commands/settings.js';
 import { GATEWAY_COMMANDS } from '../commands/table.js';
 import { Totals } from '../commands/totals.js';
 import { Discovery } from '../events/discovery.js';
+import { DEFAULT_MEMORY_LIMITS, type MemoryLimits } from '../model/memory-limits.js';
 import { Engine } from '../pipeline/engine.js';
-import { DEFAULT_MEMORY_LIMITS, MemoryBudget, type MemoryLimits } from './memory-budget.js';
+import { MemoryBudget } from './memory-budget.js';
 import { RedisConnection, type ConnectionContext, type Peer } from './redis-connection.js';
 import { Unauthenticated } from './unauthenticated.js';
 
@@ -39,6 +40,7 @@ export interface GatewayOptions {
 export class Gateway implements GatewayState {
   readonly version: string;
   readonly maxConnections: number;
+  readonly limits: MemoryLimits;
   readonly isPassword: GatewayState['isPassword'];
   readonly clients = new Set<RedisConnection>();
   readonly totals = new Totals();
@@ -65,10 +67,11 @@ export class Gateway implements GatewayState {
     this.version = options.version;
     this.maxConnections = options.maxConnections;
     this.isPassword = password === undefined ? undefined : passwordCheck(password);
+    this.limits = options.memoryLimits ?? DEFAULT_MEMORY_LIMITS;
     this.#clock = clock;
     this.#startedAtMs = clock.nowMs();
     const ports = { scheduler, clock, random };
-    this.#engine = new Engine<RedisConnection>(client, ports, GATEWAY_COMMANDS);
+    this.#engine = new Engine<RedisConnection>(client, ports, GATEWAY_COMMANDS, this.limits);
     this.cluster = this.#engine.cluster;
     this.scripts = this.#engine.scripts;
     this.subscriptions = this.#engine.subscriptions;
@@ -78,7 +81,7 @@ export class Gateway implements GatewayState {
     const throttle = new LogThrottle(logger, clock);
     this.#context = {
       gateway: this,
-      budget: new MemoryBudget(options.memoryLimits ?? DEFAULT_MEMORY_LIMITS),
+      budget: new MemoryBudget(this.limits),
       unauthenticated: new Unauthenticated(scheduler),
       scheduler,
       newClientId: () => ++this.#lastClientId,

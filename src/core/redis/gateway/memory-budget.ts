@@ -1,30 +1,17 @@
 /**
  * Bounds the memory that all connections together use for incomplete commands, unanswered commands
  * and unread replies. Limits for each connection are not enough, because ten thousand connections
- * can each stay just below theirs.
+ * can each stay just below theirs. When memory is short, the user that holds the most pays for it.
  */
 
-import {
-  MAX_REDIS_INCOMPLETE_BYTES,
-  MAX_REDIS_TOTAL_UNREAD_BYTES,
-  MAX_REDIS_UNREAD_BYTES,
-  REDIS_RESERVED_BYTES,
-  REDIS_UNANSWERED_BUDGET_BYTES,
-  REDIS_UNREAD_BUDGET_BYTES,
-} from '../../limits.js';
+import type { MemoryLimits } from '../model/memory-limits.js';
 
-export const DEFAULT_MEMORY_LIMITS = {
-  reservedBytes: REDIS_RESERVED_BYTES,
-  unreadBytes: MAX_REDIS_UNREAD_BYTES,
-  unansweredBudgetBytes: REDIS_UNANSWERED_BUDGET_BYTES,
-  unreadBudgetBytes: REDIS_UNREAD_BUDGET_BYTES,
-  incompleteBytes: MAX_REDIS_INCOMPLETE_BYTES,
-  totalUnreadBytes: MAX_REDIS_TOTAL_UNREAD_BYTES,
-};
-
-export type MemoryLimits = typeof DEFAULT_MEMORY_LIMITS;
+/** A user that holds less than this part of a budget does not wait when others have used it up. */
+const MODEST_SHARE = 1 / 8;
 
 export interface MemoryUser {
+  /** The serial number of the connection's user. */
+  readonly user: number;
   /** Rejects the command that has only partly arrived, or the open transaction if that is larger. */
   abandonCommand(): void;
   /** Closes the connection, and discards its unread replies. */
@@ -38,21 +25,51 @@ export interface MemoryUser {
  * use, oldest holder first.
  */
 class Ledger {
-  readonly holders = new Map<MemoryUser, number>();
+  readonly holders = new Map<MemoryUser, { bytes: number; user: number }>();
   totalBytes = 0;
+  readonly #userBytes = new Map<number, number>();
 
   constructor(private readonly reservedBytes: number) {}
 
-  set(user: MemoryUser, bytes: number): void {
+  bytesOf(user: number): number {
+    return this.#userBytes.get(user) ?? 0;
+  }
+
+  /** The connections of the user that holds the most, oldest first. */
+  holdersOfLargestUser(): [MemoryUser, number][] {
+    const [largest] = [...this.#userBytes].reduce(larger);
+    return [...this.holders]
+      .filter(([, { user }]) => user === largest)
+      .map(([holder, { bytes }]) => [holder, bytes]);
+  }
+
+  set(holder: MemoryUser, bytes: number): void {
     const excess = Math.max(0, bytes - this.reservedBytes);
     if (excess === 0 && this.totalBytes === 0) return;
-    this.totalBytes += excess - (this.holders.get(user) ?? 0);
-    if (excess === 0) this.holders.delete(user);
-    else this.holders.set(user, excess);
+    const before = this.holders.get(holder);
+    if (before !== undefined) this.#add(before.user, -before.bytes);
+    if (excess === 0) this.holders.delete(holder);
+    else {
+      this.holders.set(holder, { bytes: excess, user: holder.user });
+      this.#add(holder.user, excess);
+    }
+  }
+
+  #add(user: number, bytes: number): void {
+    const sum = this.bytesOf(user) + bytes;
+    this.totalBytes += bytes;
+    if (sum === 0) this.#userBytes.delete(user);
+    else this.#userBytes.set(user, sum);
   }
 }
 
+function larger<T>(a: [T, number], b: [T, number]): [T, number] {
+  return b[1] > a[1] ? b : a;
+}
+
 export class MemoryBudget {
+  /** The unread bytes that occupy no memory of their own, because subscribers share a message. */
+  sharedBytes = 0;
   readonly #limits: MemoryLimits;
   readonly #incomplete: Ledger;
   readonly #unanswered: Ledger;
@@ -68,35 +85,39 @@ export class MemoryBudget {
 
   /**
    * Records the size of a command that has only partly arrived, plus that of a transaction without
-   * its EXEC. While the total is over its limit, the oldest holder must abandon one of them.
+   * its EXEC. While the total is over its limit, the oldest holder of the largest user must abandon
+   * one of them.
    */
   setIncomplete(user: MemoryUser, bytes: number): void {
     const ledger = this.#incomplete;
     ledger.set(user, bytes);
     while (ledger.totalBytes > this.#limits.incompleteBytes) {
-      const [oldest] = ledger.holders.keys();
-      ledger.set(oldest!, 0);
-      oldest!.abandonCommand();
+      const [oldest] = ledger.holdersOfLargestUser()[0]!;
+      ledger.set(oldest, 0);
+      oldest.abandonCommand();
     }
   }
 
   /** Records the size of the commands that wait for their replies. */
   setUnanswered(user: MemoryUser, bytes: number): void {
     this.#unanswered.set(user, bytes);
-    if (this.#waiting.size === 0 || this.#isInputFull()) return;
-    for (const waiter of this.#waiting) waiter.wake();
-    this.#waiting.clear();
+    if (this.#waiting.size === 0 || this.#isInputFull(user)) return;
+    for (const waiter of this.#waiting) {
+      if (this.#isInputFull(waiter)) continue;
+      this.#waiting.delete(waiter);
+      waiter.wake();
+    }
   }
 
   /**
    * Records the size of the replies that the client has not read. While the total is over its
-   * limit, the connection with the most is closed.
+   * limit, the largest user's connection with the most is closed.
    */
   setUnread(user: MemoryUser, bytes: number): void {
     const ledger = this.#unread;
     ledger.set(user, bytes);
-    while (ledger.totalBytes > this.#limits.totalUnreadBytes) {
-      const [largest] = [...ledger.holders].reduce((a, b) => (b[1] > a[1] ? b : a));
+    while (ledger.totalBytes - this.sharedBytes > this.#limits.totalUnreadBytes) {
+      const [largest] = ledger.holdersOfLargestUser().reduce(larger);
       ledger.set(largest, 0);
       largest.evict();
     }
@@ -104,27 +125,31 @@ export class MemoryBudget {
 
   /** If this returns false, `user.wake` is called once the budget allows reading again. */
   mayRead(user: MemoryUser): boolean {
-    if (!this.#isInputFull()) return true;
+    if (!this.#isInputFull(user)) return true;
     if (!this.#unanswered.holders.has(user) && !this.#incomplete.holders.has(user)) return true;
     this.#waiting.add(user);
     return false;
   }
 
   /** How many bytes of unread replies a connection may have before its commands must wait. */
-  unreadLimit(isAuthenticated: boolean): number {
+  unreadLimit({ user }: MemoryUser, isAuthenticated: boolean): number {
     const limits = this.#limits;
-    const isShort = this.#unread.totalBytes > limits.unreadBudgetBytes;
+    const isShort =
+      this.#unread.totalBytes - this.sharedBytes > limits.unreadBudgetBytes &&
+      this.#unread.bytesOf(user) > MODEST_SHARE * limits.unreadBudgetBytes;
     return isShort || !isAuthenticated ? limits.reservedBytes : limits.unreadBytes;
   }
 
   release(user: MemoryUser): void {
     this.#waiting.delete(user);
+    this.setUnread(user, 0);
     this.setIncomplete(user, 0);
     this.setUnanswered(user, 0);
-    this.setUnread(user, 0);
   }
 
-  #isInputFull(): boolean {
-    return this.#unanswered.totalBytes > this.#limits.unansweredBudgetBytes;
+  #isInputFull({ user }: MemoryUser): boolean {
+    const budgetBytes = this.#limits.unansweredBudgetBytes;
+    const ledger = this.#unanswered;
+    return ledger.totalBytes > budgetBytes && ledger.bytesOf(user) > MODEST_SHARE * budgetBytes;
   }
 }

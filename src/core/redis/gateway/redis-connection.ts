@@ -16,15 +16,15 @@ import {
   CLOSE_TIMEOUT_MS,
   MAX_REDIS_BYTES_BEFORE_AUTH,
   MAX_REDIS_COMMANDS_BEFORE_AUTH,
-  MAX_REDIS_UNREAD_BYTES,
+  REDIS_SUBSCRIBER_BACKLOG_BYTES,
 } from '../../limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import type { ByteString } from '../../codec/byte-string.js';
-import type { ProtocolVersion, Reply } from '../../keyspace/model/reply.js';
+import type { ProtocolVersion } from '../../keyspace/model/reply.js';
 import type { ClientState, GatewayState, ReplyMode } from '../commands/client-state.js';
 import type { ConnectedUser } from '../events/users.js';
 import type { Connection } from '../model/connection.js';
-import { encodeReply } from '../model/encode-reply.js';
+import type { Push, SharedBytes } from '../model/push.js';
 import { memoryOf } from '../model/units.js';
 import type { Pipeline } from '../pipeline/pipeline.js';
 import { RequestParser, type Request, type RequestError } from '../resp/request-parser.js';
@@ -90,7 +90,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   readonly #socket: Duplex;
   readonly #context: ConnectionContext;
-  readonly #parser = new RequestParser();
+  readonly #parser: RequestParser;
   readonly #queue: ReplyQueue;
   readonly #pipeline: Pipeline<RedisConnection>;
   /** The replies that `flush` has not sent yet. */
@@ -121,7 +121,8 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     this.needsPassword = peer.needsPassword;
     this.#socket = socket;
     this.#context = context;
-    this.#queue = new ReplyQueue(socket);
+    this.#queue = new ReplyQueue(socket, context.budget);
+    this.#parser = new RequestParser(context.gateway.limits);
     this.#pipeline = context.openPipeline(this);
     this.#logOut();
     socket.on('data', (chunk: Buffer) => this.#onData(chunk));
@@ -172,7 +173,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
    */
   get isCongested(): boolean {
     if (!this.#socket.writableNeedDrain) return false;
-    return this.unreadBytes > this.#context.budget.unreadLimit(this.isAuthenticated);
+    return this.unreadBytes > this.#context.budget.unreadLimit(this, this.isAuthenticated);
   }
 
   reply(bytes: ByteString): void {
@@ -185,10 +186,10 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   }
 
   /** Messages cannot wait as commands do, so a subscriber that reads too slowly is disconnected. */
-  push(items: readonly Reply[]): void {
+  push(message: Push): void {
     if (this.isClosing) return;
-    if (this.unreadBytes > MAX_REDIS_UNREAD_BYTES) this.evict();
-    else this.#write(encodeReply({ kind: 'push', items }, this.protocol));
+    if (this.unreadBytes > this.gateway.limits.unreadBytes) this.evict();
+    else this.#write(message.encodedFor(this.protocol));
   }
 
   flush(): void {
@@ -311,15 +312,24 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     this.#advance();
   }
 
-  #write(bytes: ByteString): void {
-    this.#output += bytes;
-    if (this.#output.length >= PIECE_BYTES) this.#sendOutput();
+  #write(bytes: ByteString | SharedBytes): void {
+    if (typeof bytes === 'string' && bytes.length < PIECE_BYTES) {
+      this.#output += bytes;
+      if (this.#output.length >= PIECE_BYTES) this.#sendOutput();
+    } else {
+      this.#sendOutput();
+      this.#send(bytes);
+    }
   }
 
   #sendOutput(): void {
     const bytes = this.#output;
     this.#output = '';
-    if (this.#phase === 'closed' || bytes === '') return;
+    if (bytes !== '') this.#send(bytes);
+  }
+
+  #send(bytes: ByteString | SharedBytes): void {
+    if (this.#phase === 'closed') return;
     this.#queue.push(bytes);
     this.#context.budget.setUnread(this, this.unreadBytes);
   }
@@ -419,7 +429,8 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   }
 
   #waitsForReader(): boolean {
-    return this.#phase === 'flushing' || this.isCongested;
+    if (this.#phase === 'flushing' || this.isCongested) return true;
+    return this.unreadBytes > REDIS_SUBSCRIBER_BACKLOG_BYTES && this.isSubscribed;
   }
 
   /** The client has read nothing for a long time. Its limit may have risen meanwhile. */

@@ -8,39 +8,44 @@
 import type { Writable } from 'node:stream';
 
 import type { ByteString } from '../../codec/byte-string.js';
+import type { SharedBytes } from '../model/push.js';
+import type { MemoryBudget } from './memory-budget.js';
 
 const PORTION_BYTES = 64 * 1024;
 
 export class ReplyQueue {
   readonly #socket: Writable;
-  /** Full portions. They are buffers, which keeps them out of V8's limited heap. */
-  #portions: Buffer[] = [];
-  #portionBytes = 0;
-  /** The replies after the last full portion. */
+  readonly #budget: Pick<MemoryBudget, 'sharedBytes'>;
+  /** The older replies. They are buffers, which keeps them out of V8's limited heap. */
+  #blocks: SharedBytes[] = [];
+  #blockBytes = 0;
+  /** How much of the first block the socket has accepted. */
+  #sentBytes = 0;
+  /** The replies after the last block. */
   #tail: ByteString = '';
 
-  constructor(socket: Writable) {
+  constructor(socket: Writable, budget: Pick<MemoryBudget, 'sharedBytes'>) {
     this.#socket = socket;
+    this.#budget = budget;
   }
 
   get isEmpty(): boolean {
-    return this.#portionBytes === 0 && this.#tail === '';
+    return this.#blockBytes === 0 && this.#tail === '';
   }
 
-  /** Includes the bytes that the socket has accepted but not sent. */
+  /** Includes the bytes that the socket has accepted but not sent, and all of a partly sent block. */
   get sizeBytes(): number {
-    return this.#portionBytes + this.#tail.length + this.#socket.writableLength;
+    return this.#blockBytes + this.#tail.length + this.#socket.writableLength;
   }
 
-  push(bytes: ByteString): void {
-    this.#tail += bytes;
-    if (this.#tail.length >= 2 * PORTION_BYTES) {
-      const buffer = Buffer.from(this.#tail, 'latin1');
-      for (let at = 0; at < buffer.length; at += PORTION_BYTES) {
-        this.#portions.push(buffer.subarray(at, at + PORTION_BYTES));
-      }
-      this.#portionBytes += buffer.length;
-      this.#tail = '';
+  push(bytes: ByteString | SharedBytes): void {
+    if (typeof bytes === 'string' && bytes.length < 2 * PORTION_BYTES) {
+      this.#tail += bytes;
+      if (this.#tail.length >= 2 * PORTION_BYTES) this.#closeTail();
+    } else {
+      this.#closeTail();
+      if (typeof bytes === 'string') this.#addBlocks(bytes);
+      else this.#add(bytes);
     }
     this.send();
   }
@@ -49,21 +54,49 @@ export class ReplyQueue {
   send(): void {
     const socket = this.#socket;
     while (!this.isEmpty && !socket.writableNeedDrain && !socket.destroyed) {
-      const portion = this.#portions.shift();
-      if (portion === undefined) {
+      const block = this.#blocks[0];
+      if (block === undefined) {
         const tail = this.#tail;
         this.#tail = '';
         socket.write(tail, 'latin1');
       } else {
-        this.#portionBytes -= portion.length;
+        const portion = block.buffer.subarray(this.#sentBytes, (this.#sentBytes += PORTION_BYTES));
+        if (this.#sentBytes >= block.buffer.length) {
+          this.#sentBytes = 0;
+          this.#release(this.#blocks.shift()!);
+        }
         socket.write(portion);
       }
     }
   }
 
   clear(): void {
-    this.#portions = [];
-    this.#portionBytes = 0;
+    for (const block of this.#blocks.splice(0)) this.#release(block);
+    this.#sentBytes = 0;
     this.#tail = '';
+  }
+
+  #closeTail(): void {
+    this.#addBlocks(this.#tail);
+    this.#tail = '';
+  }
+
+  /** Separate buffers free the memory of a large reply while the client reads it. */
+  #addBlocks(bytes: ByteString): void {
+    for (let at = 0; at < bytes.length; at += PORTION_BYTES) {
+      const buffer = Buffer.from(bytes.slice(at, at + PORTION_BYTES), 'latin1');
+      this.#add({ buffer, holderCount: 0 });
+    }
+  }
+
+  #add(block: SharedBytes): void {
+    this.#blocks.push(block);
+    this.#blockBytes += block.buffer.length;
+    if (block.holderCount++ > 0) this.#budget.sharedBytes += block.buffer.length;
+  }
+
+  #release(block: SharedBytes): void {
+    this.#blockBytes -= block.buffer.length;
+    if (--block.holderCount > 0) this.#budget.sharedBytes -= block.buffer.length;
   }
 }

@@ -5,18 +5,16 @@ import { Buffer } from 'node:buffer';
 import type { ByteString } from '../../codec/byte-string.js';
 import type { Unit, Watch } from '../../keyspace/batch/batch.js';
 import type { Arguments } from '../../keyspace/model/command.js';
-import { MAX_REDIS_ENTRY_BYTES } from '../../kv/model/format-constants.js';
 import type { Caller } from './connection.js';
+import { ARGUMENT_OVERHEAD_BYTES } from './memory-limits.js';
 
 /** The caller of the commands that the gateway sends for itself. */
 export const GATEWAY: Caller = { protocol: 2, db: 0, user: 0 };
 
-/** The largest unit that fits a batch. */
-export const MAX_UNIT_BYTES = MAX_REDIS_ENTRY_BYTES - 1024;
+/** The largest encoded unit: its arguments with their lengths, and the bodies of its scripts. */
+export const MAX_UNIT_BYTES = 384 * 1024 * 1024;
 
 const NO_WATCHES: readonly Watch[] = [];
-/** What an argument occupies in memory, besides its bytes. */
-const ARGUMENT_OVERHEAD_BYTES = 48;
 
 export function commandUnit(args: Arguments, { protocol, db, user }: Caller): Unit {
   const commands = [args];

@@ -5,6 +5,7 @@ import { Subscriptions } from '../events/subscriptions.js';
 import { Users } from '../events/users.js';
 import { Waiters } from '../events/waiters.js';
 import type { Connection, ConnectionCommand } from '../model/connection.js';
+import type { MemoryLimits } from '../model/memory-limits.js';
 import { Batcher } from '../requests/batcher.js';
 import { Cluster, type ClusterPorts } from '../requests/cluster.js';
 import { KeyListing } from '../requests/key-listing.js';
@@ -20,20 +21,22 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
   readonly waiters: Waiters;
   readonly subscriptions: Subscriptions;
   readonly users: Users;
-  readonly scripts = new ScriptCache();
+  readonly scripts: ScriptCache;
 
   constructor(
     client: Client,
     ports: ClusterPorts,
     connectionCommands: readonly ConnectionCommand<C>[],
+    readonly limits: MemoryLimits,
   ) {
+    this.scripts = new ScriptCache(limits.scriptBytes);
     this.table = new CommandTable(connectionCommands);
     this.cluster = new Cluster(client, ports);
     this.batcher = new Batcher(this.cluster);
-    this.keyListing = new KeyListing(this.batcher);
+    this.keyListing = new KeyListing(this.batcher, limits.replyBytes);
     this.waiters = new Waiters(this.cluster, this.batcher);
     this.users = new Users(ports.scheduler, this.batcher);
-    this.subscriptions = new Subscriptions(this.cluster, this.batcher, this.users);
+    this.subscriptions = new Subscriptions(this.cluster, this.batcher, this.users, limits);
   }
 
   open(connection: C): Pipeline<C> {

@@ -35,7 +35,7 @@ export interface PipelineContext<C> extends PlannerContext<C> {
 const MAX_RUN_PLANS = 1_024;
 const UNIT_TOO_LARGE =
   `ERR omnikv allows at most ${MAX_UNIT_BYTES} bytes in a command or transaction, with its ` +
-  'scripts and the lengths of its arguments; split it into several';
+  'scripts and the lengths of its arguments';
 /**
  * The end of the input can mean that the client is gone, or that it still reads. A client that ends it
  * after waiting this long for a reply has probably timed out, and will send its commands again.

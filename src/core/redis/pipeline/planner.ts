@@ -5,9 +5,10 @@ import { integerOf } from '../../keyspace/model/arguments.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { NULL_ARRAY } from '../../keyspace/model/reply.js';
 import { checkSignature } from '../../keyspace/model/signature.js';
-import { MAX_REDIS_UNREAD_BYTES } from '../../limits.js';
+import { MAX_GATEWAY_REPLY_BYTES } from '../../limits.js';
 import type { Connection } from '../model/connection.js';
 import { encodeError, encodeReply, OK_BYTES } from '../model/encode-reply.js';
+import type { MemoryLimits } from '../model/memory-limits.js';
 import { commandUnit, transactionUnit } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { KeyListing } from '../requests/key-listing.js';
@@ -20,13 +21,14 @@ import {
 } from './command-table.js';
 import { encodeAborted, encodeFailedRead, runLocally, Step, type Plan } from './plan.js';
 import { sha1Of, type Bodies, type ScriptCache } from './script-cache.js';
-import { TOO_LARGE, Transaction, type Queued } from './transaction.js';
+import { Transaction, type Queued } from './transaction.js';
 
 export interface PlannerContext<C> {
   readonly table: CommandTable<C>;
   readonly batcher: Batcher;
   readonly keyListing: KeyListing;
   readonly scripts: ScriptCache;
+  readonly limits: MemoryLimits;
 }
 
 const QUEUED = '+QUEUED\r\n';
@@ -34,7 +36,7 @@ const OVERLOADED = 'OMNIKV_OVERLOADED too many large transactions are open at on
 const NO_AUTH = 'NOAUTH Authentication required.';
 const NO_SCRIPT = encodeError('NOSCRIPT No matching script. Please use EVAL.');
 const REPLY_TOO_LARGE = encodeError(
-  `ERR omnikv did not run this command, because the replies before it exceed ${MAX_REDIS_UNREAD_BYTES} bytes`,
+  `ERR omnikv did not run this command, because the replies before it exceed ${MAX_GATEWAY_REPLY_BYTES} bytes`,
 );
 const SUBSCRIBER_COMMANDS = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET';
 const SHA1_LENGTH = 40;
@@ -86,7 +88,8 @@ export class Planner<C extends Connection> {
       if (local?.inMulti === 'rejected') {
         return this.reject('ERR Command not allowed inside a transaction');
       }
-      return this.#transaction.enqueue(command, args) ? QUEUED : this.reject(`ERR ${TOO_LARGE}`);
+      const error = this.#transaction.enqueue(command, args);
+      return error === undefined ? QUEUED : this.reject(error);
     }
     if (command.name === 'keys') return this.#planKeys(args);
     if (command.kind === 'data') return this.#planData(command, args);
@@ -136,7 +139,7 @@ export class Planner<C extends Connection> {
   }
 
   #control({ name }: TransactionCommand, args: Arguments): Plan {
-    const transaction = (this.#transaction ??= new Transaction());
+    const transaction = (this.#transaction ??= new Transaction(this.#context.limits));
     const isOpen = transaction.queued !== undefined;
     switch (name) {
       case 'multi':
@@ -232,7 +235,7 @@ export class Planner<C extends Connection> {
         const reply = replies[next++]!;
         if (command.name === 'select' && reply === OK_BYTES) this.#connection.db = Number(args[1]);
         bytes += reply;
-      } else if (localBytes > MAX_REDIS_UNREAD_BYTES) bytes += REPLY_TOO_LARGE;
+      } else if (localBytes > MAX_GATEWAY_REPLY_BYTES) bytes += REPLY_TOO_LARGE;
       else if (command.kind === 'connection') {
         // Every command needs an element in the array, also CLIENT REPLY OFF.
         const reply = (await runLocally(command, args, this.#connection)) || OK_BYTES;

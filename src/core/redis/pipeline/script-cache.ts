@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto';
 
 import type { ByteString } from '../../codec/byte-string.js';
 import type { Arguments } from '../../keyspace/model/command.js';
-import { MAX_REDIS_SCRIPT_CACHE_BYTES, MAX_REDIS_SCRIPTS } from '../../limits.js';
+import { MAX_REDIS_SCRIPTS } from '../../limits.js';
 import { copyOf } from '../model/units.js';
 
 /** The bodies that a unit may need, by SHA-1 in lower case. */
@@ -25,6 +25,11 @@ export class ScriptCache {
   sizeBytes = 0;
   /** `isUsed` gives a script a second chance before it is evicted. */
   readonly #scripts = new Map<string, { readonly body: ByteString; isUsed: boolean }>();
+  readonly #maxBytes: number;
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
 
   get count(): number {
     return this.#scripts.size;
@@ -39,7 +44,7 @@ export class ScriptCache {
   add(user: number, sha1: string, body: ByteString): void {
     if (this.get(user, sha1) !== undefined) return;
     for (const [oldest, script] of this.#scripts) {
-      const fits = this.sizeBytes + body.length <= MAX_REDIS_SCRIPT_CACHE_BYTES;
+      const fits = this.sizeBytes + body.length <= this.#maxBytes;
       if (fits && this.count < MAX_REDIS_SCRIPTS) break;
       this.#remove(oldest);
       if (script.isUsed) this.#insert(oldest, script.body);

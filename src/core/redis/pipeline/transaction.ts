@@ -1,12 +1,16 @@
 /** The state of one connection's MULTI and WATCH, from the first WATCH until EXEC or DISCARD. */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import { unitBytes, type Watch } from '../../keyspace/batch/batch.js';
+import type { Watch } from '../../keyspace/batch/batch.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { CommandError } from '../../keyspace/model/errors.js';
-import { MAX_REDIS_ARGUMENTS, MAX_REDIS_COMMAND_BYTES } from '../../limits.js';
 import type { Caller } from '../model/connection.js';
-import { copyOf, MAX_UNIT_BYTES, memoryOf, transactionUnit } from '../model/units.js';
+import {
+  ARGUMENT_OVERHEAD_BYTES,
+  describeTooLarge,
+  type MemoryLimits,
+} from '../model/memory-limits.js';
+import { copyOf, transactionUnit } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Command } from './command-table.js';
 
@@ -15,9 +19,8 @@ export interface Queued<C> {
   readonly args: Arguments;
 }
 
-export const TOO_LARGE =
-  `omnikv allows at most ${MAX_REDIS_ARGUMENTS} arguments and ${MAX_REDIS_COMMAND_BYTES} bytes ` +
-  'in one transaction, with its watched keys; split it into several';
+/** A queued command or a watched key occupies as much memory as this many further arguments. */
+const ARGUMENTS_PER_ITEM = 3;
 
 export class Transaction<C> {
   /** Undefined before MULTI. */
@@ -33,13 +36,18 @@ export class Transaction<C> {
   readonly watches = new Map<string, Watch>();
   #argumentCount = 0;
   #argumentBytes = 0;
+  readonly #limits: MemoryLimits;
 
-  /** Returns false if the command is beyond the limits. */
-  enqueue(command: Command<C>, args: Arguments): boolean {
-    if (this.hasFailed) return true;
-    if (!this.#reserve(args)) return false;
-    this.queued!.push({ command, args });
-    return true;
+  constructor(limits: MemoryLimits) {
+    this.#limits = limits;
+  }
+
+  /** Returns an error if the command is beyond the limits. */
+  enqueue(command: Command<C>, args: Arguments): ByteString | undefined {
+    if (this.hasFailed) return undefined;
+    const error = this.#reserve(args, 1);
+    if (error === undefined) this.queued!.push({ command, args });
+    return error;
   }
 
   /** Makes the EXEC of an open MULTI fail. */
@@ -62,10 +70,10 @@ export class Transaction<C> {
     this.isWatchBroken = true;
     const keys = [...new Set(names)].filter((key) => !this.watches.has(`${db} ${key}`));
     if (keys.length > 0) {
-      if (!this.#reserve(keys)) throw new CommandError(`ERR ${TOO_LARGE}`);
+      const error = this.#reserve(keys, keys.length);
+      if (error !== undefined) throw new CommandError(error);
       const commands = keys.map((key) => ['exists', key]);
       const unit = transactionUnit(commands, caller);
-      if (unitBytes(unit) > MAX_UNIT_BYTES) throw new CommandError(`ERR ${TOO_LARGE}`);
       const { result, sinceIdx } = await batcher.execute(unit, true);
       if (result.kind === 'discarded') throw new CommandError(result.error);
       if (result.kind !== 'transaction' || this.isAbandoned) return;
@@ -77,14 +85,22 @@ export class Transaction<C> {
     this.isWatchBroken = wasBroken;
   }
 
-  #reserve(args: Arguments): boolean {
-    const count = this.#argumentCount + args.length;
+  #reserve(args: Arguments, itemCount: number): ByteString | undefined {
+    const limits = this.#limits;
+    const extraCount = ARGUMENTS_PER_ITEM * itemCount;
+    const count = this.#argumentCount + args.length + extraCount;
     const sizeBytes = args.reduce((sum, { length }) => sum + length, this.#argumentBytes);
-    if (count > MAX_REDIS_ARGUMENTS || sizeBytes > MAX_REDIS_COMMAND_BYTES) return false;
+    if (sizeBytes > limits.commandBytes) {
+      return `ERR ${describeTooLarge(limits, 'bytes', 'a transaction with its watched keys')}`;
+    }
+    if (count > limits.argumentCount) {
+      const what = `a transaction, where each command or watched key adds ${ARGUMENTS_PER_ITEM}`;
+      return `ERR ${describeTooLarge(limits, 'arguments', what)}`;
+    }
     this.#argumentCount = count;
     this.#argumentBytes = sizeBytes;
-    this.heldBytes += memoryOf(args);
-    return true;
+    this.heldBytes = sizeBytes + count * ARGUMENT_OVERHEAD_BYTES;
+    return undefined;
   }
 
   #release(): void {

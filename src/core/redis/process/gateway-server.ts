@@ -9,11 +9,13 @@ import { formatEndpoint, tcpEndpoint } from '../../endpoint.js';
 import { MAX_REDIS_CONNECTIONS, RESERVED_FILES, SHUTDOWN_GRACE_MS } from '../../limits.js';
 import { readVersion } from '../../package-path.js';
 import { machine } from '../../platform/machine.js';
+import { readProcessMemory } from '../../platform/node/memory-limits.js';
 import { nodeRandom } from '../../platform/node/node-random.js';
 import { realClock, realScheduler } from '../../platform/node/real-time.js';
 import { nodeSocketFiles } from '../../platform/node/socket-file.js';
 import type { Logger } from '../../platform/ports/index.js';
 import { Gateway } from '../gateway/gateway.js';
+import { memoryLimitsFor } from '../model/memory-limits.js';
 import { keepReporting } from './gateway-reporter.js';
 import { acceptTcp, listenOnPort, listenOnSocket } from './listeners.js';
 import { NetworkPort } from './network-port.js';
@@ -51,6 +53,7 @@ export class GatewayServer {
       password: options.password,
       masterName: options.masterName,
       maxConnections: Math.min(MAX_REDIS_CONNECTIONS, fileCount - handshakeLimit),
+      memoryLimits: memoryLimitsFor(readProcessMemory()),
     });
     if (network === undefined) return;
     this.#gateway.port = network.listen.port;

@@ -11,20 +11,23 @@ import { CommandError } from '../../keyspace/model/errors.js';
 import { hashOfName } from '../../kv/redis/collections/name-index.js';
 import { MAX_REDIS_REPLY_BYTES, MAX_SCAN_LIMIT } from '../../limits.js';
 import type { Caller } from '../model/connection.js';
+import { memoryAdvice } from '../model/memory-limits.js';
 import { commandUnit } from '../model/units.js';
 import type { Batcher } from './batcher.js';
-import { replyTooLarge } from './large-reads.js';
 
 const NULL = '$-1\r\n';
 /** One set for millions of keys would block the event loop whenever it grows. */
 const SET_COUNT = 256;
+const SEEN_KEY_BYTES = 24;
 
 export class KeyListing {
   readonly #batcher: Batcher;
+  readonly #maxBytes: number;
   /** Resolves when the last scan has ended. Scans take turns, as each holds its keys in memory. */
   #lastScan: Promise<unknown> = Promise.resolve();
 
-  constructor(batcher: Batcher) {
+  constructor(batcher: Batcher, maxBytes: number) {
+    this.#maxBytes = maxBytes;
     this.#batcher = batcher;
   }
 
@@ -61,11 +64,16 @@ export class KeyListing {
       });
       encoded += added.join('');
       count += added.length;
-      if (encoded.length > MAX_REDIS_REPLY_BYTES)
-        throw new CommandError(`ERR ${replyTooLarge().message}`);
+      // The sets of seen keys take more memory than short keys themselves.
+      if (Math.max(encoded.length, count * SEEN_KEY_BYTES) > this.#maxBytes) throw this.#tooLarge();
       cursor = first!.split('\r\n')[1]!;
     } while (cursor !== '0');
     return `*${count}\r\n${encoded}`;
+  }
+
+  #tooLarge(): CommandError {
+    const advice = memoryAdvice(this.#maxBytes, MAX_REDIS_REPLY_BYTES);
+    return new CommandError(`ERR use SCAN: KEYS lists at most ${this.#maxBytes} bytes${advice}`);
   }
 
   /** Resolves to the encoded reply, and rejects with an error reply. */

@@ -7,12 +7,14 @@
  * arrived (G2).
  */
 
-import {
-  MAX_REDIS_ARGUMENTS,
-  MAX_REDIS_COMMAND_BYTES,
-  MAX_REDIS_INLINE_BYTES,
-} from '../../limits.js';
+import { MAX_REDIS_INLINE_BYTES } from '../../limits.js';
 import type { ByteString } from '../../codec/byte-string.js';
+import {
+  ARGUMENT_OVERHEAD_BYTES,
+  DEFAULT_MEMORY_LIMITS,
+  describeTooLarge,
+  type MemoryLimits,
+} from '../model/memory-limits.js';
 import { splitInline } from './inline-command.js';
 
 /** A command's name, followed by its arguments. */
@@ -33,10 +35,6 @@ const MAX_ARRAY_LENGTH = 2 ** 31 - 1;
 const MAX_BULK_LENGTH = 512 * 1024 * 1024;
 const MAX_UNAUTHENTICATED_ARRAY_LENGTH = 10;
 const MAX_UNAUTHENTICATED_BULK_LENGTH = 16 * 1024;
-/** The memory that an argument, or a piece of one, occupies in addition to its bytes. */
-const PIECE_OVERHEAD_BYTES = 64;
-/** A command of at most this size is within all limits for an authenticated client. */
-const MAX_SHORTCUT_BYTES = Math.min(MAX_REDIS_ARGUMENTS, MAX_REDIS_COMMAND_BYTES);
 
 const CR = 0x0d;
 const LF = 0x0a;
@@ -56,10 +54,15 @@ type State =
   | 'lf'
   | 'failed';
 
+type Limits = Pick<MemoryLimits, 'argumentCount' | 'commandBytes'>;
+
 export class RequestParser {
   /** While this is false, Redis's much smaller limits for unauthenticated clients apply. */
   isAuthenticated = true;
 
+  readonly #limits: Limits;
+  /** A command of at most this size is within all limits for an authenticated client. */
+  readonly #shortcutBytes: number;
   #chunk: ByteString = '';
   #at = 0;
   #state: State = 'start';
@@ -79,10 +82,15 @@ export class RequestParser {
   #isNegative = false;
   #hasCr = false;
 
+  constructor(limits: Limits = DEFAULT_MEMORY_LIMITS) {
+    this.#limits = limits;
+    this.#shortcutBytes = Math.min(limits.argumentCount, limits.commandBytes);
+  }
+
   /** An estimate of the memory that the incomplete command occupies. */
   get heldBytes(): number {
     const pieceCount = this.#arguments.length + this.#pieceCount;
-    return this.#commandBytes + this.#partial.length + pieceCount * PIECE_OVERHEAD_BYTES;
+    return this.#commandBytes + this.#partial.length + pieceCount * ARGUMENT_OVERHEAD_BYTES;
   }
 
   /** Supplies the next chunk, after `next` has returned undefined. */
@@ -142,7 +150,7 @@ export class RequestParser {
   #readWhole(): Request | undefined {
     if (!this.isAuthenticated) return undefined;
     const chunk = this.#chunk;
-    const end = Math.min(chunk.length, this.#at + MAX_SHORTCUT_BYTES);
+    const end = Math.min(chunk.length, this.#at + this.#shortcutBytes);
     const request: Request = [];
     let at = this.#at;
     let count = 0;
@@ -152,7 +160,7 @@ export class RequestParser {
       let digit: number;
       while (at < end && (digit = chunk.charCodeAt(at) - ZERO) >= 0 && digit <= 9) {
         length = length * 10 + digit;
-        if (length === 0 || length > MAX_SHORTCUT_BYTES) return undefined;
+        if (length === 0 || length > end) return undefined;
         at++;
       }
       if (length === 0 || !isLineEnd(chunk, at, end)) return undefined;
@@ -193,8 +201,8 @@ export class RequestParser {
     }
     this.#state = length <= 0 ? 'start' : 'dollar';
     this.#missingArguments = length;
-    if (length <= MAX_REDIS_ARGUMENTS) return undefined;
-    return this.#skip(tooLarge(`${MAX_REDIS_ARGUMENTS} arguments`));
+    if (length <= this.#limits.argumentCount) return undefined;
+    return this.#skipTooLarge('arguments');
   }
 
   #readDollar(): RequestError | undefined {
@@ -213,9 +221,9 @@ export class RequestParser {
     }
     this.#state = 'bulk';
     this.#missingBytes = length;
-    if (this.#commandBytes + length <= MAX_REDIS_COMMAND_BYTES || this.#isSkipping)
+    if (this.#commandBytes + length <= this.#limits.commandBytes || this.#isSkipping)
       return undefined;
-    return this.#skip(tooLarge(`${MAX_REDIS_COMMAND_BYTES} bytes`));
+    return this.#skipTooLarge('bytes');
   }
 
   /** Reads a decimal number without leading zeros, and the CRLF after it. */
@@ -295,6 +303,10 @@ export class RequestParser {
     this.#pieceCount++;
   }
 
+  #skipTooLarge(exceeded: 'arguments' | 'bytes'): RequestError {
+    return this.#skip(`ERR ${describeTooLarge(this.#limits, exceeded, 'a command')}`);
+  }
+
   #skip(message: string): RequestError {
     this.#release();
     this.#isSkipping = true;
@@ -317,10 +329,6 @@ export class RequestParser {
     this.#partial = '';
     this.#pieceCount = 0;
   }
-}
-
-function tooLarge(limit: string): string {
-  return `ERR omnikv allows at most ${limit} in a command; split it into several`;
 }
 
 function isLineEnd(chunk: ByteString, at: number, end: number): boolean {
