@@ -11,6 +11,7 @@ import { COORDINATION_MUTANTS } from './mutants/coordination.js';
 import { DISK_MUTANTS } from './mutants/disk.js';
 import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
+import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
 import { MACHINE_MUTANTS } from './mutants/machine.js';
 import { MEMBER_MUTANTS } from './mutants/members.js';
 import { REDIS_MUTANTS } from './mutants/redis.js';
@@ -20,7 +21,7 @@ import { SLOW_DISK_MUTANTS } from './mutants/slow-disks.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
 import { USER_MACHINE_MUTANTS } from './mutants/user-machine.js';
 
-export const INCIDENT_COUNT = 111;
+export const INCIDENT_COUNT = 117;
 
 export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,
@@ -37,6 +38,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...USER_MACHINE_MUTANTS,
   ...REDIS_MUTANTS,
   ...SLOW_DISK_MUTANTS,
+  ...LARGE_COMMAND_MUTANTS,
 ].sort((a, b) => a.id - b.id);
 
 export const NOT_APPLICABLE: readonly NotApplicable[] = [

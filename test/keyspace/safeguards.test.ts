@@ -75,14 +75,14 @@ test('listing keys is charged for the free rows of deleted ones', () => {
   expect(repeat(redis, 200, ['KEYS', 'k*'])).toMatch(OUT_OF_WORK);
 });
 
-test('SWAPDB with database 0 gives up as soon as the strings cannot fit one entry', () => {
+test('SWAPDB with database 0 moves more strings than fit one entry', () => {
   const redis = new LocalRedis();
   const keys = names(12_000, 1_000);
   for (let at = 0; at < keys.length; at += 1_000) {
     redis.run('MSET', ...keys.slice(at, at + 1_000).flatMap((key) => [key, '1']));
   }
-  // This is not enough to look up every key.
-  redis.limits = { ...redis.limits, workUnits: 2_500_000 };
-  expect(redis.run('SWAPDB', '0', '1')).toMatch(/^-ERR SWAPDB with database 0 moves each string/);
+  expect(redis.run('SWAPDB', '0', '1')).toBe('+OK\r\n');
+  expect(redis.run('DBSIZE')).toBe(':0\r\n');
+  redis.db = 1;
   expect(redis.run('DBSIZE')).toBe(':12000\r\n');
 });

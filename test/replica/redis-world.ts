@@ -13,8 +13,12 @@ export type Line = string | Unit;
 export class RedisWorld extends ReplicaWorld {
   #sessionCount = 0;
 
-  constructor(options: ReplicaWorld['replicaOptions'] = {}, nodeCount = 3) {
-    super(nodeCount, undefined, { versionOf: () => PROTOCOL_VERSIONS.highest, ...options });
+  constructor(
+    options: ReplicaWorld['replicaOptions'] = {},
+    nodeCount = 3,
+    distances?: ReplicaWorld['distances'],
+  ) {
+    super(nodeCount, distances, { versionOf: () => PROTOCOL_VERSIONS.highest, ...options });
     this.elect();
     this.ticks(2);
   }

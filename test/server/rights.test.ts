@@ -173,6 +173,16 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
   // The leader checks the keys of Redis commands while it executes them.
   redisRead: ['reader', 'no data', () => [{ kind: 'redisRead', batch: new Uint8Array(0) }]],
   redisMore: ['reader', 'no data', () => [{ kind: 'redisMore', id: 1 }]],
+  redisUpload: [
+    'reader',
+    'no data',
+    () => [{ kind: 'redisUpload', id: 1, totalBytes: 0, offset: 0, bytes: new Uint8Array(0) }],
+  ],
+  redisMessages: [
+    'reader',
+    'no data',
+    () => [{ kind: 'redisMessages', index: 0, number: 0, offset: 0 }],
+  ],
   redisEvents: [
     'reader',
     'no data',

@@ -150,7 +150,12 @@ export class ReplicaWorld {
     readonly distances = DEFAULT_DISTANCES,
     readonly replicaOptions: Pick<
       ReplicaOptions,
-      'versionOf' | 'historySizes' | 'redisWorkLimit'
+      | 'versionOf'
+      | 'historySizes'
+      | 'redisWorkLimit'
+      | 'redisPartBytes'
+      | 'redisSliceEffects'
+      | 'spareDisk'
     > = {},
   ) {
     const pids = Array.from({ length: count }, (_, index) => index + 1);

@@ -35,7 +35,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     title: 'effects are applied at another index than they were computed for',
     takenFrom: 'rule G7',
     edits: [
-      { file: STATE_MACHINE, find: 'if (command.index !== index) return CONFIGURED;', replace: '' },
+      { file: STATE_MACHINE, find: 'if (command.index !== index) return undefined;', replace: '' },
     ],
     unseenBySimulator:
       'the guard is a second defence: no leader appends effects elsewhere (G8, G9)',

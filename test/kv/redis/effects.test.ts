@@ -6,7 +6,7 @@ import { NO_OBSERVER } from '../../../src/core/kv/state-observer.js';
 import { readEffects } from '../../../src/core/kv/redis/effect-codec.js';
 import type { Effect } from '../../../src/core/kv/redis/effect.js';
 import { usageOf } from '../../../src/core/kv/redis/values.js';
-import { MAX_VALUE_BYTES } from '../../../src/core/limits.js';
+import { MAX_REDIS_VALUE_BYTES } from '../../../src/core/kv/model/format-constants.js';
 import { Prng } from '../../../src/core/simulator/base/prng.js';
 import { add, encodeEffects, expire, randomEffect, RedisState, set } from './redis-state.js';
 
@@ -39,10 +39,10 @@ describe('the encoding of effects', () => {
   });
 
   it.each<[string, Effect]>([
-    ['database 17 is above 16', set('k', 'v', 17)],
+    ['database 18 is above 17', set('k', 'v', 18)],
     ['key length', set('k'.repeat(65_537), 'v')],
-    ['value length', add('k', 'v'.repeat(MAX_VALUE_BYTES + 1))],
-    ['a patch is too long', patch('k', MAX_VALUE_BYTES, 'v')],
+    ['value length', add('k', 'v'.repeat(MAX_REDIS_VALUE_BYTES + 1))],
+    ['a patch is too long', patch('k', MAX_REDIS_VALUE_BYTES, 'v')],
     ['TTL', expire('k', 2 ** 50)],
     [
       'not a number',

@@ -1,0 +1,97 @@
+/** Mutants of the Redis commands that span several entries (G20 to G22). */
+
+import type * as Scenarios from '../../replica/large-command-scenarios.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const STATE_MACHINE = 'src/core/kv/kv-state-machine.ts';
+const ROUNDS = 'src/core/replica/redis/rounds.ts';
+/** `FIRST_REDIS_SEED`, repeated because the hunt loads this file without the simulator. */
+const firstSeed = 1_001n;
+
+const scenariosOf = (load: Load) =>
+  load<typeof Scenarios>('test/replica/large-command-scenarios.ts');
+
+export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
+  {
+    id: 112,
+    title: 'parts outlive an entry that follows them',
+    takenFrom: 'rule G20',
+    edits: [
+      {
+        file: STATE_MACHINE,
+        find: "if (command.kind !== 'part' && this",
+        replace: "if (command.kind === 'effects' && this",
+      },
+    ],
+    firstSeed,
+    kill: async (load) => (await scenariosOf(load)).ignoresInterruptedParts(),
+  },
+  {
+    id: 113,
+    title: 'native writes are appended between the parts of a command',
+    takenFrom: 'rule G20',
+    edits: [{ file: ROUNDS, find: "return state === 'unfinished';", replace: 'return false;' }],
+    unseenBySimulator: 'the command is only abandoned and sent again, which is safe',
+    kill: async (load) => (await scenariosOf(load)).keepsPartsTogether(),
+  },
+  {
+    id: 114,
+    title: 'a Redis read sees an entry that is partly applied',
+    takenFrom: 'rule G21',
+    edits: [
+      {
+        file: 'src/core/replica/requests/reader.ts',
+        find: ' && this.#options.stateMachine.isReadable;',
+        replace: ';',
+      },
+      {
+        file: 'src/core/replica/replica.ts',
+        find: ' && this.#options.stateMachine.isReadable;',
+        replace: ';',
+      },
+    ],
+    firstSeed,
+    kill: async (load) => (await scenariosOf(load)).hidesHalfAppliedEntry(),
+  },
+  {
+    id: 115,
+    title: 'a snapshot begins between the parts of a command',
+    takenFrom: 'rule G22',
+    edits: [
+      {
+        file: 'src/core/replica/snapshot/snapshotter.ts',
+        find: ' || this.#options.stateMachine.hasParts',
+        replace: '',
+      },
+      {
+        file: 'src/core/replica/snapshot/snapshotter.ts',
+        find: 'stateMachine.hasParts || ',
+        replace: '',
+      },
+    ],
+    firstSeed,
+    kill: async (load) => (await scenariosOf(load)).snapshotsAfterCommit(),
+  },
+  {
+    id: 116,
+    title: 'a new leader leaves the parts that it has adopted open',
+    takenFrom: 'rule G22',
+    edits: [{ file: ROUNDS, find: 'if (!stateMachine.hasParts ||', replace: 'if (true ||' }],
+    unseenBySimulator: 'the next write of any simulated client discards the parts',
+    kill: async (load) => (await scenariosOf(load)).takesEffectOnceAfterCrash(5),
+  },
+  {
+    id: 117,
+    title: 'the results of a large command name its first part instead of its commit',
+    takenFrom: 'rules G18 and G20',
+    edits: [
+      {
+        file: 'src/core/replica/redis/large-write.ts',
+        find: 'resultsAt(index,',
+        replace: 'resultsAt(this.#options.index,',
+      },
+    ],
+    firstSeed,
+    kill: async (load) => (await scenariosOf(load)).keepsPartsTogether(),
+  },
+];
