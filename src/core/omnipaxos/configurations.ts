@@ -104,6 +104,10 @@ export class Configurations<T> {
     return [...ended, ...this.#part.takeReadOutcomes()];
   }
 
+  excuseSilence(pid: Pid): void {
+    this.#context.election.excuseSilence(pid);
+  }
+
   tick(): void {
     this.#ticks += 1;
     const { election, transferPace } = this.#context;

@@ -155,6 +155,14 @@ export class OmniPaxos<T> {
     this.#input(this.#handleMessage, message);
   }
 
+  /**
+   * Reports that the server `pid`, which may be this one, is known to be busy. Heartbeats that it
+   * delays in the current round then cause no election. Call this before each tick while that lasts.
+   */
+  excuseSilence(pid: Pid): void {
+    this.#configurations.excuseSilence(pid);
+  }
+
   /** Advances the instance's time by one tick. */
   tick(): void {
     this.#input(() => this.#configurations.tick());

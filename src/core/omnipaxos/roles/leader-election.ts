@@ -107,6 +107,8 @@ export class LeaderElection {
   #strandedRounds = 0;
   /** Whether the current round began while this server's heartbeats waited for its disk (E12). */
   #isRoundHeld = false;
+  /** The last server whose silence was excused, and the round in which that happened (G27). */
+  #excuse: { readonly pid: Pid; readonly round: number } | undefined;
 
   constructor(options: LeaderElectionOptions) {
     this.#options = options;
@@ -197,6 +199,14 @@ export class LeaderElection {
     this.#largestSeenN = Math.max(this.#largestSeenN, ballot.n);
   }
 
+  /**
+   * Reports that the server is busy in this round, so that a missing reply proves nothing. A busy
+   * server also sends its own heartbeats late. The replies that do arrive count as usual (G27).
+   */
+  excuseSilence(pid: Pid): void {
+    this.#excuse = { pid, round: this.#round };
+  }
+
   startRound(): void {
     this.#round += 1;
     this.#replies = new Map();
@@ -253,6 +263,7 @@ export class LeaderElection {
     this.#options.roundTrips.forget(pid);
     if (pid !== this.#followed.pid) return false;
     this.#adaptingRounds = 0;
+    this.#excuse = undefined;
     this.#hurry();
     return true;
   }
@@ -333,7 +344,13 @@ export class LeaderElection {
   #time(from: Pid, round: number): void {
     const sentAtTick = this.#startTicks.get(round);
     if (sentAtTick === undefined) return;
-    const { roundTrips, electionTickTimeout } = this.#options;
+    const { pid, roundTrips, electionTickTimeout } = this.#options;
+    const excuse = this.#excuse;
+    if (excuse !== undefined && round <= excuse.round && [from, pid].includes(excuse.pid)) {
+      // The delay of a busy server is no distance, so the last measurement stays in force.
+      roundTrips.replied(from, roundTrips.nowTick - (roundTrips.ticksTo(from) ?? 0));
+      return;
+    }
     roundTrips.replied(from, sentAtTick);
     this.#measure();
     // Every server has then had a round that was too short, so all are unhappy although the leader
@@ -362,6 +379,7 @@ export class LeaderElection {
   #evaluateRound(view: ElectionView): RoundResult {
     const wasRoundHeld = this.#isRoundHeld;
     this.#isRoundHeld = !view.isBallotDurable;
+    const isExcused = this.#repeatExcusedReplies();
     if (compareBallots(view.promise, this.#followed) > 0) {
       // Check this first: a server that has just promised a new leader must not run against it.
       this.#followed = view.promise;
@@ -375,8 +393,26 @@ export class LeaderElection {
     for (const { ballot } of this.#replies.values()) {
       if (ballot.n > 0) this.#followed = maxBallot(this.#followed, ballot);
     }
-    this.#isHappy = this.#evaluateHappiness(view);
+    if (!isExcused) this.#isHappy = this.#evaluateHappiness(view);
     return this.#evaluateTakeover(view);
+  }
+
+  /**
+   * Fills in the replies that this round lacks because a server was busy, from the round before.
+   * Returns true if any were lacking. The round then says nothing new about the leader.
+   */
+  #repeatExcusedReplies(): boolean {
+    if (this.#excuse?.round !== this.#round) return false;
+    const { pid, members } = this.#options;
+    const busy = this.#excuse.pid;
+    const isComplete =
+      busy === pid ? members.isAcceptQuorum(this.#replies.size + 1) : this.#replies.has(busy);
+    if (isComplete) return false;
+    for (const [from, reply] of this.#lastReplies) {
+      const isLate = (busy === pid || busy === from) && this.#connected.has(from);
+      if (isLate && !this.#replies.has(from)) this.#replies.set(from, reply);
+    }
+    return true;
   }
 
   #evaluateHappiness(view: ElectionView): boolean {

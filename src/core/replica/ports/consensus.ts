@@ -19,6 +19,7 @@ export type Consensus = Pick<
   | 'canReplicateMore'
   | 'handleIncoming'
   | 'tick'
+  | 'excuseSilence'
   | 'quietTicks'
   | 'roundTripTicks'
   | 'reconnected'
