@@ -432,12 +432,17 @@ export const HAND_OVER_TIMEOUT_MS = 1_000;
 export const MAX_NODE_LOG_BYTES = 16 * MiB;
 
 /**
- * The work that one Redis command, script or EXEC may do unless `work_limit` is set, and the memory
- * that it may allocate. A unit of work is 10 to 20 ns of CPU time (G13).
+ * The work that one Redis command, script or EXEC may do without making progress unless `work_limit`
+ * is set, and the memory that it may allocate then. A unit of work is 10 to 20 ns of CPU time (G13).
  */
 export const DEFAULT_REDIS_WORK_LIMIT = 50_000_000;
 export const MAX_REDIS_WORK_LIMIT = 200_000_000;
-export const MAX_REDIS_ALLOCATED_BYTES = 256 * MiB;
+export const MAX_REDIS_ALLOCATED_BYTES = 1_024 * MiB;
+/** With progress, a command may use this multiple of `work_limit`, and by default this much time. */
+export const REDIS_CEILING_FACTOR = 30;
+export const REDIS_CEILING_MS = 28_000;
+/** The longest busy notice that a node heeds. It covers the ceiling of the highest `work_limit`. */
+export const MAX_BUSY_NOTICE_MS = 140_000;
 /** A command that needs more work than this runs again after the leader has warned its peers (G13). */
 export const REDIS_TRIAL_WORK = 1_500_000;
 /** No further command starts in a round, or in a turn of reads, after this much work or output (R8). */

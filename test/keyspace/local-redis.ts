@@ -2,6 +2,7 @@
 
 import { encodeBatch, type Unit } from '../../src/core/keyspace/batch/batch.js';
 import { decodeResults, type BatchResult } from '../../src/core/keyspace/batch/results.js';
+import type { BudgetLimits } from '../../src/core/keyspace/execution/budget.js';
 import { ChangeLog } from '../../src/core/keyspace/execution/change-log.js';
 import { Draft } from '../../src/core/keyspace/execution/draft.js';
 import { Executor, type FreeSpace } from '../../src/core/keyspace/execution/executor.js';
@@ -39,7 +40,10 @@ export class LocalRedis {
   db = 0;
   protocol: 2 | 3 = 2;
   rights: Rights = ALL_RIGHTS;
-  limits = { workUnits: DEFAULT_REDIS_WORK_LIMIT, memoryBytes: MAX_REDIS_ALLOCATED_BYTES };
+  limits: BudgetLimits = {
+    workUnits: DEFAULT_REDIS_WORK_LIMIT,
+    memoryBytes: MAX_REDIS_ALLOCATED_BYTES,
+  };
   freeSpace: FreeSpace | undefined;
   /** The size of the effects of the last call. */
   effectBytes = 0;

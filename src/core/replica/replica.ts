@@ -196,7 +196,7 @@ export class Replica {
 
   /** The neighbour through which this node reaches the leader, if one is needed and known (X7). */
   get relaysThrough(): number | undefined {
-    return this.#relay.neighbourAt(this.#options.ports.clock.nowMs());
+    return this.#relay.neighbourAt(this.#nowMs());
   }
 
   /** The current members. Undefined for a joining node that has not seen a stop sign yet. */
@@ -297,7 +297,7 @@ export class Replica {
    */
   submit(sink: ReplySink, request: ReplicaRequest): void {
     if (this.#state === 'stopped') return;
-    const arrivedAtMs = (this.#arrivedAtMs ??= this.#options.ports.clock.nowMs());
+    const arrivedAtMs = (this.#arrivedAtMs ??= this.#nowMs());
     const { body, serial } = request;
     const graceMs = body.kind === 'execute' ? this.#slowDisks.graceMsOf(body.command) : 0;
     const deadlineAtMs = arrivedAtMs + request.deadlineMs + graceMs;
@@ -372,7 +372,7 @@ export class Replica {
   handleSideMessage(from: number, message: ReceivedSideMessage): void {
     this.#input(() => {
       if (message.kind === 'request' || message.kind === 'reply') {
-        this.#relay.handle(from, message, this.#options.ports.clock.nowMs());
+        this.#relay.handle(from, message, this.#nowMs());
       } else if (message.kind === 'busy') this.#redis.clockHold.onNotice(from, message.forMs);
       else this.#snapshots?.handle(from, message);
     });
@@ -395,7 +395,8 @@ export class Replica {
   /** Advances protocol time by one tick, regardless of how much real time has passed (P12). */
   tick(): void {
     this.#input(() => {
-      if (this.#redis.clockHold.onTick() && this.#blockedFlush.onTick()) this.#consensus.tick();
+      this.#redis.clockHold.onTick();
+      if (this.#blockedFlush.onTick()) this.#consensus.tick();
       this.#slowDisks.onTick();
       const held = this.#decideDelay.takeHeld();
       if (held.length > 0) this.#options.handlers.onMessages(held);
@@ -410,7 +411,7 @@ export class Replica {
       this.#ticksSinceCheck += 1;
       if (this.#ticksSinceCheck < DEADLINE_CHECK_TICKS) return;
       this.#ticksSinceCheck = 0;
-      const nowMs = this.#options.ports.clock.nowMs();
+      const nowMs = this.#nowMs();
       // The client's retry finds the outcome at a node that applies the entries sooner (E13).
       if (this.#slowDisks.isLeftBehind) this.#endPending('the disk of this node is too slow');
       this.#proposer.expire(nowMs);
@@ -438,7 +439,7 @@ export class Replica {
       this.#consensus.disconnected(pid);
       this.#redis.clockHold.linkDown(pid);
       this.#snapshots?.linkDown(pid);
-      this.#relay.linkDown(pid, this.#options.ports.clock.nowMs());
+      this.#relay.linkDown(pid, this.#nowMs());
     });
   }
 
@@ -569,6 +570,7 @@ export class Replica {
       memoryBudget,
       wallMs,
       workLimit: redisWorkLimit,
+      versionOf: this.#options.versionOf,
       clock: ports.clock,
       logger: ports.logger,
       firstId: this.#options.firstRelayId,
@@ -643,7 +645,12 @@ export class Replica {
 
   #beginHandOver({ to, timeoutMs }: HandOverRequest, done: OnHandOver): void {
     const request = { to, timeoutMs: timeoutMs + HAND_OVER_ROUND_TRIPS * this.roundTripMs };
-    this.#input(() => this.#handOver.begin(request, this.#options.ports.clock.nowMs(), done));
+    this.#input(() => this.#handOver.begin(request, this.#nowMs(), done));
+  }
+
+  /** The time of arrivals and deadlines, in which long Redis commands do not count (G28). */
+  #nowMs(): number {
+    return this.#redis.clockHold.requestTimeMs();
   }
 
   #input(handle: () => void): void {
@@ -669,7 +676,7 @@ export class Replica {
     this.#arrivedAtMs = undefined;
     this.#handleEvents();
     const isDraining = this.#admit();
-    const nowMs = this.#options.ports.clock.nowMs();
+    const nowMs = this.#nowMs();
     this.#handOver.poll(nowMs);
     // Send AcceptDecide before the local flush, so that all disks write in parallel (P5).
     this.#sendMessages();
@@ -742,7 +749,7 @@ export class Replica {
     const { rounds } = this.#redis;
     const hasRequests = this.#hasRequests() || rounds.isWaiting;
     const disposition = hasRequests ? this.#disposition() : undefined;
-    const nowMs = hasRequests ? this.#options.ports.clock.nowMs() : 0;
+    const nowMs = hasRequests ? this.#nowMs() : 0;
     const isDraining = disposition !== undefined && rounds.admit(disposition, nowMs);
     if (!isDraining) {
       this.#logClock.beforeWrites(this.#proposer.waitingCount > 0, this.#proposer.readsClock);
@@ -812,8 +819,8 @@ export class Replica {
 
   #repeatPending(): void {
     this.#proposer.repeatPending();
-    const { pid, ports } = this.#options;
-    if (this.leaderHint !== pid) this.#proposer.forwardAgain(ports.clock.nowMs(), this.roundTripMs);
+    const { pid } = this.#options;
+    if (this.leaderHint !== pid) this.#proposer.forwardAgain(this.#nowMs(), this.roundTripMs);
   }
 
   #guard(run: () => void): void {

@@ -43,6 +43,8 @@ const TAKES_HELD_REPLY = 64;
 const IS_UPLOADED = 128;
 /** A generous size of a unit or an argument without its bytes. */
 const HEADER_BYTES = 8;
+/** No command has a longer name. */
+const MAX_NAME_BYTES = 64;
 
 /** An upper bound for the unit's share of an encoded batch, unless `user` is huge. */
 export function unitBytes({ commands, watches }: Unit): number {
@@ -111,6 +113,22 @@ export function uploadIdOf(batch: Uint8Array): number | undefined {
   if (batch[0] !== IS_UPLOADED) return undefined;
   const id = decodeAll(batch.subarray(1), (reader) => reader.uint());
   return id.ok ? id.value : undefined;
+}
+
+/** The user and the name of the first command. The batch may be empty or malformed. */
+export function headOfBatch(batch: Uint8Array): { user: number; name: ByteString } {
+  const reader = new ByteReader(batch);
+  try {
+    reader.skip(2);
+    const user = reader.uint();
+    const length = reader.uint() > 0 && reader.uint() > 0 ? reader.uint() : 0;
+    reader.skip(length);
+    const from = reader.offset - length;
+    return { user, name: readByteString(batch, from, from + Math.min(length, MAX_NAME_BYTES)) };
+  } catch (error) {
+    if (!(error instanceof DecodeFailure)) throw error;
+    return { user: 0, name: '' };
+  }
 }
 
 const NO_WATCHES: readonly Watch[] = [];

@@ -23,17 +23,11 @@ import {
 import { findCommand } from '../commands/table.js';
 import type { Arguments } from '../model/command.js';
 import { DiscardError, MissingScript } from '../model/errors.js';
-import {
-  errorReply,
-  NULL_ARRAY,
-  OK,
-  type LazyReply,
-  type ProtocolVersion,
-  type Reply,
-} from '../model/reply.js';
+import { errorReply, NULL_ARRAY, OK, type ProtocolVersion, type Reply } from '../model/reply.js';
+import { heldBytesOf } from '../model/reply-pieces.js';
 import { ReplyWriter } from '../model/reply-writer.js';
 import { checkSignature, unknownCommand } from '../model/signature.js';
-import { Budget, OutOfWork, type BudgetLimits } from './budget.js';
+import { Budget, NeedsCeiling, OutOfWork, type BudgetLimits } from './budget.js';
 import type { ChangeLog } from './change-log.js';
 import type { DraftMark } from './draft.js';
 import type { Rights } from '../model/rights.js';
@@ -63,6 +57,8 @@ export interface BatchOptions {
   readonly limits: BudgetLimits;
   /** `limits` is only a short trial, and a unit that needs more work runs again with its full budget. */
   readonly isTrial: boolean;
+  /** Reports the work of each unit, even of one that is discarded or delayed. */
+  readonly onWork?: (user: number, units: number, isDiscarded: boolean) => void;
 }
 
 export interface Executed {
@@ -71,7 +67,13 @@ export interface Executed {
   readonly effects: Uint8Array;
   readonly results: Uint8Array;
   /** The reply of the last unit, whose bytes follow `results`. */
-  readonly rest: { readonly reply: LazyReply; readonly protocol: ProtocolVersion } | undefined;
+  readonly rest: { readonly reply: Reply; readonly protocol: ProtocolVersion } | undefined;
+}
+
+/** A reply that is encoded while it is sent. */
+interface Rest {
+  readonly kind: 'rest';
+  readonly reply: Reply;
 }
 
 /**
@@ -83,13 +85,15 @@ export type Delay = 'long' | 'overdue' | 'needsLevel';
 /** A batch is delayed as a whole if its first unit is. */
 export type BatchOutcome = Executed | { readonly kind: Delay };
 
-type UnitOutcome = UnitResult | LazyReply | { readonly kind: Stop | Delay };
+type UnitOutcome = UnitResult | Rest | { readonly kind: Stop | Delay };
 
 /** A shared buffer for results. This is safe, as batches run synchronously and are not nested. */
 const scratch = new Uint8Array(32 * 1_024);
 
 const UNIT_UNITS = 20;
 const REPLAY_UNITS = 40;
+/** A lone read with a larger reply is encoded while it is sent, so that no copy of it is held. */
+const MAX_ENCODED_READ_BYTES = 256 * 1_024;
 /** The most common reply is not encoded again. */
 const ENCODED_OK = '+OK\r\n';
 const DROPPED: UnitResult = { kind: 'reply', reply: '' };
@@ -147,8 +151,8 @@ export class Executor {
         case 'needsScripts':
         case 'largeRead':
           return executed(outcome.kind);
-        case 'lazy':
-          return executed('rest', { reply: outcome, protocol: unit.protocol });
+        case 'rest':
+          return executed('rest', { reply: outcome.reply, protocol: unit.protocol });
         default: {
           const before = writer.sizeBytes;
           writeResult(writer, outcome);
@@ -158,7 +162,7 @@ export class Executor {
     }
   }
 
-  #runUnit(unit: Unit, { rightsOf, limits, isTrial }: BatchOptions): UnitOutcome {
+  #runUnit(unit: Unit, { rightsOf, limits, isTrial, onWork }: BatchOptions): UnitOutcome {
     this.#usedUnits += UNIT_UNITS;
     if (unit.commands.length === 0 && !unit.isTransaction) return DROPPED;
     const rights = rightsOf(unit.user);
@@ -166,6 +170,7 @@ export class Executor {
     const { draft } = this.#options;
     const mark = draft.mark();
     const budget = new Budget(limits);
+    let isDiscarded = false;
     try {
       const result = this.#execute(unit, new UnitContext(this.#options, unit, rights, budget));
       this.#checkSpace(mark);
@@ -173,9 +178,12 @@ export class Executor {
       return result;
     } catch (error) {
       this.#usedUnits += REPLAY_UNITS * draft.rewind(mark);
-      return this.#outcomeOf(error, isTrial);
+      const outcome = this.#outcomeOf(error, isTrial);
+      isDiscarded = outcome.kind === 'discarded';
+      return outcome;
     } finally {
       this.#usedUnits += budget.usedUnits;
+      onWork?.(unit.user, UNIT_UNITS + budget.usedUnits, isDiscarded);
     }
   }
 
@@ -183,6 +191,7 @@ export class Executor {
     if (error instanceof Postponed) return { kind: error.reason };
     if (error instanceof MissingScript) return { kind: 'needsScripts' };
     if (error instanceof OutOfWork && isTrial) return { kind: 'long' };
+    if (error instanceof NeedsCeiling) return { kind: 'long' };
     if (error instanceof DiscardError) return { kind: 'discarded', error: error.reply.text };
     this.#options.onBug(error);
     const reason = reasonOf(error)
@@ -191,10 +200,10 @@ export class Executor {
     return { kind: 'discarded', error: `ERR omnikv failed, and changed nothing: ${reason}` };
   }
 
-  #execute(unit: Unit, context: UnitContext): UnitResult | LazyReply {
+  #execute(unit: Unit, context: UnitContext): UnitResult | Rest {
     if (!unit.isTransaction) {
       const reply = call(unit.commands[0]!, context);
-      if (isLazy(reply)) return reply;
+      if (this.#options.mode !== 'round' && isLarge(reply)) return { kind: 'rest', reply };
       const { wait } = context;
       const encoded = this.#encode(reply, unit, context);
       if (wait === undefined) return { kind: 'reply', reply: encoded };
@@ -259,8 +268,10 @@ function call(args: Arguments, context: UnitContext): Reply {
   return problem === undefined ? context.call(command, args) : errorReply(`ERR ${problem}`);
 }
 
-function isLazy(reply: Reply): reply is LazyReply {
-  return typeof reply === 'object' && reply !== null && 'kind' in reply && reply.kind === 'lazy';
+function isLarge(reply: Reply): boolean {
+  if (typeof reply === 'string') return reply.length > MAX_ENCODED_READ_BYTES;
+  if (typeof reply !== 'object' || reply === null) return false;
+  return ('kind' in reply && reply.kind === 'lazy') || heldBytesOf(reply) > MAX_ENCODED_READ_BYTES;
 }
 
 function adds(effect: Effect): boolean {

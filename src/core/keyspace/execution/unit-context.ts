@@ -144,6 +144,10 @@ export class UnitContext implements Context, ViewOwner {
     this.#budget.allocate(bytes);
   }
 
+  noteValue(sizeBytes: number): void {
+    this.#budget.noteValue(sizeBytes);
+  }
+
   random(): number {
     return this.#scope.random();
   }
@@ -216,6 +220,7 @@ export class UnitContext implements Context, ViewOwner {
     const before = draft.sizeBytes;
     const collection = draft.add(effect);
     this.#checkEntrySize();
+    this.#budget.noteChange(draft.sizeBytes - before);
     this.#budget.charge(EFFECT_UNITS + ((draft.sizeBytes - before) >> 4));
     return collection;
   }

@@ -70,6 +70,8 @@ export interface Login {
 }
 
 export interface Context extends Meter {
+  /** Reports a string that a script receives. A large one earns the work of handling it (G13). */
+  noteValue(sizeBytes: number): void;
   /** The selected database. SELECT replaces it until the end of the EXEC or the script. */
   db: Database;
   /** The protocol in which the reply will be written, or in which a script will see it. */

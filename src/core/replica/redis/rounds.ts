@@ -23,11 +23,7 @@ import {
 } from '../../kv/model/format-constants.js';
 import type { ClientCommand, CommandReply, EffectsCommand } from '../../kv/operations/command.js';
 import { encodeCommand } from '../../kv/operations/command-codec.js';
-import {
-  MAX_REDIS_CHANGE_BYTES,
-  MAX_WAITING_BATCH_BYTES,
-  MAX_WAITING_REQUESTS,
-} from '../../limits.js';
+import { MAX_REDIS_CHANGE_BYTES, MAX_WAITING_REQUESTS } from '../../limits.js';
 import { ballotsEqual, type Ballot } from '../../omnipaxos/model/ballot.js';
 import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
 import type { Consensus } from '../ports/consensus.js';
@@ -45,7 +41,6 @@ import {
   type Waiter,
 } from '../requests/request.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
-import type { ClockHold } from './clock-hold.js';
 import { LargeWrite } from './large-write.js';
 import type { Uploads } from './uploads.js';
 
@@ -53,7 +48,6 @@ export interface RoundsOptions {
   readonly consensus: Consensus;
   readonly stateMachine: StateMachine;
   readonly runner: BatchRunner;
-  readonly clockHold: Pick<ClockHold, 'mayRunLong'>;
   readonly levels: Pick<FeatureLevels, 'admit' | 'obstacleTo'>;
   readonly logClock: Pick<LogClock, 'nowMs'>;
   readonly memoryGuard: Pick<MemoryGuard, 'freeMemory'> | undefined;
@@ -138,7 +132,7 @@ export class Rounds {
     const { batch } = command.operation;
     const isFull =
       this.#waiting.length >= MAX_WAITING_REQUESTS ||
-      this.#waitingBytes + batch.length > MAX_WAITING_BATCH_BYTES;
+      !this.#options.runner.mayWait({ batch, serial }, this.#waitingBytes);
     const { sink, requestId, arrivedAtMs, deadlineAtMs } = waiter;
     const whole = this.#options.uploads.resolve(batch, serial);
     if (isFull) refuse(waiter, TOO_MANY_WAITING);
@@ -154,7 +148,6 @@ export class Rounds {
         lacksUpload: whole === undefined,
         awaitsRelease: false,
         serial,
-        isLong: whole !== undefined && whole !== batch,
       });
   }
 
@@ -189,7 +182,7 @@ export class Rounds {
     if (this.#waiting.length === 0 || !this.#options.consensus.appendNow([])) return false;
     if (this.#isApplied()) {
       // Another entry would make a long command wait for the log again, and its notice lapse.
-      if (this.#waiting[0]!.isLong && !this.#options.clockHold.mayRunLong()) return true;
+      if (this.#options.runner.arrange(this.#waiting, 'writes') === 'announced') return true;
       if (this.#runRound() === 'large') return this.#appendPart();
       // The level entry must follow the round, whose entries name their own indices (G7).
       if (this.#needsLevel) this.#options.levels.admit(LARGE_DATA_LEVEL);
