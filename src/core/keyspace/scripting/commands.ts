@@ -80,6 +80,7 @@ function execute(
   const { db, protocol } = context;
   context.protocol = 2;
   invocation = current;
+  for (const argument of args) context.noteValue(argument.length);
   try {
     return withMeter(context, () => {
       const outcome = lua.run(script.code, {

@@ -8,6 +8,7 @@ import type { Aggregate, Reply } from '../model/reply.js';
 /** `context.protocol` is the one that the script has chosen with `redis.setresp`. */
 export function valueOfReply(reply: Reply, context: Context): Value {
   if (typeof reply === 'string') {
+    context.noteValue(reply.length);
     context.allocate(32 + reply.length);
     return reply;
   }

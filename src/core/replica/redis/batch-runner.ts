@@ -1,8 +1,17 @@
-/** Runs batches of Redis commands with this node's clocks, limits and credentials. */
+/**
+ * Runs batches of Redis commands with this node's clocks, limits and credentials, and decides which
+ * long command runs next.
+ *
+ * A command climbs a ladder of attempts, each of which starts again. Its `trial` is short, and needs
+ * no busy notice. A `long` attempt has the fixed budget. A command that makes much progress leaves
+ * that attempt early for an `extended` one, in which it earns work up to the ceiling (G13). The
+ * attempts that are thrown away therefore cost at most about one fixed budget.
+ */
 
 import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
 import { reasonOf } from '../../errors.js';
+import type { BudgetLimits, Ceiling } from '../../keyspace/execution/budget.js';
 import type { ChangeLog } from '../../keyspace/execution/change-log.js';
 import { Draft } from '../../keyspace/execution/draft.js';
 import { Executor, type BatchOutcome, type FreeSpace } from '../../keyspace/execution/executor.js';
@@ -11,8 +20,18 @@ import type { Capacity } from '../../keyspace/execution/size-limits.js';
 import type { Scope } from '../../keyspace/execution/unit-context.js';
 import { includesRole } from '../../kv/model/rights.js';
 import { hashKey } from '../../kv/table/key-hash.js';
-import { MAX_REDIS_ALLOCATED_BYTES, REDIS_ROUND_BYTES, REDIS_TRIAL_WORK } from '../../limits.js';
-import type { Logger } from '../../platform/ports/index.js';
+import {
+  DEFAULT_REDIS_WORK_LIMIT,
+  MAX_REDIS_ALLOCATED_BYTES,
+  MAX_REDIS_FRAME_BYTES,
+  MAX_WAITING_BATCH_BYTES,
+  REDIS_CEILING_FACTOR,
+  REDIS_CEILING_MS,
+  REDIS_ROUND_BYTES,
+  REDIS_TRIAL_WORK,
+} from '../../limits.js';
+import type { Clock, Logger } from '../../platform/ports/index.js';
+import { LARGE_DATA_VERSION } from '../../wire/handshake-codec.js';
 import type { Authorizer } from '../access/authorizer.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { FeatureLevels } from '../requests/feature-levels.js';
@@ -21,6 +40,7 @@ import type { MemoryBudget } from '../requests/memory-guard.js';
 import type { Refusal } from '../requests/request.js';
 import type { ClockHold } from './clock-hold.js';
 import { UserIndex } from './user-index.js';
+import { accountOfBatch, accountOfUser, UserQueue, type Account } from './user-queue.js';
 
 export interface BatchRunnerOptions {
   readonly stateMachine: StateMachine;
@@ -28,6 +48,10 @@ export interface BatchRunnerOptions {
   readonly authorizer: Pick<Authorizer, 'grantOf'>;
   readonly levels: Pick<FeatureLevels, 'obstacleTo'>;
   readonly clockHold: ClockHold;
+  readonly clock: Clock;
+  readonly connected: ReadonlySet<number>;
+  /** See `ReplicaOptions.versionOf`. */
+  readonly versionOf: ((pid: number) => number) | undefined;
   readonly changeLog: () => ChangeLog;
   readonly wallMs: () => number;
   readonly memoryBudget: (() => MemoryBudget) | undefined;
@@ -42,17 +66,39 @@ export interface WaitingBatch {
   readonly batch: Uint8Array;
   /** See `ClientRequest.serial`. */
   readonly serial: number | undefined;
-  /** The first command needs more than a trial's work, so the batch waits for a `ClockHold`. */
-  isLong: boolean;
-  /** The batch gets only its trial, because its sender would not wait for a long command. */
-  readonly isShort?: boolean | undefined;
+  /** The next attempt of the first command, once a trial is known to be too little. */
+  attempt?: 'long' | 'extended';
+  /** Whose turn the batch waits for. The runner fills this in. */
+  account?: Account;
 }
 
 export type RunOutcome = BatchOutcome | { readonly kind: 'malformed'; readonly refusal: Refusal };
 
+/** Writes and reads wait in queues of their own, which share the turns for long commands. */
+type Queue = 'writes' | 'reads';
+
+/** A notice allows for a machine that is five times slower than a unit of work assumes. */
+const MS_PER_WORK_UNIT = 1e-4;
+/** A node before protocol 11 heeds a notice for at most this long. */
+const MAX_OLD_NOTICE_MS = 20_000;
+/** A queue that has stopped asking for a long command's turn loses it after this time. */
+const CLAIM_MS = 100;
+/** Beyond the budget of the data, a node has memory for garbage, of which a command gets up to this. */
+const MAX_HEADROOM_BYTES = 256 * 1_024 * 1_024;
+
 export class BatchRunner {
   readonly #options: BatchRunnerOptions;
   readonly #users: UserIndex;
+  readonly #queue: UserQueue;
+  /** The user whose long command is the first in each queue. */
+  readonly #claims = new Map<Queue, { readonly account: Account; readonly atMs: number }>();
+  /** The batch that the last call of `arrange` has allowed a long attempt. */
+  #chosen: WaitingBatch | undefined;
+  /** The queue of the last call of `arrange`. */
+  #arranged: Queue = 'writes';
+  #queueInTurn: Queue = 'writes';
+  /** `spareBytes` when the last executor began. */
+  #spareBytesOfExecutor = Infinity;
   #randomCount = 0;
   /** Every round reuses this for its effects, which its entries copy. */
   #buffer: Uint8Array | undefined;
@@ -60,11 +106,67 @@ export class BatchRunner {
   constructor(options: BatchRunnerOptions) {
     this.#options = options;
     this.#users = new UserIndex(options.stateMachine);
+    this.#queue = new UserQueue(() => options.clock.nowMs());
+  }
+
+  /** The memory that a command may use besides the data. */
+  get spareBytes(): number {
+    const budget = this.#options.memoryBudget?.();
+    if (budget === undefined) return Infinity;
+    const use = this.#options.stateMachine.memoryUse;
+    const spareOf = (budgetBytes: number, usedBytes: number): number =>
+      Math.max(0, budgetBytes - usedBytes) + Math.min(budgetBytes / 2, MAX_HEADROOM_BYTES);
+    return Math.floor(
+      Math.min(
+        spareOf(budget.heapBytes, use.heapBytes),
+        spareOf(budget.totalBytes, use.totalBytes),
+      ),
+    );
+  }
+
+  /** Whether a queue of this size accepts the batch. Costly users cannot fill it for the others. */
+  mayWait({ batch, serial }: WaitingBatch, waitingBytes: number): boolean {
+    const sizeBytes = waitingBytes + batch.length;
+    if (waitingBytes === 0 || sizeBytes <= MAX_WAITING_BATCH_BYTES) return true;
+    const isCostly = this.#queue.isCostly(accountOfBatch(serial, batch));
+    return !isCostly && sizeBytes <= 2 * MAX_WAITING_BATCH_BYTES;
+  }
+
+  /**
+   * Sorts the batches into the order in which they must be offered to `run` (G28). Returns
+   * `announced` if a long command of this queue will run after the next tick.
+   */
+  arrange(batches: WaitingBatch[], queue: Queue): 'ready' | 'announced' {
+    this.#chosen = undefined;
+    this.#arranged = queue;
+    this.#queue.decay();
+    for (const waiting of batches) {
+      // Decoding such a batch already takes longer than a trial may.
+      if (waiting.batch.length > MAX_REDIS_FRAME_BYTES) waiting.attempt = 'extended';
+    }
+    if (batches.length > 1) batches.sort((a, b) => this.#usedUnitsOf(a) - this.#usedUnitsOf(b));
+    const at = batches.findIndex(({ attempt }) => attempt !== undefined);
+    const first = batches[at];
+    if (!this.#claim(queue, first) || first === undefined) return 'ready';
+    if (!this.#options.clockHold.announce(this.busyMsOf(first))) return 'announced';
+    this.#chosen = first;
+    this.#queueInTurn = queue === 'reads' ? 'writes' : 'reads';
+    // The other batches have had the pause since the last long command.
+    batches.unshift(...batches.splice(at, 1));
+    return 'ready';
+  }
+
+  /** For how long the batch's next attempt may keep this node silent. */
+  busyMsOf(waiting: WaitingBatch): number {
+    const longMs = Math.ceil(this.#options.workLimit * MS_PER_WORK_UNIT);
+    const ceiling = this.#ceilingOf(waiting);
+    return ceiling?.kind === 'fixed' ? ceiling.timeMs + longMs : longMs;
   }
 
   /** Returns an executor for the applied state. */
   begin(mode: Scope['mode'], freeSpace?: FreeSpace): { executor: Executor; draft: Draft } {
     const { stateMachine, logClock, changeLog, wallMs, logger } = this.#options;
+    this.#spareBytesOfExecutor = this.spareBytes;
     const draft = new Draft(
       stateMachine.store,
       mode === 'round' ? (this.#buffer ??= new Uint8Array(REDIS_ROUND_BYTES)) : undefined,
@@ -88,19 +190,23 @@ export class BatchRunner {
     return { executor, draft };
   }
 
-  /** Runs the batch, or returns `long` if it must be offered again after a tick. */
+  /** Runs the batch, or returns `long` if it must be arranged and offered again. */
   run(executor: Executor, waiting: WaitingBatch, sinceIdx: number): RunOutcome {
-    const { clockHold } = this.#options;
-    if (!waiting.isLong) {
-      const outcome = this.#run(executor, waiting, sinceIdx);
-      if (outcome.kind !== 'long' || waiting.isShort === true) return outcome;
-      waiting.isLong = true;
+    const isTrial = waiting.attempt === undefined;
+    if (!isTrial && waiting !== this.#chosen) return { kind: 'long' };
+    if (!isTrial) this.#chosen = undefined;
+    const outcome = isTrial
+      ? this.#run(executor, waiting, sinceIdx)
+      : this.#options.clockHold.runLong(() => this.#run(executor, waiting, sinceIdx));
+    if (outcome.kind === 'long') {
+      waiting.attempt = isTrial ? 'long' : 'extended';
+      waiting.account = accountOfBatch(waiting.serial, waiting.batch, true);
+      // The notice leaves at once, which saves a tick. A read may first go back to its sender.
+      const { clockHold } = this.#options;
+      const isSoon = this.#arranged === 'writes' && !clockHold.isPausing;
+      if (isSoon) clockHold.announce(this.busyMsOf(waiting));
     }
-    if (!clockHold.mayRunLong()) return { kind: 'long' };
-    return clockHold.runLong(
-      () => this.#run(executor, waiting, sinceIdx),
-      (outcome) => outcome.kind === 'executed' && outcome.effects.length > 0,
-    );
+    return outcome;
   }
 
   /**
@@ -122,17 +228,70 @@ export class BatchRunner {
     return { mayWrite, prefix: bytesOfText(grant.prefix), db: undefined };
   }
 
-  #run(executor: Executor, { batch, serial, isLong }: WaitingBatch, sinceIdx: number): RunOutcome {
-    const { workLimit, memoryBudget } = this.#options;
-    // The heap has about as much again as the budget of the data, for garbage and work like this.
-    const heapBytes = memoryBudget?.().heapBytes ?? Infinity;
-    const limits = {
-      workUnits: isLong ? workLimit : REDIS_TRIAL_WORK,
-      memoryBytes: Math.min(MAX_REDIS_ALLOCATED_BYTES, Math.floor(heapBytes / 2)),
+  #accountOf(waiting: WaitingBatch): Account {
+    return (waiting.account ??= accountOfBatch(waiting.serial, waiting.batch));
+  }
+
+  #usedUnitsOf(waiting: WaitingBatch): number {
+    return this.#queue.usedUnitsOf(this.#accountOf(waiting));
+  }
+
+  /** Records the queue's first long batch, and returns whether that has the next turn. */
+  #claim(queue: Queue, first: WaitingBatch | undefined): boolean {
+    if (first === undefined) {
+      this.#claims.delete(queue);
+      return false;
+    }
+    const { clockHold } = this.#options;
+    const atMs = clockHold.requestTimeMs();
+    const account = this.#accountOf(first);
+    this.#claims.set(queue, { account, atMs });
+    if (clockHold.isPausing) return false;
+    const rival = this.#claims.get(queue === 'reads' ? 'writes' : 'reads');
+    if (rival === undefined || atMs - rival.atMs > CLAIM_MS) return true;
+    const lead = this.#queue.usedUnitsOf(rival.account) - this.#queue.usedUnitsOf(account);
+    // The reads and the writes of one user alternate.
+    return lead === 0 ? queue === this.#queueInTurn : lead > 0;
+  }
+
+  #ceilingOf(waiting: WaitingBatch): Ceiling | undefined {
+    const { workLimit, clock, connected, versionOf } = this.#options;
+    // An operator who has lowered the limit wants short pauses, so progress earns nothing then.
+    if (waiting.attempt === undefined || workLimit < DEFAULT_REDIS_WORK_LIMIT) return undefined;
+    if (this.#queue.hasLoweredCeiling(this.#accountOf(waiting))) return { kind: 'lowered' };
+    if (waiting.attempt === 'long') return { kind: 'deferred' };
+    const hasOldPeer = [...connected].some(
+      (pid) => (versionOf?.(pid) ?? Infinity) < LARGE_DATA_VERSION,
+    );
+    const timeMs = hasOldPeer
+      ? MAX_OLD_NOTICE_MS - DEFAULT_REDIS_WORK_LIMIT * MS_PER_WORK_UNIT
+      : Math.ceil((REDIS_CEILING_MS * workLimit) / DEFAULT_REDIS_WORK_LIMIT);
+    const startedAtMs = clock.nowMs();
+    const elapsedMs = (): number => clock.nowMs() - startedAtMs;
+    return { kind: 'fixed', workUnits: REDIS_CEILING_FACTOR * workLimit, timeMs, elapsedMs };
+  }
+
+  #run(executor: Executor, waiting: WaitingBatch, sinceIdx: number): RunOutcome {
+    const { batch, serial, attempt } = waiting;
+    const { workLimit } = this.#options;
+    const isTrial = attempt === undefined;
+    const ceiling = this.#ceilingOf(waiting);
+    const limits: BudgetLimits = {
+      workUnits: isTrial ? REDIS_TRIAL_WORK : workLimit,
+      memoryBytes: MAX_REDIS_ALLOCATED_BYTES,
+      spareBytes: this.#spareBytesOfExecutor,
+      ceiling,
     };
     const rightsOf = (user: number): Rights | undefined => this.rightsOf(serial, user);
+    const onWork = (user: number, units: number, isDiscarded: boolean): void => {
+      const account = accountOfUser(serial, user);
+      this.#queue.charge(account, units);
+      // Only a run far beyond the fixed budget counts. Retries could otherwise renew the minute forever.
+      const wasFarBeyond = ceiling?.kind === 'fixed' && units > 2 * workLimit;
+      if (isDiscarded && wasFarBeyond) this.#queue.lowerCeiling(account);
+    };
     try {
-      return executor.run(batch, { sinceIdx, rightsOf, limits, isTrial: !isLong });
+      return executor.run(batch, { sinceIdx, rightsOf, limits, isTrial, onWork });
     } catch (error) {
       if (!(error instanceof DecodeFailure)) throw error;
       const message = `the batch of Redis commands is malformed: ${reasonOf(error)}`;

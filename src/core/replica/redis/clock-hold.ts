@@ -1,44 +1,46 @@
 /**
- * Keeps a long Redis command from causing an election (G13).
+ * Keeps a long Redis command from causing an election, or a missed deadline (G13, G27).
  *
  * A command runs in one step of the event loop, so the leader answers no heartbeat meanwhile. It
- * therefore first sends a busy notice, for which every node stops its protocol clock. Ticks affect
- * only liveness, so a hold can delay a failover but never endangers safety. A hold ends with its
- * time, with the next notice, with the connection to the leader, or with the leadership.
+ * therefore first sends a busy notice, during which its silence counts for nothing in an election.
+ * All timers go on, and a leader that says that it is unfit is replaced as usual. A notice affects
+ * only liveness. It ends with the command, with its time, with the next notice, with the connection
+ * to the leader, or with the leadership.
  */
 
-import { MAX_REDIS_WORK_LIMIT } from '../../limits.js';
+import { MAX_BUSY_NOTICE_MS } from '../../limits.js';
 import type { Clock } from '../../platform/ports/index.js';
 import type { BusyNotice } from '../../wire/relay-codec.js';
 import type { Consensus } from '../ports/consensus.js';
 
-/** A hold allows for a machine that is five times slower than a unit of work assumes. */
-const MS_PER_WORK_UNIT = 1e-4;
-const MAX_HOLD_MS = MAX_REDIS_WORK_LIMIT * MS_PER_WORK_UNIT;
-/**
- * Applying effects can take several times as long as computing them: it also updates the indexes of
- * keys and deadlines, and the nodes may share a machine.
- */
-const APPLY_FACTOR = 4;
 /** An announcement that no command uses within this many ticks is withdrawn. */
 const UNUSED_TICKS = 20;
+/**
+ * After a long command, the next one waits for this share of its duration. Meanwhile clients
+ * reconnect, waiting requests are served, and the protocol's timers advance.
+ */
+const PAUSE_SHARE = 1 / 4;
+const MAX_PAUSE_MS = 500;
 
 export interface ClockHoldOptions {
   readonly pid: number;
-  readonly consensus: Pick<Consensus, 'getCurrentLeader'>;
+  readonly consensus: Pick<Consensus, 'getCurrentLeader' | 'excuseSilence'>;
   readonly clock: Clock;
   readonly connected: ReadonlySet<number>;
-  readonly workLimit: number;
   readonly send: (to: number, notice: BusyNotice) => void;
 }
 
 export class ClockHold {
   readonly #options: ClockHoldOptions;
+  /** The leader's notice to this node. */
   #hold: { readonly leader: number; readonly untilMs: number } | undefined;
-  /** The ticks since this node announced a long command that has not run yet. */
-  #announcedTicks: number | undefined;
-  /** Until when the nodes may be applying the effects of this node's long commands. */
-  #applyingUntilMs = -Infinity;
+  /** This node's notice for a command that has not run yet. */
+  #announced: { readonly forMs: number; ticks: number } | undefined;
+  /** Whether a long command has run in this turn, and whether one has run since the last tick. */
+  #isEnding = false;
+  #hasRun = false;
+  #pausedUntilMs = -Infinity;
+  #busyMs = 0;
 
   constructor(options: ClockHoldOptions) {
     this.#options = options;
@@ -46,76 +48,85 @@ export class ClockHold {
 
   /** Whether the node needs every tick. */
   get isActive(): boolean {
-    return this.#hold !== undefined || this.#announcedTicks !== undefined;
+    return this.#hold !== undefined || this.#announced !== undefined || this.#hasRun;
   }
 
-  /** For how long a command with the full budget may keep this node silent. */
-  get longCommandMs(): number {
-    return Math.ceil(this.#options.workLimit * MS_PER_WORK_UNIT);
+  /** Whether other requests have their turn, so that no long command may be announced. */
+  get isPausing(): boolean {
+    return this.#hasRun || this.#options.clock.nowMs() < this.#pausedUntilMs;
   }
 
   /**
-   * Announces a long command, and returns whether it may run now. It may after the next tick,
-   * because TLS writes the notice only once the event loop has run.
+   * The time by which requests wait. It stands still during long commands, so that no request misses
+   * its deadline because of one.
    */
-  mayRunLong(): boolean {
-    if (this.#announcedTicks !== undefined) return this.#announcedTicks > 0;
-    this.#announcedTicks = 0;
-    this.#notify(this.longCommandMs);
+  requestTimeMs(): number {
+    return this.#options.clock.nowMs() - this.#busyMs;
+  }
+
+  /**
+   * Announces a command that takes up to `forMs`, and returns whether it may run now. It may after
+   * the next tick, because TLS writes the notice only once the event loop has run.
+   */
+  announce(forMs: number): boolean {
+    if (this.#announced !== undefined && this.#announced.forMs >= forMs) {
+      return this.#announced.ticks > 0;
+    }
+    this.#announced = { forMs, ticks: 0 };
+    this.#notify(forMs);
     return false;
   }
 
-  /**
-   * Runs the announced command. If it has effects, the hold goes on while the nodes apply them.
-   */
-  runLong<T>(run: () => T, hasEffects: (result: T) => boolean): T {
+  /** Runs the announced command. The notice lasts until `endTurn`, so it also covers the append. */
+  runLong<T>(run: () => T): T {
     const { clock } = this.#options;
     const startedAtMs = clock.nowMs();
-    let result: T | undefined;
     try {
-      return (result = run());
+      return run();
     } finally {
-      this.#announcedTicks = undefined;
-      const applyMs = APPLY_FACTOR * (clock.nowMs() - startedAtMs);
-      if (result !== undefined && hasEffects(result)) {
-        this.#applyingUntilMs = Math.max(this.#applyingUntilMs, clock.nowMs()) + applyMs;
-      }
-      this.#notify(0);
+      const tookMs = clock.nowMs() - startedAtMs;
+      this.#announced = undefined;
+      this.#isEnding = this.#hasRun = true;
+      this.#busyMs += tookMs;
+      this.#pausedUntilMs = startedAtMs + tookMs + Math.min(PAUSE_SHARE * tookMs, MAX_PAUSE_MS);
     }
+  }
+
+  /** Withdraws the notice of a command that has run, before its reply leaves. */
+  endTurn(): void {
+    if (!this.#isEnding) return;
+    this.#isEnding = false;
+    this.#notify(0);
   }
 
   onNotice(from: number, forMs: number): void {
     const { consensus, clock } = this.#options;
     if (consensus.getCurrentLeader()?.pid !== from) return;
-    this.#hold = { leader: from, untilMs: clock.nowMs() + Math.min(forMs, MAX_HOLD_MS) };
+    this.#hold = { leader: from, untilMs: clock.nowMs() + Math.min(forMs, MAX_BUSY_NOTICE_MS) };
   }
 
   linkDown(pid: number): void {
     if (this.#hold?.leader === pid) this.#hold = undefined;
   }
 
-  /** Returns whether the protocol may see this tick. */
-  onTick(): boolean {
-    if (this.#announcedTicks !== undefined && (this.#announcedTicks += 1) > UNUSED_TICKS) {
-      this.#announcedTicks = undefined;
+  /** Call this before the protocol sees the tick. */
+  onTick(): void {
+    const { pid, consensus, clock } = this.#options;
+    if (this.#hasRun) consensus.excuseSilence(pid);
+    this.#hasRun = false;
+    if (this.#announced !== undefined && (this.#announced.ticks += 1) > UNUSED_TICKS) {
+      this.#announced = undefined;
       this.#notify(0);
     }
-    if (this.#hold === undefined) return true;
-    const { consensus, clock } = this.#options;
+    if (this.#hold === undefined) return;
     const { leader, untilMs } = this.#hold;
-    if (clock.nowMs() < untilMs && consensus.getCurrentLeader()?.pid === leader) return false;
-    this.#hold = undefined;
-    return true;
+    const isBusy = clock.nowMs() < untilMs && consensus.getCurrentLeader()?.pid === leader;
+    if (isBusy) consensus.excuseSilence(leader);
+    else this.#hold = undefined;
   }
 
-  /**
-   * Announces `ms` of work. A notice replaces the one before, so each one also covers what remains
-   * of the time for applying earlier commands.
-   */
-  #notify(ms: number): void {
-    const { pid, clock, connected, send } = this.#options;
-    const forMs = Math.ceil(ms + Math.max(0, this.#applyingUntilMs - clock.nowMs()));
-    this.onNotice(pid, forMs);
+  #notify(forMs: number): void {
+    const { connected, send } = this.#options;
     for (const peer of connected) send(peer, { kind: 'busy', forMs });
   }
 }

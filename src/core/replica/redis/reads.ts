@@ -3,15 +3,16 @@
  * They see the applied state, and never the overlay of a round (G11).
  *
  * A large answer leaves in parts, which the gateway fetches one by one. The reply to a large read of
- * a collection is encoded only then, from a version that later writes do not change.
+ * a collection is encoded only then, from a version that later writes do not change. An open answer
+ * stays for as long as its gateway wants it. While open answers fill their share of the memory,
+ * further large reads wait (G29).
  */
 
-import { arrayOfBytes, type ByteString } from '../../codec/byte-string.js';
+import { arrayOfBytes } from '../../codec/byte-string.js';
 import type { Executed, Executor } from '../../keyspace/execution/executor.js';
 import type { Scope } from '../../keyspace/execution/unit-context.js';
-import { headerOf, ReplyWriter } from '../../keyspace/model/reply-writer.js';
+import { heldBytesOf, piecesOf } from '../../keyspace/model/reply-pieces.js';
 import { MAX_UNREAD_ANSWER_BYTES, OVERDUE_READ_WAIT_MS } from '../../limits.js';
-import type { Clock } from '../../platform/ports/index.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { DEADLINE_PASSED, refuse, type Read, type Refusal } from '../requests/request.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
@@ -20,8 +21,7 @@ import type { ClockHold } from './clock-hold.js';
 export interface ReadsOptions {
   readonly stateMachine: StateMachine;
   readonly runner: BatchRunner;
-  readonly clockHold: Pick<ClockHold, 'longCommandMs'>;
-  readonly clock: Clock;
+  readonly clockHold: Pick<ClockHold, 'requestTimeMs'>;
   /** The first id of a part. Other nodes and earlier runs use distant ids. */
   readonly firstId: number;
 }
@@ -30,21 +30,28 @@ interface WaitingRead extends WaitingBatch {
   readonly read: Read;
   /** When the batch first met an overdue key. */
   overdueAtMs: number | undefined;
+  /** Whether the batch has a large answer, for which there was no memory. */
+  needsMemory: boolean;
 }
 
 interface OpenAnswer {
   readonly parts: Iterator<Uint8Array, undefined>;
-  readonly next: Uint8Array;
+  next: Uint8Array;
   readonly serial: number | undefined;
   readonly heldBytes: number;
-  readonly untilMs: number;
+  /** The id of the second part, which orders the answers by their age. */
+  readonly firstId: number;
+  untilMs: number;
 }
 
 const PART_BYTES = 256 * 1_024;
 const MAX_OPEN_ANSWERS = 1_024;
-/** An answer whose next part is not fetched for this long is dropped. */
+/** An answer is dropped if its gateway fetches neither it nor an older one for this long. */
 const OPEN_ANSWER_MS = 10_000;
-const MAX_WAITING_BYTES = 64 * 1_024 * 1_024;
+/** Open answers may hold this share of the node's spare memory, and one answer more. */
+const MEMORY_SHARE = 1 / 4;
+/** An answer that holds no more than this never waits for memory. */
+const SMALL_ANSWER_BYTES = 2 * PART_BYTES;
 
 const TOO_MANY_WAITING: Refusal = {
   code: 'OMNIKV_OVERLOADED',
@@ -64,6 +71,7 @@ export class Reads {
   /** Whether the last turn ran out of time before it had tried every read. */
   #hasWork = false;
   readonly #open = new Map<number, OpenAnswer>();
+  #heldBytes = 0;
   #lastId: number;
 
   constructor(options: ReadsOptions) {
@@ -83,10 +91,16 @@ export class Reads {
     const { body, serial } = read;
     if (body.kind === 'redisMore') this.#sendMore(read, body.id);
     else if (body.kind !== 'redisRead') return;
-    else if (this.#waitingBytes > MAX_WAITING_BYTES) refuse(read, TOO_MANY_WAITING);
     else {
-      const { batch, isShort } = body;
-      this.#keep({ read, batch, serial, isShort, isLong: false, overdueAtMs: undefined });
+      const waiting = {
+        read,
+        batch: body.batch,
+        serial,
+        overdueAtMs: undefined,
+        needsMemory: false,
+      };
+      if (this.#options.runner.mayWait(waiting, this.#waitingBytes)) this.#keep(waiting);
+      else refuse(read, TOO_MANY_WAITING);
     }
   }
 
@@ -96,8 +110,12 @@ export class Reads {
     if (this.#waiting.length === 0) return;
     const { runner, stateMachine } = this.#options;
     const executors: Partial<Record<Scope['mode'], Executor>> = {};
-    const postponed: WaitingRead[] = [];
-    for (const waiting of this.#takeWaiting()) {
+    const all = this.#takeWaiting();
+    const isFull = all.some(({ needsMemory }) => needsMemory) && this.#isFull();
+    const postponed = isFull ? all.filter(({ needsMemory }) => needsMemory) : [];
+    const runnable = isFull ? all.filter(({ needsMemory }) => !needsMemory) : all;
+    runner.arrange(runnable, 'reads');
+    for (const waiting of runnable) {
       // A read waits for the removal of an overdue key, but only briefly (V9).
       const hasWaited = nowMs - (waiting.overdueAtMs ?? nowMs) >= OVERDUE_READ_WAIT_MS;
       const mode = hasWaited ? 'seesOverdue' : 'awaitsExpiry';
@@ -108,21 +126,28 @@ export class Reads {
         continue;
       }
       const outcome = runner.run(executor, waiting, stateMachine.appliedIdx);
-      if (outcome.kind === 'executed') this.#sendFirst(waiting.read, outcome);
-      else if (outcome.kind === 'malformed') refuse(waiting.read, outcome.refusal);
-      else if (outcome.kind === 'long' && waiting.isShort === true) this.#sendBusy(waiting.read);
-      else {
-        if (outcome.kind === 'overdue') waiting.overdueAtMs ??= nowMs;
+      if (outcome.kind === 'malformed') refuse(waiting.read, outcome.refusal);
+      else if (outcome.kind === 'overdue') {
+        waiting.overdueAtMs ??= nowMs;
         postponed.push(waiting);
+      } else if (outcome.kind !== 'executed' || !this.#sendFirst(waiting.read, outcome)) {
+        waiting.needsMemory = outcome.kind === 'executed';
+        if (this.#wouldWait(waiting)) postponed.push(waiting);
+        else this.#sendBusy(waiting);
       }
     }
     for (const waiting of postponed) this.#keep(waiting);
   }
 
   expire(nowMs: number): void {
-    for (const [id, { untilMs }] of this.#open) if (untilMs <= nowMs) this.#open.delete(id);
+    for (const [id, open] of this.#open) if (open.untilMs <= nowMs) this.#close(id, open);
     for (const waiting of this.#takeWaiting()) {
-      if (waiting.read.deadlineAtMs <= nowMs) refuse(waiting.read, DEADLINE_PASSED);
+      const { arrivedAtMs, deadlineAtMs, sink } = waiting.read;
+      // A read that waits for its turn must not fail, so its sender learns in time to ask again.
+      const awaitsTurn = waiting.needsMemory || waiting.attempt !== undefined;
+      if (awaitsTurn && (2 * nowMs >= arrivedAtMs + deadlineAtMs || sink.isClosed === true)) {
+        this.#sendBusy(waiting);
+      } else if (deadlineAtMs <= nowMs) refuse(waiting.read, DEADLINE_PASSED);
       else this.#keep(waiting);
     }
   }
@@ -131,26 +156,40 @@ export class Reads {
     for (const { read } of this.#takeWaiting()) refuse(read, refusal);
   }
 
-  /** A gateway takes a silent node for dead, so it must know of a long command in advance (G13). */
-  #sendBusy({ sink, requestId }: Read): void {
-    const busyMs = this.#options.clockHold.longCommandMs;
+  /** Whether the sender has allowed for the batch's next attempt. */
+  #wouldWait(waiting: WaitingRead): boolean {
+    const { body, arrivedAtMs, deadlineAtMs } = waiting.read;
+    if (body.kind === 'redisRead' && body.isShort === true) return false;
+    if (waiting.attempt !== 'extended') return true;
+    return deadlineAtMs - arrivedAtMs >= this.#options.runner.busyMsOf(waiting);
+  }
+
+  /**
+   * Tells the gateway to send the read again, and to allow more time for it. A gateway takes a silent
+   * node for dead, so it must know of a long command in advance (G13).
+   */
+  #sendBusy(waiting: WaitingRead): void {
+    const { sink, requestId } = waiting.read;
+    const busyMs = this.#options.runner.busyMsOf(waiting);
     sink.reply(requestId, { kind: 'redisPart', bytes: new Uint8Array(0), nextId: 0, busyMs });
   }
 
-  #sendFirst(read: Read, executed: Executed): void {
+  /** Returns false, and sends nothing, if the answer must wait for memory. */
+  #sendFirst(read: Read, executed: Executed): boolean {
     const { results, rest } = executed;
     if (rest === undefined && results.length <= PART_BYTES) {
       read.sink.reply(read.requestId, { kind: 'redisPart', bytes: results, nextId: 0 });
-      return;
+      return true;
     }
+    const heldBytes = results.length + PART_BYTES + heldBytesOf(rest?.reply ?? null);
+    const isSmall = heldBytes <= SMALL_ANSWER_BYTES && this.#open.size < MAX_OPEN_ANSWERS;
+    if (!isSmall && this.#isFull()) return false;
     if (rest !== undefined) this.#options.stateMachine.store.redis.pin();
     const parts = partsOf(executed);
     const next = parts.next().value!;
-    const heldBytes = results.length + PART_BYTES;
-    this.#dropOldest(heldBytes);
-    // The turn may have begun seconds ago, if the command was long.
-    const nowMs = this.#options.clock.nowMs();
-    this.#send(read, { parts, next, serial: read.serial, heldBytes, untilMs: nowMs }, nowMs);
+    const firstId = this.#lastId + 1;
+    this.#send(read, { parts, next, serial: read.serial, heldBytes, firstId, untilMs: 0 });
+    return true;
   }
 
   #sendMore(read: Read, id: number): void {
@@ -159,27 +198,37 @@ export class Reads {
       refuse(read, ANSWER_GONE);
       return;
     }
-    this.#open.delete(id);
-    this.#send(read, open, read.arrivedAtMs);
+    this.#close(id, open);
+    this.#send(read, open);
+    // A gateway that is short of memory fetches only its oldest answer, but still wants the others.
+    const untilMs = this.#options.clockHold.requestTimeMs() + OPEN_ANSWER_MS;
+    for (const other of this.#open.values()) {
+      if (other.serial === open.serial && other.firstId > open.firstId) other.untilMs = untilMs;
+    }
   }
 
-  #send({ sink, requestId }: Read, open: OpenAnswer, nowMs: number): void {
+  #send({ sink, requestId }: Read, open: OpenAnswer): void {
+    const bytes = open.next;
     const next = open.parts.next().value;
     const nextId = next === undefined ? 0 : (this.#lastId += 1);
-    if (next !== undefined)
-      this.#open.set(nextId, { ...open, next, untilMs: nowMs + OPEN_ANSWER_MS });
-    sink.reply(requestId, { kind: 'redisPart', bytes: open.next, nextId });
+    if (next !== undefined) {
+      open.next = next;
+      open.untilMs = this.#options.clockHold.requestTimeMs() + OPEN_ANSWER_MS;
+      this.#open.set(nextId, open);
+      this.#heldBytes += open.heldBytes;
+    }
+    sink.reply(requestId, { kind: 'redisPart', bytes, nextId });
   }
 
-  /** Makes space for another answer. The gateway of a dropped one sends its read again. */
-  #dropOldest(neededBytes: number): void {
-    let heldBytes = neededBytes;
-    for (const open of this.#open.values()) heldBytes += open.heldBytes;
-    for (const [id, open] of this.#open) {
-      if (heldBytes <= 2 * MAX_UNREAD_ANSWER_BYTES && this.#open.size < MAX_OPEN_ANSWERS) return;
-      this.#open.delete(id);
-      heldBytes -= open.heldBytes;
-    }
+  #close(id: number, { heldBytes }: OpenAnswer): void {
+    this.#open.delete(id);
+    this.#heldBytes -= heldBytes;
+  }
+
+  #isFull(): boolean {
+    const shareBytes = MEMORY_SHARE * this.#options.runner.spareBytes;
+    if (this.#open.size >= MAX_OPEN_ANSWERS) return true;
+    return this.#heldBytes > Math.min(shareBytes, MAX_UNREAD_ANSWER_BYTES);
   }
 
   #keep(waiting: WaitingRead): void {
@@ -187,7 +236,7 @@ export class Reads {
     this.#waitingBytes += waiting.batch.length;
   }
 
-  #takeWaiting(): readonly WaitingRead[] {
+  #takeWaiting(): WaitingRead[] {
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#waitingBytes = 0;
@@ -196,23 +245,9 @@ export class Reads {
 }
 
 function* partsOf({ results, rest }: Executed): Generator<Uint8Array, undefined> {
-  yield* slicesOf(results);
+  for (let at = 0; at < results.length; at += PART_BYTES)
+    yield results.subarray(at, at + PART_BYTES);
   if (rest === undefined) return undefined;
-  const { reply, protocol } = rest;
-  let output: ByteString = headerOf(reply.aggregate, reply.length, protocol);
-  const writer = new ReplyWriter((bytes) => (output += bytes));
-  writer.protocol = protocol;
-  for (const item of reply.items) {
-    writer.write(item);
-    if (output.length < PART_BYTES) continue;
-    yield* slicesOf(arrayOfBytes(output), 2 * PART_BYTES);
-    output = '';
-  }
-  writer.flush();
-  yield* slicesOf(arrayOfBytes(output), 2 * PART_BYTES);
+  for (const piece of piecesOf(rest.reply, rest.protocol, PART_BYTES)) yield arrayOfBytes(piece);
   return undefined;
-}
-
-function* slicesOf(bytes: Uint8Array, sliceBytes = PART_BYTES): Generator<Uint8Array> {
-  for (let at = 0; at < bytes.length; at += sliceBytes) yield bytes.subarray(at, at + sliceBytes);
 }

@@ -15,9 +15,10 @@ import { UPLOAD_GONE, Uploads } from './uploads.js';
 
 export interface RedisServiceOptions
   extends
-    Omit<RoundsOptions, 'runner' | 'clockHold' | 'uploads' | 'capacity'>,
+    Omit<RoundsOptions, 'runner' | 'uploads' | 'capacity'>,
     Pick<CapacitySources, 'spareDisk'>,
     Pick<BatchRunnerOptions, 'authorizer' | 'memoryBudget' | 'wallMs' | 'workLimit' | 'logger'>,
+    Pick<BatchRunnerOptions, 'versionOf'>,
     Pick<ClockHoldOptions, 'pid' | 'clock' | 'connected' | 'send'> {
   /** A number that is far from those of other nodes, and of this node's earlier runs. */
   readonly firstId: number;
@@ -50,7 +51,7 @@ export class RedisService {
       changeLog: () => this.#changes(),
       seed: firstId % 2 ** 31,
     });
-    this.rounds = new Rounds({ ...options, runner, uploads, capacity, clockHold: this.clockHold });
+    this.rounds = new Rounds({ ...options, runner, uploads, capacity });
     this.reads = new Reads({ ...options, runner, clockHold: this.clockHold });
     this.events = new EventFeed({
       stateMachine,
@@ -107,9 +108,11 @@ export class RedisService {
 
   /** Called in every turn, after entries were applied. `snapshotIdx` is that of the newest snapshot. */
   answer(nowMs: number, snapshotIdx: number): void {
-    if (!this.#options.isReadable()) return;
-    this.reads.answer(nowMs);
-    this.events.answer(nowMs, snapshotIdx);
+    if (this.#options.isReadable()) {
+      this.reads.answer(nowMs);
+      this.events.answer(nowMs, snapshotIdx);
+    }
+    this.clockHold.endTurn();
   }
 
   expire(nowMs: number): void {

@@ -1,0 +1,87 @@
+/** Replicas with a command whose work and duration a test chooses, so that it costs no CPU time. */
+
+import { onTestFinished, vi } from 'vitest';
+
+import type { Unit } from '../../src/core/keyspace/batch/batch.js';
+import { findCommand } from '../../src/core/keyspace/commands/table.js';
+import { unitOf } from '../keyspace/local-redis.js';
+import type { ReplicaNode } from '../support/replica-world.js';
+import { RedisWorld, type Line } from './redis-world.js';
+
+export interface Cost {
+  readonly units: number;
+  /** The virtual time of the whole command. */
+  readonly ms?: number;
+  /** Whether each step changes enough data to earn its work. */
+  readonly makesProgress?: boolean;
+  readonly isRead?: boolean;
+  readonly user?: number;
+}
+
+const STEP_UNITS = 100_000;
+
+/** Returns a unit with this cost, whose reply is its name. */
+export function costly(name: string, cost: Cost): Unit {
+  const command = cost.isRead === true ? 'STRLEN' : 'PERSIST';
+  return unitOf([[command, JSON.stringify({ name, ...cost })]], { user: cost.user ?? 0 });
+}
+
+export class CostlyWorld extends RedisWorld {
+  /** The names of the costly commands that have run to their end, in order. */
+  readonly finished: string[] = [];
+  /** The work of all attempts. */
+  usedUnits = 0;
+
+  constructor(...args: ConstructorParameters<typeof RedisWorld>) {
+    super(...args);
+    for (const command of ['strlen', 'persist']) {
+      const spy = vi.spyOn(findCommand(command)!, 'run').mockImplementation(([, text], context) => {
+        const { name, units, ms = 0, makesProgress } = JSON.parse(text!) as Cost & { name: string };
+        for (let done = 0; done < units; done += STEP_UNITS) {
+          if (makesProgress === true)
+            for (let at = 0; at < 25; at++) context.db.set('progress', '');
+          context.charge(STEP_UNITS);
+          this.usedUnits += STEP_UNITS;
+          this.scheduler.advance((ms * STEP_UNITS) / units);
+        }
+        this.finished.push(name);
+        return name;
+      });
+      onTestFinished(() => spy.mockRestore());
+    }
+  }
+
+  /** Returns the serial number of a new user. */
+  addUser(name: string): number {
+    const { leader } = this;
+    const user = { name, role: 'writer', prefix: '' } as const;
+    const change = { kind: 'password', user, passwordHash: '0'.repeat(64), nowMs: 0 } as const;
+    this.answer(leader, leader.write({ kind: 'access', change }));
+    return leader.stateMachine.access.users!.at(-1)!.serial;
+  }
+
+  /** Sends the lines as a batch in a new session, and returns the request's id. */
+  start(...lines: Line[]): number {
+    return this.send(this.leader, this.newSession(), 1, ...lines);
+  }
+
+  /** The durations in the busy notices that the first follower has been sent. */
+  get notices(): number[] {
+    const to = this.followers(this.leader)[0]!.pid;
+    return this.relayed.flatMap((sent) =>
+      sent.to === to && sent.message.kind === 'busy' ? [sent.message.forMs] : [],
+    );
+  }
+
+  /** The node gets no ticks for this long, and its peers hear nothing from it. */
+  freeze(node: ReplicaNode, tickCount: number): void {
+    const others = this.followers(node);
+    for (const { pid } of others) this.silence(node.pid, pid);
+    for (let count = 0; count < tickCount; count++) {
+      this.scheduler.advance(10);
+      for (const { replica } of others) replica.tick();
+      this.settle();
+    }
+    for (const { pid } of others) this.unsilence(node.pid, pid);
+  }
+}
