@@ -14,6 +14,7 @@ import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
 import { MACHINE_MUTANTS } from './mutants/machine.js';
 import { MEMBER_MUTANTS } from './mutants/members.js';
+import { LONG_COMMAND_MUTANTS } from './mutants/long-commands.js';
 import { REDIS_MUTANTS } from './mutants/redis.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
@@ -37,6 +38,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ACCESS_MUTANTS,
   ...USER_MACHINE_MUTANTS,
   ...REDIS_MUTANTS,
+  ...LONG_COMMAND_MUTANTS,
   ...SLOW_DISK_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
 ].sort((a, b) => a.id - b.id);
