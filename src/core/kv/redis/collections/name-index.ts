@@ -8,6 +8,7 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { Page } from './collection.js';
+import { HashFilter } from './hash-filter.js';
 import { Tree } from './tree.js';
 
 export interface Named {
@@ -23,8 +24,14 @@ export function hashOfName(name: ByteString): number {
   return Math.imul(hash ^ (hash >>> 16), 0x85ebca6b) >>> 2;
 }
 
+/** An index gets a filter after this many misses without an edit, or more if it is large. */
+const MIN_MISSES = 4_096;
+const ITEMS_PER_MISS = 32;
+
 export class NameIndex<Item extends Named> {
   readonly #tree: Tree<Item>;
+  #missCount = 0;
+  #filter: HashFilter | undefined;
 
   constructor(tree = new Tree<Item>()) {
     this.#tree = tree;
@@ -47,8 +54,14 @@ export class NameIndex<Item extends Named> {
 
   get(name: ByteString): Item | undefined {
     if (this.size === 0) return undefined;
-    const item = this.#tree.firstFrom(precedes(hashOfName(name), name));
-    return item?.name === name ? item : undefined;
+    const hash = hashOfName(name);
+    if (this.#filter?.excludes(hash) === true) return undefined;
+    const item = this.#tree.firstFrom(precedes(hash, name));
+    if (item?.name === name) return item;
+    if ((this.#missCount += 1) > MIN_MISSES && this.#missCount * ITEMS_PER_MISS > this.size) {
+      (this.#filter ??= new HashFilter(this.#tree.range(), this.size)).extend();
+    }
+    return undefined;
   }
 
   /** `rank` must be below `size`. */
@@ -62,6 +75,7 @@ export class NameIndex<Item extends Named> {
 
   /** Returns the item that was replaced. */
   put(item: Item): Item | undefined {
+    this.#dropFilter();
     const rank = this.#tree.countBefore(precedes(item.hash, item.name));
     const old = this.#tree.at(rank);
     if (old?.name === item.name) {
@@ -77,6 +91,7 @@ export class NameIndex<Item extends Named> {
     const rank = this.#tree.countBefore(precedes(hashOfName(name), name));
     const old = this.#tree.at(rank);
     if (old?.name !== name) return undefined;
+    this.#dropFilter();
     this.#tree.remove(rank);
     return old;
   }
@@ -93,6 +108,11 @@ export class NameIndex<Item extends Named> {
       lastHash = item.hash;
     }
     return { items, cursor: 0 };
+  }
+
+  #dropFilter(): void {
+    this.#missCount = 0;
+    this.#filter = undefined;
   }
 }
 
