@@ -163,7 +163,7 @@ export async function readWhole(
   for (let attempt = 1; ; attempt++) {
     try {
       let part = await client.send({ kind: 'redisRead', batch, isShort: true }, options);
-      if (part.busyMs !== undefined) {
+      while (part.busyMs !== undefined) {
         part = await client.send(
           { kind: 'redisRead', batch },
           longReadOptions(options, part.busyMs),

@@ -38,6 +38,8 @@ export interface ViewOwner extends Meter {
    * again after the leader has raised it, or is discarded if a node is too old (O8).
    */
   requireLevel(level: number): void;
+  /** Adds work to the budget, for a step that is certain to end in a change. */
+  earn(units: number): void;
   random(): number;
   emit(effect: Effect): Collection | undefined;
   /** Removes a key whose deadline has passed. Returns false if the key must count as existing. */
@@ -49,6 +51,8 @@ const LOOKUP_UNITS = 20;
 const EXAMINED_KEY_UNITS = 5;
 const LISTED_KEY_UNITS = 10;
 const BYTES_PER_UNIT = 32;
+/** SWAPDB examines every key before its first change, and earns the work for that as it goes. */
+const SWAPPED_KEY_UNITS = 200;
 /** The memory of a string that SWAPDB moves, besides its key and value. */
 const MOVED_KEY_BYTES = 64;
 const MAX_PAGE_KEYS = 10_000;
@@ -115,6 +119,7 @@ export class DatabaseView implements Database {
     const length = Math.max(this.string(key)?.length ?? 0, offset + bytes.length);
     checkValueSize(length, this.#owner);
     // Every node copies the whole string when it applies the effect.
+    this.#owner.earn(length >> 2);
     this.#owner.charge(length >> 3);
     this.#write({ kind: 'patch', db: this.index, key, offset, bytes });
     return length;
@@ -219,7 +224,9 @@ export class DatabaseView implements Database {
     if (key.length > MAX_REDIS_KEY_BYTES) throw keyTooLong(key);
     const owner = this.#owner;
     const entry = owner.overlay.find(this.index, key);
-    const valueLength = typeof entry?.value === 'string' ? entry.value.length : 0;
+    // Reading a native value converts it. A larger string is never native, and is not copied.
+    const length = typeof entry?.value === 'string' ? entry.value.length : 0;
+    const valueLength = length > MAX_VALUE_BYTES ? 0 : length;
     owner.charge(LOOKUP_UNITS + (key.length >> 2) + Math.floor(valueLength / BYTES_PER_UNIT));
     if (entry === undefined || !isDue(entry.expiry, owner.logMs)) return entry;
     return owner.removeOverdue(this.index, key) ? undefined : entry;
@@ -273,6 +280,7 @@ export class DatabaseView implements Database {
   #takeNativeStrings(): { key: ByteString; value: ByteString; ttlMs: number | undefined }[] {
     const strings = [];
     for (const key of this.#allKeys()) {
+      this.#owner.earn(SWAPPED_KEY_UNITS + key.length);
       const value = this.get(key);
       if (typeof value !== 'string' || !isNative(0, key, value)) continue;
       this.#owner.allocate(MOVED_KEY_BYTES + key.length + value.length);

@@ -71,6 +71,7 @@ export class UnitContext implements Context, ViewOwner {
   readonly #startBytes: number;
   #replyBytes = 0;
   #capacity: Capacity | undefined;
+  #hasAskedForLevel = false;
   #depth = 0;
   #isRead: boolean | undefined;
   db: Database;
@@ -142,6 +143,10 @@ export class UnitContext implements Context, ViewOwner {
 
   allocate(bytes: number): void {
     this.#budget.allocate(bytes);
+  }
+
+  earn(units: number): void {
+    this.#budget.earn(units);
   }
 
   noteValue(sizeBytes: number): void {
@@ -220,6 +225,7 @@ export class UnitContext implements Context, ViewOwner {
     const before = draft.sizeBytes;
     const collection = draft.add(effect);
     this.#checkEntrySize();
+    if (this.#budget.isBeyondFixedBudget) this.#raiseLevelEarly();
     this.#budget.noteChange(draft.sizeBytes - before);
     this.#budget.charge(EFFECT_UNITS + ((draft.sizeBytes - before) >> 4));
     return collection;
@@ -247,6 +253,16 @@ export class UnitContext implements Context, ViewOwner {
     this.#budget.allocate(sizeBytes);
     this.#budget.charge(sizeBytes >> 4);
     return this.#replyBytes;
+  }
+
+  /**
+   * A unit that works for this long will probably outgrow one entry. Raising the level makes it start
+   * again, so that should happen before most of its work is done.
+   */
+  #raiseLevelEarly(): void {
+    if (this.#hasAskedForLevel || this.#scope.level >= LARGE_DATA_LEVEL) return;
+    this.#hasAskedForLevel = true;
+    if (this.#scope.obstacleTo?.(LARGE_DATA_LEVEL) === undefined) throw new Postponed('needsLevel');
   }
 
   #checkEntrySize(): void {

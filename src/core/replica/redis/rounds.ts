@@ -182,7 +182,10 @@ export class Rounds {
     if (this.#waiting.length === 0 || !this.#options.consensus.appendNow([])) return false;
     if (this.#isApplied()) {
       // Another entry would make a long command wait for the log again, and its notice lapse.
-      if (this.#options.runner.arrange(this.#waiting, 'writes') === 'announced') return true;
+      if (
+        this.#options.runner.arrange(this.#waiting, 'writes', this.#awaitsRelease) === 'announced'
+      )
+        return true;
       if (this.#runRound() === 'large') return this.#appendPart();
       // The level entry must follow the round, whose entries name their own indices (G7).
       if (this.#needsLevel) this.#options.levels.admit(LARGE_DATA_LEVEL);
@@ -306,7 +309,7 @@ export class Rounds {
       // evict it, and later batches would then build on effects that are never applied (G10).
       const isUncertain = sessions.has(sessionId) || (round.length > 0 && freeReplyBytes < 0);
       const isOver = large !== undefined || executor.isFull || round.length === MAX_ROUND_BATCHES;
-      const mustWait = isUncertain || isOver || (batch.awaitsRelease && this.#holdsTooMuch());
+      const mustWait = isUncertain || isOver || this.#awaitsRelease(batch);
       const index = stateMachine.appliedIdx + entries.length;
       const executed = mustWait ? 'wait' : this.#execute(executor, batch, index);
       if (executed === 'wait') this.#keep(batch);
@@ -345,6 +348,8 @@ export class Rounds {
   #isHeld({ batch }: Batch, results: Uint8Array): boolean {
     return results.length > this.#options.partBytes && takesHeldReply(batch);
   }
+
+  readonly #awaitsRelease = (batch: Batch): boolean => batch.awaitsRelease && this.#holdsTooMuch();
 
   /** Held replies have a bound of their own, which the last one may exceed (G23). */
   #holdsTooMuch(): boolean {
