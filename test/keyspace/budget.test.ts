@@ -34,6 +34,20 @@ test('a script that works off a backlog gets many times the fixed budget', () =>
   expect(redis.run('EVAL', drain, '0')).toBe(':1\r\n');
 });
 
+test('SWAPDB earns the work of examining all keys before its first change', () => {
+  const redis = redisWithCeiling();
+  redis.run('EVAL', "for id = 1, 5000 do redis.call('SET', id, 'v') end", '0');
+  expect(redis.run('SWAPDB', '0', '1')).toBe('+OK\r\n');
+});
+
+test('a transaction can append to a large string, and read parts of it, many times', () => {
+  const redis = redisWithCeiling();
+  redis.run('SET', 'large', LARGE + LARGE);
+  const times = (...command: string[]) => Array.from({ length: 10 }, () => command);
+  expect(redis.exec(...times('APPEND', 'large', '!'))).toMatch(/:2000010\r\n$/);
+  expect(redis.exec(...times('GETRANGE', 'large', '-1', '-1'))).toMatch(/^\*10\r\n\$1\r\n!/);
+});
+
 describe('an endless loop', () => {
   test.each([
     ['only computes', 'while true do end'],

@@ -81,6 +81,11 @@ export class Budget implements Meter {
     return this.#usedUnits;
   }
 
+  /** Whether the unit has used more than the work that needs no progress. */
+  get isBeyondFixedBudget(): boolean {
+    return this.#usedUnits > this.#limits.workUnits;
+  }
+
   charge(units: number): void {
     if (units >= LARGE_STEP_UNITS) this.#earnForLargeStep(units);
     if ((this.#usedUnits += units) > this.#checkAtUnits) this.#checkWork();
@@ -94,6 +99,11 @@ export class Budget implements Meter {
   noteChange(sizeBytes: number): void {
     this.#earnedUnits += UNITS_PER_CHANGE + UNITS_PER_CHANGED_BYTE * sizeBytes;
     this.allocate(CHANGE_BYTES + sizeBytes);
+  }
+
+  /** Adds work for a step that is certain to end in a change. */
+  earn(units: number): void {
+    this.#earnedUnits += units;
   }
 
   /** See `Context.noteValue`. */

@@ -134,9 +134,14 @@ export class BatchRunner {
 
   /**
    * Sorts the batches into the order in which they must be offered to `run` (G28). Returns
-   * `announced` if a long command of this queue will run after the next tick.
+   * `announced` if a long command of this queue will run after the next tick. A batch that
+   * `isBlocked` waits for something else, and gets no long turn.
    */
-  arrange(batches: WaitingBatch[], queue: Queue): 'ready' | 'announced' {
+  arrange<Batch extends WaitingBatch>(
+    batches: Batch[],
+    queue: Queue,
+    isBlocked?: (batch: Batch) => boolean,
+  ): 'ready' | 'announced' {
     this.#chosen = undefined;
     this.#arranged = queue;
     this.#queue.decay();
@@ -145,7 +150,9 @@ export class BatchRunner {
       if (waiting.batch.length > MAX_REDIS_FRAME_BYTES) waiting.attempt = 'extended';
     }
     if (batches.length > 1) batches.sort((a, b) => this.#usedUnitsOf(a) - this.#usedUnitsOf(b));
-    const at = batches.findIndex(({ attempt }) => attempt !== undefined);
+    const at = batches.findIndex(
+      (batch) => batch.attempt !== undefined && isBlocked?.(batch) !== true,
+    );
     const first = batches[at];
     if (!this.#claim(queue, first) || first === undefined) return 'ready';
     if (!this.#options.clockHold.announce(this.busyMsOf(first))) return 'announced';
