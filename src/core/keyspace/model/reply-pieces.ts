@@ -28,12 +28,16 @@ export function* piecesOf(
   let output: ByteString = '';
   const writer = new ReplyWriter((bytes) => (output += bytes));
   writer.protocol = protocol;
-  const open: Iterator<Reply, undefined>[] = [[reply].values()];
+  const open: Iterator<Reply>[] = [[reply].values()];
   while (open.length > 0) {
-    const { done, value: item } = open.at(-1)!.next();
-    const aggregate = done === true ? undefined : aggregateOf(item);
-    if (done === true) open.pop();
-    else if (aggregate !== undefined) {
+    const next = open.at(-1)!.next();
+    if (next.done === true) {
+      open.pop();
+      continue;
+    }
+    const item = next.value;
+    const aggregate = aggregateOf(item);
+    if (aggregate !== undefined) {
       output += headerOf(aggregate.aggregate, aggregate.length, protocol);
       open.push(aggregate.items[Symbol.iterator]());
     } else if (typeof item === 'string' && item.length > pieceBytes) {
