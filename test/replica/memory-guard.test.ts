@@ -140,3 +140,10 @@ it('divides the memory of a machine between its nodes, and leaves even a tiny on
     totalBytes: 8 * MiB,
   });
 });
+
+it('leaves a quarter of a container to the Redis gateway beside the node', () => {
+  const MiB = 1_024 * 1_024;
+  const pod = { heapBytes: 512 * MiB, machineBytes: 1_024 * MiB };
+  expect(memoryBudget(pod, 1).totalBytes).toBeGreaterThan(460 * MiB);
+  expect(memoryBudget(pod, 1, true).totalBytes).toBe(320 * MiB);
+});

@@ -1,16 +1,13 @@
 /** Derives how much memory the state may take from the limits of this process (R12). */
 
-import { totalmem } from 'node:os';
-import { getHeapStatistics } from 'node:v8';
-
+import {
+  gatewayShareOf,
+  readProcessMemory,
+  type ProcessMemory,
+} from '../platform/node/memory-limits.js';
 import type { MemoryBudget } from '../replica/requests/memory-guard.js';
 
 const MiB = 1_024 * 1_024;
-/**
- * V8's heap limit includes three semi-spaces, which hold no lasting data. They have 8 MiB each in a
- * spawned node. Under `omnikv run`, their size depends on the flags of that process.
- */
-const YOUNG_HEAP_BYTES = 24 * MiB;
 /**
  * What a busy node needs without any data: code, requests, the tail of the log, idempotency keys.
  */
@@ -24,44 +21,36 @@ const BASE_PROCESS_BYTES = 128 * MiB;
 const LARGE_SHARE = 0.8;
 const LARGE_HEADROOM_BYTES = 256 * MiB;
 
-export interface MemoryLimits {
-  /** V8's old generation. */
-  readonly heapBytes: number;
-  /** The memory of the machine, or the limit of the cgroup if that is lower. */
-  readonly machineBytes: number;
-}
-
-export function readMemoryLimits(): MemoryLimits {
-  // Without a limit, Node returns undefined, 0 or a huge number, depending on its version.
-  const cgroupBytes = process.constrainedMemory() || Infinity;
-  return {
-    heapBytes: getHeapStatistics().heap_size_limit - YOUNG_HEAP_BYTES,
-    machineBytes: Math.min(totalmem(), cgroupBytes),
-  };
-}
-
 /** `nodeCount` nodes share the machine, and each of them holds the whole state. */
-export function memoryBudget(limits: MemoryLimits, nodeCount: number): MemoryBudget {
+export function memoryBudget(
+  limits: ProcessMemory,
+  nodeCount: number,
+  hasGateway = false,
+): MemoryBudget {
+  const nodesBytes = limits.machineBytes - (hasGateway ? gatewayShareOf(limits.machineBytes) : 0);
   return {
     heapBytes: budgetWithin(limits.heapBytes, BASE_HEAP_BYTES),
-    totalBytes: budgetWithin(limits.machineBytes / nodeCount, BASE_PROCESS_BYTES),
+    totalBytes: budgetWithin(nodesBytes / nodeCount, BASE_PROCESS_BYTES),
   };
 }
 
 /**
  * Returns the budget of a node for its current members, of which only those that `isHere` accepts
- * share its machine. That is checked again only when the members change.
+ * share its machine. That is checked again only when the members change, or a Redis gateway is added.
  */
 export function trackMemoryBudget(
   isHere: (pid: number) => boolean,
+  hasGateway: () => boolean,
 ): (members: readonly number[] | undefined) => MemoryBudget {
-  const limits = readMemoryLimits();
+  const limits = readProcessMemory();
   let known: readonly number[] | undefined;
+  let hadGateway = false;
   let budget = memoryBudget(limits, 1);
   return (members) => {
-    if (members === known) return budget;
+    if (members === known && hasGateway() === hadGateway) return budget;
     known = members;
-    budget = memoryBudget(limits, Math.max(1, members?.filter(isHere).length ?? 1));
+    hadGateway = hasGateway();
+    budget = memoryBudget(limits, Math.max(1, members?.filter(isHere).length ?? 1), hadGateway);
     return budget;
   };
 }

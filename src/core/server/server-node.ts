@@ -87,9 +87,12 @@ export class ServerNode {
   readonly #watchdog: RunFileWatchdog;
   readonly #lowPriorityStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
   readonly #requests = new RequestMeter(nodeClock);
-  readonly #memoryBudget = trackMemoryBudget((member) => {
-    return nodeFileSystem.status(this.#options.layout.nodeDataDirectory(member)) !== undefined;
-  });
+  readonly #memoryBudget = trackMemoryBudget(
+    (member) => {
+      return nodeFileSystem.status(this.#options.layout.nodeDataDirectory(member)) !== undefined;
+    },
+    () => this.gateway.isExpected,
+  );
   readonly #loopDelay = new LoopDelay();
   readonly #watch: SymptomWatch;
   readonly #startedAtMs = nodeClock.nowMs();

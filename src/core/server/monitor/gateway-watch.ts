@@ -22,17 +22,21 @@ const WHY_NOT_READY = {
 } as const;
 
 export class GatewayWatch {
+  /** Whether a gateway was configured when the node started, or is supervised by it. */
+  isExpected: boolean;
   #layout: ClusterLayout;
   #companion: GatewayCompanion | undefined;
   #last: GatewayReport | undefined;
 
   constructor(layout: ClusterLayout) {
     this.#layout = layout;
+    this.isExpected = existsSync(layout.redisConfigFile);
   }
 
   /** From now on, the node is ready only while this gateway is. */
   attach(companion: GatewayCompanion): void {
     this.#companion = companion;
+    this.isExpected = true;
     this.#layout = this.#layout.withGateway(companion.name);
   }
 
