@@ -6,6 +6,7 @@
 import type { ConnectionHandlers, Connector, HandleOptions } from '../../src/core/client/index.js';
 import { OmnikvError, type ErrorId } from '../../src/core/errors.js';
 import { KvStateMachine } from '../../src/core/kv/index.js';
+import { busyNoticeReply } from '../../src/core/wire/client-busy-notice.js';
 import type {
   ClientRequest,
   ClientRequestBody,
@@ -100,6 +101,12 @@ export class FakeCluster {
     const node = this.node(pid);
     node.state = 'down';
     this.breakConnections(node);
+  }
+
+  /** The node tells its clients that the leader will be silent for this long. */
+  announceBusy(pid: number, forMs: number): void {
+    const reply = busyNoticeReply({ leader: this.leader, forMs });
+    for (const handlers of this.#open.get(this.node(pid))!) handlers.replied(reply);
   }
 
   breakConnections(node: FakeNode): void {

@@ -72,6 +72,10 @@ export class CallbackClient implements Sender {
     });
   }
 
+  get leaderBusyUntilMs(): number {
+    return this.#dispatcher.busyLeader.untilMs;
+  }
+
   send<R extends Request>(request: R, options: SendOptions, settle: Settle<ResponseTo<R>>): void {
     // Each exchange checks that the response has the kind that belongs to its request.
     const settleAny = settle as Settle<unknown>;

@@ -19,6 +19,8 @@ export type ResponseTo<R extends Request> = Responses[R['kind']];
 
 /** `Client` with callbacks instead of promises. A wrapper, such as a recorder, implements this. */
 export interface Sender {
+  /** The end of the leader's latest busy notice, on the client's clock (G13). */
+  readonly leaderBusyUntilMs?: number;
   send<R extends Request>(request: R, options: SendOptions, settle: Settle<ResponseTo<R>>): void;
   close(): void;
 }

@@ -7,6 +7,7 @@
  * be retried.
  */
 
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
 import type { Exchange } from '../exchanges/exchange.js';
 import type { CallSignal } from './cancellation.js';
 import type { NodeSearch } from './node-search.js';
@@ -52,6 +53,8 @@ export class Call {
   readonly attemptMs: number;
   readonly busyMs: number;
   readonly isPersistent: boolean;
+  /** Whether a busy leader delays the deadline. A deadline other than the default stays exact. */
+  readonly awaitsBusyLeader: boolean;
 
   isEnded = false;
   link: CallLink | undefined;
@@ -87,6 +90,8 @@ export class Call {
     this.attemptMs = limits.attemptMs ?? Infinity;
     this.busyMs = limits.busyMs ?? 0;
     this.isPersistent = limits.isPersistent === true;
+    this.awaitsBusyLeader =
+      limits.deadlineMs === DEFAULT_COMMAND_TIMEOUT_MS || limits.awaitsOutcome === true;
   }
 
   get isLongPoll(): boolean {

@@ -14,6 +14,7 @@ import type { Timer } from '../../platform/ports/index.js';
 import type { ServerReplyBody } from '../../wire/client-messages.js';
 import { AbortWatch } from './abort-watch.js';
 import type { AddressBook } from './address-book.js';
+import { BusyLeader } from './busy-leader.js';
 import { Call, CallList, type CallLimits, type CallRoute } from './call.js';
 import { Cancellation } from './cancellation.js';
 import type { ClientPorts, Connector, NodeHello } from './connector.js';
@@ -46,6 +47,9 @@ const RELAY_PERIOD_MS = 1_000;
 /** A node that answers pings, but not a request this long after its deadline, is working on it. */
 const HELD_AFTER_MS = 200;
 
+/** The deadline of a call moves in such steps while the leader is busy, which may end at any time. */
+const BUSY_STEP_MS = 1_000;
+
 /** The minimum interval between two calls of `findNodes`, unless the addresses may have changed. */
 const FIND_NODES_PERIOD_MS = 250;
 
@@ -74,6 +78,7 @@ interface CallGroup {
 }
 
 export class Dispatcher implements LinkOwner {
+  readonly busyLeader = new BusyLeader();
   readonly #options: DispatcherOptions;
   readonly #ports: ClientPorts;
   readonly #routing: Routing;
@@ -260,6 +265,7 @@ export class Dispatcher implements LinkOwner {
     const nowMs = this.nowMs();
     const wasOpen = this.#routing.isOpen(link.pid);
     this.#routing.closed(link.pid, nowMs, ended.cause);
+    this.busyLeader.onDisconnected(link.pid, nowMs);
     if (ended.cause.code === 'OMNIKV_WRONG_CLUSTER' && this.isRemote(link.pid)) {
       this.#options.addresses?.displace(link.pid);
       this.#findNodesNow();
@@ -462,6 +468,10 @@ export class Dispatcher implements LinkOwner {
     const isHeld = call.requestId !== 0 && this.nowMs() - call.answerDueAtMs >= HELD_AFTER_MS;
     if (call.extensionMs > 0 && (call.exchange.isInDoubt || isHeld)) {
       call.deadlineAtMs = this.nowMs() + call.extensionMs;
+      return;
+    }
+    if (this.busyLeader.prolongs(call, this.nowMs())) {
+      call.deadlineAtMs = this.nowMs() + BUSY_STEP_MS;
       return;
     }
     if (call.link !== undefined && call.exchange.isForLeader) {

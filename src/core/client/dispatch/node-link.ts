@@ -8,7 +8,9 @@
 
 import { OmnikvError } from '../../errors.js';
 import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../limits.js';
+import { busyNoticeIn } from '../../wire/client-busy-notice.js';
 import type { ServerReply, ServerReplyBody } from '../../wire/client-messages.js';
+import type { BusyLeader } from './busy-leader.js';
 import type { Call } from './call.js';
 import { InFlightCalls } from './in-flight-calls.js';
 import type { ConnectionHandlers, Connector, NodeConnection, NodeHello } from './connector.js';
@@ -27,6 +29,7 @@ const DEADLINE_SHARE = 0.95;
 
 export interface LinkOwner {
   readonly floorIdx: number;
+  readonly busyLeader: BusyLeader;
   nowMs(): number;
   /** Whether the node is on another host. */
   isRemote(pid: number): boolean;
@@ -139,7 +142,8 @@ export class NodeLink {
     const receivedBytes = this.#connection?.receivedBytes?.() ?? 0;
     this.#hasHeard ||= receivedBytes !== this.#receivedBytes;
     this.#receivedBytes = receivedBytes;
-    if (this.#hasHeard || (this.#sent.isEmpty && !this.#isResponseOwed)) {
+    const isExcused = this.#owner.busyLeader.excuses(this.pid, nowMs);
+    if (this.#hasHeard || isExcused || (this.#sent.isEmpty && !this.#isResponseOwed)) {
       this.#hasHeard = false;
       this.#isResponseOwed = false;
       this.#pingId = 0;
@@ -238,6 +242,11 @@ export class NodeLink {
 
   #replied(reply: ServerReply): void {
     this.#hasHeard = true;
+    const notice = busyNoticeIn(reply);
+    if (notice !== undefined) {
+      this.#owner.busyLeader.onNotice(this.pid, notice, this.#owner.nowMs());
+      return;
+    }
     const call = this.#sent.take(reply.id);
     // The response belongs to a ping, or to a call that has ended.
     if (call === undefined) return;
