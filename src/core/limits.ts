@@ -448,7 +448,7 @@ export const REDIS_TRIAL_WORK = 1_500_000;
 /** No further command starts in a round, or in a turn of reads, after this much work or output (R8). */
 export const REDIS_ROUND_WORK = 750_000;
 export const REDIS_ROUND_BYTES = 512 * KiB;
-/** The work of the patterns that a gateway matches for one command or published message. */
+/** The work of the patterns that a gateway matches for one command, and a reserve for messages (G32). */
 export const MAX_GATEWAY_MATCH_WORK = 2_000_000;
 /**
  * The effects and replies of one command, script or EXEC that need no feature level 5, and that every
@@ -500,6 +500,9 @@ export const MAX_REDIS_CONNECTIONS = 32_768;
 export const MAX_REDIS_UNREAD_BYTES = 384 * MiB;
 /** A subscriber with this many unread bytes is disconnected if it stops reading. */
 export const REDIS_SUBSCRIBER_BACKLOG_BYTES = 32 * MiB;
+/** The limits on a command that the gateway executes itself, other than ECHO and PING, and on WATCH. */
+export const MAX_GATEWAY_ARGUMENTS = 1_048_576;
+export const MAX_GATEWAY_COMMAND_BYTES = 6 * MiB;
 /** The replies of the commands that the gateway executes itself in one transaction. */
 export const MAX_GATEWAY_REPLY_BYTES = 8 * MiB;
 /** What a Redis connection may buffer in each direction even when the gateway is short of memory. */

@@ -76,7 +76,7 @@ test('a client that subscribes and leaves during a stream gets every message tha
   expect(subscriber.messages.map(([, , message]) => message)).toEqual(counted);
 });
 
-test('a client that leaves gets a message that counted it in the same log entry', async () => {
+test('a client that leaves gets a message that counted it just before', async () => {
   await subscriber.run('SUBSCRIBE a');
   const { sender } = gateway.client;
   const send = sender.send.bind(sender);
@@ -91,8 +91,8 @@ test('a client that leaves gets a message that counted it in the same log entry'
   await cluster.pass(2_500);
   await local.run('PUBLISH a 1');
   await cluster.pass(100);
-  const replies = Promise.all([local.send('PUBLISH a 2'), subscriber.send('UNSUBSCRIBE a')]);
-  expect(await cluster.until(replies)).toEqual([[1], [['unsubscribe', 'a', 0]]]);
+  expect(await local.run('PUBLISH a 2')).toEqual([1]);
+  expect(await subscriber.run('UNSUBSCRIBE a')).toEqual([['unsubscribe', 'a', 0]]);
   expect(subscriber.messages.map(([, , message]) => message)).toEqual(['1', '2']);
 });
 

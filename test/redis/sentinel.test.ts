@@ -2,6 +2,7 @@
 
 import { expect, it } from 'vitest';
 
+import type { Request } from '../../src/core/client/index.js';
 import { tcpEndpoint } from '../../src/core/endpoint.js';
 import { OmnikvError } from '../../src/core/errors.js';
 import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
@@ -78,6 +79,24 @@ it('an election changes no master and closes no connection', async () => {
     [],
     ['a', '6379'],
   ]);
+});
+
+it('announcements that wait in a queue and expire change no master and close no connection', async () => {
+  const { cluster, a, b, c, auth } = await threeGateways('queue');
+  const [listener, client] = [await c.logIn(auth), await a.logIn(auth)];
+  await listener.run('subscribe +switch-master');
+  const delayWrites = ({ kind }: Request) =>
+    kind === 'redis' ? new OmnikvError('OMNIKV_TIMEOUT', 'waited') : undefined;
+  for (const gateway of [a, b, c]) gateway.intercept = delayWrites;
+  await cluster.pass(9_000);
+  expect(await masterAt(b)).toEqual(['a', '6379']);
+  for (const gateway of [c, b, a]) {
+    gateway.intercept = () => undefined;
+    await cluster.pass(300);
+  }
+  await cluster.pass(5_000);
+  for (const gateway of [a, b, c]) expect(await masterAt(gateway)).toEqual(['a', '6379']);
+  expect([client.isClosed, listener.isClosed, listener.messages]).toEqual([false, false, []]);
 });
 
 it('a master that stops is replaced before its announcement would expire', async () => {

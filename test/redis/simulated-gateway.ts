@@ -158,8 +158,13 @@ export class SimulatedGateway {
       send: (request, options, settle) => {
         this.requests.push(request);
         const error = this.intercept(request);
-        if (error === undefined) sender.send(request, options, settle);
-        else settle.reject(error);
+        if (error !== undefined) settle.reject(error);
+        else if (request.kind !== 'status') sender.send(request, options, settle);
+        else {
+          // Simulated nodes have no status, of which a gateway needs only this part.
+          const json = JSON.stringify({ role: 'leader', isServing: cluster.leader !== undefined });
+          settle.resolve({ kind: 'status', json } as never);
+        }
       },
       close: () => sender.close(),
     });

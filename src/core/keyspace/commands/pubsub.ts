@@ -19,6 +19,7 @@ import {
 import { asCString, CommandError, DiscardError, syntaxError } from '../model/errors.js';
 import { Glob } from '../model/glob.js';
 import { OK, type Reply } from '../model/reply.js';
+import { countPatternSubscribers } from './pattern-count.js';
 
 const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
 export type TopicKind = (typeof TOPIC_KINDS)[number];
@@ -98,13 +99,9 @@ function publish([, channel = '', message = '']: Arguments, context: Context): R
   if (SENTINEL_CHANNELS.has(channel)) {
     throw new DiscardError('NOPERM omnikv reserves this channel for Sentinel discovery');
   }
-  let count = countOf(recordsOf(context, 'channel'), channel);
-  for (const record of recordsOf(context, 'pattern')) {
-    for (const [pattern, subscribers] of record.entries()) {
-      context.charge(10);
-      if (new Glob(pattern).matches(channel, context)) count += Number(subscribers);
-    }
-  }
+  const count =
+    countOf(recordsOf(context, 'channel'), channel) +
+    countPatternSubscribers(recordsOf(context, 'pattern'), channel, context);
   // A subscriber of a gateway that may not write is not counted, so a count of 0 proves nothing.
   context.publish(channel, message);
   return count;

@@ -12,6 +12,11 @@ import { copyOf } from '../model/units.js';
 import { visibleClients, type ClientState, type GatewayCommand } from './client-state.js';
 import { unsupported, withSubcommands } from './subcommands.js';
 
+/** Each filter visits every connection. */
+const MAX_KILL_FILTERS = 32;
+/** A line of CLIENT LIST without the names that the client has chosen. */
+const LINE_BYTES = 256;
+
 type Filter = (client: ClientState) => boolean;
 
 /** CLIENT LIST separates its fields by spaces, and its clients by line breaks. */
@@ -81,6 +86,13 @@ function flagsOf(client: ClientState): string {
 }
 
 function describe(clients: readonly ClientState[]): Reply {
+  let sizeBytes = 0;
+  for (const { gateway, name, libraryName, libraryVersion } of clients) {
+    sizeBytes += LINE_BYTES + name.length + libraryName.length + libraryVersion.length;
+    if (sizeBytes > gateway.limits.unansweredBudgetBytes) {
+      return errorReply('ERR the list of clients is too large; use CLIENT LIST ID or TYPE');
+    }
+  }
   const lines = clients.map((client) => {
     const secondsSince = (ms: number): number => Math.floor((client.gateway.uptimeMs - ms) / 1_000);
     const fields = {
@@ -140,6 +152,9 @@ function kill(args: Arguments, caller: ClientState): Reply {
   const isOldForm = args.length === 3;
   const options = isOldForm ? ['addr', args[2]!, 'skipme', 'no'] : args.slice(2);
   if (options.length % 2 !== 0) throw syntaxError();
+  if (options.length > 2 * MAX_KILL_FILTERS) {
+    return errorReply(`ERR omnikv allows at most ${MAX_KILL_FILTERS} filters in CLIENT KILL`);
+  }
   let victims = clientsOf(caller);
   let skipsCaller = true;
   for (let at = 0; at < options.length; at += 2) {

@@ -71,6 +71,8 @@ export interface ClientState extends Caller, Subscriber {
   readonly queuedCount: number | undefined;
   readonly isSubscribed: boolean;
   readonly isInSubscriberMode: boolean;
+  /** Whether the connection accepts no more commands. */
+  readonly isEnding: boolean;
   /** Whether the connection will execute nothing more. */
   readonly isClosing: boolean;
   /** The memory of the commands that have no reply yet. */

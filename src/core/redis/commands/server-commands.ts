@@ -14,6 +14,8 @@ import type { ClientState, GatewayCommand } from './client-state.js';
 import { info } from './info.js';
 import { unsupported, withSubcommands } from './subcommands.js';
 
+/** A name of a few bytes has a description of about a hundred. */
+const MAX_DESCRIBED_NAMES = 4_096;
 const EMPTY_SET: Reply = { kind: 'set', items: [] };
 const ACCESS_FLAGS = { read: 'readonly', write: 'write', script: 'may_replicate' } as const;
 /** The commands with a number of keys among their arguments, and its position. */
@@ -47,6 +49,9 @@ function describe(command: Command<never>): Reply {
 }
 
 function describeCommands(args: Arguments, { gateway }: ClientState): Reply {
+  if (args.length - 2 > MAX_DESCRIBED_NAMES) {
+    return errorReply(`ERR omnikv allows at most ${MAX_DESCRIBED_NAMES} names in COMMAND INFO`);
+  }
   const all = new Map(gateway.commands.map((command) => [command.name, describe(command)]));
   if (args.length <= 2) return [...all.values()];
   return args.slice(2).map((name) => all.get(name.toLowerCase()) ?? null);
@@ -89,7 +94,8 @@ function keysOf(command: Command<never>, args: Arguments): Arguments {
 
 function getKeys(args: Arguments, { gateway }: ClientState): Reply {
   const inner = args.slice(2);
-  const command = gateway.commands.find(({ name }) => name === inner[0]!.toLowerCase());
+  const wanted = inner[0]!.toLowerCase();
+  const command = gateway.commands.find(({ name }) => name === wanted);
   if (command === undefined) return errorReply('ERR Invalid command specified');
   if (checkSignature(command, inner) !== undefined) {
     return errorReply('ERR Invalid number of arguments specified for command');

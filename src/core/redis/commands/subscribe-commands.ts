@@ -13,7 +13,7 @@ async function subscribe(kind: TopicKind, args: Arguments, client: ClientState):
   const unit = commandUnit([CHECK_TOPICS, kind, ...names], client);
   subscriptions.checkCapacity(client, names);
   users.noteSubscriber(client.user);
-  const { result, sinceIdx } = await batcher.execute(unit, true);
+  const { result, sinceIdx } = await batcher.readFor(unit, () => client.isEnding);
   if (result.kind === 'discarded') return errorReply(result.error);
   if (!client.isClosing) await subscriptions.subscribe(client, kind, names, sinceIdx);
   return NO_REPLY;

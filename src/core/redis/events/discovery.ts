@@ -3,23 +3,29 @@
  * the "master" is only a choice on which all agree: the gateway that has been announced the longest.
  * An announcement is a write with a TTL, so it ends when its gateway dies or loses the quorum.
  *
+ * A leader that is busy answers no announcement, and may let it expire. That is no lost quorum (G30):
+ * the master then takes its place back, and the other gateways wait for it before they name another.
+ *
  * Gateways on loopback addresses form a group of their own, because other hosts cannot reach them. They
  * write nothing until a client has asked one of them, so that an unused cluster stays idle.
  */
 
 import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../endpoint.js';
 import { OmnikvError } from '../../errors.js';
+import type { Unit } from '../../keyspace/batch/batch.js';
 import { ANNOUNCE_GATEWAY, LIST_GATEWAYS } from '../../keyspace/commands/gateways.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { REDIS_ANNOUNCE_MS, REDIS_ANNOUNCEMENT_TTL_MS } from '../../limits.js';
 import type { Timer } from '../../platform/ports/index.js';
-import { commandUnit, GATEWAY } from '../model/units.js';
+import { commandUnit, GATEWAY, transactionUnit } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { ClusterPorts } from '../requests/cluster.js';
 import { isUnavailable } from '../requests/failures.js';
+import type { Quorum } from '../requests/quorum.js';
 
 export interface DiscoveryOptions extends Pick<ClusterPorts, 'clock' | 'scheduler'> {
   readonly batcher: Batcher;
+  readonly quorum: Quorum;
   readonly masterName: string;
   /** The address at which clients reach this gateway. */
   readonly endpoint: TcpEndpoint;
@@ -40,6 +46,12 @@ const QUORUM_MS = REDIS_ANNOUNCEMENT_TTL_MS - REDIS_ANNOUNCE_MS;
 const ISOLATED_MS = REDIS_ANNOUNCEMENT_TTL_MS + 2 * REDIS_ANNOUNCE_MS;
 /** A client that gets no master asks the next Sentinel, so it should not wait long. */
 const WAIT_MS = 1_000;
+/** After this long without an answer, the gateway asks a node whether there is a quorum. */
+const LATE_MS = 2 * REDIS_ANNOUNCE_MS;
+/** A quorum that has answered no announcement for this long is of no use to clients. */
+const MAX_DELAY_MS = 120_000;
+/** For how many answers after a delay a gateway waits for the master to take its place back. */
+const HELD_ANSWERS = 3;
 const LOOPBACK = /^(?:localhost|127\.[\d.]+|::1)$/;
 
 export class Discovery {
@@ -49,7 +61,12 @@ export class Discovery {
   #isAnnouncing: boolean;
   #group: GatewayGroup | undefined;
   #answeredAtMs = -Infinity;
+  /** When a node last confirmed the quorum while an announcement was waiting. */
+  #confirmedAtMs = -Infinity;
   #isolatedAtMs = Infinity;
+  /** The answers since the last one that the leader delayed, and those in a row that were ignored. */
+  #promptCount = Infinity;
+  #ignoredCount = 0;
   #refreshing: Promise<void> | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
@@ -63,9 +80,14 @@ export class Discovery {
     this.#onTick();
   }
 
-  /** Whether the leader has answered this gateway in the last few seconds. */
+  /** Whether the leader has answered this gateway in the last few seconds, or is only busy. */
   get hasQuorum(): boolean {
-    return this.#options.clock.nowMs() - this.#answeredAtMs < QUORUM_MS;
+    return this.#options.clock.nowMs() - this.#heardAtMs < QUORUM_MS;
+  }
+
+  get #heardAtMs(): number {
+    const excusedAtMs = Math.max(this.#confirmedAtMs, this.#options.quorum.busyUntilMs);
+    return Math.max(this.#answeredAtMs, Math.min(excusedAtMs, this.#answeredAtMs + MAX_DELAY_MS));
   }
 
   /** Resolves to undefined if this gateway has no quorum, and so cannot know the master. */
@@ -86,10 +108,18 @@ export class Discovery {
   #onTick(): void {
     const { clock, scheduler, onIsolated } = this.#options;
     this.#timer = scheduler.after(REDIS_ANNOUNCE_MS, () => this.#onTick());
+    if (this.#refreshing !== undefined && clock.nowMs() - this.#answeredAtMs >= LATE_MS) {
+      void this.#confirm();
+    }
     void this.#refresh();
-    if (clock.nowMs() < this.#isolatedAtMs) return;
+    if (clock.nowMs() < Math.max(this.#isolatedAtMs, this.#heardAtMs + ISOLATED_MS)) return;
     this.#isolatedAtMs = clock.nowMs() + ISOLATED_MS;
     onIsolated();
+  }
+
+  async #confirm(): Promise<void> {
+    const { clock, quorum } = this.#options;
+    if (await quorum.isConfirmed()) this.#confirmedAtMs = clock.nowMs();
   }
 
   #refresh(): Promise<void> {
@@ -103,22 +133,56 @@ export class Discovery {
   /** A gateway that may not write, or finds the store full, can still name the others. */
   async #fetch(): Promise<readonly string[] | undefined> {
     let answer = this.#isAnnouncing ? await this.#announce(REDIS_ANNOUNCEMENT_TTL_MS) : 'rejected';
-    if (answer === 'rejected') answer = await this.#execute([LIST_GATEWAYS, this.#groupName], true);
-    return typeof answer === 'string' ? undefined : answer;
+    if (answer === 'rejected')
+      answer = await this.#execute(commandUnit([LIST_GATEWAYS, this.#groupName], GATEWAY), true);
+    if (typeof answer === 'string') return undefined;
+    const isLate = this.#options.clock.nowMs() - this.#answeredAtMs >= LATE_MS;
+    if (!this.hasQuorum) this.#promptCount = Infinity;
+    else this.#promptCount = isLate ? 0 : this.#promptCount + 1;
+    return this.#isDisplaced(answer) && this.#isMaster ? this.#reclaim(answer) : answer;
+  }
+
+  get #isMaster(): boolean {
+    return this.#group !== undefined && formatEndpoint(this.#group.master) === this.#address;
+  }
+
+  /** Whether the master has lost its place, possibly only because the leader was busy. */
+  #isDisplaced(addresses: readonly string[]): boolean {
+    if (this.#group === undefined || this.#promptCount >= HELD_ANSWERS) return false;
+    return addresses.length > 0 && addresses[0] !== formatEndpoint(this.#group.master);
+  }
+
+  /** Announces the gateways that precede this one anew, which moves them to the end. */
+  async #reclaim(addresses: readonly string[]): Promise<readonly string[] | undefined> {
+    if (this.#isClosed || !addresses.includes(this.#address)) return addresses;
+    const commands = addresses
+      .slice(0, addresses.indexOf(this.#address))
+      .flatMap((address) =>
+        [0, REDIS_ANNOUNCEMENT_TTL_MS].map((ttlMs) => this.#announcement(address, ttlMs)),
+      );
+    const answer = await this.#execute(transactionUnit(commands, GATEWAY), false);
+    if (answer === 'unavailable') return undefined;
+    return answer === 'rejected' ? addresses : answer;
   }
 
   #announce(ttlMs: number) {
-    return this.#execute([ANNOUNCE_GATEWAY, this.#groupName, this.#address, String(ttlMs)], false);
+    return this.#execute(commandUnit(this.#announcement(this.#address, ttlMs), GATEWAY), false);
+  }
+
+  #announcement(address: string, ttlMs: number): Arguments {
+    return [ANNOUNCE_GATEWAY, this.#groupName, address, String(ttlMs)];
   }
 
   async #execute(
-    args: Arguments,
+    unit: Unit,
     isRead: boolean,
   ): Promise<readonly string[] | 'rejected' | 'unavailable'> {
     try {
-      const { result } = await this.#options.batcher.execute(commandUnit(args, GATEWAY), isRead);
-      if (result.kind !== 'reply' || !result.reply.startsWith('$')) return 'rejected';
-      return result.reply.split('\r\n')[1]!.match(/\S+/g) ?? [];
+      const { result } = await this.#options.batcher.execute(unit, isRead);
+      if (result.kind === 'discarded') return 'rejected';
+      const reply = result.kind === 'transaction' ? result.replies.at(-1)! : result.reply;
+      if (!reply.startsWith('$')) return 'rejected';
+      return reply.split('\r\n')[1]!.match(/\S+/g) ?? [];
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
       return isUnavailable(error) ? 'unavailable' : 'rejected';
@@ -128,9 +192,11 @@ export class Discovery {
   #onAnswer(addresses: readonly string[]): void {
     const { clock, endpoint, onSwitch } = this.#options;
     const before = this.#group?.master;
+    const isIgnored = this.#isDisplaced(addresses) && this.#ignoredCount < HELD_ANSWERS;
+    this.#ignoredCount = isIgnored ? this.#ignoredCount + 1 : 0;
     const endpointsOf = (texts: readonly string[]): TcpEndpoint[] =>
       texts.map((text) => readTcpEndpoint(text)).filter((each) => typeof each === 'object');
-    const master = endpointsOf(addresses)[0] ?? endpoint;
+    const master = isIgnored ? before! : (endpointsOf(addresses)[0] ?? endpoint);
     const others = endpointsOf(addresses.filter((address) => address !== this.#address));
     this.#group = { master, others };
     this.#answeredAtMs = clock.nowMs();

@@ -8,10 +8,19 @@ import { Buffer } from 'node:buffer';
 import type { ByteString } from '../../codec/byte-string.js';
 import { OmnikvError } from '../../errors.js';
 import { RECORD_SUBSCRIBERS, type TopicKind } from '../../keyspace/commands/pubsub.js';
-import { REDIS_BATCH_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../limits.js';
+import {
+  DEFAULT_COMMAND_TIMEOUT_MS,
+  REDIS_BATCH_BYTES,
+  REDIS_SUBSCRIBERS_TTL_MS,
+} from '../../limits.js';
+import type { Clock } from '../../platform/ports/index.js';
 import { commandUnit, GATEWAY } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
+import { isUnavailable } from '../requests/failures.js';
+
+/** A record of this age may expire before a request that starts now has ended. */
+const STALE_MS = REDIS_SUBSCRIBERS_TTL_MS - DEFAULT_COMMAND_TIMEOUT_MS - 1_000;
 
 /** A channel or a pattern. */
 export interface CountedTopic {
@@ -21,6 +30,11 @@ export interface CountedTopic {
 }
 
 export class SubscriberCounts {
+  /** Why the last write failed, if the reason was a missing quorum. */
+  outage: OmnikvError | undefined;
+  readonly #clock: Clock;
+  /** When the last write that the cluster answered began. */
+  #writtenAtMs = -Infinity;
   readonly #batcher: Batcher;
   readonly #id: string;
   readonly #allTopics: () => Iterable<CountedTopic>;
@@ -30,9 +44,14 @@ export class SubscriberCounts {
   #mayWrite = true;
 
   constructor(cluster: Cluster, batcher: Batcher, allTopics: () => Iterable<CountedTopic>) {
+    this.#clock = cluster.ports.clock;
     this.#batcher = batcher;
     this.#id = Buffer.from(cluster.ports.random.bytes(12)).toString('hex');
     this.#allTopics = allTopics;
+  }
+
+  get isStale(): boolean {
+    return this.#clock.nowMs() - this.#writtenAtMs >= STALE_MS;
   }
 
   /** The topic moves to the end, so that it follows a removed topic of the same name. */
@@ -48,6 +67,8 @@ export class SubscriberCounts {
   async write(): Promise<number | undefined> {
     let topics = [...this.#changed];
     this.#changed.clear();
+    const startedAtMs = this.#clock.nowMs();
+    this.outage = undefined;
     try {
       while (this.#mayWrite) {
         if (this.#recordedCount === undefined) topics = [...this.#allTopics()];
@@ -58,6 +79,9 @@ export class SubscriberCounts {
       if (!(error instanceof OmnikvError)) throw error;
       this.#recordedCount = undefined;
       this.#mayWrite = error.code !== 'OMNIKV_NOT_ALLOWED';
+      if (isUnavailable(error)) this.outage = error;
+    } finally {
+      if (this.outage === undefined) this.#writtenAtMs = startedAtMs;
     }
     return undefined;
   }

@@ -8,6 +8,7 @@
  */
 
 import type { ByteString } from '../../codec/byte-string.js';
+import type { OmnikvError } from '../../errors.js';
 import type { RedisEvent } from '../../keyspace/batch/events.js';
 import { shardChannelOf, type TopicKind } from '../../keyspace/commands/pubsub.js';
 import { CommandError } from '../../keyspace/model/errors.js';
@@ -15,12 +16,12 @@ import { Glob } from '../../keyspace/model/glob.js';
 import { MAX_REDIS_SUBSCRIPTION_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import { copyOf } from '../model/units.js';
-import { MatchMeter } from '../model/match-meter.js';
 import { memoryAdvice, type MemoryLimits } from '../model/memory-limits.js';
 import { Push } from '../model/push.js';
-import type { Batcher } from '../requests/batcher.js';
+import { RESUBMIT_MS, type Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
 import { EventFeed } from './event-feed.js';
+import { PatternBudgets } from './pattern-budgets.js';
 import { SubscriberCounts } from './subscriber-counts.js';
 import type { Users } from './users.js';
 
@@ -72,6 +73,7 @@ export class Subscriptions {
   readonly #scheduler: Scheduler;
   readonly #counts: SubscriberCounts;
   readonly #feed: EventFeed;
+  readonly #patternBudgets: PatternBudgets;
   /** Every message before this index has been delivered. Undefined while the feed is stopped. */
   #cursor: number | undefined;
   /** The write of the counts that is in progress, and the response of the feed that waits for it. */
@@ -81,6 +83,8 @@ export class Subscriptions {
   readonly #afterWrite: ((sinceIdx: number | undefined) => void)[] = [];
   /** The callers that wait for the cursor to reach an index. */
   #afterDelivery: { readonly index: number; readonly resolve: () => void }[] = [];
+  /** The callers of `recount`. */
+  readonly #afterRecount: ((error: OmnikvError | undefined) => void)[] = [];
   #renewal: Timer | undefined;
   readonly #maxBytes: number;
   #sizeBytes = 0;
@@ -91,6 +95,7 @@ export class Subscriptions {
   constructor(cluster: Cluster, batcher: Batcher, users: Users, limits: MemoryLimits) {
     this.#maxBytes = limits.subscriptionBytes;
     this.#scheduler = cluster.ports.scheduler;
+    this.#patternBudgets = new PatternBudgets(cluster.ports.clock);
     this.#counts = new SubscriberCounts(cluster, batcher, () => this.#allTopics());
     this.#feed = new EventFeed(cluster, 'messages', {
       // No user gets a message that was published after its revocation (G19).
@@ -98,6 +103,17 @@ export class Subscriptions {
       onEvents: (events, nextIdx) => this.#unlessWriting(() => this.#onEvents(events, nextIdx)),
       onGap: () => this.#unlessWriting(() => this.#onGap()),
     });
+  }
+
+  /** Whether the record of the counts is so old that the subscribers may have stopped counting. */
+  get mayHaveExpired(): boolean {
+    return !this.#isEmpty && this.#counts.isStale;
+  }
+
+  /** Calls `done` when the subscribers count again, or with the error that prevents it. */
+  recount(done: (error: OmnikvError | undefined) => void): void {
+    this.#afterRecount.push(done);
+    if (this.#writing === undefined) this.#write(() => undefined);
   }
 
   /**
@@ -239,6 +255,7 @@ export class Subscriptions {
   }
 
   async #writeWhileAsked(): Promise<void> {
+    let isRepeat = false;
     while (this.#afterWrite.length > 0) {
       const callers = this.#afterWrite.splice(0);
       const sinceIdx = await this.#counts.write();
@@ -246,11 +263,22 @@ export class Subscriptions {
       const held = this.#heldResponse;
       this.#heldResponse = undefined;
       held?.();
+      const { outage } = this.#counts;
+      // A write that was in doubt may have taken effect long before it was answered. It is repeated
+      // only once, or a leader that is always slow would keep the publishers waiting for ever.
+      if (outage === undefined && this.mayHaveExpired && !isRepeat) {
+        isRepeat = true;
+        this.#afterWrite.push(() => undefined);
+        continue;
+      }
+      isRepeat = false;
+      for (const done of this.#afterRecount.splice(0)) this.#scheduler.defer(() => done(outage));
     }
     this.#writing = undefined;
     this.#renewal?.cancel();
     if (this.#isEmpty) return;
-    this.#renewal = this.#scheduler.after(REDIS_SUBSCRIBERS_TTL_MS / 3, () => {
+    const delayMs = this.#counts.outage === undefined ? REDIS_SUBSCRIBERS_TTL_MS / 3 : RESUBMIT_MS;
+    this.#renewal = this.#scheduler.after(delayMs, () => {
       this.#write(() => undefined);
     });
   }
@@ -312,33 +340,38 @@ export class Subscriptions {
       return;
     }
     send(this.topics.channel.get(channel), ['message', channel, message]);
-    const meter = new MatchMeter();
+    this.#patternBudgets.nextMessage();
     for (const topic of this.topics.pattern.values()) {
-      try {
-        if (meter.matches(topic.glob!, channel))
-          send(topic, ['pmessage', topic.name, channel, message]);
-      } catch (error) {
-        if (!(error instanceof CommandError)) throw error;
-        this.#abortSubscribers(topic, 'matching a pattern of this subscriber takes too much work');
-      }
+      if (this.#matches(topic, channel)) send(topic, ['pmessage', topic.name, channel, message]);
     }
+  }
+
+  /** The user of the first subscriber that can afford the match pays. Those before it must leave. */
+  #matches(topic: Topic, channel: ByteString): boolean {
+    for (const [subscriber, fromIdx] of topic.subscribers) {
+      if (fromIdx === Infinity) continue;
+      const isMatch = this.#patternBudgets.matches(subscriber.user, topic.glob!, channel);
+      if (isMatch !== undefined) return isMatch;
+      this.#abort(subscriber, 'matching the patterns of this user takes too much work');
+    }
+    return false;
   }
 
   /** Subscribers that still wait for their confirmation have missed nothing, and restart the feed. */
   #onGap(): void {
     this.#stop();
-    for (const topic of [...this.#allTopics()]) {
-      this.#abortSubscribers(topic, 'the gateway has fallen behind the published messages');
+    for (const { subscribers } of [...this.#allTopics()]) {
+      for (const [subscriber, fromIdx] of subscribers) {
+        if (fromIdx === Infinity) continue;
+        this.#abort(subscriber, 'the gateway has fallen behind the published messages');
+      }
     }
   }
 
-  /** Disconnects the confirmed subscribers of a topic, because they may have missed a message. */
-  #abortSubscribers({ subscribers }: Topic, reason: string): void {
-    for (const [subscriber, fromIdx] of subscribers) {
-      if (fromIdx === Infinity) continue;
-      void this.remove(subscriber);
-      subscriber.abort(reason);
-    }
+  /** Disconnects a subscriber that may have missed a message. */
+  #abort(subscriber: Subscriber, reason: string): void {
+    void this.remove(subscriber);
+    subscriber.abort(reason);
   }
 }
 

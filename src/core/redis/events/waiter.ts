@@ -7,7 +7,7 @@ import type { BatchResult, UnitResult } from '../../keyspace/batch/results.js';
 import { NULL_ARRAY } from '../../keyspace/model/reply.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import { encodeError, encodeReply } from '../model/encode-reply.js';
-import { isNoOp, type Batcher, type Run } from '../requests/batcher.js';
+import { isNoOp, RESUBMIT_MS, type Batcher, type Run } from '../requests/batcher.js';
 import { isUnavailable, isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
 
 export interface BlockedCommand {
@@ -31,7 +31,6 @@ export interface WaiterHost {
 
 /** Node's timers overflow beyond this. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
-const RETRY_MS = 100;
 
 export class Waiter implements Run {
   readonly units: readonly [Unit];
@@ -93,7 +92,7 @@ export class Waiter implements Run {
 
   failed(error: OmnikvError): void {
     if (!this.isRead && isUnknownOutcome(error)) this.#leave(undefined, undefined, error.message);
-    else if (isUnavailable(error)) this.#host.scheduler.after(RETRY_MS, () => this.#continue());
+    else if (isUnavailable(error)) this.#host.scheduler.after(RESUBMIT_MS, () => this.#continue());
     else this.#leave(encodeError(replyOfFailure(error, this).text));
   }
 

@@ -116,6 +116,7 @@ export class Gateway implements GatewayState {
     this.discovery ??= new Discovery({
       ...this.cluster.ports,
       batcher,
+      quorum: this.#engine.quorum,
       masterName,
       endpoint,
       onSwitch: (from, to) => {

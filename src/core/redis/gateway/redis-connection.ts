@@ -155,6 +155,10 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     return this.protocol === 2 && this.isSubscribed;
   }
 
+  get isEnding(): boolean {
+    return this.#phase !== 'open' || this.#hasInputEnded;
+  }
+
   get isClosing(): boolean {
     return this.#phase !== 'open' && this.#phase !== 'finishing';
   }

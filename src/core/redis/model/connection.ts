@@ -20,6 +20,8 @@ export interface Connection extends Caller {
   readonly isAuthenticated: boolean;
   /** While this is true, only commands with `isAllowedWhileSubscribed` run. */
   readonly isInSubscriberMode: boolean;
+  /** Whether the connection accepts no more commands. */
+  readonly isEnding: boolean;
   /** While this is true, no further command starts. Call `Pipeline.run` when it becomes false. */
   readonly isCongested: boolean;
   /**

@@ -13,14 +13,18 @@ import { MAX_GATEWAY_MATCH_WORK } from '../../limits.js';
 const FREE_UNITS = 256;
 const FREE_UNITS_PER_BYTE = 2;
 
-/** Matches the patterns of one command or message. */
+export function freeUnitsFor(subject: ByteString): number {
+  return FREE_UNITS + FREE_UNITS_PER_BYTE * subject.length;
+}
+
+/** Matches the patterns of one command. */
 export class MatchMeter implements Pick<Meter, 'charge'> {
   #sharedUnits = MAX_GATEWAY_MATCH_WORK;
   #freeUnits = 0;
 
   /** Throws a `CommandError` if the match is costly, and the matches together exceed the limit. */
   matches(glob: Glob, subject: ByteString): boolean {
-    this.#freeUnits = FREE_UNITS + FREE_UNITS_PER_BYTE * subject.length;
+    this.#freeUnits = freeUnitsFor(subject);
     return glob.matches(subject, this);
   }
 

@@ -9,18 +9,22 @@ import type { MemoryLimits } from '../model/memory-limits.js';
 import { Batcher } from '../requests/batcher.js';
 import { Cluster, type ClusterPorts } from '../requests/cluster.js';
 import { KeyListing } from '../requests/key-listing.js';
+import { Quorum } from '../requests/quorum.js';
 import { CommandTable } from './command-table.js';
 import { Pipeline, type PipelineContext } from './pipeline.js';
 import { ScriptCache } from './script-cache.js';
+import { TaskTurns } from './task-turns.js';
 
 export class Engine<C extends Connection> implements PipelineContext<C> {
   readonly table: CommandTable<C>;
   readonly cluster: Cluster;
+  readonly quorum: Quorum;
   readonly batcher: Batcher;
   readonly keyListing: KeyListing;
   readonly waiters: Waiters;
   readonly subscriptions: Subscriptions;
   readonly users: Users;
+  readonly tasks: TaskTurns;
   readonly scripts: ScriptCache;
 
   constructor(
@@ -32,7 +36,9 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
     this.scripts = new ScriptCache(limits.scriptBytes);
     this.table = new CommandTable(connectionCommands);
     this.cluster = new Cluster(client, ports);
-    this.batcher = new Batcher(this.cluster);
+    this.quorum = new Quorum(client);
+    this.batcher = new Batcher(this.cluster, this.quorum);
+    this.tasks = new TaskTurns(ports);
     this.keyListing = new KeyListing(this.batcher, limits.replyBytes);
     this.waiters = new Waiters(this.cluster, this.batcher);
     this.users = new Users(ports.scheduler, this.batcher);

@@ -12,15 +12,17 @@ import type { OmnikvError } from '../../errors.js';
 import { unitBytes, type Unit } from '../../keyspace/batch/batch.js';
 import type { BatchResult, UnitResult } from '../../keyspace/batch/results.js';
 import { MAX_REDIS_WAITING_BYTES, REDIS_BATCH_BYTES } from '../../limits.js';
+import type { Subscriptions } from '../events/subscriptions.js';
 import type { Waiter } from '../events/waiter.js';
 import type { Waiters } from '../events/waiters.js';
 import type { Connection } from '../model/connection.js';
 import { encodeError } from '../model/encode-reply.js';
 import { MAX_UNIT_BYTES } from '../model/units.js';
-import { isNoOp, type Run } from '../requests/batcher.js';
+import { isNoOp, RESUBMIT_MS, type Run } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
 import { isUnavailable, isUnknownOutcome } from '../requests/failures.js';
 import { deleteNativeKeys } from '../requests/native-flush.js';
+import { waitsForQuorum } from '../requests/outage-policy.js';
 import { Inbox, type Incoming } from './inbox.js';
 import { encodeDiscarded, encodeFailure, type Outcome, type Plan, type Step } from './plan.js';
 import { Planner, type PlannerContext } from './planner.js';
@@ -30,6 +32,7 @@ import { withBodies } from './script-cache.js';
 export interface PipelineContext<C> extends PlannerContext<C> {
   readonly cluster: Cluster;
   readonly waiters: Waiters;
+  readonly subscriptions: Subscriptions;
 }
 
 const MAX_RUN_PLANS = 1_024;
@@ -67,6 +70,8 @@ export class Pipeline<C extends Connection> implements Run {
   #isClosed = false;
   #mayBlock = true;
   #hasGivenUp = false;
+  /** Whether the run in progress has already failed for lack of a quorum. */
+  #awaitsQuorum = false;
 
   constructor(context: PipelineContext<C>, connection: C) {
     this.#context = context;
@@ -160,10 +165,14 @@ export class Pipeline<C extends Connection> implements Run {
   }
 
   isDropped(delayMs: number): boolean {
-    if (this.#isClosed || (this.#hasGivenUp && delayMs > RESEND_MS)) return true;
+    if (this.#isClosed || this.#isGivenUp(delayMs)) return true;
     if (this.#mayBlock || this.units.length > 1) return false;
     const last = this.#running.at(-1);
     return typeof last === 'object' && last.mayBlock && !last.isRead;
+  }
+
+  #isGivenUp(delayMs: number): boolean {
+    return this.#hasGivenUp && (delayMs > RESEND_MS || this.#awaitsQuorum);
   }
 
   answered({ results, stop, sinceIdx }: BatchResult): void {
@@ -182,6 +191,10 @@ export class Pipeline<C extends Connection> implements Run {
   }
 
   failed(error: OmnikvError): void {
+    if (isUnavailable(error) && !this.#isClosed && this.units.some(waitsForQuorum)) {
+      this.#awaitQuorum();
+      return;
+    }
     const plans = this.#endRun();
     if (this.#isClosed) return;
     if (!this.isRead && isUnknownOutcome(error)) {
@@ -197,6 +210,25 @@ export class Pipeline<C extends Connection> implements Run {
     this.#isReadNext = mayRead;
     this.run();
   }
+
+  /** The run had no effect, so a connection that is ending can close instead of waiting (G31). */
+  #awaitQuorum(): void {
+    this.#awaitsQuorum = true;
+    if (this.#mayBlock) this.#context.cluster.ports.scheduler.after(RESUBMIT_MS, this.#submit);
+    else this.#abort();
+  }
+
+  /** After an outage, this gateway's subscribers must count again before its messages do (G18). */
+  readonly #submit = (): void => {
+    const { batcher, subscriptions } = this.#context;
+    if (!subscriptions.mayHaveExpired || !this.units.some(countsSubscribers)) batcher.submit(this);
+    else {
+      subscriptions.recount((error) => {
+        if (error === undefined) batcher.submit(this);
+        else this.failed(error);
+      });
+    }
+  };
 
   #take(): Plan | undefined {
     if (this.#planned.length > 0) return this.#planned.pop();
@@ -220,10 +252,9 @@ export class Pipeline<C extends Connection> implements Run {
     this.#isBusy = true;
     this.#startedAtMs = this.#context.cluster.ports.clock.nowMs();
     const step = this.#running.find((plan) => typeof plan === 'object')!;
-    const submit = (): void => this.#context.batcher.submit(this);
     const { waiters } = this.#context;
     const yields = waiters.hasWaiters && (step.isRead || step.mayBlock);
-    if (!yields || !waiters.hold(step.unit, submit)) submit();
+    if (!yields || !waiters.hold(step.unit, this.#submit)) this.#submit();
   }
 
   #collectRun(first: Plan): void {
@@ -270,7 +301,7 @@ export class Pipeline<C extends Connection> implements Run {
     const plans = this.#running;
     this.#running = [];
     this.units = [];
-    this.#isBusy = false;
+    this.#isBusy = this.#awaitsQuorum = false;
     return plans;
   }
 
@@ -364,4 +395,8 @@ export class Pipeline<C extends Connection> implements Run {
     this.close();
     this.#connection.abort(reason);
   }
+}
+
+function countsSubscribers({ commands }: Unit): boolean {
+  return commands.some(([name = '']) => /^(?:s?publish|pubsub|eval)/i.test(name));
 }

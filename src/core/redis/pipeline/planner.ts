@@ -5,8 +5,12 @@ import { integerOf } from '../../keyspace/model/arguments.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { NULL_ARRAY } from '../../keyspace/model/reply.js';
 import { checkSignature } from '../../keyspace/model/signature.js';
-import { MAX_GATEWAY_REPLY_BYTES } from '../../limits.js';
-import type { Connection } from '../model/connection.js';
+import {
+  MAX_GATEWAY_ARGUMENTS,
+  MAX_GATEWAY_COMMAND_BYTES,
+  MAX_GATEWAY_REPLY_BYTES,
+} from '../../limits.js';
+import type { Connection, ConnectionCommand } from '../model/connection.js';
 import { encodeError, encodeReply, OK_BYTES } from '../model/encode-reply.js';
 import type { MemoryLimits } from '../model/memory-limits.js';
 import { commandUnit, transactionUnit } from '../model/units.js';
@@ -19,8 +23,16 @@ import {
   type DataCommand,
   type TransactionCommand,
 } from './command-table.js';
-import { encodeAborted, encodeFailedRead, runLocally, Step, type Plan } from './plan.js';
+import {
+  encodeAborted,
+  encodeFailedRead,
+  runLocally,
+  Step,
+  type Outcome,
+  type Plan,
+} from './plan.js';
 import { sha1Of, type Bodies, type ScriptCache } from './script-cache.js';
+import type { TaskTurns } from './task-turns.js';
 import { Transaction, type Queued } from './transaction.js';
 
 export interface PlannerContext<C> {
@@ -28,6 +40,7 @@ export interface PlannerContext<C> {
   readonly batcher: Batcher;
   readonly keyListing: KeyListing;
   readonly scripts: ScriptCache;
+  readonly tasks: TaskTurns;
   readonly limits: MemoryLimits;
 }
 
@@ -36,8 +49,9 @@ const OVERLOADED = 'OMNIKV_OVERLOADED too many large transactions are open at on
 const NO_AUTH = 'NOAUTH Authentication required.';
 const NO_SCRIPT = encodeError('NOSCRIPT No matching script. Please use EVAL.');
 const REPLY_TOO_LARGE = encodeError(
-  `ERR omnikv did not run this command, because the replies before it exceed ${MAX_GATEWAY_REPLY_BYTES} bytes`,
+  'ERR omnikv did not run this command, because the replies before it are too large',
 );
+const TOO_LARGE_FOR_GATEWAY = `ERR omnikv allows at most ${MAX_GATEWAY_ARGUMENTS} arguments and ${MAX_GATEWAY_COMMAND_BYTES} bytes in this command`;
 const SUBSCRIBER_COMMANDS = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET';
 const SHA1_LENGTH = 40;
 /** Other clients can add native keys while a flush deletes them. */
@@ -78,6 +92,7 @@ export class Planner<C extends Connection> {
     if (!connection.isAuthenticated && local?.isAllowedBeforeAuth !== true) {
       return this.#rejectCommand(command, NO_AUTH, '');
     }
+    if (isTooLargeForGateway(command, args)) return this.reject(TOO_LARGE_FOR_GATEWAY);
     const name = command.subcommands && args[1] ? fullName(command, args[1]) : command.name;
     connection.lastCommand = name;
     if (connection.isInSubscriberMode && local?.isAllowedWhileSubscribed !== true) {
@@ -94,7 +109,7 @@ export class Planner<C extends Connection> {
     if (command.name === 'keys') return this.#planKeys(args);
     if (command.kind === 'data') return this.#planData(command, args);
     if (command.kind === 'transaction') return this.#control(command, args);
-    return { kind: 'task', run: () => runLocally(command, args, connection) };
+    return { kind: 'task', run: () => this.#runLocally(command, args) };
   }
 
   /** Answers a command with an error before it runs or is queued, which fails an open MULTI. */
@@ -111,6 +126,13 @@ export class Planner<C extends Connection> {
   /** Discards an open MULTI, and forgets the watched keys. */
   reset(): void {
     this.#transaction = undefined;
+  }
+
+  #runLocally(command: ConnectionCommand<C>, args: Arguments): Outcome {
+    const connection = this.#connection;
+    return this.#context.tasks.run(connection.user, () =>
+      this.isClosed ? '' : runLocally(command, args, connection),
+    );
   }
 
   #rejectCommand(command: Command<C>, message: string, code: string): ByteString {
@@ -227,24 +249,45 @@ export class Planner<C extends Connection> {
     let bytes = `*${queued.length}\r\n`;
     let next = 0;
     // The leader limits its own replies, but a short COMMAND or CLIENT LIST has a long one (G2).
+    const { tasks } = this.#context;
     let localBytes = 0;
-    for (const [at, { command, args }] of queued.entries()) {
-      const part = parts[at];
-      if (typeof part === 'string') bytes += part;
-      else if (part !== undefined) {
-        const reply = replies[next++]!;
-        if (command.name === 'select' && reply === OK_BYTES) this.#connection.db = Number(args[1]);
-        bytes += reply;
-      } else if (localBytes > MAX_GATEWAY_REPLY_BYTES) bytes += REPLY_TOO_LARGE;
-      else if (command.kind === 'connection') {
-        // Every command needs an element in the array, also CLIENT REPLY OFF.
-        const reply = (await runLocally(command, args, this.#connection)) || OK_BYTES;
-        localBytes += reply.length;
-        bytes += reply;
+    try {
+      for (const [at, { command, args }] of queued.entries()) {
+        const part = parts[at];
+        if (typeof part === 'string') bytes += part;
+        else if (part !== undefined) {
+          const reply = replies[next++]!;
+          if (command.name === 'select' && reply === OK_BYTES)
+            this.#connection.db = Number(args[1]);
+          bytes += reply;
+        } else if (!this.#mayCollectMore(localBytes)) bytes += REPLY_TOO_LARGE;
+        else if (command.kind === 'connection') {
+          // Every command needs an element in the array, also CLIENT REPLY OFF.
+          const reply = (await this.#runLocally(command, args)) || OK_BYTES;
+          localBytes += reply.length;
+          tasks.heldBytes += reply.length;
+          bytes += reply;
+        }
       }
+    } finally {
+      tasks.heldBytes -= localBytes;
     }
     return bytes;
   }
+
+  /** Transactions take turns, so many of them can hold replies at the same time. */
+  #mayCollectMore(ownBytes: number): boolean {
+    const { tasks, limits } = this.#context;
+    if (ownBytes <= limits.reservedBytes) return true;
+    return ownBytes <= MAX_GATEWAY_REPLY_BYTES && tasks.heldBytes <= limits.unansweredBudgetBytes;
+  }
+}
+
+/** The work of these commands grows with their arguments, and runs on the shared event loop. */
+function isTooLargeForGateway<C>({ kind, name }: Command<C>, args: Arguments): boolean {
+  if (kind === 'data' || name === 'echo' || name === 'ping') return false;
+  if (args.length > MAX_GATEWAY_ARGUMENTS) return true;
+  return args.reduce((sum, { length }) => sum + length, 0) > MAX_GATEWAY_COMMAND_BYTES;
 }
 
 function fullName({ name }: { readonly name: string }, subcommand: ByteString): string {

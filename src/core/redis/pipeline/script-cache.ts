@@ -42,7 +42,7 @@ export class ScriptCache {
   }
 
   add(user: number, sha1: string, body: ByteString): void {
-    if (this.get(user, sha1) !== undefined) return;
+    if (body.length > this.#maxBytes || this.get(user, sha1) !== undefined) return;
     for (const [oldest, script] of this.#scripts) {
       const fits = this.sizeBytes + body.length <= this.#maxBytes;
       if (fits && this.count < MAX_REDIS_SCRIPTS) break;

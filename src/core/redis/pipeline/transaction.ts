@@ -4,7 +4,7 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { Watch } from '../../keyspace/batch/batch.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { CommandError } from '../../keyspace/model/errors.js';
-import type { Caller } from '../model/connection.js';
+import type { Connection } from '../model/connection.js';
 import {
   ARGUMENT_OVERHEAD_BYTES,
   describeTooLarge,
@@ -64,7 +64,7 @@ export class Transaction<C> {
   }
 
   /** Records the index and the existence of each key that is not watched yet. */
-  async watch(names: readonly ByteString[], caller: Caller, batcher: Batcher): Promise<void> {
+  async watch(names: readonly ByteString[], caller: Connection, batcher: Batcher): Promise<void> {
     const { db } = caller;
     const wasBroken = this.isWatchBroken;
     this.isWatchBroken = true;
@@ -74,7 +74,7 @@ export class Transaction<C> {
       if (error !== undefined) throw new CommandError(error);
       const commands = keys.map((key) => ['exists', key]);
       const unit = transactionUnit(commands, caller);
-      const { result, sinceIdx } = await batcher.execute(unit, true);
+      const { result, sinceIdx } = await batcher.readFor(unit, () => caller.isEnding);
       if (result.kind === 'discarded') throw new CommandError(result.error);
       if (result.kind !== 'transaction' || this.isAbandoned) return;
       keys.map(copyOf).forEach((key, at) => {

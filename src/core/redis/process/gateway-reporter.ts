@@ -4,8 +4,11 @@ import { constants } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 
 import type { Client } from '../../client/index.js';
-import { epochMs, sleep } from '../../platform/node/real-time.js';
+import { OmnikvError } from '../../errors.js';
+import { epochMs, realClock, sleep } from '../../platform/node/real-time.js';
 import type { GatewayReport } from '../../wire/node-status.js';
+import { isDelayed } from '../requests/failures.js';
+import { Quorum } from '../requests/quorum.js';
 
 const INTERVAL_MS = 1_000;
 /** Longer than an election, so that a failover leaves the gateway ready. */
@@ -68,6 +71,16 @@ function reachesQuorum(client: Client, signal: AbortSignal): Promise<boolean> {
     } as const;
     client
       .send(request, { deadlineMs: PROBE_DEADLINE_MS, attemptMs: INTERVAL_MS, isPersistent: true })
-      .then(() => settle(true), fail);
+      .then(
+        () => true,
+        (error: unknown) => isOnlyWaiting(new Quorum(client), error),
+      )
+      .then(settle, fail);
   });
+}
+
+/** Whether the read failed because the leader is busy with other requests (G30). */
+async function isOnlyWaiting(quorum: Quorum, error: unknown): Promise<boolean> {
+  if (realClock.nowMs() < quorum.busyUntilMs + PROBE_DEADLINE_MS) return true;
+  return error instanceof OmnikvError && isDelayed(error) && (await quorum.isConfirmed());
 }

@@ -1,9 +1,9 @@
 /**
- * Combines the units that all connections have ready into few batches. The leader executes one round
+ * Combines the units that the connections of each user have ready into few batches. The leader executes one round
  * at a time, so more write batches in flight would only make each of them smaller.
  *
- * Commands of different connections are concurrent, so any order between them is valid. Writes still
- * keep the order of `submit`, because blocked clients are served in that order.
+ * Commands of different connections are concurrent, so any order between them is valid. The writes of
+ * a user still keep the order of `submit`, because blocked clients are served in that order.
  */
 
 import { longReadOptions } from '../../client/long-read.js';
@@ -11,10 +11,12 @@ import { DecodeFailure } from '../../codec/decode-failure.js';
 import { OmnikvError } from '../../errors.js';
 import { encodeBatch, unitBytes, type Unit } from '../../keyspace/batch/batch.js';
 import { decodeResults, type BatchResult, type UnitResult } from '../../keyspace/batch/results.js';
-import { REDIS_BATCH_BYTES } from '../../limits.js';
-import type { Timer } from '../../platform/ports/index.js';
 import { SEND_OPTIONS, type Cluster } from './cluster.js';
+import { isDelayed, isUnavailable } from './failures.js';
+import { Lanes, OWN_LANE } from './lanes.js';
 import { LargeReads } from './large-reads.js';
+import { waitsForQuorum } from './outage-policy.js';
+import type { Quorum } from './quorum.js';
 
 /**
  * Consecutive units of one connection, which take effect in order (G3). Exactly one of `answered`
@@ -26,6 +28,10 @@ export interface Run {
   readonly isRead: boolean;
   /** The sum of `unitBytes`. */
   readonly sizeBytes: number;
+  /** Whether the gateway sends the run for itself, ahead of all users. */
+  readonly isOwn?: boolean;
+  /** How often the leader has dropped the run's large answer. */
+  readonly lossCount?: number;
   /**
    * Asked before each attempt. `delayMs` is the time since the first attempt. The units of a dropped
    * run have empty replies, unless an earlier attempt has executed them.
@@ -36,12 +42,20 @@ export interface Run {
   failed(error: OmnikvError): void;
 }
 
+interface Executed {
+  readonly result: UnitResult;
+  readonly sinceIdx: number;
+}
+
 /** While the leader commits one batch, the gateway handles the replies of the other. */
 const MAX_WRITE_BATCHES = 2;
 /** A batch that is full cannot grow by waiting. */
 const MAX_FULL_WRITE_BATCHES = 8;
-/** Writes wait at most this long for earlier batches, which wait without end if they are in doubt. */
-const MAX_QUEUE_MS = 100;
+/** Reads are not executed in rounds, so their limit only keeps one user from filling the link. */
+const MAX_READ_BATCHES = 32;
+const MAX_ANSWER_LOSSES = 5;
+/** The pause before a request that failed is sent again. */
+export const RESUBMIT_MS = 100;
 const NO_OP: UnitResult = { kind: 'reply', reply: '' };
 
 export function isNoOp(result: UnitResult): boolean {
@@ -51,80 +65,98 @@ export function isNoOp(result: UnitResult): boolean {
 export class Batcher {
   readonly #cluster: Cluster;
   readonly #largeReads: LargeReads;
-  #reads: Run[] = [];
-  #writes: Run[] = [];
-  #writeBatchCount = 0;
+  readonly #reads: Lanes<Run>;
+  readonly #writes: Lanes<Run>;
   #isFlushDue = false;
-  #queueTimer: Timer | undefined;
+  /** Resolves when the last read whose answer was lost has ended. */
+  #lastRepeat = Promise.resolve();
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: Cluster, quorum: Quorum) {
     this.#cluster = cluster;
     this.#largeReads = new LargeReads(cluster);
+    const lanes = (maxBatches: number, maxFullBatches: number): Lanes<Run> =>
+      new Lanes<Run>({
+        ports: cluster.ports,
+        maxBatches,
+        maxFullBatches,
+        busyUntilMs: () => quorum.busyUntilMs,
+        send: (runs, lane) => this.#send(runs, lane),
+      });
+    this.#reads = lanes(MAX_READ_BATCHES, MAX_READ_BATCHES);
+    this.#writes = lanes(MAX_WRITE_BATCHES, MAX_FULL_WRITE_BATCHES);
   }
 
   submit(run: Run): void {
-    (run.isRead ? this.#reads : this.#writes).push(run);
+    this.#lanesOf(run).add(laneOf(run), run);
     this.#flushSoon();
   }
 
-  /** Executes one unit that has no script, and resolves to its result. */
-  execute(unit: Unit, isRead: boolean): Promise<{ result: UnitResult; sinceIdx: number }> {
+  /** Executes one unit of the gateway itself, which has no script, and resolves to its result. */
+  execute(unit: Unit, isRead: boolean): Promise<Executed> {
+    return this.#execute(unit, { isRead, isOwn: true });
+  }
+
+  /**
+   * Executes one read for a client, in its user's turn. A worker's read waits for the quorum until
+   * `isGone` returns true.
+   */
+  async readFor(unit: Unit, isGone: () => boolean): Promise<Executed> {
+    for (;;) {
+      try {
+        return await this.#execute(unit, { isRead: true, isOwn: false });
+      } catch (error) {
+        const isOutage = error instanceof OmnikvError && isUnavailable(error);
+        if (!isOutage || isGone() || !waitsForQuorum(unit)) throw error;
+      }
+      await new Promise<void>((done) => this.#cluster.ports.scheduler.after(RESUBMIT_MS, done));
+    }
+  }
+
+  #execute(unit: Unit, kind: { isRead: boolean; isOwn: boolean }): Promise<Executed> {
     return new Promise((resolve, reject) => {
       this.submit({
+        ...kind,
         units: [unit],
-        isRead,
         sizeBytes: unitBytes(unit),
         isDropped: () => false,
         answered: ({ results: [result], sinceIdx }) => {
-          resolve(result === undefined ? this.execute(unit, true) : { result, sinceIdx });
+          if (result === undefined) resolve(this.#execute(unit, { ...kind, isRead: true }));
+          else resolve({ result, sinceIdx });
         },
         failed: reject,
       });
     });
   }
 
+  #lanesOf({ isRead }: Run): Lanes<Run> {
+    return isRead ? this.#reads : this.#writes;
+  }
+
   #flushSoon(): void {
-    if (this.#isFlushDue || this.#reads.length + this.#writes.length === 0) return;
+    if (this.#isFlushDue || (this.#reads.isEmpty && this.#writes.isEmpty)) return;
     this.#isFlushDue = true;
     this.#cluster.ports.scheduler.defer(this.#flush);
   }
 
   readonly #flush = (): void => {
     this.#isFlushDue = false;
-    this.#flushWrites(false);
-    const reads = this.#reads;
-    this.#reads = [];
-    while (reads.length > 0) this.#send(reads.splice(0, countFitting(reads)));
+    if (!this.#writes.isEmpty) this.#writes.flush();
+    if (!this.#reads.isEmpty) this.#reads.flush();
   };
 
-  #flushWrites(isOverdue: boolean): void {
-    while (this.#writes.length > 0) {
-      const count = countFitting(this.#writes);
-      const limit = count < this.#writes.length ? MAX_FULL_WRITE_BATCHES : MAX_WRITE_BATCHES;
-      if (!isOverdue && this.#writeBatchCount >= limit) {
-        this.#queueTimer ??= this.#cluster.ports.scheduler.after(MAX_QUEUE_MS, () => {
-          this.#flushWrites(true);
-        });
-        return;
-      }
-      this.#send(this.#writes.splice(0, count));
-    }
-    this.#queueTimer?.cancel();
-    this.#queueTimer = undefined;
+  #send(candidates: readonly Run[], lane: number): void {
+    const lanes = this.#lanesOf(candidates[0]!);
+    const release = (): void => {
+      lanes.release(lane);
+      this.#flushSoon();
+    };
+    const runs = withoutDropped(candidates, 0);
+    if (runs.length === 0) release();
+    else if (runs[0]!.isRead) this.#read(runs, release);
+    else this.#write(runs, release);
   }
 
-  #send(candidates: readonly Run[]): void {
-    const runs = candidates.filter((run) => {
-      if (!run.isDropped(0)) return true;
-      run.answered({ results: run.units.map(() => NO_OP), stop: 'none', sinceIdx: 0 });
-      return false;
-    });
-    if (runs.length === 0) return;
-    if (runs[0]!.isRead) this.#read(runs);
-    else this.#write(runs);
-  }
-
-  #write(runs: readonly Run[]): void {
+  #write(runs: readonly Run[], release: () => void): void {
     const { clock } = this.#cluster.ports;
     let batch = encodeRuns(runs);
     const sentAtMs = clock.nowMs();
@@ -140,11 +172,6 @@ export class Batcher {
         return batch;
       },
     } as const;
-    const release = (): void => {
-      this.#writeBatchCount--;
-      this.#flushSoon();
-    };
-    this.#writeBatchCount++;
     this.#cluster.submit(request, {
       resolve: (reply) => {
         release();
@@ -152,25 +179,30 @@ export class Batcher {
       },
       reject: (error) => {
         release();
-        for (const run of runs) run.failed(error);
+        this.#fail(runs, error);
       },
     });
   }
 
   /** `leaderBusyMs` is given once the leader has said that the first command is long. */
-  #read(runs: readonly Run[], leaderBusyMs?: number): void {
+  #read(runs: readonly Run[], release?: () => void, leaderBusyMs?: number): void {
     const batch = encodeRuns(runs);
     const isShort = leaderBusyMs === undefined;
     this.#cluster.submit(
       isShort ? { kind: 'redisRead', batch, isShort } : { kind: 'redisRead', batch },
       {
         resolve: ({ bytes, nextId, busyMs }) => {
-          if (busyMs !== undefined) this.#read(runs, busyMs);
-          else if (nextId === 0) this.#deliver(runs, tryDecode(bytes));
+          if (busyMs !== undefined) {
+            this.#read(runs, release, busyMs);
+            return;
+          }
+          release?.();
+          if (nextId === 0) this.#deliver(runs, tryDecode(bytes));
           else this.#readRest(runs, bytes, nextId);
         },
         reject: (error) => {
-          for (const run of runs) run.failed(error);
+          release?.();
+          this.#fail(runs, error);
         },
       },
       isShort ? undefined : longReadOptions(SEND_OPTIONS, leaderBusyMs),
@@ -197,8 +229,9 @@ export class Batcher {
       },
       (error: unknown) => {
         if (!(error instanceof OmnikvError)) throw error;
-        if (error.code === 'OMNIKV_HISTORY_GONE') this.#queueFirst(waiting);
-        else if (error.code !== 'OMNIKV_TRANSACTION_TOO_LARGE') {
+        if (error.code === 'OMNIKV_HISTORY_GONE' || isDelayed(error)) {
+          for (const run of waiting) this.#repeat(run);
+        } else if (error.code !== 'OMNIKV_TRANSACTION_TOO_LARGE') {
           for (const run of waiting) run.failed(error);
         } else if (waiting.length > 1) for (const run of waiting) this.#read([run]);
         else if (head === undefined) waiting[0]!.failed(error);
@@ -232,19 +265,66 @@ export class Batcher {
     }
   }
 
+  /** A request that only waited in a queue says nothing about the quorum, and is sent again (G30). */
+  #fail(runs: readonly Run[], error: OmnikvError): void {
+    if (!isDelayed(error)) for (const run of runs) run.failed(error);
+    else
+      this.#cluster.ports.scheduler.after(RESUBMIT_MS, () =>
+        this.#queueFirst(withoutDropped(runs, Infinity)),
+      );
+  }
+
+  /** Reads whose answers were lost run again one at a time, so that they cannot displace each other. */
+  #repeat(run: Run): void {
+    if (run.lossCount === undefined) {
+      this.#lastRepeat = this.#lastRepeat.then(
+        () => new Promise((done) => this.submit(repeated(run, 1, done))),
+      );
+    } else if (run.lossCount < MAX_ANSWER_LOSSES) this.submit(repeated(run, run.lossCount + 1));
+    else {
+      const message = `the leader dropped the large reply ${MAX_ANSWER_LOSSES} times; try again later`;
+      run.failed(new OmnikvError('OMNIKV_OVERLOADED', message));
+    }
+  }
+
+  /** The runs come from one batch. */
   #queueFirst(runs: readonly Run[]): void {
-    if (runs[0]?.isRead === true) this.#reads = runs.concat(this.#reads);
-    else this.#writes = runs.concat(this.#writes);
+    const [first] = runs;
+    if (first === undefined) return;
+    this.#lanesOf(first).addFirst(laneOf(first), runs);
     this.#flushSoon();
   }
 }
 
-/** Counts the first runs that fit one batch. A larger run is a batch of its own. */
-function countFitting(runs: readonly Run[]): number {
-  let sizeBytes = runs[0]!.sizeBytes;
-  let count = 1;
-  while (count < runs.length && (sizeBytes += runs[count]!.sizeBytes) <= REDIS_BATCH_BYTES) count++;
-  return count;
+/** Answers the runs that are no longer wanted, and returns the others. */
+function withoutDropped(runs: readonly Run[], delayMs: number): Run[] {
+  return runs.filter((run) => {
+    if (!run.isDropped(delayMs)) return true;
+    run.answered({ results: run.units.map(() => NO_OP), stop: 'none', sinceIdx: 0 });
+    return false;
+  });
+}
+
+function laneOf(run: Run): number {
+  return run.isOwn === true ? OWN_LANE : run.units[0]!.user;
+}
+
+function repeated(run: Run, lossCount: number, onEnd?: () => void): Run {
+  return {
+    units: run.units,
+    isRead: true,
+    sizeBytes: run.sizeBytes,
+    lossCount,
+    isDropped: (delayMs) => run.isDropped(delayMs),
+    answered: (answer) => {
+      onEnd?.();
+      run.answered(answer);
+    },
+    failed: (error) => {
+      onEnd?.();
+      run.failed(error);
+    },
+  };
 }
 
 function encodeRuns(runs: readonly Run[], dropped?: ReadonlySet<Run>): Uint8Array {

@@ -18,6 +18,11 @@ export function isUnavailable(error: OmnikvError): boolean {
   return UNAVAILABLE.has(error.code);
 }
 
+/** Whether the request failed only because it waited in a queue. The gateway then sends it again (G30). */
+export function isDelayed({ code }: OmnikvError): boolean {
+  return code === 'OMNIKV_TIMEOUT' || code === 'OMNIKV_OVERLOADED';
+}
+
 /** Whether a write that failed with this error may have taken effect. */
 export function isUnknownOutcome(error: unknown): error is OmnikvError {
   if (error instanceof UnknownOutcomeError) return true;

@@ -1,0 +1,117 @@
+/**
+ * Queues runs by user, and decides when each user may send another batch (G30).
+ *
+ * A batch holds the commands of one user, so a costly command never sits in front of another user's.
+ * A user has few batches in flight, so the leader, which knows the work that each user has used,
+ * always has a batch of every waiting user to choose from. A connection has one run at a time, so
+ * the connections of a user take turns.
+ */
+
+import { REDIS_BATCH_BYTES } from '../../limits.js';
+import type { Timer } from '../../platform/ports/index.js';
+import type { ClusterPorts } from './cluster.js';
+
+/** The lane of the gateway's own commands, which never wait here. Users have their serial numbers. */
+export const OWN_LANE = -1;
+
+/** Runs wait at most this long for a silent cluster, because batches in doubt wait without end. */
+const MAX_QUEUE_MS = 100;
+/** The batches of all users. The rest of the client's sessions remain for the gateway's own writes. */
+const MAX_BATCHES = 192;
+
+export interface LanesOptions<R> {
+  readonly ports: ClusterPorts;
+  /** The batches of one user that may be in flight, and the limit if the next one is full. */
+  readonly maxBatches: number;
+  readonly maxFullBatches: number;
+  /** Until when the leader's silence is explained by a long command. */
+  readonly busyUntilMs: () => number;
+  /** Sends a batch. The caller must call `release` when it has ended. */
+  readonly send: (runs: readonly R[], lane: number) => void;
+}
+
+export class Lanes<R extends { readonly sizeBytes: number }> {
+  readonly #options: LanesOptions<R>;
+  /** The lanes with waiting runs, in the order of their turns. */
+  readonly #queues = new Map<number, R[]>();
+  readonly #batchCounts = new Map<number, number>();
+  #batchCount = 0;
+  #releasedAtMs = -Infinity;
+  #timer: Timer | undefined;
+
+  constructor(options: LanesOptions<R>) {
+    this.#options = options;
+  }
+
+  get isEmpty(): boolean {
+    return this.#queues.size === 0;
+  }
+
+  add(lane: number, run: R): void {
+    const queue = this.#queues.get(lane);
+    if (queue === undefined) this.#queues.set(lane, [run]);
+    else queue.push(run);
+  }
+
+  /** Queues runs that have been sent before, ahead of the others of their lane. */
+  addFirst(lane: number, runs: readonly R[]): void {
+    this.#queues.set(lane, runs.concat(this.#queues.get(lane) ?? []));
+  }
+
+  release(lane: number): void {
+    this.#count(lane, -1);
+    if (this.#timer !== undefined) this.#releasedAtMs = this.#options.ports.clock.nowMs();
+  }
+
+  /** Sends the batches that may leave now. */
+  flush(isOverdue = false): void {
+    while (this.#sendNext(OWN_LANE, true));
+    for (let hasSent = true; hasSent;) {
+      hasSent = false;
+      for (const lane of [...this.#queues.keys()])
+        hasSent = this.#sendNext(lane, isOverdue) || hasSent;
+    }
+    if (this.isEmpty) {
+      this.#timer?.cancel();
+      this.#timer = undefined;
+    } else this.#timer ??= this.#options.ports.scheduler.after(MAX_QUEUE_MS, this.#onTimer);
+  }
+
+  readonly #onTimer = (): void => {
+    const { ports, busyUntilMs } = this.#options;
+    this.#timer = undefined;
+    this.flush(ports.clock.nowMs() >= Math.max(this.#releasedAtMs, busyUntilMs()) + MAX_QUEUE_MS);
+  };
+
+  #sendNext(lane: number, isUnlimited: boolean): boolean {
+    const { maxBatches, maxFullBatches, send } = this.#options;
+    const queue = this.#queues.get(lane);
+    if (queue === undefined) return false;
+    const count = countFitting(queue);
+    const limit = count < queue.length ? maxFullBatches : maxBatches;
+    const isAtLimit =
+      (this.#batchCounts.get(lane) ?? 0) >= limit || this.#batchCount >= MAX_BATCHES;
+    if (isAtLimit && !isUnlimited) return false;
+    const runs = queue.splice(0, count);
+    this.#queues.delete(lane);
+    if (queue.length > 0) this.#queues.set(lane, queue);
+    this.#count(lane, 1);
+    send(runs, lane);
+    return true;
+  }
+
+  #count(lane: number, change: number): void {
+    const count = (this.#batchCounts.get(lane) ?? 0) + change;
+    this.#batchCount += change;
+    if (count === 0) this.#batchCounts.delete(lane);
+    else this.#batchCounts.set(lane, count);
+  }
+}
+
+/** Counts the first runs that fit one batch. A larger run is a batch of its own. */
+function countFitting(runs: readonly { readonly sizeBytes: number }[]): number {
+  let sizeBytes = runs[0]!.sizeBytes;
+  let count = 1;
+  while (count < runs.length && (sizeBytes += runs[count]!.sizeBytes) <= REDIS_BATCH_BYTES) count++;
+  return count;
+}

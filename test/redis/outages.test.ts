@@ -1,0 +1,73 @@
+/** Workers wait for a quorum, other clients get an error, and subscribers count again afterwards. */
+
+import { beforeAll, describe, expect, test } from 'vitest';
+
+import { OmnikvError } from '../../src/core/errors.js';
+import { REDIS_SUBSCRIBERS_TTL_MS } from '../../src/core/limits.js';
+import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
+
+const noQuorum = () => new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum');
+
+let cluster: SimulatedCluster;
+let gateway: SimulatedGateway;
+
+beforeAll(() => {
+  cluster = new SimulatedCluster('outages');
+  gateway = cluster.startGateway();
+});
+
+describe('without a quorum', () => {
+  test.each<[string, string[], unknown]>([
+    ['a blocking pop', ['BRPOP jobs 0.01'], '*-1'],
+    ['a script', ['EVAL return(7) 0'], 7],
+    ['a subscription', ['SUBSCRIBE news'], ['subscribe', 'news', 1]],
+    ["RQ's heartbeat", ['HSET rq:worker:a last_heartbeat now'], 1],
+    ["RQ's WATCH", ['WATCH rq:job:a:dependents'], '+OK'],
+    ["Celery's record of a task", ['MULTI', 'ZADD unacked_index 1 a', 'EXEC'], [1]],
+    ["Celery's check of a queue", ['MULTI', 'LLEN q', 'LLEN q\x06\x163', 'EXEC'], [0, 0]],
+  ])('%s waits, and then runs once', async (_name, commands, expected) => {
+    gateway.intercept = noQuorum;
+    const connection = gateway.connect();
+    const replies = connection.send(...commands);
+    await cluster.pass(300);
+    gateway.intercept = () => undefined;
+    expect((await cluster.until(replies)).at(-1)).toEqual(expected);
+    connection.end();
+  });
+
+  test.each([
+    [['SET a 1']],
+    [['HGETALL session:1']],
+    [['LPUSH celery task']],
+    [['MULTI', 'HSET rq:job:b status queued', 'RPUSH rq:queue:default b', 'EXEC']],
+    [['SUBSCRIBE +switch-master']],
+  ])('%j fails', async (commands) => {
+    gateway.intercept = noQuorum;
+    const replies = await gateway.connect().run(...commands);
+    expect(replies.at(-1)).toMatch(/^-(?:NOREPLICAS|MASTERDOWN) /);
+  });
+
+  test('a waiting script never runs if its client gives up', async () => {
+    gateway.intercept = noQuorum;
+    const connection = gateway.connect();
+    const replies = connection.send(['EVAL', "return redis.call('INCR', 'gone')", '0']);
+    await cluster.pass(650);
+    connection.end();
+    gateway.intercept = () => undefined;
+    expect(await cluster.until(replies)).toEqual([undefined]);
+    expect(await gateway.connect().run('GET gone')).toEqual([null]);
+  });
+});
+
+test('subscribers whose record has expired count for the first message of their gateway', async () => {
+  const [subscriber, publisher] = [gateway.connect(), gateway.connect()];
+  await subscriber.run('SUBSCRIBE alerts');
+  gateway.intercept = ({ kind }) => (kind === 'redisEvents' ? undefined : noQuorum());
+  await cluster.pass(REDIS_SUBSCRIBERS_TTL_MS + 1_000);
+  expect(await publisher.run('PUBLISH alerts 0')).toEqual([expect.stringMatching(/^-NOREPLICAS/)]);
+  expect(await cluster.startGateway().connect().run('PUBLISH alerts 1')).toEqual([0]);
+  gateway.intercept = () => undefined;
+  expect(await publisher.run('PUBLISH alerts 2')).toEqual([1]);
+  await cluster.pass(100);
+  expect(subscriber.messages.map((message) => message.at(-1))).toEqual(['1', '2']);
+});
