@@ -7,8 +7,10 @@ from celery import Celery
 
 from job import FirstAttempt, perform
 
-url = os.environ["REDIS_URL"]
+# Celery has its own form of a URL for a Unix socket.
+url = os.environ["REDIS_URL"].replace("unix://", "redis+socket://").replace("?db=", "?virtual_host=")
 app = Celery("celery_jobs", broker=url, backend=url)
+app.conf.task_default_queue = "jobs"
 
 
 @app.task(name="work", autoretry_for=(FirstAttempt,), default_retry_delay=0.2)

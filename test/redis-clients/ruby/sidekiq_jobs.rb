@@ -5,9 +5,11 @@ require 'sidekiq'
 require 'sidekiq/api'
 
 # These are the settings that docs/redis.md recommends. Sidekiq itself reads REDIS_URL.
-Sidekiq.redis = { reconnect_attempts: 0, timeout: 30 }
+Sidekiq.redis = { reconnect_attempts: 0, timeout: 30 } unless ENV.key?('DEFAULT_SETTINGS')
+# This client takes no database from the URL of a Unix socket.
+Sidekiq.redis = { db: ENV['REDIS_URL'][/\d+$/].to_i } if ENV.key?('DEFAULT_SETTINGS')
 # By default, Sidekiq first looks for due jobs after 10 s, and then every 5 s.
-Sidekiq.options[:poll_interval_average] = 0.2
+Sidekiq.options[:poll_interval_average] = 0.2 unless ENV.key?('DEFAULT_SETTINGS')
 
 class Work
   include Sidekiq::Worker
@@ -17,6 +19,7 @@ class Work
     log = ENV.fetch('RUN_LOG')
     is_first = !File.read(log).split.include?(name)
     File.write(log, "#{name}\n", mode: 'a')
+    sleep 0.2 while name.end_with?(':held') && !File.exist?("#{log}.released")
     raise 'first attempt' if is_first && name.end_with?(':retried')
   end
 end
