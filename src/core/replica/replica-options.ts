@@ -28,6 +28,8 @@ export interface ReplicaHandlers {
   readonly onInput?: () => void;
   /** Called after the last response of an event loop turn, which is the time to flush sockets. */
   readonly onTurnEnd: () => void;
+  /** The leader, which may be this node, will be silent for this long. 0 ends that time (G13). */
+  readonly onBusy?: (leader: number, forMs: number) => void;
   /** Called once on a fatal error. The replica has stopped, and its host must stop too (D17). */
   readonly onFatal: (error: unknown) => void;
 }

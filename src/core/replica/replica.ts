@@ -575,6 +575,7 @@ export class Replica {
       logger: ports.logger,
       firstId: this.#options.firstRelayId,
       send: (to, notice) => handlers.onRelay(to, notice),
+      tellClients: handlers.onBusy,
       connected: this.#connected,
       levels: this.#levels,
       logClock: this.#logClock,

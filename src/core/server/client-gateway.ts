@@ -10,6 +10,7 @@
 import { unreachable } from '../assert.js';
 import { valueSizeBytes } from '../kv/model/value.js';
 import { HAND_OVER_TIMEOUT_MS } from '../limits.js';
+import { nodeClock } from '../platform/node/node-clock.js';
 import type { Replica } from '../replica/replica.js';
 import type { Refusal, ReplySink } from '../replica/requests/request.js';
 import { fitText, hasAdviceInMessage, type Supervision } from '../supervision.js';
@@ -21,6 +22,7 @@ import type { Operation } from '../kv/operations/index.js';
 import { COORDINATION_VERSION } from '../wire/handshake-codec.js';
 import type { Invited } from './access/invitations.js';
 import { refusalOf } from './access/own-requests.js';
+import { BusyNotices } from './busy-notices.js';
 import type { RequestMeter } from './monitor/request-meter.js';
 import { forOlderClient, forOlderGateway, OVER_QUOTA } from './older-clients.js';
 import type { SnapshotDownload } from './snapshot-download.js';
@@ -67,6 +69,7 @@ const ANSWERS_WAIT: ServerReplyBody = {
 };
 
 export class ClientGateway {
+  readonly busyNotices = new BusyNotices(nodeClock);
   readonly #options: ClientGatewayOptions;
   /** The connections with responses queued in this turn. One may be listed several times. */
   #answered: ClientGatewayConnection[] = [];
@@ -96,9 +99,11 @@ export class ClientGateway {
       },
       onClose: () => {
         sink.isClosed = true;
+        this.busyNotices.remove(connection);
         void this.#downloads.get(connection)?.close();
       },
     });
+    this.busyNotices.add(connection);
   }
 
   /** Writes the queued responses. Called at the end of a turn. */

@@ -182,6 +182,7 @@ export class NodeHost {
       handlers: {
         onMessages: (messages) => sendToPeers(this.links, messages),
         onRelay: (to, message) => sendRelay(this.links, to, message),
+        onBusy: (leader, forMs) => this.#gateway.busyNotices.send(leader, forMs),
         onInput: () => this.#ticks.catchUp(),
         onTurnEnd: () => {
           this.#gateway.flush();

@@ -169,6 +169,14 @@ export class ClientGatewayConnection {
     if (this.#isHeld) this.#readOn();
   }
 
+  /** Writes a message that answers no request, together with the queued responses. */
+  notify(notice: ServerReply): void {
+    if (this.isClosed || this.isClogged) return;
+    const full = this.#replies.add(notice);
+    if (full !== undefined) this.#socket.queue(full);
+    this.#socket.flush();
+  }
+
   /** Writes the queued responses immediately. */
   flush(): void {
     this.#socket.flush();

@@ -28,6 +28,7 @@ export interface ClockHoldOptions {
   readonly clock: Clock;
   readonly connected: ReadonlySet<number>;
   readonly send: (to: number, notice: BusyNotice) => void;
+  readonly tellClients?: ((leader: number, forMs: number) => void) | undefined;
 }
 
 export class ClockHold {
@@ -103,6 +104,7 @@ export class ClockHold {
     const { consensus, clock } = this.#options;
     if (consensus.getCurrentLeader()?.pid !== from) return;
     this.#hold = { leader: from, untilMs: clock.nowMs() + Math.min(forMs, MAX_BUSY_NOTICE_MS) };
+    this.#options.tellClients?.(from, Math.min(forMs, MAX_BUSY_NOTICE_MS));
   }
 
   linkDown(pid: number): void {
@@ -126,7 +128,8 @@ export class ClockHold {
   }
 
   #notify(forMs: number): void {
-    const { connected, send } = this.#options;
+    const { pid, connected, send, tellClients } = this.#options;
     for (const peer of connected) send(peer, { kind: 'busy', forMs });
+    tellClients?.(pid, forMs);
   }
 }

@@ -19,7 +19,7 @@ export interface RedisServiceOptions
     Pick<CapacitySources, 'spareDisk'>,
     Pick<BatchRunnerOptions, 'authorizer' | 'memoryBudget' | 'wallMs' | 'workLimit' | 'logger'>,
     Pick<BatchRunnerOptions, 'versionOf'>,
-    Pick<ClockHoldOptions, 'pid' | 'clock' | 'connected' | 'send'> {
+    Pick<ClockHoldOptions, 'pid' | 'clock' | 'connected' | 'send' | 'tellClients'> {
   /** A number that is far from those of other nodes, and of this node's earlier runs. */
   readonly firstId: number;
   readonly isReadable: () => boolean;

@@ -1,0 +1,36 @@
+/** Passes the leader's busy notices on to this node's clients, so that they wait for it (G13). */
+
+import type { Clock } from '../platform/ports/index.js';
+import type { ClientGatewayConnection } from '../transport/client-gateway-connection.js';
+import { busyNoticeReply } from '../wire/client-busy-notice.js';
+import { LARGE_DATA_VERSION } from '../wire/handshake-codec.js';
+
+export class BusyNotices {
+  readonly #clock: Clock;
+  readonly #connections = new Set<ClientGatewayConnection>();
+  #leader = 0;
+  #untilMs = -Infinity;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** A client that connects during a long command can hear of it only from a follower. */
+  add(connection: ClientGatewayConnection): void {
+    if (connection.version < LARGE_DATA_VERSION) return;
+    this.#connections.add(connection);
+    const forMs = Math.ceil(this.#untilMs - this.#clock.nowMs());
+    if (forMs > 0) connection.notify(busyNoticeReply({ leader: this.#leader, forMs }));
+  }
+
+  remove(connection: ClientGatewayConnection): void {
+    this.#connections.delete(connection);
+  }
+
+  send(leader: number, forMs: number): void {
+    this.#leader = leader;
+    this.#untilMs = this.#clock.nowMs() + forMs;
+    const notice = busyNoticeReply({ leader, forMs });
+    for (const connection of this.#connections) connection.notify(notice);
+  }
+}
