@@ -18,7 +18,7 @@ describe('the limits', () => {
     const limits = memoryLimitsFor({ heapBytes: 2 * GiB, machineBytes: 7.6 * GiB });
     expect(limits.commandBytes).toBeGreaterThan(4 * MAX_REDIS_VALUE_BYTES);
     expect(limits.argumentCount).toBeGreaterThan(7_000_000);
-    expect(limits.replyBytes).toBe(256 * MiB);
+    expect(limits.replyBytes).toBeGreaterThan(256 * MiB);
     expect(Math.min(limits.unreadBytes, limits.unreadBudgetBytes)).toBeGreaterThan(256 * MiB);
   });
 
@@ -85,6 +85,12 @@ describe('when memory is short', () => {
     );
     expect(replies.at(-1)).toMatch(/^-ERR the subscriptions of this user.*little memory/);
     expect(await (await gateway.logIn(modest)).run('SUBSCRIBE a')).toEqual([['subscribe', 'a', 1]]);
+  });
+
+  test('a read whose reply does not fit gets an error that names the lack of memory', async () => {
+    const connection = cluster.startGateway({ replyBytes: 100 * KiB }).connect();
+    await connection.run(['SET', 'large', 'v'.repeat(400 * KiB)]);
+    expect((await connection.run('GET large'))[0]).toMatch(/^-ERR .*a reply.*little memory/);
   });
 
   test('a large message counts once for all its subscribers', async () => {

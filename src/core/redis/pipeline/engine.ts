@@ -37,7 +37,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
     this.table = new CommandTable(connectionCommands);
     this.cluster = new Cluster(client, ports);
     this.quorum = new Quorum(client);
-    this.batcher = new Batcher(this.cluster, this.quorum);
+    this.batcher = new Batcher(this.cluster, this.quorum, limits.replyBytes);
     this.tasks = new TaskTurns(ports);
     this.keyListing = new KeyListing(this.batcher, limits.replyBytes);
     this.waiters = new Waiters(this.cluster, this.batcher);

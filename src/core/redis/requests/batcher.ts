@@ -71,9 +71,9 @@ export class Batcher {
   /** Resolves when the last read whose answer was lost has ended. */
   #lastRepeat = Promise.resolve();
 
-  constructor(cluster: Cluster, quorum: Quorum) {
+  constructor(cluster: Cluster, quorum: Quorum, maxReplyBytes: number) {
     this.#cluster = cluster;
-    this.#largeReads = new LargeReads(cluster);
+    this.#largeReads = new LargeReads(cluster, maxReplyBytes);
     const lanes = (maxBatches: number, maxFullBatches: number): Lanes<Run> =>
       new Lanes<Run>({
         ports: cluster.ports,

@@ -4,15 +4,18 @@ import { Buffer } from 'node:buffer';
 
 import { OmnikvError } from '../../errors.js';
 import { MAX_REDIS_REPLY_BYTES, REDIS_PARTIAL_REPLY_BYTES } from '../../limits.js';
+import { memoryAdvice } from '../model/memory-limits.js';
 import type { Cluster } from './cluster.js';
 
 export class LargeReads {
   readonly #cluster: Cluster;
   /** A promise for the end of each read in progress, the oldest first. */
   readonly #reads = new Set<Promise<void>>();
+  readonly #maxBytes: number;
   #heldBytes = 0;
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: Cluster, maxBytes: number) {
+    this.#maxBytes = maxBytes;
     this.#cluster = cluster;
   }
 
@@ -23,18 +26,19 @@ export class LargeReads {
     this.#reads.add(ended);
     // The parts are copied, because the transport reuses its buffers.
     const parts = [Buffer.from(firstPart)];
+    const partialBytes = Math.min(REDIS_PARTIAL_REPLY_BYTES, this.#maxBytes / 4);
     let sizeBytes = 0;
     try {
       for (let id = firstId; id !== 0;) {
         // While memory is short, only the oldest read continues, so that one of them ends.
-        while (this.#heldBytes > REDIS_PARTIAL_REPLY_BYTES && this.#oldest !== ended) {
+        while (this.#heldBytes > partialBytes && this.#oldest !== ended) {
           await this.#oldest;
         }
         const { bytes, nextId } = await this.#cluster.send({ kind: 'redisMore', id });
         parts.push(Buffer.from(bytes));
         sizeBytes += bytes.length;
         this.#heldBytes += bytes.length;
-        if (firstPart.length + sizeBytes > MAX_REDIS_REPLY_BYTES) throw replyTooLarge();
+        if (firstPart.length + sizeBytes > this.#maxBytes) throw replyTooLarge(this.#maxBytes);
         id = nextId;
       }
       return Buffer.concat(parts);
@@ -50,9 +54,10 @@ export class LargeReads {
   }
 }
 
-export function replyTooLarge(): OmnikvError {
+function replyTooLarge(maxBytes: number): OmnikvError {
+  const advice = memoryAdvice(maxBytes, MAX_REDIS_REPLY_BYTES) || '; read a range, or use a scan';
   return new OmnikvError(
     'OMNIKV_TRANSACTION_TOO_LARGE',
-    `a reply of omnikv has at most ${MAX_REDIS_REPLY_BYTES} bytes; read a range, or use a scan`,
+    `a reply of omnikv has at most ${maxBytes} bytes${advice}`,
   );
 }
