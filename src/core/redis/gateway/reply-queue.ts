@@ -17,7 +17,7 @@ export class ReplyQueue {
   readonly #socket: Writable;
   readonly #budget: Pick<MemoryBudget, 'sharedBytes'>;
   /** The older replies. They are buffers, which keeps them out of V8's limited heap. */
-  #blocks: SharedBytes[] = [];
+  readonly #blocks: SharedBytes[] = [];
   #blockBytes = 0;
   /** How much of the first block the socket has accepted. */
   #sentBytes = 0;
