@@ -40,7 +40,7 @@ function bullmq(clients, runLog, connection) {
   clients.onClose(() =>
     expect
       .poll(() => queue.getJobCounts('completed', 'failed'), { timeout: RECOVERY_MS })
-      .toEqual({ completed: 2, failed: 0 }),
+      .toEqual({ completed: 3, failed: 0 }),
   );
   return (name) => queue.add(name, {});
 }
@@ -120,6 +120,13 @@ it.runIf(IS_WHOLE_SWEEP)(
         writeFileSync(runLog, '');
         const worker = { name, clients, runLog, enqueue: start(clients, runLog, connection) };
         workers.push(worker);
+        // The first job opens the connection on which a worker stores results. A user cannot log in
+        // during the outage, so Celery would give up on the result.
+        await worker.enqueue('first');
+        await until(
+          () => hasRun(worker, 'first'),
+          () => `${name} ${clients.errors}`,
+        );
         await worker.enqueue(`before:${state}`);
         await until(
           () => hasRun(worker, 'before'),
