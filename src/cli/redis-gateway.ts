@@ -9,6 +9,7 @@ import {
   findGateway,
   gatewayDirectoryOf,
   isGatewayConfigured,
+  raiseRedisLevel,
   renewSupervisedGateway,
   requireRedisLevel,
   startGateway,
@@ -17,6 +18,7 @@ import {
   type ClusterLocation,
   type GatewayAddress,
   type GatewayStopOutcome,
+  type LevelOutcome,
   type StartedGateway,
 } from '../core/cluster/index.js';
 import { OmnikvError } from '../core/errors.js';
@@ -31,6 +33,11 @@ export interface ProcessChoice {
   readonly hasNodes: boolean;
   /** `implied` means that the argument is absent or `all`. */
   readonly gateway: 'named' | 'implied' | 'no';
+}
+
+interface ReportedGateway extends StartedGateway {
+  readonly howToConnect?: string | undefined;
+  readonly level?: LevelOutcome;
 }
 
 export function chooseProcesses(argument: readonly string[] = []): ProcessChoice {
@@ -65,13 +72,35 @@ export async function stopChosenGateway(
   return await stopGateway(cluster, timeoutMs);
 }
 
+/**
+ * Naming the gateway is the last step of an upgrade, so it also raises the feature level. That ends
+ * the chance of a rollback, and therefore happens only after the new gateway has started.
+ */
 export async function restartChosenGateway(
   cluster: Cluster,
   choice: ProcessChoice,
   timeoutMs: number,
-): Promise<StartedGateway | undefined> {
+): Promise<ReportedGateway | undefined> {
   const running = choice.gateway === 'no' ? undefined : await findGateway(cluster);
-  if (choice.gateway === 'named' || running?.isManaged === true) await requireRedisLevel(cluster);
+  const isNamed = choice.gateway === 'named';
+  const failure =
+    isNamed || running?.isManaged === true ? await requireRedisLevel(cluster) : undefined;
+  const started = await replaceGateway(cluster, running, choice, timeoutMs);
+  if (started === undefined || !isNamed) return started;
+  // A cluster that has just failed to answer would make the user wait for a second deadline.
+  const level: LevelOutcome =
+    failure === undefined
+      ? await raiseRedisLevel(cluster)
+      : { kind: 'unchanged', reason: failure.message };
+  return { ...started, level };
+}
+
+async function replaceGateway(
+  cluster: Cluster,
+  running: Awaited<ReturnType<typeof findGateway>>,
+  choice: ProcessChoice,
+  timeoutMs: number,
+): Promise<StartedGateway | undefined> {
   if (running === undefined) return await startChosenGateway(cluster, choice, { timeoutMs });
   if (running.isManaged) {
     // Read the settings first, so that a mistake in them leaves the gateway running.
@@ -122,7 +151,7 @@ export function describeAddress({ socket, port, url }: GatewayAddress): string {
 /** Prints what happened, and returns the fields for the command's JSON result. */
 export function renderGatewayStart(
   output: Output,
-  started: (StartedGateway & { readonly howToConnect?: string | undefined }) | undefined,
+  started: ReportedGateway | undefined,
 ): JsonObject {
   if (started === undefined) return {};
   const { outcome, osPid, socket, port, url } = started;
@@ -130,7 +159,17 @@ export function renderGatewayStart(
   if (outcome === 'started') output.line(`Redis gateway started ${details}`);
   else output.note(`the Redis gateway is already running ${details}`);
   if (started.howToConnect !== undefined) output.line(started.howToConnect);
-  return { redis: { outcome, osPid, socket, port: port ?? null, url } };
+  const redis = { outcome, osPid, socket, port: port ?? null, url };
+  return { redis, ...(started.level && renderLevel(output, started.level)) };
+}
+
+function renderLevel(output: Output, outcome: LevelOutcome): JsonObject {
+  if (outcome.kind === 'reached') {
+    output.line(`the cluster is at feature level ${outcome.level}`);
+    return { level: outcome.level };
+  }
+  output.note(`the feature level was not raised: ${printable(outcome.reason)}`);
+  return { level: null };
 }
 
 export function renderGatewayStop(

@@ -10,7 +10,8 @@ export default class Restart extends ClusterCommand {
   static override summary = 'Restart nodes, which reloads their configuration.';
   static override description =
     'Without --rolling, all nodes stop and then all start. With it, they restart one at a time and the ' +
-    'cluster stays available; the Redis gateway then keeps its connections, unless it is named.';
+    'cluster stays available; the Redis gateway then keeps its connections, unless it is named. ' +
+    'Naming redis completes an upgrade: it raises the feature level if every member supports that.';
   static override examples = ['<%= config.bin %> restart 2', '<%= config.bin %> restart --rolling'];
   static override args = {
     nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)', offersRedis: true }),

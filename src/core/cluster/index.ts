@@ -53,4 +53,4 @@ export {
 } from './redis/gateway-record.js';
 export { dataDirectoryOf, knownAddresses, reach, type ReachedCluster } from './reach-cluster.js';
 export { runningClusters, type RunningCluster } from './running-clusters.js';
-export { requireRedisLevel } from './redis/redis-level.js';
+export { raiseRedisLevel, requireRedisLevel, type LevelOutcome } from './redis/redis-level.js';

@@ -1,15 +1,32 @@
-/** Protects a running gateway from being replaced by one that the cluster cannot serve yet. */
+/**
+ * The feature levels that a restart of the gateway involves. The gateway cannot serve without level
+ * 4, so a running one is not replaced until the cluster has it. Only some commands need level 5.
+ */
 
+import type { Client } from '../../client/index.js';
 import { errorIdOf, OmnikvError } from '../../errors.js';
+import { encodeBatch } from '../../keyspace/batch/batch.js';
+import { decodeResults } from '../../keyspace/batch/results.js';
+import { RAISE_LEVEL } from '../../keyspace/commands/feature-level.js';
 import { connectToCluster } from '../directory/connect-to-cluster.js';
 import type { ClusterLocation } from '../directory/find-cluster.js';
+
+export type LevelOutcome =
+  | { readonly kind: 'reached'; readonly level: number }
+  | { readonly kind: 'unchanged'; readonly reason: string };
+
+const UPGRADE_PENDING = /^ERR OMNIKV_UPGRADE_PENDING .*?, but /;
+const OLDER_LEADER =
+  'the leader runs an older omnikv. Install this version and run: omnikv restart --rolling';
 
 /**
  * Raises the cluster to the feature level that the gateway needs, with an empty batch. Throws
  * `OMNIKV_UPGRADE_PENDING`, which names the node, if the cluster cannot reach that level. Any other
- * failure is ignored, because a gateway may start while the nodes are down.
+ * failure is only returned, because a gateway may start while the nodes are down.
  */
-export async function requireRedisLevel(cluster: ClusterLocation): Promise<void> {
+export async function requireRedisLevel(
+  cluster: ClusterLocation,
+): Promise<OmnikvError | undefined> {
   const client = await connectToCluster(cluster);
   const batch = new Uint8Array();
   try {
@@ -17,11 +34,51 @@ export async function requireRedisLevel(cluster: ClusterLocation): Promise<void>
       if (errorIdOf(error) !== 'OMNIKV_NOT_ALLOWED') throw error;
       return client.send({ kind: 'redisRead', batch });
     });
+    return undefined;
   } catch (error) {
     if (!(error instanceof OmnikvError)) throw error;
-    if (error.code !== 'OMNIKV_UPGRADE_PENDING') return;
+    if (error.code !== 'OMNIKV_UPGRADE_PENDING') return error;
     throw new OmnikvError(error.code, `the Redis gateway was not restarted: ${error.message}`);
   } finally {
     client.close();
   }
+}
+
+/**
+ * Raises the cluster to the level of all Redis commands, if every member supports it. Left to the
+ * first command that needs it, the step could fall on a day when a member is down, and fail.
+ */
+export async function raiseRedisLevel(cluster: ClusterLocation): Promise<LevelOutcome> {
+  const client = await connectToCluster(cluster);
+  try {
+    return await requestLevel(client);
+  } catch (error) {
+    if (!(error instanceof OmnikvError)) throw error;
+    return { kind: 'unchanged', reason: error.message };
+  } finally {
+    client.close();
+  }
+}
+
+async function requestLevel(client: Pick<Client, 'send'>): Promise<LevelOutcome> {
+  const batch = encodeBatch([
+    {
+      commands: [[RAISE_LEVEL]],
+      isTransaction: false,
+      isRetry: false,
+      protocol: 2,
+      db: 0,
+      user: 0,
+      watches: [],
+    },
+  ]);
+  const answer = await client.send({ kind: 'redis', batch });
+  const [result] = decodeResults(answer.results).results;
+  if (result?.kind === 'discarded') {
+    return { kind: 'unchanged', reason: result.error.replace(UPGRADE_PENDING, '') };
+  }
+  // A leader of release 0.3.0 replies that the command is unknown.
+  return result?.kind === 'reply' && result.reply.startsWith(':')
+    ? { kind: 'reached', level: Number(result.reply.slice(1)) }
+    : { kind: 'unchanged', reason: OLDER_LEADER };
 }

@@ -5,6 +5,7 @@ import type { Command } from '../model/command.js';
 import { SCRIPT_COMMANDS } from '../scripting/commands.js';
 import { CONNECTION_COMMANDS } from './connection.js';
 import { DATA_COMMANDS } from './data-commands.js';
+import { LEVEL_COMMAND } from './feature-level.js';
 import { FIGURE_COMMANDS } from './figures.js';
 import { GATEWAY_SERVICES } from './gateways.js';
 import { HELD_REPLY_COMMANDS } from './held-replies.js';
@@ -18,6 +19,7 @@ export const COMMANDS: readonly Command[] = [
   ...FIGURE_COMMANDS,
   ...GATEWAY_SERVICES,
   ...HELD_REPLY_COMMANDS,
+  LEVEL_COMMAND,
 ];
 
 /** Has each name in lower and in upper case, so that the usual spellings need no conversion. */

@@ -93,6 +93,8 @@ export interface Context extends Meter {
   random(): number;
   /** Throws a `DiscardError` unless the user may use keys and channels that begin like `name`. */
   checkRights(name: ByteString): void;
+  /** Runs the unit again once the feature level is this high, or discards it if a node is too old. */
+  requireLevel(level: number): void;
   /** Returns the user with this name, if its password has this SHA-256 in hex. */
   logIn(name: ByteString, passwordHash: ByteString): Login | undefined;
   publish(channel: ByteString, message: ByteString): void;

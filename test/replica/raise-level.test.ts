@@ -1,0 +1,47 @@
+/** The last step of an upgrade raises the feature level, unless a member could not follow. */
+
+import { expect, it } from 'vitest';
+
+import { RAISE_LEVEL } from '../../src/core/keyspace/commands/feature-level.js';
+import { LARGE_DATA_VERSION, REDIS_VERSION } from '../../src/core/wire/handshake-codec.js';
+import { LocalRedis } from '../keyspace/local-redis.js';
+import { RedisWorld, repliesOf } from './redis-world.js';
+
+/** A cluster with data at level 4, whose nodes report `versions.all` when they connect. */
+function previousRelease() {
+  const versions = { all: REDIS_VERSION };
+  const world = new RedisWorld({ versionOf: () => versions.all });
+  world.write('SET key value');
+  versions.all = LARGE_DATA_VERSION;
+  const upgrade = (pid: number) => {
+    world.crash(pid);
+    world.restart(pid);
+    world.ticks(20);
+  };
+  const levels = () => world.nodes.map(({ stateMachine }) => stateMachine.level);
+  return { world, upgrade, levels };
+}
+
+it('the level stays while a member is older, and rises on request once none is', () => {
+  const { world, upgrade, levels } = previousRelease();
+  const [first, last] = world.followers(world.leader);
+  upgrade(first!.pid);
+  expect(repliesOf(world.write(RAISE_LEVEL))[0]).toContain(`node ${last!.pid} runs an older`);
+  upgrade(last!.pid);
+  expect(repliesOf(world.write('GET key', 'DEL other'))).toEqual(['$5\r\nvalue', ':0']);
+  expect(levels()).toEqual([4, 4, 4]);
+  for (let request = 0; request < 2; request++) {
+    expect(repliesOf(world.write(RAISE_LEVEL))).toEqual([':5']);
+  }
+  world.ticks(5);
+  expect(levels()).toEqual([5, 5, 5]);
+});
+
+it('neither a reader nor a script can raise the level', () => {
+  const redis = new LocalRedis();
+  expect(redis.run('EVAL', `return redis.call('${RAISE_LEVEL}')`, '0')).toMatch(
+    /Unknown Redis command/,
+  );
+  redis.rights = { ...redis.rights, mayWrite: false };
+  expect(redis.run(RAISE_LEVEL)).toMatch(/NOPERM/);
+});
