@@ -1,11 +1,13 @@
 /**
- * Builds an earlier commit into the cache of the upgrade test. It needs no installed package, so CI
- * runs it during the installation. If the clone lacks the commit, the upgrade test reports that.
+ * Builds earlier commits into the cache of the upgrade test. It needs no installed package, so CI
+ * runs it during the installation. If the clone lacks a commit, the upgrade test reports that.
  *
- * node scripts/build-release.js 18c3494f
+ * node scripts/build-release.js 18c3494f 38d8db21
  */
 
 import { builtCommit, resolveCommit } from './lab/built-commit.js';
 
-const commit = resolveCommit(process.argv[2] ?? '');
-if (commit !== undefined) builtCommit(commit);
+for (const revision of process.argv.slice(2)) {
+  const commit = resolveCommit(revision);
+  if (commit !== undefined) builtCommit(commit);
+}

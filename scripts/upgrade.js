@@ -1,12 +1,13 @@
 /**
  * Upgrades a cluster of an earlier commit with a rolling restart, while clients write and read. It then
  * uses every new operation, and replaces a node. If the earlier release has a Redis gateway, that
- * gateway keeps running and must serve one connection throughout.
+ * gateway keeps running and must serve its connections throughout. An upgrade from the previous release
+ * is also rolled back once, before the feature level rises.
  *
  * No request may fail, the clients' history must be linearizable, and all nodes must have the same state. The
  * earlier commit is built once and cached.
  *
- * node scripts/upgrade.js --from 18c3494f --concurrency 16 --pause-ms 0
+ * node scripts/upgrade.js --from 38d8db21 --concurrency 16 --pause-ms 0
  */
 
 import { existsSync } from 'node:fs';
@@ -16,17 +17,21 @@ import { builtCommit, resolveCommit } from './lab/built-commit.js';
 import { underCheckedLoad } from './lab/checked-load.js';
 import { createLab, killIfAlive, processesOf, withCleanup } from './lab/omnikv.js';
 import { readOptions } from './lab/options.js';
-import { connectToGateway, startRedisLoad } from './lab/redis-load.js';
+import { connectToGateway, startQueueLoad, startRedisLoad } from './lab/redis-load.js';
 
 /** The first release. Its nodes cannot change their members. */
 const FIRST = '35b0596';
 /** The second release. It has only feature level 1, and no Redis gateway. */
 const SECOND = '220eb36';
-const PREVIOUS = '18c3494f';
+/** Release 0.2.0. Its gateway has only strings, and needs feature level 3. */
+const THIRD = '18c3494f';
+/** Release 0.3.0, which has feature level 4. */
+const PREVIOUS = '38d8db21';
 /** The exit status if the clone lacks the earlier commit. */
 const UNAVAILABLE = 69;
 const GATEWAY_SOCKET = 'run/redis.sock';
 const options = readOptions({ from: PREVIOUS, concurrency: 16, 'pause-ms': 0 });
+const hasGateway = ![FIRST, SECOND].includes(options.from);
 
 /** The members must not change while a node is too old to decode a stop sign (M6). */
 async function expectMembersToStay(lab) {
@@ -62,15 +67,25 @@ async function expectGatewayToStay(lab) {
   if (!stderr.includes('OMNIKV_UPGRADE_PENDING')) throw new Error(`restart redis said: ${stderr}`);
 }
 
-/** Starts a gateway of this version beside the old one, and gives both a key that holds a hash. */
-async function useNewGateway(lab) {
-  const path = join(lab.directory, 'new.sock');
+/** Runs `work` beside a further gateway, which `restart redis` leaves alone like one on another host. */
+async function withFurtherGateway(lab, bin, work) {
+  const path = join(lab.directory, 'further.sock');
   let answer;
-  const exited = lab.run(['redis', '--socket', path]).then((result) => (answer = result));
+  const exited = lab.run(['redis', '--socket', path], bin).then((result) => (answer = result));
   while (!existsSync(path)) {
-    if (answer !== undefined) throw new Error(`the new gateway did not start: ${answer.stderr}`);
+    if (answer !== undefined) throw new Error(`the gateway did not start: ${answer.stderr}`);
     await sleep(20);
   }
+  try {
+    return await work(path);
+  } finally {
+    for (const { osPid } of await processesOf(path)) killIfAlive(osPid, 'SIGTERM');
+    await exited;
+  }
+}
+
+/** Gives a gateway of this version, and one of 0.2.0, a key that holds a hash. */
+async function useNewGateway(lab, path) {
   const oldPath = join(lab.directory, GATEWAY_SOCKET);
   const [current, old, other] = [path, oldPath, oldPath].map(connectToGateway);
   try {
@@ -86,8 +101,6 @@ async function useNewGateway(lab) {
     await current.expect('HGETALL hash', '[field 1]');
   } finally {
     for (const connection of [current, old, other]) connection.close();
-    for (const { osPid } of await processesOf(path)) killIfAlive(osPid, 'SIGTERM');
-    await exited;
   }
 }
 
@@ -106,8 +119,7 @@ async function useNewOperations(lab) {
   await expectOutput(lab, watch, /"put".*\n.*"isExpired":true/);
 }
 
-async function restartNodes(lab, hasGateway) {
-  await sleep(1_000);
+async function upgradeOlderRelease(lab) {
   await lab.ok(['restart', '1']);
   await lab.ok(['leader', 'move', '1']);
   if (options.from === FIRST) await expectMembersToStay(lab);
@@ -116,26 +128,95 @@ async function restartNodes(lab, hasGateway) {
   await expectDiskFaultToBeReported(lab);
   await lab.ok(['restart', '--rolling']);
   await useNewOperations(lab);
-  if (hasGateway) await useNewGateway(lab);
-  await lab.ok(['member', 'replace', '3']);
-  await sleep(1_000);
+  if (options.from !== THIRD) return;
+  await withFurtherGateway(lab, undefined, (path) => useNewGateway(lab, path));
+}
+
+/** Checks the level, and that every node runs the release of `bin`. */
+async function expectCluster(lab, level, bin) {
+  const [release] = /\d+\.\d+\.\d+/.exec(await lab.ok(['--version'], bin));
+  const { store, nodes } = await lab.json(['status']);
+  if (store.level === level && nodes.every(({ version }) => version === release)) return;
+  throw new Error(`level ${store.level} on ${nodes.map(({ version }) => version).join(', ')}`);
+}
+
+/** Restarts the directory's gateway, which must say `pattern` and then serve. */
+async function restartGateway(lab, pattern, bin) {
+  const { exit, stdout, stderr } = await lab.run(['restart', 'redis'], bin);
+  if (exit !== 0 || !pattern.test(stdout + stderr)) {
+    throw new Error(`restart redis ended with ${exit}: ${stdout}${stderr}`);
+  }
+  const gateway = connectToGateway(join(lab.directory, GATEWAY_SOCKET));
+  try {
+    await gateway.expect('XADD restarts * by upgrade', /^\d+-\d+$/);
+    await gateway.expect('EXPIRE restarts 3600', ':1');
+    await gateway.expect('GET old', 'kept');
+  } finally {
+    gateway.close();
+  }
+}
+
+async function upgradePreviousRelease(lab, earlier) {
+  await lab.ok(['restart', '1']);
+  await lab.ok(['leader', 'move', '2']);
+  await restartGateway(lab, /level was not raised: the leader runs an older omnikv/);
+  await lab.ok(['leader', 'move', '1']);
+  await restartGateway(lab, /level was not raised: node 2 runs an older omnikv/);
+  await lab.ok(['restart', '--rolling']);
+  await useNewOperations(lab);
+  await lab.ok(['backup', 'level-4.backup']);
+  await expectCluster(lab, 4);
+
+  await lab.ok(['restart', '--rolling'], earlier);
+  await restartGateway(lab, /started/, earlier);
+  await lab.ok(['export', 'level-4.backup', '--output', 'level-4.ndjson'], earlier);
+  await lab.ok(['verify'], earlier);
+  await expectCluster(lab, 4, earlier);
+
+  await lab.ok(['restart', '--rolling']);
+  await restartGateway(lab, /the cluster is at feature level 5/);
+  await expectCluster(lab, 5);
+  await lab.ok(['leader', 'move']);
+}
+
+/** Runs `work` while clients use the earlier release's gateway at `path`. */
+async function underRedisLoad(lab, path, work) {
+  const connections = [];
+  const open = () => connections[connections.push(connectToGateway(path)) - 1];
+  const pauseMs = options['pause-ms'];
+  try {
+    const stopWrites = startRedisLoad(open(), pauseMs);
+    const stopQueue = options.from === THIRD ? undefined : await startQueueLoad(open, pauseMs);
+    await work();
+    const [rounds, jobs = 0] = await Promise.all([stopWrites(), stopQueue?.()]);
+    await expectOutput(lab, ['get', 'redis-counter'], new RegExp(`^${rounds}\n`));
+    process.stdout.write(
+      `the gateway of ${options.from} served ${rounds} rounds of commands and ${jobs} jobs\n`,
+    );
+  } finally {
+    for (const connection of connections) connection.close();
+  }
+}
+
+async function replaceNodes(lab, earlier) {
+  const isPrevious = options.from === PREVIOUS;
+  const work = async () => {
+    await sleep(1_000);
+    await (isPrevious ? upgradePreviousRelease(lab, earlier) : upgradeOlderRelease(lab));
+    await lab.ok(['member', 'replace', '3']);
+    await sleep(1_000);
+  };
+  if (isPrevious) await withFurtherGateway(lab, earlier, (path) => underRedisLoad(lab, path, work));
+  else if (hasGateway) await underRedisLoad(lab, join(lab.directory, GATEWAY_SOCKET), work);
+  else await work();
 }
 
 async function upgrade(lab, earlier) {
-  const hasGateway = ![FIRST, SECOND].includes(options.from);
   await lab.ok(['init', '--nodes', '3', ...(hasGateway ? ['--redis'] : [])], earlier);
   await lab.ok(['start'], earlier);
   await lab.ok(['put', 'old', 'kept', '--text'], earlier);
-  const { concurrency, 'pause-ms': pauseMs } = options;
-  const gateway = hasGateway ? connectToGateway(join(lab.directory, GATEWAY_SOCKET)) : undefined;
-  const stopRedisLoad = gateway && startRedisLoad(gateway, pauseMs);
-  const report = await underCheckedLoad(lab, { concurrency, pauseMs }, async () => {
-    await restartNodes(lab, hasGateway);
-    if (!hasGateway) return;
-    const rounds = await stopRedisLoad();
-    await expectOutput(lab, ['get', 'redis-counter'], new RegExp(`^${rounds}\n`));
-    process.stdout.write(`the gateway of ${options.from} served ${rounds} rounds of commands\n`);
-  }).finally(() => gateway?.close());
+  const load = { concurrency: options.concurrency, pauseMs: options['pause-ms'] };
+  const report = await underCheckedLoad(lab, load, () => replaceNodes(lab, earlier));
   await lab.ok(['verify']);
   await lab.ok(['stop']);
   await lab.ok(['verify', '--files', 'all']);

@@ -1,4 +1,4 @@
-/** A load on one connection to a Redis gateway. It never reconnects, and every reply must be exact. */
+/** Loads on a Redis gateway. They never reconnect, and every reply must be exact. */
 
 import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
@@ -26,34 +26,76 @@ export function connectToGateway(path) {
     while (items.length < Number(first.slice(1))) items.push(await reply());
     return `[${items.join(' ')}]`;
   };
+  const expectReply = async (subject, expected) => {
+    const actual = await reply();
+    if (typeof expected === 'string' ? actual === expected : expected.test(actual)) return;
+    throw new Error(`the gateway answered ${subject} with ${actual} instead of ${expected}`);
+  };
   return {
     /** `expected` is the whole reply, or a pattern for it. */
     expect: async (command, expected) => {
       socket.write(`${command}\r\n`);
-      const actual = await reply();
-      if (typeof expected === 'string' ? actual === expected : expected.test(actual)) return;
-      throw new Error(`the gateway answered ${command} with ${actual} instead of ${expected}`);
+      await expectReply(command, expected);
     },
+    expectMessage: (channel, message) =>
+      expectReply('a subscriber', `[message ${channel} ${message}]`),
     close: () => socket.destroy(),
   };
 }
 
-/** Returns the function that stops the load, and that resolves to the number of its rounds. */
+/**
+ * Writes strings and counters on one connection. Like the next function, it returns the function that
+ * stops the load, and that resolves to the number of its rounds.
+ */
 export function startRedisLoad(gateway, pauseMs) {
+  return repeat(pauseMs, async (round) => {
+    await gateway.expect('INCR redis-counter', `:${round}`);
+    await gateway.expect(`SET redis-value v${round} EX 3600`, '+OK');
+    await gateway.expect('MULTI', '+OK');
+    await gateway.expect('GET redis-value', '+QUEUED');
+    await gateway.expect('DECR redis-negative', '+QUEUED');
+    await gateway.expect('EXEC', `[v${round} :-${round}]`);
+  });
+}
+
+/**
+ * Passes numbered jobs to a blocked worker, and numbered messages to a subscriber. A further client
+ * stays blocked until the load stops. `open` returns a new connection.
+ */
+export async function startQueueLoad(open, pauseMs) {
+  const [producer, worker, subscriber, sleeper] = Array.from({ length: 4 }, open);
+  await subscriber.expect('SUBSCRIBE news', '[subscribe news :1]');
+  const woken = sleeper.expect('BLPOP alarm 0', '[alarm now]');
+  woken.catch(() => undefined);
+  const produce = async (round) => {
+    await producer.expect(`PUBLISH news ${round}`, /^:\d+$/);
+    await producer.expect(`RPUSH jobs ${round}`, ':1');
+  };
+  const stop = repeat(pauseMs, (round) =>
+    Promise.all([
+      worker.expect('BLPOP jobs 0', `[jobs ${round}]`),
+      subscriber.expectMessage('news', round),
+      produce(round),
+    ]),
+  );
+  return async () => {
+    const rounds = await stop();
+    await producer.expect('RPUSH alarm now', ':1');
+    await woken;
+    return rounds;
+  };
+}
+
+/** The last round begins after the request to stop, so it sees everything that happened before. */
+function repeat(pauseMs, runRound) {
   let isStopping = false;
   const work = async () => {
-    let round = 0;
-    do {
-      round += 1;
-      await gateway.expect('INCR redis-counter', `:${round}`);
-      await gateway.expect(`SET redis-value v${round} EX 3600`, '+OK');
-      await gateway.expect('MULTI', '+OK');
-      await gateway.expect('GET redis-value', '+QUEUED');
-      await gateway.expect('DECR redis-negative', '+QUEUED');
-      await gateway.expect('EXEC', `[v${round} :-${round}]`);
+    for (let round = 1; ; round++) {
+      const isLast = isStopping;
+      await runRound(round);
+      if (isLast) return round;
       await sleep(pauseMs);
-    } while (!isStopping);
-    return round;
+    }
   };
   const working = work();
   // The caller gets a failure when it stops the load.
