@@ -11,7 +11,7 @@ class Disk {
 
   sync(tookMs: number, count = 1): void {
     for (let i = 0; i < count; i++) {
-      this.pace.syncBegan();
+      this.pace.syncBegan(100, this.pace.isQuick);
       this.nowMs += tookMs;
       this.pace.syncEnded();
     }

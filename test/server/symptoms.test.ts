@@ -7,7 +7,9 @@ import { MeasuredSyncPace } from '../../src/core/platform/node/measured-sync-pac
 import { DiskWatch } from '../../src/core/server/monitor/disk-watch.js';
 import { SymptomWatch } from '../../src/core/server/monitor/symptom-watch.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
+import { entry, StorageBench } from '../support/storage-bench.js';
 
+const MiB = 2 ** 20;
 const TICK_MS = 10;
 const SEEDS = [1, 2, 3, 4, 5];
 
@@ -67,9 +69,13 @@ class WatchedNode {
     }
   }
 
+  beginSync(): void {
+    this.pace.syncBegan(100, this.pace.isQuick);
+  }
+
   /** A sync in the thread pool. */
   sync(durationMs: number): void {
-    this.pace.syncBegan();
+    this.beginSync();
     this.run(durationMs);
     this.pace.syncEnded();
   }
@@ -83,7 +89,7 @@ class WatchedNode {
   /** The event loop does not run, and a sync in the thread pool is seen to end only afterwards. */
   lose(durationMs: number, cause: 'suspended' | 'working' | 'waiting'): void {
     this.sync(3);
-    this.pace.syncBegan();
+    this.beginSync();
     this.nowMs += durationMs;
     if (cause === 'working') this.cpuMs += durationMs;
     this.pace.syncEnded();
@@ -95,7 +101,7 @@ describe('the disk', () => {
   it('is named with its time while a sync right after quick ones does not end', () => {
     const node = new WatchedNode();
     node.warmUp();
-    node.pace.syncBegan();
+    node.beginSync();
     node.run(2_200);
     expect(node.watch.symptoms).toMatchObject([{ kind: 'slowDisk', isUnfinished: true }]);
     node.run(5_800);
@@ -125,7 +131,7 @@ describe('the disk', () => {
     const node = new WatchedNode();
     for (let i = 0; i < 5; i++) node.sync(7_000);
     expect(node.events).toEqual(['disk-slow', 'disk-stalled', 'disk-stalled-ended']);
-    node.pace.syncBegan();
+    node.beginSync();
     node.run(15_000);
     expect(node.watch.symptoms).toMatchObject([{ kind: 'stalledDisk' }]);
   });
@@ -145,7 +151,7 @@ describe('the disk', () => {
     const node = new WatchedNode();
     for (let i = 0; i < 5; i++) {
       node.warmUp();
-      node.pace.syncBegan();
+      node.beginSync();
       node.nowMs += 2_500;
       node.pace.syncEnded();
       node.tick(2_500);
@@ -208,7 +214,7 @@ describe('a healthy node has no symptom', () => {
     const node = new WatchedNode();
     node.warmUp();
     for (const hasEnded of [true, false]) {
-      node.pace.syncBegan();
+      node.beginSync();
       node.nowMs += 20_000;
       if (hasEnded) node.pace.syncEnded();
       node.tick(20_000, true);
@@ -239,6 +245,47 @@ describe('a healthy node has no symptom', () => {
       node.run(prng.int(0, 100));
     }
     expect(node.events).toEqual([]);
+  });
+});
+
+describe('a follower that catches up', () => {
+  /** Returns the function that writes one batch to a real log, and lets `wait` pass before it ends. */
+  async function logOf(node: WatchedNode) {
+    const logOptions = { segmentBytes: 32 * MiB };
+    const bench = new StorageBench({ syncPace: node.pace, logOptions });
+    const log = await bench.create();
+    let fromIdx = 0;
+    return async (sizeBytes: number, wait: () => void) => {
+      const entries = [entry(0, sizeBytes)];
+      log.submit([{ kind: 'appendOnPrefix', fromIdx: fromIdx++, entries }]);
+      const flushed = new Promise((resolve) => log.startFlush(resolve));
+      wait();
+      await flushed;
+      node.run(100);
+    };
+  }
+
+  it('has no slow disk if it applies entries for seconds while a thread writes', async () => {
+    const node = new WatchedNode();
+    const write = await logOf(node);
+    node.warmUp();
+    await write(100_000, () => {
+      node.nowMs += 2_500;
+      node.cpuMs += 2_500;
+      node.pace.syncEnded();
+      node.tick(2_500);
+    });
+    expect(node.events).toEqual([]);
+  });
+
+  it.each([
+    [250, []],
+    [1_000, ['disk-slow']],
+  ])('with batches of 4 MiB that take %d ms each, logs %j', async (syncMs, events) => {
+    const node = new WatchedNode();
+    const write = await logOf(node);
+    for (let batch = 0; batch < 4; batch++) await write(4 * MiB, () => node.run(syncMs));
+    expect(node.events).toEqual(events);
   });
 });
 

@@ -105,7 +105,7 @@ export class FaultyDisk {
       get isQuick() {
         return isHealthy() && pace.isQuick;
       },
-      syncBegan: () => pace.syncBegan(),
+      syncBegan: (sizeBytes, isOnLoop) => pace.syncBegan(sizeBytes, isOnLoop),
       syncEnded: () => pace.syncEnded(),
       switchStep: (isWaiting) => pace.switchStep?.(isWaiting),
     };

@@ -11,8 +11,8 @@ import type { Clock, SyncPace } from '../ports/index.js';
 
 /** Is told of each wait for the disk. There is one at a time. */
 export interface SyncObserver {
-  /** `isOnLoop` says that the sync may block the event loop. */
-  syncBegan(atMs: number, isOnLoop: boolean): void;
+  /** `isOnLoop` says that the sync blocks the event loop. */
+  syncBegan(atMs: number, sizeBytes: number, isOnLoop: boolean): void;
   syncEnded(atMs: number): void;
 }
 
@@ -38,9 +38,9 @@ export class MeasuredSyncPace implements SyncPace {
     return this.#lead === QUICK_SYNC_LEAD;
   }
 
-  syncBegan(): void {
+  syncBegan(sizeBytes: number, isOnLoop: boolean): void {
     this.#beganAtMs = this.#clock.nowMs();
-    this.#observer?.syncBegan(this.#beganAtMs, this.isQuick);
+    this.#observer?.syncBegan(this.#beganAtMs, sizeBytes, isOnLoop);
   }
 
   syncEnded(): void {
@@ -55,7 +55,7 @@ export class MeasuredSyncPace implements SyncPace {
   switchStep(isWaiting: boolean): void {
     const nowMs = this.#clock.nowMs();
     if (this.#isSwitching) this.#observer?.syncEnded(nowMs);
-    if (isWaiting) this.#observer?.syncBegan(nowMs, false);
+    if (isWaiting) this.#observer?.syncBegan(nowMs, 0, false);
     this.#isSwitching = isWaiting;
   }
 }

@@ -85,7 +85,8 @@ export interface LargeFiles {
 /** Decides whether the next small sync may block the event loop (R8). Tracks one sync at a time. */
 export interface SyncPace {
   readonly isQuick: boolean;
-  syncBegan(): void;
+  /** `isOnLoop` says that the write blocks the event loop. A large one never does. */
+  syncBegan(sizeBytes: number, isOnLoop: boolean): void;
   /** Reports that the sync succeeded, on either the event loop or a thread. */
   syncEnded(): void;
   /**

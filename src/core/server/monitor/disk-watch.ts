@@ -3,6 +3,7 @@
  *
  * A sync also looks slow if the event loop learns late of its end, for example because the process
  * was paused. Syncs are therefore evaluated at the next tick, without the time that the loop lost.
+ * A follower that catches up writes megabytes at a time, so the limit also grows with the size.
  * The watch writes nothing itself, so an idle node notices a bad disk at its next write.
  */
 
@@ -14,6 +15,8 @@ const SLOW_SYNC_MS = 200;
 const SLOW_RUN_LENGTH = 3;
 const WINDOW_MS = 5_000;
 const SLOW_TOTAL_MS = 2_000;
+/** A sync may take longer by the time that its data needs at this modest speed, about 16 MiB/s. */
+const MIN_BYTES_PER_MS = 16 * 1_024;
 /** A disk is no longer slow this long after its last slow sync, if a quick one has followed. */
 const RECOVERY_MS = 3_000;
 /** Without any further sync, the evidence expires. */
@@ -36,6 +39,8 @@ interface EndedSync {
   readonly beganAtMs: number;
   readonly endedAtMs: number;
   readonly isOnLoop: boolean;
+  /** The sync is slow if it takes this long. */
+  readonly limitMs: number;
   readonly followsQuick: boolean;
   lostMs: number;
 }
@@ -44,6 +49,7 @@ export class DiskWatch implements SyncObserver {
   /** The sync in flight. It has no object, because nearly every sync needs no further attention. */
   #beganAtMs: number | undefined;
   #isOnLoop = false;
+  #limitMs = SLOW_SYNC_MS;
   #lostMs = 0;
   #pendingMs = 0;
   /** The notable syncs since the last evaluation. */
@@ -69,13 +75,14 @@ export class DiskWatch implements SyncObserver {
     }
     if (!this.#isSlow) return undefined;
     // A sync in flight is the news only if it is the first slow one, or clearly the slowest.
-    const isUnfinished = pendingMs >= SLOW_SYNC_MS && pendingMs > expectedMs;
+    const isUnfinished = pendingMs >= this.#limitMs && pendingMs > expectedMs;
     return isUnfinished
       ? { kind: 'slowDisk', durationMs: pendingMs, isUnfinished }
       : { kind: 'slowDisk', durationMs: lastMs };
   }
 
-  syncBegan(atMs: number, isOnLoop: boolean): void {
+  syncBegan(atMs: number, sizeBytes: number, isOnLoop: boolean): void {
+    this.#limitMs = SLOW_SYNC_MS + Math.floor(sizeBytes / MIN_BYTES_PER_MS);
     this.#beganAtMs = atMs;
     this.#isOnLoop = isOnLoop;
     this.#lostMs = 0;
@@ -87,8 +94,14 @@ export class DiskWatch implements SyncObserver {
     this.#beganAtMs = undefined;
     this.#wasLastQuick = endedAtMs - beganAtMs < NOTABLE_DELAY_MS;
     if (this.#wasLastQuick) return;
-    const isOnLoop = this.#isOnLoop;
-    this.#ended.push({ beganAtMs, endedAtMs, isOnLoop, followsQuick, lostMs: this.#lostMs });
+    this.#ended.push({
+      beganAtMs,
+      endedAtMs,
+      isOnLoop: this.#isOnLoop,
+      limitMs: this.#limitMs,
+      followsQuick,
+      lostMs: this.#lostMs,
+    });
   }
 
   /**
@@ -114,7 +127,7 @@ export class DiskWatch implements SyncObserver {
     if (this.#wasLastQuick) this.#runLength = 0;
     this.#pendingMs = this.#beganAtMs === undefined ? 0 : nowMs - this.#beganAtMs - this.#lostMs;
     this.#slow = this.#slow.filter(({ endedAtMs }) => nowMs - endedAtMs < WINDOW_MS);
-    const isPendingSlow = this.#pendingMs >= SLOW_SYNC_MS;
+    const isPendingSlow = this.#pendingMs >= this.#limitMs;
     const calmMs = isPendingSlow ? 0 : nowMs - this.#lastSlow.endedAtMs;
     if (calmMs >= (this.#runLength === 0 ? RECOVERY_MS : EXPIRY_MS)) {
       this.#isSlow = false;
@@ -128,10 +141,10 @@ export class DiskWatch implements SyncObserver {
       totalMs + (isPendingSlow ? this.#pendingMs : 0) >= SLOW_TOTAL_MS;
   }
 
-  #count({ beganAtMs, endedAtMs, lostMs, followsQuick }: EndedSync): void {
+  #count({ beganAtMs, endedAtMs, limitMs, lostMs, followsQuick }: EndedSync): void {
     const durationMs = endedAtMs - beganAtMs - lostMs;
-    if (followsQuick || durationMs < SLOW_SYNC_MS) this.#runLength = 0;
-    if (durationMs < SLOW_SYNC_MS) return;
+    if (followsQuick || durationMs < limitMs) this.#runLength = 0;
+    if (durationMs < limitMs) return;
     this.#runLength += 1;
     this.#lastSlow = { endedAtMs, durationMs };
     this.#slow.push(this.#lastSlow);

@@ -195,8 +195,9 @@ export class SegmentWriter {
   #write(bytes: Uint8Array, position: number, done: Done): void {
     const { syncPace } = this.#options;
     const { file } = this.#segment;
-    syncPace?.syncBegan();
-    if (syncPace?.isQuick === true && bytes.length <= QUICK_WRITE_BYTES) {
+    const isOnLoop = syncPace?.isQuick === true && bytes.length <= QUICK_WRITE_BYTES;
+    syncPace?.syncBegan(bytes.length, isOnLoop);
+    if (isOnLoop) {
       try {
         file.writeNow(bytes, position);
       } catch (error) {
