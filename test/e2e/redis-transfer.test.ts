@@ -5,7 +5,12 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { TempCluster } from '../support/temp-cluster.js';
-import { SAMPLE_KEY_COUNT, sampleCommands } from '../transfer/sample-data.js';
+import {
+  firstDifference,
+  SAMPLE_KEY_COUNT,
+  sampleCommands,
+  type DumpedKey,
+} from '../transfer/sample-data.js';
 import { HAS_REDIS, SourceRedis } from '../transfer/source-redis.js';
 
 const HAS_OPENSSL = spawnSync('openssl', ['version']).status === 0;
@@ -15,7 +20,7 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
   let redis: SourceRedis;
   let first: TempCluster;
   let second: TempCluster;
-  let expected: string[];
+  let expected: DumpedKey[];
 
   beforeAll(async () => {
     [redis, first, second] = [new SourceRedis(), new TempCluster(), new TempCluster()];
@@ -71,7 +76,7 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     const result = await first.json('import', redis.url, '--skip-unsupported');
     expect(result).toMatchObject({ ok: true, imported: SAMPLE_KEY_COUNT, skipped: 5 });
     expect(result.notes).toHaveLength(5);
-    expect(await redis.dumpCluster(first.directory)).toEqual(expected);
+    expect(firstDifference(await redis.dumpCluster(first.directory), expected)).toBeUndefined();
     expect(await first.ok('get', 'native')).toBe('41');
   });
 
@@ -82,7 +87,7 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     for (let round = 0; round < 2; round++) {
       expect(await second.ok('import', path)).toBe(`imported ${SAMPLE_KEY_COUNT} keys (json)`);
     }
-    expect(await redis.dumpCluster(second.directory)).toEqual(expected);
+    expect(firstDifference(await redis.dumpCluster(second.directory), expected)).toBeUndefined();
     expect(readFileSync(path, 'utf8')).toContain(
       '{"op":"redis","db":15,"key":"native","type":"string","value":"other"}\n',
     );

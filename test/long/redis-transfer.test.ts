@@ -4,7 +4,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import { sweep } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { manyKeys } from '../transfer/sample-data.js';
+import { firstDifference, manyKeys } from '../transfer/sample-data.js';
 import { HAS_REDIS, SourceRedis } from '../transfer/source-redis.js';
 
 const KEY_COUNT = sweep({ part: 20_000, whole: 1_000_000 });
@@ -29,9 +29,7 @@ describe.skipIf(!HAS_REDIS)('a large Redis', () => {
       expect(status, stderr).toBe(0);
     };
     const expectCopy = async ({ directory }: TempCluster) => {
-      const lines = await redis.dumpCluster(directory);
-      expect(lines.length).toBe(KEY_COUNT);
-      expect(lines.find((line, at) => line !== expected[at])).toBeUndefined();
+      expect(firstDifference(await redis.dumpCluster(directory), expected)).toBeUndefined();
     };
     await first.startWithSteadyLeader(1);
     await succeed(first, 'import', redis.url);

@@ -5,8 +5,9 @@ import { createHash } from 'node:crypto';
 import type { Arguments } from '../../src/core/keyspace/model/command.js';
 import type { Exchange } from '../../src/core/transfer/index.js';
 
-/** Times are compared in days, so that even a copy that takes hours equals its source. */
 const DAY_MS = 86_400_000;
+/** Covers the rounding of times, and the drift between the clocks of two processes. */
+const SLACK_MS = 100;
 const BINARY = '\xff\0\r\n\xc3';
 
 const range = (length: number) => Array.from({ length }, (_, at) => String(at));
@@ -97,12 +98,20 @@ const READS: Readonly<Record<string, (key: string) => Arguments>> = {
   stream: (key) => ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0'],
 };
 
-/**
- * Reads every key whole, with other commands than the copy uses. Returns one sorted line for each
- * key, with its TTL in days and a digest of its content. `startMs` is the Unix time of the test.
- */
-export async function dump(exchange: Exchange, startMs: number): Promise<string[]> {
-  const lines: string[] = [];
+export interface DumpedKey {
+  /** The database, the name, the type and a digest of the content. */
+  readonly line: string;
+  /** The key's PTTL, which was read between the two monotonic times. */
+  readonly ttlMs: number;
+  readonly askedAtMs: number;
+  readonly answeredAtMs: number;
+  /** The Unix times at which a stream's pending entries were delivered. */
+  readonly deliveries: readonly number[];
+}
+
+/** Reads every key whole, with other commands than the copy uses. The result is sorted. */
+export async function dump(exchange: Exchange): Promise<DumpedKey[]> {
+  const dumped: DumpedKey[] = [];
   for (let db = 0; db < 16; db++) {
     const [all] = (await exchange(db, [['KEYS', '*']])) as [string[]];
     for (let from = 0; from < all.length; from += 2_000) {
@@ -110,31 +119,61 @@ export async function dump(exchange: Exchange, startMs: number): Promise<string[
       const ask = (command: (key: string, at: number) => Arguments) =>
         exchange(db, keys.map(command));
       const types = (await ask((key) => ['TYPE', key])) as string[];
+      const askedAtMs = performance.now();
       const ttls = (await ask((key) => ['PTTL', key])) as number[];
+      const answeredAtMs = performance.now();
       const values = await ask((key, at) => READS[types[at]!]!(key));
       for (const [at, key] of keys.entries()) {
-        const ttl = ttls[at] === -1 ? 'never' : Math.round(ttls[at]! / DAY_MS);
-        const content = JSON.stringify([key, comparable(types[at]!, values[at], startMs)]);
+        const deliveries: number[] = [];
+        const content = JSON.stringify([key, comparable(types[at]!, values[at], deliveries)]);
         const digest = createHash('sha1').update(content).digest('base64');
-        lines.push(`${db} ${JSON.stringify(key.slice(0, 20))} ${types[at]} ${ttl} ${digest}`);
+        const line = `${db} ${JSON.stringify(key.slice(0, 20))} ${types[at]} ${digest}`;
+        dumped.push({ line, ttlMs: ttls[at]!, askedAtMs, answeredAtMs, deliveries });
       }
     }
   }
-  return lines.sort();
+  return dumped.sort((a, b) => (a.line < b.line ? -1 : 1));
 }
 
-function comparable(type: string, value: unknown, startMs: number): unknown {
+/**
+ * Describes the first key in which a copy differs from the dump of its source, which must have been
+ * taken before the copy began. A TTL stands still while its key is in transit, so it may have lost
+ * anything from nothing to all the time between the two dumps. A delivery is copied as an idle time,
+ * so it may have moved as far.
+ */
+export function firstDifference(
+  copy: readonly DumpedKey[],
+  source: readonly DumpedKey[],
+): string | undefined {
+  for (const [at, { line, ttlMs, askedAtMs, deliveries }] of source.entries()) {
+    const copied = copy[at];
+    if (copied?.line !== line) return `${copied?.line ?? 'nothing'} instead of ${line}`;
+    const maxShiftMs = copied.answeredAtMs - askedAtMs + SLACK_MS;
+    const isPossible = (shiftMs: number) => shiftMs >= -SLACK_MS && shiftMs <= maxShiftMs;
+    if ((ttlMs === -1) !== (copied.ttlMs === -1) || !isPossible(ttlMs - copied.ttlMs)) {
+      return `${line} has a TTL of ${copied.ttlMs} ms instead of ${ttlMs}`;
+    }
+    const isMoved = (timeMs: number, n: number) => !isPossible(copied.deliveries[n]! - timeMs);
+    if (deliveries.some(isMoved)) return `${line} has another time of delivery`;
+  }
+  return copy.length > source.length ? `${copy[source.length]!.line} is extra` : undefined;
+}
+
+function comparable(type: string, value: unknown, deliveries: number[]): unknown {
   const items = value as string[];
   if (type === 'set') return items.toSorted();
   if (type === 'hash')
     return items.flatMap((f, at) => (at % 2 ? [] : `${f}=${items[at + 1]}`)).sort();
-  return type === 'stream' ? withoutClocks(value, startMs) : value;
+  return type === 'stream' ? withoutClocks(value, deliveries) : value;
 }
 
-function withoutClocks(value: unknown, startMs: number, label?: unknown): unknown {
+/** Moves the times of deliveries to `deliveries`, and drops the figures that no command can set. */
+function withoutClocks(value: unknown, deliveries: number[], label?: unknown): unknown {
   if (Array.isArray(value))
-    return value.map((each, at) => withoutClocks(each, startMs, value[at - 1]));
+    return value.map((each, at) => withoutClocks(each, deliveries, value[at - 1]));
   if (typeof value !== 'number') return value;
-  if (typeof label === 'string' && label.startsWith('radix-tree')) return 0;
-  return value > 1e12 ? Math.round((value - startMs) / DAY_MS) : value;
+  if (typeof label === 'string' && /^(radix-tree|seen-time)/.test(label)) return 0;
+  if (value < 1e12) return value;
+  deliveries.push(value);
+  return 0;
 }

@@ -13,7 +13,7 @@ import type { Arguments } from '../../src/core/keyspace/model/command.js';
 import { clusterExchange, parseRedisUrl, RedisConnection } from '../../src/core/transfer/index.js';
 import { SocketExchange } from '../keyspace/differential/exchange.js';
 import { untilListening } from '../support/until.js';
-import { dump } from './sample-data.js';
+import { dump, type DumpedKey } from './sample-data.js';
 
 /** The comparison needs the counters of streams, which Redis has since version 7.0. */
 export const HAS_REDIS = /v=7\.0\./.test(String(spawnSync('redis-server', ['--version']).stdout));
@@ -27,7 +27,6 @@ export class SourceRedis {
   readonly #listeners: Server[] = [];
   #process: ChildProcess | undefined;
   #admin: SocketExchange | undefined;
-  #startMs = 0;
 
   async start(): Promise<void> {
     const settings = ['--unixsocket', this.#path, '--dir', this.#directory, '--databases', '20'];
@@ -36,8 +35,6 @@ export class SourceRedis {
     });
     await untilListening(this.#path);
     this.#admin = await SocketExchange.open(this.#path, 2);
-    const [[, seconds]] = (await this.#admin.exchange([['TIME']])) as [string[]];
-    this.#startMs = Number(seconds!.slice(1)) * 1_000;
     this.url = `redis://127.0.0.1:${await this.listen()}`;
   }
 
@@ -74,17 +71,17 @@ export class SourceRedis {
     await send();
   }
 
-  async dump(): Promise<string[]> {
+  async dump(): Promise<DumpedKey[]> {
     const options = { authority: undefined, timeoutMs: 100_000 };
     const connection = await RedisConnection.open(parseRedisUrl(this.url), options);
-    return await dump(connection.exchange, this.#startMs).finally(() => connection.close());
+    return await dump(connection.exchange).finally(() => connection.close());
   }
 
   /** Dumps a cluster in the same way. */
-  async dumpCluster(directory: string): Promise<string[]> {
+  async dumpCluster(directory: string): Promise<DumpedKey[]> {
     const client = await connectToCluster(findCluster({ directory }));
     const exchange = clusterExchange(client, { deadlineMs: 100_000 });
-    return await dump(exchange, this.#startMs).finally(() => client.close());
+    return await dump(exchange).finally(() => client.close());
   }
 
   async dispose(): Promise<void> {
