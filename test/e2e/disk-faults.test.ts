@@ -1,7 +1,9 @@
 /** `omnikv disk` on real nodes. The timing of the delays is tested in virtual time elsewhere. */
 
 import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Client } from '../../src/core/client/client.js';
+import { OmnikvError } from '../../src/core/errors.js';
 import { startCluster } from '../../src/core/testing/index.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
@@ -98,6 +100,47 @@ describe('omnikv disk', () => {
 });
 
 describe('the disk faults of omnikv/testing', () => {
+  it('hold up a write in a default cluster, which does not sync otherwise', async () => {
+    await using tested = await startCluster({ nodes: 1 });
+    const kv = await tested.connect();
+    await kv.put('a', 1n);
+    await tested.stallDisk('1');
+    let isAcknowledged = false;
+    const write = kv.put('a', 2n, { deadlineMs: 100_000 }).then(() => (isAcknowledged = true));
+    await until(async () => {
+      const status = await cluster.ok('status', '--dir', tested.dir).catch(String);
+      return isAcknowledged || status.includes('the disk of node 1');
+    }, 'the node names its disk');
+    expect(isAcknowledged).toBe(false);
+    await tested.slowDisk('1', { delayMs: 1 });
+    await write;
+  });
+
+  it('reject if a running node has not applied the fault, but not for a paused one', async () => {
+    await using tested = await startCluster({ nodes: 3 });
+    await tested.pause('3');
+    await tested.slowDisk('3', { delayMs: 1 });
+    await tested.resume();
+    const send = Reflect.get(Client.prototype, 'send');
+    const spy = vi.spyOn(Client.prototype, 'send').mockImplementation(function (
+      this: Client,
+      ...args
+    ) {
+      if (args[0].kind !== 'reloadFaults') return send.apply(this, args);
+      return Promise.reject(new OmnikvError('OMNIKV_UNREACHABLE', 'no answer'));
+    });
+    onTestFinished(() => spy.mockRestore());
+    const calls = [
+      tested.stallDisk('1'),
+      tested.slowDisk('1', { delayMs: 1 }),
+      tested.cut('1-2'),
+      tested.chaos({ forMs: 60_000, mix: 'disk' }),
+    ];
+    const errors = await Promise.all(calls.map((call) => call.catch(String)));
+    for (const error of errors)
+      expect(error).toMatch(/node \d has not applied the fault: no answer/);
+  });
+
   it('lose no acknowledged write when the stalled leader crashes', async () => {
     await using tested = await startCluster({ record: true });
     const kv = await tested.connect();

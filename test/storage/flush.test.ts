@@ -457,11 +457,12 @@ describe('on a fast disk (R8)', () => {
     expect(bench.fileSystem.changes.length).toBe(changes);
   });
 
-  it('the sync pace is not consulted if flushes are not synced', async () => {
+  it('a flush that is not synced is timed, but never reported before startFlush returns', async () => {
     const pace = new Pace();
     const { log } = await manualLog({ syncPace: pace, logOptions: { sync: 'never' } });
+    const before = pace.beganCount;
     append(log, 1);
     expect(outcomes(log)).toEqual([]);
-    expect(pace.beganCount).toBe(0);
+    expect(pace.beganCount).toBe(before + 1);
   });
 });

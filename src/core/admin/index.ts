@@ -32,7 +32,13 @@ export {
   type HealAllReport,
 } from './faults/disk-faults.js';
 export type { LinkShape } from './faults/link-changes.js';
-export { breakLinks, healLinks, linkFaultsOf, type LinksReport } from './faults/link-faults.js';
+export {
+  breakLinks,
+  healLinks,
+  injectConfirmed,
+  linkFaultsOf,
+  type LinksReport,
+} from './faults/link-faults.js';
 export { resolveLinks } from './faults/resolve-links.js';
 export { runScenario, type ScenarioReport } from './faults/scenario.js';
 export { changeMembers, type MemberChange, type MemberReport } from './members/change-members.js';

@@ -13,6 +13,7 @@ import { DEFAULT_START_TIMEOUT_MS } from '../limits.js';
 import { nowMs, sleep } from '../platform/node/real-time.js';
 import type { DiskFault } from '../wire/disk-fault.js';
 import { breakDisks, healDisks } from '../admin/faults/disk-faults.js';
+import { injectConfirmed } from '../admin/faults/link-faults.js';
 import {
   chooseVictim,
   drawFault,
@@ -212,7 +213,9 @@ class Chaos {
     const pids = [pid];
     if (disk !== undefined) {
       const durationMs = holdMs + DISK_EXPIRY_MARGIN_MS;
-      await breakDisks(this.#cluster, { pids, fault: disk, durationMs });
+      await injectConfirmed(pids, () =>
+        breakDisks(this.#cluster, { pids, fault: disk, durationMs }),
+      );
     } else if (kind === 'crash') await crashNodes(this.#cluster, { pids });
     else await pauseNodes(this.#cluster, { pids });
   }

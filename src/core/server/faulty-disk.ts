@@ -4,7 +4,8 @@
  * Every asynchronous call that makes data durable waits here before it starts, so a node that is
  * killed during a stall has not synced the data, as with a real disk. The wait uses a timer, and
  * occupies neither the event loop nor a thread. Reads and the synchronous calls of recovery are
- * not affected, so a node with a fault can always start.
+ * not affected, so a node with a fault can always start. A log with `sync = "never"` syncs its
+ * writes while the fault lasts, because the fault would otherwise have no effect.
  */
 
 import type {
@@ -25,6 +26,7 @@ import type { DiskFault } from '../wire/disk-fault.js';
 export interface DiskPorts {
   readonly fileSystem: FileSystem;
   readonly syncPace?: SyncPace | undefined;
+  readonly isSyncForced?: (() => boolean) | undefined;
   readonly directFiles?: DirectFiles | undefined;
   readonly largeFiles?: LargeFiles | undefined;
 }
@@ -82,6 +84,7 @@ export class FaultyDisk {
         },
       },
       syncPace: syncPace && this.#pace(syncPace),
+      isSyncForced: () => this.#fault !== undefined,
       directFiles: directFiles && {
         open: (path, end) => {
           const file = directFiles.open(path, end);

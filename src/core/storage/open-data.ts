@@ -70,7 +70,7 @@ export function openHeldData<T>(
   options: PersistentStorageOptions<T>,
   { guard, directoryIdentity }: HeldDirectory,
 ): OpenedData {
-  const { fileSystem, scheduler, logger, directFiles } = options.ports;
+  const { fileSystem, scheduler, logger, directFiles, isSyncForced } = options.ports;
   const path = pathOf(options);
   const logOptions = resolveLogOptions(options.logOptions);
   // The directory may have been replaced while the lock was being acquired.
@@ -104,7 +104,14 @@ export function openHeldData<T>(
   };
   const { segmentBytes, sync } = logOptions;
   const avoidsBlocking = options.ports.asyncFiles !== undefined;
-  const logFiles = new LogFiles({ fileSystem, scheduler, directFiles, sync, avoidsBlocking });
+  const logFiles = new LogFiles({
+    fileSystem,
+    scheduler,
+    directFiles,
+    sync,
+    isSyncForced,
+    avoidsBlocking,
+  });
   const log = recoverLog({
     fileSystem,
     logFiles,

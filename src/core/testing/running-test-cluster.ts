@@ -34,6 +34,7 @@ import {
   healAll,
   healDisks,
   healLinks,
+  injectConfirmed,
   MAX_FAULT_DELAY_MS,
   moveLeader,
   parseWaitCondition,
@@ -146,7 +147,10 @@ export class RunningTestCluster implements TestCluster {
     await this.#track(async () => {
       const durationMs = durationOf('cut', options.forMs);
       const resolved = await resolveLinks(this.#cluster, wordsOf('cut', links, "'1-3'"));
-      await breakLinks(this.#cluster, { links: resolved, change: { kind: 'cut' }, durationMs });
+      const fault = { links: resolved, change: { kind: 'cut' }, durationMs } as const;
+      // The sender applies the fault of a link (N11).
+      const senders = resolved.map(({ from }) => from);
+      await injectConfirmed(senders, () => breakLinks(this.#cluster, fault));
     });
   }
 
@@ -166,7 +170,7 @@ export class RunningTestCluster implements TestCluster {
       const fault = { kind: 'delay', delayMs: delayOf(options) } as const;
       const durationMs = durationOf('slowDisk', options.forMs);
       const pids = await this.#named('slowDisk', nodes);
-      await breakDisks(this.#cluster, { pids, fault, durationMs });
+      await injectConfirmed(pids, () => breakDisks(this.#cluster, { pids, fault, durationMs }));
     });
   }
 
@@ -174,7 +178,8 @@ export class RunningTestCluster implements TestCluster {
     await this.#track(async () => {
       const durationMs = durationOf('stallDisk', options.forMs);
       const pids = await this.#named('stallDisk', nodes);
-      await breakDisks(this.#cluster, { pids, fault: { kind: 'stall' }, durationMs });
+      const fault = { kind: 'stall' } as const;
+      await injectConfirmed(pids, () => breakDisks(this.#cluster, { pids, fault, durationMs }));
     });
   }
 

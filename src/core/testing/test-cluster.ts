@@ -72,7 +72,8 @@ export interface TestCluster extends AsyncDisposable {
   cut(links: string, options?: FaultOptions): Promise<void>;
   /**
    * Makes every sync of the nodes' disks take longer. The fault stays across restarts. With `forMs`
-   * it ends automatically, but the call does not wait for that.
+   * it ends automatically, but the call does not wait for that. While it lasts, the nodes sync every
+   * write even without `isDurable`. Rejects if a running node does not confirm the fault.
    */
   slowDisk(nodes: string, options: SlowDiskOptions): Promise<void>;
   /** Like `slowDisk`, but no sync completes until the fault ends. No data is lost. */

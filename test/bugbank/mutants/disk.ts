@@ -138,10 +138,10 @@ export const DISK_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: BUFFERED_LOG_FILE,
-        find: `    if (failure === undefined && this.#options.sync === 'always') this.#handle.sync(done);
+        find: `    if (failure === undefined && this.#syncsWrites()) this.#handle.sync(done);
     else this.#options.scheduler`,
         replace: `    const again: Done = (error) => (error ? this.#handle.sync(done) : done(undefined));
-    if (failure === undefined && this.#options.sync === 'always') this.#handle.sync(again);
+    if (failure === undefined && this.#syncsWrites()) this.#handle.sync(again);
     else this.#options.scheduler`,
       },
     ],

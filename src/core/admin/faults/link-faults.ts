@@ -43,6 +43,8 @@ export interface HealLinksOptions {
 export interface UnreachedNode {
   readonly pid: number;
   readonly problem: string;
+  /** A paused node applies the change when it is resumed. */
+  readonly isPaused?: boolean;
 }
 
 export interface LinksReport {
@@ -54,6 +56,8 @@ export interface LinksReport {
 }
 
 const RELOAD_TIMEOUT_MS = 1_000;
+/** A node on a busy machine can miss a few of the timeouts above. */
+const MAX_INJECTIONS = 5;
 
 /** Returns the faults in effect on this host. This works even if no node is running. */
 export function linkFaultsOf(cluster: ManagedCluster): readonly DirectedFault[] {
@@ -92,6 +96,27 @@ export async function healLinks(
   return { changed, faults: after.faults, unreached };
 }
 
+/**
+ * Injects a fault until each running node among `pids` has confirmed it, for a caller that would be
+ * misled by a fault without effect. Each attempt starts the fault's duration anew. Throws
+ * `OMNIKV_UNREACHABLE`.
+ */
+export async function injectConfirmed(
+  pids: readonly number[],
+  inject: () => Promise<Pick<LinksReport, 'unreached'>>,
+): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    const { unreached } = await inject();
+    const node = unreached.find(({ pid, isPaused }) => pids.includes(pid) && isPaused !== true);
+    if (node === undefined) return;
+    if (attempt < MAX_INJECTIONS) continue;
+    const message = `node ${node.pid} has not applied the fault: ${node.problem}`;
+    throw new OmnikvError('OMNIKV_UNREACHABLE', message, {
+      suggestions: [`omnikv logs ${node.pid}`],
+    });
+  }
+}
+
 /** Applies `change` to the stored faults that have not expired. */
 export async function changeLinksFile(
   cluster: ManagedCluster,
@@ -119,7 +144,7 @@ export async function tellNodes(
   const states = await Promise.all(pids.map(cluster.stateOf));
   const live = pids.filter((_, at) => states[at] === 'running' || states[at] === 'starting');
   const paused = pids.filter((_, at) => states[at] === 'paused');
-  const unreached = paused.map((pid) => ({ pid, problem: 'it is paused' }));
+  const unreached = paused.map((pid) => ({ pid, problem: 'it is paused', isPaused: true }));
   // A cluster that never ran has no socket directory to connect through.
   if (live.length === 0) return unreached;
   const client = await cluster.connect();

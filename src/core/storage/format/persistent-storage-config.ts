@@ -61,6 +61,8 @@ export interface StoragePorts {
    * Decides when a sync may block the calling thread. By default no flush waits for the disk there.
    */
   readonly syncPace?: SyncPace | undefined;
+  /** While this returns true, every write is synced even with `sync: 'never'`. */
+  readonly isSyncForced?: (() => boolean) | undefined;
   /** Direct I/O for the segments of one log. By default they go through the page cache. */
   readonly directFiles?: DirectFiles | undefined;
   /** Direct I/O for snapshots. By default they go through the page cache. */

@@ -1,6 +1,6 @@
 /**
  * A log file that is written through the page cache. Each write is followed by one fdatasync,
- * unless `sync` is `never`.
+ * unless `sync` is `never` and no sync is forced.
  *
  * Invariant: nothing is written during an fdatasync, because that sync would not cover the write.
  */
@@ -18,6 +18,7 @@ const ZEROS = new Uint8Array(FILL_BYTES);
 export interface BufferedLogFileOptions {
   readonly scheduler: Scheduler;
   readonly sync: 'always' | 'never';
+  readonly isSyncForced?: (() => boolean) | undefined;
   /** Leaves even small writes to a thread, because a stalled disk can block the page cache too. */
   readonly avoidsBlocking?: boolean;
   /** Returns the storage's first disk error, after which nothing may be written or synced (D17). */
@@ -44,7 +45,7 @@ export class BufferedLogFile implements LogFile {
     } catch (error) {
       failure = error as Error;
     }
-    if (failure === undefined && this.#options.sync === 'always') this.#handle.sync(done);
+    if (failure === undefined && this.#syncsWrites()) this.#handle.sync(done);
     else this.#options.scheduler.defer(() => done(failure));
   }
 
@@ -67,9 +68,13 @@ export class BufferedLogFile implements LogFile {
     this.#handle.close();
   }
 
+  #syncsWrites(): boolean {
+    return this.#options.sync === 'always' || this.#options.isSyncForced?.() === true;
+  }
+
   #written(error: Error | undefined, done: Done): void {
     const failure = error ?? this.#options.failure();
-    if (failure === undefined && this.#options.sync === 'always') this.#handle.sync(done);
+    if (failure === undefined && this.#syncsWrites()) this.#handle.sync(done);
     else done(failure);
   }
 }

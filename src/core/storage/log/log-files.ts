@@ -19,6 +19,7 @@ export interface LogFilesOptions {
   readonly scheduler: Scheduler;
   readonly directFiles: DirectFiles | undefined;
   readonly sync: 'always' | 'never';
+  readonly isSyncForced?: (() => boolean) | undefined;
   /** Whether a write whose sync runs in a thread must itself run in a thread (R8). */
   readonly avoidsBlocking: boolean;
 }
@@ -59,11 +60,12 @@ export class LogFiles {
   }
 
   #buffered(handle: FileHandle): LogFile {
-    const { scheduler, sync } = this.#options;
+    const { scheduler, sync, isSyncForced } = this.#options;
     const avoidsBlocking = this.#options.avoidsBlocking && sync === 'always';
     return new BufferedLogFile(handle, {
       scheduler,
       sync,
+      isSyncForced,
       avoidsBlocking,
       failure: () => this.#failure,
     });

@@ -47,6 +47,8 @@ export interface SegmentWriterOptions {
   readonly identity: DirectoryIdentity;
   /** Tracks whether the disk is fast. If undefined, a sync never blocks the event loop. */
   readonly syncPace: SyncPace | undefined;
+  /** False if writes are only timed, and never complete before `append` returns. */
+  readonly mayBlock: boolean;
   readonly preparer: SegmentPreparer;
   readonly segment: OpenSegment;
   /** The first free offset of `segment`. */
@@ -193,9 +195,9 @@ export class SegmentWriter {
   }
 
   #write(bytes: Uint8Array, position: number, done: Done): void {
-    const { syncPace } = this.#options;
+    const { syncPace, mayBlock } = this.#options;
     const { file } = this.#segment;
-    const isOnLoop = syncPace?.isQuick === true && bytes.length <= QUICK_WRITE_BYTES;
+    const isOnLoop = mayBlock && syncPace?.isQuick === true && bytes.length <= QUICK_WRITE_BYTES;
     syncPace?.syncBegan(bytes.length, isOnLoop);
     if (isOnLoop) {
       try {
