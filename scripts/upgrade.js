@@ -156,12 +156,22 @@ async function restartGateway(lab, pattern, bin) {
   }
 }
 
+/** Has the new gateway write more than the previous release could. */
+async function writeLargeData(lab, expected) {
+  const gateway = connectToGateway(join(lab.directory, GATEWAY_SOCKET));
+  const script =
+    "local v = string.rep('x', 2^22) redis.call('RPUSH', 'large', v, v) " +
+    "return redis.call('SET', 'large-string', v)";
+  await gateway.expect(`EVAL "${script}" 0`, expected).finally(() => gateway.close());
+}
+
 async function upgradePreviousRelease(lab, earlier) {
   await lab.ok(['restart', '1']);
   await lab.ok(['leader', 'move', '2']);
   await restartGateway(lab, /level was not raised: the leader runs an older omnikv/);
   await lab.ok(['leader', 'move', '1']);
   await restartGateway(lab, /level was not raised: node 2 runs an older omnikv/);
+  await writeLargeData(lab, /^-.*OMNIKV_UPGRADE_PENDING/);
   await lab.ok(['restart', '--rolling']);
   await useNewOperations(lab);
   await lab.ok(['backup', 'level-4.backup']);
@@ -176,6 +186,7 @@ async function upgradePreviousRelease(lab, earlier) {
   await lab.ok(['restart', '--rolling']);
   await restartGateway(lab, /the cluster is at feature level 5/);
   await expectCluster(lab, 5);
+  await writeLargeData(lab, '+OK');
   await lab.ok(['leader', 'move']);
 }
 
