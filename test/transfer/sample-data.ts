@@ -101,7 +101,7 @@ const READS: Readonly<Record<string, (key: string) => Arguments>> = {
 export interface DumpedKey {
   /** The database, the name, the type and a digest of the content. */
   readonly line: string;
-  /** The key's PTTL, which was read between the two monotonic times. */
+  /** The key's PTTL, which was read between these two times of the source's clock. */
   readonly ttlMs: number;
   readonly askedAtMs: number;
   readonly answeredAtMs: number;
@@ -110,7 +110,7 @@ export interface DumpedKey {
 }
 
 /** Reads every key whole, with other commands than the copy uses. The result is sorted. */
-export async function dump(exchange: Exchange): Promise<DumpedKey[]> {
+export async function dump(exchange: Exchange, nowMs: () => Promise<number>): Promise<DumpedKey[]> {
   const dumped: DumpedKey[] = [];
   for (let db = 0; db < 16; db++) {
     const [all] = (await exchange(db, [['KEYS', '*']])) as [string[]];
@@ -119,9 +119,9 @@ export async function dump(exchange: Exchange): Promise<DumpedKey[]> {
       const ask = (command: (key: string, at: number) => Arguments) =>
         exchange(db, keys.map(command));
       const types = (await ask((key) => ['TYPE', key])) as string[];
-      const askedAtMs = performance.now();
+      const askedAtMs = await nowMs();
       const ttls = (await ask((key) => ['PTTL', key])) as number[];
-      const answeredAtMs = performance.now();
+      const answeredAtMs = await nowMs();
       const values = await ask((key, at) => READS[types[at]!]!(key));
       for (const [at, key] of keys.entries()) {
         const deliveries: number[] = [];

@@ -74,15 +74,20 @@ export class SourceRedis {
   async dump(): Promise<DumpedKey[]> {
     const options = { authority: undefined, timeoutMs: 100_000 };
     const connection = await RedisConnection.open(parseRedisUrl(this.url), options);
-    return await dump(connection.exchange).finally(() => connection.close());
+    return await dump(connection.exchange, this.#nowMs).finally(() => connection.close());
   }
 
   /** Dumps a cluster in the same way. */
   async dumpCluster(directory: string): Promise<DumpedKey[]> {
     const client = await connectToCluster(findCluster({ directory }));
     const exchange = clusterExchange(client, { deadlineMs: 100_000 });
-    return await dump(exchange).finally(() => client.close());
+    return await dump(exchange, this.#nowMs).finally(() => client.close());
   }
+
+  readonly #nowMs = async (): Promise<number> => {
+    const [[, seconds, micros]] = (await this.#admin!.exchange([['TIME']])) as [string[]];
+    return Number(seconds!.slice(1)) * 1_000 + Number(micros!.slice(1)) / 1_000;
+  };
 
   async dispose(): Promise<void> {
     this.#admin?.close();
