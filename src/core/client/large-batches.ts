@@ -39,7 +39,7 @@ export class LargeBatches implements Sender {
   }
 
   send<R extends Request>(request: R, options: SendOptions, settle: Settle<ResponseTo<R>>): void {
-    if (request.kind === 'redis') this.#write(request, options, settle as Settle<Results>);
+    if (request.kind === 'redis') this.#write(request, options, settle);
     else if (request.kind === 'redisRead' && request.batch.length > MAX_REDIS_ENTRY_BYTES) {
       settleWith(this.#readUploaded(request, options) as Promise<ResponseTo<R>>, settle);
     } else this.#client.sender.send(request, options, settle);
