@@ -1,4 +1,4 @@
-/** Sends the same scripts to omnikv and to a real redis-server, and compares the replies. */
+/** Sends the same scripts to omnikv and to Redis, and compares the replies. */
 
 import { describe, expect, test } from 'vitest';
 
@@ -6,9 +6,11 @@ import type { Arguments } from '../../src/core/keyspace/model/command.js';
 import type { ProtocolVersion } from '../../src/core/keyspace/model/reply.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import { mutated, randomProgram } from '../lua/programs.js';
-import { sweep } from '../support/sweep.js';
+import { IS_WHOLE_SWEEP } from '../support/sweep.js';
+import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
+import type { Exchange } from './differential/exchange.js';
 import { localExchange } from './differential/local-exchange.js';
-import { hasRedis7, withRealRedis } from './differential/real-redis.js';
+import { hasRedis7 } from './differential/real-redis.js';
 import { LocalRedis } from './local-redis.js';
 
 const lines = (text: string): string[] => text.trim().split(/\n\s*/);
@@ -94,44 +96,53 @@ const COMMANDS: Arguments[] = [
   ]),
 ];
 
-async function expectSameReplies(protocol: ProtocolVersion, commands: Arguments[]): Promise<void> {
+function compare(protocol: ProtocolVersion, commands: Arguments[], recording?: string) {
   const local = new LocalRedis();
   local.protocol = protocol;
+  local.wallMs = FIXED_START_MS;
   const omnikv = localExchange(local);
-  await withRealRedis(protocol, async (redis) => {
-    for (const command of commands) {
-      const actual = await omnikv([command]);
-      // Redis would never end a script that omnikv has stopped.
-      expect(String(actual), command[1]).not.toContain('was discarded');
-      expect.soft(actual, command.join(' ')).toEqual(await redis([command]));
-    }
+  const endingOnly: Exchange = async (batch) => {
+    const replies = await omnikv(batch);
+    // Redis would never end a script that omnikv has stopped.
+    expect(String(replies), batch[0]![1]).not.toContain('was discarded');
+    return replies;
+  };
+  const batches = commands.map((command) => [command]);
+  return expectRepliesOfRedis(endingOnly, { protocol, dialogueAt: () => ({ batches }), recording });
+}
+
+function programs(count: number): Arguments[] {
+  return Array.from({ length: count }, (_, seed) =>
+    evalOf(randomProgram(new Prng(`program ${seed}`))),
+  );
+}
+
+function damagedPrograms(count: number): Arguments[] {
+  return Array.from({ length: count }, (_, seed) => {
+    const prng = new Prng(`damaged ${seed}`);
+    const source = mutated(randomProgram(prng), prng);
+    return ['EVAL', "return {select(2, loadstring(ARGV[1], '@source'))}", '0', source];
   });
 }
 
-describe.skipIf(!hasRedis7())('omnikv replies as Redis does', () => {
-  test.each([2, 3] as const)('to uses of the Redis API in RESP%i', async (protocol) => {
+describe('omnikv replies as Redis did', () => {
+  test.each([2, 3] as const)('to uses of the Redis API in RESP%i', (protocol) => {
     const uses = EXPRESSIONS.flatMap((expression) =>
       [2, 3].flatMap((inner) => [
         evalOf(`${SETUP} redis.setresp(${inner})\nreturn ${expression}`),
         evalOf(`${SETUP} redis.setresp(${inner})\nreturn cjson.encode({${expression}})`),
       ]),
     );
-    await expectSameReplies(protocol, [...uses, ...COMMANDS]);
+    return compare(protocol, [...uses, ...COMMANDS], `lua-api-resp${protocol}`);
   });
 
-  test('to generated programs', async () => {
-    const programs = Array.from({ length: sweep({ part: 100, whole: 10_000 }) }, (_, seed) =>
-      evalOf(randomProgram(new Prng(`program ${seed}`))),
-    );
-    await expectSameReplies(2, programs);
-  });
+  test('to generated programs', () => compare(2, programs(100), 'lua-programs'));
 
-  test('to syntax errors', async () => {
-    const programs = Array.from({ length: sweep({ part: 150, whole: 10_000 }) }, (_, seed) => {
-      const prng = new Prng(`damaged ${seed}`);
-      const source = mutated(randomProgram(prng), prng);
-      return ['EVAL', "return {select(2, loadstring(ARGV[1], '@source'))}", '0', source];
-    });
-    await expectSameReplies(2, programs);
-  });
+  test('to syntax errors', () => compare(2, damagedPrograms(150), 'lua-syntax-errors'));
+});
+
+describe.runIf(IS_WHOLE_SWEEP && hasRedis7())('omnikv replies as a running Redis does', () => {
+  test('to generated programs', () => compare(2, programs(10_000)));
+
+  test('to syntax errors', () => compare(2, damagedPrograms(10_000)));
 });

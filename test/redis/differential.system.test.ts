@@ -1,80 +1,29 @@
-/** Compares a real gateway and cluster with Redis, including transactions and the scripts of libraries. */
+import { afterAll, beforeAll, describe, test } from 'vitest';
 
-import { realpathSync } from 'node:fs';
-
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-
-import {
-  TIME_SLOT_MS,
-  type Choices,
-  type Command,
-  type Generator,
-  type Normalizer,
-} from '../keyspace/differential/choices.js';
-import { firstDifference, unixMsOf } from '../keyspace/differential/compare.js';
-import { SocketExchange } from '../keyspace/differential/exchange.js';
-import { GENERATORS } from '../keyspace/differential/generators/index.js';
-import { slotOf } from '../keyspace/differential/generators/keys.js';
-import { hasRedis7, withRealRedis } from '../keyspace/differential/real-redis.js';
-import { sweep } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { libraryScripts, type ScriptCase } from './library-scripts.js';
+import { compareGateway } from './gateway-comparison.js';
+import { casesOf } from './library-scripts.js';
 
-const STEP_COUNT = sweep({ part: 1_000, whole: 40_000 });
+/**
+ * A lock and a rate limiter in the manner of the libraries. A recording cannot use the libraries' own
+ * scripts, because they depend on what is installed. `library-scripts.e2e.test.ts` compares those.
+ */
+const SCRIPTS = casesOf(
+  [
+    `for _, key in ipairs(KEYS) do if redis.call('exists', key) == 1 then return 0 end end
+     for _, key in ipairs(KEYS) do redis.call('set', key, ARGV[1], 'PX', ARGV[2]) end
+     return #KEYS`,
+    `if redis.call('get', KEYS[1]) ~= ARGV[1] then return false end
+     return redis.call('pexpire', KEYS[1], ARGV[2])`,
+    `if redis.pcall('get', KEYS[1]) == ARGV[1] then return redis.call('del', unpack(KEYS)) end`,
+    `redis.call('set', KEYS[1], 0, 'EX', ARGV[2], 'NX')
+     return {redis.call('incrby', KEYS[1], ARGV[1]), redis.call('pttl', KEYS[1])}`,
+  ],
+  ['tm', 'tm', 't', 'ns'],
+  3,
+);
 
-/** The rate limiters reply with a count and a TTL. */
-const withTtlInSlots: Normalizer = (reply, ...rest) =>
-  Array.isArray(reply) ? reply.with(2, slotOf(1, false)(reply[2]!, ...rest)) : reply;
-
-/** The scripts of libraries, and the commands that the gateway answers by itself. */
-function gatewayGenerator(scripts: readonly ScriptCase[]): Generator {
-  const other = (c: Choices): Command =>
-    c.prng.pick([
-      ['SCRIPT', c.word('FLUSH flush bogus'), ...c.options(1, 'SYNC', 'now')],
-      // For any other subcommand, the gateway says that it has no functions.
-      ['FUNCTION', c.word('FLUSH flush'), ...c.options(1, 'SYNC', 'now')],
-      ['SCRIPT', 'EXISTS', 'x', ...scripts.map(({ sha1 }) => sha1)],
-      ['EVALSHA', c.prng.pick(['x', '0'.repeat(40)]), c.integer(), 'a'],
-      ['NOSUCHCOMMAND', ...c.some(0, 3, () => c.value())],
-    ]);
-  return {
-    next: (c) => [
-      scripts.length > 0 && c.prng.chance(0.9) ? scriptCall(c, c.prng.pick(scripts)) : other(c),
-    ],
-    dump: () => [],
-    normalizers: { eval: withTtlInSlots, evalsha: withTtlInSlots },
-  };
-}
-
-function scriptCall(c: Choices, { text, sha1, parameters, maxKeys }: ScriptCase): Command {
-  const { prng } = c;
-  if (prng.chance(0.05)) return ['SCRIPT', 'LOAD', text];
-  const keys = c.some(1, maxKeys, () => c.key('string'));
-  const argv = Array.from(parameters, (letter) => {
-    if (letter === 't') return c.word('token x 5 -7 \xff\xfe\0');
-    if (letter === 'n') return String(prng.int(0, 10) - 5);
-    if (letter === 'b') return c.word('0 1');
-    return String((prng.int(1, 1_000) * TIME_SLOT_MS) / (letter === 's' ? 1_000 : 1));
-  });
-  const script = prng.chance(0.5) ? ['EVAL', text] : ['EVALSHA', sha1];
-  return [...script, String(keys.length), ...keys, ...argv];
-}
-
-/** Sometimes queues a step in a transaction, or lets a transaction watch it. */
-function withTransactions(step: Command[], c: Choices): Command[] {
-  const { prng } = c;
-  if (prng.chance(0.01)) return [[c.word('EXEC DISCARD UNWATCH WATCH')], ...step];
-  if (prng.chance(0.85) || step.some(([name]) => name === 'MULTI')) return step;
-  const odd = prng.chance(0.1) ? [prng.pick([['MULTI'], ['WATCH', 'a'], ['UNWATCH']])] : [];
-  const end = prng.chance(0.93) ? ['EXEC'] : prng.pick([['DISCARD'], ['EXEC', 'x']]);
-  // Redis's WATCH misses some changes of streams, and a BITFIELD that fails but extends its string.
-  const isWatchable = !step.some((command) => /^x/i.test(command[0]!) || command.includes('FAIL'));
-  if (!isWatchable || prng.chance(0.6)) return [['MULTI'], ...step, ...odd, end];
-  const watch = ['WATCH', c.key(), ...step[0]!.slice(1, 2)];
-  return [watch, ...step, ['MULTI'], ['INCR', c.key('string')], ...odd, end];
-}
-
-describe.skipIf(!hasRedis7())('random commands', () => {
+describe('random commands', () => {
   let cluster: TempCluster;
   beforeAll(async () => {
     cluster = new TempCluster();
@@ -85,25 +34,9 @@ describe.skipIf(!hasRedis7())('random commands', () => {
 
   test.each([2, 3] as const)(
     'get the same replies through the gateway as from Redis in RESP%i',
-    { timeout: 900_000 },
-    async (protocol) => {
-      const path = realpathSync(cluster.path('run', 'redis.sock'));
-      const omnikv = await SocketExchange.open(path, protocol);
-      try {
-        await omnikv.exchange([['FLUSHALL'], ['SCRIPT', 'FLUSH']]);
-        const difference = await withRealRedis(protocol, async (redis) =>
-          firstDifference(omnikv.exchange, redis, {
-            seed: `gateway ${protocol}`,
-            stepCount: STEP_COUNT,
-            startMs: await unixMsOf(redis),
-            generators: [...GENERATORS, gatewayGenerator(libraryScripts())],
-            wrap: withTransactions,
-          }),
-        );
-        expect(difference).toEqual([]);
-      } finally {
-        omnikv.close();
-      }
+    (protocol) => {
+      const recording = `gateway-resp${protocol}`;
+      return compareGateway(cluster, { protocol, stepCount: 1_000, scripts: SCRIPTS, recording });
     },
   );
 });

@@ -56,7 +56,7 @@ function scriptsIn(file: URL): string[] {
     .map((text) => text.replaceAll('\\\n', '').replace(/\$\{\w+\}/, shared));
 }
 
-function casesOf(
+export function casesOf(
   texts: readonly string[],
   parameters: readonly string[],
   maxKeys: number,

@@ -159,10 +159,9 @@ export class Choices {
     return this.word('x 1000 -1000 9223372036854775807 -9223372036854775808');
   }
 
-  /** An operand of INCRBYFLOAT. Redis's long double has another precision on other processors. */
+  /** An operand of INCRBYFLOAT. */
   float(): string {
     const { prng } = this;
-    if (process.arch !== 'x64') return 'abc';
     const float = `${prng.int(0, 99_999) - 50_000}.${prng.int(0, 999_999)}e${prng.int(0, 30) - 20}`;
     return prng.pick([float, prng.pick(FLOATS), this.integer()]);
   }

@@ -1,78 +1,85 @@
-/** Sends the same random commands to omnikv and to a real redis-server, and compares the replies. */
+/** Sends the same commands to omnikv and to Redis, or to a recording of Redis, and compares the replies. */
 
-import { isDeepStrictEqual } from 'node:util';
-
-import { Prng } from '../../../src/core/simulator/base/prng.js';
-import { Choices, KEYS, type Command, type Generator } from './choices.js';
+import type { ProtocolVersion } from '../../../src/core/keyspace/model/reply.js';
+import type { Command } from './choices.js';
 import type { Exchange, WireReply } from './exchange.js';
-import { GENERATORS } from './generators/index.js';
+import { withRealRedis } from './real-redis.js';
+import { IS_RECORDING, readRecording, writeRecording } from './recording.js';
 
-const STEPS_PER_BATCH = 200;
+/** A test that controls omnikv's clock starts it here, so that the commands are generated only once. */
+export const FIXED_START_MS = 1_800_000_000_000;
+
 const SHOWN_COMMANDS = 12;
 const SHOWN_LENGTH = 400;
 
-export interface Comparison {
-  readonly seed: string;
-  readonly stepCount: number;
-  /** The Unix time at the start, in whole seconds. */
-  readonly startMs: number;
-  readonly generators?: readonly Generator[];
-  /** Turns the commands of a step into those that are sent. */
-  readonly wrap?: (step: Command[], choices: Choices) => Command[];
+/** The commands of one connection to an empty store. */
+export interface Dialogue {
+  /** Each batch is pipelined. */
+  readonly batches: readonly (readonly Command[])[];
+  /** Removes from the replies to a batch what may differ between two Redis servers or two runs. */
+  readonly normalize?: (batch: readonly Command[], replies: WireReply[]) => WireReply[];
 }
 
-export async function unixMsOf(redis: Exchange): Promise<number> {
-  const [[, seconds]] = (await redis([['TIME']])) as [string[]];
+export interface Comparison {
+  readonly protocol: ProtocolVersion;
+  /** Builds the commands for a server whose clock shows this Unix time. */
+  readonly dialogueAt: (startMs: number) => Dialogue;
+  /** The name of a file in `recordings/`. Without one, the comparison starts a redis-server. */
+  readonly recording: string | undefined;
+}
+
+/** Throws an error that shows the first command whose replies differ. omnikv must be empty. */
+export async function expectRepliesOfRedis(
+  omnikv: Exchange,
+  { protocol, dialogueAt, recording }: Comparison,
+): Promise<void> {
+  const startMs = await unixMsOf(omnikv);
+  const dialogue = dialogueAt(startMs);
+  const ours = await repliesTo(dialogue, omnikv);
+  const askRedis = () =>
+    withRealRedis(protocol, async (redis) => repliesTo(dialogueAt(await unixMsOf(redis)), redis));
+  let theirs: readonly string[];
+  if (recording === undefined) theirs = await askRedis();
+  else {
+    const { batches } = startMs === FIXED_START_MS ? dialogue : dialogueAt(FIXED_START_MS);
+    if (IS_RECORDING) writeRecording(recording, batches, await askRedis());
+    theirs = readRecording(recording, batches);
+  }
+  const at = ours.findIndex((reply, i) => reply !== theirs[i]);
+  if (at >= 0) throw new Error(describe(dialogue.batches.flat(), at, ours[at]!, theirs[at]!));
+}
+
+async function unixMsOf(server: Exchange): Promise<number> {
+  const [[, seconds]] = (await server([['TIME']])) as [string[]];
   return Number(seconds!.slice(1)) * 1_000;
 }
 
-/** Describes the first command whose replies differ, after those that preceded it. Both stores must be empty. */
-export async function firstDifference(
-  omnikv: Exchange,
-  redis: Exchange,
-  { seed, stepCount, startMs, generators = GENERATORS, wrap = (step) => step }: Comparison,
-): Promise<string[]> {
-  const normalizers = new Map(generators.flatMap((each) => Object.entries(each.normalizers ?? {})));
-  const normalize = (command: Command, reply: WireReply): WireReply =>
-    normalizers.get(command[0]!.toLowerCase())?.(reply, command, startMs) ?? reply;
-  const choices = new Choices(new Prng(seed), startMs);
-  for (let count = 0; count < stepCount; count += STEPS_PER_BATCH) {
-    // A batch that favours one type builds longer histories of its keys.
-    const favourite = choices.prng.pick(generators);
-    const pick = (): Generator =>
-      choices.prng.chance(0.5) ? favourite : choices.prng.pick(generators);
-    const commands = [
-      ...Array.from({ length: STEPS_PER_BATCH }, () => wrap(pick().next(choices), choices)).flat(),
-      ...KEYS.flatMap((key) => generators.flatMap((generator) => generator.dump(key))),
-    ];
-    const replies = await Promise.all([redis(commands), omnikv(commands)]);
-    const [theirs, ours] = replies.map((each) => normalizeAll(commands, each, normalize));
-    const at = ours!.findIndex((reply, i) => !isDeepStrictEqual(reply, theirs![i]));
-    if (at < 0) continue;
-    const show = (value: unknown) => JSON.stringify(value).slice(0, SHOWN_LENGTH);
-    return [
-      ...commands.slice(Math.max(0, at - SHOWN_COMMANDS), at + 1).map(show),
-      `omnikv: ${show(ours![at])}`,
-      `Redis:  ${show(theirs![at])}`,
-    ];
+/** Returns each normalized reply as JSON. */
+async function repliesTo({ batches, normalize }: Dialogue, server: Exchange): Promise<string[]> {
+  const lines: string[] = [];
+  for (const batch of batches) {
+    const replies = await server(batch);
+    for (const reply of normalize?.(batch, replies) ?? replies) lines.push(JSON.stringify(reply));
   }
-  return [];
+  return lines;
 }
 
-/** The elements of EXEC's reply belong to the commands that were queued. */
-function normalizeAll(
-  commands: readonly Command[],
-  replies: WireReply[],
-  normalize: (command: Command, reply: WireReply) => WireReply,
-): WireReply[] {
-  let queued: Command[] = [];
-  return replies.map((reply, at) => {
-    const command = commands[at]!;
-    if (reply === '+QUEUED') queued.push(command);
-    else if (command[0] === 'MULTI' && reply === '+OK') queued = [];
-    else if (command[0] === 'EXEC' && Array.isArray(reply)) {
-      return reply.map((each, i) => (i === 0 ? each : normalize(queued[i - 1] ?? command, each)));
-    }
-    return normalize(command, reply);
-  });
+function describe(commands: readonly Command[], at: number, ours: string, theirs: string): string {
+  let differsAt = 0;
+  while (ours[differsAt] === theirs[differsAt]) differsAt++;
+  const from = Math.max(0, differsAt - SHOWN_LENGTH / 2);
+  const preceding = commands.slice(Math.max(0, at - SHOWN_COMMANDS), at);
+  return [
+    `the replies to command ${at} differ`,
+    `command: ${JSON.stringify(commands[at])}`,
+    `omnikv:  ${excerpt(ours, from)}`,
+    `Redis:   ${excerpt(theirs, from)}`,
+    'The preceding commands were:',
+    ...preceding.map((command) => excerpt(JSON.stringify(command), 0)),
+  ].join('\n');
+}
+
+function excerpt(text: string, from: number): string {
+  const to = from + SHOWN_LENGTH;
+  return `${from > 0 ? '…' : ''}${text.slice(from, to)}${to < text.length ? '…' : ''}`;
 }

@@ -10,13 +10,13 @@ import type { ProtocolVersion } from '../../../src/core/keyspace/model/reply.js'
 import { untilListening } from '../../support/until.js';
 import { SocketExchange, type Exchange } from './exchange.js';
 
-/** Later versions of Redis word a few errors differently, and print doubles with fewer digits. */
+/**
+ * Later versions of Redis word a few errors differently, and print doubles with fewer digits. On other
+ * processors, Redis's long double has another precision.
+ */
 export function hasRedis7(): boolean {
-  const isFound = /v=7\.0\./.test(String(spawnSync('redis-server', ['--version']).stdout));
-  if (!isFound) {
-    console.warn('redis-server 7.0 is not installed, so the comparison with it is skipped');
-  }
-  return isFound;
+  const version = String(spawnSync('redis-server', ['--version']).stdout);
+  return version.includes('v=7.0.') && process.arch === 'x64';
 }
 
 /** Runs `use` with one connection to an empty server. */
@@ -24,6 +24,7 @@ export async function withRealRedis<Result>(
   protocol: ProtocolVersion,
   use: (redis: Exchange) => Promise<Result>,
 ): Promise<Result> {
+  if (!hasRedis7()) throw new Error('this needs redis-server 7.0 for x86-64 on the PATH');
   const directory = await mkdtemp(join(tmpdir(), 'omnikv-redis-'));
   const path = join(directory, 'redis.sock');
   const settings = ['--port', '0', '--unixsocket', path, '--dir', directory, '--save', ''];

@@ -36,7 +36,8 @@ function withScoresAsNumbers(reply: WireReply): WireReply {
 function score(c: Choices): string {
   const { prng } = c;
   if (prng.chance(0.1)) return prng.chance(0.1) ? prng.pick(['', ' 1', '1 ']) : c.word(ODD_SCORES);
-  if (prng.chance(0.2)) return String((prng.fraction() - 0.3) * 10 ** (prng.int(0, 30) - 8));
+  // The result of `**` depends on the version of Node, which would invalidate the recordings.
+  if (prng.chance(0.2)) return String((prng.fraction() - 0.3) * Number(`1e${prng.int(0, 30) - 8}`));
   return String(prng.int(0, 9) - 3);
 }
 

@@ -1,0 +1,103 @@
+/** Compares a real gateway and cluster with Redis, including transactions and scripts. */
+
+import { realpathSync } from 'node:fs';
+
+import type { ProtocolVersion } from '../../src/core/keyspace/model/reply.js';
+import {
+  TIME_SLOT_MS,
+  type Choices,
+  type Command,
+  type Generator,
+  type Normalizer,
+} from '../keyspace/differential/choices.js';
+import { expectRepliesOfRedis } from '../keyspace/differential/compare.js';
+import { SocketExchange } from '../keyspace/differential/exchange.js';
+import { GENERATORS } from '../keyspace/differential/generators/index.js';
+import { slotOf } from '../keyspace/differential/generators/keys.js';
+import { randomDialogue } from '../keyspace/differential/random-dialogue.js';
+import type { TempCluster } from '../support/temp-cluster.js';
+import type { ScriptCase } from './library-scripts.js';
+
+export interface GatewayComparison {
+  readonly protocol: ProtocolVersion;
+  readonly stepCount: number;
+  readonly scripts: readonly ScriptCase[];
+  /** Without a recording, the comparison starts a redis-server. */
+  readonly recording?: string;
+}
+
+/** Empties the running cluster, and sends random commands to its gateway. */
+export async function compareGateway(
+  cluster: TempCluster,
+  { protocol, stepCount, scripts, recording }: GatewayComparison,
+): Promise<void> {
+  const omnikv = await SocketExchange.open(
+    realpathSync(cluster.path('run', 'redis.sock')),
+    protocol,
+  );
+  const options = {
+    seed: `gateway ${protocol}`,
+    stepCount,
+    generators: [...GENERATORS, gatewayGenerator(scripts)],
+    wrap: withTransactions,
+  };
+  try {
+    await omnikv.exchange([['FLUSHALL'], ['SCRIPT', 'FLUSH']]);
+    const dialogueAt = (startMs: number) => randomDialogue(startMs, options);
+    await expectRepliesOfRedis(omnikv.exchange, { protocol, dialogueAt, recording });
+  } finally {
+    omnikv.close();
+  }
+}
+
+/** The rate limiters reply with a count and a TTL. */
+const withTtlInSlots: Normalizer = (reply, ...rest) =>
+  Array.isArray(reply) ? reply.with(2, slotOf(1, false)(reply[2]!, ...rest)) : reply;
+
+/** The scripts, and the commands that the gateway answers by itself. */
+function gatewayGenerator(scripts: readonly ScriptCase[]): Generator {
+  const other = (c: Choices): Command =>
+    c.prng.pick([
+      ['SCRIPT', c.word('FLUSH flush bogus'), ...c.options(1, 'SYNC', 'now')],
+      // For any other subcommand, the gateway says that it has no functions.
+      ['FUNCTION', c.word('FLUSH flush'), ...c.options(1, 'SYNC', 'now')],
+      ['SCRIPT', 'EXISTS', 'x', ...scripts.map(({ sha1 }) => sha1)],
+      ['EVALSHA', c.prng.pick(['x', '0'.repeat(40)]), c.integer(), 'a'],
+      ['NOSUCHCOMMAND', ...c.some(0, 3, () => c.value())],
+    ]);
+  return {
+    next: (c) => [
+      scripts.length > 0 && c.prng.chance(0.9) ? scriptCall(c, c.prng.pick(scripts)) : other(c),
+    ],
+    dump: () => [],
+    normalizers: { eval: withTtlInSlots, evalsha: withTtlInSlots },
+  };
+}
+
+function scriptCall(c: Choices, { text, sha1, parameters, maxKeys }: ScriptCase): Command {
+  const { prng } = c;
+  if (prng.chance(0.05)) return ['SCRIPT', 'LOAD', text];
+  const keys = c.some(1, maxKeys, () => c.key('string'));
+  const argv = Array.from(parameters, (letter) => {
+    if (letter === 't') return c.word('token x 5 -7 \xff\xfe\0');
+    if (letter === 'n') return String(prng.int(0, 10) - 5);
+    if (letter === 'b') return c.word('0 1');
+    return String((prng.int(1, 1_000) * TIME_SLOT_MS) / (letter === 's' ? 1_000 : 1));
+  });
+  const script = prng.chance(0.5) ? ['EVAL', text] : ['EVALSHA', sha1];
+  return [...script, String(keys.length), ...keys, ...argv];
+}
+
+/** Sometimes queues a step in a transaction, or lets a transaction watch it. */
+function withTransactions(step: Command[], c: Choices): Command[] {
+  const { prng } = c;
+  if (prng.chance(0.01)) return [[c.word('EXEC DISCARD UNWATCH WATCH')], ...step];
+  if (prng.chance(0.85) || step.some(([name]) => name === 'MULTI')) return step;
+  const odd = prng.chance(0.1) ? [prng.pick([['MULTI'], ['WATCH', 'a'], ['UNWATCH']])] : [];
+  const end = prng.chance(0.93) ? ['EXEC'] : prng.pick([['DISCARD'], ['EXEC', 'x']]);
+  // Redis's WATCH misses some changes of streams, and a BITFIELD that fails but extends its string.
+  const isWatchable = !step.some((command) => /^x/i.test(command[0]!) || command.includes('FAIL'));
+  if (!isWatchable || prng.chance(0.6)) return [['MULTI'], ...step, ...odd, end];
+  const watch = ['WATCH', c.key(), ...step[0]!.slice(1, 2)];
+  return [watch, ...step, ['MULTI'], ['INCR', c.key('string')], ...odd, end];
+}
