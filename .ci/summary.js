@@ -1,6 +1,7 @@
 /**
- * Summarises a CI run: the duration of each step, the slowest test files, the failures, and finally
- * `N passed, N failed`. Exits with 1 unless tests ran and nothing failed.
+ * Summarises a CI run: the duration of each step, the slowest test files, the skipped tests, the
+ * failures, and finally `N passed, N failed`. Exits with 1 unless tests ran and nothing failed. A
+ * skipped test counts as failed unless expected-skips.js lists it.
  *
  * The argument is a directory in which each step has left `NAME.step` with its exit status and
  * duration, and each test step also Vitest's report, `NAME.json`.
@@ -9,8 +10,12 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 
+import { EXPECTED_SKIPS } from './expected-skips.js';
+
 const SLOWEST_FILES = 20;
 const MESSAGE_LINES = 12;
+const UNEXPECTED_SKIP =
+  'The test was skipped. Install what it needs in .ci/run, or give the reason in .ci/expected-skips.js.';
 
 const directory = process.argv[2];
 
@@ -31,6 +36,21 @@ function failuresOf(file) {
   }));
 }
 
+/** A failed hook skips the tests of its suite, and `failuresOf` already reports that file. */
+function skipsOf(file, step) {
+  if (file.status === 'failed') return [];
+  const path = relative('.', file.name);
+  return file.assertionResults
+    .filter((test) => test.status !== 'passed')
+    .map(({ fullName }) => {
+      const expected = EXPECTED_SKIPS.find(
+        (row) =>
+          row.file === path && fullName.includes(row.name ?? '') && (row.step ?? step) === step,
+      );
+      return { name: `${path}: ${fullName} (${step})`, reason: expected?.reason };
+    });
+}
+
 function readStep(name) {
   const [status, seconds] = readFileSync(join(directory, `${name}.step`), 'utf8').split(' ');
   const report = readReport(join(directory, `${name}.json`));
@@ -38,11 +58,15 @@ function readStep(name) {
   if (status !== '0' && failures.length === 0) {
     failures.push({ name: `step ${name}`, message: `exit status: ${status}` });
   }
+  const skips = report.testResults.flatMap((file) => skipsOf(file, name));
+  for (const skip of skips) {
+    if (skip.reason === undefined) failures.push({ name: skip.name, message: UNEXPECTED_SKIP });
+  }
   const files = report.testResults.map((file) => ({
     name: `${relative('.', file.name)} (${name})`,
     seconds: (file.endTime - file.startTime) / 1_000,
   }));
-  return { name, seconds: Number(seconds), passed: report.numPassedTests, failures, files };
+  return { name, seconds: Number(seconds), passed: report.numPassedTests, failures, skips, files };
 }
 
 function printSlowest(title, items) {
@@ -63,6 +87,10 @@ printSlowest(
   'Slowest test files',
   steps.flatMap((step) => step.files),
 );
+console.log('\nSkipped as expected');
+for (const { name, reason } of steps.flatMap((step) => step.skips)) {
+  if (reason !== undefined) console.log(`  ${name}: ${reason}`);
+}
 for (const { name, message } of failures) {
   console.log(`\nFAILED ${name}`);
   for (const line of message.split('\n').slice(0, MESSAGE_LINES)) console.log(`  ${line}`);
