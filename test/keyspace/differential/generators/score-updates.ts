@@ -9,7 +9,11 @@ import { SORTED_SETS } from './sorted-sets.js';
 const KEY = 'z';
 const CONDITIONS = [[], ['NX'], ['XX'], ['GT'], ['LT'], ['XX', 'GT'], ['XX', 'LT']];
 
-function zadd(c: Choices): Command {
+const FINITE = '-1 0 0 1 1 2.5';
+/** The sum of two opposite infinities is not a number. */
+const INFINITE = 'inf -inf';
+
+function zadd(c: Choices, scores: string): Command {
   const { prng } = c;
   const isIncrement = prng.chance(0.35);
   const options = [
@@ -17,7 +21,7 @@ function zadd(c: Choices): Command {
     ...c.options(1, 'CH'),
     ...(isIncrement ? ['INCR'] : []),
   ];
-  const score = () => c.word(prng.chance(0.85) ? '-1 0 0 1 1 2.5' : 'inf -inf inf -inf 0.1 x');
+  const score = () => c.word(prng.chance(0.85) ? scores : 'inf -inf 0.1 x');
   const maxPairs = isIncrement && prng.chance(0.9) ? 1 : 3;
   const pairs = c.some(1, maxPairs, () => [score(), c.word('a b c')]);
   return ['ZADD', KEY, ...prng.shuffle(options), ...pairs.flat()];
@@ -33,7 +37,7 @@ export const SCORE_UPDATES: Generator = {
     prepare(c),
     // The empty transaction shows whether ZADD has had an effect, and PERSIST whether it kept the TTL.
     ['WATCH', KEY],
-    zadd(c),
+    zadd(c, c.prng.chance(0.7) ? FINITE : INFINITE),
     ['MULTI'],
     ['EXEC'],
     ['PERSIST', KEY],
