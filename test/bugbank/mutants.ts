@@ -16,6 +16,7 @@ import { MACHINE_MUTANTS } from './mutants/machine.js';
 import { MEMBER_MUTANTS } from './mutants/members.js';
 import { LONG_COMMAND_MUTANTS } from './mutants/long-commands.js';
 import { REDIS_MUTANTS } from './mutants/redis.js';
+import { REDIS_QUEUE_MUTANTS } from './mutants/redis-queues.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
 import { SLOW_DISK_MUTANTS } from './mutants/slow-disks.js';
@@ -39,6 +40,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...USER_MACHINE_MUTANTS,
   ...REDIS_MUTANTS,
   ...LONG_COMMAND_MUTANTS,
+  ...REDIS_QUEUE_MUTANTS,
   ...SLOW_DISK_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
 ].sort((a, b) => a.id - b.id);

@@ -16,6 +16,14 @@ const REDIS = {
   greedyShare: 0.1,
 };
 
+/** These need faults that the clients' retries cannot hide. The seeds of seeds.test.ts reach them. */
+const OF_SEEDS = new Set(['outcome of a Redis batch unknown', 'gap in the messages reported']);
+const WANTED_MARKS = [
+  ...REDIS_MARKS.filter((mark) => !OF_SEEDS.has(mark)),
+  'snapshot installed',
+  'configuration entered',
+] as const;
+
 it('Redis batches agree with the model across a failover, a snapshot and a change of the members', () => {
   const prng = new Prng('Redis');
   const calm = calmPlan(prng, 3);
@@ -42,13 +50,14 @@ it('Redis batches agree with the model across a failover, a snapshot and a chang
     flexibleQuorum: undefined,
   });
   runFor(300);
+  const missingMarks = () => {
+    const met = world.marks.counts();
+    return WANTED_MARKS.filter((mark) => met[mark] === undefined);
+  };
+  for (let round = 0; round < 50 && missingMarks().length > 0; round++) runFor(100);
   requireConvergence(world);
   requireExpiry(world, plan);
   expect(world.violation).toBeUndefined();
   world.invariants.atEnd();
-  const met = world.marks.counts();
-  // The clients' retries resolve every outcome here. The seeds of seeds.test.ts leave some unknown.
-  const ofRedis = REDIS_MARKS.filter((mark) => mark !== 'outcome of a Redis batch unknown');
-  const wanted = [...ofRedis, 'snapshot installed', 'configuration entered'] as const;
-  expect(wanted.filter((mark) => met[mark] === undefined)).toEqual([]);
+  expect(missingMarks()).toEqual([]);
 });

@@ -17,7 +17,7 @@ import { drawClientPlan, type ClientPlan } from './clients/client-plan.js';
 import { CoordinationMix } from './clients/coordination-mix.js';
 import { Holders, LockUser } from './clients/lock-user.js';
 import { machineMix } from './clients/machine-mix.js';
-import { RedisUser } from './clients/redis-user.js';
+import { redisActors } from './clients/redis-actors.js';
 import { Watcher } from './clients/watcher.js';
 import { SimulatedClient, type SimulatedClientOptions } from './clients/simulated-client.js';
 import { describeMessage } from './base/describe-message.js';
@@ -228,11 +228,7 @@ export class World {
       network: this.clientNetwork,
       history: this.history.recorder,
       plan: { ...drawClientPlan(prng.split('plan')), callerCount: 0 },
-      actorsFor: (process) =>
-        Array.from({ length: plan.userCount }, (_, i) => {
-          const name = `u${id}.${i}`;
-          return new RedisUser({ name, process, plan, prng: prng.split(name), invariants, marks });
-        }),
+      actorsFor: (process) => redisActors(id, { process, plan, prng, invariants, marks }),
     });
     this.clients.set(id, client);
     return client;

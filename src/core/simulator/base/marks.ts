@@ -18,6 +18,10 @@ export const REDIS_MARKS = [
   'EXEC aborted by a watched key',
   'Redis script discarded',
   'Redis command rejected by a full store',
+  'blocked command served',
+  'blocked command left waiting',
+  'message delivered',
+  'gap in the messages reported',
   'busy notice sent',
 ] as const;
 

@@ -3,50 +3,45 @@
  * connection. Some of its calls are native writes of the same keys. `RedisCheck` checks every reply.
  */
 
-import type { Sender } from '../../client/client.js';
-import type { Settle } from '../../client/exchanges/exchange.js';
-import { UnknownOutcomeError, type OmnikvError } from '../../errors.js';
 import { encodeBatch, type Unit, type Watch } from '../../keyspace/batch/batch.js';
-import { decodeResults } from '../../keyspace/batch/results.js';
+import { decodeResults, type UnitResult } from '../../keyspace/batch/results.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import type { Operation } from '../../kv/operations/index.js';
-import type { MarkCounter } from '../base/marks.js';
-import type { RedisPlan } from '../base/plan.js';
-import type { Prng } from '../base/prng.js';
 import { InvariantViolation } from '../invariants/invariant-violation.js';
-import type { Invariants } from '../invariants/invariants.js';
 import { FOREIGN_KEYS, REDIS_KEYS } from '../invariants/redis.js';
-import { FAILING_SCRIPT, GREEDY_SCRIPT, TAKE_SCRIPT } from '../invariants/redis-model.js';
-import { assertNoBug } from './caller.js';
-import type { Actor, ClientProcess } from './simulated-client.js';
+import {
+  FAILING_SCRIPT,
+  GREEDY_SCRIPT,
+  PROMOTE_SCRIPT,
+  TAKE_SCRIPT,
+} from '../invariants/redis-model.js';
+import { STREAM_COMMANDS } from '../invariants/redis-stream.js';
+import { sendRead, sendWrite, settleWith, unitOf, type RedisActorOptions } from './redis-calls.js';
+import type { Actor } from './simulated-client.js';
 
-export interface RedisUserOptions {
-  /** Distinguishes this user's values from those of all others. */
-  readonly name: string;
-  readonly process: ClientProcess;
-  readonly plan: RedisPlan;
-  readonly prng: Prng;
-  readonly invariants: Pick<Invariants, 'redis' | 'coordination'>;
-  readonly marks: MarkCounter;
-}
-
-const { counter, lock, list, hash } = REDIS_KEYS;
-const OWN_KEYS = [counter, lock, list, hash];
+const { counter, lock, list, hash, set, sortedSet, stream } = REDIS_KEYS;
+const BASIC_KEYS = [counter, lock, list, hash];
+const OTHER_KEYS = [set, sortedSet, stream];
 const READS: readonly Arguments[] = [
   ...[counter, lock, ...FOREIGN_KEYS].map((key) => ['GET', key]),
   ['LRANGE', list, '0', '-1'],
   ['HGETALL', hash],
+  ['SCARD', set],
+  ['ZRANGE', sortedSet, '0', '-1', 'WITHSCORES'],
+  STREAM_COMMANDS.range(stream),
 ];
 
 export class RedisUser implements Actor {
-  readonly #options: RedisUserOptions;
+  readonly #options: RedisActorOptions;
   #isTakingNew = false;
   #isCalling = false;
   #valueCount = 0;
   /** The keys that the next EXEC depends on. */
   #watches: readonly Watch[] = [];
+  /** The id of the stream entry that this user has seen last, which it will acknowledge. */
+  #entryId = '0-1';
 
-  constructor(options: RedisUserOptions) {
+  constructor(options: RedisActorOptions) {
     this.#options = options;
   }
 
@@ -63,10 +58,6 @@ export class RedisUser implements Actor {
     this.#isTakingNew = false;
   }
 
-  get #sender(): Sender {
-    return this.#options.process.handle();
-  }
-
   #think(): void {
     const { process, prng, plan } = this.#options;
     this.#isCalling = false;
@@ -77,30 +68,22 @@ export class RedisUser implements Actor {
       else if (prng.chance(plan.nativeShare)) this.#writeNatively();
       else if (prng.chance(plan.greedyShare / 4)) this.#exceedBudget();
       else if (prng.chance(0.15)) this.#watch();
-      else if (prng.chance(0.35)) this.#read(this.#several(() => this.#unit(READS)));
+      else if (prng.chance(0.35)) this.#read();
       else this.#write();
     });
   }
 
   #write(): void {
-    const { invariants, marks, prng } = this.#options;
-    const units = this.#several(() => this.#unit(prng.chance(0.15) ? READS : this.#writes()));
+    const units = this.#several(() => this.#unit(this.#someCommands()));
     const watches = this.#watches;
     this.#watches = [];
     // The EXEC comes last, so that the earlier units of its round may change a watched key.
     if (watches.length > 0) units.push({ ...units.pop()!, isTransaction: true, watches });
-    const batch = invariants.redis.announce((id) => [unitOf([['ECHO', String(id)]]), ...units]);
-    this.#sender.send(
-      { kind: 'redis', batch: encodeBatch(batch.units) },
-      {},
-      this.#settle(
-        ({ results }) => invariants.redis.onAcknowledged(batch.id, results),
-        (error) => {
-          if (error instanceof UnknownOutcomeError) marks.hit('outcome of a Redis batch unknown');
-          else invariants.redis.onRejected(batch.id);
-        },
-      ),
-    );
+    sendWrite(this.#options, units, (answer) => {
+      for (const result of answer?.results ?? [])
+        this.#entryId = entryIdIn(result) ?? this.#entryId;
+      this.#think();
+    });
   }
 
   /** Only the first unit of a batch gets the full budget. As a later one, the script ends its batch. */
@@ -115,29 +98,26 @@ export class RedisUser implements Actor {
         );
       }
       this.#options.marks.hit('Redis script discarded');
+      this.#think();
     };
-    this.#sender.send({ kind: 'redis', batch }, {}, this.#settle(check));
+    const settle = settleWith(check, () => this.#think());
+    this.#options.process.handle().send({ kind: 'redis', batch }, {}, settle);
   }
 
-  #read(units: readonly Unit[], onAnswer?: (answer: Uint8Array) => void): void {
-    const { redis, coordination } = this.#options.invariants;
-    const floorIdx = coordination.appliedIdx;
-    this.#sender.send(
-      { kind: 'redisRead', batch: encodeBatch(units) },
-      {},
-      this.#settle(({ bytes }) => {
-        redis.onRead(units, floorIdx, bytes);
-        onAnswer?.(bytes);
-      }),
-    );
+  #read(): void {
+    const units = this.#several(() => this.#unit(READS));
+    sendRead(this.#options, units, () => this.#think());
   }
 
   #watch(): void {
-    const key = this.#options.prng.pick([...OWN_KEYS, ...FOREIGN_KEYS]);
-    this.#read([unitOf([['EXISTS', key]])], (answer) => {
-      const { results, sinceIdx } = decodeResults(answer);
-      const existed = results[0]?.kind === 'reply' && results[0].reply === ':1\r\n';
-      this.#watches = [{ db: 0, key, sinceIdx, existed }];
+    const key = this.#options.prng.pick([...this.#someKeys(), ...FOREIGN_KEYS]);
+    sendRead(this.#options, [unitOf([['EXISTS', key]])], (answer) => {
+      if (answer !== undefined) {
+        const { results, sinceIdx } = answer;
+        const existed = results[0]?.kind === 'reply' && results[0].reply === ':1\r\n';
+        this.#watches = [{ db: 0, key, sinceIdx, existed }];
+      }
+      this.#think();
     });
   }
 
@@ -151,11 +131,11 @@ export class RedisUser implements Actor {
       { kind: 'increment', key: counter, by: 2n },
       { kind: 'put', key: lock, value, condition: { kind: 'absent' }, ttlMs },
       { kind: 'touch', key: prng.pick([counter, lock]), ttlMs, condition: undefined },
-      { kind: 'delete', keys: [prng.pick(OWN_KEYS)] },
+      { kind: 'delete', keys: [prng.pick(this.#someKeys())] },
       ...(plan.hasQuota ? [{ kind: 'setQuota', quotaBytes } as const] : []),
     ]);
-    const ignore = (): void => undefined;
-    this.#sender.send(operation, {}, this.#settle(ignore));
+    const think = (): void => this.#think();
+    this.#options.process.handle().send(operation, {}, settleWith(think, think));
   }
 
   #several(draw: () => Unit): Unit[] {
@@ -168,8 +148,18 @@ export class RedisUser implements Actor {
     return unitOf(prng.shuffle(commands).slice(0, prng.chance(0.25) ? prng.int(2, 3) : 1));
   }
 
+  #someKeys(): readonly string[] {
+    return this.#options.prng.chance(0.75) ? BASIC_KEYS : OTHER_KEYS;
+  }
+
+  #someCommands(): readonly Arguments[] {
+    const { prng } = this.#options;
+    if (prng.chance(0.15)) return READS;
+    return prng.chance(0.5) ? this.#basicWrites() : this.#otherWrites();
+  }
+
   /** No value is written twice, so a lost or repeated write shows in later replies. */
-  #writes(): readonly Arguments[] {
+  #basicWrites(): readonly Arguments[] {
     const { prng, plan } = this.#options;
     const ttl = String(prng.int(1, plan.maxTtlMs));
     const field = `f${prng.int(1, 3)}`;
@@ -180,11 +170,34 @@ export class RedisUser implements Actor {
       ['RPUSH', list, this.#newValue(), this.#newValue()],
       ['LPOP', list],
       ['HSET', hash, field, this.#newValue()],
-      ['PEXPIRE', prng.pick(OWN_KEYS), ttl],
+      ['PEXPIRE', prng.pick(BASIC_KEYS), ttl],
       ['PEXPIRE', prng.pick([list, hash]), ttl],
-      ['DEL', prng.pick(OWN_KEYS)],
+      ['DEL', prng.pick(BASIC_KEYS)],
       ['EVAL', TAKE_SCRIPT, '2', list, hash, field],
       ['EVAL', prng.chance(plan.greedyShare) ? GREEDY_SCRIPT : FAILING_SCRIPT, '1', counter],
+    ];
+  }
+
+  /** Writes of the set, the sorted set and the stream, and messages. */
+  #otherWrites(): readonly Arguments[] {
+    const { prng, plan, name } = this.#options;
+    const member = (): string => (prng.chance(0.5) ? `m${prng.int(1, 3)}` : this.#newValue());
+    const score = (): string => String(prng.int(0, 8) / 2);
+    const key = prng.pick(OTHER_KEYS);
+    return [
+      ['SADD', set, member()],
+      prng.chance(0.7) ? ['SPOP', set] : ['SREM', set, member()],
+      ['ZADD', sortedSet, score(), member()],
+      ['ZADD', sortedSet, 'GT', score(), member()],
+      prng.chance(0.5) ? ['ZPOPMIN', sortedSet] : ['EVAL', PROMOTE_SCRIPT, '2', sortedSet, list],
+      STREAM_COMMANDS.add(stream, this.#newValue()),
+      STREAM_COMMANDS.add(stream, this.#newValue()),
+      STREAM_COMMANDS.readGroup(stream, name),
+      STREAM_COMMANDS.acknowledge(stream, this.#entryId),
+      prng.chance(0.6) ? STREAM_COMMANDS.claim(stream, name) : STREAM_COMMANDS.createGroup(stream),
+      ['PUBLISH', `r/news-${prng.int(1, 2)}`, this.#newValue()],
+      ['PUBLISH', 'r/news-1', this.#newValue()],
+      prng.chance(0.7) ? ['PEXPIRE', key, String(prng.int(1, plan.maxTtlMs))] : ['DEL', key],
     ];
   }
 
@@ -192,26 +205,10 @@ export class RedisUser implements Actor {
     this.#valueCount += 1;
     return `${this.#options.name}-${this.#valueCount}`;
   }
-
-  #settle<Response>(
-    onAnswer: (response: Response) => void,
-    onError?: (error: OmnikvError) => void,
-  ): Settle<Response> {
-    return {
-      resolve: (response) => {
-        onAnswer(response);
-        this.#think();
-      },
-      reject: (error) => {
-        assertNoBug('call of a Redis user', error);
-        onError?.(error);
-        this.#think();
-      },
-    };
-  }
 }
 
-function unitOf(commands: readonly Arguments[]): Unit {
-  const isTransaction = commands.length > 1;
-  return { commands, isTransaction, isRetry: false, protocol: 2, db: 0, user: 0, watches: [] };
+/** Returns the id of the first stream entry in a reply. */
+function entryIdIn(result: UnitResult): string | undefined {
+  if (result.kind !== 'reply') return undefined;
+  return /\n(\d+-\d+)\r\n\*2\r/.exec(result.reply)?.[1];
 }

@@ -42,6 +42,8 @@ export const INVARIANTS = {
   33: 'a Redis batch takes effect once if it is acknowledged, never if it is rejected, else at most once',
   34: 'a batch of Redis reads sees one applied state between its start and its end',
   35: 'effects are never forwarded, and are decided only at the index for which they were computed',
+  36: 'a blocked command is woken by the first entry after which it has a reply',
+  37: 'a subscriber gets each published message once and in order, or is told of a gap',
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;

@@ -5,11 +5,17 @@
 
 import type { Arguments } from '../../keyspace/model/command.js';
 import type { Lease } from './leases.js';
+import { array, blocked, bulk, integer, NULL } from './redis-replies.js';
+import { onSet, onSortedSet, type ScoredMember } from './redis-sets.js';
+import { onStream, streamKeyOf, type ModelStream } from './redis-stream.js';
 
 export type ModelValue =
   | { readonly type: 'string'; readonly text: string }
   | { readonly type: 'list'; readonly items: readonly string[] }
-  | { readonly type: 'hash'; readonly fields: ReadonlyMap<string, string> };
+  | { readonly type: 'hash'; readonly fields: ReadonlyMap<string, string> }
+  | { readonly type: 'set'; readonly members: readonly string[] }
+  | { readonly type: 'zset'; readonly members: readonly ScoredMember[] }
+  | { readonly type: 'stream'; readonly stream: ModelStream };
 
 export interface ModelKey {
   readonly value: ModelValue;
@@ -25,6 +31,10 @@ export const TAKE_SCRIPT = `local job = redis.call('LPOP', KEYS[1])
 if job then redis.call('HSET', KEYS[2], ARGV[1], job) end
 return job`;
 
+/** Moves the lowest member of a sorted set to the end of a list, as a queue promotes a due job. */
+export const PROMOTE_SCRIPT = `local job = redis.call('ZPOPMIN', KEYS[1])[1]
+return job and redis.call('RPUSH', KEYS[2], job)`;
+
 /** Increments a counter and then fails. The increment stays, as in Redis. */
 export const FAILING_SCRIPT = `redis.call('INCRBY', KEYS[1], 1)
 return redis.error_reply('ERR on purpose')`;
@@ -36,11 +46,20 @@ return redis.error_reply('ERR on purpose')`;
 export const GREEDY_SCRIPT = `redis.call('INCRBY', KEYS[1], 1)
 return string.rep('x', 1e7):reverse()`;
 
-const NULL = '$-1\r\n';
+export interface Circumstances {
+  /** The real reply. The model takes from it only what Redis leaves to chance or to its clock. */
+  readonly actual: string;
+  /** Whether a blocking command is tried again after it has waited. */
+  readonly isRetry: boolean;
+}
+
+const FIRST_ATTEMPT: Circumstances = { actual: '', isRetry: false };
 
 export class RedisModel {
   /** The keys that commands have changed. */
   readonly changed = new Set<string>();
+  /** The channels and messages that commands have published, in their order. */
+  readonly published: (readonly [channel: string, message: string])[] = [];
   readonly #keys: ModelKeys;
   readonly #leaseOf: (ttlMs: number) => Lease;
 
@@ -51,11 +70,17 @@ export class RedisModel {
   }
 
   /** Returns the reply in RESP2. */
-  run([name, key = '', ...rest]: Arguments): string {
+  run(args: Arguments, circumstances = FIRST_ATTEMPT): string {
+    const [name = '', key = '', ...rest] = args;
+    if (name.startsWith('X')) return this.#onStream(args, circumstances);
     const value = this.#keys.get(key)?.value;
     switch (name) {
       case 'ECHO':
         return bulk(key);
+      case 'PUBLISH':
+        // The simulated subscribers do not record themselves, so none is counted.
+        this.published.push([key, rest[0]!]);
+        return integer(0);
       case 'EVAL':
         return this.#runScript(key, rest.slice(1));
       case 'EXISTS':
@@ -72,11 +97,22 @@ export class RedisModel {
         return this.#onString(name, key, rest, value?.type === 'string' ? value.text : undefined);
       case 'RPUSH':
       case 'LPOP':
+      case 'BLPOP':
       case 'LRANGE':
         return this.#onList(name, key, rest, value?.type === 'list' ? value.items : []);
       case 'HSET':
       case 'HGETALL':
         return this.#onHash(name, key, rest, value?.type === 'hash' ? value.fields : new Map());
+      case 'SADD':
+      case 'SREM':
+      case 'SPOP':
+      case 'SCARD':
+        return this.#onSet(args, value?.type === 'set' ? value.members : [], circumstances.actual);
+      case 'ZADD':
+      case 'ZPOPMIN':
+      case 'BZPOPMIN':
+      case 'ZRANGE':
+        return this.#onSortedSet(args, value?.type === 'zset' ? value.members : []);
       default:
         throw new RangeError(`the model has no command ${name}`);
     }
@@ -103,7 +139,8 @@ export class RedisModel {
     }
     if (items.length > 1) this.#edit(key, { type: 'list', items: items.slice(1) });
     else if (items.length === 1) this.#write(key, undefined);
-    return bulk(items[0]);
+    if (name === 'LPOP') return bulk(items[0]);
+    return items.length === 0 ? blocked(key) : array([key, items[0]!]);
   }
 
   #onHash(name: string, key: string, rest: Arguments, fields: ReadonlyMap<string, string>): string {
@@ -113,13 +150,41 @@ export class RedisModel {
     return integer(Number(!fields.has(field)));
   }
 
+  #onSet(args: Arguments, old: readonly string[], actual: string): string {
+    const [reply, members] = onSet(args, old, actual);
+    if (members?.length === 0) this.#write(args[1]!, undefined);
+    else if (members !== undefined) this.#edit(args[1]!, { type: 'set', members });
+    return reply;
+  }
+
+  #onSortedSet(args: Arguments, old: readonly ScoredMember[]): string {
+    const [reply, members] = onSortedSet(args, old);
+    if (members?.length === 0) this.#write(args[1]!, undefined);
+    else if (members !== undefined) this.#edit(args[1]!, { type: 'zset', members });
+    return reply;
+  }
+
+  #onStream(args: Arguments, circumstances: Circumstances): string {
+    const key = streamKeyOf(args);
+    const value = this.#keys.get(key)?.value;
+    const old = value?.type === 'stream' ? value.stream : undefined;
+    const [reply, stream] = onStream(args, old, circumstances);
+    if (stream !== undefined) this.#edit(key, { type: 'stream', stream });
+    return reply;
+  }
+
   #runScript(script: string, [first = '', second = '', field = '']: Arguments): string {
     if (script === FAILING_SCRIPT) {
       this.run(['INCRBY', first, '1']);
       return '-ERR on purpose\r\n';
     }
-    const list = this.#keys.get(first)?.value;
-    if (list?.type === 'list') this.run(['HSET', second, field, list.items[0]!]);
+    const source = this.#keys.get(first)?.value;
+    if (script === PROMOTE_SCRIPT) {
+      if (source?.type !== 'zset') return NULL;
+      this.run(['ZPOPMIN', first]);
+      return this.run(['RPUSH', second, source.members[0]![0]]);
+    }
+    if (source?.type === 'list') this.run(['HSET', second, field, source.items[0]!]);
     return this.run(['LPOP', first]);
   }
 
@@ -133,16 +198,4 @@ export class RedisModel {
     else this.#keys.set(key, entry);
     this.changed.add(key);
   }
-}
-
-function integer(value: number): string {
-  return `:${value}\r\n`;
-}
-
-function bulk(text: string | undefined): string {
-  return text === undefined ? NULL : `$${text.length}\r\n${text}\r\n`;
-}
-
-function array(items: readonly string[]): string {
-  return `*${items.length}\r\n${items.map(bulk).join('')}`;
 }

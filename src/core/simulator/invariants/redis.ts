@@ -1,42 +1,86 @@
 /**
- * The invariants of Redis commands (32 to 35 in invariant-violation.ts), and the expiry of
+ * The invariants of Redis commands (32 to 37 in invariant-violation.ts), and the expiry of
  * collections (21, 22).
  *
  * The log holds only effects, so each simulated client announces its batches here, and begins each
  * with an ECHO of its id. When the reference state machine executes an entry, a model replays that
  * batch, and must arrive at the same replies and data. The model takes two facts from the entry:
  * which keys were overdue, which is checked against true time, and what native writes have stored.
+ * From the replies it takes the member that SPOP chose and the id that XADD chose, and checks both.
+ * The model's states and messages then say what a blocked client and a subscriber must be told.
  */
 
 import type { Unit } from '../../keyspace/batch/batch.js';
+import type { RedisEvent } from '../../keyspace/batch/events.js';
 import { decodeResults, type UnitResult } from '../../keyspace/batch/results.js';
+import type { Arguments } from '../../keyspace/model/command.js';
 import type { KvStateMachine } from '../../kv/kv-state-machine.js';
 import { NO_EXPIRY } from '../../kv/model/expiry.js';
 import type { Command } from '../../kv/operations/command.js';
 import { decodeCommand } from '../../kv/operations/command-codec.js';
-import type { Effect } from '../../kv/redis/effect.js';
+import type { Collection, Effect } from '../../kv/redis/effect.js';
 import { bytesOfValue } from '../../kv/redis/native-keys.js';
+import { idOfEntry, itemsOfEntry } from '../../kv/redis/stream/entry.js';
+import { formatId } from '../../kv/redis/stream/id.js';
+import type { Stream } from '../../kv/redis/stream/stream.js';
 import type { CoordinationOptions, Execution } from './coordination.js';
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
 import { checkLeaseEnd, type Lease } from './leases.js';
 import { RedisModel, type ModelKeys, type ModelValue } from './redis-model.js';
+import { blocked, isBlocked, NULL_ARRAY } from './redis-replies.js';
+import { GROUP, type ModelStream } from './redis-stream.js';
 
 /** The keys that Redis commands write. Native writes use them too. */
-export const REDIS_KEYS = { counter: 'r/count', lock: 'r/lock', list: 'r/jobs', hash: 'r/taken' };
+export const REDIS_KEYS = {
+  counter: 'r/count',
+  lock: 'r/lock',
+  list: 'r/jobs',
+  hash: 'r/taken',
+  set: 'r/tags',
+  sortedSet: 'r/due',
+  stream: 'r/events',
+};
 /** Keys of the other simulated clients, which Redis commands only read and watch. */
 export const FOREIGN_KEYS = ['k0', 'c/0'];
 
 const MODELLED_KEYS: ReadonlySet<string> = new Set([...Object.values(REDIS_KEYS), ...FOREIGN_KEYS]);
-const ABORTED = '*-1\r\n';
+const ABORTED = NULL_ARRAY;
 /** A full store or disk must still accept these commands (G12). */
-const NEVER_GROWING = new Set(['ECHO', 'GET', 'EXISTS', 'LRANGE', 'HGETALL', 'DEL', 'LPOP']);
+const NEVER_GROWING = new Set([
+  ...['ECHO', 'GET', 'EXISTS', 'LRANGE', 'HGETALL', 'SCARD', 'ZRANGE', 'XRANGE'],
+  ...['DEL', 'LPOP', 'BLPOP', 'SREM', 'SPOP', 'ZPOPMIN', 'BZPOPMIN', 'XACK'],
+]);
 
 interface SentBatch {
   readonly units: readonly Unit[];
   /** The results in the entry that executed the batch. */
   results?: Uint8Array;
   isRejected?: boolean;
+}
+
+/** What the entry that executed a batch says about it. */
+interface ExecutedBatch {
+  readonly results: Uint8Array;
+  readonly arrivedUs: number;
+}
+
+type Message = Extract<RedisEvent, { kind: 'message' }>;
+
+/**
+ * Returns the batch that takes effect with this entry, if any. No other function here knows how the
+ * log stores a batch: the effects arrive through `onEffect`, as the state machine applies them.
+ */
+function executedBatchOf(
+  index: number,
+  command: Command,
+  execution: Execution | undefined,
+): ExecutedBatch | undefined {
+  if (command.kind !== 'effects') return undefined;
+  if (command.index !== index) {
+    throw new InvariantViolation(35, `entry ${index} holds effects for ${command.index}`);
+  }
+  return execution && { results: command.results, arrivedUs: execution.arrivedUs };
 }
 
 /** Fails if a node passes effects on to the leader, as it would a client's write (G8). */
@@ -56,6 +100,8 @@ export class RedisCheck {
   readonly #states: ModelKeys[] = [new Map()];
   /** The index of the last entry that changed each key or its TTL. */
   readonly #changedIdx = new Map<string, number>();
+  /** What the model has published, in log order. */
+  readonly #messages: Message[] = [];
   /** What the state machine has reported about the current entry. */
   readonly #reported = new Set<string>();
   readonly #expired = new Set<string>();
@@ -71,6 +117,11 @@ export class RedisCheck {
     return [...this.#states.at(-1)!].flatMap(([key, { value, ttl }]) =>
       value.type !== 'string' && typeof ttl === 'object' ? [[key, ttl] as const] : [],
     );
+  }
+
+  /** The index of the last entry that published a message, or -1. */
+  get lastMessageIdx(): number {
+    return this.#messages.at(-1)?.index ?? -1;
   }
 
   /** Registers a batch that may write. `build` must begin its units with an ECHO of the id. */
@@ -104,12 +155,43 @@ export class RedisCheck {
     }
     const model = new RedisModel(keys, readOnly);
     results.forEach((result, at) => {
-      const expected = units[at]!.commands.map((args) => model.run(args)).join('');
+      const expected = runUnit(model, units[at]!, result);
       if (textOf(result) === expected) return;
       throw new InvariantViolation(34, describe(`at ${sinceIdx}`, units[at]!, result, expected));
     });
     this.#options.mark('Redis read checked');
     if (results.length < units.length) this.#options.mark('Redis read stopped at an overdue key');
+  }
+
+  /** Whether a command that has waited would find nothing after `appliedIdx` entries. */
+  wouldBlock(args: Arguments, appliedIdx = this.#states.length - 1): boolean {
+    const model = new RedisModel(new Map(this.#states[appliedIdx]), readOnly);
+    return isBlocked(model.run(args, { actual: '', isRetry: true }));
+  }
+
+  /** A node has reported that no entry from `sinceIdx` up to `nextIdx` concerns a blocked command. */
+  onNotWoken(args: Arguments, sinceIdx: number, nextIdx: number): void {
+    this.#checkCursor(36, sinceIdx, nextIdx);
+    for (let index = sinceIdx; index < nextIdx; index++) {
+      const isUnchanged = this.#states[index + 1] === this.#states[index];
+      if (isUnchanged || this.wouldBlock(args, index + 1)) continue;
+      throw new InvariantViolation(36, `entry ${index} did not wake ${args.join(' ')}`);
+    }
+    if (nextIdx > sinceIdx) this.#options.mark('blocked command left waiting');
+  }
+
+  /** A node has reported `events` as the messages of the entries from `sinceIdx` up to `nextIdx`. */
+  onMessages(events: readonly RedisEvent[], sinceIdx: number, nextIdx: number): void {
+    this.#checkCursor(37, sinceIdx, nextIdx);
+    const published = this.#messages.filter(({ index }) => index >= sinceIdx && index < nextIdx);
+    const [found, expected] = [events, published].map((each) =>
+      JSON.stringify(each, ['index', 'channel', 'message']),
+    );
+    if (found !== expected) {
+      const what = `the messages from ${sinceIdx} to ${nextIdx} were ${expected}`;
+      throw new InvariantViolation(37, `${what}, but a subscriber got ${found}`);
+    }
+    if (events.length > 0) this.#options.mark('message delivered');
   }
 
   onNativeChange(key: string): void {
@@ -123,23 +205,29 @@ export class RedisCheck {
   }
 
   onFolded(index: number, command: Command, execution: Execution | undefined): void {
-    if (command.kind === 'effects' && command.index !== index) {
-      throw new InvariantViolation(35, `entry ${index} holds effects for ${command.index}`);
-    }
+    const executed = executedBatchOf(index, command, execution);
     // A test may connect a real gateway instead, whose batches the model does not know.
-    const isBatch = command.kind === 'effects' && execution && this.#batches.length > 0;
+    const isBatch = executed !== undefined && this.#batches.length > 0;
     const last = this.#states.at(-1)!;
     const keys = isBatch || this.#reported.size > 0 ? new Map(last) : last;
     for (const key of this.#batches.length > 0 ? this.#expired : []) {
       this.#expire(keys, key, index);
       if (isBatch) this.#options.mark('overdue key deleted by a round');
     }
-    if (isBatch) this.#replay(keys, index, command.results, execution.arrivedUs);
+    if (isBatch) this.#replay(keys, index, executed);
     else for (const key of this.#reported) this.#copyNative(keys, key, index);
     if (keys !== last && this.#batches.length > 0) this.#compareData(keys, index);
     this.#states.push(keys);
     this.#reported.clear();
     this.#expired.clear();
+  }
+
+  /** A cursor that moves back would repeat events, and one beyond the applied log would skip them. */
+  #checkCursor(invariant: 36 | 37, sinceIdx: number, nextIdx: number): void {
+    const appliedIdx = this.#states.length - 1;
+    if (sinceIdx <= nextIdx && nextIdx <= appliedIdx) return;
+    const what = `moved from ${sinceIdx} to ${nextIdx}, with ${appliedIdx} entries applied`;
+    throw new InvariantViolation(invariant, `a cursor ${what}`);
   }
 
   #expire(keys: ModelKeys, key: string, index: number): void {
@@ -161,7 +249,7 @@ export class RedisCheck {
     }
   }
 
-  #replay(keys: ModelKeys, index: number, encoded: Uint8Array, arrivedUs: number): void {
+  #replay(keys: ModelKeys, index: number, { results: encoded, arrivedUs }: ExecutedBatch): void {
     const { results } = decodeResults(encoded);
     // A batch of only `GREEDY_SCRIPT` has no id. The model's data must stay as it is.
     if (results[0]?.kind === 'discarded') return;
@@ -181,12 +269,16 @@ export class RedisCheck {
       if (textOf(result) === expected) return;
       throw new InvariantViolation(32, describe(`in entry ${index}`, unit, result, expected));
     });
+    for (const [channel, message] of model.published) {
+      this.#messages.push({ kind: 'message', index, channel, message });
+    }
     this.#options.mark('Redis batch executed');
     if (results.length < batch.units.length) this.#options.mark('Redis batch answered in part');
   }
 
   /** Runs the unit, unless it must or may have no effect. Returns the reply that it must have. */
-  #expectedOf(model: RedisModel, { commands, watches }: Unit, result: UnitResult): string {
+  #expectedOf(model: RedisModel, unit: Unit, result: UnitResult): string {
+    const { commands, watches } = unit;
     const { mark } = this.#options;
     const text = textOf(result);
     if (watches.some(({ key, sinceIdx }) => (this.#changedIdx.get(key) ?? -1) >= sinceIdx)) {
@@ -203,7 +295,7 @@ export class RedisCheck {
       return text;
     }
     if (watches.length > 0) mark('EXEC with watched keys committed');
-    return commands.map((args) => model.run(args)).join('');
+    return runUnit(model, unit, result);
   }
 
   #compareData(keys: ModelKeys, index: number): void {
@@ -221,20 +313,68 @@ export class RedisCheck {
   #storedContentOf(key: string): unknown {
     const { store } = this.#machine;
     const value = store.redis.database(0).get(key)?.value;
-    if (typeof value === 'object' && value.type === 'list') return [...value.range(0, value.size)];
-    if (typeof value === 'object' && value.type === 'hash') return [...value.entries()];
+    if (typeof value === 'object') return contentOfCollection(value);
     const found = store.get(key);
     return found && bytesOfValue(found.value);
   }
 }
 
+function runUnit(model: RedisModel, { commands, isRetry }: Unit, result: UnitResult): string {
+  const actuals = result.kind === 'transaction' ? result.replies : [textOf(result)];
+  return commands
+    .map((args, at) => model.run(args, { actual: actuals[at] ?? '', isRetry }))
+    .join('');
+}
+
 function contentOf(value: ModelValue | undefined): unknown {
-  if (value?.type === 'list') return value.items;
-  return value?.type === 'hash' ? [...value.fields] : value?.text;
+  if (value === undefined || value.type === 'string') return value?.text;
+  if (value.type === 'list') return value.items;
+  if (value.type === 'hash') return [...value.fields];
+  return value.type === 'stream' ? contentOfStream(value.stream) : value.members;
+}
+
+function contentOfStream({ entries, lastId, group }: ModelStream): unknown {
+  return [entries, lastId, group?.lastId, group?.pending];
+}
+
+/** Returns the content of a real collection, in the form of `contentOf`. */
+function contentOfCollection(value: Collection): unknown {
+  switch (value.type) {
+    case 'list':
+      return [...value.range(0, value.size)];
+    case 'hash':
+      return [...value.entries()];
+    case 'set':
+      return [...value.members()].sort();
+    case 'zset':
+      return Array.from(value.range(0, value.size), ({ member, score }) => [member, score]);
+    case 'stream':
+      return contentOfStream(modelOfStream(value));
+  }
+}
+
+function modelOfStream(stream: Stream): ModelStream {
+  const group = stream.groups.get(GROUP);
+  return {
+    entries: Array.from(stream.range(0, stream.size), (entry) => [
+      formatId(idOfEntry(entry)),
+      itemsOfEntry(entry)[1]!,
+    ]),
+    lastId: formatId(stream.lastId),
+    group: group && {
+      lastId: formatId(group.lastId),
+      pending: Array.from(stream.groups.pending(GROUP).first(), (each) => [
+        formatId(each.id),
+        each.consumer,
+        each.deliveryCount,
+      ]),
+    },
+  };
 }
 
 function textOf(result: UnitResult): string {
   if (result.kind === 'discarded') return `discarded: ${result.error}`;
+  if (result.kind === 'blocked') return blocked(result.wait.keys.join(), result.wait.retry?.at(-1));
   return result.kind === 'transaction' ? result.replies.join('') : result.reply;
 }
 

@@ -1,0 +1,16 @@
+import type { RedisActorOptions } from './redis-calls.js';
+import { RedisSubscriber } from './redis-subscriber.js';
+import { RedisUser } from './redis-user.js';
+import { RedisWaiter } from './redis-waiter.js';
+import type { Actor } from './simulated-client.js';
+
+/** Creates the actors of one Redis client, each with its own stream of random numbers. */
+export function redisActors(clientId: number, shared: Omit<RedisActorOptions, 'name'>): Actor[] {
+  const optionsOf = (name: string) => ({ ...shared, name, prng: shared.prng.split(name) });
+  const names = Array.from({ length: shared.plan.userCount }, (_, i) => `${clientId}.${i}`);
+  return [
+    ...names.map((name) => new RedisUser(optionsOf(`u${name}`))),
+    ...names.map((name) => new RedisWaiter(optionsOf(`w${name}`))),
+    new RedisSubscriber(optionsOf(`s${clientId}`)),
+  ];
+}

@@ -1,0 +1,120 @@
+/** Sends Redis requests through the real client, and shows every answer to `RedisCheck`. */
+
+import { persistentPoll } from '../../client/coordination/persistent.js';
+import type { Settle } from '../../client/exchanges/exchange.js';
+import { UnknownOutcomeError, type OmnikvError } from '../../errors.js';
+import { encodeBatch, type Unit } from '../../keyspace/batch/batch.js';
+import { decodeEvents, type RedisEvent } from '../../keyspace/batch/events.js';
+import { decodeResults, type BatchResult } from '../../keyspace/batch/results.js';
+import type { Arguments } from '../../keyspace/model/command.js';
+import type { MarkCounter } from '../base/marks.js';
+import type { RedisPlan } from '../base/plan.js';
+import type { Prng } from '../base/prng.js';
+import type { Invariants } from '../invariants/invariants.js';
+import { assertNoBug } from './caller.js';
+import type { ClientProcess } from './simulated-client.js';
+
+export interface RedisActorOptions {
+  /** Distinguishes this actor's values and its consumer from those of all others. */
+  readonly name: string;
+  readonly process: ClientProcess;
+  readonly plan: RedisPlan;
+  readonly prng: Prng;
+  readonly invariants: Pick<Invariants, 'redis' | 'coordination'>;
+  readonly marks: MarkCounter;
+}
+
+/** Receives undefined if the call has failed. */
+type OnEnd = (answer: BatchResult | undefined) => void;
+
+export interface EventReader {
+  /** `events` are those of the entries from the cursor up to `nextIdx`. */
+  onEvents(events: readonly RedisEvent[], nextIdx: number): void;
+  /** The node no longer has the events at the cursor. */
+  onGap(): void;
+}
+
+/** A node holds a poll for at most this long, which is short so that many polls end empty. */
+const POLL_MS = 300;
+
+export function unitOf(commands: readonly Arguments[]): Unit {
+  const isTransaction = commands.length > 1;
+  return { commands, isTransaction, isRetry: false, protocol: 2, db: 0, user: 0, watches: [] };
+}
+
+/** Sends a batch that may write. The answer has no result for the ECHO that identifies the batch. */
+export function sendWrite(options: RedisActorOptions, units: readonly Unit[], onEnd: OnEnd): void {
+  const { redis } = options.invariants;
+  const batch = redis.announce((id) => [unitOf([['ECHO', String(id)]]), ...units]);
+  options.process.handle().send(
+    { kind: 'redis', batch: encodeBatch(batch.units) },
+    {},
+    settleWith(
+      ({ results }) => {
+        redis.onAcknowledged(batch.id, results);
+        const answer = decodeResults(results);
+        onEnd({ ...answer, results: answer.results.slice(1) });
+      },
+      (error) => {
+        const isUnknown = error instanceof UnknownOutcomeError;
+        if (isUnknown) options.marks.hit('outcome of a Redis batch unknown');
+        else redis.onRejected(batch.id);
+        onEnd(undefined);
+      },
+    ),
+  );
+}
+
+export function sendRead(options: RedisActorOptions, units: readonly Unit[], onEnd: OnEnd): void {
+  const { redis, coordination } = options.invariants;
+  const floorIdx = coordination.appliedIdx;
+  options.process.handle().send(
+    { kind: 'redisRead', batch: encodeBatch(units) },
+    {},
+    settleWith(
+      ({ bytes }) => {
+        redis.onRead(units, floorIdx, bytes);
+        onEnd(decodeResults(bytes));
+      },
+      () => onEnd(undefined),
+    ),
+  );
+}
+
+/** Sends one long poll for the events from index `since` on, and retries it through any outage. */
+export function pollEvents(
+  { process }: RedisActorOptions,
+  wants: 'keys' | 'messages',
+  since: number,
+  reader: EventReader,
+): void {
+  const wantsKeys = wants === 'keys';
+  process.sender.send(
+    { kind: 'redisEvents', since, waitMs: POLL_MS, wantsKeys, wantsMessages: !wantsKeys },
+    persistentPoll(new AbortController().signal, POLL_MS),
+    {
+      resolve: ({ changes, next }) => {
+        const events = decodeEvents(changes);
+        if (!events.ok) throw new RangeError(`cannot decode events: ${events.error.reason}`);
+        reader.onEvents(events.value, next);
+      },
+      reject: (error) => {
+        if (error.code !== 'OMNIKV_HISTORY_GONE') throw error;
+        reader.onGap();
+      },
+    },
+  );
+}
+
+export function settleWith<Response>(
+  resolve: (response: Response) => void,
+  onError: (error: OmnikvError) => void,
+): Settle<Response> {
+  return {
+    resolve,
+    reject: (error) => {
+      assertNoBug('call of a Redis client', error);
+      onError(error);
+    },
+  };
+}
