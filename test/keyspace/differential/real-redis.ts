@@ -22,7 +22,7 @@ export function hasRedis7(): boolean {
 /** Runs `use` with one connection to an empty server. */
 export async function withRealRedis<Result>(
   protocol: ProtocolVersion,
-  use: (redis: Exchange) => Promise<Result>,
+  use: (redis: Exchange, socketPath: string) => Promise<Result>,
 ): Promise<Result> {
   if (!hasRedis7()) throw new Error('this needs redis-server 7.0 for x86-64 on the PATH');
   const directory = await mkdtemp(join(tmpdir(), 'omnikv-redis-'));
@@ -36,7 +36,7 @@ export async function withRealRedis<Result>(
   try {
     await untilListening(path);
     connection = await SocketExchange.open(path, protocol);
-    return await use(connection.exchange);
+    return await use(connection.exchange, path);
   } finally {
     connection?.close();
     server.kill('SIGKILL');
