@@ -80,4 +80,7 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [108, 1502n],
   [110, 1502n],
   [111, 1510n],
+  [118, 1001n],
+  [119, 1008n],
+  [120, 1001n],
 ]);
