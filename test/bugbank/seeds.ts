@@ -81,6 +81,6 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [110, 1502n],
   [111, 1510n],
   [118, 1001n],
-  [119, 1008n],
+  [119, 1001n],
   [120, 1001n],
 ]);

@@ -36,7 +36,7 @@ export class RedisSubscriber implements Actor {
         onEvents: (events, nextIdx) => {
           invariants.redis.onMessages(events, cursor, nextIdx);
           // An older cursor tests the start of what a node retains, which a snapshot may have moved.
-          const rewinds = !this.#isEnding && prng.chance(0.05);
+          const rewinds = !this.#isEnding && prng.chance(0.25);
           this.#pollFrom(rewinds ? prng.int(0, nextIdx) : nextIdx);
         },
         onGap: () => {
