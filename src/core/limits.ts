@@ -213,6 +213,10 @@ export const MAX_LISTED_TICKETS = 1_000;
  * key (V9).
  */
 export const OVERDUE_READ_WAIT_MS = 100;
+/** A longer time without a leader is an outage, which counts for TTLs, and not an election (V12). */
+export const OUTAGE_MS = 5_000;
+/** For how long a leader that has stalled accepts renewals before the lost time ends a lock (V15). */
+export const RENEWAL_GRACE_MS = 2_000;
 
 /** Watches and lock waiters on one node. They do not count as requests in flight (W4). */
 export const MAX_LONG_POLLS = 65_536;

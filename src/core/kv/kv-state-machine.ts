@@ -49,6 +49,7 @@ export class KvStateMachine {
   #level = BASE_LEVEL;
   #nowMs = 0;
   #wallMs = 0;
+  #clockEndIdx = 0;
   /** Undefined until entry 0 has set their limits. */
   #tables: Tables | undefined;
   #appliedIdx = 0;
@@ -112,6 +113,14 @@ export class KvStateMachine {
   /** The log time: the latest time of all clock entries that were applied. */
   get nowMs(): number {
     return this.#nowMs;
+  }
+
+  /**
+   * Identifies the last clock entry, whose index is below `endIdx`. The index is not replicated
+   * state: a snapshot does not record it, so loading one yields only a bound.
+   */
+  get lastClockEntry(): { endIdx: number; logMs: number; wallMs: number } {
+    return { endIdx: this.#clockEndIdx, logMs: this.#nowMs, wallMs: this.#wallMs };
   }
 
   /** Whether a TTL may be waiting for the clock entry that starts it. */
@@ -282,7 +291,7 @@ export class KvStateMachine {
   endLoading(appliedIdx: number): void {
     assert(this.#isLoading, 'a state was loaded');
     this.#isLoading = false;
-    this.#appliedIdx = appliedIdx;
+    this.#appliedIdx = this.#clockEndIdx = appliedIdx;
     this.#application.endLoading(appliedIdx);
   }
 
@@ -311,6 +320,7 @@ export class KvStateMachine {
       case 'clock':
         this.#nowMs = Math.max(this.#nowMs, command.logMs);
         this.#wallMs = command.wallMs;
+        this.#clockEndIdx = index + 1;
         this.#application.advance({ nowMs: this.#nowMs, wallMs: this.#wallMs }, index);
         return CONFIGURED;
       case 'register':
