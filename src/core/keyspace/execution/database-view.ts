@@ -7,6 +7,7 @@ import {
   MAX_REDIS_KEY_BYTES,
   MAX_SMALL_STREAM_ENTRY_BYTES,
   MAX_TTL_MS,
+  SUBSCRIPTIONS_DATABASE,
 } from '../../kv/model/format-constants.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
 import type {
@@ -229,6 +230,8 @@ export class DatabaseView implements Database {
     const valueLength = length > MAX_VALUE_BYTES ? 0 : length;
     owner.charge(LOOKUP_UNITS + (key.length >> 2) + Math.floor(valueLength / BYTES_PER_UNIT));
     if (entry === undefined || !isDue(entry.expiry, owner.logMs)) return entry;
+    // Only a clock entry ends a gateway's record, because its renewal may be waiting (V15).
+    if (this.index === SUBSCRIPTIONS_DATABASE) return entry;
     return owner.removeOverdue(this.index, key) ? undefined : entry;
   }
 
