@@ -57,6 +57,7 @@ function serverField(key: string, table: string, allowed: string): ConfigField {
 /** The settings of the server process, which the protocol does not use. */
 export const SERVER_FIELDS: readonly ConfigField[] = [
   serverField('tick_ms', 'timing', `${WHOLE} of milliseconds from 1 to 60000`),
+  serverField('count_downtime', 'timing', 'true or false'),
   serverField(
     'segment_bytes',
     'storage',

@@ -47,6 +47,7 @@ const optionsSchema = protocolFields.check(z.superRefine(checkTogether));
 
 const serverFields = z.strictObject({
   tickMs: z.optional(z.int().check(z.gte(1), z.lte(60_000))),
+  countDowntime: z.optional(z.boolean()),
   segmentBytes: z.optional(
     z.int().check(z.gte(MIN_SEGMENT_BYTES), z.lte(MAX_SEGMENT_BYTES), z.multipleOf(8)),
   ),
@@ -62,6 +63,7 @@ const serverSchema = serverFields.check(z.superRefine(checkNetwork));
 
 export interface ServerOptions {
   readonly tickMs?: number | undefined;
+  readonly countDowntime?: boolean | undefined;
   readonly segmentBytes?: number | undefined;
   readonly sync?: 'always' | 'never' | undefined;
   readonly allowNetworkDisk?: boolean | undefined;

@@ -22,6 +22,8 @@ export interface NodeConfig {
   readonly omniPaxos: OmniPaxosConfig;
   /** The duration of one protocol tick. */
   readonly tickMs: number;
+  /** False if TTLs stand still while no leader serves. Undefined for the default, which is true. */
+  readonly countsDowntime?: false | undefined;
   readonly segmentBytes: number;
   /** `never` skips fdatasync: a power cut can then lose acknowledged data. */
   readonly sync: 'always' | 'never';
@@ -67,6 +69,8 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
     network: listen === undefined ? undefined : parseNetwork(listen, advertise),
     http: httpListen === undefined ? undefined : parseHttpAddress(httpListen),
     redisWorkLimit: file.server.redisWorkLimit,
+    // An absent value leaves the digest as earlier releases compute it.
+    countsDowntime: file.server.countDowntime === false ? false : undefined,
   } as const;
   const loggerFilePath = omniPaxos.loggerFilePath ?? `logs/node${pid}.log`;
   return {

@@ -81,6 +81,7 @@ function settingsOf(config: NodeConfig) {
       resendMessageTickTimeout,
       flushBatchTickTimeout,
     }),
+    count_downtime: config.countsDowntime?.toString(),
     batch_size: changed(batchSize, DEFAULT_BATCH_SIZE),
     segment_bytes: changed(segmentBytes, DEFAULT_SEGMENT_BYTES),
     sync: sync === 'always' ? undefined : `"${sync}"`,

@@ -302,6 +302,8 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
       tickMs: TICK_MS,
       hasJoined: !(pid in admission.founders),
       storage,
+      dataPath: dataPathOf(settings),
+      countsDowntime: settings.countsDowntime,
       stateMachine: this.#stateMachine,
       socketPath: socketPathOf(settings),
       hasPort: credentials !== undefined,

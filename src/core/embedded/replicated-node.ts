@@ -30,6 +30,8 @@ export interface ReplicateOptions {
   readonly listen?: string | undefined;
   /** How long a leader may be silent before it is replaced. Default: 300. */
   readonly electionTimeoutMs?: number | undefined;
+  /** Whether `nowMs` includes the time in which no node served. Default: true. */
+  readonly countDowntime?: boolean | undefined;
   /** The default deadline of `submit` and `read`. Default: 5,000. */
   readonly deadlineMs?: number | undefined;
   /** Aborts the wait for the other nodes. It has no effect once `replicate` has resolved. */

@@ -36,6 +36,7 @@ export interface Settings {
   readonly listen: Endpoint;
   readonly credentials: Credentials | undefined;
   readonly electionTickTimeout: number;
+  readonly countsDowntime: boolean;
   readonly deadlineMs: number;
   readonly logger: Logger;
   /** Reports a problem that the user must see even without a logger. */
@@ -49,6 +50,7 @@ const OPTION_NAMES: readonly string[] = Object.keys({
   credentials: 0,
   listen: 0,
   electionTimeoutMs: 0,
+  countDowntime: 0,
   deadlineMs: 0,
   signal: 0,
   logger: 0,
@@ -72,6 +74,7 @@ export function settingsOf(machineName: string, options: ReplicateOptions): Sett
     machineName,
     clusterId: credentials?.identity.clusterId ?? clusterIdOf(machineName),
     directory: resolve(dir),
+    countsDowntime: options.countDowntime ?? true,
     pid,
     endpoints,
     listen: options.listen === undefined ? own : parseTcpEndpoint(options.listen),
@@ -114,7 +117,10 @@ function checkShape(options: ReplicateOptions): void {
     if (value === undefined || typeof value === 'string') continue;
     throw wrongCall(`${name} is a string, not ${nameOf(value)}`);
   }
-  const { logger } = options;
+  const { logger, countDowntime = true } = options;
+  if (typeof countDowntime !== 'boolean') {
+    throw wrongCall(`countDowntime is true or false, not ${nameOf(countDowntime)}`);
+  }
   const canLog = (level: keyof Logger): boolean => typeof logger?.[level] === 'function';
   if (logger !== undefined && !(canLog('info') && canLog('warn') && canLog('error'))) {
     throw wrongCall('logger needs the methods info, warn and error');

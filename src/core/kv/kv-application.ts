@@ -185,6 +185,11 @@ export class KvApplication implements Application {
     return this.#locks.nameOf(id);
   }
 
+  /** Whether a ticket that is due at this log time passes the test. */
+  hasDueTicket(nowMs: number, test: (ticket: Ticket) => boolean): boolean {
+    return this.#locks.hasDue(nowMs, test);
+  }
+
   /** At most `limit` tickets of the locks under a prefix, by name and then in order of arrival. */
   listTickets(prefix: string, limit: number): readonly Ticket[] {
     return this.#locks.list(prefix, limit);

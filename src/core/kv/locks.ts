@@ -8,7 +8,7 @@
  */
 
 import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';
-import { expiryOfTtl, NO_EXPIRY, type Expiry } from './model/expiry.js';
+import { expiryOfTtl, isDue, NO_EXPIRY, type Expiry } from './model/expiry.js';
 import { MAX_TICKETS, TICKET_OVERHEAD_BYTES } from './model/format-constants.js';
 import { stateOfTicket, type Ticket, type TicketState } from './model/ticket.js';
 import type { ReplyTo } from './operations/index.js';
@@ -119,6 +119,15 @@ export class Locks {
       expiries.set(slot, NO_EXPIRY);
     }
     if (due.length > 0) this.release(due, index);
+  }
+
+  /** Whether a ticket that is due at this log time passes the test. */
+  hasDue(nowMs: number, test: (ticket: Ticket) => boolean): boolean {
+    if (this.expiries.firstDue(nowMs) === undefined) return false;
+    for (const ticket of this.#byId.values()) {
+      if (isDue(ticket.expiry, nowMs) && test(ticket)) return true;
+    }
+    return false;
   }
 
   /** Copies of all tickets, in order of id. */

@@ -9,7 +9,7 @@ export interface ApplyContext {
   readonly index: number;
   /**
    * The log's own clock, for timeouts. It starts at 0, never runs faster than real time, and falls
-   * behind when the leader changes.
+   * behind by the length of each election. An outage of more than 5 s counts.
    */
   readonly nowMs: number;
   /** The leader's Unix time, for timestamps. It never goes back. */

@@ -12,6 +12,7 @@ import type { TableLimits } from './requests/proposer.js';
 import type { SnapshotSettings } from './snapshot/snapshots.js';
 import type { ReplicaPorts } from './ports/replica-ports.js';
 import type { StateMachine } from './ports/state-machine.js';
+import type { DowntimePorts } from './time/last-reading.js';
 import type { HistorySizes } from './watch/change-history.js';
 
 export interface ReplicaHandlers {
@@ -70,6 +71,8 @@ export interface ReplicaOptions {
    * machine. Default: 0.
    */
   readonly wallMs?: () => number;
+  /** If omitted, log time advances only while a leader serves, so outages prolong TTLs (V4). */
+  readonly downtime?: DowntimePorts | undefined;
   /** The interval at which the host calls `tick`. Default: `TICK_MS`. */
   readonly tickMs?: number;
   /** The work that one Redis command, script or EXEC may do. Default: `DEFAULT_REDIS_WORK_LIMIT`. */

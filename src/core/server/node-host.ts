@@ -16,6 +16,7 @@ import type { Membership } from '../membership.js';
 import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
 import { machine } from '../platform/machine.js';
 import { nodeClock } from '../platform/node/node-clock.js';
+import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeRandom } from '../platform/node/node-random.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
 import { nodeSocketFiles } from '../platform/node/socket-file.js';
@@ -24,6 +25,7 @@ import type { ReplicaOptions } from '../replica/replica-options.js';
 import { Replica } from '../replica/replica.js';
 import type { Refusal } from '../replica/requests/request.js';
 import { TickDriver } from '../replica/tick-driver.js';
+import { ClockFile } from '../storage/directory/clock-file.js';
 import type { PersistentStorage } from '../storage/index.js';
 import type { AccessGate } from '../transport/access-gate.js';
 import { connectionLimits, tlsHandshakeLimit } from '../transport/connection-limits.js';
@@ -33,6 +35,7 @@ import type { Reconfiguration } from '../wire/client-messages.js';
 import { versionOfLevel } from '../wire/handshake-codec.js';
 import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../wire/index.js';
 import { ClientGateway, type ClientGatewayOptions } from './client-gateway.js';
+import { hostTimeReader } from './host-time.js';
 import {
   canRelayTo,
   canSendChunkTo,
@@ -62,6 +65,10 @@ export interface NodeHostOptions {
   /** Whether the node was added to a running cluster, as opposed to being an initial member. */
   readonly hasJoined: boolean;
   readonly storage: PersistentStorage<Uint8Array>;
+  /** The directory of `storage`. */
+  readonly dataPath: string;
+  /** Whether time in which no leader serves counts for TTLs (V12). */
+  readonly countsDowntime: boolean;
   readonly stateMachine: KvStateMachine;
   readonly redisWorkLimit?: number | undefined;
   readonly memoryBudget?: ReplicaOptions['memoryBudget'];
@@ -154,6 +161,12 @@ export class NodeHost {
     });
   }
 
+  #downtimePorts(): ReplicaOptions['downtime'] {
+    const { countsDowntime, dataPath, logger } = this.#options;
+    if (!countsDowntime) return undefined;
+    return { store: new ClockFile(nodeFileSystem, dataPath, logger), hostTime: hostTimeReader() };
+  }
+
   #buildReplica(): Replica {
     const { protocol, storage, stateMachine, handlers, memoryBudget, logger } = this.#options;
     const consensus = protocol.build<Uint8Array>(storage, {
@@ -175,6 +188,7 @@ export class NodeHost {
       firstRelayId: Math.floor(nodeRandom.fraction() * 2 ** 48),
       versionOf: (peer) => this.links.versionOf(peer),
       wallMs: () => Date.now(),
+      downtime: this.#downtimePorts(),
       tickMs: this.#options.tickMs,
       redisWorkLimit: this.#options.redisWorkLimit,
       canRelayTo: (to) => canRelayTo(this.links, to),

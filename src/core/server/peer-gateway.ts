@@ -22,7 +22,8 @@ import {
   type RelayMessage,
   type SideMessage,
 } from '../wire/index.js';
-import { REDIS_VERSION } from '../wire/handshake-codec.js';
+import { isClockMessage } from '../wire/clock-codec.js';
+import { LARGE_DATA_VERSION, REDIS_VERSION } from '../wire/handshake-codec.js';
 import { versionOfRequest } from '../wire/requests.js';
 
 type Links = Pick<
@@ -73,6 +74,7 @@ export function sendRelay(links: Links, to: number, message: SideMessage): void 
   // to another peer.
   if (message.kind === 'chunkRequest' && links.versionOf(to) < SNAPSHOT_VERSION) return;
   if (message.kind === 'busy' && links.versionOf(to) < REDIS_VERSION) return;
+  if (isClockMessage(message) && links.versionOf(to) < LARGE_DATA_VERSION) return;
   if (message.kind === 'request' && links.versionOf(to) < versionOfRequest(message.request.body))
     return;
   const frame = encodeRelay(message);

@@ -231,6 +231,8 @@ export class ServerNode {
       redisWorkLimit: config.redisWorkLimit,
       hasJoined: readMembershipFile(nodeFileSystem, dataPath)?.isJoining === true,
       storage: this.#storage,
+      dataPath,
+      countsDowntime: config.countsDowntime !== false,
       stateMachine: this.#stateMachine,
       memoryBudget: () => this.#memoryBudget(this.#replica.configuration?.members),
       socketPath: layout.socketPath(pid),

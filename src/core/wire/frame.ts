@@ -36,6 +36,7 @@ export const FRAME_KIND = {
   pskReply: 12,
   announcement: 13,
   busy: 14,
+  clock: 15,
 } as const;
 
 export type FrameKind = (typeof FRAME_KIND)[keyof typeof FRAME_KIND];

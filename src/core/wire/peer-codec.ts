@@ -68,7 +68,7 @@ const kind = oneOf<Kind>(
 /** The only entry kind. Stop signs are encoded as normal entries, and other values are reserved. */
 const NORMAL_ENTRY = 0;
 
-const ballot: Field<Ballot> = {
+export const ballot: Field<Ballot> = {
   write: (writer, { configurationId, n, priority, pid: owner }) => {
     writer.uint(configurationId);
     writer.uint(n);

@@ -1,7 +1,7 @@
 /**
  * Encodes and decodes the peer messages that are not part of OmniPaxos: client requests that a node
- * relays, their responses (X7), snapshot chunks (X9) and busy notices (G13). A node relays a request to the leader for
- * a client that cannot reach it.
+ * relays, their responses (X7), snapshot chunks (X9), busy notices (G13) and readings of the leader's
+ * clock (clock-codec.ts). A node relays a request to the leader for a client that cannot reach it.
  *
  * Encoding, with `|` between consecutive fields:
  *
@@ -26,6 +26,7 @@ import {
   writeRequest,
   type ReplicaRequest,
 } from './client-request-codec.js';
+import { clockMessageField, type ClockMessage } from './clock-codec.js';
 import { DecodeFailure } from '../codec/decode-failure.js';
 import { decodeAll, type Decoded } from '../codec/decoded.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
@@ -37,10 +38,11 @@ export type RelayFrameKind =
   | typeof FRAME_KIND.relayedReply
   | typeof FRAME_KIND.chunkRequest
   | typeof FRAME_KIND.chunk
+  | typeof FRAME_KIND.clock
   | typeof FRAME_KIND.busy;
 
 export function isRelayFrameKind(kind: number): kind is RelayFrameKind {
-  if (kind === FRAME_KIND.busy) return true;
+  if (kind === FRAME_KIND.busy || kind === FRAME_KIND.clock) return true;
   return kind >= FRAME_KIND.relayedRequest && kind <= FRAME_KIND.chunk;
 }
 
@@ -78,8 +80,13 @@ export type ReceivedRelay =
   | { readonly kind: 'request'; readonly hopsLeft: HopsLeft; readonly request: ReplicaRequest }
   | { readonly kind: 'reply'; readonly reply: ServerReply };
 
-export type SideMessage = RelayMessage | ChunkRequest | ChunkMessage | BusyNotice;
-export type ReceivedSideMessage = ReceivedRelay | ChunkRequest | ChunkMessage | BusyNotice;
+export type SideMessage = RelayMessage | ChunkRequest | ChunkMessage | BusyNotice | ClockMessage;
+export type ReceivedSideMessage =
+  | ReceivedRelay
+  | ChunkRequest
+  | ChunkMessage
+  | BusyNotice
+  | ClockMessage;
 
 const HAS_SERIAL = 2;
 const TYPICAL_BYTES = 112;
@@ -104,6 +111,11 @@ export function encodeRelay(message: SideMessage): Uint8Array {
     case 'busy':
       writer.uint(message.forMs);
       return endFrame(writer, FRAME_KIND.busy, MAX_BODY_BYTES);
+    case 'clockNotice':
+    case 'clockQuery':
+    case 'clockReport':
+      clockMessageField.write(writer, message);
+      return endFrame(writer, FRAME_KIND.clock, MAX_BODY_BYTES);
     case 'chunkRequest':
       writeChunkName(writer, message);
       return endFrame(writer, FRAME_KIND.chunkRequest, MAX_BODY_BYTES);
@@ -132,6 +144,7 @@ export function decodeRelay(
   return decodeAll<ReceivedSideMessage>(body, (reader) => {
     if (frameKind === FRAME_KIND.relayedReply) return { kind: 'reply', reply: readReply(reader) };
     if (frameKind === FRAME_KIND.busy) return { kind: 'busy', forMs: reader.uint() };
+    if (frameKind === FRAME_KIND.clock) return clockMessageField.read(reader);
     if (frameKind === FRAME_KIND.chunkRequest) {
       return { kind: 'chunkRequest', ...readChunkName(reader) };
     }

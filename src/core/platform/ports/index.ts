@@ -166,6 +166,15 @@ export interface Clock {
   nowMs(): number;
 }
 
+/** The clocks of a host that outlive a process, in whole milliseconds. */
+export interface HostTime {
+  /** The Unix time, which may be wrong and may jump. */
+  readonly wallMs: number;
+  /** Identifies the boot, if the system can. Only uptimes of one boot are comparable. */
+  readonly bootId: string | undefined;
+  readonly uptimeMs: number;
+}
+
 export interface Timer {
   cancel(): void;
   /** Lets the process exit while the timer is pending. Virtual timers do not have this. */

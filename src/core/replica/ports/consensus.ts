@@ -32,6 +32,8 @@ export type Consensus = Pick<
   | 'takeReadyReads'
   | 'takeEvents'
   | 'readDecided'
+  | 'readEntries'
+  | 'getPromise'
   | 'getDecidedIdx'
   | 'getAcceptedIdx'
   | 'getCompactedIdx'

@@ -56,6 +56,12 @@ export function isAdopted(consensus: Consensus, pid: number): boolean {
   return leader?.pid === pid && !leader.isReady && consensus.status().phase === 'accept';
 }
 
+/** What a leader does with requests until it is ready, and has added the time of an outage. */
+export function notReady(roundTripMs: number): Disposition {
+  const timeoutMs = ELECTION_WAIT_MS + ELECTION_ROUND_TRIPS * roundTripMs;
+  return wait(timeoutMs, notLeader('this node leads, but is not ready yet', 0));
+}
+
 export function dispositionOf(view: LeadershipView): Disposition {
   const disposition = byLeader(view);
   if (disposition.kind === 'serve' || view.isLeftBehind !== true) return disposition;
@@ -65,10 +71,7 @@ export function dispositionOf(view: LeadershipView): Disposition {
 function byLeader(view: LeadershipView): Disposition {
   const { pid, leader, connected, members = [] } = view;
   const extraMs = ELECTION_ROUND_TRIPS * view.roundTripMs;
-  if (leader?.pid === pid) {
-    if (leader.isReady) return SERVE;
-    return wait(ELECTION_WAIT_MS + extraMs, notLeader('this node leads, but is not ready yet', 0));
-  }
+  if (leader?.pid === pid) return leader.isReady ? SERVE : notReady(view.roundTripMs);
   if (leader !== undefined && connected.has(leader.pid)) {
     return wait(0, notLeader(`node ${leader.pid} leads`, leader.pid));
   }

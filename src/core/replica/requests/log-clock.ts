@@ -4,19 +4,25 @@
  * of the leader's clock. A turn is one iteration of the event loop.
  *
  * Invariant: a TTL lasts at least its length in the leader's monotonic time. The reading that
- * starts a TTL is taken after the write arrived, and log time then advances only by time in which a
- * leader was running (V4). A reading is taken and appended in one step, and is never buffered or
- * forwarded, because a stale reading could end keys that were renewed since (V3).
+ * starts a TTL is taken after the write arrived, and log time never advances faster than real time
+ * (V4). A reading is taken and appended in one step, and is never buffered or forwarded, because a
+ * stale reading could end keys that were renewed since (V3).
+ *
+ * If downtime counts, the clock starts where `Downtime` says, and never stops within its ballot.
+ * Otherwise it starts from the applied log time, and runs only while the leader accepts renewals.
  */
 
 import { isDue, timeLeftMs } from '../../kv/model/expiry.js';
 import { MAX_EXPIRED_PER_ENTRY } from '../../kv/model/format-constants.js';
 import { encodeCommand } from '../../kv/operations/command-codec.js';
-import { MAX_TICKS_AT_ONCE, TICK_MS } from '../../limits.js';
+import { MAX_TICKS_AT_ONCE, OUTAGE_MS, TICK_MS } from '../../limits.js';
 import { ballotsEqual, type Ballot } from '../../omnipaxos/model/ballot.js';
 import type { Clock } from '../../platform/ports/index.js';
+import type { ClockMessage } from '../../wire/clock-codec.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
+import type { Downtime } from '../time/downtime.js';
+import { RenewalGrace } from '../time/renewal-grace.js';
 
 /**
  * The leader records its progress at a quarter of the time to the next deadline, within these
@@ -35,8 +41,11 @@ const BACKLOG_ENTRIES = 4;
 const MAX_QUIET_TICKS = MAX_TICKS_AT_ONCE / 2;
 /** A user's machine sees a Unix time that is at most this old when its command is proposed. */
 const STAMP_MS = 10;
+/** After an outage, requests wait up to this long for the removal of all keys that it ended. */
+const SWEEP_MS = 1_000;
 
 export interface LogClockOptions {
+  readonly pid: number;
   readonly consensus: Consensus;
   readonly stateMachine: StateMachine;
   readonly clock: Clock;
@@ -44,18 +53,20 @@ export interface LogClockOptions {
   readonly tickMs: number | undefined;
   /** Returns false while this node rejects renewals. Locks must not expire in that time (D19). */
   readonly acceptsRenewals: () => boolean;
+  /** Undefined if this node does not count downtime. */
+  readonly downtime: Downtime | undefined;
+  readonly send: (to: number, message: ClockMessage) => void;
 }
 
 export class LogClock {
   readonly #options: LogClockOptions;
-  /**
-   * A longer gap between two readings means that the process was paused, and counts as this much.
-   */
+  /** A longer gap between two readings means that the process was paused. */
   readonly #maxStepMs: number;
+  readonly #grace: RenewalGrace;
   /** The ballot of the leadership period that the following fields belong to. */
   #ballot: Ballot | undefined;
-  /** The clock starts when the entries below this index are applied. */
-  #startIdx = 0;
+  /** The clock starts when the entries below this index are applied. It is set once ready. */
+  #startIdx: number | undefined;
   #logMs = 0;
   /** The monotonic time of the last reading; undefined while the clock is stopped. */
   #readAtMs: number | undefined;
@@ -64,17 +75,37 @@ export class LogClock {
   #appendedIdx = 0;
   /** The Unix time in the last clock entry that this node appended. */
   #appendedWallMs = -Infinity;
+  /** The log time at which this leader found its quorum lost, unless it is back. */
+  #quorumLostMs: number | undefined;
+  /** The log time at which the last outage ended, until the leader serves again. */
+  #outageEndMs: number | undefined;
+  /** Keys with an earlier deadline may have expired during an outage or a stall. */
+  #lostUntilMs = 0;
+  /** Whether the last reading could be appended. */
+  #mayAppend = false;
+  #isSettling = false;
 
   constructor(options: LogClockOptions) {
     this.#options = options;
     this.#maxStepMs = MAX_TICKS_AT_ONCE * (options.tickMs ?? TICK_MS);
+    this.#grace = new RenewalGrace(options.stateMachine.store, this.#maxStepMs);
+  }
+
+  /** Whether this leader must serve no request, because it may have an outage to add (V12). */
+  get isSettling(): boolean {
+    return this.#isSettling;
+  }
+
+  /** Whether keys that expired during an outage or a stall are still waiting for their removal. */
+  get isCatchingUp(): boolean {
+    return this.#options.stateMachine.nextDeadlineMs < this.#lostUntilMs;
   }
 
   /** How many ticks the node may sleep through. */
   get quietTicks(): number {
-    const { nextDeadlineMs, hasUnstartedTtls, machineName } = this.#options.stateMachine;
-    const isNeeded = nextDeadlineMs !== Infinity || hasUnstartedTtls || machineName !== undefined;
-    if (!isNeeded) return Infinity;
+    const { nextDeadlineMs, hasUnstartedTtls } = this.#options.stateMachine;
+    if (this.#isSettling) return 0;
+    if (!this.#isNeeded()) return Infinity;
     if (this.#options.consensus.getCurrentLeader()?.isReady !== true) return Infinity;
     const nextEntryMs = Math.min(nextDeadlineMs, this.#progressAtMs());
     const isSoon = hasUnstartedTtls || nextEntryMs - this.#logMs < this.#maxStepMs;
@@ -83,7 +114,27 @@ export class LogClock {
 
   /** Whether the next turn would append more entries to remove keys that are due. */
   get hasWork(): boolean {
-    return this.#hasBacklog() && this.#readAtMs !== undefined && !this.#isPending();
+    return this.#hasBacklog() && this.#mayAppend && !this.#isPending();
+  }
+
+  /** Called first in every turn. Starts a new leader's clock, and appends the time of an outage. */
+  beginTurn(): void {
+    const { pid, consensus, stateMachine, downtime } = this.#options;
+    if (downtime === undefined) return;
+    downtime.onTurn();
+    this.#isSettling = false;
+    if (consensus.getCurrentLeader()?.pid !== pid) return;
+    const logMs = this.#read() ?? this.#start(downtime);
+    if (consensus.refusal(0) === 'OMNIKV_NO_QUORUM') this.#quorumLostMs ??= logMs;
+    else if (logMs !== undefined) this.#isSettling = this.#addOutage(logMs);
+    // A machine's command reads the log time, which is old if the cluster was merely idle.
+    else this.#isSettling = !downtime.hasHeardLeader || stateMachine.machineName !== undefined;
+  }
+
+  handle(from: number, message: ClockMessage): void {
+    const { downtime, send } = this.#options;
+    if (downtime !== undefined) downtime.handle(from, message);
+    else if (message.kind === 'clockQuery') send(from, { kind: 'clockReport', reading: undefined });
   }
 
   /**
@@ -93,10 +144,13 @@ export class LogClock {
    */
   beforeWrites(hasWrites: boolean, readsClock: boolean): void {
     const { nextDeadlineMs, hasUnstartedTtls, machineName } = this.#options.stateMachine;
-    if (machineName !== undefined) this.#stampCommands(hasWrites);
-    if (nextDeadlineMs === Infinity && !hasUnstartedTtls) return;
-    const logMs = this.#read();
+    const { downtime } = this.#options;
+    if (downtime === undefined && !this.#isNeeded()) return;
+    const logMs = this.#readForEntry();
+    if (machineName !== undefined) this.#stampCommands(hasWrites, logMs);
     if (logMs === undefined) return;
+    downtime?.announce(this.#ballot!, logMs);
+    if (nextDeadlineMs === Infinity && !hasUnstartedTtls) return;
     const isAnyDue = nextDeadlineMs < logMs;
     if (this.#isPending()) {
       if (((hasWrites && isAnyDue) || readsClock) && logMs > this.#appendedMs)
@@ -114,7 +168,7 @@ export class LogClock {
    */
   afterWrites(ttlCount: number): void {
     if (ttlCount === 0) return;
-    const logMs = this.#read();
+    const logMs = this.#readForEntry();
     const extraCount = this.#hasBacklog() ? Math.ceil(ttlCount / MAX_EXPIRED_PER_ENTRY) : 0;
     if (logMs !== undefined) this.#append(logMs, 1 + extraCount);
   }
@@ -140,13 +194,20 @@ export class LogClock {
   }
 
   /** Puts the time in front of the commands for a user's machine, which may read it. */
-  #stampCommands(hasWrites: boolean): void {
+  #stampCommands(hasWrites: boolean, logMs: number | undefined): void {
     const { consensus, stateMachine, wallMs, acceptsRenewals } = this.#options;
-    // A new leader proposes before its clock runs. Its entry then renews only the Unix time.
-    const logMs = this.#read() ?? stateMachine.nowMs;
+    if (this.#isSettling) return;
     // Entry 0 must set the limits (C3).
     if (!hasWrites || consensus.getAcceptedIdx() === 0 || !acceptsRenewals()) return;
-    if (Math.abs(wallMs() - this.#appendedWallMs) >= STAMP_MS) this.#append(logMs, 1);
+    if (Math.abs(wallMs() - this.#appendedWallMs) < STAMP_MS) return;
+    // A new leader may propose before its clock runs. Its entry then renews only the Unix time.
+    this.#append(logMs ?? stateMachine.nowMs, 1);
+  }
+
+  /** Whether anything in the state depends on the log time. */
+  #isNeeded(): boolean {
+    const { nextDeadlineMs, hasUnstartedTtls, machineName } = this.#options.stateMachine;
+    return nextDeadlineMs !== Infinity || hasUnstartedTtls || machineName !== undefined;
   }
 
   #progressAtMs(): number {
@@ -165,37 +226,92 @@ export class LogClock {
     return nextDeadlineMs < nowMs;
   }
 
-  /**
-   * Advances the clock. Returns undefined unless this node leads with a quorum, has applied what
-   * was decided when it became ready, and accepts lock renewals.
-   */
+  /** Starts the clock once the log is applied and the downtime is known, and then reads it. */
+  #start(downtime: Downtime): number | undefined {
+    downtime.ask();
+    if (!this.#hasAppliedLog()) return undefined;
+    const start = this.#isNeeded() ? downtime.findStart() : { logMs: 0, followsOutage: false };
+    if (start === undefined) return undefined;
+    this.#logMs = start.logMs;
+    this.#readAtMs = this.#options.clock.nowMs();
+    if (start.followsOutage) this.#outageEndMs = start.logMs;
+    return this.#read();
+  }
+
+  /** Appends the time of an outage that has ended. Returns true while requests must wait for it. */
+  #addOutage(logMs: number): boolean {
+    const { stateMachine, acceptsRenewals } = this.#options;
+    const wasLong = logMs - (this.#quorumLostMs ?? logMs) > OUTAGE_MS;
+    this.#quorumLostMs = undefined;
+    if (wasLong && this.#isNeeded()) {
+      // Locks get no grace after an outage, as under a new leader.
+      this.#grace.reset();
+      this.#outageEndMs = logMs;
+    }
+    const endMs = this.#outageEndMs;
+    // A leader whose disk is full cannot append, but must still serve reads.
+    if (endMs === undefined || !acceptsRenewals()) return false;
+    this.#lostUntilMs = endMs;
+    if (this.#appendedMs < endMs) this.#append(logMs, 1);
+    if (stateMachine.nowMs < endMs || (this.isCatchingUp && logMs < endMs + SWEEP_MS)) return true;
+    this.#outageEndMs = undefined;
+    return false;
+  }
+
+  /** Reads the clock, and returns undefined if no clock entry may be appended now. */
+  #readForEntry(): number | undefined {
+    const logMs = this.#read();
+    this.#mayAppend = logMs !== undefined;
+    if (logMs === undefined || this.#options.downtime === undefined) return logMs;
+    this.#mayAppend = false;
+    if (!this.#isOpen()) return undefined;
+    this.#grace.onOpen(logMs);
+    this.#mayAppend = !this.#grace.forbids(logMs);
+    if (this.#mayAppend) return logMs;
+    this.#lostUntilMs = logMs;
+    return undefined;
+  }
+
+  /** Advances the clock. Returns undefined if it does not run. */
   #read(): number | undefined {
-    const { stateMachine, clock } = this.#options;
-    if (!this.#isRunning()) {
+    const { stateMachine, clock, downtime } = this.#options;
+    if (downtime !== undefined) {
+      if (!this.#hasAppliedLog() || this.#readAtMs === undefined) return undefined;
+    } else if (!this.#hasAppliedLog() || !this.#isOpen()) {
       this.#readAtMs = undefined;
       return undefined;
     }
     const nowMs = clock.nowMs();
-    const stepMs = Math.min(nowMs - (this.#readAtMs ?? nowMs), this.#maxStepMs);
+    const maxStepMs = downtime === undefined ? this.#maxStepMs : Infinity;
+    const stepMs = Math.min(nowMs - (this.#readAtMs ?? nowMs), maxStepMs);
     this.#readAtMs = nowMs;
     this.#logMs = Math.max(this.#logMs + stepMs, stateMachine.nowMs);
     return Math.floor(this.#logMs);
   }
 
-  #isRunning(): boolean {
-    const { consensus, stateMachine, acceptsRenewals } = this.#options;
+  /** Whether this node leads, and has applied what was decided when it became ready. */
+  #hasAppliedLog(): boolean {
+    const { pid, consensus, stateMachine, downtime } = this.#options;
     const leader = consensus.getCurrentLeader();
-    if (leader?.isReady !== true) return false;
+    if (leader?.pid !== pid) return false;
     if (this.#ballot === undefined || !ballotsEqual(this.#ballot, leader.ballot)) {
-      // Restart from the applied log time. Time that an earlier ballot did not record must be
-      // dropped, because another leader may have started TTLs since.
+      // Time that an earlier ballot did not record must not be carried over unchecked, because
+      // another leader may have started TTLs since.
       this.#ballot = leader.ballot;
-      this.#startIdx = consensus.getDecidedIdx();
       this.#logMs = this.#appendedMs = this.#appendedIdx = 0;
-      this.#readAtMs = undefined;
+      this.#startIdx = this.#readAtMs = this.#quorumLostMs = this.#outageEndMs = undefined;
+      this.#lostUntilMs = 0;
+      this.#grace.reset();
+      downtime?.reset();
     }
-    if (stateMachine.appliedIdx < this.#startIdx || !acceptsRenewals()) return false;
-    return consensus.refusal(0) !== 'OMNIKV_NO_QUORUM';
+    if (!leader.isReady) return false;
+    return stateMachine.appliedIdx >= (this.#startIdx ??= consensus.getDecidedIdx());
+  }
+
+  /** Whether this leader accepts renewals. */
+  #isOpen(): boolean {
+    const { consensus, acceptsRenewals } = this.#options;
+    return acceptsRenewals() && consensus.refusal(0) !== 'OMNIKV_NO_QUORUM';
   }
 
   #append(logMs: number, count: number): void {
@@ -203,8 +319,10 @@ export class LogClock {
     const wallMs = Math.max(0, Math.floor(this.#options.wallMs()));
     const entry = encodeCommand({ kind: 'clock', logMs, wallMs });
     if (!consensus.appendNow(new Array<Uint8Array>(count).fill(entry))) {
-      // The log accepts no entries, not even renewals, so the clock must stop.
-      this.#readAtMs = undefined;
+      // The log accepts no entries, not even renewals, so this time must not end a lock.
+      this.#mayAppend = false;
+      if (this.#options.downtime === undefined) this.#readAtMs = undefined;
+      else this.#grace.onRejected();
       return;
     }
     this.#appendedMs = logMs;

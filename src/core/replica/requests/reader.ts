@@ -34,7 +34,7 @@ export interface ReaderOptions {
   readonly consensus: Consensus;
   readonly stateMachine: StateMachine;
   readonly clock: Clock;
-  readonly logClock: Pick<LogClock, 'isOverdue' | 'timeLeftMs'>;
+  readonly logClock: Pick<LogClock, 'isOverdue' | 'isCatchingUp' | 'timeLeftMs'>;
   /** Returns true while a snapshot is loading, and the state must not be read. */
   readonly isLoading: () => boolean;
   readonly roundTripMs: () => number;
@@ -207,8 +207,7 @@ export class Reader {
   }
 
   /**
-   * Rejects the reads whose deadline has passed, except those in `#arrived`, which `admit` checks,
-   * and those in `#overdue`, whose wait has its own short limit.
+   * Rejects the reads whose deadline has passed, except those in `#arrived`, which `admit` checks.
    */
   expire(nowMs: number): void {
     this.#asked = this.#asked.map(({ id, reads }) => ({
@@ -222,6 +221,8 @@ export class Reader {
       }))
       .filter(({ reads }) => reads.length > 0);
     this.#scans = [...this.#refuseExpired(this.#scans, nowMs)];
+    if (this.#options.logClock.isCatchingUp)
+      this.#overdue = [...this.#refuseExpired(this.#overdue, nowMs)];
   }
 
   refuseAll(refusal: Refusal): void {
@@ -260,8 +261,9 @@ export class Reader {
   }
 
   #waitsForExpiry({ body, arrivedAtMs }: Read, nowMs: number): boolean {
-    if (nowMs - arrivedAtMs >= OVERDUE_READ_WAIT_MS + 2 * this.#options.roundTripMs()) return false;
-    const { logClock } = this.#options;
+    const { logClock, roundTripMs } = this.#options;
+    const hasWaited = nowMs - arrivedAtMs >= OVERDUE_READ_WAIT_MS + 2 * roundTripMs();
+    if (hasWaited && !logClock.isCatchingUp) return false;
     if (body.kind === 'get') return logClock.isOverdue(body.key);
     return body.kind === 'getMany' && body.keys.some((key) => logClock.isOverdue(key));
   }

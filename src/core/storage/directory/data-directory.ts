@@ -38,6 +38,7 @@ import { EMPTY_STATE } from '../format/stored-state.js';
 
 export const IDENTITY_FILE = 'IDENTITY';
 export const LOCK_FILE = 'LOCK';
+export const CLOCK_FILE = 'CLOCK';
 const LOG_DIRECTORY = 'log';
 const SNAPSHOT_DIRECTORY = 'snap';
 export const MEMBERSHIP_FILE = 'members.json';
@@ -47,6 +48,7 @@ const KNOWN_NAMES: ReadonlySet<string> = new Set([
   ...NETWORK_FILES,
   IDENTITY_FILE,
   LOCK_FILE,
+  CLOCK_FILE,
   MEMBERSHIP_FILE,
   LOG_DIRECTORY,
   SNAPSHOT_DIRECTORY,

@@ -1,0 +1,184 @@
+/**
+ * Finds the log time at which a new leader's clock starts, so that an outage counts for TTLs (V12).
+ *
+ * A leader sends readings of its clock to all nodes. Its successor asks the members for their last
+ * reading and its age. Each sum says what the old clock would show now, so the result is a point in
+ * log time and not a duration: an outage cannot be counted twice, however often recovery crashes.
+ *
+ * An age that one process has measured is as reliable as a leader's own clock. An age that spans a
+ * restart may come from a wall clock, so it counts only as far as a prepare quorum confirms it (V14).
+ */
+
+import { OUTAGE_MS } from '../../limits.js';
+import { compareBallots, type Ballot } from '../../omnipaxos/model/ballot.js';
+import type { Logger } from '../../platform/ports/index.js';
+import type { AgedReading, ClockMessage, Cover } from '../../wire/clock-codec.js';
+import { LARGE_DATA_VERSION } from '../../wire/handshake-codec.js';
+import type { StateMachine } from '../ports/state-machine.js';
+import { LastReading, STAMP_TOLERANCE_MS, type LastReadingOptions } from './last-reading.js';
+
+const NOTICE_MS = 500;
+const QUERY_MS = 200;
+/** How long a leader that suspects an outage waits for the members that could confirm it. */
+const REPORT_WAIT_MS = 3_000;
+/** Every age is reduced by this, for a stale stamp and for the drift between two notices. */
+const MARGIN_MS = 2 * STAMP_TOLERANCE_MS;
+
+export interface DowntimeOptions extends LastReadingOptions {
+  readonly pid: number;
+  readonly stateMachine: Pick<StateMachine, 'nowMs' | 'lastClockEntry'>;
+  readonly connected: ReadonlySet<number>;
+  readonly versionOf: ((pid: number) => number) | undefined;
+  readonly send: (to: number, message: ClockMessage) => void;
+  readonly logger: Logger;
+}
+
+export interface ClockStart {
+  readonly logMs: number;
+  readonly followsOutage: boolean;
+}
+
+interface Report {
+  readonly reading: AgedReading | undefined;
+  readonly arrivedAtMs: number;
+}
+
+export class Downtime {
+  readonly #options: DowntimeOptions;
+  readonly #last: LastReading;
+  /** The peers' answers to this leader. */
+  readonly #reports = new Map<number, Report>();
+  #askedAtMs = -Infinity;
+  #waitsUntilMs: number | undefined;
+  #announcedAtMs = -Infinity;
+  #announcedCount = 0;
+
+  constructor(options: DowntimeOptions) {
+    this.#options = options;
+    this.#last = new LastReading(options);
+  }
+
+  /** Whether a leader has served so recently that there cannot have been an outage. */
+  get hasHeardLeader(): boolean {
+    return this.#last.silentMs <= OUTAGE_MS;
+  }
+
+  onTurn(): void {
+    this.#last.onTurn();
+  }
+
+  /** Called when this node begins to lead in another ballot. */
+  reset(): void {
+    this.#reports.clear();
+    this.#askedAtMs = this.#announcedAtMs = -Infinity;
+    this.#waitsUntilMs = undefined;
+  }
+
+  handle(from: number, message: ClockMessage): void {
+    const { clock, send } = this.#options;
+    if (message.kind === 'clockNotice') this.#last.receive(message.reading);
+    else if (message.kind === 'clockReport') {
+      this.#reports.set(from, { reading: message.reading, arrivedAtMs: clock.nowMs() });
+    } else send(from, { kind: 'clockReport', reading: this.#last.report() });
+  }
+
+  /** Tells all nodes the leader's time, if that is due or a peer has connected. */
+  announce(ballot: Ballot, logMs: number): void {
+    const { clock, connected, send } = this.#options;
+    const nowMs = clock.nowMs();
+    const isDue = nowMs - this.#announcedAtMs >= NOTICE_MS || connected.size > this.#announcedCount;
+    this.#announcedCount = connected.size;
+    if (!isDue) return;
+    this.#announcedAtMs = nowMs;
+    const reading = { ballot, logMs };
+    this.#last.receive(reading);
+    for (const peer of connected) send(peer, { kind: 'clockNotice', reading });
+  }
+
+  /** Asks the members that have not answered. A new leader calls this until its clock starts. */
+  ask(): void {
+    const { clock, connected, send } = this.#options;
+    if (this.hasHeardLeader || clock.nowMs() - this.#askedAtMs < QUERY_MS) return;
+    this.#askedAtMs = clock.nowMs();
+    for (const peer of this.#silentMembers()) {
+      if (connected.has(peer)) send(peer, { kind: 'clockQuery' });
+    }
+  }
+
+  /**
+   * Returns where the clock starts, or undefined if the leader must wait for more reports. The
+   * leader must have applied the log that it adopted, and must not have appended a clock entry.
+   */
+  findStart(): ClockStart | undefined {
+    const { consensus, stateMachine, clock, logger } = this.#options;
+    const all = this.#readings();
+    const valid = validAmong(all, stateMachine.lastClockEntry);
+    // The old leader was still serving at each of its readings, so no clock is needed to trust one.
+    const servedMs = Math.max(stateMachine.nowMs, ...valid.map(({ logMs }) => logMs));
+    const usual = { logMs: servedMs, followsOutage: false };
+    if (this.hasHeardLeader) return usual;
+    const { members = [], readQuorumSize = 1 } = consensus.getConfiguration() ?? {};
+    const live = valid.filter(({ isLive }) => isLive).map(presentOf);
+    const confirmedMs = valid.map(presentOf).sort((a, b) => b - a)[readQuorumSize - 1] ?? 0;
+    const presentMs = live.length > 0 ? Math.min(...live) : confirmedMs;
+    if (presentMs - servedMs > OUTAGE_MS) {
+      const logMs = presentMs - MARGIN_MS;
+      logger.info('downtime-counted', { addedMs: logMs - stateMachine.nowMs });
+      return { logMs, followsOutage: true };
+    }
+    const silentCount = this.#silentMembers().length;
+    const isSuspected = all.some((reading) => presentOf(reading) - servedMs > OUTAGE_MS);
+    const hasEnough = !isSuspected && members.length - silentCount >= readQuorumSize;
+    if (live.length > 0 || hasEnough) return usual;
+    this.#waitsUntilMs ??= clock.nowMs() + REPORT_WAIT_MS;
+    if (silentCount > 0 && clock.nowMs() < this.#waitsUntilMs) return undefined;
+    if (isSuspected) logger.warn('downtime-not-confirmed', { readQuorumSize });
+    return usual;
+  }
+
+  /** The members' readings, with their present ages. */
+  #readings(): AgedReading[] {
+    const { pid, consensus, clock } = this.#options;
+    return (consensus.getConfiguration()?.members ?? []).flatMap((member) => {
+      if (member === pid) return this.#last.report() ?? [];
+      const report = this.#reports.get(member);
+      if (report?.reading === undefined) return [];
+      const ageMs = report.reading.ageMs + Math.floor(clock.nowMs() - report.arrivedAtMs);
+      return { ...report.reading, ageMs };
+    });
+  }
+
+  /** The members that may still report. A node of an earlier release never does. */
+  #silentMembers(): number[] {
+    const { pid, consensus, connected, versionOf } = this.#options;
+    return (consensus.getConfiguration()?.members ?? []).filter((member) => {
+      const isOlder =
+        connected.has(member) && (versionOf?.(member) ?? Infinity) < LARGE_DATA_VERSION;
+      return member !== pid && !isOlder && !this.#reports.has(member);
+    });
+  }
+}
+
+/** What the clock from which the reading was taken would show now. */
+function presentOf({ logMs, ageMs }: AgedReading): number {
+  return logMs + ageMs;
+}
+
+/**
+ * Returns the readings from the ballot that wrote the last clock entry, or from a later one (V13).
+ * One node that has the entry can vouch for the readings of nodes that missed it.
+ */
+function validAmong(
+  readings: readonly AgedReading[],
+  entry: StateMachine['lastClockEntry'],
+): AgedReading[] {
+  const covering = readings.filter(({ cover }) => covers(cover, entry));
+  return readings.filter(({ ballot }) => {
+    return covering.some((other) => compareBallots(other.ballot, ballot) <= 0);
+  });
+}
+
+function covers({ decidedIdx, lastEntry }: Cover, entry: StateMachine['lastClockEntry']): boolean {
+  if (entry.endIdx <= decidedIdx) return true;
+  return lastEntry?.logMs === entry.logMs && lastEntry.wallMs === entry.wallMs;
+}

@@ -1,0 +1,136 @@
+/**
+ * The last reading of a leader's clock that this node has received, and its age (V12).
+ *
+ * Within one ballot, the leader's clock keeps pace with real time. Any of its readings, plus the time
+ * since that arrived, therefore tells what the clock would show now. The node stores one reading for
+ * each ballot, and another one only if its own clocks have drifted or were set.
+ *
+ * A later leader may have lost time and then started TTLs, which an older reading would cut short.
+ * Each reading therefore has a cover, which names the clock entries that no later leader wrote (V13).
+ */
+
+import { decodeCommand, isClockEntry } from '../../kv/operations/command-codec.js';
+import { ballotsEqual, compareBallots, maxBallot } from '../../omnipaxos/model/ballot.js';
+import type { Ballot } from '../../omnipaxos/model/ballot.js';
+import type { Storage } from '../../omnipaxos/model/storage-port.js';
+import type { Clock, HostTime } from '../../platform/ports/index.js';
+import type { ClockStamp, StampStore } from '../../storage/directory/clock-file.js';
+import type { AgedReading, Cover, LeaderReading } from '../../wire/clock-codec.js';
+import type { Consensus } from '../ports/consensus.js';
+
+/** The stored stamp is replaced once it misjudges the leader's clock by more than this. */
+export const STAMP_TOLERANCE_MS = 200;
+/** How many entries are read at once in the search for the last clock entry. */
+const SEARCH_ENTRIES = 64;
+const NO_COVER: Cover = { decidedIdx: 0, lastEntry: undefined };
+
+/** What a node needs in order to count the time in which it was not running. */
+export interface DowntimePorts {
+  readonly store: StampStore;
+  readonly hostTime: () => HostTime;
+}
+
+export interface LastReadingOptions extends DowntimePorts {
+  readonly consensus: Consensus;
+  readonly storage: Pick<Storage<Uint8Array>, 'state'>;
+  readonly clock: Clock;
+}
+
+export class LastReading {
+  readonly #options: LastReadingOptions;
+  #stamp: ClockStamp | undefined;
+  #stored: ClockStamp | undefined;
+  /** The monotonic time at which the reading arrived; undefined if an earlier process got it. */
+  #arrivedAtMs: number | undefined;
+  #promise: Ballot;
+
+  constructor(options: LastReadingOptions) {
+    this.#options = options;
+    this.#promise = options.consensus.getPromise();
+    this.#stamp = this.#stored = options.store.load();
+    // The cover must be durable before this node accepts another ballot, or a crash during the
+    // recovery would lose the outage.
+    if (this.#extendCover()) options.store.saveNow((this.#stored = this.#stamp!));
+  }
+
+  /** The time since this process received a reading, or Infinity. */
+  get silentMs(): number {
+    return this.#options.clock.nowMs() - (this.#arrivedAtMs ?? -Infinity);
+  }
+
+  report(): AgedReading | undefined {
+    this.#extendCover();
+    if (this.#stamp === undefined) return undefined;
+    const { reading, cover, host } = this.#stamp;
+    const isLive = this.#arrivedAtMs !== undefined;
+    const ageMs = isLive ? this.silentMs : elapsedMs(host, this.#options.hostTime());
+    return { ...reading, cover, isLive, ageMs: Math.max(0, Math.floor(ageMs)) };
+  }
+
+  receive(reading: LeaderReading): void {
+    const old = this.#stamp;
+    const order = old === undefined ? 1 : compareBallots(reading.ballot, old.reading.ballot);
+    if (order < 0 || (order === 0 && reading.logMs < old!.reading.logMs)) return;
+    this.#arrivedAtMs = this.#options.clock.nowMs();
+    this.#stamp = { reading, cover: old?.cover ?? NO_COVER, host: this.#options.hostTime() };
+    this.#extendCover();
+    if (this.#stored === undefined || !predicts(this.#stored, this.#stamp)) this.#save();
+  }
+
+  /** A new promise is the last moment at which the log is known to hold no later clock entry. */
+  onTurn(): void {
+    const promise = this.#options.consensus.getPromise();
+    if (ballotsEqual(promise, this.#promise)) return;
+    this.#promise = promise;
+    this.#extendCover();
+    if (this.#stamp !== this.#stored) this.#save();
+  }
+
+  #save(): void {
+    this.#options.store.save((this.#stored = this.#stamp!));
+  }
+
+  /** Covers the whole log, unless a later ballot has changed it. Returns true if the cover grew. */
+  #extendCover(): boolean {
+    const stamp = this.#stamp;
+    if (stamp === undefined) return false;
+    const { consensus, storage } = this.#options;
+    const { acceptedRound, decidedRound } = storage.state();
+    const newest = maxBallot(acceptedRound, decidedRound);
+    if (compareBallots(newest, stamp.reading.ballot) > 0) return false;
+    const cover = { decidedIdx: consensus.getDecidedIdx(), lastEntry: lastClockEntry(consensus) };
+    if (JSON.stringify(cover) === JSON.stringify(stamp.cover)) return false;
+    this.#stamp = { ...stamp, cover };
+    return true;
+  }
+}
+
+/** The uptime cannot be set, so it is preferred unless the host has rebooted. */
+function elapsedMs(from: HostTime, to: HostTime): number {
+  const isSameBoot =
+    from.bootId !== undefined && from.bootId === to.bootId && to.uptimeMs >= from.uptimeMs;
+  return isSameBoot ? to.uptimeMs - from.uptimeMs : to.wallMs - from.wallMs;
+}
+
+/** Whether the stored stamp yields about the same log time as the new one, by both host clocks. */
+function predicts(stored: ClockStamp, { reading, host }: ClockStamp): boolean {
+  if (!ballotsEqual(stored.reading.ballot, reading.ballot)) return false;
+  if (stored.host.bootId !== host.bootId) return false;
+  const passedMs = reading.logMs - stored.reading.logMs;
+  return [host.wallMs - stored.host.wallMs, elapsedMs(stored.host, host)].every(
+    (ms) => Math.abs(ms - passedMs) <= STAMP_TOLERANCE_MS,
+  );
+}
+
+/** Returns the last clock entry that is not known to be decided. */
+function lastClockEntry(consensus: Consensus): Cover['lastEntry'] {
+  const decidedIdx = consensus.getDecidedIdx();
+  for (let toIdx = consensus.getAcceptedIdx(); toIdx > decidedIdx; toIdx -= SEARCH_ENTRIES) {
+    const entries = consensus.readEntries(Math.max(decidedIdx, toIdx - SEARCH_ENTRIES), toIdx);
+    const found = entries?.findLast(({ entry }) => isClockEntry(entry));
+    const decoded = found && decodeCommand(found.entry);
+    if (decoded?.ok !== true || decoded.value.kind !== 'clock') continue;
+    return { logMs: decoded.value.logMs, wallMs: decoded.value.wallMs };
+  }
+  return undefined;
+}

@@ -1,0 +1,73 @@
+/**
+ * The peer messages with which a new leader learns for how long the cluster was down (V12).
+ *
+ * Encoding, with `|` between consecutive fields:
+ *
+ *     notice: 1 | ballot | log time
+ *     query:  2
+ *     report: 3 | 0, or 1 | ballot | log time | age | is live | cover
+ *     cover:  decided index | 0, or 1 | log time | Unix time
+ */
+
+import { bool, oneOf, optional, record, uint, type Field } from '../codec/fields.js';
+import type { Ballot } from '../omnipaxos/model/ballot.js';
+import { ballot } from './peer-codec.js';
+
+/** A reading of the clock that the leader of `ballot` keeps. */
+export interface LeaderReading {
+  readonly ballot: Ballot;
+  readonly logMs: number;
+}
+
+/** Names clock entries that are known to come from no later ballot than that of a reading (V13). */
+export interface Cover {
+  /** The cover includes all clock entries below this index. */
+  readonly decidedIdx: number;
+  /** The cover also includes this entry, which was the last undecided clock entry. */
+  readonly lastEntry: { readonly logMs: number; readonly wallMs: number } | undefined;
+}
+
+/** The last reading that a node has received from a leader. */
+export interface AgedReading extends LeaderReading {
+  /** The time since the reading arrived, by the node's own clocks. */
+  readonly ageMs: number;
+  /** Whether one process has measured the age, on its monotonic clock. */
+  readonly isLive: boolean;
+  readonly cover: Cover;
+}
+
+export type ClockMessage =
+  | { readonly kind: 'clockNotice'; readonly reading: LeaderReading }
+  | { readonly kind: 'clockQuery' }
+  | { readonly kind: 'clockReport'; readonly reading: AgedReading | undefined };
+
+export function isClockMessage(message: { readonly kind: string }): message is ClockMessage {
+  return Object.hasOwn(CODES, message.kind);
+}
+
+const CODES = { clockNotice: 1, clockQuery: 2, clockReport: 3 };
+const kind = oneOf<ClockMessage['kind']>(CODES, 'kind of clock message');
+
+export const coverField = record<Cover>({
+  decidedIdx: uint,
+  lastEntry: optional(record({ logMs: uint, wallMs: uint })),
+});
+export const leaderReadingField = record<LeaderReading>({ ballot, logMs: uint });
+const agedReading = optional(
+  record<AgedReading>({ ballot, logMs: uint, ageMs: uint, isLive: bool, cover: coverField }),
+);
+
+export const clockMessageField: Field<ClockMessage> = {
+  write: (writer, message) => {
+    kind.write(writer, message.kind);
+    if (message.kind === 'clockNotice') leaderReadingField.write(writer, message.reading);
+    else if (message.kind === 'clockReport') agedReading.write(writer, message.reading);
+  },
+  read: (reader) => {
+    const name = kind.read(reader);
+    if (name === 'clockNotice') return { kind: name, reading: leaderReadingField.read(reader) };
+    return name === 'clockQuery'
+      ? { kind: name }
+      : { kind: name, reading: agedReading.read(reader) };
+  },
+};
