@@ -36,7 +36,13 @@ import { BlockedFlush } from './blocked-flush.js';
 import type { Consensus, OmniPaxosStatus } from './ports/consensus.js';
 import { DecideDelay } from './decide-delay.js';
 import { HandOver, type HandOverRequest, type OnHandOver } from './requests/hand-over.js';
-import { dispositionOf, isAdopted, SERVE, type Disposition } from './requests/leadership.js';
+import {
+  dispositionOf,
+  isAdopted,
+  notReady,
+  SERVE,
+  type Disposition,
+} from './requests/leadership.js';
 import { DEFAULT_TABLE_LIMITS, DISK_FULL, Proposer, refusesWrites } from './requests/proposer.js';
 import { MemoryGuard } from './requests/memory-guard.js';
 import { MessageGate } from './message-gate.js';
@@ -60,7 +66,9 @@ import { Authorizer } from './access/authorizer.js';
 import { isForLeader, isHandledBy, isRedisRequest } from '../wire/requests.js';
 import { FeatureLevels } from './requests/feature-levels.js';
 import { RedisService } from './redis/redis-service.js';
-import { LogClock } from './requests/log-clock.js';
+import { isClockMessage } from '../wire/clock-codec.js';
+import { buildLogClock } from './build-log-clock.js';
+import type { LogClock } from './requests/log-clock.js';
 import { SlowDisks } from './requests/slow-disks.js';
 import { LongPolls } from './watch/long-polls.js';
 
@@ -129,7 +137,8 @@ export class Replica {
       connected: this.#connected,
       versionOf,
     });
-    this.#logClock = this.#buildLogClock();
+    const acceptsRenewals = (): boolean => this.#diskRoom() !== 'none' && !this.isLoading;
+    this.#logClock = buildLogClock(options, this.#connected, acceptsRenewals);
     this.#longPolls = new LongPolls({ stateMachine, historySizes });
     this.#authorizer = new Authorizer(stateMachine, consensus.getDecidedIdx());
     this.#redis = this.#buildRedis();
@@ -367,13 +376,14 @@ export class Replica {
 
   /**
    * Handles a peer's message that is not part of the protocol: a relay (X7), a snapshot transfer
-   * (X9) or a busy notice (G13).
+   * (X9), a busy notice (G13) or a reading of the leader's clock (V12).
    */
   handleSideMessage(from: number, message: ReceivedSideMessage): void {
     this.#input(() => {
       if (message.kind === 'request' || message.kind === 'reply') {
         this.#relay.handle(from, message, this.#nowMs());
       } else if (message.kind === 'busy') this.#redis.clockHold.onNotice(from, message.forMs);
+      else if (isClockMessage(message)) this.#logClock.handle(from, message);
       else this.#snapshots?.handle(from, message);
     });
   }
@@ -388,6 +398,8 @@ export class Replica {
         const { progress } = message.body;
         if (progress !== undefined) this.#slowDisks.leaderAnnounced(progress.decidedIdx);
       }
+      // A forwarded write must not precede the time of an outage. Its sender repeats it (H12).
+      if (message.body.kind === 'proposalForward' && this.#logClock.isSettling) return;
       if (this.#messageGate.mayTake(message)) this.#consensus.handleIncoming(message);
     });
   }
@@ -601,19 +613,6 @@ export class Replica {
     });
   }
 
-  #buildLogClock(): LogClock {
-    const { consensus, stateMachine, ports, wallMs = () => 0, tickMs } = this.#options;
-    const acceptsRenewals = (): boolean => this.#diskRoom() !== 'none' && !this.isLoading;
-    return new LogClock({
-      consensus,
-      stateMachine,
-      clock: ports.clock,
-      wallMs,
-      tickMs,
-      acceptsRenewals,
-    });
-  }
-
   #makeSnapshot(read: Read): void {
     const { pid: node, stateMachine, handlers } = this.#options;
     this.#snapshots?.request(stateMachine.appliedIdx, (snapshotIdx) => {
@@ -676,6 +675,7 @@ export class Replica {
     const consensus = this.#consensus;
     this.#arrivedAtMs = undefined;
     this.#handleEvents();
+    this.#logClock.beginTurn();
     const isDraining = this.#admit();
     const nowMs = this.#nowMs();
     this.#handOver.poll(nowMs);
@@ -762,6 +762,7 @@ export class Replica {
   }
 
   #disposition(): Disposition {
+    if (this.#logClock.isSettling) return notReady(this.roundTripMs);
     return dispositionOf({
       pid: this.#options.pid,
       members: this.#consensus.getConfiguration()?.members,
@@ -778,7 +779,8 @@ export class Replica {
     if (leader !== undefined && leader.pid !== pid) {
       this.#proposer.forwardAgain(nowMs, this.roundTripMs);
     }
-    this.#proposer.admit(isAdopted(this.#consensus, pid) ? SERVE : disposition, nowMs);
+    const mayPropose = isAdopted(this.#consensus, pid) && !this.#logClock.isSettling;
+    this.#proposer.admit(mayPropose ? SERVE : disposition, nowMs);
   }
 
   #handleEvents(): boolean {
