@@ -207,7 +207,7 @@ export function checkFetches(world: World, plan?: RunPlan): void {
   }
 }
 
-function healCluster(world: World): void {
+export function healCluster(world: World): void {
   world.network.healAll();
   for (const pid of world.pids) bringUp(world, pid);
 }

@@ -35,6 +35,8 @@ export const OF_LOG_EVENTS: Readonly<Record<string, Mark>> = {
   'took-over': 'lead handed over',
   'quorum-lost': 'quorum lost',
   'quorum-back': 'quorum back',
+  'downtime-counted': 'downtime counted by a new leader',
+  'downtime-not-confirmed': 'downtime not confirmed by a quorum',
   'decided-transfer': 'decided transfer installed',
   'storage.tornTailCut': 'torn tail cut',
   'snapshot-damaged': 'damaged snapshot noticed',

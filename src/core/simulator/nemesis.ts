@@ -1,7 +1,7 @@
 /**
  * The nemesis injects faults into a simulated cluster: kills, power cuts, pauses, partitions,
- * clogged (stalled) and flapping links, slow disks and disk corruption. It also triggers leader
- * hand-overs and membership changes.
+ * clogged (stalled) and flapping links, slow disks, disk corruption and a wrong wall clock. It also
+ * triggers leader hand-overs and membership changes.
  *
  * Each class of faults has its own timer and random stream, and all but corruption, hand-overs and
  * membership changes are undone after a while. After `end`, the caller must repair whatever is
@@ -13,7 +13,7 @@ import type { EventQueue } from './base/event-queue.js';
 import { MemberChanges } from './member-changes.js';
 import { PARTITIONS, type CutLink, type PartitionKind } from './network/partitions.js';
 import { FAIR, type LinkWeather } from './network/path.js';
-import type { NemesisPlan, SlowDiskPlan } from './base/plan.js';
+import type { NemesisPlan, OutagePlan, SlowDiskPlan } from './base/plan.js';
 import type { Prng } from './base/prng.js';
 import type { NodeState } from './node/simulated-node.js';
 import type { World } from './world.js';
@@ -21,6 +21,7 @@ import type { World } from './world.js';
 export interface NemesisOptions {
   readonly plan: NemesisPlan;
   readonly slowDisks?: SlowDiskPlan | undefined;
+  readonly outages?: OutagePlan | undefined;
   readonly prng: Prng;
   readonly queue: EventQueue;
   readonly victim: World;
@@ -41,7 +42,7 @@ export class Nemesis {
   }
 
   start(): void {
-    const { plan, slowDisks, victim } = this.#options;
+    const { plan, slowDisks, outages, victim } = this.#options;
     this.#repeat('kill', plan.killEveryMs, (prng) => {
       const pid = this.#pick(prng, ['running', 'stopped']);
       if (pid !== undefined) this.#crash(prng, [pid], () => victim.kill(pid));
@@ -71,6 +72,7 @@ export class Nemesis {
       if (prng.chance(0.2)) disk.stall();
       else disk.slowDown(prng.chance(0.7) ? slowDisks : undefined);
     });
+    this.#repeat('clock', outages?.jumpEveryMs ?? Infinity, (prng) => victim.setWrongClock(prng));
     this.#repeat('edit', plan.editEveryMs, (prng) => this.#edit(prng));
     this.#repeat('hand-over', plan.handOverEveryMs, (prng) => this.#handOver(prng));
     this.#repeat('damage', plan.damageEveryMs, (prng) => this.#damage(prng));

@@ -7,7 +7,13 @@
  */
 
 import { checkHistory } from '../checker/index.js';
-import { drawPlan, FIRST_REDIS_SEED, FIRST_SLOW_DISK_SEED, type RunPlan } from './base/plan.js';
+import {
+  drawPlan,
+  FIRST_OUTAGE_SEED,
+  FIRST_REDIS_SEED,
+  FIRST_SLOW_DISK_SEED,
+  type RunPlan,
+} from './base/plan.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
 import {
   checkFetches,
@@ -19,6 +25,7 @@ import {
   requireSettledMembers,
 } from './liveness.js';
 import { Nemesis } from './nemesis.js';
+import { Outages } from './outages.js';
 import { requireSlowProgress } from './slow-disks.js';
 import { Prng } from './base/prng.js';
 import { formatSeed } from './base/seed.js';
@@ -74,9 +81,14 @@ const MAX_CHECK_STEPS = 5_000_000;
 export function simulate(options: SimulationOptions): SimulationReport {
   const prng = new Prng(formatSeed(options.seed));
   const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, onTrace, workload } = options;
-  const mayUseRedis = workload === undefined && options.seed >= FIRST_REDIS_SEED;
-  const mayHaveSlowDisks = workload === undefined && options.seed >= FIRST_SLOW_DISK_SEED;
-  const plan = drawPlan(prng.split('plan'), { nodeCount, safetyMs, mayUseRedis, mayHaveSlowDisks });
+  const isFrom = (seed: bigint): boolean => workload === undefined && options.seed >= seed;
+  const plan = drawPlan(prng.split('plan'), {
+    nodeCount,
+    safetyMs,
+    mayUseRedis: isFrom(FIRST_REDIS_SEED),
+    mayHaveSlowDisks: isFrom(FIRST_SLOW_DISK_SEED),
+    countsDowntime: isFrom(FIRST_OUTAGE_SEED),
+  });
   // The box breaks a cycle: the nemesis (the fault injector) needs the world (the simulated
   // cluster), which asks the nemesis to restart exited nodes.
   const nemesisBox: { nemesis?: Nemesis } = {};
@@ -90,6 +102,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
   const nemesis = new Nemesis({
     plan: plan.nemesis,
     slowDisks: plan.slowDisks,
+    outages: plan.outages,
     prng: prng.split('nemesis'),
     queue: world.queue,
     victim: world,
@@ -115,15 +128,23 @@ export function simulate(options: SimulationOptions): SimulationReport {
   if (world.violation === undefined) requireConvergence(world);
   if (world.violation === undefined) requireExpiry(world, plan);
   if (world.violation === undefined) checkFetches(world, plan);
-  if (world.violation === undefined && plan.slowDisks !== undefined) {
-    // A node with corrupted data would otherwise restart every few milliseconds of this long phase.
+  for (const runPhase of longPhasesOf(world, plan, prng)) {
+    // A node with corrupted data would otherwise restart every few milliseconds of a long phase.
     delete nemesisBox.nemesis;
-    requireSlowProgress(world, plan, plan.slowDisks);
+    if (world.violation === undefined) runPhase();
     nemesisBox.nemesis = nemesis;
+    if (world.violation === undefined) requireConvergence(world);
   }
-  if (world.violation === undefined && plan.slowDisks !== undefined) requireConvergence(world);
   if (world.violation === undefined) checkEnd(world);
   return report(options, world, plan.faults);
+}
+
+function longPhasesOf(world: World, plan: RunPlan, prng: Prng): readonly (() => void)[] {
+  const { slowDisks, outages } = plan;
+  return [
+    slowDisks && (() => requireSlowProgress(world, plan, slowDisks)),
+    outages && (() => new Outages(world, outages, prng.split('outages')).run()),
+  ].filter((phase) => phase !== undefined);
 }
 
 function startRedisClients(world: World, { redis, safetyMs }: RunPlan): void {

@@ -306,6 +306,21 @@ export class World {
     this.network.clog(from, to, this.queue.nowUs + forUs);
   }
 
+  /**
+   * Makes the wall clock of one node, always the same, jump by up to a day, and returns the jump. The
+   * clock moves forwards only if that node can never be a prepare quorum by itself (V14).
+   */
+  setWrongClock(prng: Prng): number {
+    const { outages, nemesis, cluster } = this.#options.plan;
+    const pid = 1 + Math.floor((outages?.wrongShare ?? 0) * cluster.nodeCount);
+    const isOutvoted = this.membership.readQuorumSize > 1 && nemesis.changeEveryMs === Infinity;
+    const sign = isOutvoted && prng.chance(0.7) ? 1 : -1;
+    const byMs = sign * Math.round(prng.fraction() * prng.pick([3_000, 30_000, 86_400_000]));
+    this.#say(pid, `has its wall clock set by ${byMs} ms`);
+    this.node(pid).clocks.jump(byMs);
+    return byMs;
+  }
+
   /** Asks a node to hand over if it leads. If `to` is 0, any suitable node may take over (E8). */
   handOver(pid: number, to: number): void {
     this.node(pid).handle((replica) => {

@@ -28,6 +28,14 @@ export const REDIS_MARKS = [
 /** Only the runs with slow disks on all nodes reach these marks. */
 export const SLOW_DISK_MARKS = ['all disks slow', 'leader replaced on slow disks'] as const;
 
+/** The marks of runs with outages. */
+export const OUTAGE_MARKS = [
+  'outage',
+  'downtime counted by a new leader',
+  'downtime not confirmed by a quorum',
+  'first read after an outage checked',
+] as const;
+
 export const MARKS = [
   'leader ready',
   'leadership lost',
@@ -110,6 +118,7 @@ export const MARKS = [
   'invitation redeemed',
   ...REDIS_MARKS,
   ...SLOW_DISK_MARKS,
+  ...OUTAGE_MARKS,
 ] as const;
 
 export type Mark = (typeof MARKS)[number];

@@ -20,6 +20,7 @@ export type NetworkPlan = Readonly<ReturnType<typeof drawNetwork>>;
 export type CoordinationPlan = Readonly<ReturnType<typeof drawCoordination>>;
 export type RedisPlan = Readonly<ReturnType<typeof drawRedis>>;
 export type SlowDiskPlan = Readonly<ReturnType<typeof drawSlowDisks>>;
+export type OutagePlan = Readonly<ReturnType<typeof drawOutages>>;
 export type NemesisPlan = Readonly<ReturnType<typeof drawNemesis>>;
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7];
@@ -41,11 +42,18 @@ export const FIRST_REDIS_SEED = 1_001n;
 /** A quarter of the runs from this seed on have slow disks on all nodes. The lower seeds have none. */
 export const FIRST_SLOW_DISK_SEED = 1_501n;
 
+/**
+ * From this seed on, the nodes count downtime as they do by default, and half of the runs have outages
+ * and a wrong clock. With the lower seeds, the nodes have `count_downtime = false`.
+ */
+export const FIRST_OUTAGE_SEED = 2_001n;
+
 export interface DrawOptions {
   readonly nodeCount: number | undefined;
   readonly safetyMs: number;
   readonly mayUseRedis?: boolean;
   readonly mayHaveSlowDisks?: boolean;
+  readonly countsDowntime?: boolean;
 }
 
 export function drawPlan(prng: Prng, options: DrawOptions) {
@@ -62,6 +70,8 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
   });
   const slowDisks =
     slowSyncMs > 0 ? drawSlowDisks(prng.split('slow disks'), slowSyncMs) : undefined;
+  const countsDowntime = options.countsDowntime === true;
+  const hasOutages = faults.draw('outages', countsDowntime ? 0.5 : 0, 0, () => 1) > 0;
   const clientCount = prng.split('clients').int(1, 3);
   return {
     /**
@@ -72,6 +82,8 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     coordination: isCoordinating ? drawCoordination(prng.split('coordination')) : undefined,
     redis: usesRedis ? drawRedis(prng.split('Redis')) : undefined,
     slowDisks,
+    countsDowntime,
+    outages: hasOutages ? drawOutages(prng.split('outages')) : undefined,
     // Starting a segment takes four syncs, which with real segment sizes is too rare to matter.
     cluster: slowDisks === undefined ? cluster : { ...cluster, segmentBytes: 262_144 },
     // A synchronous sync takes no virtual time, so it cannot be slow.
@@ -180,6 +192,17 @@ function drawSlowDisks(prng: Prng, syncMs: number) {
     changeEveryMs: prng.pick([300, 1_000, 3_000]),
     /** With `stallAlone`, the other disks become fast again when the leader's stalls. */
     leaderFault: prng.pick(['crash', 'stall', 'stallAlone'] as const),
+  };
+}
+
+/** The outages of a phase of their own (outages.ts), and the wall clock that is wrong throughout. */
+function drawOutages(prng: Prng) {
+  return {
+    roundCount: prng.int(1, 2),
+    /** The mean time between two jumps of the wrong clock in the safety phase. */
+    jumpEveryMs: prng.pick([300, 2_000]),
+    /** Selects the node with the wrong clock, as a fraction of the initial members. */
+    wrongShare: prng.fraction(),
   };
 }
 

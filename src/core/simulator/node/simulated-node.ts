@@ -13,7 +13,7 @@ import { REDIS_TRIAL_WORK } from '../../limits.js';
 import { membershipOf, type FlexibleQuorum, type Membership } from '../../membership.js';
 import type { Message } from '../../omnipaxos/model/messages.js';
 import { OmniPaxos } from '../../omnipaxos/omnipaxos.js';
-import type { Logger, Random, SyncPace } from '../../platform/ports/index.js';
+import type { FileSystem, Logger, Random, SyncPace } from '../../platform/ports/index.js';
 import { Replica } from '../../replica/replica.js';
 import type { ReplicaOptions } from '../../replica/replica-options.js';
 import { TickDriver } from '../../replica/tick-driver.js';
@@ -23,6 +23,7 @@ import {
   createJoiningDirectory,
   PersistentStorage,
 } from '../../storage/index.js';
+import { ClockFile } from '../../storage/directory/clock-file.js';
 import { commandStopSigns, type SideMessage } from '../../wire/index.js';
 import type { CrashSummary } from '../disk/crash.js';
 import { SimulatedDisk } from '../disk/simulated-disk.js';
@@ -37,9 +38,9 @@ import { Life } from '../base/life.js';
 import type { ClusterPlan, RunPlan } from '../base/plan.js';
 import { seededRandom, type Prng } from '../base/prng.js';
 import { newStore, type NewStateMachine } from '../base/workload.js';
+import { FIRST_WALL_MS, HostClocks } from './host-clocks.js';
 
 const DATA_PATH = '/data';
-const FIRST_WALL_MS = 1_700_000_000_000;
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
 
 /**
@@ -112,6 +113,7 @@ export class SimulatedNode implements ObservedNode {
   readonly pid: number;
   readonly disk: SimulatedDisk;
   readonly shadow: NodeShadow;
+  readonly clocks: HostClocks;
   /** How many times the process has been started. */
   life = 0;
   /**
@@ -146,6 +148,8 @@ export class SimulatedNode implements ObservedNode {
       },
     });
     this.shadow = new NodeShadow(pid, options.decided);
+    const rate = plan.cluster.clockRates[pid - 1] ?? 1;
+    this.clocks = new HostClocks(queue, rate, prng.split('boot ids').chance(0.8));
     this.#random = seededRandom(prng.split('random'));
     this.#syncPace = drawnSyncPace(prng.split('pace'), plan.disk.quickSyncProbability);
     this.#initialise();
@@ -237,6 +241,7 @@ export class SimulatedNode implements ObservedNode {
   /** Kills the process and puts all unsynced data at risk. */
   powerCut(): CrashSummary {
     this.#end();
+    this.clocks.reboot();
     return this.disk.powerCut();
   }
 
@@ -271,7 +276,8 @@ export class SimulatedNode implements ObservedNode {
     const configuration = { configurationId: 1, pid, peers, flexibleQuorum: this.flexibleQuorum };
     const membership = isJoining ? undefined : membershipOf(configuration);
     const logger = this.#logger();
-    const opened = this.#openStorage(life, logger);
+    const fileSystem = this.#openFiles(life);
+    const opened = this.#openStorage(life, fileSystem, logger);
     const { compactedIdx, acceptedIdx } = opened.state();
     this.shadow.newLife(opened.state(), opened.entries(compactedIdx, acceptedIdx));
     const storage = new ObservedStorage(opened, this.shadow, {
@@ -304,8 +310,9 @@ export class SimulatedNode implements ObservedNode {
       ports: { clock: life, scheduler: life, logger },
       diskRoom: () => opened.diskRoom(),
       tickMs: cluster.tickMs,
-      // Only runs with a user's machine simulate the Unix time. The nodes' clocks drift apart.
+      // The Unix time of the nodes drifts apart.
       ...(stateMachine.machineName !== undefined && { wallMs: () => FIRST_WALL_MS + life.nowMs() }),
+      ...(plan.countsDowntime && this.#downtimeOptions(fileSystem, logger)),
       ...optionsForClients(plan),
       firstRelayId: this.life * 2 ** 32,
       snapshots: {
@@ -327,14 +334,25 @@ export class SimulatedNode implements ObservedNode {
     return { life, consensus, replica, stateMachine, membership };
   }
 
-  #openStorage(life: Life, logger: Logger): PersistentStorage<Uint8Array> {
-    const { segmentBytes, tailCacheBytes } = this.#options.plan.cluster;
+  #downtimeOptions(fileSystem: FileSystem, logger: Logger): Partial<ReplicaOptions> {
+    const store = new ClockFile(fileSystem, DATA_PATH, logger);
+    return {
+      wallMs: () => this.clocks.read().wallMs,
+      downtime: { store, hostTime: () => this.clocks.read() },
+    };
+  }
+
+  #openFiles(life: Life): FileSystem {
     const { onRenamed, onRemoved } = this.#options.handlers;
-    const fileSystem = this.disk.openLife({
+    return this.disk.openLife({
       tell: (news) => life.run(news),
       onRenamed,
       onRemoved: (path) => onRemoved(this, path),
     });
+  }
+
+  #openStorage(life: Life, fileSystem: FileSystem, logger: Logger): PersistentStorage<Uint8Array> {
+    const { segmentBytes, tailCacheBytes } = this.#options.plan.cluster;
     const guard = { release: () => neverCalled() };
     return PersistentStorage.openHeld<Uint8Array>(
       {

@@ -1,0 +1,188 @@
+/**
+ * The outage phase: a healed cluster gets keys with long TTLs, and then goes down or loses its
+ * quorum for longer than an election, while one host's wall clock is set wrong.
+ *
+ * Invariant 21 checks throughout that no key expires early. This phase checks the other direction:
+ * the first read after an outage finds no key whose time had passed in it (36).
+ */
+
+import type { Operation } from '../kv/operations/index.js';
+import { OUTAGE_MS } from '../limits.js';
+import type { ClientRequestBody, ServerReplyBody } from '../wire/client-messages.js';
+import { isReplicaRequest } from '../wire/client-request-codec.js';
+import { MAX_CLOCK_DRIFT, type OutagePlan } from './base/plan.js';
+import type { Prng } from './base/prng.js';
+import { InvariantViolation } from './invariants/invariant-violation.js';
+import { observeAnswer } from './invariants/observe-answers.js';
+import { healCluster } from './liveness.js';
+import type { CutLink } from './network/partitions.js';
+import type { World } from './world.js';
+
+const KEY_COUNT = 12;
+const MAX_TTL_MS = 24_000;
+/** An outage is at least this long, so that the slowest clock takes it for one. */
+const MIN_OUTAGE_MS = OUTAGE_MS + 1_500;
+/** For the leader's margin, a stale stamp, and the start of a TTL on distant nodes. */
+const ALLOWANCE_MS = 1_500;
+/** By then every running node has stored a reading of the leader's clock. */
+const STAMP_MS = 1_500;
+const ANSWER_MS = 20_000;
+const ATTEMPT_MS = 3_000;
+const KINDS = ['kill', 'power cut', 'followers down', 'partition', 'pause'] as const;
+
+export class Outages {
+  readonly #world: World;
+  readonly #plan: OutagePlan;
+  readonly #prng: Prng;
+  #requestCount = 0;
+
+  constructor(world: World, plan: OutagePlan, prng: Prng) {
+    this.#world = world;
+    this.#plan = plan;
+    this.#prng = prng;
+  }
+
+  run(): void {
+    for (let round = 0; round < this.#plan.roundCount; round++) {
+      if (this.#world.violation === undefined) this.#runRound(`outage ${round}`);
+    }
+  }
+
+  #runRound(name: string): void {
+    const [world, prng] = [this.#world, this.#prng];
+    // A leader that dies first keeps a reading of its own clock, which its successor has superseded.
+    if (prng.chance(0.5) && this.#hasSpareMember()) {
+      this.#wait(STAMP_MS);
+      const leader = this.#leader();
+      if (leader !== undefined) world.kill(leader);
+    }
+    const deadlinesUs = this.#writeKeys(name);
+    const writtenUs = world.queue.nowUs;
+    this.#wait(prng.pick([0, STAMP_MS, STAMP_MS, 4 * STAMP_MS]));
+    const isSettled =
+      world.queue.nowUs >= writtenUs + STAMP_MS * 1_000 && world.leaderReadyUs <= writtenUs;
+    const hasWitnesses = this.#running().length >= world.inForce.readQuorumSize;
+    this.#interrupt(prng.pick(KINDS));
+    const jumpMs = prng.chance(0.7) ? world.setWrongClock(prng) : 0;
+    this.#wait(MIN_OUTAGE_MS + prng.fraction() * 8_000);
+    const endedUs = world.queue.nowUs;
+    healCluster(world);
+    for (let count = prng.pick([0, 0, 1, 2]); count > 0; count--) this.#crashInRecovery();
+    const found = this.#read([...deadlinesUs.keys()]);
+    // Without a quorum of good readings, an outage rightly goes uncounted.
+    if (!isSettled || !hasWitnesses || jumpMs < 0) return;
+    world.marks.hit('first read after an outage checked');
+    for (const key of found) {
+      const lateMs = (endedUs - deadlinesUs.get(key)!) / 1_000;
+      if (lateMs <= ALLOWANCE_MS) continue;
+      const message = `${key} was read, although its time passed ${lateMs} ms before the outage ended`;
+      world.violation ??= new InvariantViolation(36, message);
+    }
+  }
+
+  /** Returns for each key the true time by which even the slowest clock has passed its deadline. */
+  #writeKeys(name: string): Map<string, number> {
+    const statements = Array.from({ length: KEY_COUNT }, (_, i) => {
+      const ttlMs = Math.ceil(((i + this.#prng.fraction()) * MAX_TTL_MS) / KEY_COUNT) + 1;
+      const value = { kind: 'u64', value: 1n } as const;
+      return { kind: 'put', key: `${name}/${i}`, value, condition: undefined, ttlMs } as const;
+    });
+    const operation: Operation = { kind: 'transaction', checks: [], statements, onError: 'abort' };
+    const nonce = new TextEncoder().encode(name.padEnd(16));
+    const floorIdx = this.#world.invariants.decided.length;
+    this.#ask({ kind: 'execute', command: { kind: 'oneShot', nonce, floorIdx, operation } });
+    const { nowUs } = this.#world.queue;
+    return new Map(
+      statements.map(({ key, ttlMs }) => [key, nowUs + (ttlMs * 1_000) / (1 - MAX_CLOCK_DRIFT)]),
+    );
+  }
+
+  /** Returns the keys that exist. */
+  #read(keys: readonly string[]): readonly string[] {
+    const reply = this.#ask({
+      kind: 'getMany',
+      keys,
+      consistency: 'linearizable',
+      omitsValues: true,
+    });
+    if (reply !== undefined && 'found' in reply && Array.isArray(reply.found)) {
+      const found: readonly unknown[] = reply.found;
+      return keys.filter((_, at) => found[at] !== undefined);
+    }
+    const message = `no read was answered within ${ANSWER_MS} ms after an outage`;
+    this.#world.violation ??= new InvariantViolation(36, message);
+    return [];
+  }
+
+  #interrupt(kind: (typeof KINDS)[number]): void {
+    const world = this.#world;
+    world.marks.hit('outage');
+    const leader = this.#leader();
+    const alive = world.pids.filter((pid) => world.node(pid).isAlive);
+    if (kind === 'power cut') world.blackout();
+    else if (kind === 'pause') for (const pid of alive) world.stop(pid);
+    else if (kind === 'partition') {
+      const cuts = alive.flatMap((a) => alive.flatMap((b): CutLink[] => (a === b ? [] : [[a, b]])));
+      world.partition('every node alone', cuts);
+    } else for (const pid of alive) if (kind === 'kill' || pid !== leader) world.kill(pid);
+  }
+
+  #crashInRecovery(): void {
+    const prng = this.#prng;
+    this.#wait(prng.fraction() * prng.pick([50, 500, 1_500]));
+    this.#interrupt(prng.pick(['kill', 'power cut'] as const));
+    this.#wait(prng.pick([10, MIN_OUTAGE_MS]));
+    healCluster(this.#world);
+  }
+
+  /** Sends the request to each leader in turn, as soon as it is elected, until one answers it. */
+  #ask(body: ClientRequestBody): ServerReplyBody | undefined {
+    const world = this.#world;
+    const untilUs = world.queue.nowUs + ANSWER_MS * 1_000;
+    while (world.queue.nowUs < untilUs && world.run(untilUs, () => this.#leader() !== undefined)) {
+      const node = world.node(this.#leader()!);
+      const id = ++this.#requestCount;
+      const request = { id, deadlineMs: ATTEMPT_MS, body, commandBytes: undefined };
+      if (!isReplicaRequest(request)) throw new Error(`a replica does not serve ${body.kind}`);
+      const observe = observeAnswer(world.invariants, node, request);
+      const replies: ServerReplyBody[] = [];
+      const reply = (_id: number, answer: ServerReplyBody): void => {
+        observe(answer);
+        replies.push(answer);
+      };
+      node.handle((replica) => replica.submit({ reply }, request));
+      world.run(world.queue.nowUs + ATTEMPT_MS * 1_000, () => replies.length > 0);
+      const [answer] = replies;
+      if (answer !== undefined && !['refused', 'unknown'].includes(answer.kind)) return answer;
+      this.#wait(20);
+    }
+    return undefined;
+  }
+
+  #leader(): number | undefined {
+    const leads = (pid: number): boolean => {
+      return this.#world.node(pid).consensus.getCurrentLeader()?.pid === pid;
+    };
+    return this.#running().findLast(leads);
+  }
+
+  /** The members that run, and whose data is intact. */
+  #running(): readonly number[] {
+    const world = this.#world;
+    return world.inForce.members.filter((pid) => {
+      return world.stateOf(pid) === 'running' && !world.node(pid).isDamaged;
+    });
+  }
+
+  #hasSpareMember(): boolean {
+    const { readQuorumSize, writeQuorumSize } = this.#world.inForce;
+    return this.#running().length > Math.max(readQuorumSize, writeQuorumSize);
+  }
+
+  #wait(ms: number): void {
+    const { queue } = this.#world;
+    // Time advances only with events, and a cluster that is down has none.
+    queue.after(Math.round(ms * 1_000), () => undefined);
+    this.#world.run(queue.nowUs + Math.round(ms * 1_000));
+  }
+}
