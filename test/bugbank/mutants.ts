@@ -9,6 +9,7 @@ import { ACCESS_MUTANTS } from './mutants/access.js';
 import { CLIENT_MUTANTS } from './mutants/client.js';
 import { COORDINATION_MUTANTS } from './mutants/coordination.js';
 import { DISK_MUTANTS } from './mutants/disk.js';
+import { DOWNTIME_MUTANTS } from './mutants/downtime.js';
 import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
@@ -43,6 +44,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REDIS_QUEUE_MUTANTS,
   ...SLOW_DISK_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
+  ...DOWNTIME_MUTANTS,
 ].sort((a, b) => a.id - b.id);
 
 export const NOT_APPLICABLE: readonly NotApplicable[] = [

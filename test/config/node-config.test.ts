@@ -54,6 +54,17 @@ describe('config/nodeN.toml', () => {
     expect(OmniPaxosConfig.withToml(layout.nodeConfigFile(2)).pid).toBe(2);
   });
 
+  it('turns off count_downtime, passes that on to a new node, and rejects other values', () => {
+    const withValue = (value: string) =>
+      rendered().replace('# count_downtime = true', `count_downtime = ${value}`);
+    writeNode(withValue('false'));
+    const like = load();
+    expect(like.countsDowntime).toBe(false);
+    expect(renderNodeFile({ fileSystem, pid: 4, pids: [4], like })).toMatch(/^count_downtime = false/m);
+    writeNode(withValue('"no"'));
+    expect(load).toThrow(/count_downtime.*true or false/);
+  });
+
   it('every commented-out key is valid, and shows its default if it has one', () => {
     writeNode(rendered());
     const before = load();

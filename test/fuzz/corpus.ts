@@ -153,6 +153,17 @@ export function createCorpus(seed: number): readonly Sample[] {
     ),
     ...samplesOf(
       {
+        name: 'clock message',
+        frameKind: FRAME_KIND.clock,
+        maxBodyBytes: MAX_PEER_FRAME_BYTES,
+        decode: (body) => decodeRelay(FRAME_KIND.clock, body),
+        values: arbitrary.clockMessage,
+        encode: inFrame(encodeRelay),
+      },
+      seed,
+    ),
+    ...samplesOf(
+      {
         name: 'busy notice',
         frameKind: FRAME_KIND.busy,
         maxBodyBytes: MAX_PEER_FRAME_BYTES,

@@ -67,6 +67,7 @@ export class ReplicaNode implements ReplySink {
       memoryBudget: () => this.memoryBudget,
       snapshots: { store: snapshots, clusterId: CLUSTER_ID, distances: world.distances },
       ...world.replicaOptions,
+      ...world.optionsOf(pid),
       firstRelayId: ++lifeCount * 1_000_000,
       handlers: {
         onMessages: (messages) => {
@@ -157,6 +158,7 @@ export class ReplicaWorld {
       | 'redisSliceEffects'
       | 'spareDisk'
     > = {},
+    readonly optionsOf: (pid: number) => Partial<ReplicaOptions> = () => ({}),
   ) {
     const pids = Array.from({ length: count }, (_, index) => index + 1);
     this.nodes = pids.map(

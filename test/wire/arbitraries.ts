@@ -283,6 +283,24 @@ export const busyNotice: fc.Arbitrary<SideMessage> = fc.record({
   forMs: uint,
 });
 
+const leaderReading = {
+  ballot: fc.record({ configurationId: uint, n: uint, priority: uint, pid: fc.nat(9) }),
+  logMs: uint,
+};
+const cover = fc.record({
+  decidedIdx: uint,
+  lastEntry: fc.option(fc.record({ logMs: uint, wallMs: uint }), { nil: undefined }),
+});
+const agedReading = fc.record({ ...leaderReading, ageMs: uint, isLive: fc.boolean(), cover });
+export const clockMessage: fc.Arbitrary<SideMessage> = fc.oneof(
+  fc.record({ kind: fc.constant('clockNotice' as const), reading: fc.record(leaderReading) }),
+  fc.record({ kind: fc.constant('clockQuery' as const) }),
+  fc.record({
+    kind: fc.constant('clockReport' as const),
+    reading: fc.option(agedReading, { nil: undefined }),
+  }),
+);
+
 const chunkName = { snapshotIdx: uint, digest: uint, number: uint };
 export const chunkRequest: fc.Arbitrary<SideMessage> = fc.record({
   kind: fc.constant('chunkRequest' as const),

@@ -1,0 +1,113 @@
+/** Incidents of time across outages and stalls: keys that return, and keys and locks that end early. */
+
+import assert from 'node:assert/strict';
+
+import { FIRST_OUTAGE_SEED } from '../../../src/core/simulator/base/plan.js';
+import type * as WorldModule from '../../replica/downtime-world.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const DOWNTIME = 'src/core/replica/time/downtime.ts';
+const LOG_CLOCK = 'src/core/replica/requests/log-clock.ts';
+
+async function clusterOf(load: Load): Promise<WorldModule.DowntimeWorld> {
+  const { DowntimeWorld } = await load<typeof WorldModule>('test/replica/downtime-world.ts');
+  return new DowntimeWorld();
+}
+
+export const DOWNTIME_MUTANTS: readonly Mutant[] = [
+  {
+    id: 121,
+    title: 'a new leader serves before it has added the outage',
+    takenFrom: 'microsoft/garnet #1287, V12',
+    firstSeed: FIRST_OUTAGE_SEED,
+    edits: [{ file: LOG_CLOCK, find: 'return this.#isSettling;', replace: 'return false;' }],
+    async kill(load) {
+      const cluster = await clusterOf(load);
+      cluster.put('token', 8_000);
+      cluster.outage(20_000);
+      const condition = { kind: 'absent' } as const;
+      const value = { kind: 'u64', value: 2n } as const;
+      const { world } = cluster;
+      const ids = world.nodes.map((node) => {
+        return node.write({ kind: 'put', key: 'token', value, condition });
+      });
+      const { pid, replies } = world.elect();
+      world.until(() => replies.has(ids[pid - 1]!));
+      const body = replies.get(ids[pid - 1]!);
+      assert(body?.kind === 'executed' && body.reply.kind === 'executed');
+      assert.equal(body.reply.reply.kind, 'stored');
+    },
+  },
+  {
+    id: 122,
+    title: 'the wall clock of one host decides how long an outage was',
+    takenFrom: 'V14',
+    firstSeed: FIRST_OUTAGE_SEED,
+    edits: [{ file: DOWNTIME, find: '[readQuorumSize - 1]', replace: '[0]' }],
+    async kill(load) {
+      const cluster = await clusterOf(load);
+      cluster.put('token', 60_000);
+      const meanwhile = (): void => {
+        cluster.host(cluster.world.nodes.at(-1)!.pid).wallOffsetMs += 3_600_000;
+      };
+      cluster.outage(10_000, { reboots: true, meanwhile });
+      assert.notEqual(cluster.leftMs('token'), undefined);
+    },
+  },
+  {
+    id: 123,
+    title: 'a reading counts although a later leader has lost time and started TTLs',
+    takenFrom: 'V13',
+    unseenBySimulator: 'a quorum must lose the stamp of a leader whose clock entries it keeps',
+    edits: [
+      {
+        file: DOWNTIME,
+        find: 'readings.filter(({ cover }) => covers(cover, entry))',
+        replace: 'readings',
+      },
+    ],
+    async kill(load) {
+      const cluster = await clusterOf(load);
+      cluster.put('other', 600_000);
+      for (const pid of cluster.pids) cluster.host(pid).keepsWrites = false;
+      cluster.outage(4_000);
+      cluster.put('token', 12_000);
+      cluster.outage(10_000);
+      assert.notEqual(cluster.leftMs('token'), undefined);
+    },
+  },
+  {
+    id: 124,
+    title: 'the age of a reading is added to the log time, which already includes a part of it',
+    takenFrom: 'V12',
+    firstSeed: FIRST_OUTAGE_SEED,
+    edits: [
+      {
+        file: DOWNTIME,
+        find: 'valid.map(presentOf).sort(',
+        replace: 'valid.map(({ ageMs }) => stateMachine.nowMs + ageMs).sort(',
+      },
+    ],
+    async kill(load) {
+      const cluster = await clusterOf(load);
+      cluster.put('token', 13_000);
+      cluster.run(6_000);
+      cluster.outage(6_000);
+      assert.notEqual(cluster.leftMs('token'), undefined);
+    },
+  },
+  {
+    id: 125,
+    title: 'the time of a stall is added before the renewals that waited',
+    takenFrom: 'V15',
+    unseenBySimulator: 'a lock whose TTL has passed in true time may end, by invariant 21',
+    edits: [{ file: LOG_CLOCK, find: '!this.#grace.forbids(logMs)', replace: 'true' }],
+    async kill(load) {
+      const cluster = await clusterOf(load);
+      const ticket = cluster.acquire('lock', 10_000);
+      cluster.world.scheduler.advance(30_000);
+      cluster.write({ kind: 'renew', tickets: [ticket] });
+      assert.equal(cluster.isHeld(ticket), true);
+    },
+  },
+];

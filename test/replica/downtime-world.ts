@@ -1,0 +1,151 @@
+/** Replicas in virtual time whose hosts have clocks, and keep a stamp of the leader's clock. */
+
+import type { Operation } from '../../src/core/kv/operations/index.js';
+import type { HostTime } from '../../src/core/platform/ports/index.js';
+import type { ReplicaOptions } from '../../src/core/replica/replica-options.js';
+import type { SnapshotDistances } from '../../src/core/replica/snapshot/snapshotter.js';
+import type { ClockStamp } from '../../src/core/storage/directory/clock-file.js';
+import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/client-messages.js';
+import { REDIS_VERSION } from '../../src/core/wire/handshake-codec.js';
+import { PROTOCOL_VERSIONS } from '../../src/core/wire/index.js';
+import { ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';
+
+export const DAY_MS = 86_400_000;
+
+class Host {
+  stamp: ClockStamp | undefined;
+  saveCount = 0;
+  /** If false, background writes of the stamp are lost, as in a power cut. */
+  keepsWrites = true;
+  /** The node runs release 0.3.0. */
+  isOlder = false;
+  wallOffsetMs = 1_700_000_000_000;
+  bootCount = 0;
+  bootedAtMs = 0;
+}
+
+export interface DowntimeOptions {
+  readonly nodeCount?: number;
+  readonly distances?: SnapshotDistances;
+  readonly olderPids?: readonly number[];
+}
+
+export class DowntimeWorld {
+  readonly world: ReplicaWorld;
+  readonly #hosts = new Map<number, Host>();
+
+  constructor({ nodeCount = 3, distances, olderPids = [] }: DowntimeOptions = {}) {
+    for (const pid of olderPids) this.host(pid).isOlder = true;
+    this.world = new ReplicaWorld(nodeCount, distances, {}, (pid) => this.#optionsOf(pid));
+    this.write({ kind: 'setQuota', quotaBytes: undefined });
+  }
+
+  get nowMs(): number {
+    return this.world.scheduler.nowMs();
+  }
+
+  get pids(): readonly number[] {
+    return this.world.nodes.map(({ pid }) => pid);
+  }
+
+  host(pid: number): Host {
+    if (!this.#hosts.has(pid)) this.#hosts.set(pid, new Host());
+    return this.#hosts.get(pid)!;
+  }
+
+  write(operation: Operation): ServerReplyBody {
+    return this.#first((node) => node.write(operation));
+  }
+
+  ask(body: ClientRequestBody): ServerReplyBody {
+    return this.#first((node) => node.ask(body));
+  }
+
+  put(key: string, ttlMs: number): void {
+    this.write(expiring(key, ttlMs));
+  }
+
+  /** Returns the ticket. */
+  acquire(name: string, ttlMs: number): number {
+    const body = this.write({ kind: 'acquire', name, limit: 1, ttlMs, label: '', waits: false });
+    const reply = body.kind === 'executed' && body.reply.kind === 'executed' && body.reply.reply;
+    if (reply === false || reply.kind !== 'held') throw new Error(`${name} is not free`);
+    return reply.ticket;
+  }
+
+  isHeld(ticket: number): boolean {
+    return this.world.elect().stateMachine.store.stateOfTicket(ticket).kind === 'held';
+  }
+
+  /** The time that a key has left, or undefined if it is gone, by the first possible read. */
+  leftMs(key: string): number | undefined {
+    const consistency = 'linearizable';
+    const body = this.ask({ kind: 'getMany', keys: [key], consistency, omitsValues: true });
+    if (!('found' in body) || !Array.isArray(body.found)) throw new Error(body.kind);
+    return (body.found as readonly ({ readonly ttlMs?: number } | undefined)[])[0]?.ttlMs;
+  }
+
+  /** Lets time pass in which the nodes that are up get their ticks. */
+  run(ms: number): void {
+    this.world.ticks(ms / 10);
+  }
+
+  /** Stops the nodes, lets the time pass, and starts them again. */
+  outage(ms: number, { reboots = false, pids = this.pids, meanwhile = () => {} } = {}): void {
+    for (const pid of this.pids) if (!this.world.node(pid).isDown) this.world.crash(pid);
+    this.world.scheduler.advance(ms);
+    for (const pid of reboots ? this.pids : []) {
+      this.host(pid).bootCount += 1;
+      this.host(pid).bootedAtMs = this.nowMs;
+    }
+    meanwhile();
+    for (const pid of pids) this.world.restart(pid);
+  }
+
+  /** Sends a request to the first node that leads, even before it is ready, and retries it. */
+  #first(send: (node: ReplicaNode) => number): ServerReplyBody {
+    const { world } = this;
+    const leader = (): ReplicaNode | undefined =>
+      world.nodes.find(({ isDown, omniPaxos, pid }) => {
+        return !isDown && omniPaxos.getCurrentLeader()?.pid === pid;
+      });
+    for (let attempt = 0; attempt < 200; attempt++) {
+      world.until(() => leader() !== undefined);
+      const node = leader()!;
+      const id = send(node);
+      world.until(() => node.replies.has(id));
+      const body = node.replies.get(id)!;
+      if (body.kind !== 'refused') return body;
+      world.tick();
+    }
+    throw new Error('every attempt was rejected');
+  }
+
+  #optionsOf(pid: number): Partial<ReplicaOptions> {
+    const host = this.host(pid);
+    const hostTime = (): HostTime => {
+      // The first nodes are built before the world is assigned.
+      const nowMs = (this.world as ReplicaWorld | undefined)?.scheduler.nowMs() ?? 0;
+      const uptimeMs = nowMs - host.bootedAtMs;
+      return { wallMs: nowMs + host.wallOffsetMs, bootId: `boot ${host.bootCount}`, uptimeMs };
+    };
+    const store = {
+      load: () => host.stamp,
+      saveNow: (stamp: ClockStamp) => void (host.stamp = stamp),
+      save: (stamp: ClockStamp) => {
+        host.saveCount += 1;
+        if (host.keepsWrites) host.stamp = stamp;
+      },
+    };
+    return {
+      wallMs: () => hostTime().wallMs,
+      versionOf: (peer) => (this.host(peer).isOlder ? REDIS_VERSION : PROTOCOL_VERSIONS.highest),
+      downtime: host.isOlder ? undefined : { store, hostTime },
+    };
+  }
+}
+
+export function expiring(key: string, ttlMs: number) {
+  const value = { kind: 'u64', value: 1n } as const;
+  return { kind: 'put', key, value, condition: undefined, ttlMs } as const;
+}

@@ -1,0 +1,382 @@
+/** Time in which no leader serves counts for TTLs and locks: once, and never early. */
+
+import { describe, expect, it } from 'vitest';
+
+import { decodeResults } from '../../src/core/keyspace/batch/results.js';
+import { RECORD_SUBSCRIBERS } from '../../src/core/keyspace/commands/pubsub.js';
+import { RENEWAL_GRACE_MS } from '../../src/core/limits.js';
+import { DAY_MS, DowntimeWorld, expiring } from './downtime-world.js';
+import { batchOf, repliesOf } from './redis-world.js';
+
+const HOUR_MS = 3_600_000;
+/** The margin of a new leader, or the last notice and an election. */
+const LATE_MS = 2_000;
+
+/** A cluster with a key that lives for a week, whose remaining time shows what was counted. */
+function started(options?: ConstructorParameters<typeof DowntimeWorld>[0]) {
+  const cluster = new DowntimeWorld(options);
+  const fromMs = cluster.nowMs;
+  cluster.put('week', 7 * DAY_MS);
+  /** By how much the key will outlive its TTL. */
+  const lateMs = (): number =>
+    (cluster.leftMs('week') ?? -Infinity) + cluster.nowMs - fromMs - 7 * DAY_MS;
+  const expectOnTime = (uncountedMs = 0): void => {
+    const ms = lateMs() - uncountedMs;
+    expect(ms).toBeGreaterThanOrEqual(0);
+    expect(ms).toBeLessThanOrEqual(LATE_MS);
+  };
+  return { cluster, world: cluster.world, lateMs, expectOnTime };
+}
+
+function redisGet(cluster: DowntimeWorld, key: string): string {
+  const body = cluster.ask({ kind: 'redisRead', batch: batchOf([`GET ${key}`]) });
+  if (body.kind !== 'redisPart') throw new Error(body.kind);
+  return repliesOf(decodeResults(body.bytes))[0]!;
+}
+
+describe('an outage of all nodes', () => {
+  it.each([
+    { nodeCount: 1, reboots: false },
+    { nodeCount: 1, reboots: true },
+    { nodeCount: 3, reboots: false },
+    { nodeCount: 5, reboots: true },
+  ])('counts for keys and locks: %o', ({ nodeCount, reboots }) => {
+    const { cluster, expectOnTime } = started({ nodeCount });
+    cluster.put('token', 8_000);
+    const ticket = cluster.acquire('lock', 10_000);
+    cluster.outage(20_000, { reboots });
+    expect(cluster.leftMs('token')).toBeUndefined();
+    expect(cluster.isHeld(ticket)).toBe(false);
+    expectOnTime();
+  });
+
+  it('is added before the first write, even if that arrives before the leader is elected', () => {
+    const { cluster, world } = started();
+    cluster.put('token', 8_000);
+    cluster.outage(20_000);
+    const ids = world.nodes.map((node) => {
+      return node.write({ ...expiring('token', 1_000), condition: { kind: 'absent' } });
+    });
+    const { pid } = world.elect();
+    world.until(() => world.node(pid).replies.has(ids[pid - 1]!));
+    expect(world.node(pid).replies.get(ids[pid - 1]!)).toMatchObject({
+      reply: { reply: { kind: 'stored' } },
+    });
+  });
+
+  it('is added before the first Redis read', () => {
+    const { cluster } = started();
+    cluster.put('token', 8_000);
+    cluster.outage(20_000);
+    expect(redisGet(cluster, 'token')).toBe('$-1');
+  });
+
+  it('ends thousands of keys before the first scan', () => {
+    const { cluster } = started();
+    for (let batch = 0; batch < 3; batch++) {
+      const statements = Array.from({ length: 1_000 }, (_, i) => expiring(`k${batch}:${i}`, 6_000));
+      cluster.write({ kind: 'transaction', checks: [], statements, onError: 'abort' });
+    }
+    cluster.outage(20_000);
+    cluster.leftMs('week');
+    expect(cluster.world.elect().stateMachine.store.keyCount).toBe(1);
+  });
+
+  it('counts once, however often it repeats and wherever the recovery crashes', () => {
+    const { cluster, world, lateMs } = started();
+    let crashCount = 0;
+    for (let messageCount = 1; messageCount < 40; messageCount += 2) {
+      cluster.outage(HOUR_MS, { reboots: true });
+      // All messages after the first few are lost, as if the nodes had crashed there.
+      const lastCount = world.posted.length + messageCount;
+      const pairs = cluster.pids.flatMap((a) => cluster.pids.map((b) => [a, b] as const));
+      world.onPosted = () => {
+        if (world.posted.length >= lastCount) for (const [a, b] of pairs) world.silence(a, b);
+      };
+      world.until(() => world.posted.length >= lastCount);
+      world.onPosted = () => undefined;
+      cluster.outage(HOUR_MS, {
+        meanwhile: () => pairs.forEach(([a, b]) => world.unsilence(a, b)),
+      });
+      crashCount += 2;
+      expect(lateMs()).toBeGreaterThanOrEqual(0);
+      expect(lateMs()).toBeLessThanOrEqual(crashCount * LATE_MS);
+    }
+  });
+
+  it('counts if the last clock entry has reached only the old leader', () => {
+    const { cluster, world, expectOnTime } = started();
+    const leader = world.elect();
+    for (const { pid } of world.followers(leader)) world.silence(leader.pid, pid);
+    leader.write(expiring('undecided', 1_000));
+    world.settle();
+    const [other] = world.followers(leader);
+    cluster.outage(HOUR_MS, {
+      pids: [leader.pid, other!.pid],
+      meanwhile: () => world.unsilence(leader.pid, other!.pid),
+    });
+    expectOnTime();
+  });
+
+  it('counts after a snapshot has replaced the last clock entry', () => {
+    const { cluster, world, expectOnTime } = started({
+      distances: { pointBytes: 1_000, keptBytes: 100 },
+    });
+    const clockIdx = world.elect().stateMachine.appliedIdx;
+    for (let i = 0; i < 60; i++) {
+      cluster.write({ kind: 'increment', key: 'n', by: 1n });
+      world.tick();
+    }
+    cluster.run(2_000);
+    expect(world.elect().stateMachine.lastClockEntry.endIdx).toBe(clockIdx);
+    for (const node of world.nodes) expect(node.disk.state().snapshotIdx).toBeGreaterThan(clockIdx);
+    cluster.outage(HOUR_MS, { reboots: true });
+    expectOnTime();
+  });
+
+  it('counts after the members have changed', () => {
+    const { cluster, world, expectOnTime } = started();
+    const leader = world.elect();
+    cluster.run(4_000);
+    const members = [leader.pid, world.followers(leader)[0]!.pid].sort();
+    leader.replica.reconfigure({ ends: 1, members, flexibleQuorum: undefined });
+    world.until(() => leader.replica.configuration?.configurationId === 2);
+    cluster.outage(HOUR_MS, { pids: members, reboots: true });
+    expectOnTime();
+  });
+
+  it('counts if one node has missed the last leader, and another starts late', () => {
+    const { cluster, world, lateMs } = started();
+    const { pid: stale } = world.elect();
+    world.crash(stale);
+    cluster.put('token', 8_000);
+    const [first, late] = cluster.pids.filter((pid) => pid !== stale);
+    cluster.outage(HOUR_MS, { pids: [stale, first!] });
+    cluster.run(2_000);
+    world.restart(late!);
+    expect(cluster.leftMs('token')).toBeUndefined();
+    expect(lateMs()).toBeLessThanOrEqual(2 * LATE_MS);
+  });
+
+  it('does not count by a reading that a later leader has superseded', () => {
+    const { cluster, world } = started();
+    for (const pid of cluster.pids) cluster.host(pid).keepsWrites = false;
+    // This outage is too short to count, so the old readings are ahead of the log from now on.
+    cluster.outage(4_000);
+    const fromMs = cluster.nowMs;
+    cluster.put('token', 60_000);
+    world.ticks(1);
+    cluster.outage(10_000);
+    expect(cluster.leftMs('token')! + cluster.nowMs - fromMs).toBeGreaterThanOrEqual(60_000);
+  });
+});
+
+describe('a wrong wall clock', () => {
+  it.each([1, 2, 3])('of node %i expires nothing early after a reboot', (pid) => {
+    const { cluster, expectOnTime } = started();
+    const meanwhile = () => void (cluster.host(pid).wallOffsetMs += 30 * DAY_MS);
+    cluster.outage(HOUR_MS, { reboots: true, meanwhile });
+    expectOnTime();
+  });
+
+  it('expires nothing if the only other node that starts knows nothing', () => {
+    const { cluster, lateMs } = started();
+    cluster.outage(HOUR_MS, {
+      reboots: true,
+      pids: [1, 2],
+      meanwhile: () => {
+        cluster.host(1).wallOffsetMs += 30 * DAY_MS;
+        cluster.host(2).stamp = undefined;
+      },
+    });
+    expect(lateMs()).toBeGreaterThanOrEqual(HOUR_MS);
+  });
+
+  it('has no effect without a reboot, even on a single node', () => {
+    const { cluster, expectOnTime } = started({ nodeCount: 1 });
+    cluster.outage(HOUR_MS, { meanwhile: () => void (cluster.host(1).wallOffsetMs += DAY_MS) });
+    expectOnTime();
+  });
+
+  it('has no effect if it is set while the node runs', () => {
+    const { cluster, expectOnTime } = started({ nodeCount: 1 });
+    cluster.host(1).wallOffsetMs += 30 * DAY_MS;
+    cluster.run(1_000);
+    expectOnTime();
+    cluster.outage(HOUR_MS, { reboots: true });
+    expectOnTime();
+  });
+});
+
+describe('a lost quorum', () => {
+  it.each(['leader', 'follower'])('counts if only the %s survives', (role) => {
+    const { cluster, world, expectOnTime } = started();
+    cluster.put('token', 4_000);
+    const ticket = cluster.acquire('lock', 4_000);
+    const leader = world.elect();
+    const survivor = role === 'leader' ? leader : world.followers(leader)[0]!;
+    const others = cluster.pids.filter((pid) => pid !== survivor.pid);
+    for (const pid of others) world.crash(pid);
+    cluster.run(8_000);
+    cluster.host(others[0]!).stamp = undefined;
+    world.restart(others[0]!);
+    expect(cluster.leftMs('token')).toBeUndefined();
+    expect(cluster.isHeld(ticket)).toBe(false);
+    expectOnTime();
+  });
+});
+
+describe('an ordinary election', () => {
+  it('costs no lock, and asks no node for its clock', () => {
+    const { cluster, world } = started();
+    const ticket = cluster.acquire('lock', 1_000);
+    const leader = world.elect();
+    for (const { pid } of world.followers(leader)) world.silence(leader.pid, pid);
+    world.relayed.length = 0;
+    const fromMs = cluster.nowMs;
+    world.until(() => world.followers(leader).some((node) => node.omniPaxos.status().isServing));
+    world.crash(leader.pid);
+    cluster.run(500);
+    expect(cluster.nowMs - fromMs).toBeGreaterThan(1_000);
+    expect(cluster.isHeld(ticket)).toBe(true);
+    expect(world.relayed.filter(({ message }) => message.kind === 'clockQuery')).toEqual([]);
+  });
+
+  it.each([4_500, 9_000])('loses only its length if the last clock entry is %i ms old', (ms) => {
+    const { cluster, world, expectOnTime } = started();
+    cluster.run(ms);
+    world.crash(world.elect().pid);
+    expectOnTime();
+  });
+
+  it('is the only occasion on which a node with steady clocks stores a stamp', () => {
+    const { cluster } = started();
+    const counts = () => cluster.pids.map((pid) => cluster.host(pid).saveCount);
+    const before = counts();
+    for (let i = 0; i < 10; i++) {
+      cluster.put(`k${i}`, 100);
+      cluster.run(300);
+    }
+    expect(counts()).toEqual(before);
+  });
+});
+
+describe('a cluster with nodes of an earlier release', () => {
+  it('counts an outage if a quorum of the nodes is new', () => {
+    const probe = new DowntimeWorld().world.elect().pid;
+    const older = probe === 1 ? 2 : 1;
+    const { cluster, expectOnTime } = started({ olderPids: [older] });
+    cluster.outage(HOUR_MS);
+    expectOnTime();
+  });
+
+  it('counts nothing, and does not wait, if only one node is new', () => {
+    const probe = new DowntimeWorld().world.elect().pid;
+    const { cluster, lateMs } = started({ olderPids: [1, 2, 3].filter((pid) => pid !== probe) });
+    cluster.outage(HOUR_MS);
+    const fromMs = cluster.nowMs;
+    expect(lateMs()).toBeGreaterThanOrEqual(HOUR_MS);
+    expect(cluster.nowMs - fromMs).toBeLessThan(1_000);
+  });
+});
+
+describe('time that a leader loses', () => {
+  function stalled(ms = 30_000) {
+    const state = started();
+    const { cluster, world } = state;
+    cluster.put('token', 8_000);
+    const ticket = cluster.acquire('lock', 10_000);
+    const leader = world.elect();
+    world.scheduler.advance(ms);
+    return { ...state, ticket, leader };
+  }
+
+  it('is added at once if no lock is at stake', () => {
+    const { cluster, world, expectOnTime } = started();
+    cluster.put('token', 8_000);
+    world.scheduler.advance(30_000);
+    const fromMs = cluster.nowMs;
+    expect(cluster.leftMs('token')).toBeUndefined();
+    expect(cluster.nowMs).toBe(fromMs);
+    expectOnTime();
+  });
+
+  it.each([0, 1_500])('ends no lock whose renewal arrives %i ms later', (delayMs) => {
+    const { cluster, ticket, leader, expectOnTime } = stalled();
+    cluster.run(delayMs);
+    cluster.write({ kind: 'renew', tickets: [ticket] });
+    cluster.run(10);
+    expect(leader.stateMachine.store.get('token')).toBeUndefined();
+    cluster.run(9_900);
+    expect(cluster.isHeld(ticket)).toBe(true);
+    expectOnTime();
+  });
+
+  it('ends no lock that falls due just after the stall', () => {
+    const { cluster, ticket } = stalled(9_900);
+    cluster.run(1_000);
+    expect(cluster.isHeld(ticket)).toBe(true);
+  });
+
+  it('ends no lock if stalls follow each other', () => {
+    const { cluster, world, ticket } = stalled();
+    for (let i = 0; i < 5; i++) {
+      world.tick();
+      world.scheduler.advance(30_000);
+    }
+    cluster.run(1_000);
+    expect(cluster.isHeld(ticket)).toBe(true);
+  });
+
+  it("ends a dead holder's lock after the grace, and no read returns an overdue key meanwhile", () => {
+    const { cluster, ticket } = stalled();
+    const fromMs = cluster.nowMs;
+    expect(cluster.leftMs('token')).toBeUndefined();
+    expect(cluster.isHeld(ticket)).toBe(false);
+    expect(cluster.nowMs - fromMs).toBeLessThanOrEqual(RENEWAL_GRACE_MS + 20);
+  });
+
+  it('does not cut short a TTL that is set during the grace', () => {
+    const { cluster } = stalled();
+    cluster.put('new', 5_000);
+    cluster.run(4_990);
+    expect(cluster.leftMs('new')).toBeDefined();
+  });
+
+  it('to a full disk counts, but ends no lock before renewals are accepted again', () => {
+    const { cluster, world, expectOnTime } = started();
+    const ticket = cluster.acquire('lock', 1_000);
+    world.elect().diskRoom = 'none';
+    cluster.run(4_000);
+    world.elect().diskRoom = 'enough';
+    cluster.run(500);
+    expect(cluster.isHeld(ticket)).toBe(true);
+    expectOnTime();
+  });
+
+  it("ends no record of a gateway's subscribers that is about to be renewed", () => {
+    const { cluster, world } = started();
+    const leader = world.elect();
+    const registered = leader.register(1);
+    world.settle();
+    const body = leader.replies.get(registered);
+    if (body?.kind !== 'executed' || body.reply.kind !== 'registered')
+      throw new Error('no session');
+    const { sessionId } = body.reply;
+    let sequence = 0;
+    const send = (line: string): string => {
+      const id = leader.request(sessionId, ++sequence, { kind: 'redis', batch: batchOf([line]) });
+      world.until(() => leader.replies.has(id));
+      const answer = leader.replies.get(id);
+      const done = answer?.kind === 'executed' && answer.reply.kind === 'executed';
+      if (!done || answer.reply.reply.kind !== 'redisResults') throw new Error('no results');
+      return repliesOf(decodeResults(answer.reply.reply.results))[0]!;
+    };
+    send(`${RECORD_SUBSCRIBERS} g 15000 replace channel news 2`);
+    world.scheduler.advance(30_000);
+    cluster.run(500);
+    expect(send('PUBLISH news hello')).toBe(':2');
+    cluster.run(RENEWAL_GRACE_MS);
+    expect(send('PUBLISH news hello')).toBe(':0');
+  });
+});
