@@ -60,7 +60,9 @@ describe('config/nodeN.toml', () => {
     writeNode(withValue('false'));
     const like = load();
     expect(like.countsDowntime).toBe(false);
-    expect(renderNodeFile({ fileSystem, pid: 4, pids: [4], like })).toMatch(/^count_downtime = false/m);
+    expect(renderNodeFile({ fileSystem, pid: 4, pids: [4], like })).toMatch(
+      /^count_downtime = false/m,
+    );
     writeNode(withValue('"no"'));
     expect(load).toThrow(/count_downtime.*true or false/);
   });

@@ -1,17 +1,21 @@
 /** Real processes are down for longer than an election, and their TTLs go on. */
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 
+import { defineMachine, replicate } from '../../src/core/index.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
 const DOWN_MS = 12_000;
+const OWN = { process: 'own' } as const;
 
 /** Returns the statuses of `get` for a key that expires during the outage, and one that does not. */
 async function statusesAfter(stop: 'stop' | 'kill', nodeCount: number, setting?: string) {
-  const cluster = new TempCluster('', { process: 'own' });
+  const cluster = new TempCluster('', OWN);
   try {
     await cluster.ok('init', '--nodes', String(nodeCount));
     for (let pid = 1; pid <= nodeCount && setting !== undefined; pid++) {
@@ -46,5 +50,58 @@ describe.concurrent('a key whose time passes while the cluster is down', () => {
   it('still exists with count_downtime = false', async () => {
     const statuses = await statusesAfter('kill', 1, 'count_downtime = false');
     expect(statuses).toEqual({ token: 0, session: 0 });
+  });
+
+  it('is gone if the cluster starts long after a restore, which counts no time twice', async () => {
+    const [old, restored] = [new TempCluster('', OWN), new TempCluster('', OWN)];
+    try {
+      await old.ok('init', '--nodes', '1');
+      await old.ok('start');
+      const fromMs = performance.now();
+      await old.ok('put', 'session', 'ada', '--ttl', '1h');
+      await old.ok('put', 'token', 'secret', '--ttl', '10s');
+      await old.ok('backup', old.path('backup.omnikv'));
+      await restored.ok('restore', old.path('backup.omnikv'), '--nodes', '3');
+      await sleep(DOWN_MS);
+      await restored.ok('start');
+      expect((await restored.run(['get', 'token'])).status).toBe(1);
+      const [, ttlMs] = /"ttlMs": ?(\d+)/.exec(await restored.ok('get', 'session', '--json')) ?? [];
+      expect(Number(ttlMs)).toBeGreaterThanOrEqual(3_600_000 - (performance.now() - fromMs));
+    } finally {
+      await Promise.all([old.dispose(), restored.dispose()]);
+    }
+  });
+});
+
+describe.concurrent("the time that a user's machine sees", () => {
+  const watch = defineMachine({
+    name: 'watch/1',
+    initial: () => ({}),
+    apply: (_state, _command: 'now', { nowMs }) => nowMs,
+  });
+
+  it.each([true, false])('follows countDowntime: %s', async (countDowntime) => {
+    const dir = mkdtempSync(join(tmpdir(), 'omnikv-downtime-'));
+    const peers = { 1: join(dir, '1.sock') };
+    const readOnce = async (): Promise<number> => {
+      const options = { dir: join(dir, '1'), node: 1, peers, deadlineMs: 60_000, countDowntime };
+      const node = await replicate(watch, options);
+      try {
+        return await node.submit('now');
+      } finally {
+        await node.close();
+      }
+    };
+    try {
+      const fromMs = performance.now();
+      const beforeMs = await readOnce();
+      await sleep(DOWN_MS);
+      const passedMs = (await readOnce()) - beforeMs;
+      const uncountedMs = performance.now() - fromMs - passedMs;
+      expect(uncountedMs).toBeGreaterThanOrEqual(countDowntime ? 0 : DOWN_MS);
+      expect(passedMs).toBeGreaterThanOrEqual(countDowntime ? DOWN_MS - 1_000 : 0);
+    } finally {
+      rmSync(dir, { recursive: true, force: true });
+    }
   });
 });

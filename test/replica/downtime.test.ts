@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeResults } from '../../src/core/keyspace/batch/results.js';
 import { RECORD_SUBSCRIBERS } from '../../src/core/keyspace/commands/pubsub.js';
 import { RENEWAL_GRACE_MS } from '../../src/core/limits.js';
+import { ReplicaWorld } from '../support/replica-world.js';
 import { DAY_MS, DowntimeWorld, expiring } from './downtime-world.js';
 import { batchOf, repliesOf } from './redis-world.js';
 
@@ -60,6 +61,30 @@ describe('an outage of all nodes', () => {
     const { pid } = world.elect();
     world.until(() => world.node(pid).replies.has(ids[pid - 1]!));
     expect(world.node(pid).replies.get(ids[pid - 1]!)).toMatchObject({
+      reply: { reply: { kind: 'stored' } },
+    });
+  });
+
+  it('is added before the first write if the leader that found it dies at once', () => {
+    const { cluster, world } = started();
+    cluster.put('token', 8_000);
+    cluster.outage(20_000);
+    const first = world.nodes.find((node) => node.pid === cluster.pids.at(-1))!;
+    const others = world.followers(first);
+    // Its readings arrive, but not the entry with the time of the outage.
+    const { post } = ReplicaWorld.prototype;
+    world.post = (message) => {
+      if (message.body.kind !== 'acceptDecide') post.call(world, message);
+    };
+    world.until(() => others.every(({ pid }) => cluster.host(pid).stamp!.reading.logMs > 10_000));
+    expect(world.serving()).toBe(first);
+    world.crash(first.pid);
+    world.post = post;
+    const write = { ...expiring('token', 1_000), condition: { kind: 'absent' } } as const;
+    const ids = new Map(others.map((node) => [node, node.write(write)]));
+    const next = world.elect();
+    world.until(() => next.replies.has(ids.get(next)!));
+    expect(next.replies.get(ids.get(next)!)).toMatchObject({
       reply: { reply: { kind: 'stored' } },
     });
   });

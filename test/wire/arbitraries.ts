@@ -293,7 +293,11 @@ const cover = fc.record({
 });
 const agedReading = fc.record({ ...leaderReading, ageMs: uint, isLive: fc.boolean(), cover });
 export const clockMessage: fc.Arbitrary<SideMessage> = fc.oneof(
-  fc.record({ kind: fc.constant('clockNotice' as const), reading: fc.record(leaderReading) }),
+  fc.record({
+    kind: fc.constant('clockNotice' as const),
+    reading: fc.record(leaderReading),
+    isServing: fc.boolean(),
+  }),
   fc.record({ kind: fc.constant('clockQuery' as const) }),
   fc.record({
     kind: fc.constant('clockReport' as const),

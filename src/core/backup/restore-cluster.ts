@@ -11,10 +11,14 @@ import type { Cluster } from '../cluster/directory/find-cluster.js';
 import { initCluster, type InitReport } from '../cluster/init-cluster.js';
 import type { NetworkConfig } from '../config/network-config.js';
 import { membershipOf } from '../membership.js';
+import { ZERO_BALLOT } from '../omnipaxos/model/ballot.js';
+import { hostTimeReader } from '../platform/host-time.js';
 import { machine } from '../platform/machine.js';
+import { silentLogger } from '../platform/node/file-logger.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeRandom } from '../platform/node/node-random.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
+import { ClockFile } from '../storage/directory/clock-file.js';
 import { bytesCodec, PersistentStorage } from '../storage/index.js';
 import { fragmentsOf } from '../kv/redis/snapshot-fragments.js';
 import { SnapshotEncoder } from '../wire/snapshot-codec.js';
@@ -86,7 +90,7 @@ async function fillNode(
   cluster: Cluster,
   pid: number,
   { snapshotIdx, state }: { readonly snapshotIdx: number; readonly state: RestoredState },
-  { source, signal }: RestoreOptions,
+  { source, signal, keepsDeadlines }: RestoreOptions,
 ): Promise<void> {
   const { clusterId, layout } = cluster;
   const storage = await PersistentStorage.open<Uint8Array>({
@@ -118,6 +122,13 @@ async function fillNode(
     await ended((done) => writer.write(encoder.end(), done));
     await ended((done) => writer.finish(done));
     storage.submit([{ kind: 'setSnapshot', snapshotIdx, compactedIdx: snapshotIdx }]);
+    if (keepsDeadlines === true || state.expiringKeyCount === 0) return;
+    // The deadlines have aged up to now. With this stamp they go on ageing until the start (V12).
+    new ClockFile(nodeFileSystem, layout.nodeDataDirectory(pid), silentLogger).saveNow({
+      reading: { ballot: ZERO_BALLOT, logMs: state.ageing.logMs },
+      cover: { decidedIdx: snapshotIdx, lastEntry: undefined },
+      host: hostTimeReader()(),
+    });
   } finally {
     await storage.close();
   }

@@ -14,6 +14,7 @@ import type { KvStateMachine } from '../kv/index.js';
 import { MAX_INIT_NODES, SHUTDOWN_DRAIN_MS } from '../limits.js';
 import type { Membership } from '../membership.js';
 import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
+import { hostTimeReader } from '../platform/host-time.js';
 import { machine } from '../platform/machine.js';
 import { nodeClock } from '../platform/node/node-clock.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
@@ -35,7 +36,6 @@ import type { Reconfiguration } from '../wire/client-messages.js';
 import { versionOfLevel } from '../wire/handshake-codec.js';
 import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../wire/index.js';
 import { ClientGateway, type ClientGatewayOptions } from './client-gateway.js';
-import { hostTimeReader } from './host-time.js';
 import {
   canRelayTo,
   canSendChunkTo,

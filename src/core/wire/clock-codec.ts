@@ -3,7 +3,7 @@
  *
  * Encoding, with `|` between consecutive fields:
  *
- *     notice: 1 | ballot | log time
+ *     notice: 1 | ballot | log time | is serving
  *     query:  2
  *     report: 3 | 0, or 1 | ballot | log time | age | is live | cover
  *     cover:  decided index | 0, or 1 | log time | Unix time
@@ -37,7 +37,8 @@ export interface AgedReading extends LeaderReading {
 }
 
 export type ClockMessage =
-  | { readonly kind: 'clockNotice'; readonly reading: LeaderReading }
+  /** `isServing` is false while the log may still lack the time of an outage. */
+  | { readonly kind: 'clockNotice'; readonly reading: LeaderReading; readonly isServing: boolean }
   | { readonly kind: 'clockQuery' }
   | { readonly kind: 'clockReport'; readonly reading: AgedReading | undefined };
 
@@ -60,12 +61,16 @@ const agedReading = optional(
 export const clockMessageField: Field<ClockMessage> = {
   write: (writer, message) => {
     kind.write(writer, message.kind);
-    if (message.kind === 'clockNotice') leaderReadingField.write(writer, message.reading);
-    else if (message.kind === 'clockReport') agedReading.write(writer, message.reading);
+    if (message.kind === 'clockReport') agedReading.write(writer, message.reading);
+    if (message.kind !== 'clockNotice') return;
+    leaderReadingField.write(writer, message.reading);
+    writer.bool(message.isServing);
   },
   read: (reader) => {
     const name = kind.read(reader);
-    if (name === 'clockNotice') return { kind: name, reading: leaderReadingField.read(reader) };
+    if (name === 'clockNotice') {
+      return { kind: name, reading: leaderReadingField.read(reader), isServing: reader.bool() };
+    }
     return name === 'clockQuery'
       ? { kind: name }
       : { kind: name, reading: agedReading.read(reader) };

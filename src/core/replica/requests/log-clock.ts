@@ -149,7 +149,7 @@ export class LogClock {
     const logMs = this.#readForEntry();
     if (machineName !== undefined) this.#stampCommands(hasWrites, logMs);
     if (logMs === undefined) return;
-    downtime?.announce(this.#ballot!, logMs);
+    downtime?.announce(this.#ballot!, logMs, !this.#isSettling);
     if (nextDeadlineMs === Infinity && !hasUnstartedTtls) return;
     const isAnyDue = nextDeadlineMs < logMs;
     if (this.#isPending()) {
@@ -210,6 +210,11 @@ export class LogClock {
     return nextDeadlineMs !== Infinity || hasUnstartedTtls || machineName !== undefined;
   }
 
+  /** Whether an outage matters. A machine's log needs its entry 0 before any clock entry (C3). */
+  #canAge(): boolean {
+    return this.#isNeeded() && this.#options.stateMachine.appliedIdx > 0;
+  }
+
   #progressAtMs(): number {
     const { nextDeadlineMs, nowMs } = this.#options.stateMachine;
     return (
@@ -230,7 +235,7 @@ export class LogClock {
   #start(downtime: Downtime): number | undefined {
     downtime.ask();
     if (!this.#hasAppliedLog()) return undefined;
-    const start = this.#isNeeded() ? downtime.findStart() : { logMs: 0, followsOutage: false };
+    const start = this.#canAge() ? downtime.findStart() : { logMs: 0, followsOutage: false };
     if (start === undefined) return undefined;
     this.#logMs = start.logMs;
     this.#readAtMs = this.#options.clock.nowMs();
@@ -243,7 +248,7 @@ export class LogClock {
     const { stateMachine, acceptsRenewals } = this.#options;
     const wasLong = logMs - (this.#quorumLostMs ?? logMs) > OUTAGE_MS;
     this.#quorumLostMs = undefined;
-    if (wasLong && this.#isNeeded()) {
+    if (wasLong && this.#canAge()) {
       // Locks get no grace after an outage, as under a new leader.
       this.#grace.reset();
       this.#outageEndMs = logMs;

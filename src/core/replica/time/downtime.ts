@@ -26,7 +26,7 @@ const MARGIN_MS = 2 * STAMP_TOLERANCE_MS;
 
 export interface DowntimeOptions extends LastReadingOptions {
   readonly pid: number;
-  readonly stateMachine: Pick<StateMachine, 'nowMs' | 'lastClockEntry'>;
+  readonly stateMachine: Pick<StateMachine, 'nowMs' | 'nextDeadlineMs' | 'lastClockEntry'>;
   readonly connected: ReadonlySet<number>;
   readonly versionOf: ((pid: number) => number) | undefined;
   readonly send: (to: number, message: ClockMessage) => void;
@@ -48,6 +48,8 @@ export class Downtime {
   readonly #last: LastReading;
   /** The peers' answers to this leader. */
   readonly #reports = new Map<number, Report>();
+  /** When the last notice of a serving leader arrived. */
+  #heardAtMs = -Infinity;
   #askedAtMs = -Infinity;
   #waitsUntilMs: number | undefined;
   #announcedAtMs = -Infinity;
@@ -60,7 +62,7 @@ export class Downtime {
 
   /** Whether a leader has served so recently that there cannot have been an outage. */
   get hasHeardLeader(): boolean {
-    return this.#last.silentMs <= OUTAGE_MS;
+    return this.#options.clock.nowMs() - this.#heardAtMs <= OUTAGE_MS;
   }
 
   onTurn(): void {
@@ -76,23 +78,25 @@ export class Downtime {
 
   handle(from: number, message: ClockMessage): void {
     const { clock, send } = this.#options;
-    if (message.kind === 'clockNotice') this.#last.receive(message.reading);
-    else if (message.kind === 'clockReport') {
+    if (message.kind === 'clockNotice') {
+      this.#last.receive(message.reading);
+      if (message.isServing) this.#heardAtMs = clock.nowMs();
+    } else if (message.kind === 'clockReport') {
       this.#reports.set(from, { reading: message.reading, arrivedAtMs: clock.nowMs() });
     } else send(from, { kind: 'clockReport', reading: this.#last.report() });
   }
 
   /** Tells all nodes the leader's time, if that is due or a peer has connected. */
-  announce(ballot: Ballot, logMs: number): void {
-    const { clock, connected, send } = this.#options;
+  announce(ballot: Ballot, logMs: number, isServing: boolean): void {
+    const { pid, clock, connected, send } = this.#options;
     const nowMs = clock.nowMs();
     const isDue = nowMs - this.#announcedAtMs >= NOTICE_MS || connected.size > this.#announcedCount;
     this.#announcedCount = connected.size;
     if (!isDue) return;
     this.#announcedAtMs = nowMs;
-    const reading = { ballot, logMs };
-    this.#last.receive(reading);
-    for (const peer of connected) send(peer, { kind: 'clockNotice', reading });
+    const notice = { kind: 'clockNotice', reading: { ballot, logMs }, isServing } as const;
+    this.handle(pid, notice);
+    for (const peer of connected) send(peer, notice);
   }
 
   /** Asks the members that have not answered. A new leader calls this until its clock starts. */
@@ -113,10 +117,11 @@ export class Downtime {
     const { consensus, stateMachine, clock, logger } = this.#options;
     const all = this.#readings();
     const valid = validAmong(all, stateMachine.lastClockEntry);
-    // The old leader was still serving at each of its readings, so no clock is needed to trust one.
+    // A reading without its age is as reliable as a clock entry of the same leader.
     const servedMs = Math.max(stateMachine.nowMs, ...valid.map(({ logMs }) => logMs));
-    const usual = { logMs: servedMs, followsOutage: false };
-    if (this.hasHeardLeader) return usual;
+    if (this.hasHeardLeader) return { logMs: servedMs, followsOutage: false };
+    // The old leader may have announced an outage, and died before its entry was decided.
+    const usual = { logMs: servedMs, followsOutage: stateMachine.nextDeadlineMs < servedMs };
     const { members = [], readQuorumSize = 1 } = consensus.getConfiguration() ?? {};
     const live = valid.filter(({ isLive }) => isLive).map(presentOf);
     const confirmedMs = valid.map(presentOf).sort((a, b) => b - a)[readQuorumSize - 1] ?? 0;

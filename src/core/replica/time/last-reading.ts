@@ -53,17 +53,14 @@ export class LastReading {
     if (this.#extendCover()) options.store.saveNow((this.#stored = this.#stamp!));
   }
 
-  /** The time since this process received a reading, or Infinity. */
-  get silentMs(): number {
-    return this.#options.clock.nowMs() - (this.#arrivedAtMs ?? -Infinity);
-  }
-
   report(): AgedReading | undefined {
     this.#extendCover();
     if (this.#stamp === undefined) return undefined;
     const { reading, cover, host } = this.#stamp;
-    const isLive = this.#arrivedAtMs !== undefined;
-    const ageMs = isLive ? this.silentMs : elapsedMs(host, this.#options.hostTime());
+    const { clock, hostTime } = this.#options;
+    const arrivedAtMs = this.#arrivedAtMs;
+    const isLive = arrivedAtMs !== undefined;
+    const ageMs = isLive ? clock.nowMs() - arrivedAtMs : elapsedMs(host, hostTime());
     return { ...reading, cover, isLive, ageMs: Math.max(0, Math.floor(ageMs)) };
   }
 
