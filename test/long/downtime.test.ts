@@ -11,6 +11,7 @@ import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
 const DOWN_MS = 12_000;
+const NOT_FOUND = 4;
 const OWN = { process: 'own' } as const;
 
 /** Returns the statuses of `get` for a key that expires during the outage, and one that does not. */
@@ -44,7 +45,7 @@ describe.concurrent('a key whose time passes while the cluster is down', () => {
     ['kill', 3],
     ['kill', 1],
   ] as const)('is gone after %s of %i nodes', async (stop, nodeCount) => {
-    expect(await statusesAfter(stop, nodeCount)).toEqual({ token: 1, session: 0 });
+    expect(await statusesAfter(stop, nodeCount)).toEqual({ token: NOT_FOUND, session: 0 });
   });
 
   it('still exists with count_downtime = false', async () => {
@@ -64,7 +65,7 @@ describe.concurrent('a key whose time passes while the cluster is down', () => {
       await restored.ok('restore', old.path('backup.omnikv'), '--nodes', '3');
       await sleep(DOWN_MS);
       await restored.ok('start');
-      expect((await restored.run(['get', 'token'])).status).toBe(1);
+      expect((await restored.run(['get', 'token'])).status).toBe(NOT_FOUND);
       const [, ttlMs] = /"ttlMs": ?(\d+)/.exec(await restored.ok('get', 'session', '--json')) ?? [];
       expect(Number(ttlMs)).toBeGreaterThanOrEqual(3_600_000 - (performance.now() - fromMs));
     } finally {
