@@ -91,7 +91,10 @@ export class DowntimeWorld {
   }
 
   /** Stops the nodes, lets the time pass, and starts them again. */
-  outage(ms: number, { reboots = false, pids = this.pids, meanwhile = () => {} } = {}): void {
+  outage(
+    ms: number,
+    { reboots = false, pids = this.pids, meanwhile = (): void => undefined } = {},
+  ): void {
     for (const pid of this.pids) if (!this.world.node(pid).isDown) this.world.crash(pid);
     this.world.scheduler.advance(ms);
     for (const pid of reboots ? this.pids : []) {

@@ -62,15 +62,18 @@ export class Outages {
     const isSettled =
       world.queue.nowUs >= writtenUs + STAMP_MS * 1_000 && world.leaderReadyUs <= writtenUs;
     const hasWitnesses = this.#running().length >= world.inForce.readQuorumSize;
-    this.#interrupt(prng.pick(KINDS));
+    const kind = prng.pick(KINDS);
+    this.#interrupt(kind);
     const jumpMs = prng.chance(0.7) ? world.setWrongClock(prng) : 0;
     this.#wait(MIN_OUTAGE_MS + prng.fraction() * 8_000);
     const endedUs = world.queue.nowUs;
     healCluster(world);
-    for (let count = prng.pick([0, 0, 1, 2]); count > 0; count--) this.#crashInRecovery();
+    const crashCount = prng.pick([0, 0, 1, 2]);
+    for (let i = 0; i < crashCount; i++) this.#crashInRecovery();
     const found = this.#read([...deadlinesUs.keys()]);
     // Without a quorum of good readings, an outage rightly goes uncounted.
-    if (!isSettled || !hasWitnesses || jumpMs < 0) return;
+    const haveAllDied = crashCount > 0 || kind === 'kill' || kind === 'power cut';
+    if (!isSettled || !hasWitnesses || (jumpMs < 0 && haveAllDied)) return;
     world.marks.hit('first read after an outage checked');
     for (const key of found) {
       const lateMs = (endedUs - deadlinesUs.get(key)!) / 1_000;

@@ -310,7 +310,6 @@ export class SimulatedNode implements ObservedNode {
       ports: { clock: life, scheduler: life, logger },
       diskRoom: () => opened.diskRoom(),
       tickMs: cluster.tickMs,
-      // The Unix time of the nodes drifts apart.
       ...(stateMachine.machineName !== undefined && { wallMs: () => FIRST_WALL_MS + life.nowMs() }),
       ...(plan.countsDowntime && this.#downtimeOptions(fileSystem, logger)),
       ...optionsForClients(plan),
