@@ -12,7 +12,7 @@ import type { ClientRequestBody, ServerReplyBody } from '../wire/client-messages
 import { isReplicaRequest } from '../wire/client-request-codec.js';
 import { MAX_CLOCK_DRIFT, type OutagePlan } from './base/plan.js';
 import type { Prng } from './base/prng.js';
-import { InvariantViolation } from './invariants/invariant-violation.js';
+import { InvariantViolation, violationIn } from './invariants/invariant-violation.js';
 import { observeAnswer } from './invariants/observe-answers.js';
 import { healCluster } from './liveness.js';
 import type { CutLink } from './network/partitions.js';
@@ -43,8 +43,15 @@ export class Outages {
   }
 
   run(): void {
-    for (let round = 0; round < this.#plan.roundCount; round++) {
-      if (this.#world.violation === undefined) this.#runRound(`outage ${round}`);
+    try {
+      for (let round = 0; round < this.#plan.roundCount; round++) {
+        if (this.#world.violation === undefined) this.#runRound(`outage ${round}`);
+      }
+    } catch (error) {
+      // A crash or a request runs the checks outside of `World.run`.
+      const violation = violationIn(error);
+      if (violation === undefined) throw error;
+      this.#world.violation ??= violation;
     }
   }
 
@@ -70,7 +77,7 @@ export class Outages {
     healCluster(world);
     const crashCount = prng.pick([0, 0, 1, 2]);
     for (let i = 0; i < crashCount; i++) this.#crashInRecovery();
-    const found = this.#read([...deadlinesUs.keys()]);
+    const found = this.#scan(`${name}/`);
     // Without a quorum of good readings, an outage rightly goes uncounted.
     const haveAllDied = crashCount > 0 || kind === 'kill' || kind === 'power cut';
     if (!isSettled || !hasWitnesses || (jumpMs < 0 && haveAllDied)) return;
@@ -101,17 +108,11 @@ export class Outages {
   }
 
   /** Returns the keys that exist. */
-  #read(keys: readonly string[]): readonly string[] {
-    const reply = this.#ask({
-      kind: 'getMany',
-      keys,
-      consistency: 'linearizable',
-      omitsValues: true,
-    });
-    if (reply !== undefined && 'found' in reply && Array.isArray(reply.found)) {
-      const found: readonly unknown[] = reply.found;
-      return keys.filter((_, at) => found[at] !== undefined);
-    }
+  #scan(prefix: string): readonly string[] {
+    const bounds = { prefix, from: undefined, to: undefined };
+    const range = { ...bounds, limit: KEY_COUNT, isReverse: false, isKeysOnly: false };
+    const reply = this.#ask({ kind: 'scan', range, consistency: 'linearizable' });
+    if (reply?.kind === 'items') return reply.items.map(({ key }) => key);
     const message = `no read was answered within ${ANSWER_MS} ms after an outage`;
     this.#world.violation ??= new InvariantViolation(36, message);
     return [];

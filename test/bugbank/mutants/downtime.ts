@@ -20,7 +20,14 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
     title: 'a new leader serves before it has added the outage',
     takenFrom: 'microsoft/garnet #1287, V12',
     firstSeed: FIRST_OUTAGE_SEED,
-    edits: [{ file: LOG_CLOCK, find: 'return this.#isSettling;', replace: 'return false;' }],
+    edits: [
+      { file: LOG_CLOCK, find: 'return this.#isSettling;', replace: 'return false;' },
+      {
+        file: LOG_CLOCK,
+        find: 'nextDeadlineMs < this.#lostUntilMs',
+        replace: 'nextDeadlineMs < 0',
+      },
+    ],
     async kill(load) {
       const cluster = await clusterOf(load);
       cluster.put('token', 8_000);

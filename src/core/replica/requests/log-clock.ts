@@ -270,11 +270,10 @@ export class LogClock {
     if (logMs === undefined || this.#options.downtime === undefined) return logMs;
     this.#mayAppend = false;
     if (!this.#isOpen()) return undefined;
-    this.#grace.onOpen(logMs);
+    const gapMs = this.#grace.onOpen(logMs);
     this.#mayAppend = !this.#grace.forbids(logMs);
-    if (this.#mayAppend) return logMs;
-    this.#lostUntilMs = logMs;
-    return undefined;
+    if (gapMs > OUTAGE_MS || !this.#mayAppend) this.#lostUntilMs = logMs;
+    return this.#mayAppend ? logMs : undefined;
   }
 
   /** Advances the clock. Returns undefined if it does not run. */

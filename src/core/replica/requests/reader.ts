@@ -264,6 +264,7 @@ export class Reader {
     const { logClock, roundTripMs } = this.#options;
     const hasWaited = nowMs - arrivedAtMs >= OVERDUE_READ_WAIT_MS + 2 * roundTripMs();
     if (hasWaited && !logClock.isCatchingUp) return false;
+    if (body.kind === 'scan' || body.kind === 'rows') return logClock.isCatchingUp;
     if (body.kind === 'get') return logClock.isOverdue(body.key);
     return body.kind === 'getMany' && body.keys.some((key) => logClock.isOverdue(key));
   }

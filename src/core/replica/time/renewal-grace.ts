@@ -42,20 +42,21 @@ export class RenewalGrace {
     this.#openAtMs = undefined;
   }
 
-  /** Called whenever the leader is about to propose the writes that wait. */
-  onOpen(logMs: number): void {
+  /** Called before the leader proposes writes. Returns the gap since the last call. */
+  onOpen(logMs: number): number {
     const gapMs = logMs - (this.#openAtMs ?? logMs);
     const stepMs = this.#wasRejected ? 0 : Math.min(gapMs, this.#maxStepMs);
     this.#openAtMs = logMs;
     this.#openMs += stepMs;
     this.#wasRejected = false;
     while ((this.#stalls[0]?.untilOpenMs ?? Infinity) <= this.#openMs) this.#stalls.shift();
-    if (gapMs === stepMs) return;
+    if (gapMs === stepMs) return gapMs;
     const untilOpenMs = this.#openMs + RENEWAL_GRACE_MS;
     const continued =
       this.#stalls.at(-1)?.untilOpenMs === untilOpenMs ? this.#stalls.pop() : undefined;
     const lostMs = gapMs - stepMs + (continued?.lostMs ?? 0);
     this.#stalls.push({ lostMs, endMs: logMs, untilOpenMs });
+    return gapMs;
   }
 
   /** The log has rejected an entry, so it accepts no renewal either. */
