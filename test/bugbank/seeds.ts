@@ -83,6 +83,7 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [118, 1001n],
   [119, 1001n],
   [120, 1001n],
+  [121, 2146n],
   [122, 2044n],
   [124, 2002n],
 ]);

@@ -314,11 +314,7 @@ export class SimulatedNode implements ObservedNode {
       ...(plan.countsDowntime && this.#downtimeOptions(fileSystem, logger)),
       ...optionsForClients(plan),
       firstRelayId: this.life * 2 ** 32,
-      snapshots: {
-        store: opened.snapshots,
-        clusterId: CLUSTER_ID,
-        distances: cluster.snapshots,
-      },
+      snapshots: { store: opened.snapshots, clusterId: CLUSTER_ID, distances: cluster.snapshots },
       tableLimits: { sessionLimit: cluster.sessionLimit, oneShotLimit: cluster.oneShotLimit },
       handlers: {
         onMessages: (messages) => handlers.onMessages(this, messages),
