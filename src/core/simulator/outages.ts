@@ -3,7 +3,7 @@
  * quorum for longer than an election, while one host's wall clock is set wrong.
  *
  * Invariant 21 checks throughout that no key expires early. This phase checks the other direction:
- * the first read after an outage finds no key whose time had passed in it (36).
+ * the first read after an outage finds no key whose time had passed in it (38).
  */
 
 import type { Operation } from '../kv/operations/index.js';
@@ -86,7 +86,7 @@ export class Outages {
       const lateMs = (endedUs - deadlinesUs.get(key)!) / 1_000;
       if (lateMs <= ALLOWANCE_MS) continue;
       const message = `${key} was read, although its time passed ${lateMs} ms before the outage ended`;
-      world.violation ??= new InvariantViolation(36, message);
+      world.violation ??= new InvariantViolation(38, message);
     }
   }
 
@@ -114,7 +114,7 @@ export class Outages {
     const reply = this.#ask({ kind: 'scan', range, consistency: 'linearizable' });
     if (reply?.kind === 'items') return reply.items.map(({ key }) => key);
     const message = `no read was answered within ${ANSWER_MS} ms after an outage`;
-    this.#world.violation ??= new InvariantViolation(36, message);
+    this.#world.violation ??= new InvariantViolation(38, message);
     return [];
   }
 
