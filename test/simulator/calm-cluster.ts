@@ -11,6 +11,7 @@ export function calmPlan(prng: Prng, nodeCount: number): RunPlan {
   return {
     ...plan,
     coordination: undefined,
+    parts: undefined,
     nemesis: { ...plan.nemesis, ...never },
     cluster: {
       ...plan.cluster,

@@ -7,9 +7,15 @@
 
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { OUTAGE_MARKS, REDIS_MARKS, SLOW_DISK_MARKS } from '../../src/core/simulator/base/marks.js';
+import {
+  OUTAGE_MARKS,
+  PART_MARKS,
+  REDIS_MARKS,
+  SLOW_DISK_MARKS,
+} from '../../src/core/simulator/base/marks.js';
 import {
   FIRST_OUTAGE_SEED,
+  FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
   FIRST_SLOW_DISK_SEED,
 } from '../../src/core/simulator/base/plan.js';
@@ -37,10 +43,16 @@ const RARE: ReadonlySet<string> = new Set([
 
 /** The marks of the features that the range of seeds from `first` adds. */
 function marksFrom(first: number): readonly string[] {
+  if (first >= FIRST_PARTS_SEED) return PART_MARKS;
   if (first >= FIRST_OUTAGE_SEED) return OUTAGE_MARKS;
   if (first >= FIRST_SLOW_DISK_SEED) return SLOW_DISK_MARKS;
   if (first >= FIRST_REDIS_SEED) return REDIS_MARKS;
-  const later: ReadonlySet<string> = new Set([...REDIS_MARKS, ...SLOW_DISK_MARKS, ...OUTAGE_MARKS]);
+  const later: ReadonlySet<string> = new Set([
+    ...REDIS_MARKS,
+    ...SLOW_DISK_MARKS,
+    ...OUTAGE_MARKS,
+    ...PART_MARKS,
+  ]);
   return MARKS.filter((mark) => !later.has(mark));
 }
 

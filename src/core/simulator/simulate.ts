@@ -10,6 +10,7 @@ import { checkHistory } from '../checker/index.js';
 import {
   drawPlan,
   FIRST_OUTAGE_SEED,
+  FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
   FIRST_SLOW_DISK_SEED,
   type RunPlan,
@@ -88,6 +89,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
     mayUseRedis: isFrom(FIRST_REDIS_SEED),
     mayHaveSlowDisks: isFrom(FIRST_SLOW_DISK_SEED),
     countsDowntime: isFrom(FIRST_OUTAGE_SEED),
+    hasSmallParts: isFrom(FIRST_PARTS_SEED),
   });
   // The box breaks a cycle: the nemesis (the fault injector) needs the world (the simulated
   // cluster), which asks the nemesis to restart exited nodes.

@@ -5,8 +5,8 @@ import type { Load, Mutant } from '../mutant.js';
 
 const STATE_MACHINE = 'src/core/kv/kv-state-machine.ts';
 const ROUNDS = 'src/core/replica/redis/rounds.ts';
-/** `FIRST_REDIS_SEED`, repeated because the hunt loads this file without the simulator. */
-const firstSeed = 1_001n;
+/** `FIRST_PARTS_SEED`, repeated because the hunt loads this file without the simulator. */
+const firstSeed = 2_501n;
 
 const scenariosOf = (load: Load) =>
   load<typeof Scenarios>('test/replica/large-command-scenarios.ts');

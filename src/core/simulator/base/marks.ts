@@ -25,6 +25,9 @@ export const REDIS_MARKS = [
   'busy notice sent',
 ] as const;
 
+/** Only the runs with small limits on an entry of Redis effects reach these marks. */
+export const PART_MARKS = ['parts committed', 'parts discarded'] as const;
+
 /** Only the runs with slow disks on all nodes reach these marks. */
 export const SLOW_DISK_MARKS = ['all disks slow', 'leader replaced on slow disks'] as const;
 
@@ -119,6 +122,7 @@ export const MARKS = [
   ...REDIS_MARKS,
   ...SLOW_DISK_MARKS,
   ...OUTAGE_MARKS,
+  ...PART_MARKS,
 ] as const;
 
 export type Mark = (typeof MARKS)[number];

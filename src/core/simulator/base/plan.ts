@@ -48,12 +48,16 @@ export const FIRST_SLOW_DISK_SEED = 1_501n;
  */
 export const FIRST_OUTAGE_SEED = 2_001n;
 
+/** From this seed on, most Redis commands span several entries, and are applied in several turns. */
+export const FIRST_PARTS_SEED = 2_501n;
+
 export interface DrawOptions {
   readonly nodeCount: number | undefined;
   readonly safetyMs: number;
   readonly mayUseRedis?: boolean;
   readonly mayHaveSlowDisks?: boolean;
   readonly countsDowntime?: boolean;
+  readonly hasSmallParts?: boolean;
 }
 
 export function drawPlan(prng: Prng, options: DrawOptions) {
@@ -81,6 +85,7 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
      */
     coordination: isCoordinating ? drawCoordination(prng.split('coordination')) : undefined,
     redis: usesRedis ? drawRedis(prng.split('Redis')) : undefined,
+    parts: usesRedis && options.hasSmallParts === true ? drawParts(prng.split('parts')) : undefined,
     slowDisks,
     countsDowntime,
     outages: hasOutages ? drawOutages(prng.split('outages')) : undefined,
@@ -180,6 +185,11 @@ function drawRedis(prng: Prng) {
     /** How often a script exceeds its budget, for which the nodes hold their clocks (G13). */
     greedyShare: prng.pick([0, 0, 0.3]),
   };
+}
+
+/** The limits beyond which a Redis command spans several entries (G20), or several turns (G21). */
+function drawParts(prng: Prng) {
+  return { redisPartBytes: prng.pick([8, 24, 64]), redisSliceEffects: prng.pick([1, 2, 1_000]) };
 }
 
 /** How slow the disks become, in the safety phase and in a phase of their own (slow-disks.ts). */

@@ -7,7 +7,7 @@
  * machine did. Unlike any node it knows the true time at which each request arrived.
  */
 
-import { NETWORK_LEVEL, REDIS_LEVEL } from '../../kv/model/format-constants.js';
+import { LARGE_DATA_LEVEL, NETWORK_LEVEL, REDIS_LEVEL } from '../../kv/model/format-constants.js';
 import { decodeChanges, type KeyChange, type KeySelector } from '../../kv/model/change.js';
 import type { KvStateMachine } from '../../kv/kv-state-machine.js';
 import type { Value } from '../../kv/model/value.js';
@@ -28,7 +28,11 @@ import { checkLeaseEnd, type Lease } from './leases.js';
 const KEY_BYTES = 96;
 const TICKET_BYTES = 256;
 
-const LEVELS: Partial<Record<Command['kind'], number>> = { clock: 2, effects: REDIS_LEVEL };
+const LEVELS: Partial<Record<Command['kind'], number>> = {
+  clock: 2,
+  effects: REDIS_LEVEL,
+  part: LARGE_DATA_LEVEL,
+};
 
 const utf8 = new TextEncoder();
 

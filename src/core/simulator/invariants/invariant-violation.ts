@@ -45,6 +45,7 @@ export const INVARIANTS = {
   36: 'a blocked command is woken by the first entry after which it has a reply',
   37: 'a subscriber gets each published message once and in order, or is told of a gap',
   38: 'the first read after an outage finds no key whose time passed in it',
+  39: 'the parts of a Redis command count only if their commit follows them directly',
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;

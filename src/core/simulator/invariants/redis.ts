@@ -10,6 +10,7 @@
  * The model's states and messages then say what a blocked client and a subscriber must be told.
  */
 
+import { ByteReader } from '../../codec/byte-reader.js';
 import type { Unit } from '../../keyspace/batch/batch.js';
 import type { RedisEvent } from '../../keyspace/batch/events.js';
 import { decodeResults, type UnitResult } from '../../keyspace/batch/results.js';
@@ -77,17 +78,22 @@ function executedBatchOf(
   execution: Execution | undefined,
 ): ExecutedBatch | undefined {
   if (command.kind !== 'effects') return undefined;
-  if (command.index !== index) {
+  // The commit of an abandoned command may follow proposals that the protocol had buffered.
+  if (command.index !== index && (command.partBytes === undefined || execution !== undefined)) {
     throw new InvariantViolation(35, `entry ${index} holds effects for ${command.index}`);
   }
   return execution && { results: command.results, arrivedUs: execution.arrivedUs };
+}
+
+function indexOfResults(results: Uint8Array): number {
+  return new ByteReader(results).uint();
 }
 
 /** Fails if a node passes effects on to the leader, as it would a client's write (G8). */
 export function checkForwarded(pid: number, entries: readonly Uint8Array[]): void {
   for (const entry of entries) {
     const decoded = decodeCommand(entry);
-    if (!decoded.ok || decoded.value.kind !== 'effects') continue;
+    if (!decoded.ok || !('index' in decoded.value)) continue;
     throw new InvariantViolation(35, `node ${pid} forwards effects for ${decoded.value.index}`);
   }
 }
@@ -105,6 +111,8 @@ export class RedisCheck {
   /** What the state machine has reported about the current entry. */
   readonly #reported = new Set<string>();
   readonly #expired = new Set<string>();
+  /** The size of the consecutive parts at the end of the log. */
+  #partBytes = 0;
 
   /** `machine` is the reference state machine, which applies the decided log once. */
   constructor(machine: KvStateMachine, options: CoordinationOptions) {
@@ -205,6 +213,7 @@ export class RedisCheck {
   }
 
   onFolded(index: number, command: Command, execution: Execution | undefined): void {
+    this.#checkParts(index, command, execution);
     const executed = executedBatchOf(index, command, execution);
     // A test may connect a real gateway instead, whose batches the model does not know.
     const isBatch = executed !== undefined && this.#batches.length > 0;
@@ -220,6 +229,30 @@ export class RedisCheck {
     this.#states.push(keys);
     this.#reported.clear();
     this.#expired.clear();
+  }
+
+  /** A commit counts only directly after all of its parts, and its results name its own index (G20). */
+  #checkParts(index: number, command: Command, execution: Execution | undefined): void {
+    const partBytes = this.#partBytes;
+    const isNextPart = command.kind === 'part' && command.offset === partBytes;
+    const isCommit = command.kind === 'effects' && command.partBytes !== undefined;
+    if (isCommit && execution !== undefined) {
+      if (command.partBytes !== partBytes || indexOfResults(command.results) !== index) {
+        throw new InvariantViolation(
+          39,
+          `entry ${index} commits after ${partBytes} bytes of parts`,
+        );
+      }
+      this.#options.mark('parts committed');
+    } else if (partBytes > 0 && !isNextPart) this.#options.mark('parts discarded');
+    const isCollected =
+      command.kind === 'part' && command.index === index && (isNextPart || command.offset === 0);
+    this.#partBytes = isCollected ? command.offset + command.bytes.length : 0;
+    if (this.#machine.hasParts === isCollected) return;
+    throw new InvariantViolation(
+      39,
+      `parts are ${isCollected ? 'lost at' : 'open after'} entry ${index}`,
+    );
   }
 
   /** A cursor that moves back would repeat events, and one beyond the applied log would skip them. */

@@ -415,10 +415,12 @@ export class SimulatedNode implements ObservedNode {
 }
 
 /** The settings of a replica that depend on the features that the run's clients use. */
-function optionsForClients({ coordination, redis }: RunPlan): Partial<ReplicaOptions> {
+function optionsForClients({ coordination, redis, parts }: RunPlan): Partial<ReplicaOptions> {
   return {
     ...(coordination && { historySizes: coordination.historySizes }),
     ...(coordination?.knowsVersions === true && { versionOf: () => Infinity }),
+    // With known versions, a new cluster starts at the feature level that parts need.
+    ...(parts && { ...parts, versionOf: () => Infinity }),
     // A small limit keeps a clock hold shorter than the time that liveness.ts allows (G13).
     ...(redis && { redisWorkLimit: REDIS_TRIAL_WORK }),
   };
