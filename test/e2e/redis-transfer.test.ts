@@ -41,7 +41,6 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     await redis.run([
       ['SET', 'bad\xff\x1b', large],
       ['RPUSH', 'bad-list', ...Array.from({ length: 100 }, String), large],
-      ['SET', 'bad-ttl', 'v', 'EX', '400000000'],
       ['SET', 'b'.repeat(2 ** 16 + 1), 'v'],
       ['SELECT', '17'],
       ['SET', 'far', 'v'],
@@ -52,10 +51,9 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     for (const text of [
       '"bad\\xff\\u001b" in database 0: its value has 1048577 bytes, and the limit is 1048576',
       '"bad-list" in database 0: a value has 1048577 bytes',
-      '"bad-ttl" in database 0: its TTL is longer than 3650 days',
       'b…" in database 0: its name has 65537 bytes',
       'cannot copy database 17, which has 1 key',
-      '5 items of the Redis cannot be copied; nothing was imported',
+      '4 items of the Redis cannot be copied; nothing was imported',
     ]) {
       expect(stderr).toContain(text);
     }
@@ -74,8 +72,8 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
 
   it('equals its source after an import, which names what it skips', async () => {
     const result = await first.json('import', redis.url, '--skip-unsupported');
-    expect(result).toMatchObject({ ok: true, imported: SAMPLE_KEY_COUNT, skipped: 5 });
-    expect(result.notes).toHaveLength(5);
+    expect(result).toMatchObject({ ok: true, imported: SAMPLE_KEY_COUNT, skipped: 4 });
+    expect(result.notes).toHaveLength(4);
     expect(firstDifference(await redis.dumpCluster(first.directory), expected)).toBeUndefined();
     expect(await first.ok('get', 'native')).toBe('41');
   });

@@ -60,7 +60,6 @@ it.each<[string, ...object[]]>([
   ['"value.0.1" of a Redis record must be a number', { type: 'zset', value: [['a', '1e-999']] }],
   ['must be an id', stream(entry('18446744073709551616-0'))],
   ['a value has 1048577 bytes', { type: 'string', value: 'v'.repeat(2 ** 20 + 1) }],
-  ['its TTL is longer', { ...list, ttlMs: 2 ** 50 }],
   ['has no elements', { type: 'hash', value: [] }],
   ['part 1 of the key "k" in database 0 is missing', { ...list, more: true }],
   ['line 2: part 1 of', { ...list, more: true }, { ...list, part: 2 }],

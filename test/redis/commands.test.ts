@@ -264,7 +264,6 @@ describe("omnikv's own limits", () => {
   test.each([
     [['SET', 'k'.repeat(65_537), 'v'], '65536 bytes'],
     [['SET', 'k', 'v'.repeat(MAX_VALUE_BYTES + 1)], '1048576 bytes'],
-    [['SET', 'k', 'v', 'EX', '315360001'], '3650 days'],
   ])('are named in the error (%#)', async (command, words) => {
     expect(await redis.run(command, 'DBSIZE')).toEqual([error(`ERR .*${words}`), 0]);
   });

@@ -3,7 +3,7 @@
  * (u64, text or bytes).
  */
 
-import { MAX_TTL_MS } from '../kv/model/format-constants.js';
+import { MAX_LONG_TTL_MS } from '../kv/model/format-constants.js';
 import { parseU64, type Value } from '../kv/model/value.js';
 import type { KeyPiece } from '../transfer/key-piece.js';
 
@@ -72,10 +72,10 @@ export function valueOfKind(kind: Value['kind'], text: string, line: number): Va
 /** Reads the field `ttlMs`. An empty one means that the key does not expire. */
 export function ttlOfText(text: string, line: number): number | undefined {
   if (text === '') return undefined;
-  if (/^[1-9]\d*$/.test(text) && Number(text) <= MAX_TTL_MS) return Number(text);
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= MAX_LONG_TTL_MS) return Number(text);
   throw new FormatError(
     line,
-    `the ttlMs ${quoted(text)} is not a whole number from 1 to ${MAX_TTL_MS}`,
+    `the ttlMs ${quoted(text)} is not a whole number from 1 to ${MAX_LONG_TTL_MS}`,
     'Write the milliseconds as plain digits, or omit them for a key that does not expire.',
   );
 }

@@ -8,17 +8,17 @@
 
 import { ByteReader } from '../codec/byte-reader.js';
 import type { ByteString } from '../codec/byte-string.js';
-import { expiryOfTtl, NO_EXPIRY, type Expiry } from './model/expiry.js';
+import { ENDLESS, type Lifetime } from './model/expiry.js';
 import type { Store } from './store.js';
 import { readEffect } from './redis/effect-codec.js';
 import type { Edit, Effect, KeyEffect } from './redis/effect.js';
 import { bytesOfValue, fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
 import type { RedisData } from './redis/redis-data.js';
-import { patched } from './redis/values.js';
+import { lifetimeOfEffect, patched } from './redis/values.js';
 
 type NativeChange =
   /** `value` is undefined if only the expiry has changed. */
-  | { readonly kind: 'kept'; readonly value: ByteString | undefined; readonly expiry: Expiry }
+  | { readonly kind: 'kept'; readonly value: ByteString | undefined; readonly lifetime: Lifetime }
   | { readonly kind: 'removed'; readonly isExpired: boolean };
 
 type RangeEdit = Extract<Edit, { readonly count: number }>;
@@ -106,8 +106,8 @@ export class EffectApplier {
     }
     for (const [key, change] of this.#changes) {
       if (change.kind === 'removed') store.remove(key, index, change.isExpired);
-      else if (change.value === undefined) store.setExpiry(key, change.expiry);
-      else store.setWithExpiry(key, valueOfBytes(change.value), index, change.expiry);
+      else if (change.value === undefined) store.setLifetime(key, change.lifetime);
+      else store.setWithLifetime(key, valueOfBytes(change.value), index, change.lifetime);
       yield change.kind === 'kept' ? 1 + (change.value?.length ?? 0) / STEP_BYTES : 1;
     }
   }
@@ -118,18 +118,18 @@ export class EffectApplier {
     // A key that the database has is not a native key as well, so the table is not searched for it.
     if (effect.kind === 'edit' && database.edit(key, effect.edit)) return;
     if (effect.kind === 'drop' && database.remove(key)) return;
-    if (effect.kind === 'expire' && database.setExpiry(key, expiryOfTtl(effect.ttlMs))) return;
+    if (effect.kind === 'expire' && database.setLifetime(key, lifetimeOfEffect(effect))) return;
     const native = nativeKeyOf(db, key);
     switch (effect.kind) {
       case 'set': {
-        const expiry = effect.keepsTtl ? this.#expiryOf(effect, native) : NO_EXPIRY;
-        this.#setString(effect, native, effect.value, expiry);
+        const lifetime = effect.keepsTtl ? this.#lifetimeOf(effect, native) : ENDLESS;
+        this.#setString(effect, native, effect.value, lifetime);
         return;
       }
       case 'patch': {
         const old = database.get(key)?.value ?? this.#nativeValue(native);
         const value = patched(typeof old === 'string' ? old : '', effect.offset, effect.bytes);
-        this.#setString(effect, native, value, this.#expiryOf(effect, native));
+        this.#setString(effect, native, value, this.#lifetimeOf(effect, native));
         return;
       }
       case 'drop':
@@ -140,13 +140,13 @@ export class EffectApplier {
         const entry = source.get(effect.fromKey);
         if (entry === undefined || typeof entry.value === 'string') return;
         // Storing the original again marks it as shared, so that both keys fork it before an edit.
-        source.put(effect.fromKey, entry.value, entry.expiry);
-        database.put(key, entry.value, NO_EXPIRY);
+        source.put(effect.fromKey, entry.value, entry);
+        database.put(key, entry.value, ENDLESS);
         this.#removeNative(native, false);
         return;
       }
       case 'expire':
-        this.#expireNative(native, expiryOfTtl(effect.ttlMs));
+        this.#expireNative(native, lifetimeOfEffect(effect));
         return;
       case 'edit':
         this.#removeNative(native, false);
@@ -157,24 +157,25 @@ export class EffectApplier {
     { db, key }: KeyEffect,
     native: string | undefined,
     value: ByteString,
-    expiry: Expiry,
+    lifetime: Lifetime,
   ): void {
     const database = this.#redis.writable(db);
     if (native === undefined || !fitsNativeValue(value)) {
-      database.put(key, value, expiry);
+      database.put(key, value, lifetime);
       this.#removeNative(native, false);
       return;
     }
     if (database.size > 0) database.remove(key);
-    this.#changes.set(native, { kind: 'kept', value, expiry });
+    this.#changes.set(native, { kind: 'kept', value, lifetime });
   }
 
-  #expiryOf({ db, key }: KeyEffect, native: string | undefined): Expiry {
+  #lifetimeOf({ db, key }: KeyEffect, native: string | undefined): Lifetime {
     const entry = this.#redis.database(db).get(key);
-    if (entry !== undefined || native === undefined) return entry?.expiry ?? NO_EXPIRY;
+    if (entry !== undefined || native === undefined) return entry ?? ENDLESS;
     const change = this.#changeOf(native);
-    if (change === undefined) return this.#store.expiryOf(native);
-    return change.kind === 'kept' ? change.expiry : NO_EXPIRY;
+    if (change === undefined)
+      return { expiry: this.#store.expiryOf(native), unixMs: this.#store.unixTimeOf(native) };
+    return change.kind === 'kept' ? change.lifetime : ENDLESS;
   }
 
   #nativeValue(native: string | undefined): ByteString | undefined {
@@ -200,11 +201,11 @@ export class EffectApplier {
     this.#changes.set(native, { kind: 'removed', isExpired });
   }
 
-  #expireNative(native: string | undefined, expiry: Expiry): void {
+  #expireNative(native: string | undefined, lifetime: Lifetime): void {
     if (native === undefined || !this.#hasNative(native)) return;
     const change = this.#changes.get(native);
     const value = change?.kind === 'kept' ? change.value : undefined;
-    this.#changes.set(native, { kind: 'kept', value, expiry });
+    this.#changes.set(native, { kind: 'kept', value, lifetime });
   }
 }
 

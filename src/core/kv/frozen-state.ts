@@ -173,7 +173,7 @@ export function* splitPart(part: StatePart, count: number): Generator<StatePart,
 }
 
 function* splitRows(part: RowsPart, count: number): Generator<RowsPart> {
-  const { firstRow, records, beside, expiries } = part;
+  const { firstRow, records, beside, expiries, unixTimes } = part;
   let besideEnd = 0;
   for (let at = 0; at * RECORD_BYTES < records.length; at += count) {
     const besideFrom = besideEnd;
@@ -184,6 +184,7 @@ function* splitRows(part: RowsPart, count: number): Generator<RowsPart> {
       records: records.subarray(at * RECORD_BYTES, (at + count) * RECORD_BYTES),
       beside: beside.slice(besideFrom, besideEnd),
       expiries: expiries?.subarray(at, at + count),
+      unixTimes: unixTimes?.subarray(at, at + count),
     };
   }
 }

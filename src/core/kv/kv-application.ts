@@ -162,6 +162,11 @@ export class KvApplication implements Application {
     return this.#store.expiryOf(key);
   }
 
+  /** See `Lifetime.unixMs`. */
+  unixTimeOf(key: string): number | undefined {
+    return this.#store.unixTimeOf(key);
+  }
+
   /** Like `expiryOf`, but also for a key that holds a Redis collection. */
   expiryOfAnyType(key: string): Expiry {
     return redisEntryOf(this.#redis, key)?.expiry ?? this.expiryOf(key);
@@ -267,6 +272,8 @@ export class KvApplication implements Application {
     for (const { key, value, version } of this.#store.entries()) {
       digest.text(key).versionedValue({ value, version });
       digestExpiry(digest, this.#store.expiryOf(key));
+      const unixMs = this.#store.unixTimeOf(key);
+      if (unixMs !== undefined) digest.text('at').number(unixMs);
     }
     // A state without Redis keys has no such parts, so it keeps its digest (O5).
     for (const part of redisParts(this.#redis.entries())) {

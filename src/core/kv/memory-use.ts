@@ -33,11 +33,12 @@ export function estimateMemory(
   redis: RedisData,
   replyBytes: number,
 ): MemoryUse {
-  const { values, keyHeapBytes, rowCount } = store.rows;
+  const { values, keyHeapBytes, rowCount, unixTimeCount } = store.rows;
   const keyCount = store.size;
   // A ticket (a holder or waiter of a lock) is a few objects and two strings.
   const lockBytes = 2 * locks.usedBytes;
-  const expiryBytes = store.expiries.size * EXPIRY_MEMORY_BYTES;
+  const expiryBytes =
+    store.expiries.size * EXPIRY_MEMORY_BYTES + unixTimeCount * Float64Array.BYTES_PER_ELEMENT;
   // A free row keeps its memory, but the next key reuses it. It counts half, so that deletes free
   // space.
   const rowBytes = ((rowCount + keyCount) / 2) * ROW_MEMORY_BYTES;

@@ -17,7 +17,13 @@ import type { SlabCopies } from '../codec/slab-copies.js';
 import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';
 import type { RowPage, RowRange, ScanRange, ScanResult, StoredItem } from './model/scan.js';
 import type { KeySpace } from './execute/key-space.js';
-import { expiryOfTtl, NO_EXPIRY, type Expiry, type TtlChange } from './model/expiry.js';
+import {
+  expiryOfTtl,
+  NO_EXPIRY,
+  type Expiry,
+  type Lifetime,
+  type TtlChange,
+} from './model/expiry.js';
 import { KEY_OVERHEAD_BYTES, MAX_EXPIRED_PER_ENTRY } from './model/format-constants.js';
 import { NO_OBSERVER, type StateObserver } from './state-observer.js';
 import { ExpiryQueue } from './table/expiry-queue.js';
@@ -74,30 +80,44 @@ export class Store implements KeySpace {
     return row === NO_ROW ? NO_EXPIRY : this.#rows.expiryOf(row);
   }
 
-  set(key: string, value: Value, version: number, ttl: TtlChange): void {
-    this.setWithExpiry(key, value, version, ttl === 'keep' ? ttl : expiryOfTtl(ttl));
+  /** See `Lifetime.unixMs`. */
+  unixTimeOf(key: string): number | undefined {
+    if (this.#rows.unixTimeCount === 0) return undefined;
+    const row = this.#table.find(key);
+    return row === NO_ROW ? undefined : this.#rows.unixTimeOf(row) || undefined;
   }
 
-  setWithExpiry(key: string, value: Value, version: number, expiry: Expiry | 'keep'): void {
+  set(key: string, value: Value, version: number, ttl: TtlChange): void {
+    const row = this.#setValue(key, value, version);
+    if (ttl !== 'keep') this.#setExpiry(row, expiryOfTtl(ttl));
+    this.observer.onPut(version, key, value);
+  }
+
+  setWithLifetime(key: string, value: Value, version: number, lifetime: Lifetime): void {
+    this.#setExpiry(this.#setValue(key, value, version), lifetime.expiry, lifetime.unixMs);
+    this.observer.onPut(version, key, value);
+  }
+
+  /** Returns the key's row. */
+  #setValue(key: string, value: Value, version: number): number {
     let row = this.#table.find(key);
     if (row === NO_ROW) {
       row = this.#rows.add(key, value, version);
       this.#table.add(key, row);
       this.#keys.added(row, this.size);
     } else this.#rows.set(row, value, version);
-    if (expiry !== 'keep') this.expiries.set(row, expiry);
-    this.observer.onPut(version, key, value);
+    return row;
   }
 
   touch(key: string, ttlMs: number | undefined): boolean {
-    return this.setExpiry(key, expiryOfTtl(ttlMs));
+    return this.setLifetime(key, { expiry: expiryOfTtl(ttlMs) });
   }
 
   /** Returns false if the key does not exist. */
-  setExpiry(key: string, expiry: Expiry): boolean {
+  setLifetime(key: string, { expiry, unixMs }: Lifetime): boolean {
     const row = this.#table.find(key);
     if (row === NO_ROW) return false;
-    this.expiries.set(row, expiry);
+    this.#setExpiry(row, expiry, unixMs);
     this.observer.onTouch?.(key);
     return true;
   }
@@ -213,10 +233,17 @@ export class Store implements KeySpace {
     this.#table.addRows(taken);
     for (const row of taken) this.#keys.added(row, this.size);
     part.expiries?.forEach((expiry, at) => this.expiries.set(part.firstRow + at, expiry));
+    part.unixTimes?.forEach((unixMs, at) => rows.setUnixTime(part.firstRow + at, unixMs));
+  }
+
+  /** A Unix time belongs to one expiry, so every new expiry replaces it (V16). */
+  #setExpiry(row: number, expiry: Expiry, unixMs = 0): void {
+    this.expiries.set(row, expiry);
+    if (unixMs > 0 || this.#rows.unixTimeCount > 0) this.#rows.setUnixTime(row, unixMs);
   }
 
   #removeRow(row: number, key: string): void {
-    this.expiries.set(row, NO_EXPIRY);
+    this.#setExpiry(row, NO_EXPIRY);
     this.#keys.removing(row);
     this.#table.remove(key, row);
     this.#rows.remove(row);

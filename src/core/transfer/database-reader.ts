@@ -4,6 +4,7 @@
  */
 
 import type { ByteString } from '../codec/byte-string.js';
+import { MAX_LONG_TTL_MS } from '../kv/model/format-constants.js';
 import type { Arguments } from '../keyspace/model/command.js';
 import { RejectionError, type Answer, type Exchange } from './exchange.js';
 
@@ -55,7 +56,7 @@ export class DatabaseReader {
       return {
         key,
         type: type as string,
-        ttlMs: ttlMs === -1 ? undefined : (ttlMs as number),
+        ttlMs: ttlMs === -1 ? undefined : Math.min(ttlMs as number, MAX_LONG_TTL_MS),
         memoryBytes: typeof memoryBytes === 'number' ? memoryBytes : undefined,
       };
     });

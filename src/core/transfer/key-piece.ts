@@ -4,11 +4,7 @@
  */
 
 import { textOfBytes, type ByteString } from '../codec/byte-string.js';
-import {
-  MAX_REDIS_KEY_BYTES,
-  MAX_STREAM_ENTRY_BYTES,
-  MAX_TTL_MS,
-} from '../kv/model/format-constants.js';
+import { MAX_REDIS_KEY_BYTES, MAX_STREAM_ENTRY_BYTES } from '../kv/model/format-constants.js';
 import { MAX_VALUE_BYTES } from '../limits.js';
 
 export interface KeyPiece {
@@ -89,8 +85,7 @@ export function workOf({ content }: KeyPiece): number {
 }
 
 /** Says which of omnikv's limits the piece exceeds, if any. */
-export function exceededLimit({ key, ttlMs, content }: KeyPiece): string | undefined {
-  if (ttlMs !== undefined && ttlMs > MAX_TTL_MS) return 'its TTL is longer than 3650 days';
+export function exceededLimit({ key, content }: KeyPiece): string | undefined {
   return (
     tooLong('its name', [key], MAX_REDIS_KEY_BYTES) ??
     (content.type === 'stream'

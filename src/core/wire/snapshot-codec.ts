@@ -25,6 +25,7 @@
  *            8 sparse rows   first row | see sparse-rows.ts | data outside records, as in kind 4
  *            9 Redis keys    see kv/redis/snapshot-parts.ts
  *           10 fragment   size of a body of kind 9 | a slice of it; the next slices follow at once
+ *           11 rows with Unix times   size of the times | an f64 for each row | as kind 6
  *           20 head of a user's machine   its name | as kind 1
  *           21 state of a user's machine  a piece of text, see machine/machine-application.ts
  *
@@ -113,6 +114,7 @@ const KIND = {
   sparseRows: 8,
   redisKeys: 9,
   fragment: 10,
+  rowsWithUnixTimes: 11,
   machineHead: 20,
   machineState: 21,
 } as const;
@@ -181,6 +183,7 @@ export class SnapshotEncoder {
   #kindOf(part: SnapshotPart): ChunkKind {
     if (part.kind === 'head' && part.machineName !== undefined) return 'machineHead';
     if (part.kind !== 'rows') return part.kind;
+    if (part.unixTimes !== undefined) return 'rowsWithUnixTimes';
     if (this.#allowsSparseRows && isSparse(part)) return 'sparseRows';
     return part.expiries === undefined ? 'rows' : 'rowsWithExpiries';
   }
@@ -384,7 +387,11 @@ function readBody(reader: ByteReader, kind: number): SnapshotPart {
     case KIND.sparseRows:
       return readRows(reader, kind === KIND.sparseRows);
     case KIND.rowsWithExpiries:
-      return readRowsWithExpiries(reader);
+      return readRowsWithColumn(reader, 'expiries', readRows);
+    case KIND.rowsWithUnixTimes:
+      return readRowsWithColumn(reader, 'unixTimes', () =>
+        readRowsWithColumn(reader, 'expiries', readRows),
+      );
     case KIND.tickets:
       return { kind: 'tickets', tickets: readItems(reader, () => ticket.read(reader)) };
     case KIND.redisKeys:
@@ -443,8 +450,9 @@ function readOneShot(reader: ByteReader): OneShotsPart['oneShots'][number] {
 }
 
 function writeRows(writer: ByteWriter, part: RowsPart, kind: ChunkKind): void {
-  const { firstRow, records, beside, expiries } = part;
-  if (kind === 'rowsWithExpiries') writeExpiries(writer, expiries!);
+  const { firstRow, records, beside, expiries, unixTimes } = part;
+  if (unixTimes !== undefined) writeColumn(writer, unixTimes);
+  if (expiries !== undefined && kind !== 'sparseRows') writeColumn(writer, expiries);
   writer.uint(firstRow);
   if (kind === 'sparseRows') writeSparseRecords(writer, part);
   else writer.bytes(records);
@@ -466,21 +474,25 @@ function readRows(reader: ByteReader, areSparse = false): RowsPart {
   return { kind: 'rows', firstRow, ...records, beside };
 }
 
-function writeExpiries(writer: ByteWriter, expiries: Float64Array): void {
-  writer.bytes(new Uint8Array(expiries.buffer, expiries.byteOffset, expiries.byteLength));
+function writeColumn(writer: ByteWriter, column: Float64Array): void {
+  writer.bytes(new Uint8Array(column.buffer, column.byteOffset, column.byteLength));
 }
 
-function readRowsWithExpiries(reader: ByteReader): RowsPart {
+function readRowsWithColumn(
+  reader: ByteReader,
+  name: 'expiries' | 'unixTimes',
+  readRest: (reader: ByteReader) => RowsPart,
+): RowsPart {
   // The copy is aligned, as a Float64Array requires.
-  const bytes = new Uint8Array(reader.view(MAX_SNAPSHOT_CHUNK_BYTES, 'expiries'));
-  const rows = readRows(reader);
+  const bytes = new Uint8Array(reader.view(MAX_SNAPSHOT_CHUNK_BYTES, name));
+  const rows = readRest(reader);
   if (
     bytes.length / Float64Array.BYTES_PER_ELEMENT !==
     Math.floor(rows.records.length / RECORD_BYTES)
   ) {
-    throw new DecodeFailure('the number of expiries is not the number of rows');
+    throw new DecodeFailure(`the number of ${name} is not the number of rows`);
   }
-  return { ...rows, expiries: new Float64Array(bytes.buffer) };
+  return { ...rows, [name]: new Float64Array(bytes.buffer) };
 }
 
 function readBeside(reader: ByteReader, firstRow: number): BesideRecord {

@@ -204,7 +204,7 @@ export class Choices {
   /** No two times are equal, because GT and LT would then depend on the servers' clocks. */
   time(unitMs: number, isAbsolute: boolean): string {
     const { prng } = this;
-    // The largest PXAT is valid in Redis, but beyond omnikv's limit of ten years.
+    // The largest PXAT is valid in Redis, but omnikv shortens it.
     const largest = isAbsolute && unitMs === 1 ? [] : ['9223372036854775807'];
     if (prng.chance(0.15))
       return prng.pick([...BAD_TIMES, ...largest, ...(isAbsolute ? ['1000'] : [])]);

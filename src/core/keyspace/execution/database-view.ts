@@ -1,12 +1,11 @@
 /** One database as a command sees it: with the user's rights, the limits, and overdue keys removed. */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import { isDue, NO_EXPIRY, timeLeftMs } from '../../kv/model/expiry.js';
+import { ENDLESS, isDue, timeLeftMs } from '../../kv/model/expiry.js';
 import {
   LARGE_DATA_LEVEL,
   MAX_REDIS_KEY_BYTES,
   MAX_SMALL_STREAM_ENTRY_BYTES,
-  MAX_TTL_MS,
 } from '../../kv/model/format-constants.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
 import type {
@@ -20,8 +19,9 @@ import type {
 import type { RedisEntry } from '../../kv/redis/redis-data.js';
 import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../limits.js';
 import { conversionUnits, maxFlatSizeOf } from '../commands/common/costs.js';
-import type { Database, Meter } from '../model/command.js';
+import type { Database, Meter, Ttl } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';
+import { expireEffect } from './expire-effect.js';
 import { isNative, type Overlay } from './overlay.js';
 import { checkValueSize } from './size-limits.js';
 import { checkDatabase, checkName, checkWriter, type Rights } from '../model/rights.js';
@@ -102,17 +102,19 @@ export class DatabaseView implements Database {
     return value as CollectionOf<Type>;
   }
 
-  ttlMs(key: ByteString): number | undefined {
-    return timeLeftMs(this.#find(key)?.expiry ?? NO_EXPIRY, this.#owner.logMs);
+  ttl(key: ByteString): Ttl | undefined {
+    const { expiry, unixMs } = this.#find(key) ?? ENDLESS;
+    const ms = timeLeftMs(expiry, this.#owner.logMs);
+    return ms === undefined ? undefined : { ms, unixMs };
   }
 
-  set(key: ByteString, value: ByteString, ttl?: number | 'keep'): void {
+  set(key: ByteString, value: ByteString, ttl?: number | Ttl | 'keep'): void {
     checkValueSize(value.length, this.#owner);
-    const keptTtlMs = this.#dropCollection(key);
+    const keptTtl = this.#dropCollection(key);
     const keepsTtl = ttl === 'keep';
     this.#write({ kind: 'set', db: this.index, key, value, keepsTtl });
-    const ttlMs = keepsTtl ? keptTtlMs : ttl;
-    if (ttlMs !== undefined) this.expire(key, ttlMs);
+    const newTtl = keepsTtl ? keptTtl : ttl;
+    if (newTtl !== undefined) this.expire(key, newTtl);
   }
 
   patch(key: ByteString, offset: number, bytes: ByteString): number {
@@ -125,13 +127,8 @@ export class DatabaseView implements Database {
     return length;
   }
 
-  expire(key: ByteString, ttlMs: number | undefined): void {
-    if (ttlMs !== undefined && !(ttlMs <= MAX_TTL_MS)) {
-      throw new DiscardError('ERR a TTL in omnikv is at most 3650 days');
-    }
-    if (!this.has(key)) return;
-    const wholeMs = ttlMs === undefined ? undefined : Math.max(1, Math.ceil(ttlMs));
-    this.#write({ kind: 'expire', db: this.index, key, ttlMs: wholeMs });
+  expire(key: ByteString, ttl: number | Ttl | undefined): void {
+    if (this.has(key)) this.#write(expireEffect(this.index, key, ttl, this.#owner));
   }
 
   delete(key: ByteString): boolean {
@@ -143,9 +140,9 @@ export class DatabaseView implements Database {
   copy(key: ByteString, target: Database, targetKey: ByteString): void {
     const value = this.get(key);
     if (value === undefined || (target.index === this.index && targetKey === key)) return;
-    const ttlMs = this.ttlMs(key);
+    const ttl = this.ttl(key);
     if (typeof value === 'string') {
-      target.set(targetKey, value, ttlMs);
+      target.set(targetKey, value, ttl);
       return;
     }
     // This also checks the rights on the target.
@@ -157,7 +154,7 @@ export class DatabaseView implements Database {
       fromDb: this.index,
       fromKey: key,
     });
-    if (ttlMs !== undefined) target.expire(targetKey, ttlMs);
+    if (ttl !== undefined) target.expire(targetKey, ttl);
   }
 
   edit<Type extends CollectionType>(key: ByteString, type: Type, edit: Edit): CollectionOf<Type> {
@@ -191,8 +188,8 @@ export class DatabaseView implements Database {
     const leaving = hasNative ? this.#takeNativeStrings() : [];
     const arriving = hasNative ? other.#takeNativeStrings() : [];
     this.#write({ kind: 'swap', db: this.index, otherDb: other.index });
-    for (const { key, value, ttlMs } of leaving) other.set(key, value, ttlMs);
-    for (const { key, value, ttlMs } of arriving) this.set(key, value, ttlMs);
+    for (const { key, value, ttl } of leaving) other.set(key, value, ttl);
+    for (const { key, value, ttl } of arriving) this.set(key, value, ttl);
   }
 
   page(cursor: number, count: number, prefix: ByteString): Page<ByteString> {
@@ -236,11 +233,11 @@ export class DatabaseView implements Database {
    * Drops a collection that a string is about to replace, and returns its TTL. Gateways learn of
    * drops but not of strings, and a client that is blocked on a stream must wake up.
    */
-  #dropCollection(key: ByteString): number | undefined {
+  #dropCollection(key: ByteString): Ttl | undefined {
     if (typeof this.get(key) !== 'object') return undefined;
-    const ttlMs = this.ttlMs(key);
+    const ttl = this.ttl(key);
     this.delete(key);
-    return ttlMs;
+    return ttl;
   }
 
   /** Every node converts a collection whose size crosses the limit of the flat form. */
@@ -277,14 +274,14 @@ export class DatabaseView implements Database {
   }
 
   /** Deletes and returns the strings whose keys would be native keys in database 0. */
-  #takeNativeStrings(): { key: ByteString; value: ByteString; ttlMs: number | undefined }[] {
+  #takeNativeStrings(): { key: ByteString; value: ByteString; ttl: Ttl | undefined }[] {
     const strings = [];
     for (const key of this.#allKeys()) {
       this.#owner.earn(SWAPPED_KEY_UNITS + key.length);
       const value = this.get(key);
       if (typeof value !== 'string' || !isNative(0, key, value)) continue;
       this.#owner.allocate(MOVED_KEY_BYTES + key.length + value.length);
-      strings.push({ key, value, ttlMs: this.ttlMs(key) });
+      strings.push({ key, value, ttl: this.ttl(key) });
     }
     for (const { key } of strings) this.delete(key);
     return strings;

@@ -8,7 +8,7 @@
 
 import { bytesOfText, textOfBytes, type ByteString } from '../../codec/byte-string.js';
 import type { KvApplication } from '../../kv/kv-application.js';
-import { expiryOfTtl, NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
+import { ENDLESS, NO_EXPIRY } from '../../kv/model/expiry.js';
 import { KEY_OVERHEAD_BYTES, REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import { parseU64 } from '../../kv/model/value.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
@@ -19,6 +19,7 @@ import {
   applyEdit,
   createCollection,
   isDroppedWhenEmpty,
+  lifetimeOfEffect,
   patched,
   typeOfEdit,
   usageOf,
@@ -31,6 +32,7 @@ export type State = Pick<
   | 'redis'
   | 'get'
   | 'expiryOf'
+  | 'unixTimeOf'
   | 'listRows'
   | 'keyCount'
   | 'expiringKeyCount'
@@ -195,19 +197,22 @@ export class Overlay {
   }
 
   #changed(old: Slot | undefined, effect: KeyEffect): Slot | undefined {
-    const expiry: Expiry = old?.expiry ?? NO_EXPIRY;
+    const { expiry, unixMs } = old ?? ENDLESS;
     switch (effect.kind) {
       case 'set':
-        return { value: effect.value, expiry: effect.keepsTtl ? expiry : NO_EXPIRY };
+        return effect.keepsTtl
+          ? { value: effect.value, expiry, unixMs }
+          : { value: effect.value, expiry: NO_EXPIRY };
       case 'patch':
         return {
           value: patched((old?.value ?? '') as ByteString, effect.offset, effect.bytes),
           expiry,
+          unixMs,
         };
       case 'drop':
         return undefined;
       case 'expire':
-        return old && { ...old, expiry: expiryOfTtl(effect.ttlMs) };
+        return old && { ...old, ...lifetimeOfEffect(effect) };
       case 'copy': {
         // Both keys share the collection from now on, so each forks it before its next edit.
         const from = this.#layerOf(effect.fromDb);
@@ -223,6 +228,7 @@ export class Overlay {
             : {
                 value: shared?.fork() ?? createCollection(typeOfEdit(effect.edit)),
                 expiry,
+                unixMs,
                 isOwn: true,
               };
         applyEdit(slot.value as Collection, effect.edit);
@@ -253,7 +259,10 @@ export class Overlay {
     if (entry !== undefined || !hasNative) return entry;
     const nativeKey = nativeKeyOf(0, key);
     const found = nativeKey === undefined ? undefined : this.#state.get(nativeKey);
-    return found && { value: bytesOfValue(found.value), expiry: this.#state.expiryOf(nativeKey!) };
+    if (found === undefined) return undefined;
+    const expiry = this.#state.expiryOf(nativeKey!);
+    const unixMs = expiry === NO_EXPIRY ? undefined : this.#state.unixTimeOf(nativeKey!);
+    return { value: bytesOfValue(found.value), expiry, unixMs };
   }
 
   #layerOf(db: number): Layer {

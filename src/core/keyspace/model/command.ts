@@ -63,6 +63,14 @@ export interface Wait {
   readonly retry?: Arguments | undefined;
 }
 
+/** A TTL as a command gives it. */
+export interface Ttl {
+  /** The time left. */
+  readonly ms: number;
+  /** The Unix time in ms, if the command gave an absolute time. */
+  readonly unixMs?: number | undefined;
+}
+
 /** A user whose password has been verified. */
 export interface Login {
   readonly serial: number;
@@ -135,14 +143,14 @@ export interface Database {
     type: Type,
   ): CollectionOf<Type> | undefined;
   /** The time left, which is at least 1 ms. Undefined if the key is missing or has no TTL. */
-  ttlMs(key: ByteString): number | undefined;
+  ttl(key: ByteString): Ttl | undefined;
 
   /** Replaces whatever the key holds. `ttl` is at least 1 ms, or `keep`, or undefined for none. */
-  set(key: ByteString, value: ByteString, ttl?: number | 'keep'): void;
+  set(key: ByteString, value: ByteString, ttl?: number | Ttl | 'keep'): void;
   /** Overwrites part of a string, which is created or padded with zeros. Returns the new length. */
   patch(key: ByteString, offset: number, bytes: ByteString): number;
   /** Sets or (undefined) removes the TTL of a key that exists. */
-  expire(key: ByteString, ttlMs: number | undefined): void;
+  expire(key: ByteString, ttl: number | Ttl | undefined): void;
   /** Returns whether the key existed. */
   delete(key: ByteString): boolean;
   /** Replaces `targetKey` by a copy of a key that exists, with its TTL. */

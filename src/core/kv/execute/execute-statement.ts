@@ -49,7 +49,8 @@ export function executeStatement(
       return {
         kind: 'found',
         actual: keys.get(statement.key),
-        expiry: keys.expiryOf(statement.key),
+        // Clients of earlier releases cannot decode a longer TTL in a reply.
+        expiry: Math.max(keys.expiryOf(statement.key), -MAX_TTL_MS),
       };
     case 'guard':
       return guard(keys, statement, nowMs);
@@ -63,7 +64,7 @@ export function executeStatement(
     }
     case 'prolong': {
       const ttlMs = ttlOf(keys, statement.key, nowMs);
-      const longerMs = ttlMs && Math.min(ttlMs + statement.byMs, MAX_TTL_MS);
+      const longerMs = ttlMs && Math.min(ttlMs + statement.byMs, Math.max(ttlMs, MAX_TTL_MS));
       return { kind: 'touched', exists: keys.touch(statement.key, longerMs) };
     }
   }
@@ -131,7 +132,8 @@ function guard(keys: KeySpace, { key, test, isNegated }: Guard, nowMs: number): 
   let passes = exists;
   if (test.kind === 'sameBytes') passes = exists && hasSameBytes(actual.value, test.value);
   else if (test.kind === 'expiresWithin') passes = ttlMs !== undefined && ttlMs <= test.ms;
-  return { kind: 'guarded', isMet: passes !== isNegated, exists, ttlMs };
+  const shownMs = ttlMs && Math.min(ttlMs, MAX_TTL_MS);
+  return { kind: 'guarded', isMet: passes !== isNegated, exists, ttlMs: shownMs };
 }
 
 function add(keys: KeySpace, { key, by }: Add, index: number): StatementReply {

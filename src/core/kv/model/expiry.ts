@@ -10,7 +10,7 @@
 import type { ByteReader } from '../../codec/byte-reader.js';
 import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
-import { MAX_TTL_MS } from './format-constants.js';
+import { MAX_LONG_TTL_MS, MAX_TTL_MS } from './format-constants.js';
 import type { Violation } from './validate.js';
 
 /**
@@ -20,6 +20,15 @@ import type { Violation } from './validate.js';
 export type Expiry = number;
 
 export const NO_EXPIRY: Expiry = 0;
+
+/** An expiry, with the absolute time that a Redis command gave for it. */
+export interface Lifetime {
+  readonly expiry: Expiry;
+  /** The Unix time in ms. Replies show it, but it never decides whether the key exists (V16). */
+  readonly unixMs?: number | undefined;
+}
+
+export const ENDLESS: Lifetime = { expiry: NO_EXPIRY };
 
 /** What a write does to a key's expiry: set a TTL in ms, keep it, or (undefined) remove it. */
 export type TtlChange = number | 'keep' | undefined;
@@ -39,6 +48,11 @@ export function timeLeftMs(expiry: Expiry, nowMs: number): number | undefined {
   return expiry < 0 ? -expiry : Math.max(1, expiry - nowMs);
 }
 
+/** Whether the TTL needs feature level 5. */
+export function isLongTtl(ttl: TtlChange): boolean {
+  return typeof ttl === 'number' && ttl > MAX_TTL_MS && ttl <= MAX_LONG_TTL_MS;
+}
+
 export function checkTtl(ttl: TtlChange): Violation | undefined {
   if (ttl === undefined || ttl === 'keep') return undefined;
   if (Number.isInteger(ttl) && ttl >= 1 && ttl <= MAX_TTL_MS) return undefined;
@@ -53,8 +67,8 @@ export function writeTtl(writer: ByteWriter, ttlMs: number | undefined): void {
   writer.uint(ttlMs ?? 0);
 }
 
-export function readTtl(reader: ByteReader): number | undefined {
-  const ttlMs = reader.uintUpTo(MAX_TTL_MS, 'TTL');
+export function readTtl(reader: ByteReader, maxMs = MAX_TTL_MS): number | undefined {
+  const ttlMs = reader.uintUpTo(maxMs, 'TTL');
   return ttlMs === 0 ? undefined : ttlMs;
 }
 
@@ -65,7 +79,7 @@ export function writeExpiry(writer: ByteWriter, expiry: Expiry): void {
 
 export function readExpiry(reader: ByteReader): Expiry {
   if (!reader.bool()) return reader.uint();
-  const ttlMs = readTtl(reader);
+  const ttlMs = readTtl(reader, MAX_LONG_TTL_MS);
   if (ttlMs === undefined) throw new DecodeFailure('a TTL of 0');
   return expiryOfTtl(ttlMs);
 }

@@ -7,8 +7,13 @@ import {
   writeCondition,
   type Condition,
 } from '../model/condition.js';
-import { checkTtl, readTtl, writeTtl, type TtlChange } from '../model/expiry.js';
-import { BASE_LEVEL, COORDINATION_LEVEL } from '../model/format-constants.js';
+import { checkTtl, isLongTtl, readTtl, writeTtl, type TtlChange } from '../model/expiry.js';
+import {
+  BASE_LEVEL,
+  COORDINATION_LEVEL,
+  LARGE_DATA_LEVEL,
+  MAX_LONG_TTL_MS,
+} from '../model/format-constants.js';
 import { checkKey, checkPair, checkValue, refuse, type Violation } from '../model/validate.js';
 import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.js';
 import type { Value } from '../model/value.js';
@@ -56,7 +61,7 @@ const extended: Encoding<Put> = {
     const value = readValue(reader);
     const condition = readCondition(reader);
     const keepsExpiry = reader.bool();
-    const ttlMs = readTtl(reader);
+    const ttlMs = readTtl(reader, MAX_LONG_TTL_MS);
     if (keepsExpiry && ttlMs !== undefined) throw new DecodeFailure('a TTL that is set and kept');
     const operation: Put = {
       kind: 'put',
@@ -69,12 +74,15 @@ const extended: Encoding<Put> = {
   },
 };
 
+/** An import writes a string with the TTL that a Redis client gave it, which may exceed ten years. */
+const longLived: Encoding<Put> = { ...extended, code: 48, level: LARGE_DATA_LEVEL };
+
 export const put: Declaration<Put> = {
-  encodings: [plain, extended],
-  encodingOf: ({ condition, ttlMs }) =>
-    ttlMs !== undefined || condition?.kind === 'present' || condition?.kind === 'equal'
-      ? extended
-      : plain,
+  encodings: [plain, extended, longLived],
+  encodingOf: ({ condition, ttlMs }) => {
+    if (ttlMs !== undefined) return isLongTtl(ttlMs) ? longLived : extended;
+    return condition?.kind === 'present' || condition?.kind === 'equal' ? extended : plain;
+  },
   role: 'writer',
   keysOf: ({ key }) => [key],
   check: (operation) =>
@@ -86,5 +94,5 @@ export const put: Declaration<Put> = {
 function checkExtras({ value, condition, ttlMs }: Put): Violation | undefined {
   const violation =
     condition?.kind === 'equal' ? checkPair(value, condition.value) : checkCondition(condition);
-  return violation ?? checkTtl(ttlMs);
+  return violation ?? (isLongTtl(ttlMs) && Number.isInteger(ttlMs) ? undefined : checkTtl(ttlMs));
 }

@@ -1,16 +1,15 @@
 /** One Redis database: its keys, and an index of their expiries. */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
+import { ENDLESS, NO_EXPIRY, type Expiry, type Lifetime } from '../model/expiry.js';
 import type { Page } from './collections/collection.js';
 import type { Collection, Edit, RedisValue } from './effect.js';
 import { hashOfName, NameIndex, type Named } from './collections/name-index.js';
 import { Tree } from './collections/tree.js';
 import { applyEdit, createCollection, isDroppedWhenEmpty, typeOfEdit, usageOf } from './values.js';
 
-export interface RedisEntry {
+export interface RedisEntry extends Lifetime {
   readonly value: RedisValue;
-  readonly expiry: Expiry;
 }
 
 export interface RedisDatabase {
@@ -109,14 +108,14 @@ export class Database implements RedisDatabase {
   }
 
   /** Stores a value. A collection is forked before its next edit, so keys can share one. */
-  put(key: ByteString, value: RedisValue, expiry: Expiry): void {
-    this.#put(key, value, expiry, SHARED);
+  put(key: ByteString, value: RedisValue, lifetime: Lifetime): void {
+    this.#put(key, value, lifetime, SHARED);
   }
 
   /** Returns false if the key does not exist. */
-  setExpiry(key: ByteString, expiry: Expiry): boolean {
+  setLifetime(key: ByteString, lifetime: Lifetime): boolean {
     const entry = this.get(key);
-    if (entry !== undefined) this.#put(entry.name, entry.value, expiry, entry.epoch);
+    if (entry !== undefined) this.#put(entry.name, entry.value, lifetime, entry.epoch);
     return entry !== undefined;
   }
 
@@ -148,24 +147,31 @@ export class Database implements RedisDatabase {
   startTtls(nowMs: number): void {
     if (!this.hasUnstartedTtls) return;
     const waiting = [...this.#expiring.range(0, this.#expiring.countBefore(isUnstarted))];
-    for (const { key, expiry } of waiting) this.setExpiry(key, nowMs - expiry);
+    for (const { key, expiry } of waiting) {
+      this.setLifetime(key, { expiry: nowMs - expiry, unixMs: this.get(key)!.unixMs });
+    }
   }
 
   #editable(key: ByteString, entry: StoredEntry | undefined, edit: Edit): Collection {
     const type = typeOfEdit(edit);
     if (entry === undefined || typeof entry.value === 'string' || entry.value.type !== type) {
       const created = createCollection(type);
-      this.#put(key, created, NO_EXPIRY, this.#epoch);
+      this.#put(key, created, ENDLESS, this.#epoch);
       return created;
     }
     if (entry.epoch === this.#epoch) return entry.value;
     const fork = entry.value.fork();
-    this.#put(entry.name, fork, entry.expiry, this.#epoch);
+    this.#put(entry.name, fork, entry, this.#epoch);
     return fork;
   }
 
-  #put(name: ByteString, value: RedisValue, expiry: Expiry, epoch: number): void {
-    this.#last = { hash: hashOfName(name), name, value, expiry, epoch };
+  #put(name: ByteString, value: RedisValue, { expiry, unixMs }: Lifetime, epoch: number): void {
+    const hash = hashOfName(name);
+    // Only an entry that has a Unix time spends memory on the field.
+    this.#last =
+      unixMs === undefined
+        ? { hash, name, value, expiry, epoch }
+        : { hash, name, value, expiry, epoch, unixMs };
     const old = this.#entries.put(this.#last);
     if (old !== undefined) this.#count(name, old.value, -1);
     this.#count(name, value, 1);

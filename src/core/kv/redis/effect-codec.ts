@@ -10,6 +10,7 @@ import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
 import { readTtl, writeTtl } from '../model/expiry.js';
 import {
+  MAX_LONG_TTL_MS,
   MAX_REDIS_KEY_BYTES,
   MAX_REDIS_VALUE_BYTES,
   REPLIES_DATABASE,
@@ -30,13 +31,16 @@ const TAGS = {
 } as const satisfies Record<Exclude<Effect['kind'], 'edit'>, number>;
 /** This tag is a whole effect: it clears database 0 together with the native keys. */
 const CLEAR_WITH_NATIVE = 9;
+/** An `expire` that ends with its Unix time, from feature level 5 on. */
+const EXPIRE_AT_TAG = 10;
 
 export function writeEffect(writer: ByteWriter, effect: Effect): void {
   if (effect.kind === 'clear' && effect.hasNative === true) {
     writer.u8(CLEAR_WITH_NATIVE);
     return;
   }
-  writer.u8(effect.kind === 'edit' ? formatOfEdit(effect.edit).tag : TAGS[effect.kind]);
+  if (effect.kind === 'expire' && effect.unixMs !== undefined) writer.u8(EXPIRE_AT_TAG);
+  else writer.u8(effect.kind === 'edit' ? formatOfEdit(effect.edit).tag : TAGS[effect.kind]);
   if (effect.kind === 'publish') {
     writer.byteString(effect.channel);
     writer.byteString(effect.message);
@@ -78,7 +82,12 @@ export function readEffect(reader: ByteReader): Effect {
     case TAGS.copy:
       return { kind: 'copy', db, key, fromDb: readDatabase(reader), fromKey: readRedisKey(reader) };
     case TAGS.expire:
-      return { kind: 'expire', db, key, ttlMs: readTtl(reader) };
+      return { kind: 'expire', db, key, ttlMs: readTtl(reader, MAX_LONG_TTL_MS) };
+    case EXPIRE_AT_TAG: {
+      const [ttlMs, unixMs] = [readTtl(reader, MAX_LONG_TTL_MS), reader.uint()];
+      if (ttlMs === undefined || unixMs === 0) throw new DecodeFailure('an expiry time of 0');
+      return { kind: 'expire', db, key, ttlMs, unixMs };
+    }
     default:
       return { kind: 'edit', db, key, edit: formatOfTag(tag).read(reader) };
   }
@@ -112,6 +121,7 @@ function writeKeyEffect(writer: ByteWriter, effect: KeyEffect): void {
       return;
     case 'expire':
       writeTtl(writer, effect.ttlMs);
+      if (effect.unixMs !== undefined) writer.uint(effect.unixMs);
       return;
     case 'edit':
       formatOfEdit(effect.edit).write(writer, effect.edit);

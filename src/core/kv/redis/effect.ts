@@ -34,8 +34,12 @@ export type KeyEffect = { readonly db: number; readonly key: ByteString } & (
   | { readonly kind: 'drop'; readonly isExpired: boolean }
   /** Replaces whatever the key holds by a copy of a collection, without a TTL. */
   | { readonly kind: 'copy'; readonly fromDb: number; readonly fromKey: ByteString }
-  /** Sets a TTL, which the next clock entry starts, or (undefined) removes it. */
-  | { readonly kind: 'expire'; readonly ttlMs: number | undefined }
+  /** Sets a TTL, which the next clock entry starts, or (undefined) removes it. See `Lifetime`. */
+  | {
+      readonly kind: 'expire';
+      readonly ttlMs: number | undefined;
+      readonly unixMs?: number | undefined;
+    }
   /** Creates the collection if the key is missing, and drops any but a stream if it ends empty. */
   | { readonly kind: 'edit'; readonly edit: Edit }
 );

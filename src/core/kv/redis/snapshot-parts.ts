@@ -9,7 +9,7 @@ import type { ByteString } from '../../codec/byte-string.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
 import { MAX_SNAPSHOT_REDIS_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../../limits.js';
-import { NO_EXPIRY, readExpiry, writeExpiry, type Expiry } from '../model/expiry.js';
+import { NO_EXPIRY, readExpiry, writeExpiry, type Lifetime } from '../model/expiry.js';
 import type { StoredEntry } from './database.js';
 import { formatOfEdit, formatOfTag, readElement } from './edit-codec.js';
 import { readDatabase, readRedisKey } from './effect-codec.js';
@@ -23,15 +23,16 @@ export interface RedisKeysPart {
 }
 
 /** A key with its string, or with some edits of its collection. */
-export interface KeyPiece {
+export interface KeyPiece extends Lifetime {
   readonly key: ByteString;
   /** Whether the edits continue those of the preceding piece, which alone has the expiry. */
   readonly isContinued: boolean;
-  readonly expiry: Expiry;
   readonly content: ByteString | readonly Edit[];
 }
 
 const PIECE_KIND = { string: 1, collection: 2, continued: 3 } as const;
+/** Is added to the kind of a piece whose expiry is followed by a Unix time, from feature level 5 on. */
+const WITH_UNIX_TIME = 128;
 /** About what the kind, the lengths and the expiry of a piece take. */
 const PIECE_BYTES = 6;
 
@@ -61,11 +62,11 @@ class PartBuilder {
   }
 
   /** Yields the parts that the entry completes. */
-  *add({ name: key, value, expiry }: StoredEntry): Generator<RedisKeysPart> {
+  *add({ name: key, value, expiry, unixMs }: StoredEntry): Generator<RedisKeysPart> {
     const keyBytes = PIECE_BYTES + key.length;
     if (typeof value === 'string') {
       if (!this.#fits(keyBytes + value.length)) yield this.take();
-      this.#pieces.push({ key, isContinued: false, expiry, content: value });
+      this.#pieces.push({ key, isContinued: false, expiry, unixMs, content: value });
       this.#count(keyBytes + value.length);
       return;
     }
@@ -80,6 +81,7 @@ class PartBuilder {
           key,
           isContinued,
           expiry: isContinued ? NO_EXPIRY : expiry,
+          unixMs: isContinued ? undefined : unixMs,
           content: edits,
         });
         this.#sizeBytes += keyBytes;
@@ -148,22 +150,25 @@ function splitPiece(piece: KeyPiece, count: number): readonly KeyPiece[] {
 /** Parts must be loaded in order. */
 export function loadRedisPart(redis: RedisData, { db, pieces }: RedisKeysPart): void {
   const database = redis.writable(db);
-  for (const { key, expiry, content } of pieces) {
-    if (typeof content === 'string') database.put(key, content, expiry);
+  for (const piece of pieces) {
+    const { key, content } = piece;
+    if (typeof content === 'string') database.put(key, content, piece);
     else {
       for (const edit of content) database.edit(key, edit);
-      if (expiry !== NO_EXPIRY) database.setExpiry(key, expiry);
+      if (piece.expiry !== NO_EXPIRY) database.setLifetime(key, piece);
     }
   }
 }
 
 export function writeRedisPart(writer: ByteWriter, { db, pieces }: RedisKeysPart): void {
   writer.uint(db);
-  for (const { key, isContinued, expiry, content } of pieces) {
-    if (typeof content === 'string') writer.u8(PIECE_KIND.string);
-    else writer.u8(isContinued ? PIECE_KIND.continued : PIECE_KIND.collection);
+  for (const { key, isContinued, expiry, unixMs, content } of pieces) {
+    const flag = unixMs === undefined ? 0 : WITH_UNIX_TIME;
+    if (typeof content === 'string') writer.u8(PIECE_KIND.string + flag);
+    else writer.u8(isContinued ? PIECE_KIND.continued : PIECE_KIND.collection + flag);
     writer.byteString(key);
     if (!isContinued) writeExpiry(writer, expiry);
+    if (unixMs !== undefined) writer.uint(unixMs);
     if (typeof content === 'string') writer.byteString(content);
     else {
       writer.uint(content.length);
@@ -181,18 +186,21 @@ export function readRedisPart(reader: ByteReader): RedisKeysPart {
 }
 
 function readPiece(reader: ByteReader): KeyPiece {
-  const kind = reader.u8();
+  const byte = reader.u8();
+  const kind = byte % WITH_UNIX_TIME;
   if (kind < PIECE_KIND.string || kind > PIECE_KIND.continued) {
     throw new DecodeFailure(`kind ${kind} of a Redis key is not known`);
   }
   const key = readRedisKey(reader);
   const isContinued = kind === PIECE_KIND.continued;
   const expiry = isContinued ? NO_EXPIRY : readExpiry(reader);
-  if (kind === PIECE_KIND.string) return { key, isContinued, expiry, content: readElement(reader) };
+  const unixMs = byte >= WITH_UNIX_TIME ? reader.uint() : undefined;
+  if (kind === PIECE_KIND.string)
+    return { key, isContinued, expiry, unixMs, content: readElement(reader) };
   const content: Edit[] = [];
   const count = reader.uintUpTo(reader.remainingBytes, 'edit count');
   while (content.length < count) content.push(formatOfTag(reader.u8()).read(reader));
-  return { key, isContinued, expiry, content };
+  return { key, isContinued, expiry, unixMs, content };
 }
 
 function writeEdit(writer: ByteWriter, edit: Edit): void {

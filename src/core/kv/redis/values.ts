@@ -1,10 +1,18 @@
 /** The rules for Redis values that applying an effect and the leader's execution share. */
 
 import type { ByteString } from '../../codec/byte-string.js';
+import { expiryOfTtl, type Lifetime } from '../model/expiry.js';
 import { KEY_OVERHEAD_BYTES } from '../model/format-constants.js';
 import type { Editable } from './collections/collection.js';
 import { EDIT_FORMATS } from './edit-codec.js';
-import type { Collection, CollectionOf, CollectionType, Edit, RedisValue } from './effect.js';
+import type {
+  Collection,
+  CollectionOf,
+  CollectionType,
+  Edit,
+  Effect,
+  RedisValue,
+} from './effect.js';
 import { StoredHash } from './collections/hash.js';
 import { StoredList } from './collections/list.js';
 import { StoredSet } from './collections/member-set.js';
@@ -46,6 +54,10 @@ export function isDroppedWhenEmpty(collection: Collection): boolean {
 export function patched(old: ByteString, offset: number, bytes: ByteString): ByteString {
   if (offset >= old.length) return old.padEnd(offset, '\0') + bytes;
   return old.slice(0, offset) + bytes + old.slice(offset + bytes.length);
+}
+
+export function lifetimeOfEffect({ ttlMs, unixMs }: Extract<Effect, { kind: 'expire' }>): Lifetime {
+  return { expiry: expiryOfTtl(ttlMs), unixMs };
 }
 
 /** What a key counts under the quota. */

@@ -34,6 +34,8 @@ export interface RowsPart {
   readonly beside: readonly BesideRecord[];
   /** The expiry of each row. Absent if none of the rows has one. */
   readonly expiries?: Float64Array | undefined;
+  /** The Unix time of each row's expiry, or 0. Absent if none of the rows has one. */
+  readonly unixTimes?: Float64Array | undefined;
 }
 
 /** The live rows, which a frozen view reads from. */
@@ -48,6 +50,8 @@ export interface RowSource {
   mayHaveBeside(firstRow: number, endRow: number): boolean;
   readonly values: RowValues;
   expiryOf(row: number): Expiry;
+  unixTimeOf(row: number): number;
+  readonly unixTimeCount: number;
   /** False if none of these rows has ever had an expiry. */
   mayHaveExpiry(firstRow: number, endRow: number): boolean;
   /** Stops notifying `frozen` of changes. */
@@ -67,6 +71,7 @@ const FIRST_KEPT_ROWS = 64;
 export class FrozenRows {
   readonly #source: RowSource;
   readonly #rowCount: number;
+  readonly #hasUnixTimes: boolean;
   /** The saved rows of each block, or undefined if none of its rows has changed. */
   readonly #kept: (KeptRows | undefined)[];
   readonly #keptValues = new RowValues();
@@ -81,6 +86,7 @@ export class FrozenRows {
   constructor(source: RowSource) {
     this.#source = source;
     this.#rowCount = source.rowCount;
+    this.#hasUnixTimes = source.unixTimeCount > 0;
     this.#records = new Int32Array(Math.min(BLOCK_ROWS, source.rowCount) * RECORD_INTS);
     this.#kept = Array.from({ length: Math.ceil(source.rowCount / BLOCK_ROWS) });
   }
@@ -116,27 +122,37 @@ export class FrozenRows {
     const records = new Uint8Array(this.#records.buffer, 0, (endRow - firstRow) * RECORD_BYTES);
     this.#source.copyRecords(firstRow, records);
     kept?.layOver(this.#records, firstRow, endRow);
-    const expiries = this.#expiriesOf(firstRow, endRow, kept);
+    const expiries = this.#columnOf('expiryOf', firstRow, endRow, kept);
+    const unixTimes = this.#hasUnixTimes && this.#columnOf('unixTimeOf', firstRow, endRow, kept);
     this.#nextRow = endRow;
     this.#given = beside;
     if (endRow === blockEnd) {
       this.#keptBytes -= kept?.sizeBytes ?? 0;
       this.#kept[block] = undefined;
     }
-    return { kind: 'rows', firstRow, records, beside, ...(expiries && { expiries }) };
+    return {
+      kind: 'rows',
+      firstRow,
+      records,
+      beside,
+      ...(expiries && { expiries }),
+      ...(unixTimes && { unixTimes }),
+    };
   }
 
-  #expiriesOf(
+  /** Returns undefined if the column is 0 in all of these rows. */
+  #columnOf(
+    column: 'expiryOf' | 'unixTimeOf',
     firstRow: number,
     endRow: number,
     kept: KeptRows | undefined,
   ): Float64Array | undefined {
     if (!this.#source.mayHaveExpiry(firstRow, endRow)) return undefined;
-    const expiries = new Float64Array(endRow - firstRow);
+    const times = new Float64Array(endRow - firstRow);
     for (let row = firstRow; row < endRow; row++) {
-      expiries[row - firstRow] = (kept?.has(row) === true ? kept : this.#source).expiryOf(row);
+      times[row - firstRow] = (kept?.has(row) === true ? kept : this.#source)[column](row);
     }
-    return expiries.some((expiry) => expiry !== NO_EXPIRY) ? expiries : undefined;
+    return times.some((time) => time !== 0) ? times : undefined;
   }
 
   /**
@@ -172,6 +188,7 @@ class KeptRows {
   readonly #keys = new Map<number, string>();
   /** The saved expiries by row within the block. Allocated when the first one is saved. */
   #expiries: Float64Array | undefined;
+  #unixTimes: Float64Array | undefined;
   #rows: Int32Array;
   #records: Int32Array;
   #count = 0;
@@ -204,6 +221,9 @@ class KeptRows {
     const expiry = source.expiryOf(row);
     if (expiry !== NO_EXPIRY)
       (this.#expiries ??= this.#arena.allocate(Float64Array, BLOCK_ROWS))[at] = expiry;
+    const unixMs = source.unixTimeOf(row);
+    if (unixMs > 0)
+      (this.#unixTimes ??= this.#arena.allocate(Float64Array, BLOCK_ROWS))[at] = unixMs;
     const sizeBytes = RECORD_BYTES + 4 + keyBytes(key);
     this.sizeBytes += sizeBytes;
     return sizeBytes;
@@ -215,6 +235,10 @@ class KeptRows {
 
   expiryOf(row: number): Expiry {
     return this.#expiries?.[row - this.#firstRow] ?? NO_EXPIRY;
+  }
+
+  unixTimeOf(row: number): number {
+    return this.#unixTimes?.[row - this.#firstRow] ?? 0;
   }
 
   layOver(records: Int32Array, firstRow: number, endRow: number): void {

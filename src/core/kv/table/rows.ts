@@ -74,6 +74,9 @@ export class Rows implements RowSource {
   #keyBytes = 0;
   /** The expiries, in pages that are allocated when one of their rows first gets one (V8). */
   readonly #expiries: (Float64Array | undefined)[] = [];
+  /** The Unix times of expiries, or 0, by the number of their page. Most stores have none. */
+  readonly #unixTimes = new Map<number, Float64Array>();
+  #unixTimeCount = 0;
   readonly #arena = new Arena();
 
   constructor(readonly hashSeed = DEFAULT_HASH_SEED) {}
@@ -126,6 +129,27 @@ export class Rows implements RowSource {
       BESIDE_ROWS,
     ));
     page[row & BESIDE_MASK] = expiry;
+  }
+
+  /** How many rows have a Unix time. */
+  get unixTimeCount(): number {
+    return this.#unixTimeCount;
+  }
+
+  unixTimeOf(row: number): number {
+    if (this.#unixTimeCount === 0) return 0;
+    return this.#unixTimes.get(row >> BESIDE_BITS)?.[row & BESIDE_MASK] ?? 0;
+  }
+
+  setUnixTime(row: number, unixMs: number): void {
+    const oldMs = this.unixTimeOf(row);
+    if (unixMs === oldMs) return;
+    this.#keep(row);
+    const number = row >> BESIDE_BITS;
+    const page = this.#unixTimes.get(number) ?? this.#arena.allocate(Float64Array, BESIDE_ROWS);
+    this.#unixTimes.set(number, page);
+    page[row & BESIDE_MASK] = unixMs;
+    this.#unixTimeCount += Number(unixMs > 0) - Number(oldMs > 0);
   }
 
   mayHaveExpiry(firstRow: number, endRow: number): boolean {

@@ -3,6 +3,7 @@
 import type { ByteString } from '../../../codec/byte-string.js';
 import { isI64 } from '../../../kv/model/signed.js';
 import { integerOf } from '../../model/arguments.js';
+import type { Ttl } from '../../model/command.js';
 import { CommandError } from '../../model/errors.js';
 
 /** How a command states an expiry. */
@@ -16,20 +17,23 @@ export const MILLISECONDS: TimeFormat = { unitMs: 1, isAbsolute: false };
 export const UNIX_SECONDS: TimeFormat = { unitMs: 1_000, isAbsolute: true };
 export const UNIX_MILLISECONDS: TimeFormat = { unitMs: 1, isAbsolute: true };
 
-/** Returns the TTL in ms, which is 0 or less if the time has passed. */
+/** Returns the TTL, which is 0 ms or less if the time has passed. */
 export function ttlOf(
   bytes: ByteString,
   { unitMs, isAbsolute }: TimeFormat,
   wallMs: number,
   command: string,
-): number {
+): Ttl {
   const timeMs = integerOf(bytes) * unitMs;
   if (!Number.isSafeInteger(timeMs)) {
     const exactMs = BigInt(bytes) * BigInt(unitMs);
     const deadlineMs = isAbsolute ? exactMs : exactMs + BigInt(Math.floor(wallMs));
     if (!isI64(exactMs) || !isI64(deadlineMs)) throw invalidExpireTime(command);
   }
-  return isAbsolute ? timeMs - Math.floor(wallMs) : timeMs;
+  return {
+    ms: isAbsolute ? timeMs - Math.floor(wallMs) : timeMs,
+    unixMs: isAbsolute ? timeMs : undefined,
+  };
 }
 
 /** Like `ttlOf`, for SET and its relatives, which accept only positive numbers. */
@@ -38,7 +42,7 @@ export function positiveTtlOf(
   format: TimeFormat,
   wallMs: number,
   command: string,
-): number {
+): Ttl {
   if (integerOf(bytes) <= 0) throw invalidExpireTime(command);
   return ttlOf(bytes, format, wallMs, command);
 }

@@ -1,7 +1,13 @@
 /** The commands that set and report TTLs. */
 
 import { optionOf } from '../../model/arguments.js';
-import { readCommand, writeCommand, type Arguments, type Command } from '../../model/command.js';
+import {
+  readCommand,
+  writeCommand,
+  type Arguments,
+  type Command,
+  type Ttl,
+} from '../../model/command.js';
 import { asCString, CommandError } from '../../model/errors.js';
 import {
   MILLISECONDS,
@@ -21,7 +27,7 @@ export const EXPIRY_COMMANDS: readonly Command[] = [
   expireCommand('expireat', UNIX_SECONDS),
   expireCommand('pexpireat', UNIX_MILLISECONDS),
   writeCommand('persist', 2, (args, { db }) => {
-    if (db.ttlMs(args[1]!) === undefined) return 0;
+    if (db.ttl(args[1]!) === undefined) return 0;
     db.expire(args[1]!, undefined);
     return 1;
   }),
@@ -34,21 +40,25 @@ export const EXPIRY_COMMANDS: readonly Command[] = [
 function expireCommand(name: string, format: TimeFormat): Command {
   return writeCommand(name, -3, (args, { db, wallMs }) => {
     const conditions = args.length > 3 ? conditionsOf(args) : undefined;
-    const ttlMs = ttlOf(args[2]!, format, wallMs, name);
+    const ttl = ttlOf(args[2]!, format, wallMs, name);
     const key = args[1]!;
     if (!db.has(key)) return 0;
-    if (conditions !== undefined && !areMet(conditions, db.ttlMs(key) ?? Infinity, ttlMs)) return 0;
-    if (ttlMs > 0) db.expire(key, ttlMs);
+    if (conditions !== undefined && !areMet(conditions, db.ttl(key), ttl)) return 0;
+    if (ttl.ms > 0) db.expire(key, ttl);
     else db.delete(key);
     return 1;
   });
 }
 
-/** A key without a TTL has an infinite `oldMs`. */
-function areMet(conditions: ReadonlySet<string>, oldMs: number, newMs: number): boolean {
-  if (conditions.has(oldMs === Infinity ? 'xx' : 'nx')) return false;
-  if (conditions.has('gt')) return newMs > oldMs;
-  return !conditions.has('lt') || newMs < oldMs;
+function areMet(conditions: ReadonlySet<string>, old: Ttl | undefined, ttl: Ttl): boolean {
+  if (conditions.has(old === undefined ? 'xx' : 'nx')) return false;
+  // Two absolute times are compared exactly. A key without a TTL lives for ever.
+  const gainMs =
+    old?.unixMs !== undefined && ttl.unixMs !== undefined
+      ? ttl.unixMs - old.unixMs
+      : ttl.ms - (old?.ms ?? Infinity);
+  if (conditions.has('gt')) return gainMs > 0;
+  return !conditions.has('lt') || gainMs < 0;
 }
 
 function conditionsOf(args: Arguments): ReadonlySet<string> {
@@ -71,8 +81,8 @@ function conditionsOf(args: Arguments): ReadonlySet<string> {
 
 function ttlCommand(name: string, { unitMs, isAbsolute }: TimeFormat): Command {
   return readCommand(name, 2, (args, { db, wallMs }) => {
-    const ttlMs = db.ttlMs(args[1]!);
-    if (ttlMs === undefined) return db.has(args[1]!) ? -1 : -2;
-    return Math.round((ttlMs + (isAbsolute ? Math.floor(wallMs) : 0)) / unitMs);
+    const ttl = db.ttl(args[1]!);
+    if (ttl === undefined) return db.has(args[1]!) ? -1 : -2;
+    return Math.round((isAbsolute ? (ttl.unixMs ?? ttl.ms + Math.floor(wallMs)) : ttl.ms) / unitMs);
   });
 }

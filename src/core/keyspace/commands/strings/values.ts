@@ -73,11 +73,10 @@ function set(args: Arguments, { db, wallMs }: Context): Reply {
     return OK;
   }
   const { condition, returnsOld, expiry, time, format } = optionsOf(args, 'set');
-  const ttlMs = format && positiveTtlOf(time, format, wallMs, 'set');
+  const ttl = format && positiveTtlOf(time, format, wallMs, 'set');
   const old = returnsOld ? (db.string(key) ?? null) : null;
   if (condition !== undefined && db.has(key) !== (condition === 'xx')) return old;
-  if (ttlMs === undefined || ttlMs > 0)
-    db.set(key, args[2]!, expiry === 'keepttl' ? 'keep' : ttlMs);
+  if (ttl === undefined || ttl.ms > 0) db.set(key, args[2]!, expiry === 'keepttl' ? 'keep' : ttl);
   else if (!db.delete(key)) {
     // The value expires at once, but WATCH must notice the write.
     db.set(key, '');
@@ -129,10 +128,10 @@ function getex(args: Arguments, { db, wallMs }: Context): Reply {
   const value = db.string(key);
   if (value === undefined) return null;
   if (format !== undefined) {
-    const ttlMs = positiveTtlOf(time, format, wallMs, 'getex');
-    if (ttlMs > 0) db.expire(key, ttlMs);
+    const ttl = positiveTtlOf(time, format, wallMs, 'getex');
+    if (ttl.ms > 0) db.expire(key, ttl);
     else db.delete(key);
-  } else if (expiry === 'persist' && db.ttlMs(key) !== undefined) db.expire(key, undefined);
+  } else if (expiry === 'persist' && db.ttl(key) !== undefined) db.expire(key, undefined);
   return value;
 }
 
