@@ -81,7 +81,7 @@ export class LocalRedis {
   }
 
   read(...units: Unit[]): BatchResult {
-    return this.#run([units], 'seesOverdue')[0]!;
+    return this.#run([units], 'read')[0]!;
   }
 
   #reply(unit: Unit): string {
@@ -94,7 +94,7 @@ export class LocalRedis {
     return `*${result!.replies.length}\r\n${result!.replies.join('')}`;
   }
 
-  #run(batches: readonly (readonly Unit[])[], mode: 'round' | 'seesOverdue'): BatchResult[] {
+  #run(batches: readonly (readonly Unit[])[], mode: 'round' | 'read'): BatchResult[] {
     const { store, logMs, wallMs, changeLog, freeSpace, limits } = this;
     const executor = new Executor({
       state: store,

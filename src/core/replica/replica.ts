@@ -12,6 +12,7 @@
 import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
 import {
   DEADLINE_CHECK_TICKS,
+  DEFAULT_COMMAND_TIMEOUT_MS,
   DEFAULT_REDIS_WORK_LIMIT,
   HAND_OVER_ROUND_TRIPS,
   MAX_LEADERLESS_TICKS,
@@ -585,6 +586,15 @@ export class Replica {
       spareDisk: this.#options.spareDisk,
       partBytes: this.#options.redisPartBytes ?? REDIS_PART_BYTES,
       isReadable: () => this.#isReadable(),
+      submitOwn: (sink, command) => {
+        const body = { kind: 'execute', command } as const;
+        this.submit(sink, {
+          id: 0,
+          deadlineMs: DEFAULT_COMMAND_TIMEOUT_MS,
+          body,
+          commandBytes: undefined,
+        });
+      },
     });
   }
 

@@ -202,7 +202,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
       {
         file: `${EXECUTION}/unit-context.ts`,
         find: "if (mode === 'round') this.emit({ kind: 'drop', db, key, isExpired: true });",
-        replace: '',
+        replace: "if (mode === 'round');",
       },
     ],
     firstSeed,
@@ -224,20 +224,22 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G14',
     edits: [
       {
-        file: `${EXECUTION}/unit-context.ts`,
-        find: "if (mode === 'awaitsExpiry') throw new Postponed('overdue');",
-        replace: "if (mode === 'awaitsExpiry') return true;",
+        file: 'src/core/replica/redis/sweeper.ts',
+        find: 'if (this.found.keys.length === 0) return outcome;',
+        replace: 'return outcome;',
       },
     ],
     firstSeed,
     async kill(load) {
-      const { world, repliesOf } = await worldOf(load);
+      const { world, batchOf } = await worldOf(load);
       world.write('SET a 1 PX 50');
       world.ticks(2);
-      for (const { disk } of world.nodes) disk.isFast = false;
+      for (const { disk } of world.nodes) disk.isImmediate = false;
       world.scheduler.advance(60);
-      const [reply] = repliesOf(world.read(['EXISTS a']));
-      assert.equal(reply, `:${world.leader.stateMachine.store.keyCount}`);
+      const id = world.leader.ask({ kind: 'redisRead', batch: batchOf(['EXISTS a']) });
+      world.ticks(20);
+      assert.equal(world.leader.stateMachine.store.keyCount, 1);
+      assert.ok(!world.leader.replies.has(id));
     },
   },
   {

@@ -1,7 +1,7 @@
 /** One database as a command sees it: with the user's rights, the limits, and overdue keys removed. */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import { ENDLESS, isDue, timeLeftMs } from '../../kv/model/expiry.js';
+import { ENDLESS, isDue, timeLeftMs, type Expiry } from '../../kv/model/expiry.js';
 import {
   LARGE_DATA_LEVEL,
   MAX_REDIS_KEY_BYTES,
@@ -43,7 +43,7 @@ export interface ViewOwner extends Meter {
   random(): number;
   emit(effect: Effect): Collection | undefined;
   /** Removes a key whose deadline has passed. Returns false if the key must count as existing. */
-  removeOverdue(db: number, key: ByteString): boolean;
+  removeOverdue(db: number, key: ByteString, expiry: Expiry): boolean;
 }
 
 const LOOKUP_UNITS = 20;
@@ -201,6 +201,13 @@ export class DatabaseView implements Database {
     return page;
   }
 
+  withoutOverdue(keys: readonly ByteString[]): readonly ByteString[] {
+    const { overlay, logMs } = this.#owner;
+    if (!overlay.mayHaveOverdue(logMs)) return keys;
+    this.#owner.charge(keys.length * LISTED_KEY_UNITS);
+    return keys.filter((key) => !isDue(overlay.expiryOf(this.index, key), logMs) || this.has(key));
+  }
+
   randomKey(): ByteString | undefined {
     const { keyCount } = this.counts();
     if (keyCount === 0) return undefined;
@@ -226,7 +233,7 @@ export class DatabaseView implements Database {
     const valueLength = length > MAX_VALUE_BYTES ? 0 : length;
     owner.charge(LOOKUP_UNITS + (key.length >> 2) + Math.floor(valueLength / BYTES_PER_UNIT));
     if (entry === undefined || !isDue(entry.expiry, owner.logMs)) return entry;
-    return owner.removeOverdue(this.index, key) ? undefined : entry;
+    return owner.removeOverdue(this.index, key, entry.expiry) ? undefined : entry;
   }
 
   /**

@@ -8,7 +8,7 @@
 
 import { bytesOfText, textOfBytes, type ByteString } from '../../codec/byte-string.js';
 import type { KvApplication } from '../../kv/kv-application.js';
-import { ENDLESS, NO_EXPIRY } from '../../kv/model/expiry.js';
+import { ENDLESS, NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
 import { KEY_OVERHEAD_BYTES, REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import { parseU64 } from '../../kv/model/value.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
@@ -33,6 +33,7 @@ export type State = Pick<
   | 'get'
   | 'expiryOf'
   | 'unixTimeOf'
+  | 'nextDeadlineMs'
   | 'listRows'
   | 'keyCount'
   | 'expiringKeyCount'
@@ -83,6 +84,18 @@ export class Overlay {
   /** Returns the key, even if it is overdue. */
   find(db: number, key: ByteString): RedisEntry | undefined {
     return this.#find(this.#layerOf(db), key);
+  }
+
+  /** Unlike `find`, this does not copy the value of a native key. */
+  expiryOf(db: number, key: ByteString): Expiry {
+    const { base, hasNative, changes } = this.#layerOf(db);
+    const entry = changes.has(key) ? (changes.get(key) ?? ENDLESS) : base?.get(key);
+    const nativeKey = entry === undefined && hasNative ? nativeKeyOf(0, key) : undefined;
+    return nativeKey === undefined ? (entry?.expiry ?? NO_EXPIRY) : this.#state.expiryOf(nativeKey);
+  }
+
+  mayHaveOverdue(logMs: number): boolean {
+    return this.#state.nextDeadlineMs < logMs;
   }
 
   counts(db: number): { readonly keyCount: number; readonly expiringCount: number } {

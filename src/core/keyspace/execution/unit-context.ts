@@ -1,6 +1,7 @@
 /** The `Context` of one unit: a command, a script or an EXEC, which takes effect atomically. */
 
 import type { ByteString } from '../../codec/byte-string.js';
+import type { Expiry } from '../../kv/model/expiry.js';
 import {
   LARGE_DATA_LEVEL,
   MAX_REDIS_KEY_BYTES,
@@ -17,6 +18,7 @@ import type { Aggregate, ProtocolVersion, Reply } from '../model/reply.js';
 import type { Budget } from './budget.js';
 import { DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
 import type { Draft } from './draft.js';
+import type { OverdueKeys } from './overdue-keys.js';
 import type { Overlay, State } from './overlay.js';
 import { AMPLE_CAPACITY, checkLargeUnit, checkValueSize, type Capacity } from './size-limits.js';
 import { ALL_RIGHTS, checkName, checkWriter, type Rights } from '../model/rights.js';
@@ -39,11 +41,10 @@ export interface Scope {
   readonly capacity?: () => Capacity;
   /** See `Context.node`. */
   readonly node: object;
-  /**
-   * A `round` may have effects, and removes overdue keys itself. A read has none. It either
-   * `awaitsExpiry`, or has waited long enough and `seesOverdue` keys as existing (G14).
-   */
-  readonly mode: 'round' | 'awaitsExpiry' | 'seesOverdue';
+  /** A `round` may have effects, and removes overdue keys itself. A `read` has none (G14). */
+  readonly mode: 'round' | 'read';
+  /** A read reports the overdue keys here. Without it, they count as existing. */
+  readonly overdueKeys?: OverdueKeys;
 }
 
 /** Stops a batch before a unit that must run later, or in another kind of batch. */
@@ -239,11 +240,11 @@ export class UnitContext implements Context, ViewOwner {
       : new DiscardError(`ERR ${obstacle}`);
   }
 
-  removeOverdue(db: number, key: ByteString): boolean {
-    const { mode } = this.#scope;
-    if (mode === 'awaitsExpiry') throw new Postponed('overdue');
+  removeOverdue(db: number, key: ByteString, expiry: Expiry): boolean {
+    const { mode, overdueKeys } = this.#scope;
     if (mode === 'round') this.emit({ kind: 'drop', db, key, isExpired: true });
-    return mode === 'round';
+    else if (overdueKeys?.isFull === true) throw new Postponed('overdue');
+    return mode === 'round' || overdueKeys?.add(db, key, expiry) === true;
   }
 
   /** Counts bytes of the unit's encoded replies, and returns their sum. */

@@ -163,8 +163,9 @@ export interface Database {
   /** Deletes all keys. */
   clear(): void;
 
-  /** Examines about `count` keys, and returns those that begin with `prefix`. */
+  /** Examines about `count` keys, and returns those that begin with `prefix`, even if overdue. */
   page(cursor: number, count: number, prefix: ByteString): Page<ByteString>;
+  withoutOverdue(keys: readonly ByteString[]): readonly ByteString[];
   randomKey(): ByteString | undefined;
 }
 

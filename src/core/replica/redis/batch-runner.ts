@@ -15,6 +15,7 @@ import type { BudgetLimits, Ceiling } from '../../keyspace/execution/budget.js';
 import type { ChangeLog } from '../../keyspace/execution/change-log.js';
 import { Draft } from '../../keyspace/execution/draft.js';
 import { Executor, type BatchOutcome, type FreeSpace } from '../../keyspace/execution/executor.js';
+import type { OverdueKeys } from '../../keyspace/execution/overdue-keys.js';
 import { ALL_RIGHTS, commonRights, type Rights } from '../../keyspace/model/rights.js';
 import type { Capacity } from '../../keyspace/execution/size-limits.js';
 import type { Scope } from '../../keyspace/execution/unit-context.js';
@@ -53,6 +54,7 @@ export interface BatchRunnerOptions {
   /** See `ReplicaOptions.versionOf`. */
   readonly versionOf: ((pid: number) => number) | undefined;
   readonly changeLog: () => ChangeLog;
+  readonly overdueKeys: OverdueKeys;
   readonly wallMs: () => number;
   readonly memoryBudget: (() => MemoryBudget) | undefined;
   readonly capacity: () => Capacity;
@@ -191,6 +193,7 @@ export class BatchRunner {
       node: this,
       logIn: (name, passwordHash) => this.#users.logIn(name, passwordHash),
       changeLog: changeLog(),
+      overdueKeys: this.#options.overdueKeys,
       freeSpace,
       onBug: (error) => logger.error('redisCommandFailed', { reason: reasonOf(error) }),
     });

@@ -9,18 +9,19 @@
  */
 
 import { arrayOfBytes } from '../../codec/byte-string.js';
-import type { Executed, Executor } from '../../keyspace/execution/executor.js';
-import type { Scope } from '../../keyspace/execution/unit-context.js';
+import type { Executed } from '../../keyspace/execution/executor.js';
 import { heldBytesOf, piecesOf } from '../../keyspace/model/reply-pieces.js';
-import { MAX_UNREAD_ANSWER_BYTES, OVERDUE_READ_WAIT_MS } from '../../limits.js';
+import { MAX_UNREAD_ANSWER_BYTES } from '../../limits.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { DEADLINE_PASSED, refuse, type Read, type Refusal } from '../requests/request.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
 import type { ClockHold } from './clock-hold.js';
+import type { Sweeper } from './sweeper.js';
 
 export interface ReadsOptions {
   readonly stateMachine: StateMachine;
   readonly runner: BatchRunner;
+  readonly sweeper: Pick<Sweeper, 'attempt' | 'sweep'>;
   readonly clockHold: Pick<ClockHold, 'requestTimeMs'>;
   /** The first id of a part. Other nodes and earlier runs use distant ids. */
   readonly firstId: number;
@@ -28,8 +29,6 @@ export interface ReadsOptions {
 
 interface WaitingRead extends WaitingBatch {
   readonly read: Read;
-  /** When the batch first met an overdue key. */
-  overdueAtMs: number | undefined;
   /** Whether the batch has a large answer, for which there was no memory. */
   needsMemory: boolean;
 }
@@ -96,7 +95,6 @@ export class Reads {
         read,
         batch: body.batch,
         serial,
-        overdueAtMs: undefined,
         needsMemory: false,
       };
       if (this.#options.runner.mayWait(waiting, this.#waitingBytes)) this.#keep(waiting);
@@ -105,38 +103,35 @@ export class Reads {
   }
 
   /** Answers a slice of the reads. The state must not be loading. */
-  answer(nowMs: number): void {
+  answer(): void {
     this.#hasWork = false;
     if (this.#waiting.length === 0) return;
-    const { runner, stateMachine } = this.#options;
-    const executors: Partial<Record<Scope['mode'], Executor>> = {};
+    const { runner, stateMachine, sweeper } = this.#options;
+    const { executor } = runner.begin('read');
     const all = this.#takeWaiting();
     const isFull = all.some(({ needsMemory }) => needsMemory) && this.#isFull();
     const postponed = isFull ? all.filter(({ needsMemory }) => needsMemory) : [];
     const runnable = isFull ? all.filter(({ needsMemory }) => !needsMemory) : all;
     runner.arrange(runnable, 'reads');
     for (const waiting of runnable) {
-      // A read waits for the removal of an overdue key, but only briefly (V9).
-      const hasWaited = nowMs - (waiting.overdueAtMs ?? nowMs) >= OVERDUE_READ_WAIT_MS;
-      const mode = hasWaited ? 'seesOverdue' : 'awaitsExpiry';
-      const executor = (executors[mode] ??= runner.begin(mode).executor);
       if (executor.isFull) {
         this.#hasWork = true;
         this.#keep(waiting);
         continue;
       }
-      const outcome = runner.run(executor, waiting, stateMachine.appliedIdx);
-      if (outcome.kind === 'malformed') refuse(waiting.read, outcome.refusal);
-      else if (outcome.kind === 'overdue') {
-        waiting.overdueAtMs ??= nowMs;
-        postponed.push(waiting);
-      } else if (outcome.kind !== 'executed' || !this.#sendFirst(waiting.read, outcome)) {
+      const outcome = sweeper.attempt(waiting, () =>
+        runner.run(executor, waiting, stateMachine.appliedIdx),
+      );
+      if ('refusal' in outcome) refuse(waiting.read, outcome.refusal);
+      else if (outcome.kind === 'overdue') postponed.push(waiting);
+      else if (outcome.kind !== 'executed' || !this.#sendFirst(waiting.read, outcome)) {
         waiting.needsMemory = outcome.kind === 'executed';
         if (this.#wouldWait(waiting)) postponed.push(waiting);
         else this.#sendBusy(waiting);
       }
     }
     for (const waiting of postponed) this.#keep(waiting);
+    sweeper.sweep();
   }
 
   expire(nowMs: number): void {

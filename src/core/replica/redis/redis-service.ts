@@ -11,6 +11,7 @@ import { ClockHold, type ClockHoldOptions } from './clock-hold.js';
 import { EventFeed } from './event-feed.js';
 import { Reads } from './reads.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
+import { Sweeper, type SweeperOptions } from './sweeper.js';
 import { UPLOAD_GONE, Uploads } from './uploads.js';
 
 export interface RedisServiceOptions
@@ -19,6 +20,7 @@ export interface RedisServiceOptions
     Pick<CapacitySources, 'spareDisk'>,
     Pick<BatchRunnerOptions, 'authorizer' | 'memoryBudget' | 'wallMs' | 'workLimit' | 'logger'>,
     Pick<BatchRunnerOptions, 'versionOf'>,
+    Pick<SweeperOptions, 'submitOwn'>,
     Pick<ClockHoldOptions, 'pid' | 'clock' | 'connected' | 'send' | 'tellClients'> {
   /** A number that is far from those of other nodes, and of this node's earlier runs. */
   readonly firstId: number;
@@ -44,15 +46,17 @@ export class RedisService {
     this.clockHold = new ClockHold(options);
     const capacity = (): Capacity => capacityOf(options);
     const uploads = (this.#uploads = new Uploads(() => capacity().memoryBytes));
+    const sweeper = new Sweeper(options);
     const runner = new BatchRunner({
       ...options,
       capacity,
       clockHold: this.clockHold,
       changeLog: () => this.#changes(),
+      overdueKeys: sweeper.found,
       seed: firstId % 2 ** 31,
     });
     this.rounds = new Rounds({ ...options, runner, uploads, capacity });
-    this.reads = new Reads({ ...options, runner, clockHold: this.clockHold });
+    this.reads = new Reads({ ...options, runner, sweeper, clockHold: this.clockHold });
     this.events = new EventFeed({
       stateMachine,
       maxLargeBytes: () => capacity().memoryBytes,
@@ -109,7 +113,7 @@ export class RedisService {
   /** Called in every turn, after entries were applied. `snapshotIdx` is that of the newest snapshot. */
   answer(nowMs: number, snapshotIdx: number): void {
     if (this.#options.isReadable()) {
-      this.reads.answer(nowMs);
+      this.reads.answer();
       this.events.answer(nowMs, snapshotIdx);
     }
     this.clockHold.endTurn();

@@ -1,14 +1,18 @@
 /** The commands that set and report TTLs. */
 
-import { optionOf } from '../../model/arguments.js';
+import { REPLIES_DATABASE } from '../../../kv/model/format-constants.js';
+import { integerOf, optionOf } from '../../model/arguments.js';
 import {
+  NO_KEYS,
   readCommand,
   writeCommand,
   type Arguments,
   type Command,
+  type Context,
   type Ttl,
 } from '../../model/command.js';
-import { asCString, CommandError } from '../../model/errors.js';
+import { asCString, CommandError, syntaxError } from '../../model/errors.js';
+import { OK, type Reply } from '../../model/reply.js';
 import {
   MILLISECONDS,
   SECONDS,
@@ -17,6 +21,9 @@ import {
   UNIX_SECONDS,
   type TimeFormat,
 } from '../common/times.js';
+
+/** `DB KEY [DB KEY ...]` deletes those of the keys that are overdue. A node sends it to itself (G14). */
+export const SWEEP = 'omnikv.sweep';
 
 const CONDITIONS = ['nx', 'xx', 'gt', 'lt'];
 const MAX_QUOTED_BYTES = 1_024;
@@ -35,6 +42,7 @@ export const EXPIRY_COMMANDS: readonly Command[] = [
   ttlCommand('pttl', MILLISECONDS),
   ttlCommand('expiretime', UNIX_SECONDS),
   ttlCommand('pexpiretime', UNIX_MILLISECONDS),
+  writeCommand(SWEEP, -3, sweep, { keys: NO_KEYS, isInternal: true }),
 ];
 
 function expireCommand(name: string, format: TimeFormat): Command {
@@ -77,6 +85,16 @@ function conditionsOf(args: Arguments): ReadonlySet<string> {
     throw new CommandError('ERR GT and LT options at the same time are not compatible');
   }
   return conditions;
+}
+
+function sweep(args: Arguments, context: Context): Reply {
+  for (let at = 1; at + 1 < args.length; at += 2) {
+    const db = integerOf(args[at]!);
+    if (db < 0 || db > REPLIES_DATABASE) throw syntaxError();
+    // A round deletes an overdue key when a command looks it up.
+    context.database(db).has(args[at + 1]!);
+  }
+  return OK;
 }
 
 function ttlCommand(name: string, { unitMs, isAbsolute }: TimeFormat): Command {

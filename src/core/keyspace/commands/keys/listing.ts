@@ -47,9 +47,9 @@ function scan(args: Arguments, context: Context): Reply {
     (limit) => db.page(cursor, limit, prefix),
     (key) => key.length,
   );
-  const keys = page.items.filter(
-    (key) => glob.matches(key, context) && (type === undefined || typeOf(db.get(key)) === type),
-  );
+  const matching = db.withoutOverdue(page.items.filter((key) => glob.matches(key, context)));
+  const keys =
+    type === undefined ? matching : matching.filter((key) => typeOf(db.get(key)) === type);
   return [String(page.cursor), keys];
 }
 
@@ -62,7 +62,9 @@ function listKeys(args: Arguments, context: Context, maxPages: number): Reply {
   do {
     if (pageCount++ === maxPages) return null;
     const page = context.db.page(cursor, MAX_SCAN_LIMIT, prefix);
-    const matching = page.items.filter((key) => glob.matches(key, context));
+    const matching = context.db.withoutOverdue(
+      page.items.filter((key) => glob.matches(key, context)),
+    );
     reserveItems(context, matching.length, 1);
     for (const key of matching) keys.push(key);
     cursor = page.cursor;
