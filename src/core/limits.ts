@@ -445,6 +445,12 @@ export const REDIS_CEILING_MS = 28_000;
 export const MAX_BUSY_NOTICE_MS = 140_000;
 /** A command that needs more work than this runs again after the leader has warned its peers (G13). */
 export const REDIS_TRIAL_WORK = 1_500_000;
+/** The bounds of the reserve that workers have beyond the quota and the guards (G26). */
+export const MIN_RESERVE_BYTES = 32 * MiB;
+export const MAX_RESERVE_BYTES = 256 * MiB;
+/** Taking an element opens twice its size plus this much of the reserve, for this long (G25). */
+export const RESERVE_CREDIT_BYTES = 4 * KiB;
+export const RESERVE_CREDIT_MS = 30_000;
 /** No further command starts in a round, or in a turn of reads, after this much work or output (R8). */
 export const REDIS_ROUND_WORK = 750_000;
 export const REDIS_ROUND_BYTES = 512 * KiB;

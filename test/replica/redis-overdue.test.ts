@@ -16,7 +16,7 @@ function afterMassExpiry(db: number, count = 6 * MAX_EXPIRED_PER_ENTRY): RedisWo
   world.write(unitOf([['EVAL', fill, '0']], { db }));
   world.write(unitOf([['SET', 'kept', '1']], { db }));
   world.ticks(5);
-  for (const { disk } of world.nodes) disk.isImmediate = false;
+  for (const { disk } of world.nodes) disk.isFast = false;
   world.scheduler.advance(90);
   return world;
 }
@@ -51,7 +51,7 @@ describe.each([0, 4])('when thousands of keys of database %i expire together (G1
     expect(readSlowly(world, line(`EXISTS ${LAST} kept`))).toEqual([':1']);
     expect(keyCountOf(world)).toBeGreaterThan(1);
     world.crash(world.leader.pid);
-    for (const { disk } of world.nodes) disk.isImmediate = true;
+    for (const { disk } of world.nodes) disk.isFast = true;
     for (const { disk } of world.nodes) disk.completeFlush();
     world.until(() => world.serving() !== undefined);
     expect(repliesOf(world.read([line(`EXISTS ${LAST}`)]))).toEqual([':0']);
@@ -80,7 +80,7 @@ it('a read ends although further keys expire while it waits', () => {
   const fill = "for i = 1, 500 do redis.call('SET', 'k' .. i, 1, 'PX', 10 * i) end";
   world.write(unitOf([['EVAL', fill, '0']]));
   world.ticks(2);
-  for (const { disk } of world.nodes) disk.isImmediate = false;
+  for (const { disk } of world.nodes) disk.isFast = false;
   world.ticks(5);
   readSlowly(world, 'KEYS *');
   expect(keyCountOf(world)).toBeGreaterThan(400);

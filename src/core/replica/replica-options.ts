@@ -46,6 +46,8 @@ export interface ReplicaOptions {
   readonly diskRoom?: () => DiskRoom;
   /** Returns the disk space that a large Redis command may use. Default: no limit. */
   readonly spareDisk?: () => SpareDisk | undefined;
+  /** Returns how much the log may grow until `diskRoom` is `none`. Default: no limit. */
+  readonly freeLogBytes?: () => number;
   /** Returns how much memory the state may use (R12). Default: no limit. */
   readonly memoryBudget?: () => MemoryBudget;
   /**

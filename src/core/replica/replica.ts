@@ -583,6 +583,7 @@ export class Replica {
       authorizer: this.#authorizer,
       memoryGuard: this.#memoryGuard,
       diskRoom: this.#diskRoom,
+      freeLogBytes: this.#options.freeLogBytes,
       spareDisk: this.#options.spareDisk,
       partBytes: this.#options.redisPartBytes ?? REDIS_PART_BYTES,
       isReadable: () => this.#isReadable(),

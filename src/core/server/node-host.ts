@@ -170,6 +170,7 @@ export class NodeHost {
       ports: { clock: nodeClock, scheduler: nodeScheduler, logger },
       diskRoom: () => storage.diskRoom(),
       spareDisk: () => storage.spareDisk,
+      freeLogBytes: () => storage.freeLogBytes(),
       ...(memoryBudget && { memoryBudget }),
       snapshots: { store: storage.snapshots, clusterId: this.#options.clusterId },
       firstRelayId: Math.floor(nodeRandom.fraction() * 2 ** 48),

@@ -346,6 +346,15 @@ export class PersistentStorage<T> implements Storage<T> {
     });
   }
 
+  /**
+   * Returns how much the log may grow until `diskRoom` is `none`.
+   *
+   * @internal
+   */
+  freeLogBytes(): number {
+    return this.#reserve.freeLogBytes(this.#writer.freeBytes);
+  }
+
   /** Makes everything durable and releases the directory lock. Rejects if the disk has failed. */
   close(): Promise<void> {
     this.#closed ??= this.#close();

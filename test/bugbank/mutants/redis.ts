@@ -164,7 +164,13 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     id: 101,
     title: 'the effects of a command are not checked against the quota',
     takenFrom: 'rule G12',
-    edits: [{ file: `${EXECUTION}/executor.ts`, find: 'this.#checkSpace(mark);', replace: '' }],
+    edits: [
+      {
+        file: `${EXECUTION}/executor.ts`,
+        find: 'checkSpace(this.#options, mark, result);',
+        replace: '',
+      },
+    ],
     firstSeed,
     async kill(load) {
       const { redis } = await localOf(load);
@@ -234,7 +240,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
       const { world, batchOf } = await worldOf(load);
       world.write('SET a 1 PX 50');
       world.ticks(2);
-      for (const { disk } of world.nodes) disk.isImmediate = false;
+      for (const { disk } of world.nodes) disk.isFast = false;
       world.scheduler.advance(60);
       const id = world.leader.ask({ kind: 'redisRead', batch: batchOf(['EXISTS a']) });
       world.ticks(20);

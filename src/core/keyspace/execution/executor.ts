@@ -9,8 +9,6 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { reasonOf } from '../../errors.js';
-import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
-import type { Effect } from '../../kv/redis/effect.js';
 import { MAX_SHARED_READ_BYTES, REDIS_ROUND_BYTES, REDIS_ROUND_WORK } from '../../limits.js';
 import { BatchReader, type Unit } from '../batch/batch.js';
 import {
@@ -31,16 +29,8 @@ import { Budget, NeedsCeiling, OutOfWork, type BudgetLimits } from './budget.js'
 import type { ChangeLog } from './change-log.js';
 import type { DraftMark } from './draft.js';
 import type { Rights } from '../model/rights.js';
+import { checkSpace, type FreeSpace } from './space-check.js';
 import { Postponed, UnitContext, type Scope } from './unit-context.js';
-
-/** How far the state may grow. `error` is the reply of a unit that does not fit. */
-export interface FreeSpace {
-  /** Negative if the state is already too large, so that a delete frees no space for other units. */
-  readonly sizeBytes: number;
-  /** The disk has space only for the entries of commands that delete or pop (D19). */
-  readonly isOnlyForDeletes: boolean;
-  readonly error: ByteString;
-}
 
 export interface ExecutorOptions extends Scope {
   readonly changeLog: ChangeLog;
@@ -173,7 +163,7 @@ export class Executor {
     let isDiscarded = false;
     try {
       const result = this.#execute(unit, new UnitContext(this.#options, unit, rights, budget));
-      this.#checkSpace(mark);
+      checkSpace(this.#options, mark, result);
       draft.checkDecodable(mark);
       return result;
     } catch (error) {
@@ -248,17 +238,6 @@ export class Executor {
     writer.flush();
     return encoded;
   }
-
-  /** A full store still accepts a unit that does not grow it (G12). */
-  #checkSpace(mark: DraftMark): void {
-    const { draft, freeSpace } = this.#options;
-    if (freeSpace === undefined) return;
-    const { growthBytes } = draft.overlay;
-    const isTooLarge = growthBytes > mark.growthBytes && growthBytes > freeSpace.sizeBytes;
-    const needsDisk =
-      freeSpace.isOnlyForDeletes && draft.effects.slice(mark.effectCount).some(adds);
-    if (isTooLarge || needsDisk) throw new DiscardError(freeSpace.error);
-  }
 }
 
 function call(args: Arguments, context: UnitContext): Reply {
@@ -272,9 +251,4 @@ function isLarge(reply: Reply): boolean {
   if (typeof reply === 'string') return reply.length > MAX_ENCODED_READ_BYTES;
   if (typeof reply !== 'object' || reply === null) return false;
   return ('kind' in reply && reply.kind === 'lazy') || heldBytesOf(reply) > MAX_ENCODED_READ_BYTES;
-}
-
-function adds(effect: Effect): boolean {
-  if (effect.kind === 'publish') return true;
-  return (effect.kind === 'set' || effect.kind === 'patch') && effect.db !== SUBSCRIPTIONS_DATABASE;
 }

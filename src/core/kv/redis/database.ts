@@ -46,6 +46,7 @@ export class Database implements RedisDatabase {
   readonly #expiring = new Tree<Expiring>();
   #usedBytes = 0;
   #storedBytes = 0;
+  #queueCount = 0;
   #epoch = SHARED + 1;
   /** The entry that was found or stored last. A command often edits one key several times. */
   #last: StoredEntry | undefined;
@@ -65,6 +66,11 @@ export class Database implements RedisDatabase {
   /** About what the keys take in a snapshot. */
   get storedBytes(): number {
     return this.#storedBytes;
+  }
+
+  /** Whether a key is of a type in which jobs can wait: a list, a sorted set or a stream. */
+  get hasQueues(): boolean {
+    return this.#queueCount > 0;
   }
 
   get hasUnstartedTtls(): boolean {
@@ -183,6 +189,8 @@ export class Database implements RedisDatabase {
     const valueBytes = typeof value === 'string' ? value.length : value.storedBytes;
     this.#usedBytes += sign * usageOf(key, value);
     this.#storedBytes += sign * (STORED_KEY_BYTES + key.length + valueBytes);
+    if (typeof value === 'string' || value.type === 'hash' || value.type === 'set') return;
+    this.#queueCount += sign;
   }
 
   #moveExpiry(key: ByteString, from: Expiry, to: Expiry): void {

@@ -67,6 +67,11 @@ export class RedisData {
     return this.#sums().hasUnstartedTtls;
   }
 
+  /** See `Database.hasQueues`. */
+  get hasQueues(): boolean {
+    return this.#databases.some((database, db) => db < REDIS_DATABASES && database.hasQueues);
+  }
+
   /** The earliest deadline in log time, or Infinity. */
   get nextDeadlineMs(): number {
     return this.#sums().nextDeadlineMs;

@@ -11,13 +11,15 @@ import { ClockHold, type ClockHoldOptions } from './clock-hold.js';
 import { EventFeed } from './event-feed.js';
 import { Reads } from './reads.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
+import { SpaceLimits, type SpaceLimitsOptions } from './space-limits.js';
 import { Sweeper, type SweeperOptions } from './sweeper.js';
 import { UPLOAD_GONE, Uploads } from './uploads.js';
 
 export interface RedisServiceOptions
   extends
-    Omit<RoundsOptions, 'runner' | 'uploads' | 'capacity'>,
+    Omit<RoundsOptions, 'runner' | 'uploads' | 'capacity' | 'space'>,
     Pick<CapacitySources, 'spareDisk'>,
+    Pick<SpaceLimitsOptions, 'memoryGuard' | 'freeLogBytes'>,
     Pick<BatchRunnerOptions, 'authorizer' | 'memoryBudget' | 'wallMs' | 'workLimit' | 'logger'>,
     Pick<BatchRunnerOptions, 'versionOf'>,
     Pick<SweeperOptions, 'submitOwn'>,
@@ -37,6 +39,7 @@ export class RedisService {
   readonly clockHold: ClockHold;
   readonly #options: RedisServiceOptions;
   readonly #uploads: Uploads;
+  readonly #space: SpaceLimits;
   /** Undefined until this node first meets a Redis command, so that other stores pay nothing. */
   #changeLog: ChangeLog | undefined;
 
@@ -46,6 +49,7 @@ export class RedisService {
     this.clockHold = new ClockHold(options);
     const capacity = (): Capacity => capacityOf(options);
     const uploads = (this.#uploads = new Uploads(() => capacity().memoryBytes));
+    const space = (this.#space = new SpaceLimits({ ...options, capacity }));
     const sweeper = new Sweeper(options);
     const runner = new BatchRunner({
       ...options,
@@ -55,7 +59,7 @@ export class RedisService {
       overdueKeys: sweeper.found,
       seed: firstId % 2 ** 31,
     });
-    this.rounds = new Rounds({ ...options, runner, uploads, capacity });
+    this.rounds = new Rounds({ ...options, runner, space, uploads, capacity });
     this.reads = new Reads({ ...options, runner, sweeper, clockHold: this.clockHold });
     this.events = new EventFeed({
       stateMachine,
@@ -88,6 +92,7 @@ export class RedisService {
       onTouch: (key) => this.#onNativeChange(this.#options.stateMachine.appliedIdx, key),
       onEffect: (index, effect) => {
         this.#changes().addEffect(index, effect);
+        this.#space.onEffect(effect);
         this.events.record(index, effect);
       },
       onTicket: (ticket) => next.onTicket(ticket),

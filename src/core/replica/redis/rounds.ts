@@ -10,11 +10,10 @@
  * A batch with large effects or results ends its round. Its entries follow in later turns (G20).
  */
 
-import { bytesOfText } from '../../codec/byte-string.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { takesHeldReply } from '../../keyspace/batch/batch.js';
 import { beginResults, endResults, needsUploadResults } from '../../keyspace/batch/results.js';
-import type { Executed, Executor, FreeSpace } from '../../keyspace/execution/executor.js';
+import type { Executed, Executor } from '../../keyspace/execution/executor.js';
 import type { Capacity } from '../../keyspace/execution/size-limits.js';
 import {
   LARGE_DATA_LEVEL,
@@ -31,7 +30,6 @@ import type { StateMachine } from '../ports/state-machine.js';
 import type { FeatureLevels } from '../requests/feature-levels.js';
 import type { Disposition } from '../requests/leadership.js';
 import type { LogClock } from '../requests/log-clock.js';
-import type { MemoryGuard } from '../requests/memory-guard.js';
 import { DISK_FULL } from '../requests/proposer.js';
 import {
   answerUnknown,
@@ -42,6 +40,7 @@ import {
 } from '../requests/request.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
 import { LargeWrite } from './large-write.js';
+import type { SpaceLimits } from './space-limits.js';
 import type { Uploads } from './uploads.js';
 
 export interface RoundsOptions {
@@ -50,7 +49,7 @@ export interface RoundsOptions {
   readonly runner: BatchRunner;
   readonly levels: Pick<FeatureLevels, 'admit' | 'obstacleTo'>;
   readonly logClock: Pick<LogClock, 'nowMs'>;
-  readonly memoryGuard: Pick<MemoryGuard, 'freeMemory'> | undefined;
+  readonly space: Pick<SpaceLimits, 'freeSpace' | 'onApplied'>;
   readonly diskRoom: () => DiskRoom;
   readonly uploads: Pick<Uploads, 'resolve'>;
   readonly capacity: () => Capacity;
@@ -71,7 +70,6 @@ type Outcome = Pick<Executed, 'effects' | 'results'>;
 
 /** With the limits on a round's output, this keeps a round within the undecided log. */
 const MAX_ROUND_BATCHES = 1_024;
-const QUOTA_USED_UP = "OOM command not allowed when used memory > 'maxmemory'.";
 
 const NEEDS_SESSION: Refusal = {
   code: 'OMNIKV_USAGE',
@@ -218,6 +216,7 @@ export class Rounds {
 
   /** Answers a batch, because replies leave only after their entry is applied (G10). */
   onApplied({ index, sessionId, sequence }: EffectsCommand, reply: CommandReply): void {
+    this.#options.space.onApplied(reply);
     const batch = this.#pending.get(index);
     if (batch?.command.sessionId !== sessionId || batch.command.sequence !== sequence) return;
     this.#pending.delete(index);
@@ -291,7 +290,7 @@ export class Rounds {
   #runRound(): 'large' | 'done' {
     const { consensus, stateMachine, runner } = this.#options;
     this.endPending('another entry took the place of the request');
-    const { executor, draft } = runner.begin('round', this.#freeSpace());
+    const { executor, draft } = runner.begin('round', this.#options.space.freeSpace());
     this.#needsLevel = false;
     const round: Batch[] = [];
     const entries: Uint8Array[] = [];
@@ -399,23 +398,6 @@ export class Rounds {
     if (outcome.kind === 'malformed') return outcome.refusal;
     this.#needsLevel ||= outcome.kind === 'needsLevel';
     return outcome.kind === 'executed' ? outcome : 'wait';
-  }
-
-  /** The tightest of the disk, the quota and the memory. */
-  #freeSpace(): FreeSpace | undefined {
-    const { stateMachine, memoryGuard, diskRoom } = this.#options;
-    const { quotaBytes = Infinity, usedBytes } = stateMachine.store;
-    const sizeBytes = quotaBytes - usedBytes;
-    if (diskRoom() !== 'enough') {
-      const error = `MISCONF ${DISK_FULL.message}`;
-      return { sizeBytes: Math.min(0, sizeBytes), isOnlyForDeletes: true, error };
-    }
-    const memory = memoryGuard?.freeMemory;
-    if (memory !== undefined && memory.sizeBytes < sizeBytes) {
-      const error = `MISCONF ${bytesOfText(memory.message)}`;
-      return { sizeBytes: memory.sizeBytes, isOnlyForDeletes: false, error };
-    }
-    return { sizeBytes, isOnlyForDeletes: false, error: QUOTA_USED_UP };
   }
 
   #refuseIf(isRefused: (batch: Batch) => boolean, refusal: Refusal): void {

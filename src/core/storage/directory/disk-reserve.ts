@@ -19,6 +19,7 @@ const REFRESH_MS = 1_000;
  */
 const NEAR_BYTES = 128 * 1024 * 1024;
 const NEAR_REFRESH_MS = 100;
+const MARGIN_SHARE = 1 / 32;
 
 export type DiskRoom = 'enough' | 'forDeletes' | 'none';
 
@@ -98,6 +99,17 @@ export class DiskReserve {
     if (this.#freeBytes === undefined) this.room(() => undefined);
     const logBytes = LOG_RESERVE_SEGMENTS * this.#options.segmentBytes;
     return (this.#freeBytes ?? Infinity) >= sizeBytes + logBytes;
+  }
+
+  /**
+   * How much the log may grow until `room` is `none`. The free space falls by a whole segment when
+   * the current one, which has `openBytes` left, is full. A margin remains for the entries in flight.
+   */
+  freeLogBytes(openBytes: number): number {
+    const { segmentBytes } = this.#options;
+    const segmentCount = Math.floor((this.#freeBytes ?? Infinity) / segmentBytes);
+    const furtherBytes = (segmentCount - LOG_RESERVE_SEGMENTS) * segmentBytes;
+    return openBytes + furtherBytes - MARGIN_SHARE * segmentBytes;
   }
 
   close(): void {

@@ -17,6 +17,7 @@ import type { Reply } from '../../model/reply.js';
 import { lookupUnits } from '../common/costs.js';
 import { pickDistinct, pickMany, pickOne } from '../common/sampling.js';
 import { scanElements } from '../common/scanning.js';
+import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.js';
 
 const EMPTY_SET: Reply = { kind: 'set', items: [] };
 
@@ -88,7 +89,7 @@ function pop(args: Arguments, context: Context): Reply {
   const set = db.collection(key, 'set');
   if (set === undefined) return count === undefined ? null : EMPTY_SET;
   const members = count === undefined ? [pickOne(context, set)] : pickDistinct(context, set, count);
-  if (members.length === set.size) db.delete(key);
+  if (members.length === set.size && set.size > MAX_TAKEN_ONE_BY_ONE) db.delete(key);
   else for (const member of members) db.edit(key, 'set', { kind: 'setRemove', member });
   return count === undefined ? members[0]! : { kind: 'set', items: members };
 }

@@ -7,6 +7,7 @@ import { doubleReply } from '../../model/double.js';
 import type { Reply } from '../../model/reply.js';
 import { hashUnits, seekUnits } from '../common/costs.js';
 import { mapped, pairsReply, type Span } from '../common/elements.js';
+import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.js';
 
 /** Printing a score takes much longer than writing any other item of a reply. */
 export const SCORE_UNITS = 25;
@@ -61,7 +62,7 @@ export function removeRanks(
 ): void {
   const { size } = zset;
   const count = to - from;
-  if (count === size) context.db.delete(key);
+  if (count === size && size > MAX_TAKEN_ONE_BY_ONE) context.db.delete(key);
   else if (count > 0) {
     context.charge(count * seekUnits(size));
     for (const { member } of zset.range(from, to)) context.charge(hashUnits(member));

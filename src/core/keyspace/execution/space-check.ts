@@ -1,0 +1,81 @@
+/** Checks the effects of a unit against the quota, the memory and the disk (G12). */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import type { Effect } from '../../kv/redis/effect.js';
+import type { UnitResult } from '../batch/results.js';
+import { DiscardError } from '../model/errors.js';
+import type { LazyReply } from '../model/reply.js';
+import type { KeyFacts } from '../space/footprint.js';
+import type { Reserve } from '../space/reserve.js';
+import { creditOf } from '../space/takes.js';
+import type { DraftMark } from './draft.js';
+import type { Scope } from './unit-context.js';
+
+/** How far the state may grow. `error` is the reply of a unit that does not fit. */
+export interface FreeSpace {
+  /** Negative if the state is already too large, so that a delete frees no space for other units. */
+  readonly sizeBytes: number;
+  /** The disk has space only for the entries of commands that delete or pop (D19). */
+  readonly isOnlyForDeletes: boolean;
+  readonly error: ByteString;
+  /** Without it, only a unit that does not grow the state is accepted beyond the limit. */
+  readonly reserve?: Reserve;
+}
+
+/** The record of an element of this size could cross the disk guard and the hard floor at once. */
+const LARGE_REPLY_BYTES = 1_024 * 1_024;
+
+/** Throws a `DiscardError` unless the effects since the mark may be kept. */
+export function checkSpace(
+  scope: Pick<Scope, 'draft' | 'state'> & { readonly freeSpace: FreeSpace | undefined },
+  mark: DraftMark,
+  result: UnitResult | LazyReply,
+): void {
+  const { draft, state, freeSpace } = scope;
+  if (freeSpace === undefined || draft.effects.length === mark.effectCount) return;
+  const { sizeBytes, isOnlyForDeletes, reserve } = freeSpace;
+  const { overlay } = draft;
+  const roundGrowthBytes = overlay.growthBytes;
+  const replyBytes = replyBytesOf(result);
+  const isNearLimit = isOnlyForDeletes || roundGrowthBytes + creditOf(replyBytes, 1) > sizeBytes;
+  if (!isNearLimit && replyBytes < LARGE_REPLY_BYTES) return;
+  const effects = draft.effects.slice(mark.effectCount);
+  const growthBytes = roundGrowthBytes - mark.growthBytes;
+  const isTooLarge = growthBytes > 0 && roundGrowthBytes > sizeBytes;
+  const fits = !isTooLarge && !(isOnlyForDeletes && effects.some(adds));
+  const keys: KeyFacts = {
+    collectionOf: (db, key) => {
+      const value = state.redis.database(db).get(key)?.value;
+      return typeof value === 'object' ? value : undefined;
+    },
+    expiryOf: (db, key) => overlay.expiryOf(db, key),
+  };
+  const replies = repliesOf(result);
+  const claim = {
+    effects,
+    replies,
+    replyBytes,
+    keys,
+    growthBytes,
+    roundGrowthBytes,
+    fits,
+    isNearLimit,
+  };
+  if (!(reserve?.admits(claim) ?? fits)) throw new DiscardError(freeSpace.error);
+}
+
+function replyBytesOf(result: UnitResult | LazyReply): number {
+  if (result.kind === 'reply') return result.reply.length;
+  return repliesOf(result).reduce((sum, reply) => sum + reply.length, 0);
+}
+
+function repliesOf(result: UnitResult | LazyReply): readonly ByteString[] {
+  if (result.kind === 'transaction') return result.replies;
+  return result.kind === 'reply' ? [result.reply] : [];
+}
+
+function adds(effect: Effect): boolean {
+  if (effect.kind === 'publish') return true;
+  return (effect.kind === 'set' || effect.kind === 'patch') && effect.db !== SUBSCRIPTIONS_DATABASE;
+}

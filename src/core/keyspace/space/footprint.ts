@@ -1,0 +1,124 @@
+/** Tells from the effects of a unit what it does to job queues, whichever library sent it. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
+import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import type { Collection, Edit, Effect } from '../../kv/redis/effect.js';
+
+/** What the classification needs to know about a key. */
+export interface KeyFacts {
+  /** The key's collection before the round, if it had one. */
+  collectionOf(db: number, key: ByteString): Collection | undefined;
+  /** The key's expiry after the unit. */
+  expiryOf(db: number, key: ByteString): Expiry;
+}
+
+export interface Footprint {
+  /** How many elements the unit takes out of queues. */
+  readonly takenCount: number;
+  /** Whether the unit also enters an element somewhere, as LMOVE and XREADGROUP do. */
+  readonly keepsElement: boolean;
+  readonly lengthensQueue: boolean;
+  /** Whether the unit only adds to sorted sets, which may be a record or a scheduled job. */
+  readonly isOnlyScored: boolean;
+}
+
+/**
+ * A command that takes all members of a set or sorted set drops the key only above this size, where
+ * that saves work. The effects of a pop thus show a take, and not a DEL.
+ */
+export const MAX_TAKEN_ONE_BY_ONE = 1_024;
+const MAX_SIGNAL_BYTES = 4_096;
+const MAX_HEARTBEAT_VALUE_BYTES = 512;
+const MAX_BINDING_BYTES = 256;
+
+export function takenCountOf(edit: Edit): number {
+  switch (edit.kind) {
+    case 'listRemove':
+    case 'zsetRemoveRange':
+      return edit.count;
+    case 'zsetRemove':
+    case 'setRemove':
+    case 'pendingPut':
+    case 'pendingRemove':
+    case 'groupAdvance':
+      return 1;
+    default:
+      return 0;
+  }
+}
+
+function emptiedCountOf(dropped: Collection | undefined): number {
+  const isSet = dropped?.type === 'set' || dropped?.type === 'zset';
+  return isSet && dropped.size > MAX_TAKEN_ONE_BY_ONE ? dropped.size : 0;
+}
+
+export function footprintOf(effects: readonly Effect[], keys: KeyFacts): Footprint {
+  const kinds = new Set<Edit['kind'] | Effect['kind']>();
+  /** How many elements each list gains. */
+  const gains = new Map<ByteString, number>();
+  let takenCount = 0;
+  let createsHash = false;
+  for (const effect of effects) {
+    kinds.add(effect.kind === 'edit' ? effect.edit.kind : effect.kind);
+    if (effect.kind === 'drop' && !effect.isExpired)
+      takenCount += emptiedCountOf(keys.collectionOf(effect.db, effect.key));
+    if (effect.kind !== 'edit') continue;
+    const { db, key, edit } = effect;
+    takenCount += takenCountOf(edit);
+    if (edit.kind === 'listInsert') gains.set(key, (gains.get(key) ?? 0) + 1);
+    else if (edit.kind === 'hashPut') createsHash ||= keys.collectionOf(db, key) === undefined;
+  }
+  // An entry that accompanies a finished job, or the progress of an existing one, is an event.
+  const isUpdate = kinds.has('hashPut') && !createsHash && !kinds.has('zsetPut');
+  const addsToStream = kinds.has('streamAdd') && takenCount === 0 && !isUpdate;
+  return {
+    takenCount,
+    keepsElement: gains.size > 0 || KEEPING_EDITS.some((kind) => kinds.has(kind)),
+    // Laravel moves each due job to two lists, so the lists are compared one by one.
+    lengthensQueue: addsToStream || [...gains.values()].some((gain) => gain > takenCount),
+    isOnlyScored: kinds.size === 1 && kinds.has('zsetPut'),
+  };
+}
+
+const KEEPING_EDITS = ['zsetPut', 'setAdd', 'pendingPut'] as const;
+
+/**
+ * Whether the effects are those with which a worker starts and stays alive: small messages, short
+ * names in sets (Celery's bindings), and short values in keys that expire (heartbeats and locks).
+ */
+export function isHousekeeping(effects: readonly Effect[], keys: KeyFacts): boolean {
+  return effects.every((effect) => {
+    if (effect.kind === 'publish') return effect.message.length <= MAX_SIGNAL_BYTES;
+    if (effect.kind === 'drop' || effect.kind === 'expire') return true;
+    if (effect.kind !== 'set' && effect.kind !== 'edit') return false;
+    if (effect.db === SUBSCRIPTIONS_DATABASE) return true;
+    const { length } = valueOf(effect);
+    if (effect.kind === 'edit' && effect.edit.kind === 'setAdd') return length <= MAX_BINDING_BYTES;
+    if (effect.kind === 'edit' && CONSUMER_EDITS.has(effect.edit.kind)) return true;
+    return (
+      length <= MAX_HEARTBEAT_VALUE_BYTES && keys.expiryOf(effect.db, effect.key) !== NO_EXPIRY
+    );
+  });
+}
+
+/** The consumer of a stream creates its group and itself before it reads. */
+const CONSUMER_EDITS: ReadonlySet<Edit['kind']> = new Set(['groupPut', 'consumerPut']);
+
+/** The keys, fields and values that the effects write. */
+export function* stringsOf(effects: readonly Effect[]): Generator<ByteString> {
+  for (const effect of effects) {
+    if (effect.kind !== 'set' && effect.kind !== 'edit') continue;
+    yield effect.key;
+    if (effect.kind === 'edit' && effect.edit.kind === 'hashPut') yield effect.edit.field;
+    yield valueOf(effect);
+  }
+}
+
+function valueOf(effect: Extract<Effect, { kind: 'set' | 'edit' }>): ByteString {
+  if (effect.kind === 'set') return effect.value;
+  const { edit } = effect;
+  if ('value' in edit) return edit.value;
+  if ('member' in edit) return edit.member;
+  return edit.kind === 'streamAdd' ? edit.entry : '';
+}

@@ -1,0 +1,115 @@
+/**
+ * Remembers the elements that workers have recently taken out of queues. Each take opens a credit in
+ * the reserve of a full store, for the worker's record of the element (G25).
+ *
+ * Every node notes the takes in the entries that it applies, whether or not the store is full. A
+ * credit therefore exists if the store fills up, or the leader changes, between a pop and its record.
+ * Noting a take only keeps its replies, which are examined once the store is full.
+ */
+
+import { readByteString, type ByteString } from '../../codec/byte-string.js';
+import { RESERVE_CREDIT_MS, RESERVE_CREDIT_BYTES } from '../../limits.js';
+import { jobIdsOf, SEARCHED_BYTES } from './job-ids.js';
+
+export interface Take {
+  readonly ids: ReadonlySet<string>;
+  readonly creditBytes: number;
+  /** What the writes that name one of `ids` may still add. */
+  namedBytes: number;
+  /** What all other writes may still add. They have their own sum, so that they cannot rob a worker. */
+  unnamedBytes: number;
+  /** The space that is promised to a record that has not come yet. */
+  heldBytes: number;
+  /** How many of the elements may still be put into a queue again. */
+  requeueCount: number;
+}
+
+/** The takes of one log entry. */
+export interface Taken {
+  /** The replies, or both ends of large ones. */
+  readonly replies: Uint8Array;
+  /** The size of the whole replies. */
+  readonly sizeBytes: number;
+  readonly count: number;
+  readonly atMs: number;
+  /** How long space is held for the records. */
+  readonly holdMs: number;
+}
+
+interface Noted extends Taken {
+  /** Null if the replies hand nothing out, and undefined until they are examined. */
+  take: Take | null | undefined;
+}
+
+/** A worker records an element at once, so the credits of older takes are rarely needed. */
+const MAX_NOTED = 1_024;
+const MAX_NOTED_BYTES = 8 * 1_024 * 1_024;
+const MAX_CREDITED_COUNT = 256;
+const BULK_STRING = /\$\d+\r\n/;
+
+/** Whether a reply has an element, and not only a number as that of LREM or XACK. */
+export function handsOut(reply: ByteString): boolean {
+  return BULK_STRING.test(reply);
+}
+
+/** `sizeBytes` is that of the replies, which may be more than the elements, as in Dramatiq. */
+export function creditOf(sizeBytes: number, count: number): number {
+  return 2 * sizeBytes + Math.min(count, MAX_CREDITED_COUNT) * RESERVE_CREDIT_BYTES;
+}
+
+export function takeOf(replies: readonly ByteString[], sizeBytes: number, count: number): Take {
+  const creditBytes = creditOf(sizeBytes, count);
+  return {
+    ids: jobIdsOf(replies),
+    creditBytes,
+    namedBytes: creditBytes,
+    unnamedBytes: creditBytes,
+    heldBytes: 2 * sizeBytes,
+    requeueCount: count,
+  };
+}
+
+export class Takes {
+  readonly #noted: Noted[] = [];
+  #notedBytes = 0;
+
+  note({ replies, sizeBytes, count, atMs, holdMs }: Taken): void {
+    const ends = endsOf(replies);
+    this.#noted.push({ atMs, holdMs, count, sizeBytes, replies: ends, take: undefined });
+    this.#notedBytes += ends.length;
+    this.#forget(atMs);
+  }
+
+  /** The takes whose credit is open, oldest first. */
+  open(nowMs: number): Take[] {
+    this.#forget(nowMs);
+    const takes: Take[] = [];
+    for (const noted of this.#noted) {
+      if (noted.take === undefined) {
+        const text = readByteString(noted.replies);
+        noted.take = handsOut(text) ? takeOf([text], noted.sizeBytes, noted.count) : null;
+      }
+      if (noted.take === null) continue;
+      if (nowMs - noted.atMs >= noted.holdMs) noted.take.heldBytes = 0;
+      takes.push(noted.take);
+    }
+    return takes;
+  }
+
+  #forget(nowMs: number): void {
+    const noted = this.#noted;
+    while (noted.length > 0) {
+      const isTooMany = noted.length > MAX_NOTED || this.#notedBytes > MAX_NOTED_BYTES;
+      if (!isTooMany && nowMs - noted[0]!.atMs < RESERVE_CREDIT_MS) return;
+      this.#notedBytes -= noted.shift()!.replies.length;
+    }
+  }
+}
+
+function endsOf(bytes: Uint8Array): Uint8Array {
+  if (bytes.length <= 2 * SEARCHED_BYTES) return bytes;
+  const ends = new Uint8Array(2 * SEARCHED_BYTES);
+  ends.set(bytes.subarray(0, SEARCHED_BYTES));
+  ends.set(bytes.subarray(-SEARCHED_BYTES), SEARCHED_BYTES);
+  return ends;
+}

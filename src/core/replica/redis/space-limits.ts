@@ -1,0 +1,181 @@
+/** Tells each round how far the state may grow under the quota, the memory guard and the disk guard. */
+
+import { arrayOfBytes, bytesOfText, type ByteString } from '../../codec/byte-string.js';
+import type { Capacity } from '../../keyspace/execution/size-limits.js';
+import type { FreeSpace } from '../../keyspace/execution/space-check.js';
+import { takenCountOf } from '../../keyspace/space/footprint.js';
+import { SEARCHED_BYTES } from '../../keyspace/space/job-ids.js';
+import { Reserve, type Spent } from '../../keyspace/space/reserve.js';
+import { Takes, type Taken } from '../../keyspace/space/takes.js';
+import { REPLIES_DATABASE } from '../../kv/model/format-constants.js';
+import type { CommandReply } from '../../kv/operations/command.js';
+import type { Effect } from '../../kv/redis/effect.js';
+import {
+  MAX_REDIS_UNIT_BYTES,
+  MAX_RESERVE_BYTES,
+  MIN_RESERVE_BYTES,
+  RESERVE_CREDIT_MS,
+} from '../../limits.js';
+import type { Clock } from '../../platform/ports/index.js';
+import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
+import type { StateMachine } from '../ports/state-machine.js';
+import type { MemoryBudget, MemoryGuard } from '../requests/memory-guard.js';
+import { DISK_FULL } from '../requests/proposer.js';
+
+export interface SpaceLimitsOptions {
+  readonly stateMachine: StateMachine;
+  readonly clock: Clock;
+  readonly memoryGuard: Pick<MemoryGuard, 'freeMemory'> | undefined;
+  readonly memoryBudget: (() => MemoryBudget) | undefined;
+  readonly capacity: () => Capacity;
+  readonly diskRoom: () => DiskRoom;
+  /** See `ReplicaOptions.freeLogBytes`. */
+  readonly freeLogBytes: (() => number) | undefined;
+}
+
+interface Allowance {
+  readonly sizeBytes: number;
+  readonly freeBytes: number;
+}
+
+const QUOTA_USED_UP = "OOM command not allowed when used memory > 'maxmemory'.";
+const DISK_ERROR = `MISCONF ${DISK_FULL.message}`;
+/** The reserve is this share of the quota or of the memory budget. */
+const RESERVE_SHARE = 1 / 8;
+const MIN_MEMORY_RESERVE_BYTES = 1_024 * 1_024;
+/** Most records of earlier takes are written by the time that the store fills up. */
+const SHORT_HOLD_MS = 5_000;
+
+export class SpaceLimits {
+  readonly #options: SpaceLimitsOptions;
+  readonly #takes = new Takes();
+  readonly #spent: Spent = { unnamedBytes: 0, housekeepingBytes: 0 };
+  readonly #quota = new Limit();
+  readonly #memory = new Limit();
+  /** The usage when the disk guard began to reject writes. */
+  #usedAtDiskGuard: number | undefined;
+  /** Whether the last round of this node had no free space. */
+  #wasFull = false;
+  /** How many elements the entry that is being applied has taken. */
+  #takenCount = 0;
+  /** The pieces of a reply that this entry stores in the hidden database, because it is large. */
+  #largeReply: ByteString[] = [];
+
+  constructor(options: SpaceLimitsOptions) {
+    this.#options = options;
+  }
+
+  onEffect(effect: Effect): void {
+    if (effect.kind !== 'edit') return;
+    const { db, edit } = effect;
+    if (db !== REPLIES_DATABASE) this.#takenCount += takenCountOf(edit);
+    else if (edit.kind === 'listInsert' && this.#takenCount > 0) this.#largeReply.push(edit.value);
+  }
+
+  /** Called on every node after the effects of an entry. */
+  onApplied(answer: CommandReply): void {
+    // A follower must know the excess too, or each new leader would open another reserve (G26).
+    this.#quotaAllowance();
+    if (this.#takenCount === 0) return;
+    const holdMs = this.#wasFull ? RESERVE_CREDIT_MS : SHORT_HOLD_MS;
+    if (answer.kind === 'executed' && answer.reply.kind === 'redisResults') {
+      const { replies, sizeBytes } = repliesOf(answer.reply.results, this.#largeReply);
+      const atMs = this.#options.clock.nowMs();
+      this.#takes.note({ replies, sizeBytes, count: this.#takenCount, atMs, holdMs });
+    }
+    this.#takenCount = 0;
+    if (this.#largeReply.length > 0) this.#largeReply = [];
+  }
+
+  /** The tightest of the disk, the quota and the memory, for the next round. */
+  freeSpace(): FreeSpace {
+    const { stateMachine, memoryGuard, diskRoom } = this.#options;
+    const { quotaBytes = Infinity, usedBytes } = stateMachine.store;
+    const memory = memoryGuard?.freeMemory;
+    const isOnlyForDeletes = diskRoom() !== 'enough';
+    let sizeBytes = quotaBytes - usedBytes;
+    let error = QUOTA_USED_UP;
+    if (memory !== undefined && memory.sizeBytes < sizeBytes) {
+      [sizeBytes, error] = [memory.sizeBytes, `MISCONF ${bytesOfText(memory.message)}`];
+    }
+    if (isOnlyForDeletes) [sizeBytes, error] = [Math.min(0, sizeBytes), DISK_ERROR];
+    this.#usedAtDiskGuard = isOnlyForDeletes ? (this.#usedAtDiskGuard ?? usedBytes) : undefined;
+    this.#wasFull = sizeBytes <= 0;
+    return { sizeBytes, isOnlyForDeletes, error, reserve: this.#reserve(memory?.sizeBytes) };
+  }
+
+  #reserve(freeMemoryBytes: number | undefined): Reserve {
+    const { stateMachine, clock, capacity, freeLogBytes = () => Infinity } = this.#options;
+    const { store } = stateMachine;
+    const diskGrowthBytes = store.usedBytes - (this.#usedAtDiskGuard ?? Infinity);
+    const { sizeBytes, freeBytes } = [
+      this.#quotaAllowance(),
+      this.#memoryAllowance(freeMemoryBytes ?? Infinity),
+      { sizeBytes: MIN_RESERVE_BYTES, freeBytes: MIN_RESERVE_BYTES - diskGrowthBytes },
+    ].reduce((a, b) => (b.freeBytes < a.freeBytes ? b : a));
+    // Space that the reserve has got back counts as spent by none.
+    const spent = this.#spent;
+    const usedBytes = Math.max(0, sizeBytes - freeBytes);
+    spent.unnamedBytes = Math.min(spent.unnamedBytes, usedBytes);
+    spent.housekeepingBytes = Math.min(spent.housekeepingBytes, usedBytes);
+    return new Reserve({
+      sizeBytes,
+      freeBytes,
+      spent,
+      diskError: DISK_ERROR,
+      logBytes: freeLogBytes,
+      maxRecordBytes: () => Math.max(MAX_REDIS_UNIT_BYTES, capacity().diskBytes),
+      hasQueues: () => store.redis.hasQueues,
+      takes: () => this.#takes.open(clock.nowMs()),
+    });
+  }
+
+  #quotaAllowance(): Allowance {
+    const { store } = this.#options.stateMachine;
+    const { quotaBytes = Infinity } = store;
+    // The usage is a sum over all databases, which a store without a quota need not compute.
+    const usedBytes = quotaBytes === Infinity ? 0 : store.usedBytes;
+    const sizeBytes = Math.min(
+      Math.max(RESERVE_SHARE * quotaBytes, MIN_RESERVE_BYTES),
+      MAX_RESERVE_BYTES,
+    );
+    return this.#quota.allowanceOf(quotaBytes, quotaBytes - usedBytes, sizeBytes);
+  }
+
+  #memoryAllowance(freeBytes: number): Allowance {
+    const { heapBytes = Infinity, totalBytes = Infinity } = this.#options.memoryBudget?.() ?? {};
+    const budgetBytes = Math.min(heapBytes, totalBytes);
+    const sizeBytes = Math.min(
+      Math.max(RESERVE_SHARE * budgetBytes, MIN_MEMORY_RESERVE_BYTES),
+      MAX_RESERVE_BYTES,
+    );
+    return this.#memory.allowanceOf(budgetBytes, freeBytes, sizeBytes);
+  }
+}
+
+function repliesOf(
+  results: Uint8Array,
+  pieces: readonly ByteString[],
+): Pick<Taken, 'replies' | 'sizeBytes'> {
+  const sizeBytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  if (sizeBytes <= results.length) return { replies: results, sizeBytes: results.length };
+  const ends = pieces[0]!.slice(0, SEARCHED_BYTES) + pieces.at(-1)!.slice(-SEARCHED_BYTES);
+  return { replies: arrayOfBytes(ends), sizeBytes };
+}
+
+/** The reserve begins at its limit, or at the size of the state if the limit was set below that. */
+class Limit {
+  #limitBytes: number | undefined;
+  #excessBytes = 0;
+
+  allowanceOf(limitBytes: number, freeBytes: number, sizeBytes: number): Allowance {
+    if (freeBytes >= 0) this.#excessBytes = 0;
+    else if (limitBytes !== this.#limitBytes) {
+      // After a start, an excess that the reserve can explain is taken to be its use.
+      const isExplained = this.#limitBytes === undefined && -freeBytes <= sizeBytes;
+      this.#excessBytes = isExplained ? 0 : -freeBytes;
+    }
+    this.#limitBytes = limitBytes;
+    return { sizeBytes, freeBytes: freeBytes + this.#excessBytes + sizeBytes };
+  }
+}
