@@ -12,6 +12,7 @@ import { DISK_MUTANTS } from './mutants/disk.js';
 import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
+import { FULL_STORE_MUTANTS } from './mutants/full-store.js';
 import { MACHINE_MUTANTS } from './mutants/machine.js';
 import { MEMBER_MUTANTS } from './mutants/members.js';
 import { LONG_COMMAND_MUTANTS } from './mutants/long-commands.js';
@@ -40,6 +41,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REDIS_MUTANTS,
   ...LONG_COMMAND_MUTANTS,
   ...SLOW_DISK_MUTANTS,
+  ...FULL_STORE_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
 ].sort((a, b) => a.id - b.id);
 

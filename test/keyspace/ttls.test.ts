@@ -1,15 +1,24 @@
 import { describe, expect, test } from 'vitest';
 
+import { ByteReader } from '../../src/core/codec/byte-reader.js';
+import { ByteWriter } from '../../src/core/codec/byte-writer.js';
+import { ttlOfText } from '../../src/core/formats/record.js';
 import { Digest } from '../../src/core/kv/digest.js';
 import { splitPart } from '../../src/core/kv/frozen-state.js';
-import { KvApplication } from '../../src/core/kv/kv-application.js';
+import type { KvApplication } from '../../src/core/kv/kv-application.js';
 import {
   LARGE_DATA_LEVEL,
   MAX_LONG_TTL_MS,
   MAX_TTL_MS,
   REDIS_LEVEL,
 } from '../../src/core/kv/model/format-constants.js';
-import { levelOf, type Statement } from '../../src/core/kv/operations/index.js';
+import {
+  checkOperation,
+  levelOf,
+  readOperation,
+  writeOperation,
+  type Statement,
+} from '../../src/core/kv/operations/index.js';
 import { decodeChunk, SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
 import { LocalRedis } from './local-redis.js';
 
@@ -179,8 +188,17 @@ test('an absolute time does not raise the feature level, but a long TTL does', (
   run(redis, `SET k 1 PXAT ${AT}`, `PEXPIRE other ${20 * YEAR_MS}`, `SET j 1 PX ${MAX_TTL_MS}`);
   expect(redis.store.unixTimeOf('k')).toBeUndefined();
   expect(() => run(redis, `PEXPIRE k ${MAX_TTL_MS + 1}`)).toThrow('needsLevel');
-  const put = { kind: 'put', key: 'k', value: { kind: 'u64', value: 1n } } as const;
-  expect(levelOf({ ...put, condition: undefined, ttlMs: MAX_TTL_MS + 1 })).toBe(LARGE_DATA_LEVEL);
+});
+
+test('an import can put a string with the longest TTL, which needs level 5', () => {
+  const value = { kind: 'u64', value: 1n } as const;
+  const ttlMs = ttlOfText(String(MAX_LONG_TTL_MS), 1);
+  const put = { kind: 'put', key: 'k', value, condition: undefined, ttlMs } as const;
+  const writer = new ByteWriter(new Uint8Array(64));
+  writeOperation(writer, put);
+  expect(readOperation(new ByteReader(writer.finish()))).toEqual(put);
+  expect(levelOf(put)).toBe(LARGE_DATA_LEVEL);
+  expect(checkOperation({ ...put, ttlMs: MAX_LONG_TTL_MS + 1 })).toBeDefined();
 });
 
 test('the largest time that Redis accepts is shortened', () => {

@@ -104,6 +104,26 @@ describe.each(LIMITS)('a store at %s (G25)', (_, fill) => {
     expect(write(world, `LPUSH default ${job}`)).toEqual(REJECTED);
   });
 
+  it('lets a failed job return to a queue under a new tag, as Dramatiq does', () => {
+    const world = full(`RPUSH ids ${idOf(1)}`, `HSET messages ${idOf(1)} id:${idOf(2)}`);
+    write(world, multi('LPOP ids', `SADD acks ${idOf(1)}`, `HGET messages ${idOf(1)}`));
+    const enqueue = (id: string) =>
+      multi(
+        `ZADD heartbeats 1800000000000 ${idOf(3)}`,
+        `HSET delayed ${idOf(4)} id:${id}`,
+        `RPUSH delayed-ids ${idOf(4)}`,
+      );
+    expect(write(world, enqueue(idOf(5)))).toEqual(REJECTED);
+    expect(write(world, enqueue(idOf(2)))).toBe(':1\r\n:1\r\n:1');
+  });
+
+  it('accepts the retry of a job that fails after ten minutes', () => {
+    const world = full();
+    const job = pop(world);
+    world.scheduler.advance(600_000);
+    expect(write(world, `ZADD retry 1800000000 ${job}`)).toBe(':1');
+  });
+
   it('lets a script move jobs, report progress and store a large result', () => {
     const world = full('ZADD delayed 1 a 2 b', 'HSET job:a data 1');
     const due = multi('ZREMRANGEBYRANK delayed 0 1', 'RPUSH due a b', 'RPUSH notify 1 1');
@@ -117,7 +137,9 @@ describe.each(LIMITS)('a store at %s (G25)', (_, fill) => {
     expect(write(world, multi('LREM active 1 a', result, 'XADD events 3 is done'))).toContain(
       '3-0',
     );
-    expect(write(world, multi('LPOP jobs', `RPUSH jobs ${jobOf(8)} ${jobOf(9)}`))).toEqual(REJECTED);
+    expect(write(world, multi('LPOP jobs', `RPUSH jobs ${jobOf(8)} ${jobOf(9)}`))).toEqual(
+      REJECTED,
+    );
   });
 
   it('lets the consumer of a stream start, read and acknowledge', () => {
@@ -133,7 +155,8 @@ describe.each(LIMITS)('a store at %s (G25)', (_, fill) => {
     const lines = [birth, 'SADD bindings a', 'SET mutex 1 NX PX 300000', 'PUBLISH events beat'];
     expect(repliesOf(world.write(...lines))).toEqual([':1\r\n:1\r\n:1', ':1', '+OK', ':0']);
     expect(write(world, `SETEX cache 60 ${'y'.repeat(1_000)}`)).toEqual(REJECTED);
-    write(world, 'DEL jobs');
+    expect(write(world, `ZADD heartbeats 1800000000000 ${idOf(7)}`)).toBe(':1');
+    write(world, 'DEL jobs heartbeats');
     expect(write(world, 'SADD bindings b')).toEqual(REJECTED);
   });
 });

@@ -31,6 +31,8 @@ export const MAX_TAKEN_ONE_BY_ONE = 1_024;
 const MAX_SIGNAL_BYTES = 4_096;
 const MAX_HEARTBEAT_VALUE_BYTES = 512;
 const MAX_BINDING_BYTES = 256;
+const MAX_NAME_BYTES = 64;
+const MIN_UNIX_TIME = 1e9;
 
 export function takenCountOf(edit: Edit): number {
   switch (edit.kind) {
@@ -93,22 +95,33 @@ export function isHousekeeping(effects: readonly Effect[], keys: KeyFacts): bool
     if (effect.kind === 'drop' || effect.kind === 'expire') return true;
     if (effect.kind !== 'set' && effect.kind !== 'edit') return false;
     if (effect.db === SUBSCRIPTIONS_DATABASE) return true;
-    const { length } = valueOf(effect);
-    if (effect.kind === 'edit' && effect.edit.kind === 'setAdd') return length <= MAX_BINDING_BYTES;
-    if (effect.kind === 'edit' && CONSUMER_EDITS.has(effect.edit.kind)) return true;
-    return (
-      length <= MAX_HEARTBEAT_VALUE_BYTES && keys.expiryOf(effect.db, effect.key) !== NO_EXPIRY
-    );
+    if (effect.kind === 'edit' && isRegistration(effect.edit)) return true;
+    const expires = keys.expiryOf(effect.db, effect.key) !== NO_EXPIRY;
+    return expires && valueOf(effect).length <= MAX_HEARTBEAT_VALUE_BYTES;
   });
 }
 
-/** The consumer of a stream creates its group and itself before it reads. */
-const CONSUMER_EDITS: ReadonlySet<Edit['kind']> = new Set(['groupPut', 'consumerPut']);
+function isRegistration(edit: Edit): boolean {
+  switch (edit.kind) {
+    case 'setAdd':
+      return edit.member.length <= MAX_BINDING_BYTES;
+    // Dramatiq and Celery note a name with the time of its last heartbeat, or of its expiry.
+    case 'zsetPut':
+      return edit.member.length <= MAX_NAME_BYTES && edit.score >= MIN_UNIX_TIME;
+    // The consumer of a stream creates its group and itself before it reads.
+    case 'groupPut':
+    case 'consumerPut':
+      return true;
+    default:
+      return false;
+  }
+}
 
-/** The keys, fields and values that the effects write. */
-export function* stringsOf(effects: readonly Effect[]): Generator<ByteString> {
+/** The keys, fields and values that the effects write. `skipsNames` leaves out those of workers. */
+export function* stringsOf(effects: readonly Effect[], skipsNames = false): Generator<ByteString> {
   for (const effect of effects) {
     if (effect.kind !== 'set' && effect.kind !== 'edit') continue;
+    if (skipsNames && effect.kind === 'edit' && isRegistration(effect.edit)) continue;
     yield effect.key;
     if (effect.kind === 'edit' && effect.edit.kind === 'hashPut') yield effect.edit.field;
     yield valueOf(effect);

@@ -120,7 +120,8 @@ export class Reserve {
       return claim.growthBytes < 0 || allowedBytes >= MOVE_MARGIN_SHARE * sizeBytes;
     }
     const heldBytes = this.#heldBytes();
-    const usableBytes = take.ids.size > 0 ? freeBytes : this.#freeUnnamedBytes(freeBytes);
+    const unnamedBytes = this.#unnamedShareBytes() + this.#freedBytes(freeBytes);
+    const usableBytes = take.ids.size > 0 ? freeBytes : Math.min(freeBytes, unnamedBytes);
     const extraBytes = Math.max(take.creditBytes, this.#largestCredit());
     return usableBytes + extraBytes - heldBytes - take.creditBytes >= POP_MARGIN_SHARE * sizeBytes;
   }
@@ -133,14 +134,18 @@ export class Reserve {
     const neededBytes = Math.max(0, claim.growthBytes - ownBytes);
     const finishes = footprint.takenCount > 0 && !footprint.lengthensQueue;
     if (finishes && neededBytes === 0) return true;
-    const ids = jobIdsOf(stringsOf(claim.effects));
+    // Dramatiq adds its worker's id to every command, which is not an id of the job.
+    const ids = jobIdsOf(stringsOf(claim.effects, footprint.lengthensQueue));
     if (this.#spendNamed(ids, neededBytes, footprint)) return true;
-    if (footprint.lengthensQueue || (footprint.isOnlyScored && ids.size > 0)) return false;
+    if (footprint.lengthensQueue) return false;
     if (this.#spendOnHousekeeping(claim, freeBytes)) return true;
-    if (this.#freeUnnamedBytes(freeBytes) + extraBytes < neededBytes) return false;
+    // An unknown id in a sorted set is a newly scheduled job.
+    if (footprint.isOnlyScored && ids.size > 0) return false;
+    const chargedBytes = Math.max(0, neededBytes - this.#freedBytes(freeBytes + claim.growthBytes));
+    if (chargedBytes > this.#unnamedShareBytes() + extraBytes) return false;
     // A job's result may be far larger than the job.
     if (!finishes && !this.#spendUnnamed(neededBytes)) return false;
-    this.#options.spent.unnamedBytes += neededBytes;
+    this.#options.spent.unnamedBytes += chargedBytes;
     return true;
   }
 
@@ -216,11 +221,13 @@ export class Reserve {
     return true;
   }
 
-  /** Unnamed writes have their share of the reserve, and the space that the workers have freed. */
-  #freeUnnamedBytes(freeBytes: number): number {
-    const { sizeBytes, spent } = this.#options;
-    const shareBytes = UNNAMED_SHARE * sizeBytes - spent.unnamedBytes;
-    return Math.min(freeBytes, shareBytes + Math.max(0, freeBytes - sizeBytes));
+  #unnamedShareBytes(): number {
+    return UNNAMED_SHARE * this.#options.sizeBytes - this.#options.spent.unnamedBytes;
+  }
+
+  /** The space that the workers have freed below the start of the reserve. */
+  #freedBytes(freeBytes: number): number {
+    return Math.max(0, freeBytes - this.#options.sizeBytes);
   }
 
   #heldBytes(): number {

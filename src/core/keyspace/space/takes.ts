@@ -44,6 +44,8 @@ interface Noted extends Taken {
 /** A worker records an element at once, so the credits of older takes are rarely needed. */
 const MAX_NOTED = 1_024;
 const MAX_NOTED_BYTES = 8 * 1_024 * 1_024;
+/** A job may fail after a long run, and Sidekiq has no copy of it until it has stored the retry. */
+const NAMED_CREDIT_MS = 3_600_000;
 const MAX_CREDITED_COUNT = 256;
 const BULK_STRING = /\$\d+\r\n/;
 
@@ -91,7 +93,9 @@ export class Takes {
       }
       if (noted.take === null) continue;
       if (nowMs - noted.atMs >= noted.holdMs) noted.take.heldBytes = 0;
-      takes.push(noted.take);
+      const isRecent = nowMs - noted.atMs < RESERVE_CREDIT_MS;
+      if (!isRecent) noted.take.unnamedBytes = 0;
+      if (isRecent || noted.take.ids.size > 0) takes.push(noted.take);
     }
     return takes;
   }
@@ -100,7 +104,7 @@ export class Takes {
     const noted = this.#noted;
     while (noted.length > 0) {
       const isTooMany = noted.length > MAX_NOTED || this.#notedBytes > MAX_NOTED_BYTES;
-      if (!isTooMany && nowMs - noted[0]!.atMs < RESERVE_CREDIT_MS) return;
+      if (!isTooMany && nowMs - noted[0]!.atMs < NAMED_CREDIT_MS) return;
       this.#notedBytes -= noted.shift()!.replies.length;
     }
   }
