@@ -163,7 +163,7 @@ export class Executor {
     let isDiscarded = false;
     try {
       const result = this.#execute(unit, new UnitContext(this.#options, unit, rights, budget));
-      checkSpace(this.#options, mark, result);
+      checkSpace(this.#options, mark, result, budget);
       draft.checkDecodable(mark);
       return result;
     } catch (error) {

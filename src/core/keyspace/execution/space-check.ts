@@ -4,6 +4,7 @@ import type { ByteString } from '../../codec/byte-string.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Effect } from '../../kv/redis/effect.js';
 import type { UnitResult } from '../batch/results.js';
+import type { Meter } from '../model/command.js';
 import { DiscardError } from '../model/errors.js';
 import type { LazyReply } from '../model/reply.js';
 import type { KeyFacts } from '../space/footprint.js';
@@ -31,6 +32,7 @@ export function checkSpace(
   scope: Pick<Scope, 'draft' | 'state'> & { readonly freeSpace: FreeSpace | undefined },
   mark: DraftMark,
   result: UnitResult | LazyReply,
+  meter: Meter,
 ): void {
   const { draft, state, freeSpace } = scope;
   if (freeSpace === undefined || draft.effects.length === mark.effectCount) return;
@@ -57,6 +59,7 @@ export function checkSpace(
     replies,
     replyBytes,
     keys,
+    meter,
     growthBytes,
     roundGrowthBytes,
     fits,

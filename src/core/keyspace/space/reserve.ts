@@ -12,6 +12,7 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import type { Effect } from '../../kv/redis/effect.js';
 import { RESERVE_CREDIT_BYTES } from '../../limits.js';
+import type { Meter } from '../model/command.js';
 import { DiscardError } from '../model/errors.js';
 import {
   footprintOf,
@@ -50,6 +51,7 @@ export interface Claim {
   readonly replies: readonly ByteString[];
   readonly replyBytes: number;
   readonly keys: KeyFacts;
+  readonly meter: Meter;
   readonly growthBytes: number;
   /** The growth of the whole round, including this unit. */
   readonly roundGrowthBytes: number;
@@ -70,6 +72,8 @@ const MOVE_MARGIN_SHARE = 1 / 4;
 
 /** A unit is compared with every open take, so only this many of its ids count. */
 const MAX_MATCHED_IDS = 16;
+/** The work of that comparison, which keeps a round of rejected commands short (R8). */
+const UNITS_PER_TAKE = 4;
 
 /** One instance serves one round. */
 export class Reserve {
@@ -92,6 +96,7 @@ export class Reserve {
     const isTake = takenCount > 0 && claim.replies.some(handsOut);
     if (isTake && !footprint.keepsElement) this.#checkLog(claim);
     if (!claim.isNearLimit) return true;
+    claim.meter.charge(UNITS_PER_TAKE * this.#takes.length);
     if (!isTake) {
       if (claim.fits) this.#releaseHold(claim);
       return claim.fits || this.#spend(claim, footprint, creditOf(0, takenCount));
