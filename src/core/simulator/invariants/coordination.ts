@@ -27,6 +27,8 @@ import { checkLeaseEnd, type Lease } from './leases.js';
  */
 const KEY_BYTES = 96;
 const TICKET_BYTES = 256;
+/** What the manual says that workers may add beyond a small quota. */
+const RESERVE_BYTES = 32 * 2 ** 20;
 
 const LEVELS: Partial<Record<Command['kind'], number>> = { clock: 2, effects: REDIS_LEVEL };
 
@@ -74,6 +76,7 @@ export class CoordinationCheck {
   /** The usage of native keys and tickets, and the whole usage after the previous entry. */
   #usedBytes = 0;
   #checkedBytes = 0;
+  #hasHadCollection = false;
   #quotaBytes = Infinity;
   #level = 1;
 
@@ -123,8 +126,8 @@ export class CoordinationCheck {
     }
     if (execution !== undefined) this.#onExecuted(index, execution);
     if (this.#changedTickets.size > 0) this.#onTickets(index, execution?.operation);
+    this.#checkUsage(index, command.kind === 'effects' && this.#mayUseReserve());
     this.#effects.length = 0;
-    this.#checkUsage(index);
   }
 
   /** Checks a node's response to one poll of a watch against the log. */
@@ -332,7 +335,15 @@ export class CoordinationCheck {
     checkLeaseEnd(name, lease, { index, nowUs: this.#options.nowUs() });
   }
 
-  #checkUsage(index: number): void {
+  /** Only a store that has had a collection has workers, and a plain push is never theirs (G25). */
+  #mayUseReserve(): boolean {
+    const effects = this.#effects;
+    this.#hasHadCollection ||= effects.some(({ kind }) => kind === 'edit');
+    const isPush = effects.every((each) => each.kind === 'edit' && each.edit.kind === 'listInsert');
+    return this.#hasHadCollection && !isPush;
+  }
+
+  #checkUsage(index: number, mayUseReserve: boolean): void {
     const usedBefore = this.#checkedBytes;
     const used = this.#usedBytes + this.#machine.store.redis.usedBytes;
     this.#checkedBytes = used;
@@ -340,7 +351,8 @@ export class CoordinationCheck {
       const what = `counts ${this.#machine.store.usedBytes} bytes, its changes add up to ${used}`;
       throw new InvariantViolation(25, `the state after entry ${index} ${what}`);
     }
-    if (used <= usedBefore || used <= this.#quotaBytes) return;
+    if (used <= usedBefore || used <= this.#quotaBytes + (mayUseReserve ? RESERVE_BYTES : 0))
+      return;
     const what = `grew the state to ${used} bytes, the quota is ${this.#quotaBytes}`;
     throw new InvariantViolation(25, `entry ${index} ${what}`);
   }

@@ -31,7 +31,7 @@ export const INVARIANTS = {
   22: 'under a healthy leader, keys and tickets expire soon after their TTL',
   23: 'a lock has no more holders than its limit, they come in order of arrival, and fences grow',
   24: 'a watch delivers exactly the changes of the log, and its view equals the state',
-  25: 'the usage is counted exactly, and never grows beyond the quota',
+  25: 'the usage is counted exactly, and only workers grow it beyond the quota',
   26: 'no entry is in the log before the feature level that it needs',
   27: 'transfers between accounts keep their sum',
   28: 'no node id is given out twice',
