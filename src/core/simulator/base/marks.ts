@@ -11,7 +11,6 @@ export const REDIS_MARKS = [
   'Redis batch answered in part',
   'outcome of a Redis batch unknown',
   'Redis read checked',
-  'Redis read stopped at an overdue key',
   'overdue key deleted by a round',
   'collection expired',
   'EXEC with watched keys committed',

@@ -109,7 +109,6 @@ export class RedisCheck {
       throw new InvariantViolation(34, describe(`at ${sinceIdx}`, units[at]!, result, expected));
     });
     this.#options.mark('Redis read checked');
-    if (results.length < units.length) this.#options.mark('Redis read stopped at an overdue key');
   }
 
   onNativeChange(key: string): void {
