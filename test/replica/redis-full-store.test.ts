@@ -44,14 +44,9 @@ function failOver(world: RedisWorld): void {
   expect(world.leader.pid).not.toBe(pid);
 }
 
-/** The memory guard has the smallest reserve, of 1 MiB for this budget. */
-function limitMemory(world: RedisWorld): void {
-  for (const node of world.nodes) node.memoryBudget = { heapBytes: Infinity, totalBytes: 1 };
-}
-
 const LIMITS: [string, (world: RedisWorld) => void][] = [
   ['a quota far below its size', (world) => setQuota(world, 1)],
-  ['the memory guard', limitMemory],
+  ['the memory guard', (world) => world.fillMemory()],
   ['the disk guard', (world) => void (world.leader.diskRoom = 'forDeletes')],
 ];
 
@@ -188,7 +183,7 @@ describe.each([
   function backlog(): RedisWorld {
     const world = new RedisWorld();
     for (let number = 0; number < 30; number++) write(world, `RPUSH jobs ${elementOf(number)}`);
-    limitMemory(world);
+    world.fillMemory();
     return world;
   }
 
@@ -218,11 +213,11 @@ describe.each([
 
 it('an element that is larger than the reserve can be taken and recorded (G26)', () => {
   const world = new RedisWorld({}, 1);
-  for (const number of [1, 2]) write(world, `RPUSH jobs ${jobOf(number, 900_000)}`);
-  limitMemory(world);
+  for (const number of [1, 2]) write(world, `RPUSH jobs ${jobOf(number, 700_000)}`);
+  world.fillMemory();
   const job = pop(world);
   expect(pop(world)).toEqual(REJECTED);
   expect(write(world, multi(`HSET unacked a ${job}`, `HSET unacked b ${job}`))).toBe(':1\r\n:1');
   write(world, 'DEL unacked');
-  expect(pop(world)).toBe(jobOf(2, 900_000));
+  expect(pop(world)).toBe(jobOf(2, 700_000));
 });

@@ -27,6 +27,20 @@ export class RedisWorld extends ReplicaWorld {
     return this.serving()!;
   }
 
+  /** Puts the nodes at a memory guard of 8 MiB, as if other data filled it. Its reserve has 1 MiB. */
+  fillMemory(): void {
+    const totalBytes = 8 * 2 ** 20;
+    for (const node of this.nodes) {
+      const { store } = node.stateMachine;
+      const memoryUse = store.memoryUse.bind(store);
+      store.memoryUse = (replyBytes) => {
+        const use = memoryUse(replyBytes);
+        return { ...use, totalBytes: use.totalBytes + totalBytes };
+      };
+      node.memoryBudget = { heapBytes: Infinity, totalBytes };
+    }
+  }
+
   newSession(): number {
     const body = this.answer(this.leader, this.leader.register(++this.#sessionCount));
     if (body.kind !== 'executed' || body.reply.kind !== 'registered') throw new Error(body.kind);

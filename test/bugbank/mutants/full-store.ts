@@ -16,7 +16,7 @@ async function fullStoreOf(load: Load, elements: readonly string[]) {
   );
   const world = new RedisWorld({}, 1);
   for (const element of elements) world.write(`RPUSH jobs ${element}`);
-  world.leader.memoryBudget = { heapBytes: Infinity, totalBytes: 1 };
+  world.fillMemory();
   return (line: string) => repliesOf(world.write(line))[0]!;
 }
 

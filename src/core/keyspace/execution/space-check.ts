@@ -6,7 +6,6 @@ import type { Effect } from '../../kv/redis/effect.js';
 import type { UnitResult } from '../batch/results.js';
 import type { Meter } from '../model/command.js';
 import { DiscardError } from '../model/errors.js';
-import type { LazyReply } from '../model/reply.js';
 import type { KeyFacts } from '../space/footprint.js';
 import type { Reserve } from '../space/reserve.js';
 import { creditOf } from '../space/takes.js';
@@ -24,6 +23,9 @@ export interface FreeSpace {
   readonly reserve?: Reserve;
 }
 
+/** A reply that is sent in parts belongs to a read, which has no effects. */
+type Outcome = UnitResult | { readonly kind: 'rest' };
+
 /** The record of an element of this size could cross the disk guard and the hard floor at once. */
 const LARGE_REPLY_BYTES = 1_024 * 1_024;
 
@@ -31,7 +33,7 @@ const LARGE_REPLY_BYTES = 1_024 * 1_024;
 export function checkSpace(
   scope: Pick<Scope, 'draft' | 'state'> & { readonly freeSpace: FreeSpace | undefined },
   mark: DraftMark,
-  result: UnitResult | LazyReply,
+  result: Outcome,
   meter: Meter,
 ): void {
   const { draft, state, freeSpace } = scope;
@@ -68,12 +70,12 @@ export function checkSpace(
   if (!(reserve?.admits(claim) ?? fits)) throw new DiscardError(freeSpace.error);
 }
 
-function replyBytesOf(result: UnitResult | LazyReply): number {
+function replyBytesOf(result: Outcome): number {
   if (result.kind === 'reply') return result.reply.length;
   return repliesOf(result).reduce((sum, reply) => sum + reply.length, 0);
 }
 
-function repliesOf(result: UnitResult | LazyReply): readonly ByteString[] {
+function repliesOf(result: Outcome): readonly ByteString[] {
   if (result.kind === 'transaction') return result.replies;
   return result.kind === 'reply' ? [result.reply] : [];
 }
