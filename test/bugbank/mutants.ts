@@ -13,6 +13,7 @@ import { DOWNTIME_MUTANTS } from './mutants/downtime.js';
 import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
+import { FULL_STORE_MUTANTS } from './mutants/full-store.js';
 import { MACHINE_MUTANTS } from './mutants/machine.js';
 import { MEMBER_MUTANTS } from './mutants/members.js';
 import { LONG_COMMAND_MUTANTS } from './mutants/long-commands.js';
@@ -24,7 +25,7 @@ import { SLOW_DISK_MUTANTS } from './mutants/slow-disks.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
 import { USER_MACHINE_MUTANTS } from './mutants/user-machine.js';
 
-export const INCIDENT_COUNT = 120;
+export const INCIDENT_COUNT = 131;
 
 export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,
@@ -43,6 +44,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LONG_COMMAND_MUTANTS,
   ...REDIS_QUEUE_MUTANTS,
   ...SLOW_DISK_MUTANTS,
+  ...FULL_STORE_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
   ...DOWNTIME_MUTANTS,
 ].sort((a, b) => a.id - b.id);

@@ -1,12 +1,11 @@
 /** One database as a command sees it: with the user's rights, the limits, and overdue keys removed. */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import { isDue, NO_EXPIRY, timeLeftMs } from '../../kv/model/expiry.js';
+import { ENDLESS, isDue, timeLeftMs, type Expiry } from '../../kv/model/expiry.js';
 import {
   LARGE_DATA_LEVEL,
   MAX_REDIS_KEY_BYTES,
   MAX_SMALL_STREAM_ENTRY_BYTES,
-  MAX_TTL_MS,
   SUBSCRIPTIONS_DATABASE,
 } from '../../kv/model/format-constants.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
@@ -21,8 +20,9 @@ import type {
 import type { RedisEntry } from '../../kv/redis/redis-data.js';
 import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../limits.js';
 import { conversionUnits, maxFlatSizeOf } from '../commands/common/costs.js';
-import type { Database, Meter } from '../model/command.js';
+import type { Database, Meter, Ttl } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';
+import { expireEffect } from './expire-effect.js';
 import { isNative, type Overlay } from './overlay.js';
 import { checkValueSize } from './size-limits.js';
 import { checkDatabase, checkName, checkWriter, type Rights } from '../model/rights.js';
@@ -44,7 +44,7 @@ export interface ViewOwner extends Meter {
   random(): number;
   emit(effect: Effect): Collection | undefined;
   /** Removes a key whose deadline has passed. Returns false if the key must count as existing. */
-  removeOverdue(db: number, key: ByteString): boolean;
+  removeOverdue(db: number, key: ByteString, expiry: Expiry): boolean;
 }
 
 const LOOKUP_UNITS = 20;
@@ -103,17 +103,19 @@ export class DatabaseView implements Database {
     return value as CollectionOf<Type>;
   }
 
-  ttlMs(key: ByteString): number | undefined {
-    return timeLeftMs(this.#find(key)?.expiry ?? NO_EXPIRY, this.#owner.logMs);
+  ttl(key: ByteString): Ttl | undefined {
+    const { expiry, unixMs } = this.#find(key) ?? ENDLESS;
+    const ms = timeLeftMs(expiry, this.#owner.logMs);
+    return ms === undefined ? undefined : { ms, unixMs };
   }
 
-  set(key: ByteString, value: ByteString, ttl?: number | 'keep'): void {
+  set(key: ByteString, value: ByteString, ttl?: number | Ttl | 'keep'): void {
     checkValueSize(value.length, this.#owner);
-    const keptTtlMs = this.#dropCollection(key);
+    const keptTtl = this.#dropCollection(key);
     const keepsTtl = ttl === 'keep';
     this.#write({ kind: 'set', db: this.index, key, value, keepsTtl });
-    const ttlMs = keepsTtl ? keptTtlMs : ttl;
-    if (ttlMs !== undefined) this.expire(key, ttlMs);
+    const newTtl = keepsTtl ? keptTtl : ttl;
+    if (newTtl !== undefined) this.expire(key, newTtl);
   }
 
   patch(key: ByteString, offset: number, bytes: ByteString): number {
@@ -126,13 +128,8 @@ export class DatabaseView implements Database {
     return length;
   }
 
-  expire(key: ByteString, ttlMs: number | undefined): void {
-    if (ttlMs !== undefined && !(ttlMs <= MAX_TTL_MS)) {
-      throw new DiscardError('ERR a TTL in omnikv is at most 3650 days');
-    }
-    if (!this.has(key)) return;
-    const wholeMs = ttlMs === undefined ? undefined : Math.max(1, Math.ceil(ttlMs));
-    this.#write({ kind: 'expire', db: this.index, key, ttlMs: wholeMs });
+  expire(key: ByteString, ttl: number | Ttl | undefined): void {
+    if (this.has(key)) this.#write(expireEffect(this.index, key, ttl, this.#owner));
   }
 
   delete(key: ByteString): boolean {
@@ -144,9 +141,9 @@ export class DatabaseView implements Database {
   copy(key: ByteString, target: Database, targetKey: ByteString): void {
     const value = this.get(key);
     if (value === undefined || (target.index === this.index && targetKey === key)) return;
-    const ttlMs = this.ttlMs(key);
+    const ttl = this.ttl(key);
     if (typeof value === 'string') {
-      target.set(targetKey, value, ttlMs);
+      target.set(targetKey, value, ttl);
       return;
     }
     // This also checks the rights on the target.
@@ -158,7 +155,7 @@ export class DatabaseView implements Database {
       fromDb: this.index,
       fromKey: key,
     });
-    if (ttlMs !== undefined) target.expire(targetKey, ttlMs);
+    if (ttl !== undefined) target.expire(targetKey, ttl);
   }
 
   edit<Type extends CollectionType>(key: ByteString, type: Type, edit: Edit): CollectionOf<Type> {
@@ -192,8 +189,8 @@ export class DatabaseView implements Database {
     const leaving = hasNative ? this.#takeNativeStrings() : [];
     const arriving = hasNative ? other.#takeNativeStrings() : [];
     this.#write({ kind: 'swap', db: this.index, otherDb: other.index });
-    for (const { key, value, ttlMs } of leaving) other.set(key, value, ttlMs);
-    for (const { key, value, ttlMs } of arriving) this.set(key, value, ttlMs);
+    for (const { key, value, ttl } of leaving) other.set(key, value, ttl);
+    for (const { key, value, ttl } of arriving) this.set(key, value, ttl);
   }
 
   page(cursor: number, count: number, prefix: ByteString): Page<ByteString> {
@@ -203,6 +200,13 @@ export class DatabaseView implements Database {
     const keyUnits = page.examined * EXAMINED_KEY_UNITS + page.items.length * LISTED_KEY_UNITS;
     this.#owner.charge(LOOKUP_UNITS + keyUnits);
     return page;
+  }
+
+  withoutOverdue(keys: readonly ByteString[]): readonly ByteString[] {
+    const { overlay, logMs } = this.#owner;
+    if (!overlay.mayHaveOverdue(logMs)) return keys;
+    this.#owner.charge(keys.length * LISTED_KEY_UNITS);
+    return keys.filter((key) => !isDue(overlay.expiryOf(this.index, key), logMs) || this.has(key));
   }
 
   randomKey(): ByteString | undefined {
@@ -232,18 +236,18 @@ export class DatabaseView implements Database {
     if (entry === undefined || !isDue(entry.expiry, owner.logMs)) return entry;
     // Only a clock entry ends a gateway's record, because its renewal may be waiting (V15).
     if (this.index === SUBSCRIPTIONS_DATABASE) return entry;
-    return owner.removeOverdue(this.index, key) ? undefined : entry;
+    return owner.removeOverdue(this.index, key, entry.expiry) ? undefined : entry;
   }
 
   /**
    * Drops a collection that a string is about to replace, and returns its TTL. Gateways learn of
    * drops but not of strings, and a client that is blocked on a stream must wake up.
    */
-  #dropCollection(key: ByteString): number | undefined {
+  #dropCollection(key: ByteString): Ttl | undefined {
     if (typeof this.get(key) !== 'object') return undefined;
-    const ttlMs = this.ttlMs(key);
+    const ttl = this.ttl(key);
     this.delete(key);
-    return ttlMs;
+    return ttl;
   }
 
   /** Every node converts a collection whose size crosses the limit of the flat form. */
@@ -280,14 +284,14 @@ export class DatabaseView implements Database {
   }
 
   /** Deletes and returns the strings whose keys would be native keys in database 0. */
-  #takeNativeStrings(): { key: ByteString; value: ByteString; ttlMs: number | undefined }[] {
+  #takeNativeStrings(): { key: ByteString; value: ByteString; ttl: Ttl | undefined }[] {
     const strings = [];
     for (const key of this.#allKeys()) {
       this.#owner.earn(SWAPPED_KEY_UNITS + key.length);
       const value = this.get(key);
       if (typeof value !== 'string' || !isNative(0, key, value)) continue;
       this.#owner.allocate(MOVED_KEY_BYTES + key.length + value.length);
-      strings.push({ key, value, ttlMs: this.ttlMs(key) });
+      strings.push({ key, value, ttl: this.ttl(key) });
     }
     for (const { key } of strings) this.delete(key);
     return strings;

@@ -168,7 +168,6 @@ export class RedisCheck {
       throw new InvariantViolation(34, describe(`at ${sinceIdx}`, units[at]!, result, expected));
     });
     this.#options.mark('Redis read checked');
-    if (results.length < units.length) this.#options.mark('Redis read stopped at an overdue key');
   }
 
   /** Whether a command that has waited would find nothing after `appliedIdx` entries. */
