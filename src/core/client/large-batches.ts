@@ -39,9 +39,11 @@ export class LargeBatches implements Sender {
   }
 
   send<R extends Request>(request: R, options: SendOptions, settle: Settle<ResponseTo<R>>): void {
-    if (request.kind === 'redis') this.#write(request, options, settle);
-    else if (request.kind === 'redisRead' && request.batch.length > MAX_REDIS_ENTRY_BYTES) {
-      settleWith(this.#readUploaded(request, options) as Promise<ResponseTo<R>>, settle);
+    const any: Request = request;
+    const settleAny = settle as Settle<unknown>;
+    if (any.kind === 'redis') this.#write(any, options, settleAny);
+    else if (any.kind === 'redisRead' && any.batch.length > MAX_REDIS_ENTRY_BYTES) {
+      settleWith(this.#readUploaded(any, options), settleAny);
     } else this.#client.sender.send(request, options, settle);
   }
 
