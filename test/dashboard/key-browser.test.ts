@@ -210,6 +210,20 @@ it('previews the first elements of each Redis type', async () => {
   expect(keys.at(-1)).toMatchObject({ db: 1, key: { kind: 'bytes' }, ttlMs: 5_000 });
 });
 
+it('does not keep reading large elements for a preview', async () => {
+  const { browser, redis } = new FakeCluster();
+  const large = 'v'.repeat(2 ** 20);
+  redis.run('RPUSH', 'large', large);
+  redis.run('RPUSH', 'mixed', large, large, 'a', 'b', 'c');
+  const previewLengths = async () =>
+    (await browser.list(ALL)).redis!.keys.map(({ elements }) => elements.length);
+  expect(await previewLengths()).toEqual([0, 3]);
+  expect(await previewLengths()).toEqual([0, 0]);
+  redis.run('LPOP', 'mixed', '2');
+  redis.run('RPUSH', 'mixed', 'v'.repeat(100_000));
+  expect(await previewLengths()).toEqual([0, 3]);
+});
+
 it('stops previewing Redis keys once their elements are too large', async () => {
   const { browser, redis } = new FakeCluster();
   for (const key of 'abcd') redis.run('RPUSH', key, 'v'.repeat(600_000));

@@ -19,7 +19,7 @@ import type {
   RedisListing,
   ValuePreview,
 } from './key-listing.js';
-import { listRedisKeys } from './redis-keys.js';
+import { CostlyKeys, listRedisKeys } from './redis-keys.js';
 
 /** A page is shorter if its values are large, because a node ends a scan at about 1 MiB. */
 const KEYS_PER_PAGE = 50;
@@ -47,6 +47,7 @@ export class KeyBrowser {
   readonly #options: KeyBrowserOptions;
   /** The reads that are waiting or running, by query. Equal queries share one read. */
   readonly #pending = new Map<string, Promise<KeyListing>>();
+  readonly #costlyKeys = new CostlyKeys();
   #nextStartMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: KeyBrowserOptions) {
@@ -103,7 +104,7 @@ export class KeyBrowser {
   async #redisKeys(query: KeyQuery): Promise<RedisListing | undefined> {
     try {
       const exchange = clusterExchange(this.#options.client, SEND_OPTIONS);
-      return await ifSupported(listRedisKeys(exchange, query));
+      return await ifSupported(listRedisKeys(exchange, query, this.#costlyKeys));
     } catch (error) {
       if (!(error instanceof RejectionError)) throw error;
       if (error.message.startsWith('NOPERM')) return undefined;

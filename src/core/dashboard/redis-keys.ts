@@ -36,6 +36,34 @@ const MAX_SCAN_STEPS = 5;
 const SMALL_KEY_BYTES = 16 * 1_024;
 const PREVIEW_BUDGET_BYTES = 1_024 * 1_024;
 
+const MAX_COSTLY_KEYS = 1_000;
+
+/**
+ * Redis has no command that reads the beginning of an element, and the page polls. So a collection
+ * is not previewed if its elements are large on average, or were too large in an earlier preview.
+ */
+export class CostlyKeys {
+  /** The memory of each key when its preview exceeded the budget. */
+  readonly #memoryBytes = new Map<string, number>();
+
+  add(db: number, { key, memoryBytes = 0 }: KeyFacts): void {
+    if (this.#memoryBytes.size >= MAX_COSTLY_KEYS) this.#memoryBytes.clear();
+    this.#memoryBytes.set(`${db} ${key}`, memoryBytes);
+  }
+
+  /** A key that has shrunk may have lost its large elements, and gets another try. */
+  has(db: number, { key, memoryBytes = 0 }: KeyFacts, length: number): boolean {
+    const earlierBytes = this.#memoryBytes.get(`${db} ${key}`) ?? Infinity;
+    const hasShrunk = memoryBytes < earlierBytes - PREVIEW_BUDGET_BYTES;
+    return !hasShrunk || memoryBytes > length * PREVIEW_BUDGET_BYTES;
+  }
+}
+
+interface Budget {
+  leftBytes: number;
+  readonly costlyKeys: CostlyKeys;
+}
+
 type Element = readonly ByteString[];
 
 interface TypeReads {
@@ -94,9 +122,13 @@ interface Place {
   readonly keys: readonly ByteString[];
 }
 
-export async function listRedisKeys(exchange: Exchange, query: KeyQuery): Promise<RedisListing> {
+export async function listRedisKeys(
+  exchange: Exchange,
+  query: KeyQuery,
+  costlyKeys: CostlyKeys,
+): Promise<RedisListing> {
   const { places, next } = await findKeys(exchange, query);
-  const budget = { leftBytes: PREVIEW_BUDGET_BYTES };
+  const budget = { leftBytes: PREVIEW_BUDGET_BYTES, costlyKeys };
   const rows: (RedisRow | undefined)[] = [];
   for (const { reader, keys } of places) {
     const found = (await reader.factsOf(keys)).filter((facts) => facts !== undefined);
@@ -148,16 +180,16 @@ function isSmall({ type, memoryBytes = Infinity }: KeyFacts): boolean {
 /** Returns undefined for a key that has changed its type since the scan. */
 async function rowOf(
   reader: DatabaseReader,
-  { key, ttlMs, ...facts }: KeyFacts,
-  budget = { leftBytes: Infinity },
+  facts: KeyFacts,
+  budget?: Budget,
 ): Promise<RedisRow | undefined> {
+  const { key, ttlMs } = facts;
   const type = facts.type as KeyType;
   try {
-    const [length, elements] = await Promise.all([
-      reader.call<number>(READS[type].length, key),
-      budget.leftBytes > 0 ? READS[type].elements(reader, key) : [],
-    ]);
-    budget.leftBytes -= bytesIn(elements);
+    const length = await reader.call<number>(READS[type].length, key);
+    const elements = await (budget === undefined
+      ? READS[type].elements(reader, key)
+      : elementsWithin(budget, reader, facts, length));
     const preview = (bytes: ByteString): ValuePreview =>
       type === 'string' ? previewOf(bytes, NAME_BYTES, length) : previewOf(bytes, ELEMENT_BYTES);
     return {
@@ -172,6 +204,26 @@ async function rowOf(
   } catch (error) {
     if (error instanceof RejectionError && error.message.startsWith('WRONGTYPE')) return undefined;
     throw error;
+  }
+}
+
+async function elementsWithin(
+  budget: Budget,
+  reader: DatabaseReader,
+  facts: KeyFacts,
+  length: number,
+): Promise<readonly Element[]> {
+  const { costlyKeys } = budget;
+  if (budget.leftBytes <= 0 || costlyKeys.has(reader.db, facts, length)) return [];
+  // A read that fails has probably run out of time, or exceeded the limit on a reply.
+  let sizeBytes = Infinity;
+  try {
+    const elements = await READS[facts.type as KeyType].elements(reader, facts.key);
+    sizeBytes = bytesIn(elements);
+    budget.leftBytes -= sizeBytes;
+    return elements;
+  } finally {
+    if (sizeBytes > PREVIEW_BUDGET_BYTES) costlyKeys.add(reader.db, facts);
   }
 }
 
