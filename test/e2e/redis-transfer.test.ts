@@ -37,10 +37,11 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
   it('is not written by a dry run, or while anything cannot be copied', async () => {
     const dryRun = await first.json('import', redis.url, '--dry-run');
     expect(dryRun).toMatchObject({ ok: true, keys: SAMPLE_KEY_COUNT, imported: 0 });
-    const large = 'v'.repeat(2 ** 20 + 1);
+    const addLarge = "redis.call('RPUSH', KEYS[1], string.rep('v', 1024):rep(65536) .. 'v')";
     await redis.run([
-      ['SET', 'bad\xff\x1b', large],
-      ['RPUSH', 'bad-list', ...Array.from({ length: 100 }, String), large],
+      ['SETRANGE', 'bad\xff\x1b', String(2 ** 26), 'v'],
+      ['RPUSH', 'bad-list', ...Array.from({ length: 100 }, String)],
+      ['EVAL', addLarge, '1', 'bad-list'],
       ['SET', 'b'.repeat(2 ** 16 + 1), 'v'],
       ['SELECT', '17'],
       ['SET', 'far', 'v'],
@@ -49,8 +50,8 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     const { status, stderr } = await first.run(['import', redis.url]);
     expect(status).toBe(64);
     for (const text of [
-      '"bad\\xff\\u001b" in database 0: its value has 1048577 bytes, and the limit is 1048576',
-      '"bad-list" in database 0: a value has 1048577 bytes',
+      '"bad\\xff\\u001b" in database 0: its value has 67108865 bytes, and the limit is 67108864',
+      '"bad-list" in database 0: a value has 67108865 bytes',
       'b…" in database 0: its name has 65537 bytes',
       'cannot copy database 17, which has 1 key',
       '4 items of the Redis cannot be copied; nothing was imported',

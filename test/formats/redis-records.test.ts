@@ -50,16 +50,42 @@ it('puts the prefix before a key, and counts a repeated key once', async () => {
   expect([...staged.pieces()].map(({ key }) => key)).toEqual(Array(3).fill('\xc3\xa9/k'));
 });
 
+it('carries values beyond the limit on a native record, and writes zero bytes as base64', async () => {
+  const size = 3 * 2 ** 20;
+  const zeros = '\0'.repeat(size);
+  const text = 'é"'.repeat(size / 3);
+  const staged = await stage(
+    linesOf([
+      { type: 'hash', value: [[text, zeros]] },
+      { ...list, key: 'a' },
+    ]),
+  );
+  const hash = { key: 'k', type: 'hash', value: [[text, { base64: 'A'.repeat((size / 3) * 4) }]] };
+  const expected = `${linesOf([{ ...list, key: 'a' }, hash])}\n`;
+  expect([...writePieces(staged.pieces())].join('') === expected).toBe(true);
+  staged.close();
+});
+
+it('allows only a Redis record to be longer than 16 MiB', async () => {
+  const value = 'v'.repeat(17 * 2 ** 20);
+  const staged = await stage(`[${linesOf([{ type: 'string', value }])}]`);
+  expect(staged.keyCount).toBe(1);
+  staged.close();
+  await expect(stage(linesOf([list, { op: 'put', value }]))).rejects.toThrow(
+    'line 2: a JSON value is too large',
+  );
+});
+
 it.each<[string, ...object[]]>([
   ['"db" of a Redis record must be a whole number from 0 to 15', { ...list, db: 16 }],
   ['"type" of a Redis record must be string, list', { type: 'json', value: '' }],
   ['"ttl" of a Redis record is not known', { ...list, ttl: 5 }],
   ['"value.0" of a Redis record must be a string', { type: 'set', value: [5] }],
   ['must be base64', { type: 'string', value: { base64: '!' } }],
+  ['must be base64', { type: 'string', value: { base64: 'A=A=' } }],
   ['"value.0.1" of a Redis record must be a number', { type: 'zset', value: [['a', 'nan']] }],
   ['"value.0.1" of a Redis record must be a number', { type: 'zset', value: [['a', '1e-999']] }],
   ['must be an id', stream(entry('18446744073709551616-0'))],
-  ['a value has 1048577 bytes', { type: 'string', value: 'v'.repeat(2 ** 20 + 1) }],
   ['has no elements', { type: 'hash', value: [] }],
   ['part 1 of the key "k" in database 0 is missing', { ...list, more: true }],
   ['line 2: part 1 of', { ...list, more: true }, { ...list, part: 2 }],

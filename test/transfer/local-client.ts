@@ -18,7 +18,9 @@ export function answerBatch(redis: LocalRedis, request: Request): object {
   return { results: writer.finish(), bytes: writer.finish(), nextId: 0 };
 }
 
-export function localClient(redis: LocalRedis): Pick<Client, 'send'> {
-  const send = async (request: Request) => answerBatch(redis, await Promise.resolve(request));
-  return { send: send as Client['send'] };
+export function localClient(redis: LocalRedis): Pick<Client, 'sender'> {
+  const send = (request: Request, _options: unknown, settle: { resolve(answer: object): void }) => {
+    queueMicrotask(() => settle.resolve(answerBatch(redis, request)));
+  };
+  return { sender: { send, close: () => undefined } as Client['sender'] };
 }

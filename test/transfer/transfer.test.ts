@@ -48,6 +48,28 @@ describe('a source', () => {
     ]);
   });
 
+  it('is asked for one large element at a time, and never for a string beyond the limit', async () => {
+    const large = 'v'.repeat(2 ** 21);
+    const source = scripted({
+      SCAN: ['0', ['list', 'string']],
+      'TYPE list': 'list',
+      TYPE: 'string',
+      PTTL: -1,
+      'LRANGE list 0 0': [large],
+      'LRANGE list 1 1': [large],
+      'LRANGE list 2 2': [],
+      STRLEN: 2 ** 26 + 1,
+    });
+    const findings = [];
+    for await (const run of source.read([0])) findings.push(...run);
+    expect(findings.map((each) => ('reason' in each ? each.reason : each.part))).toEqual([
+      0,
+      1,
+      2,
+      'its value has 67108865 bytes, and the limit is 67108864',
+    ]);
+  });
+
   it.each([
     ['cluster_enabled:1', 'other nodes'],
     ['master_link_status:down', 'replica'],

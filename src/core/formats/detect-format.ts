@@ -90,6 +90,8 @@ async function isLongOperation(
 ): Promise<boolean> {
   if (!/^\s*(?:\{\s*"(?:op|keys?|value)"|(?:omnikv\s+)?(?:put|cas|del)\s)/.test(start))
     return false;
+  // A Redis record is never an operation, and may be much longer than one.
+  if (/^\s*\{\s*"op"\s*:\s*"redis"/.test(start)) return false;
   const head = await input.peek((bytes) => {
     return bytes.length > MAX_RECORD_LENGTH || bytes.includes('\n', start.length);
   });

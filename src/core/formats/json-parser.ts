@@ -8,6 +8,7 @@
 import { TextDecoder } from 'node:util';
 import { Tokenizer, TokenizerError, TokenType } from '@streamparser/json';
 
+import { findOpenQuote, SpanningString } from './json-string.js';
 import { FormatError, MAX_RECORD_LENGTH, quoted } from './record.js';
 
 /** `text` is the compact JSON text, with numbers exactly as they were written. */
@@ -27,6 +28,11 @@ export interface JsonHandler {
   beginDocument(kind: 'array' | 'object', line: number): void;
   /** Whether an array in this member of the outermost object is streamed too. */
   isStreamed(name: string): boolean;
+  /**
+   * The limit on the length of the next member or item. `members` are those that an item has so far,
+   * and undefined within an outermost object.
+   */
+  maxLength(members: readonly JsonMember[] | undefined): number;
   member(member: JsonMember): void;
   item(node: JsonNode): void;
   endDocument(): void;
@@ -42,6 +48,42 @@ interface Frame {
 }
 
 const MAX_DEPTH = 1_000;
+/** A value needs much more memory than its text, so a long record must not consist of tiny ones. */
+const MAX_HELD_VALUES = MAX_RECORD_LENGTH / 2;
+
+/** Most callers never read `text`, which would be another copy of a large value. */
+class StringNode {
+  readonly kind = 'string';
+  readonly value: string;
+  readonly line: number;
+
+  constructor(value: string, line: number) {
+    this.value = value;
+    this.line = line;
+  }
+
+  get text(): string {
+    return JSON.stringify(this.value);
+  }
+}
+
+class ContainerNode {
+  readonly kind: Frame['kind'];
+  readonly members: readonly JsonMember[];
+  readonly line: number;
+
+  constructor(kind: Frame['kind'], members: readonly JsonMember[], line: number) {
+    this.kind = kind;
+    this.members = members;
+    this.line = line;
+  }
+
+  get text(): string {
+    if (this.kind === 'array') return `[${this.members.map(({ node }) => node.text).join(',')}]`;
+    const texts = this.members.map(({ name, node }) => `${JSON.stringify(name)}:${node.text}`);
+    return `{${texts.join(',')}}`;
+  }
+}
 
 class ExactTokenizer extends Tokenizer {
   numberText = '';
@@ -67,6 +109,8 @@ export class JsonParser {
   #line = 1;
   #place: 'lineStart' | 'content' | 'comment' = 'lineStart';
   #heldLength = 0;
+  #heldValueCount = 0;
+  #string: SpanningString | undefined;
 
   constructor(handler: JsonHandler) {
     this.#handler = handler;
@@ -78,7 +122,7 @@ export class JsonParser {
       if (this.#place === 'lineStart' && piece.trim() !== '') {
         this.#place = /^\s*[#/]/.test(piece) ? 'comment' : 'content';
       }
-      if (this.#place === 'content') this.#tokenize(piece);
+      if (this.#place === 'content') this.#read(piece);
       if (!piece.endsWith('\n')) continue;
       this.#line += 1;
       this.#place = 'lineStart';
@@ -91,7 +135,39 @@ export class JsonParser {
       const message = `the file ends inside the JSON ${open.kind} that begins here`;
       throw new FormatError(open.line, message, 'Check that the file was copied completely.');
     }
-    this.#tokenize('\n');
+    this.#read('\n');
+  }
+
+  /** Takes a part of one line. The tokenizer gets only the strings that lie within the part. */
+  #read(piece: string): void {
+    const rest = this.#string === undefined ? piece : this.#continueString(this.#string, piece);
+    if (rest === undefined) return;
+    const quoteAt = rest.endsWith('\n') ? -1 : findOpenQuote(rest);
+    if (quoteAt === -1) {
+      this.#tokenize(rest);
+      return;
+    }
+    // The blank ends a number that the tokenizer may still be reading.
+    this.#tokenize(`${rest.slice(0, quoteAt)} `);
+    this.#string = new SpanningString();
+    this.#continueString(this.#string, rest.slice(quoteAt + 1));
+  }
+
+  /** Returns the text after the string, or undefined if the string continues. */
+  #continueString(string: SpanningString, piece: string): string | undefined {
+    const { length } = string.value;
+    let rest: string | undefined;
+    try {
+      rest = string.write(piece);
+    } catch {
+      throw this.#unexpected('line break, control character or escape in a string');
+    }
+    this.#heldLength += string.value.length - length;
+    this.#checkSize();
+    if (rest === undefined) return undefined;
+    this.#string = undefined;
+    this.#onToken(TokenType.STRING, string.value);
+    return rest;
   }
 
   #tokenize(piece: string): void {
@@ -103,7 +179,17 @@ export class JsonParser {
       const found = /^Unexpected "(.)"/s.exec(error.message)?.[1];
       throw this.#unexpected(found === undefined || found > '~' ? 'character' : quoted(found));
     }
-    if (this.#heldLength > MAX_RECORD_LENGTH) {
+    this.#checkSize();
+  }
+
+  #checkSize(): void {
+    if (this.#heldLength <= MAX_RECORD_LENGTH) return;
+    const [outer, item] = this.#frames;
+    const members = outer?.kind === 'array' ? (item?.members ?? []) : undefined;
+    if (
+      this.#heldLength > this.#handler.maxLength(members) ||
+      this.#heldValueCount > MAX_HELD_VALUES
+    ) {
       throw new FormatError(this.#line, 'a JSON value is too large to be stored under one key');
     }
   }
@@ -132,9 +218,8 @@ export class JsonParser {
       throw this.#unexpected(`value where a ${frame.expects} belongs`);
     } else if (token === TokenType.LEFT_BRACE) this.#open('object');
     else if (token === TokenType.LEFT_BRACKET) this.#open('array');
-    else if (typeof value === 'string') {
-      this.#add({ kind: 'string', value, text: JSON.stringify(value), line });
-    } else if (token === TokenType.NUMBER) {
+    else if (typeof value === 'string') this.#add(new StringNode(value, line));
+    else if (token === TokenType.NUMBER) {
       this.#add({ kind: 'number', text: this.#tokenizer.numberText, line });
     } else this.#add({ kind: 'literal', text: String(value), line });
   }
@@ -164,13 +249,7 @@ export class JsonParser {
     const outer = this.#frames.at(-1);
     if (outer === undefined) this.#handler.endDocument();
     else if (members === undefined) outer.expects = 'comma';
-    else {
-      const texts = members.map(({ name, node }) => {
-        return kind === 'array' ? node.text : `${JSON.stringify(name)}:${node.text}`;
-      });
-      const text = kind === 'array' ? `[${texts.join(',')}]` : `{${texts.join(',')}}`;
-      this.#add({ kind, members, text, line });
-    }
+    else this.#add(new ContainerNode(kind, members, line));
   }
 
   #add(node: JsonNode): void {
@@ -179,9 +258,11 @@ export class JsonParser {
     frame.expects = 'comma';
     if (frame.members !== undefined) {
       frame.members.push({ name: frame.name, node });
+      this.#heldValueCount += 1;
       return;
     }
     this.#heldLength = 0;
+    this.#heldValueCount = 0;
     if (frame.kind === 'array') this.#handler.item(node);
     else this.#handler.member({ name: frame.name, node });
   }

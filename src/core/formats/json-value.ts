@@ -28,6 +28,17 @@ export function valueOfJson(node: JsonNode): Value {
   return typed ?? { kind: 'text', value: node.text };
 }
 
+function plainOfJson(node: JsonNode): unknown {
+  if (node.kind === 'string') return node.value;
+  if (node.kind === 'array') return node.members.map((member) => plainOfJson(member.node));
+  return node.kind === 'object' ? plainOfMembers(node.members) : JSON.parse(node.text);
+}
+
+/** Returns what `JSON.parse` would, so a caller must reject numbers that may have been rounded. */
+export function plainOfMembers(members: readonly JsonMember[]): object {
+  return Object.fromEntries(members.map(({ name, node }) => [name, plainOfJson(node)]));
+}
+
 /**
  * etcd and Consul store bytes, which are usually text. UTF-8 without a zero byte becomes text or a
  * u64, and anything else stays bytes.

@@ -8,10 +8,12 @@ import { isUtf8 } from 'node:buffer';
 import type { Value } from '../kv/model/value.js';
 import { Base64Hint } from './base64-hint.js';
 import { JsonParser, type JsonHandler, type JsonMember, type JsonNode } from './json-parser.js';
-import { fieldOf, valueOfBytes, valueOfJson } from './json-value.js';
+import { fieldOf, plainOfMembers, valueOfBytes, valueOfJson } from './json-value.js';
 import {
   bytesOfBase64,
   FormatError,
+  MAX_RECORD_LENGTH,
+  MAX_REDIS_RECORD_LENGTH,
   quoted,
   ttlOfText,
   type ColumnChoice,
@@ -122,6 +124,10 @@ class JsonReader implements JsonHandler {
     return true;
   }
 
+  maxLength(members: readonly JsonMember[] | undefined): number {
+    return isRedisRecord(members ?? this.#held ?? []) ? MAX_REDIS_RECORD_LENGTH : MAX_RECORD_LENGTH;
+  }
+
   member(member: JsonMember): void {
     if (this.#held === undefined) this.#addMember(member);
     else if (this.#held.push(member) > MAX_RECORD_FIELDS && this.shape === undefined) {
@@ -184,12 +190,11 @@ class JsonReader implements JsonHandler {
   }
 
   #addRecord(members: readonly JsonMember[], line: number): void {
-    const op = fieldOf(members, 'op');
-    if (op?.text === '"redis"') {
-      const fields = members.map(({ name, node }) => [name, JSON.parse(node.text) as unknown]);
-      this.#sink.addPiece(pieceOfJson(Object.fromEntries(fields), line), line);
+    if (isRedisRecord(members)) {
+      this.#sink.addPiece(pieceOfJson(plainOfMembers(members), line), line);
       return;
     }
+    const op = fieldOf(members, 'op');
     const isNamed = fieldOf(members, 'key') === undefined && fieldOf(members, 'name') !== undefined;
     const { keyColumn = isNamed ? 'name' : 'key', valueColumn = 'value' } = this.#choice;
     const chosen = [keyColumn.toLowerCase(), valueColumn.toLowerCase()];
@@ -236,6 +241,11 @@ class JsonReader implements JsonHandler {
     if (key.endsWith('/') && bytes.length === 0) this.#sink.note('Consul folders were skipped');
     else this.#sink.add({ key, value: valueOfBytes(bytes) }, line);
   }
+}
+
+function isRedisRecord(members: readonly JsonMember[]): boolean {
+  const op = fieldOf(members, 'op');
+  return op?.kind === 'string' && op.value === 'redis';
 }
 
 function looksLikeRecord(members: readonly JsonMember[]): boolean {

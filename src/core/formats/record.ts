@@ -3,7 +3,7 @@
  * (u64, text or bytes).
  */
 
-import { MAX_LONG_TTL_MS } from '../kv/model/format-constants.js';
+import { MAX_LONG_TTL_MS, MAX_REDIS_VALUE_BYTES } from '../kv/model/format-constants.js';
 import { parseU64, type Value } from '../kv/model/value.js';
 import type { KeyPiece } from '../transfer/key-piece.js';
 
@@ -42,6 +42,8 @@ export class FormatError extends Error {
 
 /** The longest row or JSON value: the largest value with every character escaped fits. */
 export const MAX_RECORD_LENGTH = 16 * 1024 * 1024;
+/** The same for a Redis record, in which the largest field and the largest value fit as base64. */
+export const MAX_REDIS_RECORD_LENGTH = 3 * MAX_REDIS_VALUE_BYTES;
 
 /**
  * Like an argument of `omnikv put`: digits without a leading zero that fit a u64 become a number,

@@ -1,7 +1,8 @@
 /**
  * A piece of a Redis key as a JSON record, such as
  * `{"op":"redis","db":0,"key":"tags","type":"set","value":["a",{"base64":"/w=="}]}`.
- * Bytes are a JSON string if they are valid UTF-8. An older omnikv rejects the `op`.
+ * Bytes are a JSON string if they are valid UTF-8, except that a large record uses base64 for control
+ * characters. An older omnikv rejects the `op`.
  */
 
 import * as z from 'zod/mini';
@@ -9,41 +10,52 @@ import * as z from 'zod/mini';
 import { bytesOfText, textOfBytes, type ByteString } from '../codec/byte-string.js';
 import { REDIS_DATABASES } from '../kv/model/format-constants.js';
 import { utf8ByteLength } from '../text.js';
-import type { Content, KeyPiece } from '../transfer/key-piece.js';
-import { FormatError } from './record.js';
+import { bytesIn, type Content, type KeyPiece } from '../transfer/key-piece.js';
+import { FormatError, MAX_RECORD_LENGTH } from './record.js';
+
+/** JSON needs six characters for each of these. */
+const LONG_ESCAPE = /[\0-\x07\x0b\x0e-\x1f]/;
+const MAX_ESCAPED_BYTES = MAX_RECORD_LENGTH / 6;
 
 export function lineOfPiece({ db, key, part, isLast, ttlMs, content }: KeyPiece): string {
+  const isLarge = bytesIn(content) > MAX_ESCAPED_BYTES;
   const record = {
     op: 'redis',
     db,
-    key: jsonOf(key),
+    key: jsonOf(key, false),
     type: content.type,
     part: part === 0 && isLast ? undefined : part,
     more: isLast ? undefined : true,
-    value: jsonOf(content.value),
+    value: jsonOf(content.value, isLarge),
     ttlMs,
   };
   return `${JSON.stringify(record)}\n`;
 }
 
 /** Encodes every string in a value. Ids, scores and kinds are ASCII, so they stay as they are. */
-function jsonOf(value: unknown): unknown {
-  if (typeof value === 'string') return textOfBytes(value) ?? { base64: btoa(value) };
+function jsonOf(value: unknown, isLarge: boolean): unknown {
+  if (typeof value === 'string') {
+    const text = isLarge && LONG_ESCAPE.test(value) ? undefined : textOfBytes(value);
+    return text ?? { base64: Buffer.from(value, 'latin1').toString('base64') };
+  }
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map(jsonOf);
-  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, jsonOf(part)]));
+  if (Array.isArray(value)) return value.map((part) => jsonOf(part, isLarge));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, part]) => [name, jsonOf(part, isLarge)]),
+  );
 }
 
 const bytes = z.pipe(
   z.union(
     [
       z.string().check(z.refine((text) => utf8ByteLength(text) >= 0, 'must be valid Unicode')),
-      z.strictObject({ base64: z.base64('must be base64') }),
+      z.strictObject({ base64: matching(isBase64, 'must be base64') }),
     ],
     'must be a string or {"base64":"…"}',
   ),
   z.transform((json): ByteString => {
-    return typeof json === 'string' ? bytesOfText(json) : atob(json.base64);
+    if (typeof json === 'string') return bytesOfText(json);
+    return Buffer.from(json.base64, 'base64').toString('latin1');
   }),
 );
 
@@ -60,6 +72,11 @@ function wholeNumber(min: number, max = Number.MAX_SAFE_INTEGER) {
 
 function listOf<Item extends z.ZodMiniType>(item: Item) {
   return z.array(item, 'must be an array');
+}
+
+/** zod's own check decodes the text with `atob`, which is slow in some versions of Node. */
+function isBase64(text: string): boolean {
+  return text.length % 4 === 0 && !/[^A-Za-z0-9+/]/.test(text.replace(/==?$/, ''));
 }
 
 function isId(text: string): boolean {

@@ -67,7 +67,7 @@ export async function stageImport(input: Input, options: StageOptions): Promise<
     stage.sequence.end();
     const native = countKeys(sorter.sorted(), (a, b) => a.key === b.key);
     const redis = countKeys(
-      firstPieces(pieces.sorted()),
+      firstPieces(pieces.heads()),
       (a, b) => a.db === b.db && a.key === b.key,
     );
     const example =
@@ -204,7 +204,9 @@ function countKeys<Item>(sorted: Iterable<Item>, hasSameKey: (a: Item, b: Item) 
   return { keyCount, duplicateCount, example };
 }
 
-function* firstPieces(pieces: Iterable<KeyPiece>): Generator<KeyPiece, void> {
+function* firstPieces<Piece extends Pick<KeyPiece, 'part'>>(
+  pieces: Iterable<Piece>,
+): Generator<Piece, void> {
   for (const piece of pieces) if (piece.part === 0) yield piece;
 }
 

@@ -4,8 +4,11 @@
  */
 
 import { textOfBytes, type ByteString } from '../codec/byte-string.js';
-import { MAX_REDIS_KEY_BYTES, MAX_STREAM_ENTRY_BYTES } from '../kv/model/format-constants.js';
-import { MAX_VALUE_BYTES } from '../limits.js';
+import {
+  MAX_REDIS_KEY_BYTES,
+  MAX_REDIS_VALUE_BYTES,
+  MAX_STREAM_ENTRY_BYTES,
+} from '../kv/model/format-constants.js';
 
 export interface KeyPiece {
   readonly db: number;
@@ -59,9 +62,7 @@ export type StreamItem =
       readonly maxDeletedId: string;
     };
 
-/** The most that an entry's id, or the length of one field, takes in a stored entry. */
 const ENTRY_ID_BYTES = 16;
-const FIELD_LENGTH_BYTES = 3;
 const SHOWN_KEY_LENGTH = 80;
 
 /** Returns a number that sorts like the id. */
@@ -90,19 +91,15 @@ export function exceededLimit({ key, content }: KeyPiece): string | undefined {
     tooLong('its name', [key], MAX_REDIS_KEY_BYTES) ??
     (content.type === 'stream'
       ? content.value.map(exceededByItem).find((reason) => reason !== undefined)
-      : tooLong('a value', [content.value].flat(2), MAX_VALUE_BYTES))
+      : tooLong('a value', [content.value].flat(2), MAX_REDIS_VALUE_BYTES))
   );
 }
 
 function exceededByItem(item: StreamItem): string | undefined {
   if (item.kind === 'entry') {
-    const sizeBytes = item.fields.reduce(
-      (sum, { length }) => sum + FIELD_LENGTH_BYTES + length,
-      ENTRY_ID_BYTES,
-    );
     return (
-      tooLong('a value', item.fields, MAX_VALUE_BYTES) ??
-      tooLong('an entry', [{ length: sizeBytes }], MAX_STREAM_ENTRY_BYTES)
+      tooLong('a value', item.fields, MAX_REDIS_VALUE_BYTES) ??
+      tooLong('an entry', [{ length: storedBytesOf(item.fields) }], MAX_STREAM_ENTRY_BYTES)
     );
   }
   const parts = Object.values(item) as readonly (string | number | undefined)[];
@@ -111,6 +108,13 @@ function exceededByItem(item: StreamItem): string | undefined {
   }
   const names = parts.filter((part) => typeof part === 'string');
   return tooLong('the name of a group or consumer', names, MAX_REDIS_KEY_BYTES);
+}
+
+/** A stored entry has its id, and each field or value after its length in LEB128. */
+function storedBytesOf(fields: readonly ByteString[]): number {
+  let sizeBytes = ENTRY_ID_BYTES;
+  for (const { length } of fields) sizeBytes += Math.ceil(length.toString(2).length / 7) + length;
+  return sizeBytes;
 }
 
 export function tooLong(

@@ -4,6 +4,7 @@ import type { Client, SendOptions } from '../client/index.js';
 import { textOfBytes } from '../codec/byte-string.js';
 import { OmnikvError, type ErrorId } from '../errors.js';
 import { unitBytes, type Unit } from '../keyspace/batch/batch.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../limits.js';
 import { runWrites, unitOf } from './cluster-exchange.js';
 import { RejectionError } from './exchange.js';
 import { describeKey, workOf, type KeyPiece } from './key-piece.js';
@@ -17,6 +18,8 @@ interface Write {
 }
 
 const BATCH_BYTES = 128 * 1_024;
+/** A timeout that suits ordinary keys is too short to replicate a large value. */
+const BYTES_PER_EXTRA_SECOND = 1_024 * 1_024;
 const ERROR_IDS: Readonly<Record<string, ErrorId>> = {
   NOPERM: 'OMNIKV_NOT_ALLOWED',
   OOM: 'OMNIKV_QUOTA_EXCEEDED',
@@ -69,16 +72,19 @@ export class KeyWriter {
 
   async #send(): Promise<void> {
     await this.#inFlight;
-    this.#inFlight = this.#run(this.#writes);
+    this.#inFlight = this.#run(this.#writes, this.#sizeBytes);
     // The next call reports a failure.
     void this.settle();
     this.#writes = [];
     this.#sizeBytes = 0;
   }
 
-  async #run(writes: readonly Write[]): Promise<void> {
+  async #run(writes: readonly Write[], sizeBytes: number): Promise<void> {
     const units = writes.map(({ unit }) => unit);
-    const answers = await runWrites(this.#client, units, this.#options);
+    const { deadlineMs = DEFAULT_COMMAND_TIMEOUT_MS } = this.#options;
+    const extraMs = Math.floor(sizeBytes / BYTES_PER_EXTRA_SECOND) * 1_000;
+    const options = { ...this.#options, deadlineMs: deadlineMs + extraMs };
+    const answers = await runWrites(this.#client, units, options);
     for (const [at, { unit, key, piece }] of writes.entries()) {
       const rejection = [answers[at]].flat().find((answer) => answer instanceof RejectionError);
       if (rejection !== undefined) {

@@ -29,7 +29,8 @@ export async function* readDatabase(reader: DatabaseReader): AsyncGenerator<Find
     cursor = page[0];
     const facts = await reader.factsOf(page[1]);
     const seenAtMs = performance.now();
-    for (const group of groupsOf(facts.filter((each) => each !== undefined))) {
+    const found = facts.filter((each) => each !== undefined);
+    for (const group of groupsOf(await Promise.all(found.map((each) => withSize(reader, each))))) {
       const keys = group.map((each) => findingsOf(reader, each, seenAtMs));
       let ready: Finding[] = [];
       for (const [at, run] of (await Promise.all(keys.map(nextRun))).entries()) {
@@ -42,6 +43,14 @@ export async function* readDatabase(reader: DatabaseReader): AsyncGenerator<Find
       yield ready;
     }
   } while (cursor !== '0');
+}
+
+/** Without MEMORY USAGE, the length of a string keeps many large ones out of one group. */
+async function withSize(reader: DatabaseReader, facts: KeyFacts): Promise<KeyFacts> {
+  if (facts.memoryBytes !== undefined || facts.type !== 'string') return facts;
+  // Reading the key reports a failure.
+  const memoryBytes = await reader.call<number>('STRLEN', facts.key).catch(() => undefined);
+  return { ...facts, memoryBytes };
 }
 
 function* groupsOf(keys: readonly KeyFacts[]): Generator<readonly KeyFacts[], void> {

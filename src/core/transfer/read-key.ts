@@ -1,7 +1,7 @@
 /** Reads one Redis key of any size in pages, with commands that Redis 5 and omnikv both have. */
 
 import type { ByteString } from '../codec/byte-string.js';
-import { MAX_VALUE_BYTES } from '../limits.js';
+import { MAX_REDIS_VALUE_BYTES } from '../kv/model/format-constants.js';
 import type { DatabaseReader, KeyFacts } from './database-reader.js';
 import type { Answer } from './exchange.js';
 import {
@@ -28,21 +28,20 @@ type PendingRow = readonly [id: string, consumer: ByteString, idleMs: number, co
 
 export const PAGE_BYTES = 256 * 1_024;
 const MAX_PAGE_ITEMS = 1_000;
-/** The elements of a large key may be large too, so its first page is short. */
-const FIRST_LARGE_PAGE_ITEMS = 8;
 
 /** Adapts the number of items that a page asks for to the sizes of the previous page. */
 class PageLength {
   count: number;
 
   constructor({ memoryBytes = Infinity }: KeyFacts) {
-    this.count = memoryBytes <= PAGE_BYTES ? MAX_PAGE_ITEMS : FIRST_LARGE_PAGE_ITEMS;
+    // Each element of a large key may have 64 MiB.
+    this.count = memoryBytes <= PAGE_BYTES ? MAX_PAGE_ITEMS : 1;
   }
 
   /** Returns whether the page was shorter than was asked for. */
   adapt(items: readonly unknown[]): boolean {
     const { count } = this;
-    const fitting = Math.ceil((PAGE_BYTES * (items.length + 1)) / (bytesIn(items) + 1));
+    const fitting = Math.ceil((PAGE_BYTES * Math.max(1, items.length)) / (bytesIn(items) + 1));
     this.count = Math.min(fitting, 4 * count, MAX_PAGE_ITEMS);
     return items.length < count;
   }
@@ -70,9 +69,9 @@ export function pairsOf<Item = ByteString>(items: readonly Item[]): (readonly [I
 }
 
 async function* readString(reader: DatabaseReader, { key, memoryBytes }: KeyFacts): Pages {
-  if (memoryBytes === undefined || memoryBytes > MAX_VALUE_BYTES) {
+  if (memoryBytes === undefined || memoryBytes > MAX_REDIS_VALUE_BYTES) {
     const length = await reader.call<number>('STRLEN', key);
-    const reason = tooLong('its value', [{ length }], MAX_VALUE_BYTES);
+    const reason = tooLong('its value', [{ length }], MAX_REDIS_VALUE_BYTES);
     if (reason !== undefined) throw new UncopyableError(reason);
   }
   const value = await reader.call<ByteString | null>('GET', key);
