@@ -7,7 +7,10 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { nodeSource } from '../../src/core/backup/index.js';
 import type { StateSource } from '../../src/core/backup/state-source.js';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { countingEntries, putEntry, writeNodeData } from '../support/state-files.js';
+import { encodeCommand } from '../../src/core/kv/operations/command-codec.js';
+import type { Command } from '../../src/core/kv/operations/command.js';
+import { encodeEffects, set } from '../kv/redis/redis-state.js';
+import { CONFIGURE, countingEntries, putEntry, writeNodeData } from '../support/state-files.js';
 
 let root: string;
 let path: string;
@@ -49,6 +52,21 @@ it('includes decided entries, and accepted entries not yet known to be decided',
   expect(valuesIn(source)).toEqual({ key1: '1', key2: '2', key3: '3', key4: '4' });
   expect(valuesIn(source)).toEqual(valuesIn(source));
   expect(picture()).toEqual(before);
+});
+
+it('yields a large Redis value whole, as the reader of a backup does', async () => {
+  const value = 'v'.repeat(4 * 2 ** 20);
+  const effects = encodeEffects([set('large', value)]);
+  const commands: Command[] = [
+    { kind: 'level', level: 5 },
+    { kind: 'register', nonce: new Uint8Array(16) },
+    { kind: 'effects', index: 3, sessionId: 2, sequence: 1, effects, results: new Uint8Array(0) },
+  ];
+  const entries = [CONFIGURE, ...commands.map((command) => encodeCommand(command))];
+  await writeNodeData(path, async ({ write }) => await write(append(0, entries), decide(4)));
+  const parts = [...(await nodeSource(path)).parts()];
+  const pieces = parts.flatMap((part) => (part.kind === 'redisKeys' ? part.pieces : []));
+  expect(pieces.map(({ key, content }) => [key, content === value])).toEqual([['large', true]]);
 });
 
 it('leaves out entries that later ones have replaced', async () => {

@@ -20,6 +20,7 @@ import { inspectLog, type InspectedItem } from '../storage/inspection.js';
 import { withIo } from '../storage/format/storage-errors.js';
 import { EMPTY_STATE } from '../storage/format/stored-state.js';
 import { decodeCommand } from '../kv/operations/command-codec.js';
+import { FragmentJoiner } from '../kv/redis/snapshot-fragments.js';
 import { nextTurn } from './ended.js';
 import { readSnapshot } from './read-snapshot.js';
 import type { StateSource } from './state-source.js';
@@ -68,10 +69,13 @@ export async function nodeSource(...given: readonly string[]): Promise<NodeSourc
     members: changedMembersOf(stateMachine) ?? foundersOf(path),
     *parts() {
       const frozen = stateMachine.freeze();
+      const fragments = new FragmentJoiner();
       try {
         for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
           const { loggedBytes } = replay;
-          yield part.kind === 'head' ? { ...part, clusterId, loggedBytes } : part;
+          // A restore writes only whole values, which the decoder of a backup has joined too.
+          if (part.kind === 'fragment') yield fragments.add(part) ?? part;
+          else yield part.kind === 'head' ? { ...part, clusterId, loggedBytes } : part;
         }
       } finally {
         frozen.thaw();
