@@ -126,9 +126,9 @@ describe('a command that would exhaust a node', () => {
     ['SETRANGE', 'new', '536870000', 'x'],
     ['SETBIT', 'new', '4294967295', '1'],
     ['BITFIELD', 'new', 'SET', 'u8', '0', '1', 'SET', 'i64', '4294967295', '1'],
-    ['APPEND', 'large', 'x'],
+    ['SETRANGE', 'large', '67108864', 'x'],
   ])('names the limit on values, and changes nothing: %s', (...command) => {
-    expect(redis.run(...command)).toMatch(/^-ERR .*1048576 bytes/);
+    expect(redis.run(...command)).toMatch(/^-ERR .*67108864 bytes/);
     expect(redis.effectBytes).toBe(0);
   });
 });

@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
+import { MAX_STREAM_ENTRY_BYTES } from '../../src/core/kv/model/format-constants.js';
 import { MAX_VALUE_BYTES } from '../../src/core/limits.js';
 import { LocalRedis, unitOf } from './local-redis.js';
 
@@ -63,15 +64,14 @@ describe('a stream', () => {
     expect(redis.run(...words('XPENDING s g - + 1'))).toMatch(/ann\r\n:0\r\n:1\r\n$/);
   });
 
-  it('holds the largest value, and rejects more without a change', () => {
+  it('holds an entry of several large values, and rejects one beyond the limit without a change', () => {
     const redis = new LocalRedis();
-    const value = 'v'.repeat(MAX_VALUE_BYTES);
-    expect(redis.run('XADD', 's', '1', 'f', value)).toBe('$3\r\n1-0\r\n');
-    expect(redis.run('XADD', 's', '2', 'f', `${value}v`)).toMatch(
-      /^-ERR a stream entry has at most/,
+    const value = 'v'.repeat(MAX_VALUE_BYTES + 1);
+    expect(redis.run('XADD', 's', '1', 'f', value, 'g', value)).toBe('$3\r\n1-0\r\n');
+    expect(redis.run('XADD', 's', '2', 'f', 'v'.repeat(MAX_STREAM_ENTRY_BYTES))).toMatch(
+      /^-ERR a stream entry in omnikv has at most/,
     );
-    expect(redis.run('XADD', 's', '2', 'f', value, 'g', value)).toMatch(/^-ERR a stream entry/);
-    expect(redis.run('XRANGE', 's', '-', '+').length).toBe(MAX_VALUE_BYTES + 40);
+    expect(redis.run('XRANGE', 's', '-', '+').length).toBe(2 * value.length + 59);
   });
 
   it.each(['XRANGE s - +', 'XREAD STREAMS s 0', 'XINFO STREAM s'])(

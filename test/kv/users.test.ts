@@ -94,7 +94,11 @@ describe('a gateway', () => {
     log.change(creationOf(SHOP));
     log.redeem(log.invite({ ...offer, name: 'gateway' }));
     const stateMachine = log.machine;
-    const options = { stateMachine, authorizer: new Authorizer(stateMachine, 0) };
+    const options = {
+      stateMachine,
+      authorizer: new Authorizer(stateMachine, 0),
+      clock: { nowMs: () => 0 },
+    };
     const runner = new BatchRunner(options as unknown as BatchRunnerOptions);
     const [gateway, user] = [log.state.grants[0]!.serial, log.state.users![0]!.serial];
     expect(runner.rightsOf(gateway, user)).toEqual(rights);

@@ -3,7 +3,8 @@
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 
 import { OmnikvError } from '../../src/core/errors.js';
-import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../src/core/limits.js';
+import { MAX_REDIS_VALUE_BYTES } from '../../src/core/kv/model/format-constants.js';
+import { MAX_FLUSHED_NATIVE_KEYS } from '../../src/core/limits.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,
@@ -187,11 +188,9 @@ describe('a transaction', () => {
     ]);
   });
 
-  test.each([
-    ['a value that would grow too large', [`SETRANGE k ${MAX_VALUE_BYTES} x`]],
-    ['too many bytes', range(7).map(() => ['SET', 'k', 'x'.repeat(1_000_000)])],
-  ])('changes nothing if it has %s', async (_, commands) => {
-    const replies = await redis.run('MULTI', 'INCR n', ...commands, 'EXEC', 'DBSIZE');
+  test('changes nothing if it has a value that would grow too large', async () => {
+    const tooLarge = `SETRANGE k ${MAX_REDIS_VALUE_BYTES} x`;
+    const replies = await redis.run('MULTI', 'INCR n', tooLarge, 'EXEC', 'DBSIZE');
     expect(replies.slice(-2)).toEqual([error('EXECABORT'), 0]);
   });
 
@@ -231,7 +230,18 @@ describe('many keys', () => {
     expect([pageCount > 1, seen]).toEqual([true, new Set(keys)]);
   });
 
-  test('are reported as partly deleted if a flush stops halfway', async () => {
+  /** The running nodes have not seen the third, so they cannot raise the level for an atomic flush. */
+  async function startBeforeLevel5() {
+    const own = new SimulatedCluster('flush in parts', { segmentBytes: 4 << 20 });
+    gateway = own.startGateway();
+    redis = gateway.connect();
+    await redis.run('DEL k0');
+    for (const pid of [1, 2, 3]) own.world.kill(pid);
+    for (const pid of [1, 2]) own.world.start(pid);
+  }
+
+  test('are reported as partly deleted if a flush in parts stops halfway', async () => {
+    await startBeforeLevel5();
     await redis.run([
       'MSET',
       ...range(MAX_FLUSHED_NATIVE_KEYS + 1).flatMap((at) => [`k${at}`, '']),
@@ -247,7 +257,8 @@ describe('many keys', () => {
     expect(await redis.run('FLUSHDB', 'DBSIZE')).toEqual(['+OK', 0]);
   });
 
-  test('are reported as deleted if only the last step of a flush fails', async () => {
+  test('are reported as deleted if only the last step of a flush in parts fails', async () => {
+    await startBeforeLevel5();
     const count = MAX_FLUSHED_NATIVE_KEYS + 1;
     await redis.run(['MSET', ...range(count).flatMap((at) => [`k${at}`, ''])]);
     gateway.intercept = ({ kind }) =>
@@ -263,7 +274,7 @@ describe('many keys', () => {
 describe("omnikv's own limits", () => {
   test.each([
     [['SET', 'k'.repeat(65_537), 'v'], '65536 bytes'],
-    [['SET', 'k', 'v'.repeat(MAX_VALUE_BYTES + 1)], '1048576 bytes'],
+    [['SETRANGE', 'k', String(MAX_REDIS_VALUE_BYTES), 'v'], '67108864 bytes'],
   ])('are named in the error (%#)', async (command, words) => {
     expect(await redis.run(command, 'DBSIZE')).toEqual([error(`ERR .*${words}`), 0]);
   });

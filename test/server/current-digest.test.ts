@@ -10,7 +10,7 @@ import { CurrentDigest } from '../../src/core/server/current-digest.js';
 class State {
   readonly redis = { memoryBytes: 0 };
   appliedIdx = 1;
-  isLoading = false;
+  isReadable = true;
   count = 0;
   readonly store = this;
 
@@ -52,10 +52,10 @@ it.each([
 
 it('returns no digest of a state that is not loaded yet', () => {
   const state = new State(1);
-  state.isLoading = true;
+  state.isReadable = false;
   const digest = new CurrentDigest(state, clock);
   expect(digest.read(true)).toBeUndefined();
-  state.isLoading = false;
+  state.isReadable = true;
   expect(digest.read(true)).toBe('digest at 1');
 });
 

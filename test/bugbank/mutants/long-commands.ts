@@ -3,12 +3,11 @@
 import assert from 'node:assert/strict';
 
 import type * as RedisWorldModule from '../../replica/redis-world.js';
-import { unitOf } from '../../keyspace/local-redis.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const CLOCK_HOLD = 'src/core/replica/redis/clock-hold.ts';
 /** This script needs a little more than a trial's work. */
-const LONG = unitOf([['EVAL', "return #string.rep('x', 2e7)", '0']]);
+const LONG = "EVAL return#string.rep('x',2e7) 0";
 const SHORT_NOTICES =
   'the simulator lowers work_limit, so its notices end within its liveness bound';
 

@@ -43,7 +43,7 @@ describe('the encoding of effects', () => {
     ['key length', set('k'.repeat(65_537), 'v')],
     ['value length', add('k', 'v'.repeat(MAX_REDIS_VALUE_BYTES + 1))],
     ['a patch is too long', patch('k', MAX_REDIS_VALUE_BYTES, 'v')],
-    ['TTL', expire('k', 2 ** 50)],
+    ['TTL', expire('k', 2 ** 52)],
     [
       'not a number',
       { kind: 'edit', db: 0, key: 'k', edit: { kind: 'zsetPut', member: '', score: NaN } },

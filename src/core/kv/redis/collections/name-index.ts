@@ -17,8 +17,15 @@ export interface Named {
   readonly name: ByteString;
 }
 
-/** FNV-1a, with a final mix because the order uses the high bits. */
+/** Feature level 4 has no longer name. Hashing one whole would block the event loop (R8). */
+const MAX_HASHED_BYTES = 1_024 * 1_024;
+const HASHED_END_BYTES = 4_096;
+
+/** FNV-1a, with a final mix because the order uses the high bits. Of a huge name, only the ends count. */
 export function hashOfName(name: ByteString): number {
+  if (name.length > MAX_HASHED_BYTES) {
+    return hashOfName(name.slice(0, HASHED_END_BYTES) + name.slice(-HASHED_END_BYTES));
+  }
   let hash = 0x811c9dc5 | 0;
   for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193);
   return Math.imul(hash ^ (hash >>> 16), 0x85ebca6b) >>> 2;
