@@ -16,6 +16,7 @@ export const EXPECTED_SKIPS = [
   { file: 'test/e2e/faults.test.ts', name: 'under load loses nothing', reason: LONG_ONLY },
   { file: 'test/e2e/node-deaths.test.ts', name: 'does not fit its heap', reason: LONG_ONLY },
   { file: 'test/redis-clients/other-languages.test.js', reason: LONG_ONLY },
+  { file: 'test/redis-clients/outage.test.js', reason: LONG_ONLY },
   {
     file: 'test/cluster/init-and-find.system.test.ts',
     name: 'reports a read-only directory',
