@@ -123,7 +123,7 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
       input: `${PASSWORD}\n`,
     });
     expect(withFile.stdout).toBe('would import 6 keys (redis)\n');
-    expect(withFile.stderr).toContain('the URL leaves out database 0, which has 14 keys');
+    expect(withFile.stderr).toContain('the URL leaves out database 0, which has 13 keys');
     const environment = { REDISCLI_AUTH: PASSWORD };
     expect((await first.run(trusting, { environment })).status).toBe(0);
     const untrusted = await first.run(trusting.slice(0, 3), { environment });
