@@ -9,7 +9,11 @@
 import { bytesOfText, textOfBytes, type ByteString } from '../../codec/byte-string.js';
 import type { KvApplication } from '../../kv/kv-application.js';
 import { ENDLESS, NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
-import { KEY_OVERHEAD_BYTES, REDIS_DATABASES } from '../../kv/model/format-constants.js';
+import {
+  KEY_OVERHEAD_BYTES,
+  REDIS_DATABASES,
+  SETTINGS_DATABASE,
+} from '../../kv/model/format-constants.js';
 import { parseU64 } from '../../kv/model/value.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
 import type { Collection, Effect, KeyEffect, RedisValue } from '../../kv/redis/effect.js';
@@ -203,6 +207,8 @@ export class Overlay {
     if (slot !== old) this.#put(layer, key, slot);
     layer.keyCount += Number(slot !== undefined) - Number(old !== undefined);
     layer.expiringCount += Number(hasTtl(slot)) - Number(hasTtl(old));
+    // Settings are few and short, and one of them may be the remedy for a full store.
+    if (db === SETTINGS_DATABASE) return undefined;
     const growthBytes = (slot === undefined ? 0 : usageIn(db, key, slot.value)) - oldBytes;
     // Hidden keys take memory but are outside the quota, so dropping one frees none of it.
     if (growthBytes > 0 || db < REDIS_DATABASES) this.growthBytes += growthBytes;

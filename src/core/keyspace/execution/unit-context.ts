@@ -7,6 +7,7 @@ import {
   MAX_REDIS_KEY_BYTES,
   REDIS_DATABASES,
   REPLIES_DATABASE,
+  SETTINGS_DATABASE,
 } from '../../kv/model/format-constants.js';
 import type { Collection, Effect } from '../../kv/redis/effect.js';
 import { MAX_REDIS_UNIT_BYTES } from '../../limits.js';
@@ -14,6 +15,7 @@ import type { Unit } from '../batch/batch.js';
 import { findCommand } from '../commands/table.js';
 import type { Arguments, Command, Context, Database, Login, Wait } from '../model/command.js';
 import { CommandError, DiscardError } from '../model/errors.js';
+import type { EventClass } from '../model/notifications.js';
 import type { Aggregate, ProtocolVersion, Reply } from '../model/reply.js';
 import type { Budget } from './budget.js';
 import { DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
@@ -182,6 +184,20 @@ export class UnitContext implements Context, ViewOwner {
     if (channel.length > MAX_REDIS_KEY_BYTES) throw keyTooLong(channel);
     checkValueSize(message.length, this);
     this.emit({ kind: 'publish', channel, message });
+  }
+
+  notify(_eventClass: EventClass, _event: string, _key: ByteString, _db?: Database): void {}
+
+  setting(name: string): ByteString | undefined {
+    return this.overlay.find(SETTINGS_DATABASE, name)?.value as ByteString | undefined;
+  }
+
+  setSetting(name: string, value: ByteString | undefined): void {
+    if (value === this.setting(name)) return;
+    this.requireLevel(LARGE_DATA_LEVEL);
+    const db = SETTINGS_DATABASE;
+    if (value === undefined) this.emit({ kind: 'drop', db, key: name, isExpired: false });
+    else this.emit({ kind: 'set', db, key: name, value, keepsTtl: false });
   }
 
   find(name: ByteString): Command | undefined {

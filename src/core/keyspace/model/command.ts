@@ -3,6 +3,7 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
 import type { CollectionOf, CollectionType, Edit, RedisValue } from '../../kv/redis/effect.js';
+import type { EventClass } from './notifications.js';
 import type { Aggregate, ProtocolVersion, Reply } from './reply.js';
 import type { Rights } from './rights.js';
 
@@ -106,6 +107,19 @@ export interface Context extends Meter {
   /** Returns the user with this name, if its password has this SHA-256 in hex. */
   logIn(name: ByteString, passwordHash: ByteString): Login | undefined;
   publish(channel: ByteString, message: ByteString): void;
+  /**
+   * Reports a key-space event after the change that it describes, if its class is on. `db` defaults
+   * to the selected database. Commands do not report `new` and `expired`, which follow from their
+   * effects, except for a key that they delete by an expiry in the past: that is a `del`.
+   */
+  notify(eventClass: EventClass, event: string, key: ByteString, db?: Database): void;
+  /** Returns a setting that the cluster stores, or undefined if it has its default. */
+  setting(name: string): ByteString | undefined;
+  /**
+   * Stores a short setting, or (undefined) restores its default. The caller checks the value and the
+   * user's rights. A change needs feature level 5, and fits even a full store.
+   */
+  setSetting(name: string, value: ByteString | undefined): void;
   /** Returns the command with this name, in any case. */
   find(name: ByteString): Command | undefined;
   /** Runs a command for a script, whose arity the caller has checked. A `CommandError` is returned. */

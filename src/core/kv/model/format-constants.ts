@@ -94,6 +94,8 @@ export const REDIS_DATABASES = 16;
 export const SUBSCRIPTIONS_DATABASE = 16;
 /** Another hidden database, from level 5 on, which holds large replies until they are fetched. */
 export const REPLIES_DATABASE = 17;
+/** The last hidden database, from level 5 on, which holds the settings that differ from their defaults. */
+export const SETTINGS_DATABASE = 18;
 /** The limit on a Redis key or channel. */
 export const MAX_REDIS_KEY_BYTES = 64 * KiB;
 /** The limit on a Redis string, field, member or message, from level 5 on. */

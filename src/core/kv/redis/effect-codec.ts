@@ -13,7 +13,7 @@ import {
   MAX_LONG_TTL_MS,
   MAX_REDIS_KEY_BYTES,
   MAX_REDIS_VALUE_BYTES,
-  REPLIES_DATABASE,
+  SETTINGS_DATABASE,
 } from '../model/format-constants.js';
 import { formatOfEdit, formatOfTag, readElement } from './edit-codec.js';
 import type { Effect, KeyEffect } from './effect.js';
@@ -94,7 +94,7 @@ export function readEffect(reader: ByteReader): Effect {
 }
 
 export function readDatabase(reader: ByteReader): number {
-  return reader.uintUpTo(REPLIES_DATABASE, 'database');
+  return reader.uintUpTo(SETTINGS_DATABASE, 'database');
 }
 
 export function readRedisKey(reader: ByteReader): ByteString {

@@ -8,7 +8,7 @@ import { isDue } from '../model/expiry.js';
 import {
   MAX_EXPIRED_PER_ENTRY,
   REDIS_DATABASES,
-  REPLIES_DATABASE,
+  SETTINGS_DATABASE,
 } from '../model/format-constants.js';
 import { Database, type RedisDatabase, type StoredEntry } from './database.js';
 
@@ -29,7 +29,7 @@ export interface FrozenRedisData {
 }
 
 export class RedisData {
-  readonly #databases = Array.from({ length: REPLIES_DATABASE + 1 }, () => new Database());
+  readonly #databases = Array.from({ length: SETTINGS_DATABASE + 1 }, () => new Database());
   /** Every native request reads these sums, so they are kept until a database may have changed. */
   #totals: Totals | undefined;
   #changeCount = 0;
