@@ -1,9 +1,9 @@
 /** The commands without data that a transaction or a script can contain. */
 
+import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {
   NO_KEYS,
   readCommand,
-  type Arguments,
   type Command,
   type Context,
 } from '../model/command.js';
@@ -14,15 +14,18 @@ const PONG: Reply = { kind: 'status', text: 'PONG' };
 
 export const CONNECTION_COMMANDS: readonly Command[] = [
   readCommand('ping', -1, ping, { keys: NO_KEYS }),
-  readCommand('echo', 2, (args) => args[1]!, { keys: NO_KEYS }),
+  // ECHO message
+  readCommand('echo', 2, (args) => args.next(), { keys: NO_KEYS }),
   readCommand('time', 1, time, { keys: NO_KEYS }),
 ];
 
-function ping(args: Arguments): Reply {
-  if (args.length > 2) throw new CommandError(`ERR ${wrongArity('ping')}`);
-  return args[1] ?? PONG;
+/** PING [message] */
+function ping(args: ArgumentCursor): Reply {
+  if (args.left > 1) throw new CommandError(`ERR ${wrongArity('ping')}`);
+  return args.optional() ?? PONG;
 }
 
-function time(_: Arguments, { wallMs }: Context): Reply {
+/** TIME */
+function time(_: ArgumentCursor, { wallMs }: Context): Reply {
   return [String(Math.floor(wallMs / 1_000)), String(Math.floor((wallMs % 1_000) * 1_000))];
 }

@@ -1,14 +1,15 @@
 /** The command with which `omnikv restart redis` completes an upgrade. */
 
 import { LARGE_DATA_LEVEL } from '../../kv/model/format-constants.js';
-import { NO_KEYS, writeCommand, type Arguments, type Context } from '../model/command.js';
+import type { ArgumentCursor } from '../model/argument-cursor.js';
+import { NO_KEYS, writeCommand, type Context } from '../model/command.js';
 import type { Reply } from '../model/reply.js';
 import { checkWriter } from '../model/rights.js';
 
 /** Raises the feature level to the highest that any Redis command needs, and returns that level. */
 export const RAISE_LEVEL = 'omnikv.raiselevel';
 
-function raiseLevel(_args: Arguments, context: Context): Reply {
+function raiseLevel(_args: ArgumentCursor, context: Context): Reply {
   checkWriter(context.rights);
   context.requireLevel(LARGE_DATA_LEVEL);
   return LARGE_DATA_LEVEL;

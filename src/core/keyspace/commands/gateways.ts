@@ -8,12 +8,11 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
-import { integerOf } from '../model/arguments.js';
+import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {
   NO_KEYS,
   readCommand,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
 } from '../model/command.js';
@@ -32,8 +31,8 @@ export const LIST_GATEWAYS = 'omnikv.gateways';
 /** `GROUP ADDRESS TTL_MS` adds or renews a gateway, and then lists them. A TTL of 0 removes it. */
 export const ANNOUNCE_GATEWAY = 'omnikv.announce';
 
-function logIn([, name = '', passwordHash = '']: Arguments, context: Context): Reply {
-  const login = context.logIn(name, passwordHash);
+function logIn(args: ArgumentCursor, context: Context): Reply {
+  const login = context.logIn(args.next(), args.next());
   if (login === undefined) return null;
   const rights = commonRights(login.rights, context.rights);
   if (rights !== undefined) return [login.serial, rights.db ?? -1, rights.prefix.length];
@@ -49,30 +48,31 @@ function gatewaysOf(context: Context, group: ByteString): { address: ByteString;
     .sort((a, b) => a.rank - b.rank);
 }
 
-function list([, group = '']: Arguments, context: Context): Reply {
+function list(group: ByteString, context: Context): Reply {
   return gatewaysOf(context, group)
     .map(({ address }) => address)
     .join(' ');
 }
 
-function announce(args: Arguments, context: Context): Reply {
-  const [, group = '', address = '', ttl = ''] = args;
+function announce(args: ArgumentCursor, context: Context): Reply {
+  const group = args.next();
+  const address = args.next();
   // All users are sent to this gateway, so its credential must cover all of their rights.
   checkWriter(context.rights);
   context.checkRights('');
   const db = context.database(SUBSCRIPTIONS_DATABASE);
   const key = `gateway ${group} ${address}`;
-  const ttlMs = integerOf(ttl);
+  const ttlMs = args.integer();
   if (ttlMs <= 0) db.delete(key);
   else if (db.has(key)) db.expire(key, ttlMs);
   else db.set(key, String((gatewaysOf(context, group).at(-1)?.rank ?? 0) + 1), ttlMs);
-  return list(args, context);
+  return list(group, context);
 }
 
 const INTERNAL = { keys: NO_KEYS, isInternal: true };
 
 export const GATEWAY_SERVICES: readonly Command[] = [
   readCommand(LOG_IN, 3, logIn, INTERNAL),
-  readCommand(LIST_GATEWAYS, 2, list, INTERNAL),
+  readCommand(LIST_GATEWAYS, 2, (args, context) => list(args.next(), context), INTERNAL),
   writeCommand(ANNOUNCE_GATEWAY, 4, announce, INTERNAL),
 ];

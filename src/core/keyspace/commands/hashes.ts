@@ -8,7 +8,7 @@ import {
   type Arguments,
   type Command,
   type Context,
-} from '../model/command.js';
+} from '../model/positional.js';
 import { CommandError, wrongArity } from '../model/errors.js';
 import { OK, type Reply } from '../model/reply.js';
 import { addFloats, addIntegers, exactIntegerOf, longDoubleOf } from './common/arithmetic.js';

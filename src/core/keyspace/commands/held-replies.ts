@@ -5,27 +5,26 @@
 
 import { REPLIES_DATABASE } from '../../kv/model/format-constants.js';
 import { FETCH_REPLY, RELEASE_REPLY } from '../batch/held-reply.js';
-import { integerOf } from '../model/arguments.js';
+import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {
   NO_KEYS,
   readCommand,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
 } from '../model/command.js';
 import type { Reply } from '../model/reply.js';
 
-function fetch([, name = '', number = '']: Arguments, context: Context): Reply {
-  const pieces = context.database(REPLIES_DATABASE).collection(name, 'list');
-  const at = integerOf(number);
+function fetch(args: ArgumentCursor, context: Context): Reply {
+  const pieces = context.database(REPLIES_DATABASE).collection(args.next(), 'list');
+  const at = args.integer();
   if (pieces === undefined || at < 0 || at >= pieces.size) return null;
   const [piece = null] = pieces.range(at, at + 1);
   return piece;
 }
 
-function release([, name = '']: Arguments, context: Context): Reply {
-  return Number(context.database(REPLIES_DATABASE).delete(name));
+function release(args: ArgumentCursor, context: Context): Reply {
+  return Number(context.database(REPLIES_DATABASE).delete(args.next()));
 }
 
 const INTERNAL = { keys: NO_KEYS, isInternal: true };

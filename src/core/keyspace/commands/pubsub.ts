@@ -7,12 +7,11 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Hash } from '../../kv/redis/collections/collection.js';
-import { integerOf } from '../model/arguments.js';
+import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {
   NO_KEYS,
   readCommand,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
 } from '../model/command.js';
@@ -91,7 +90,10 @@ function checkLength(name: ByteString): void {
   throw new DiscardError(`ERR a channel or pattern has at most ${MAX_CHANNEL_BYTES} bytes`);
 }
 
-function publish([, channel = '', message = '']: Arguments, context: Context): Reply {
+/** PUBLISH channel message */
+function publish(args: ArgumentCursor, context: Context): Reply {
+  const channel = args.next();
+  const message = args.next();
   checkChannel(context, channel);
   if (shardChannelOf(channel) !== undefined) {
     throw new DiscardError('ERR omnikv reserves the end of this name for sharded channels');
@@ -107,7 +109,10 @@ function publish([, channel = '', message = '']: Arguments, context: Context): R
   return count;
 }
 
-function publishToShard([, channel = '', message = '']: Arguments, context: Context): Reply {
+/** SPUBLISH shardchannel message */
+function publishToShard(args: ArgumentCursor, context: Context): Reply {
+  const channel = args.next();
+  const message = args.next();
   checkChannel(context, channel);
   context.publish(channel + SHARD_SUFFIX, message);
   return countOf(recordsOf(context, 'shard'), channel);
@@ -123,8 +128,10 @@ const HELP = [
   'HELP',
 ];
 
-function describe(args: Arguments, context: Context): Reply {
-  const subcommand = args[1]!.toLowerCase();
+/** PUBSUB subcommand [argument ...] */
+function describe(args: ArgumentCursor, context: Context): Reply {
+  const word = args.next();
+  const subcommand = word.toLowerCase();
   if (subcommand === 'help') return HELP.map((text) => ({ kind: 'status', text }));
   if (subcommand === 'numpat') {
     const { prefix } = context.rights;
@@ -138,19 +145,19 @@ function describe(args: Arguments, context: Context): Reply {
   const kind = subcommand.startsWith('shard') ? 'shard' : 'channel';
   if (subcommand.endsWith('numsub')) {
     const records = recordsOf(context, kind);
-    return args.slice(2).flatMap((channel) => {
+    return args.rest().flatMap((channel) => {
       context.checkRights(channel);
       context.charge(10 * (1 + records.length));
       return [channel, countOf(records, channel)];
     });
   }
-  if (args.length > 3) {
-    const name = asCString(args[1]!);
+  if (args.left > 1) {
+    const name = asCString(word);
     throw new CommandError(
       `ERR unknown subcommand or wrong number of arguments for '${name}'. Try PUBSUB HELP.`,
     );
   }
-  const glob = new Glob(args[2] ?? '*');
+  const glob = new Glob(args.optional() ?? '*');
   context.checkRights(glob.prefix);
   return [...namesOf(context, kind)].filter((name) => glob.matches(name, context));
 }
@@ -162,26 +169,29 @@ function checkTopic(context: Context, kind: ByteString, name: ByteString): void 
   context.checkRights(kind === 'pattern' ? new Glob(name).prefix : name);
 }
 
-function checkTopics([, kind = '', ...names]: Arguments, context: Context): Reply {
-  for (const name of names) checkTopic(context, kind, name);
+function checkTopics(args: ArgumentCursor, context: Context): Reply {
+  const kind = args.next();
+  while (args.hasNext()) checkTopic(context, kind, args.next());
   return OK;
 }
 
-function recordSubscribers(args: Arguments, context: Context): Reply {
-  const [, gateway = '', ttl = '', mode] = args;
-  const ttlMs = integerOf(ttl);
-  if (ttlMs < 1 || args.length % 3 !== 1) throw syntaxError();
+function recordSubscribers(args: ArgumentCursor, context: Context): Reply {
+  const gateway = args.next();
+  const ttlMs = args.integer();
+  const mode = args.next();
+  if (ttlMs < 1 || args.left % 3 !== 0) throw syntaxError();
   const db = context.database(SUBSCRIPTIONS_DATABASE);
   const keys = TOPIC_KINDS.map((kind) => `${kind} ${gateway}`);
   const topicCount = (): number =>
     keys.reduce((sum, key) => sum + (db.collection(key, 'hash')?.size ?? 0), 0);
   const before = topicCount();
   if (mode === 'replace') for (const key of keys) db.delete(key);
-  for (let at = 4; at < args.length; at += 3) {
-    const [key, field, count] = [`${args[at]!} ${gateway}`, args[at + 1]!, args[at + 2]!];
+  while (args.hasNext()) {
+    const [kind, field, count] = [args.next(), args.next(), args.next()];
+    const key = `${kind} ${gateway}`;
     if (!keys.includes(key) || !/^\d{1,9}$/.test(count)) throw new DiscardError('ERR syntax error');
     // The hidden database checks no rights, and every user's PUBLISH examines what is stored there.
-    checkTopic(context, args[at]!, field);
+    checkTopic(context, kind, field);
     if (count !== '0') db.edit(key, 'hash', { kind: 'hashPut', field, value: count });
     else if (db.has(key)) db.edit(key, 'hash', { kind: 'hashRemove', field });
   }

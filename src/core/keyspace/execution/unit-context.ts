@@ -12,6 +12,7 @@ import type { Collection, Effect } from '../../kv/redis/effect.js';
 import { MAX_REDIS_UNIT_BYTES } from '../../limits.js';
 import type { Unit } from '../batch/batch.js';
 import { findCommand } from '../commands/table.js';
+import { ArgumentCursor } from '../model/argument-cursor.js';
 import type { Arguments, Command, Context, Database, Login, Wait } from '../model/command.js';
 import { CommandError, DiscardError } from '../model/errors.js';
 import type { Aggregate, ProtocolVersion, Reply } from '../model/reply.js';
@@ -194,7 +195,7 @@ export class UnitContext implements Context, ViewOwner {
     if (command.access === 'write' && command.isInternal !== true) checkWriter(this.#rights);
     this.#depth += 1;
     try {
-      return command.run(args, this);
+      return command.run(new ArgumentCursor(args), this);
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
       this.#budget.charge(EXCEPTION_UNITS);

@@ -3,6 +3,7 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
 import type { CollectionOf, CollectionType, Edit, RedisValue } from '../../kv/redis/effect.js';
+import type { ArgumentCursor } from './argument-cursor.js';
 import type { Aggregate, ProtocolVersion, Reply } from './reply.js';
 import type { Rights } from './rights.js';
 
@@ -43,7 +44,7 @@ export interface Command extends CommandSignature {
    * Executes the command, whose arity has been checked. It may throw a `CommandError`, which keeps
    * its earlier effects, so it checks its arguments and the types of its keys first.
    */
-  run(args: Arguments, context: Context): Reply;
+  run(args: ArgumentCursor, context: Context): Reply;
 }
 
 /** Both methods throw a `DiscardError` once the budget of the command, script or EXEC is used up. */

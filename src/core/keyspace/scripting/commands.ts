@@ -2,8 +2,8 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import { LuaTable, Sandbox, withMeter } from '../../lua/index.js';
-import { integerOf } from '../model/arguments.js';
-import { NO_KEYS, type Arguments, type Command, type Context } from '../model/command.js';
+import type { ArgumentCursor } from '../model/argument-cursor.js';
+import { NO_KEYS, type Command, type Context } from '../model/command.js';
 import { CommandError, DiscardError, MissingScript } from '../model/errors.js';
 import type { Reply } from '../model/reply.js';
 import { redisGlobals, type Invocation } from './redis-library.js';
@@ -13,7 +13,6 @@ import { sha1Hex } from './sha1.js';
 import { replyOfFailure, replyOfValue } from './to-reply.js';
 
 const SHA1_LENGTH = 40;
-const FIRST_KEY = 3;
 
 export const SCRIPT_COMMANDS: readonly Command[] = [
   scriptCommand('eval', 'body', 'script'),
@@ -28,9 +27,10 @@ const caches = new WeakMap<object, ScriptCache>();
 let sandbox: Sandbox | undefined;
 let invocation: Invocation | undefined;
 
+/** EVAL script numkeys [key ...] [arg ...], and EVALSHA with the script's SHA-1 in its place */
 function scriptCommand(name: string, takes: 'body' | 'sha1', access: 'script' | 'read'): Command {
-  const run = (args: Arguments, context: Context): Reply => {
-    const given = args[1]!;
+  const run = (args: ArgumentCursor, context: Context): Reply => {
+    const given = args.next();
     if (takes === 'sha1' && given.length !== SHA1_LENGTH) {
       throw new CommandError('NOSCRIPT No matching script. Please use EVAL.');
     }
@@ -46,9 +46,9 @@ function scriptCommand(name: string, takes: 'body' | 'sha1', access: 'script' | 
   return { name, arity: -3, access, keys: NO_KEYS, isBannedInScripts: true, run };
 }
 
-function keyCountOf(args: Arguments): number {
-  const count = integerOf(args[2]!);
-  if (count > args.length - FIRST_KEY) {
+function keyCountOf(args: ArgumentCursor): number {
+  const count = args.integer();
+  if (count > args.left) {
     throw new CommandError("ERR Number of keys can't be greater than number of args");
   }
   if (count < 0) throw new CommandError("ERR Number of keys can't be negative");
@@ -70,7 +70,7 @@ function scriptOf(sha1: ByteString, body: ByteString | undefined, context: Conte
 function execute(
   script: Script,
   sha1: ByteString,
-  args: Arguments,
+  args: ArgumentCursor,
   keyCount: number,
   current: Invocation,
 ): Reply {
@@ -80,14 +80,14 @@ function execute(
   const { db, protocol } = context;
   context.protocol = 2;
   invocation = current;
-  for (const argument of args) context.noteValue(argument.length);
+  for (const argument of args.all) context.noteValue(argument.length);
   try {
     return withMeter(context, () => {
       const outcome = lua.run(script.code, {
         meter: context,
         globals: {
-          KEYS: new LuaTable(args.slice(FIRST_KEY, FIRST_KEY + keyCount)),
-          ARGV: new LuaTable(args.slice(FIRST_KEY + keyCount)),
+          KEYS: new LuaTable(args.take(keyCount)),
+          ARGV: new LuaTable(args.rest()),
         },
         seed: () => Math.floor(context.random() * 2 ** 32),
       });

@@ -11,7 +11,7 @@ import {
   type Arguments,
   type Command,
   type Context,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 

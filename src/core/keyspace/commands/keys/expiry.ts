@@ -10,7 +10,7 @@ import {
   type Command,
   type Context,
   type Ttl,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { asCString, CommandError, syntaxError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 import {

@@ -11,7 +11,7 @@ import {
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { SEEK_UNITS } from '../common/costs.js';

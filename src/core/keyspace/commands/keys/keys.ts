@@ -12,7 +12,7 @@ import {
   type Command,
   type Context,
   type Database,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 import { databaseIndexOf } from './databases.js';

@@ -11,7 +11,7 @@ import {
   type Arguments,
   type Command,
   type Context,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { Glob } from '../../model/glob.js';
 import type { Reply } from '../../model/reply.js';
 import { reserveItems } from '../common/costs.js';

@@ -10,7 +10,7 @@ import {
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 import { copyUnits, ITEM_BYTES, SEEK_UNITS, STEP_UNITS } from '../common/costs.js';

@@ -10,7 +10,7 @@ import {
   type Arguments,
   type Command,
   type Context,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { CommandError, syntaxError, wrongArity } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import {

@@ -11,7 +11,7 @@ import {
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { lookupUnits } from '../common/costs.js';

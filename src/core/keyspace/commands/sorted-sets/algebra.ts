@@ -18,7 +18,7 @@ import {
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { doubleOf } from '../../model/double.js';
 import { CommandError, syntaxError, wrongType } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';

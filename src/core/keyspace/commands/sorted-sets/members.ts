@@ -10,7 +10,7 @@ import {
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { doubleOf, doubleReply, formatDouble } from '../../model/double.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';

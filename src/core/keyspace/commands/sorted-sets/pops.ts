@@ -9,7 +9,7 @@ import {
   type Arguments,
   type Command,
   type Context,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { syntaxError } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import {

@@ -19,7 +19,7 @@ import {
   type Arguments,
   type Command,
   type Context,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { CommandError, DiscardError, syntaxError, wrongArity } from '../../model/errors.js';
 import { NULL_ARRAY, OK, type Reply } from '../../model/reply.js';
 import { endArgument, idArgument, startArgument, storedCounter } from './arguments.js';

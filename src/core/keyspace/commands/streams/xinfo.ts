@@ -4,7 +4,7 @@ import type { Consumer, Group } from '../../../kv/redis/stream/edit.js';
 import { formatId } from '../../../kv/redis/stream/id.js';
 import type { Stream } from '../../../kv/redis/stream/stream.js';
 import { integerOf, optionOf } from '../../model/arguments.js';
-import { readCommand, type Arguments, type Command, type Context } from '../../model/command.js';
+import { readCommand, type Arguments, type Command, type Context } from '../../model/positional.js';
 import type { Reply } from '../../model/reply.js';
 import { lagOf } from './lag.js';
 import { idleMsSince } from './open-group.js';

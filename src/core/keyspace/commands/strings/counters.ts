@@ -2,12 +2,11 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import { MIN_I64 } from '../../../kv/model/signed.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import {
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
-  type Database,
 } from '../../model/command.js';
 import { CommandError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
@@ -20,26 +19,40 @@ import {
 } from '../common/arithmetic.js';
 
 export const COUNTER_COMMANDS: readonly Command[] = [
-  writeCommand('incr', 2, (args, { db }) => increment(db, args[1]!, 1)),
-  writeCommand('decr', 2, (args, { db }) => increment(db, args[1]!, -1)),
-  writeCommand('incrby', 3, (args, { db }) => increment(db, args[1]!, exactIntegerOf(args[2]!))),
-  writeCommand('decrby', 3, (args, { db }) => {
-    const by = exactIntegerOf(args[2]!);
-    if (by === MIN_I64) throw new CommandError('ERR decrement would overflow');
-    return increment(db, args[1]!, -by);
-  }),
+  // INCR key
+  writeCommand('incr', 2, (args, context) => increment(context, args.next(), 1)),
+  // DECR key
+  writeCommand('decr', 2, (args, context) => increment(context, args.next(), -1)),
+  writeCommand('incrby', 3, incrementBy),
+  writeCommand('decrby', 3, decrementBy),
   writeCommand('incrbyfloat', 3, incrementByFloat),
 ];
 
-function increment(db: Database, key: ByteString, by: Integer): Reply {
-  const sum = addIntegers(exactIntegerOf(db.string(key) ?? '0'), by);
-  db.set(key, String(sum), 'keep');
+/** INCRBY key increment */
+function incrementBy(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  return increment(context, key, exactIntegerOf(args.next()));
+}
+
+/** DECRBY key decrement */
+function decrementBy(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const by = exactIntegerOf(args.next());
+  if (by === MIN_I64) throw new CommandError('ERR decrement would overflow');
+  return increment(context, key, -by);
+}
+
+function increment(context: Context, key: ByteString, by: Integer): Reply {
+  const sum = addIntegers(exactIntegerOf(context.db.string(key) ?? '0'), by);
+  context.db.set(key, String(sum), 'keep');
   return sum;
 }
 
-function incrementByFloat(args: Arguments, context: Context): Reply {
-  const old = longDoubleOf(context, context.db.string(args[1]!) ?? '0');
-  const sum = addFloats(old, longDoubleOf(context, args[2]!));
-  context.db.set(args[1]!, sum, 'keep');
+/** INCRBYFLOAT key increment */
+function incrementByFloat(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const old = longDoubleOf(context, context.db.string(key) ?? '0');
+  const sum = addFloats(old, longDoubleOf(context, args.next()));
+  context.db.set(key, sum, 'keep');
   return sum;
 }

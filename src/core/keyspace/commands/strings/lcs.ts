@@ -9,7 +9,7 @@ import {
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 

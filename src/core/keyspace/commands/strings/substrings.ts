@@ -7,7 +7,7 @@ import {
   type Arguments,
   type Command,
   type Context,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { CommandError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { EMPTY_SPAN, spanOf, type Span } from '../common/elements.js';

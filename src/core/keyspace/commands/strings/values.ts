@@ -10,7 +10,7 @@ import {
   type Command,
   type Context,
   type KeyPositions,
-} from '../../model/command.js';
+} from '../../model/positional.js';
 import { CommandError, syntaxError, wrongArity } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 import {
