@@ -490,6 +490,8 @@ export const REDIS_CHANGE_RECORDS = 512 * 1024;
 /** How much a node remembers of published messages, and of changes for blocked clients (G16). */
 export const REDIS_MESSAGE_HISTORY_BYTES = 32 * MiB;
 export const REDIS_KEY_HISTORY_BYTES = 2 * MiB;
+/** How much a node remembers of all changes, while a gateway has clients that cache (G35). */
+export const REDIS_WRITE_HISTORY_BYTES = 8 * MiB;
 
 /**
  * The limits on one Redis command or transaction. The bytes are those of all arguments: four of the

@@ -190,13 +190,17 @@ const requestBody: fc.Arbitrary<ClientRequestBody> = fc.oneof(
     { requiredKeys: ['kind', 'batch'] },
   ),
   fc.record({ kind: fc.constant('redisMore' as const), id: uint }),
-  fc.record({
-    kind: fc.constant('redisEvents' as const),
-    since: uint,
-    waitMs: uint,
-    wantsKeys: fc.boolean(),
-    wantsMessages: fc.boolean(),
-  }),
+  fc.record(
+    {
+      kind: fc.constant('redisEvents' as const),
+      since: uint,
+      waitMs: uint,
+      wantsKeys: fc.boolean(),
+      wantsMessages: fc.boolean(),
+      isExtended: fc.constant(true as const),
+    },
+    { requiredKeys: ['kind', 'since', 'waitMs', 'wantsKeys', 'wantsMessages'] },
+  ),
   fc.record({ kind: fc.constant('digest' as const), atIdx: uint }),
   fc.record({
     kind: fc.constant('reconfigure' as const),

@@ -81,7 +81,7 @@ export class EffectApplier {
     } else if (effect.kind === 'swap') this.#redis.swap(effect.db, effect.otherDb);
     else if (effect.kind === 'edit' && isLongRange(effect.edit)) {
       this.#unfinished = this.#removeRange(effect, effect.edit);
-    } else if (effect.kind !== 'publish') this.#applyToKey(effect);
+    } else if (effect.kind !== 'publish' && effect.kind !== 'notify') this.#applyToKey(effect);
   }
 
   *#removeRange({ db, key }: KeyEffect, edit: RangeEdit): Generator<number, void> {

@@ -123,6 +123,7 @@ export class KvApplication implements Application {
 
   /** Prepares the encoded Redis effects of the entry at `index`. The leader has checked the quota. */
   beginEffects(effects: Uint8Array, index: number): EffectApplier {
+    this.#observer.onRedisEntry?.(index);
     return new EffectApplier(this.#store, this.#redis, effects, index);
   }
 

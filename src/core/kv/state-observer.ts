@@ -1,4 +1,5 @@
 import type { Effect } from './redis/effect.js';
+import type { Expiry } from './model/expiry.js';
 import type { Value } from './model/value.js';
 
 /**
@@ -8,11 +9,13 @@ import type { Value } from './model/value.js';
  * binary value that it keeps. One entry reports each key at most once.
  */
 export interface StateObserver {
-  /** `index` is that of the entry, and the key's new version. */
-  onPut(index: number, key: string, value: Value): void;
+  /** `index` is that of the entry, and the key's new version. Redis effects omit the flags. */
+  onPut(index: number, key: string, value: Value, isNew?: boolean, setsTtl?: boolean): void;
   onDelete(index: number, key: string, isExpired: boolean): void;
   /** Only the TTL of a native key has changed. */
-  onTouch?(key: string): void;
+  onTouch?(key: string, oldExpiry: Expiry, expiry: Expiry): void;
+  /** The changes that follow for this index are the effects of Redis commands. */
+  onRedisEntry?(index: number): void;
   /**
    * A Redis effect was applied, possibly to a native key. A Redis key that expires, or that a
    * native delete removes, is reported as a `drop`.

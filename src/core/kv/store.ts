@@ -88,9 +88,10 @@ export class Store implements KeySpace {
   }
 
   set(key: string, value: Value, version: number, ttl: TtlChange): void {
+    const oldSize = this.size;
     const row = this.#setValue(key, value, version);
     if (ttl !== 'keep') this.#setExpiry(row, expiryOfTtl(ttl));
-    this.observer.onPut(version, key, value);
+    this.observer.onPut(version, key, value, this.size > oldSize, typeof ttl === 'number');
   }
 
   setWithLifetime(key: string, value: Value, version: number, lifetime: Lifetime): void {
@@ -117,8 +118,9 @@ export class Store implements KeySpace {
   setLifetime(key: string, { expiry, unixMs }: Lifetime): boolean {
     const row = this.#table.find(key);
     if (row === NO_ROW) return false;
+    const oldExpiry = this.#rows.expiryOf(row);
     this.#setExpiry(row, expiry, unixMs);
-    this.observer.onTouch?.(key);
+    this.observer.onTouch?.(key, oldExpiry, expiry);
     return true;
   }
 

@@ -95,6 +95,8 @@ export type ClientRequestBody =
       readonly waitMs: number;
       readonly wantsKeys: boolean;
       readonly wantsMessages: boolean;
+      /** From protocol 11 on: the keys include every change, and the messages include notifications. */
+      readonly isExtended?: true;
     }
   /**
    * Fetches more of the messages that the entry at `index` has published, from byte `offset` of

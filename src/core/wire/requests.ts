@@ -158,12 +158,8 @@ const invitation = record<NewInvitation>({
   validForMs: uint,
 });
 const selector = record<KeySelector>({ key: bound('key'), isPrefix: bool });
-const eventsPoll = record<Omit<RequestOf<'redisEvents'>, 'kind'>>({
-  since: uint,
-  waitMs: uint,
-  wantsKeys: bool,
-  wantsMessages: bool,
-});
+/** Is added to the byte of `wantsMessages`. */
+const EXTENDED_POLL = 2;
 const messagesPiece = record<Omit<RequestOf<'redisMessages'>, 'kind'>>({
   index: uint,
   number: uint,
@@ -545,8 +541,18 @@ export const REQUESTS = {
     role: 'reader',
     // The node leaves out the events outside the credential's prefix.
     reachOf: () => NO_DATA,
-    write: (writer, body) => eventsPoll.write(writer, body),
-    read: (reader) => ({ kind: 'redisEvents', ...eventsPoll.read(reader) }),
+    write: (writer, body) => {
+      writer.uint(body.since);
+      writer.uint(body.waitMs);
+      writer.bool(body.wantsKeys);
+      writer.u8(Number(body.wantsMessages) + (body.isExtended ? EXTENDED_POLL : 0));
+    },
+    read: (reader) => {
+      const poll = { since: reader.uint(), waitMs: reader.uint(), wantsKeys: reader.bool() };
+      const flags = reader.uintUpTo(EXTENDED_POLL + 1, 'flags of a poll');
+      const body = { kind: 'redisEvents', ...poll, wantsMessages: flags % 2 === 1 } as const;
+      return flags < EXTENDED_POLL ? body : { ...body, isExtended: true };
+    },
   },
   redisMessages: {
     code: 34,
@@ -601,9 +607,20 @@ export function isHandledBy<H extends Handler>(
  * connection.
  */
 export function versionOfRequest(body: ClientRequestBody): number {
+  if (body.kind === 'redisEvents' && body.isExtended) return LARGE_DATA_VERSION;
   if (body.kind !== 'execute' || body.command.kind === 'register')
     return REQUESTS[body.kind].sinceVersion;
   return versionOfLevel(levelOf(body.command.operation));
+}
+
+/**
+ * Returns a request that means the same to a node of this protocol version. An older node has no
+ * key-space notifications, so a poll need not ask it for them.
+ */
+export function bodyForVersion(body: ClientRequestBody, version: number): ClientRequestBody {
+  if (version >= LARGE_DATA_VERSION || body.kind !== 'redisEvents' || body.wantsKeys) return body;
+  const { kind, since, waitMs, wantsKeys, wantsMessages } = body;
+  return { kind, since, waitMs, wantsKeys, wantsMessages };
 }
 
 /** The least role that may send the request. */

@@ -39,7 +39,7 @@ describe('the encoding of effects', () => {
   });
 
   it.each<[string, Effect]>([
-    ['database 18 is above 17', set('k', 'v', 18)],
+    ['database 19 is above 18', set('k', 'v', 19)],
     ['key length', set('k'.repeat(65_537), 'v')],
     ['value length', add('k', 'v'.repeat(MAX_REDIS_VALUE_BYTES + 1))],
     ['a patch is too long', patch('k', MAX_REDIS_VALUE_BYTES, 'v')],

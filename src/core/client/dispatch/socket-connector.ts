@@ -7,7 +7,7 @@ import type { Credentials } from '../../identity.js';
 import type { Scheduler } from '../../platform/ports/index.js';
 import { ClientConnection } from '../../transport/client-connection.js';
 import { COORDINATION_VERSION, RELAY_VERSION } from '../../wire/handshake-codec.js';
-import { versionOfRequest } from '../../wire/requests.js';
+import { bodyForVersion, versionOfRequest } from '../../wire/requests.js';
 import { AddressBook } from './address-book.js';
 import type { ConnectionHandlers, Connector, NodeConnection } from './connector.js';
 import { REMOTE_CONNECT_TIMEOUT_MS } from './node-link.js';
@@ -49,12 +49,12 @@ export function socketConnector(options: SocketConnectorOptions): Connector {
     return {
       send: (request) => {
         const { version } = connection;
+        const body = bodyForVersion(request.body, version);
         // An older node closes the connection if it receives a request that it does not know (N5).
-        if (version >= versionOfRequest(request.body)) {
+        if (version >= versionOfRequest(body)) {
           const isRelayable = request.isRelayable === true && version >= RELAY_VERSION;
-          return connection.send(
-            isRelayable === request.isRelayable ? request : { ...request, isRelayable },
-          );
+          const isSame = isRelayable === request.isRelayable && body === request.body;
+          return connection.send(isSame ? request : { ...request, body, isRelayable });
         }
         scheduler.defer(() => {
           const { code, message } = tooOld(pid, request.body);

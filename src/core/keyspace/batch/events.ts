@@ -4,16 +4,28 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { ByteWriter } from '../../codec/byte-writer.js';
 import { decodeAll, type Decoded } from '../../codec/decoded.js';
 import { oneOf } from '../../codec/fields.js';
-import { MAX_REDIS_KEY_BYTES } from '../../kv/model/format-constants.js';
+import { MAX_EVENT_NAME_BYTES, MAX_REDIS_KEY_BYTES } from '../../kv/model/format-constants.js';
 import { MAX_VALUE_BYTES } from '../../limits.js';
+
+/** A key-space event, and the channels on which it is published. */
+export interface Notification {
+  readonly kind: 'notification';
+  readonly index: number;
+  readonly db: number;
+  readonly key: ByteString;
+  readonly event: string;
+  readonly isForKeyspace: boolean;
+  readonly isForKeyevent: boolean;
+}
 
 /** `index` is that of the log entry. */
 export type RedisEvent = { readonly index: number } & (
-  | /** A blocking command on this key may have an answer now. */
+  | /** The key has changed, so a blocking command on it may have an answer now. */
     { readonly kind: 'key'; readonly db: number; readonly key: ByteString }
   /** The database was flushed or swapped, so the same holds for all its keys. */
   | { readonly kind: 'database'; readonly db: number }
   | { readonly kind: 'message'; readonly channel: ByteString; readonly message: ByteString }
+  | Notification
 );
 
 /**
@@ -28,7 +40,10 @@ export interface MoreMessages {
   readonly offset: number;
 }
 
-const eventKind = oneOf({ key: 1, database: 2, message: 3, more: 4 }, 'event kind');
+const eventKind = oneOf(
+  { key: 1, database: 2, message: 3, more: 4, notification: 5 },
+  'event kind',
+);
 
 export function writeEvent(writer: ByteWriter, event: RedisEvent | MoreMessages): void {
   writer.uint(event.index);
@@ -41,7 +56,11 @@ export function writeEvent(writer: ByteWriter, event: RedisEvent | MoreMessages)
     writer.uint(event.offset);
   } else {
     writer.u8(event.db);
-    if (event.kind === 'key') writer.byteString(event.key);
+    if (event.kind !== 'database') writer.byteString(event.key);
+    if (event.kind !== 'notification') return;
+    writer.byteString(event.event);
+    writer.bool(event.isForKeyspace);
+    writer.bool(event.isForKeyevent);
   }
 }
 
@@ -57,7 +76,17 @@ export function decodeEvents(bytes: Uint8Array): Decoded<readonly (RedisEvent | 
       else if (kind === 'key') events.push({ index, kind, db: reader.u8(), key: name() });
       else if (kind === 'more')
         events.push({ index, kind, number: reader.uint(), offset: reader.uint() });
-      else {
+      else if (kind === 'notification') {
+        events.push({
+          index,
+          kind,
+          db: reader.u8(),
+          key: name(),
+          event: reader.recurringByteString(MAX_EVENT_NAME_BYTES, 'event length'),
+          isForKeyspace: reader.bool(),
+          isForKeyevent: reader.bool(),
+        });
+      } else {
         const channel = name();
         const message = reader.byteString(MAX_VALUE_BYTES, 'message length');
         events.push({ index, kind, channel, message });

@@ -17,7 +17,8 @@ import {
 } from '../model/command.js';
 import { asCString, CommandError, DiscardError, syntaxError } from '../model/errors.js';
 import { Glob } from '../model/glob.js';
-import { OK, type Reply } from '../model/reply.js';
+import { isFilteredTopic } from '../model/notifications.js';
+import type { Reply } from '../model/reply.js';
 import { countPatternSubscribers } from './pattern-count.js';
 
 const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
@@ -28,7 +29,7 @@ export type TopicKind = (typeof TOPIC_KINDS)[number];
  * the gateway's number of topics before and after.
  */
 export const RECORD_SUBSCRIBERS = 'omnikv.subscribers';
-/** `KIND NAME...` fails unless the user may subscribe to all names. */
+/** `KIND NAME...` fails unless the user may subscribe to all names. It returns the user's prefix. */
 export const CHECK_TOPICS = 'omnikv.topics';
 
 /** Sharded channels are a name space of their own. In the log, their names end with this. */
@@ -172,7 +173,7 @@ function checkTopic(context: Context, kind: ByteString, name: ByteString): void 
 function checkTopics(args: ArgumentCursor, context: Context): Reply {
   const kind = args.next();
   while (args.hasNext()) checkTopic(context, kind, args.next());
-  return OK;
+  return context.rights.prefix;
 }
 
 function recordSubscribers(args: ArgumentCursor, context: Context): Reply {
@@ -191,7 +192,7 @@ function recordSubscribers(args: ArgumentCursor, context: Context): Reply {
     const key = `${kind} ${gateway}`;
     if (!keys.includes(key) || !/^\d{1,9}$/.test(count)) throw new DiscardError('ERR syntax error');
     // The hidden database checks no rights, and every user's PUBLISH examines what is stored there.
-    checkTopic(context, kind, field);
+    if (!isFilteredTopic(kind, field, context.rights.prefix)) checkTopic(context, kind, field);
     if (count !== '0') db.edit(key, 'hash', { kind: 'hashPut', field, value: count });
     else if (db.has(key)) db.edit(key, 'hash', { kind: 'hashRemove', field });
   }

@@ -9,6 +9,7 @@ import { LEVEL_COMMAND } from './feature-level.js';
 import { FIGURE_COMMANDS } from './figures.js';
 import { GATEWAY_SERVICES } from './gateways.js';
 import { HELD_REPLY_COMMANDS } from './held-replies.js';
+import { NOTIFY_SETTING_COMMANDS } from './notification-setting.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
 
 export const COMMANDS: readonly Command[] = [
@@ -16,6 +17,7 @@ export const COMMANDS: readonly Command[] = [
   ...CONNECTION_COMMANDS,
   ...SCRIPT_COMMANDS,
   ...PUBSUB_COMMANDS,
+  ...NOTIFY_SETTING_COMMANDS,
   ...FIGURE_COMMANDS,
   ...GATEWAY_SERVICES,
   ...HELD_REPLY_COMMANDS,

@@ -50,7 +50,8 @@ export class ChangeLog {
     else if (effect.kind === 'swap') {
       this.#add(index, SWAPPED, effect.db);
       this.#add(index, SWAPPED, effect.otherDb);
-    } else if (effect.kind !== 'publish') this.#addKey(index, effect.db, effect.key);
+    } else if (effect.kind !== 'publish' && effect.kind !== 'notify')
+      this.#addKey(index, effect.db, effect.key);
   }
 
   /**

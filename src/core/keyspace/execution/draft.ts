@@ -47,6 +47,11 @@ export class Draft {
     return this.overlay.apply(effect);
   }
 
+  /** Encodes an event. It changes nothing, so it is not among `effects`, which the checks examine. */
+  addEvent(event: Extract<Effect, { kind: 'notify' }>): void {
+    writeEffect(this.#writer, event);
+  }
+
   /** Returns a view of the effects since the mark, which is valid until the next `rewind`. */
   encodedSince(mark: DraftMark): Uint8Array {
     return this.#writer.view(mark.sizeBytes);
@@ -72,9 +77,9 @@ export class Draft {
    * Undoing is rare, so commands do not pay for an undo log.
    */
   rewind(mark: DraftMark): number {
+    this.#writer.rewind(mark.sizeBytes);
     if (this.#effects.length === mark.effectCount) return 0;
     this.#effects.length = mark.effectCount;
-    this.#writer.rewind(mark.sizeBytes);
     this.overlay = new Overlay(this.#state);
     for (const effect of this.#effects) this.overlay.apply(effect);
     return mark.effectCount;

@@ -29,6 +29,7 @@ import {
   usageOf,
 } from '../../kv/redis/values.js';
 import { MAX_KEY_BYTES } from '../../limits.js';
+import { activeEventFlags, NOTIFY_SETTING } from '../model/notifications.js';
 
 /** The part of the state that commands read. */
 export type State = Pick<
@@ -78,11 +79,21 @@ export class Overlay {
   #lastLayer: Layer | undefined;
   #lastKey = '';
   #lastSlot: Slot | undefined;
+  #eventFlags: number | undefined;
   /** By how much the effects change the usage under the quota. A flush counts as nothing. */
   growthBytes = 0;
 
   constructor(state: State) {
     this.#state = state;
+  }
+
+  /** The flags of the key-space notifications, or 0 if they are off. Every write reads this. */
+  get eventFlags(): number {
+    return (this.#eventFlags ??= activeEventFlags(this.setting(NOTIFY_SETTING)));
+  }
+
+  setting(name: string): ByteString | undefined {
+    return this.find(SETTINGS_DATABASE, name)?.value as ByteString | undefined;
   }
 
   /** Returns the key, even if it is overdue. */
@@ -111,6 +122,7 @@ export class Overlay {
   apply(effect: Effect): Collection | undefined {
     switch (effect.kind) {
       case 'publish':
+      case 'notify':
         return undefined;
       case 'clear':
         this.#layers[effect.db] = emptyLayer();
@@ -207,8 +219,11 @@ export class Overlay {
     if (slot !== old) this.#put(layer, key, slot);
     layer.keyCount += Number(slot !== undefined) - Number(old !== undefined);
     layer.expiringCount += Number(hasTtl(slot)) - Number(hasTtl(old));
-    // Settings are few and short, and one of them may be the remedy for a full store.
-    if (db === SETTINGS_DATABASE) return undefined;
+    if (db === SETTINGS_DATABASE) {
+      this.#eventFlags = undefined;
+      // Settings count as no growth, because one of them may be the remedy for a full store.
+      return undefined;
+    }
     const growthBytes = (slot === undefined ? 0 : usageIn(db, key, slot.value)) - oldBytes;
     // Hidden keys take memory but are outside the quota, so dropping one frees none of it.
     if (growthBytes > 0 || db < REDIS_DATABASES) this.growthBytes += growthBytes;

@@ -4,6 +4,7 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { Expiry } from '../../kv/model/expiry.js';
 import {
   LARGE_DATA_LEVEL,
+  MAX_EVENT_NAME_BYTES,
   MAX_REDIS_KEY_BYTES,
   REDIS_DATABASES,
   REPLIES_DATABASE,
@@ -16,7 +17,7 @@ import { findCommand } from '../commands/table.js';
 import { ArgumentCursor } from '../model/argument-cursor.js';
 import type { Arguments, Command, Context, Database, Login, Wait } from '../model/command.js';
 import { CommandError, DiscardError } from '../model/errors.js';
-import type { EventClass } from '../model/notifications.js';
+import { EVENT_CLASSES, type EventClass } from '../model/notifications.js';
 import type { Aggregate, ProtocolVersion, Reply } from '../model/reply.js';
 import type { Budget } from './budget.js';
 import { DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
@@ -61,11 +62,13 @@ const COMMAND_UNITS = 30;
 /** The work of creating an `Error` with its stack trace, and of throwing it. */
 const EXCEPTION_UNITS = 400;
 const EFFECT_UNITS = 70;
+const EVENT_UNITS = 20;
 const ITEM_UNITS = 8;
 /** The memory of one item of a reply besides its bytes. */
 const ITEM_BYTES = 32;
 /** A lone read with more items is sent in parts. */
 const MAX_EAGER_ITEMS = 2_048;
+const CREATING_EFFECTS: ReadonlySet<Effect['kind']> = new Set(['set', 'patch', 'copy', 'edit']);
 
 export class UnitContext implements Context, ViewOwner {
   readonly #scope: Scope;
@@ -78,6 +81,9 @@ export class UnitContext implements Context, ViewOwner {
   #hasAskedForLevel = false;
   #depth = 0;
   #isRead: boolean | undefined;
+  /** The running command's latest effect. It is kept only while the class `new` is on. */
+  #lastEffect: Effect | undefined;
+  #isSwapping = false;
   db: Database;
   protocol: ProtocolVersion;
   /** Set if the unit is one blocking command that found nothing. */
@@ -168,6 +174,7 @@ export class UnitContext implements Context, ViewOwner {
   }
 
   swapDatabases(a: number, b: number): void {
+    this.#isSwapping = true;
     this.database(a).swap(this.database(b));
   }
 
@@ -187,10 +194,14 @@ export class UnitContext implements Context, ViewOwner {
     this.emit({ kind: 'publish', channel, message });
   }
 
-  notify(_eventClass: EventClass, _event: string, _key: ByteString, _db?: Database): void {}
+  notify(eventClass: EventClass, event: string, key: ByteString, db = this.db): void {
+    const { eventFlags } = this.overlay;
+    if (eventFlags === 0 || (eventFlags & EVENT_CLASSES[eventClass]) === 0) return;
+    this.#addEvent(event, db.index, key);
+  }
 
   setting(name: string): ByteString | undefined {
-    return this.overlay.find(SETTINGS_DATABASE, name)?.value as ByteString | undefined;
+    return this.overlay.setting(name);
   }
 
   setSetting(name: string, value: ByteString | undefined): void {
@@ -218,6 +229,8 @@ export class UnitContext implements Context, ViewOwner {
       return error.reply;
     } finally {
       this.#depth -= 1;
+      this.#lastEffect = undefined;
+      this.#isSwapping = false;
     }
   }
 
@@ -240,6 +253,7 @@ export class UnitContext implements Context, ViewOwner {
   emit(effect: Effect): Collection | undefined {
     const { draft, mode } = this.#scope;
     if (mode !== 'round') throw new DiscardError('ERR a command that only reads tried to write');
+    if ((draft.overlay.eventFlags & EVENT_CLASSES.new) !== 0) this.#reportIfNew(effect);
     const before = draft.sizeBytes;
     const collection = draft.add(effect);
     this.#checkEntrySize();
@@ -271,6 +285,29 @@ export class UnitContext implements Context, ViewOwner {
     this.#budget.allocate(sizeBytes);
     this.#budget.charge(sizeBytes >> 4);
     return this.#replyBytes;
+  }
+
+  /** An event earns no work, because a command may report one although it has changed nothing. */
+  #addEvent(event: string, db: number, key: ByteString): void {
+    const { draft, mode } = this.#scope;
+    if (mode !== 'round' || db >= REDIS_DATABASES) return;
+    // The decoder of every node would reject a longer name (G11).
+    if (event.length > MAX_EVENT_NAME_BYTES) throw new RangeError(`the event ${event}`);
+    if (key.length > MAX_REDIS_KEY_BYTES) throw keyTooLong(key);
+    draft.addEvent({ kind: 'notify', db, key, event });
+    this.#checkEntrySize();
+    this.#budget.allocate(key.length + event.length);
+    this.#budget.charge(EVENT_UNITS + (key.length >> 4));
+  }
+
+  /** A key is not new if its command has just dropped it to replace it, or moves it with a swap. */
+  #reportIfNew(effect: Effect): void {
+    const last = this.#lastEffect;
+    this.#lastEffect = effect.kind === 'drop' && effect.isExpired ? undefined : effect;
+    if (!('key' in effect) || !CREATING_EFFECTS.has(effect.kind) || this.#isSwapping) return;
+    const { db, key } = effect;
+    if (last !== undefined && 'key' in last && last.key === key && last.db === db) return;
+    if (this.overlay.find(db, key) === undefined) this.#addEvent('new', db, key);
   }
 
   /**

@@ -98,6 +98,8 @@ export const REPLIES_DATABASE = 17;
 export const SETTINGS_DATABASE = 18;
 /** The limit on a Redis key or channel. */
 export const MAX_REDIS_KEY_BYTES = 64 * KiB;
+/** The limit on the name of a key-space event. */
+export const MAX_EVENT_NAME_BYTES = 64;
 /** The limit on a Redis string, field, member or message, from level 5 on. */
 export const MAX_REDIS_VALUE_BYTES = 64 * MiB;
 /** The limit on a stream entry: its id, and its fields and values with their lengths. */

@@ -10,6 +10,7 @@ import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
 import { readTtl, writeTtl } from '../model/expiry.js';
 import {
+  MAX_EVENT_NAME_BYTES,
   MAX_LONG_TTL_MS,
   MAX_REDIS_KEY_BYTES,
   MAX_REDIS_VALUE_BYTES,
@@ -28,6 +29,7 @@ const TAGS = {
   clear: 6,
   swap: 7,
   publish: 8,
+  notify: 11,
 } as const satisfies Record<Exclude<Effect['kind'], 'edit'>, number>;
 /** This tag is a whole effect: it clears database 0 together with the native keys. */
 const CLEAR_WITH_NATIVE = 9;
@@ -48,7 +50,10 @@ export function writeEffect(writer: ByteWriter, effect: Effect): void {
   }
   writer.uint(effect.db);
   if (effect.kind === 'swap') writer.uint(effect.otherDb);
-  else if (effect.kind !== 'clear') writeKeyEffect(writer, effect);
+  else if (effect.kind === 'notify') {
+    writer.byteString(effect.key);
+    writer.byteString(effect.event);
+  } else if (effect.kind !== 'clear') writeKeyEffect(writer, effect);
 }
 
 /** Yields the effects of an entry. Throws `DecodeFailure` when it reaches malformed bytes. */
@@ -88,6 +93,8 @@ export function readEffect(reader: ByteReader): Effect {
       if (ttlMs === undefined || unixMs === 0) throw new DecodeFailure('an expiry time of 0');
       return { kind: 'expire', db, key, ttlMs, unixMs };
     }
+    case TAGS.notify:
+      return { kind: 'notify', db, key, event: readEventName(reader) };
     default:
       return { kind: 'edit', db, key, edit: formatOfTag(tag).read(reader) };
   }
@@ -99,6 +106,10 @@ export function readDatabase(reader: ByteReader): number {
 
 export function readRedisKey(reader: ByteReader): ByteString {
   return reader.recurringByteString(MAX_REDIS_KEY_BYTES, 'key length');
+}
+
+function readEventName(reader: ByteReader): string {
+  return reader.recurringByteString(MAX_EVENT_NAME_BYTES, 'event length');
 }
 
 function writeKeyEffect(writer: ByteWriter, effect: KeyEffect): void {

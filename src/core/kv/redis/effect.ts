@@ -52,4 +52,11 @@ export type Effect =
   | KeyEffect
   | { readonly kind: 'clear'; readonly db: number; readonly hasNative?: true }
   | { readonly kind: 'swap'; readonly db: number; readonly otherDb: number }
+  /** A key-space event, from feature level 5 on. Like `publish`, it changes nothing. */
+  | {
+      readonly kind: 'notify';
+      readonly db: number;
+      readonly key: ByteString;
+      readonly event: string;
+    }
   | { readonly kind: 'publish'; readonly channel: ByteString; readonly message: ByteString };

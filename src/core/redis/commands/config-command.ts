@@ -1,5 +1,6 @@
 /** CONFIG, which reports the Redis settings that come closest to what omnikv does. */
 
+import { OmnikvError } from '../../errors.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { asCString, wrongArity } from '../../keyspace/model/errors.js';
 import { Glob } from '../../keyspace/model/glob.js';
@@ -9,6 +10,7 @@ import { MatchMeter } from '../model/match-meter.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { readFigures } from './figures.js';
 import { withoutUnit } from './settings.js';
+import { STORED_SETTINGS } from './stored-settings.js';
 import { withSubcommands } from './subcommands.js';
 
 /** Each pattern is compiled and matched on the event loop, which all clients share. */
@@ -29,7 +31,6 @@ async function fixedSettings(
     ...(usage && { maxmemory: usage.quotaBytes }),
     'maxmemory-policy': 'noeviction',
     'min-replicas-to-write': 0,
-    'notify-keyspace-events': '',
     port: gateway.port,
     'proto-max-bulk-len': gateway.limits.commandBytes,
     save: '',
@@ -48,6 +49,14 @@ async function get(args: Arguments, client: ClientState): Promise<Reply> {
   const meter = new MatchMeter();
   const isWanted = (name: string): boolean => globs.some((glob) => meter.matches(glob, name));
   const fixed = await fixedSettings(client, isWanted('maxmemory'));
+  const isLeaderSilent = isWanted('maxmemory') && !fixed.has('maxmemory');
+  for (const [name, setting] of STORED_SETTINGS) {
+    // Without a leader, a pattern still lists the other settings.
+    if (lowered.includes(name)) fixed.set(name, await setting.get(client));
+    else if (isWanted(name) && !isLeaderSilent) {
+      await setting.get(client).then((value) => fixed.set(name, value), ignoreOutage);
+    }
+  }
   const items = [...fixed, ...Object.entries(client.gateway.settings.all())].flatMap(
     ([name, value]) => {
       // Redis repeats the client's spelling of a name that is not a pattern.
@@ -58,26 +67,31 @@ async function get(args: Arguments, client: ClientState): Promise<Reply> {
   return { kind: 'map', items };
 }
 
+function ignoreOutage(error: unknown): void {
+  if (!(error instanceof OmnikvError)) throw error;
+}
+
 const NOT_FOR_USERS = errorReply(
   'NOPERM this user may not change what all clients of a gateway share',
 );
 
-/** Sets all of the settings or none. */
+/** Checks all values before it sets the first. */
 async function set(args: Arguments, client: ClientState): Promise<Reply> {
-  if (client.user !== 0) return NOT_FOR_USERS;
   if (args.length % 2 !== 0) return errorReply(`ERR ${wrongArity('config|set')}`);
   const { settings } = client.gateway;
   const wanted = new Map<string, string>();
   for (let at = 2; at < args.length; at += 2) {
     const name = args[at]!.toLowerCase();
+    if (client.user !== 0 && STORED_SETTINGS.get(name)?.isForUsers !== true) return NOT_FOR_USERS;
     if (wanted.has(name)) return failure(name, 'duplicate parameter');
     wanted.set(name, args[at + 1]!);
   }
   const fixed = await fixedSettings(client, wanted.has('maxmemory'));
   for (const [name, value] of wanted) {
     const current = fixed.get(name);
-    if (settings.has(name)) {
-      const problem = settings.check(name, value);
+    const stored = STORED_SETTINGS.get(name);
+    if (stored !== undefined || settings.has(name)) {
+      const problem = stored === undefined ? settings.check(name, value) : stored.check(value);
       if (problem !== undefined) return failure(name, problem);
     } else if (current === undefined) {
       return errorReply(
@@ -87,6 +101,7 @@ async function set(args: Arguments, client: ClientState): Promise<Reply> {
       return failure(name, `omnikv supports only the value '${current}'`);
     }
   }
+  for (const [name, value] of wanted) await STORED_SETTINGS.get(name)?.set(value, client);
   for (const [name, value] of wanted) if (settings.has(name)) settings.set(name, value);
   return OK;
 }

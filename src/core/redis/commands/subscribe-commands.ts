@@ -2,6 +2,7 @@
 
 import { CHECK_TOPICS, type TopicKind } from '../../keyspace/commands/pubsub.js';
 import type { Arguments } from '../../keyspace/model/command.js';
+import { isFilteredTopic, mayGetNotifications } from '../../keyspace/model/notifications.js';
 import { errorReply } from '../../keyspace/model/reply.js';
 import { NO_REPLY, type Answer } from '../model/connection.js';
 import { commandUnit } from '../model/units.js';
@@ -10,8 +11,13 @@ import type { ClientState, GatewayCommand } from './client-state.js';
 async function subscribe(kind: TopicKind, args: Arguments, client: ClientState): Promise<Answer> {
   const { batcher, subscriptions, users } = client.gateway;
   const names = args.slice(1);
-  const unit = commandUnit([CHECK_TOPICS, kind, ...names], client);
   subscriptions.checkCapacity(client, names);
+  const needsPrefix = names.some((name) => mayGetNotifications(kind, name));
+  const prefix = needsPrefix ? await users.readPrefix(client) : undefined;
+  const checked = names.filter(
+    (name) => prefix === undefined || !isFilteredTopic(kind, name, prefix),
+  );
+  const unit = commandUnit([CHECK_TOPICS, kind, ...checked], client);
   users.noteSubscriber(client.user);
   const { result, sinceIdx } = await batcher.readFor(unit, () => client.isEnding);
   if (result.kind === 'discarded') return errorReply(result.error);

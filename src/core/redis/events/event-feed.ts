@@ -12,6 +12,8 @@ export interface FeedReader {
   onEvents(events: readonly RedisEvent[], nextIdx: number): void;
   /** The events of a response are held back until the returned promise has resolved. */
   beforeEvents?(): Promise<unknown> | undefined;
+  /** Whether the next poll asks for all changes of keys, or for notifications among the messages. */
+  isExtended?(): boolean;
   /** The events from the cursor on can no longer be read. */
   onGap(): void;
 }
@@ -38,8 +40,15 @@ export class EventFeed {
     this.stop();
     const cancellation = (this.#cancellation = new Cancellation());
     const wantsKeys = this.#wants === 'keys';
+    const request = {
+      kind: 'redisEvents',
+      since,
+      waitMs,
+      wantsKeys,
+      wantsMessages: !wantsKeys,
+    } as const;
     this.#cluster.submit(
-      { kind: 'redisEvents', since, waitMs, wantsKeys, wantsMessages: !wantsKeys },
+      this.#reader.isExtended?.() === true ? { ...request, isExtended: true } : request,
       {
         resolve: ({ changes, next }) => {
           const deliver = (events: readonly RedisEvent[] | undefined): void => {

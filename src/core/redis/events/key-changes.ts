@@ -69,7 +69,8 @@ export class KeyChanges {
 
   #onEvents(events: readonly RedisEvent[], nextIdx: number): void {
     for (const event of events) {
-      if (event.kind === 'message' || event.db >= REDIS_DATABASES) continue;
+      if ((event.kind !== 'key' && event.kind !== 'database') || event.db >= REDIS_DATABASES)
+        continue;
       if (event.kind === 'database') this.#databaseIdxs[event.db] = event.index;
       else this.#remember(`${event.db} ${event.key}`, event.index);
       this.#listener.onChange(event.db, event.kind === 'key' ? event.key : undefined, event.index);

@@ -9,10 +9,15 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import type { OmnikvError } from '../../errors.js';
-import type { RedisEvent } from '../../keyspace/batch/events.js';
+import type { Notification, RedisEvent } from '../../keyspace/batch/events.js';
 import { shardChannelOf, type TopicKind } from '../../keyspace/commands/pubsub.js';
 import { CommandError } from '../../keyspace/model/errors.js';
 import { Glob } from '../../keyspace/model/glob.js';
+import {
+  keyeventChannel,
+  keyspaceChannel,
+  mayGetNotifications,
+} from '../../keyspace/model/notifications.js';
 import { MAX_REDIS_SUBSCRIPTION_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import { copyOf } from '../model/units.js';
@@ -23,11 +28,12 @@ import type { Cluster } from '../requests/cluster.js';
 import { EventFeed } from './event-feed.js';
 import { PatternBudgets } from './pattern-budgets.js';
 import { SubscriberCounts } from './subscriber-counts.js';
-import type { Users } from './users.js';
+import { mayWatch, type ConnectedUser, type Users } from './users.js';
 
 export interface Subscriber {
   /** The serial number of the client's user. */
   readonly user: number;
+  readonly login: ConnectedUser | undefined;
   /** The names to which the client is subscribed. Only `Subscriptions` changes them. */
   readonly topics: Readonly<Record<TopicKind, Set<ByteString>>>;
   /** Writes a push message, which `flush` sends. */
@@ -43,17 +49,42 @@ class Topic {
   /** The subscribers that no longer count, and the last entry whose messages each still gets. */
   readonly leaving = new Map<Subscriber, number>();
   readonly glob: Glob | undefined;
+  readonly mayGetNotifications: boolean;
 
   constructor(
     readonly kind: TopicKind,
     readonly name: ByteString,
   ) {
     this.glob = kind === 'pattern' ? new Glob(name) : undefined;
+    this.mayGetNotifications = mayGetNotifications(kind, name);
   }
 
   get count(): number {
     return this.subscribers.size - this.leaving.size;
   }
+
+  /** Pushes the items to the subscribers that get this message, and adds those to `receivers`. */
+  send(
+    items: readonly ByteString[],
+    { index, isAllowed }: Delivery,
+    receivers: Set<Subscriber>,
+  ): void {
+    const push = new Push(items);
+    for (const [subscriber, fromIdx] of this.subscribers) {
+      if (index < fromIdx || index > (this.leaving.get(subscriber) ?? index)) continue;
+      if (!isAllowed(subscriber.login)) continue;
+      receivers.add(subscriber);
+      subscriber.push(push);
+    }
+  }
+}
+
+/** A message on its way to the subscribers. */
+interface Delivery {
+  readonly index: number;
+  readonly channel: ByteString;
+  readonly message: ByteString;
+  readonly isAllowed: (login: ConnectedUser | undefined) => boolean;
 }
 
 /** What a subscription occupies in memory, besides its name. */
@@ -76,6 +107,8 @@ export class Subscriptions {
   readonly #patternBudgets: PatternBudgets;
   /** Every message before this index has been delivered. Undefined while the feed is stopped. */
   #cursor: number | undefined;
+  /** The feed includes key-space notifications only while a topic may get some. */
+  #notifiedTopicCount = 0;
   /** The write of the counts that is in progress, and the response of the feed that waits for it. */
   #writing: Promise<void> | undefined;
   #heldResponse: (() => void) | undefined;
@@ -101,6 +134,7 @@ export class Subscriptions {
       // No user gets a message that was published after its revocation (G19).
       beforeEvents: () => users.checkSubscribers(),
       onEvents: (events, nextIdx) => this.#unlessWriting(() => this.#onEvents(events, nextIdx)),
+      isExtended: () => this.#notifiedTopicCount > 0,
       onGap: () => this.#unlessWriting(() => this.#onGap()),
     });
   }
@@ -202,7 +236,8 @@ export class Subscriptions {
   /** Sends a message of the gateway itself to its own subscribers. */
   publishLocally(channel: ByteString, message: ByteString): void {
     const receivers = new Set<Subscriber>();
-    this.#deliver({ kind: 'message', index: Number.MAX_SAFE_INTEGER, channel, message }, receivers);
+    const index = Number.MAX_SAFE_INTEGER;
+    this.#deliver({ index, channel, message, isAllowed: () => true }, receivers);
     for (const subscriber of receivers) subscriber.flush();
   }
 
@@ -222,13 +257,27 @@ export class Subscriptions {
   }
 
   #join(subscriber: Subscriber, kind: TopicKind, name: ByteString): Topic {
-    const topic = this.topics[kind].get(name) ?? new Topic(kind, copyOf(name));
-    this.topics[kind].set(topic.name, topic);
+    const topic = this.topics[kind].get(name) ?? this.#addTopic(kind, name);
     if (!topic.subscribers.has(subscriber)) {
       topic.subscribers.set(subscriber, Infinity);
       this.#account(subscriber, memoryOf(name));
     }
     this.#counts.noteChange(topic);
+    return topic;
+  }
+
+  #addTopic(kind: TopicKind, name: ByteString): Topic {
+    const topic = new Topic(kind, copyOf(name));
+    this.topics[kind].set(topic.name, topic);
+    if (
+      topic.mayGetNotifications &&
+      ++this.#notifiedTopicCount === 1 &&
+      this.#cursor !== undefined
+    ) {
+      // The response to the open poll would lack the notifications.
+      this.#heldResponse = undefined;
+      this.#feed.poll(this.#cursor, 0);
+    }
     return topic;
   }
 
@@ -238,7 +287,9 @@ export class Subscriptions {
     topic.subscribers.delete(subscriber);
     this.#account(subscriber, -memoryOf(name));
     if (!topic.leaving.delete(subscriber)) this.#counts.noteChange(topic);
-    if (topic.subscribers.size === 0) this.topics[kind].delete(name);
+    if (topic.subscribers.size > 0) return;
+    this.topics[kind].delete(name);
+    if (topic.mayGetNotifications) this.#notifiedTopicCount--;
   }
 
   #account(subscriber: Subscriber, addedBytes: number): void {
@@ -313,7 +364,15 @@ export class Subscriptions {
 
   #onEvents(events: readonly RedisEvent[], nextIdx: number): void {
     const receivers = new Set<Subscriber>();
-    for (const event of events) if (event.kind === 'message') this.#deliver(event, receivers);
+    for (const event of events) {
+      if (event.kind === 'notification') this.#notify(event, receivers);
+      else if (event.kind === 'message') {
+        const { index, channel, message } = event;
+        // A user may subscribe to topics beyond its prefix, such as those of notifications (G34).
+        const isAllowed: Delivery['isAllowed'] = (login) => channel.startsWith(login?.prefix ?? '');
+        this.#deliver({ index, channel, message, isAllowed }, receivers);
+      }
+    }
     for (const subscriber of receivers) subscriber.flush();
     const hasMoved = nextIdx !== this.#cursor;
     this.#cursor = nextIdx;
@@ -324,25 +383,35 @@ export class Subscriptions {
     else this.#feed.poll(nextIdx, hasMoved ? 0 : LAG_POLL_MS);
   }
 
-  #deliver(event: Extract<RedisEvent, { kind: 'message' }>, receivers: Set<Subscriber>): void {
-    const { index, channel, message } = event;
-    const send = (topic: Topic | undefined, items: readonly ByteString[]): void => {
-      const push = new Push(items);
-      for (const [subscriber, fromIdx] of topic?.subscribers ?? []) {
-        if (index < fromIdx || index > (topic!.leaving.get(subscriber) ?? index)) continue;
-        receivers.add(subscriber);
-        subscriber.push(push);
-      }
-    };
-    const shard = shardChannelOf(channel);
-    if (shard !== undefined) {
-      send(this.topics.shard.get(shard), ['smessage', shard, message]);
-      return;
+  #notify(notification: Notification, receivers: Set<Subscriber>): void {
+    const { index, db, key, event } = notification;
+    const isAllowed: Delivery['isAllowed'] = (login) => mayWatch(login, db, key);
+    if (notification.isForKeyspace) {
+      const channel = keyspaceChannel(db, key);
+      this.#deliverToTopics({ index, channel, message: event, isAllowed }, receivers);
     }
-    send(this.topics.channel.get(channel), ['message', channel, message]);
+    if (notification.isForKeyevent) {
+      const channel = keyeventChannel(db, event);
+      this.#deliverToTopics({ index, channel, message: key, isAllowed }, receivers);
+    }
+  }
+
+  #deliver(delivery: Delivery, receivers: Set<Subscriber>): void {
+    const shard = shardChannelOf(delivery.channel);
+    if (shard === undefined) this.#deliverToTopics(delivery, receivers);
+    else {
+      const topic = this.topics.shard.get(shard);
+      topic?.send(['smessage', shard, delivery.message], delivery, receivers);
+    }
+  }
+
+  #deliverToTopics(delivery: Delivery, receivers: Set<Subscriber>): void {
+    const { channel, message } = delivery;
+    this.topics.channel.get(channel)?.send(['message', channel, message], delivery, receivers);
     this.#patternBudgets.nextMessage();
     for (const topic of this.topics.pattern.values()) {
-      if (this.#matches(topic, channel)) send(topic, ['pmessage', topic.name, channel, message]);
+      if (!this.#matches(topic, channel)) continue;
+      topic.send(['pmessage', topic.name, channel, message], delivery, receivers);
     }
   }
 

@@ -8,11 +8,13 @@ import { createHash } from 'node:crypto';
 import type { ByteString } from '../../codec/byte-string.js';
 import { OmnikvError } from '../../errors.js';
 import { LOG_IN } from '../../keyspace/commands/gateways.js';
+import { CHECK_TOPICS } from '../../keyspace/commands/pubsub.js';
 import { CommandError } from '../../keyspace/model/errors.js';
 import { checkName } from '../../kv/model/access.js';
 import { REDIS_USER_CHECK_MS } from '../../limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
-import { commandUnit, copyOf, GATEWAY } from '../model/units.js';
+import type { Caller } from '../model/connection.js';
+import { bulkStringOf, commandUnit, copyOf, GATEWAY } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import { isUnavailable } from '../requests/failures.js';
 
@@ -23,6 +25,19 @@ export interface ConnectedUser {
   readonly db: number | undefined;
   /** Whether the user is limited to a prefix or a database. */
   readonly isConfined: boolean;
+  /** The user's prefix. Unless it is empty, it is unknown until `Users.readPrefix` has fetched it. */
+  prefix: ByteString | undefined;
+}
+
+/** Whether a client may learn that the key has changed (G34). Without a login it has all rights. */
+export function mayWatch(login: ConnectedUser | undefined, db: number, key: ByteString): boolean {
+  if (login === undefined) return true;
+  return login.prefix !== undefined && key.startsWith(login.prefix) && (login.db ?? db) === db;
+}
+
+interface PrefixReader extends Caller {
+  readonly login: ConnectedUser | undefined;
+  readonly isEnding: boolean;
 }
 
 interface UserConnection {
@@ -61,12 +76,28 @@ export class Users {
       if (match === null) return undefined;
       const db = match[2] === '-1' ? undefined : Number(match[2]);
       const isConfined = db !== undefined || match[3] !== '0';
-      return { serial: Number(match[1]), name: copyOf(name), db, isConfined };
+      const prefix = match[3] === '0' ? '' : undefined;
+      return { serial: Number(match[1]), name: copyOf(name), db, isConfined, prefix };
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
       if (error.code === 'OMNIKV_UPGRADE_PENDING') return undefined;
       throw isUnavailable(error) ? new CommandError(NO_QUORUM) : error;
     }
+  }
+
+  /**
+   * Returns the prefix that limits the client, and stores it in its login. Returns undefined if the
+   * leader runs an earlier release.
+   */
+  async readPrefix(client: PrefixReader): Promise<ByteString | undefined> {
+    const { login } = client;
+    if (login?.prefix !== undefined) return login.prefix;
+    const unit = commandUnit([CHECK_TOPICS, 'channel'], client);
+    const { result } = await this.#batcher.readFor(unit, () => client.isEnding);
+    if (result.kind === 'discarded') throw new CommandError(result.error);
+    const prefix = bulkStringOf(result);
+    if (login !== undefined) login.prefix = prefix;
+    return prefix;
   }
 
   add(serial: number, connection: UserConnection): void {

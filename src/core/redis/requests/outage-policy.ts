@@ -32,7 +32,7 @@ export function waitsForQuorum({ commands, watches }: Unit): boolean {
 /** Scripts, blocking commands and subscriptions. */
 function isWorkerCommand(args: Arguments): boolean {
   // A Sentinel client whose subscription fails asks the next Sentinel.
-  if (args[0] === CHECK_TOPICS) return !args[2]!.startsWith('+');
+  if (args[0] === CHECK_TOPICS) return args[2]?.startsWith('+') !== true;
   const command = findCommand(args[0]!);
   return command?.mayBlock === true || command?.name.startsWith('eval') === true;
 }

@@ -1,14 +1,20 @@
 /**
- * Tells gateways of published messages, and of changes that may wake their blocked clients (G16).
+ * Tells gateways of published messages and key-space notifications, of changes that may wake their
+ * blocked clients (G16), and of all changes if they have clients that cache (G35).
  *
  * Every node records the recent events, and a request carries its own cursor, so any node can answer
  * the next one, as for a watch (W3). A gateway that has missed changes of keys is told that all keys
  * may have changed. One that has missed messages gets an error, and disconnects its subscribers.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
-import { writeEvent, type MoreMessages, type RedisEvent } from '../../keyspace/batch/events.js';
+import {
+  writeEvent,
+  type MoreMessages,
+  type Notification,
+  type RedisEvent,
+} from '../../keyspace/batch/events.js';
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import type { Edit, Effect } from '../../kv/redis/effect.js';
 import { mayWakeReaders } from '../../kv/redis/stream/edit.js';
@@ -20,6 +26,7 @@ import {
   MAX_VALUE_BYTES,
   REDIS_KEY_HISTORY_BYTES,
   REDIS_MESSAGE_HISTORY_BYTES,
+  REDIS_WRITE_HISTORY_BYTES,
   WATCH_RESPONSE_BYTES,
 } from '../../limits.js';
 import type { RequestOf } from '../../wire/requests.js';
@@ -28,11 +35,13 @@ import {
   refuse,
   type LongPoll,
   type Refusal,
+  type ReplySink,
   type Waiter,
 } from '../requests/request.js';
+import { EventLog, sizeOf } from './event-log.js';
 
 export interface EventFeedOptions {
-  readonly stateMachine: { readonly appliedIdx: number };
+  readonly stateMachine: { readonly appliedIdx: number; readonly isReadable: boolean };
   /** The memory that the history may use beyond its usual size, for large messages. */
   readonly maxLargeBytes: () => number;
   /** The prefix of the credential, or undefined if it was revoked. */
@@ -46,13 +55,13 @@ interface Poll extends LongPoll {
   since: number;
 }
 
-type MessageEvent = Extract<RedisEvent, { kind: 'message' }>;
+type MessageEvent = Extract<RedisEvent, { kind: 'message' | 'notification' }>;
 
 /** The messages of any entry of feature level 4 fit one response, which older gateways need. */
 const MAX_RESPONSE_BYTES = MAX_REDIS_UNIT_BYTES + 3 * WATCH_RESPONSE_BYTES;
 const MAX_POLLS = 4_096;
-/** The memory of an event besides its strings. */
-const EVENT_BYTES = 96;
+/** A gateway counts as a reader for this long after its latest request. */
+const READER_MS = 30_000;
 
 const TOO_MANY: Refusal = {
   code: 'OMNIKV_OVERLOADED',
@@ -74,8 +83,14 @@ export class EventFeed {
   readonly #options: EventFeedOptions;
   #keys!: EventLog<RedisEvent>;
   #messages!: EventLog<MessageEvent>;
-  /** The last entry with messages, and their memory. */
-  readonly #last = { index: -1, sizeBytes: 0 };
+  /** Every change of a key. Undefined unless a gateway has asked for these lately. */
+  #writes: EventLog<RedisEvent> | undefined;
+  #writesUntilMs = 0;
+  /** The cursors of the gateways that read notifications from this node, and the lowest of them. */
+  readonly #readers = new Map<ReplySink, { readonly since: number; readonly untilMs: number }>();
+  #readersIdx = Infinity;
+  /** The last entry with messages, their memory, and `maxLargeBytes` once that was needed. */
+  readonly #last = { index: -1, sizeBytes: 0, spareBytes: 0 };
   /** Until when the history of messages stays larger than usual. Undefined until the next check. */
   #largeUntilMs: number | undefined;
   #polls: Poll[] = [];
@@ -93,27 +108,38 @@ export class EventFeed {
   restartAt(index: number): void {
     this.#keys = new EventLog(index, REDIS_KEY_HISTORY_BYTES);
     this.#messages = new EventLog(index, REDIS_MESSAGE_HISTORY_BYTES);
+    this.#writes &&= new EventLog(index, REDIS_WRITE_HISTORY_BYTES);
   }
 
   record(index: number, effect: Effect): void {
     if (effect.kind === 'publish') {
       const { channel, message } = effect;
       this.#addMessage({ kind: 'message', index, channel, message });
-    } else if (effect.db >= REDIS_DATABASES) return;
+    } else if (effect.db >= REDIS_DATABASES || effect.kind === 'notify') return;
     else if (effect.kind === 'clear' || effect.kind === 'swap') {
-      this.#keys.add({ kind: 'database', index, db: effect.db });
-      if (effect.kind === 'swap') this.#keys.add({ kind: 'database', index, db: effect.otherDb });
-    } else if (effect.kind === 'edit' ? mayWake(effect.edit) : WAKING_EFFECTS.has(effect.kind)) {
-      const { db, key } = effect;
-      const { last } = this.#keys;
-      const isRepeated =
-        last?.kind === 'key' && last.index === index && last.key === key && last.db === db;
-      if (!isRepeated) this.#keys.add({ kind: 'key', index, db, key });
+      for (const db of effect.kind === 'swap' ? [effect.db, effect.otherDb] : [effect.db]) {
+        this.#keys.add({ kind: 'database', index, db });
+        this.#writes?.add({ kind: 'database', index, db });
+      }
+    } else {
+      if (this.#writes !== undefined) addKey(this.#writes, index, effect.db, effect.key);
+      const wakes = effect.kind === 'edit' ? mayWake(effect.edit) : WAKING_EFFECTS.has(effect.kind);
+      if (wakes) addKey(this.#keys, index, effect.db, effect.key);
     }
   }
 
-  /** Shrinks the history again when subscribers have had the time to read large messages. */
+  recordNativeWrite(index: number, key: string): void {
+    if (this.#writes !== undefined) addKey(this.#writes, index, 0, bytesOfText(key));
+  }
+
+  recordNotification(notification: Notification): void {
+    this.#addMessage(notification);
+  }
+
+  /** Forgets absent readers, and shrinks the history when the others have had the time to read it. */
   expire(nowMs: number): void {
+    if (nowMs >= this.#writesUntilMs) this.#writes = undefined;
+    if (this.#readers.size > 0) this.#updateReaders(nowMs);
     if (this.#messages.maxBytes === REDIS_MESSAGE_HISTORY_BYTES) return;
     this.#largeUntilMs ??= nowMs + LARGE_MESSAGE_HISTORY_MS;
     if (nowMs >= this.#largeUntilMs) this.#messages.resize(REDIS_MESSAGE_HISTORY_BYTES);
@@ -127,6 +153,20 @@ export class EventFeed {
     const { sink, requestId, arrivedAtMs, deadlineAtMs } = waiter;
     const [since, waitMs] =
       body.kind === 'redisEvents' ? [body.since, body.waitMs] : [body.index, Infinity];
+    if (body.kind === 'redisEvents' && body.isExtended) {
+      const untilMs = arrivedAtMs + READER_MS;
+      if (body.wantsKeys) {
+        const { appliedIdx, isReadable } = this.#options.stateMachine;
+        // The changes of an entry that is partly applied are no longer all available.
+        const firstIdx = isReadable ? appliedIdx : appliedIdx + 1;
+        this.#writes ??= new EventLog(firstIdx, REDIS_WRITE_HISTORY_BYTES);
+        this.#writesUntilMs = untilMs;
+      }
+      if (body.wantsMessages) {
+        this.#readers.set(sink, { since, untilMs });
+        this.#updateReaders(arrivedAtMs);
+      }
+    }
     const endsAtMs = Math.min(arrivedAtMs + Math.min(waitMs, MAX_LONG_POLL_MS), deadlineAtMs);
     this.#polls.push({ sink, requestId, arrivedAtMs, deadlineAtMs, endsAtMs, body, serial, since });
   }
@@ -148,17 +188,29 @@ export class EventFeed {
     for (const poll of this.#polls.splice(0)) refuse(poll, refusal);
   }
 
-  /** The messages of a large command enlarge the history, so that they push out no others (G16). */
+  #updateReaders(nowMs: number): void {
+    this.#readersIdx = Infinity;
+    for (const [sink, { since, untilMs }] of this.#readers) {
+      if (nowMs >= untilMs || since < this.#messages.firstIdx) this.#readers.delete(sink);
+      else this.#readersIdx = Math.min(this.#readersIdx, since);
+    }
+  }
+
+  /**
+   * The messages of a large command enlarge the history, so that they push out no others (G16). So
+   * do notifications that come faster than a gateway reads them, as when many keys expire together.
+   */
   #addMessage(event: MessageEvent): void {
     const last = this.#last;
-    if (last.index !== event.index) Object.assign(last, { index: event.index, sizeBytes: 0 });
+    if (last.index !== event.index)
+      Object.assign(last, { index: event.index, sizeBytes: 0, spareBytes: 0 });
     last.sizeBytes += sizeOf(event);
-    if (last.sizeBytes > MAX_VALUE_BYTES) {
+    const isAwaited =
+      event.kind === 'notification' && this.#messages.wouldDrop(event, this.#readersIdx);
+    if (isAwaited || last.sizeBytes > MAX_VALUE_BYTES) {
       // The gateways must be able to read this entry, however many messages it has.
-      const largeBytes = Math.max(
-        last.sizeBytes,
-        Math.min(MAX_REDIS_CHANGE_BYTES, this.#options.maxLargeBytes()),
-      );
+      last.spareBytes ||= Math.min(MAX_REDIS_CHANGE_BYTES, this.#options.maxLargeBytes());
+      const largeBytes = Math.max(last.sizeBytes, last.spareBytes);
       const { maxBytes } = this.#messages;
       this.#messages.resize(
         Math.min(maxBytes + sizeOf(event), REDIS_MESSAGE_HISTORY_BYTES + largeBytes),
@@ -214,15 +266,17 @@ export class EventFeed {
       }
       number = index > lastIdx ? 1 : number + 1;
       lastIdx = index;
-      if (!isVisible(event, prefix)) continue;
-      if (event.message.length > MAX_VALUE_BYTES || writer.sizeBytes > MAX_RESPONSE_BYTES) {
+      if (!isVisible(event, prefix) || (event.kind === 'notification' && !body.isExtended))
+        continue;
+      if (lengthOf(event) > MAX_VALUE_BYTES || writer.sizeBytes > MAX_RESPONSE_BYTES) {
         more = { kind: 'more', index, number: number - 1, offset: 0 };
         next = index + 1;
         break;
       }
       writeEvent(writer, event);
     }
-    const keyEvents = body.wantsKeys ? this.#keyEvents(since, next, prefix) : [];
+    const keys = body.isExtended ? this.#writes : this.#keys;
+    const keyEvents = body.wantsKeys ? keyEventsOf(keys, since, next, prefix) : [];
     for (const event of keyEvents) writeEvent(writer, event);
     if (more !== undefined) writeEvent(writer, more);
     return { changes: writer.finish(), next };
@@ -238,10 +292,11 @@ export class EventFeed {
     for (const event of this.#messages.from(index, number)) {
       if (event.index > index) break;
       if (writer.sizeBytes < MAX_VALUE_BYTES && isVisible(event, prefix)) {
-        const message = event.message.slice(cursor.offset, (cursor.offset += MAX_VALUE_BYTES));
-        writeEvent(writer, { ...event, message });
+        const [from, to] = [cursor.offset, (cursor.offset += MAX_VALUE_BYTES)];
+        if (event.kind === 'notification') writeEvent(writer, event);
+        else writeEvent(writer, { ...event, message: event.message.slice(from, to) });
       }
-      if (isVisible(event, prefix) && cursor.offset < Math.max(1, event.message.length)) {
+      if (isVisible(event, prefix) && cursor.offset < Math.max(1, lengthOf(event))) {
         writeEvent(writer, cursor);
         break;
       }
@@ -250,22 +305,38 @@ export class EventFeed {
     }
     return writer.finish();
   }
+}
 
-  /** Returns the events of the entries from `since` up to `next`, or fewer that imply them. */
-  #keyEvents(since: number, next: number, prefix: ByteString): readonly RedisEvent[] {
-    if (next <= since) return [];
-    const events: RedisEvent[] = [];
-    let sizeBytes = 0;
-    for (const event of this.#keys.from(since)) {
-      if (event.index >= next) break;
-      if (!isVisible(event, prefix)) continue;
-      events.push(event);
-      sizeBytes += event.kind === 'key' ? event.key.length + 16 : 16;
-    }
-    if (since >= this.#keys.firstIdx && sizeBytes <= 2 * WATCH_RESPONSE_BYTES) return events;
-    const index = next - 1;
-    return Array.from({ length: REDIS_DATABASES }, (_, db) => ({ kind: 'database', index, db }));
+/** Returns the events of the entries from `since` up to `next`, or fewer that imply them. */
+function keyEventsOf(
+  log: EventLog<RedisEvent> | undefined,
+  since: number,
+  next: number,
+  prefix: ByteString,
+): readonly RedisEvent[] {
+  if (next <= since) return [];
+  const events: RedisEvent[] = [];
+  let sizeBytes = 0;
+  for (const event of log?.from(since) ?? []) {
+    if (event.index >= next) break;
+    if (!isVisible(event, prefix)) continue;
+    events.push(event);
+    sizeBytes += event.kind === 'key' ? event.key.length + 16 : 16;
   }
+  if (since >= (log?.firstIdx ?? Infinity) && sizeBytes <= 2 * WATCH_RESPONSE_BYTES) return events;
+  const index = next - 1;
+  return Array.from({ length: REDIS_DATABASES }, (_, db) => ({ kind: 'database', index, db }));
+}
+
+function addKey(log: EventLog<RedisEvent>, index: number, db: number, key: ByteString): void {
+  const { last } = log;
+  if (last?.kind === 'key' && last.index === index && last.key === key && last.db === db) return;
+  log.add({ kind: 'key', index, db, key });
+}
+
+/** The bytes of an event that may need several responses. */
+function lengthOf(event: MessageEvent): number {
+  return event.kind === 'message' ? event.message.length : 0;
 }
 
 /** A drop ends the wait for a stream's group with an error. */
@@ -277,63 +348,5 @@ function mayWake(edit: Edit): boolean {
 
 function isVisible(event: RedisEvent, prefix: ByteString): boolean {
   if (event.kind === 'database') return true;
-  return (event.kind === 'key' ? event.key : event.channel).startsWith(prefix);
-}
-
-/** The most recent events, in log order. */
-class EventLog<Event extends RedisEvent> {
-  /** The log is complete for all entries from this index on. */
-  firstIdx: number;
-  #maxBytes: number;
-  #events: (Event | undefined)[] = [];
-  #head = 0;
-  #sizeBytes = 0;
-
-  constructor(firstIdx: number, maxBytes: number) {
-    this.firstIdx = firstIdx;
-    this.#maxBytes = maxBytes;
-  }
-
-  get maxBytes(): number {
-    return this.#maxBytes;
-  }
-
-  get last(): Event | undefined {
-    return this.#events.at(-1);
-  }
-
-  add(event: Event): void {
-    this.#events.push(event);
-    this.#sizeBytes += sizeOf(event);
-    this.resize(this.#maxBytes);
-  }
-
-  resize(maxBytes: number): void {
-    this.#maxBytes = maxBytes;
-    while (this.#sizeBytes > this.#maxBytes) {
-      const oldest = this.#events[this.#head]!;
-      this.#events[this.#head++] = undefined;
-      this.#sizeBytes -= sizeOf(oldest);
-      this.firstIdx = oldest.index + 1;
-    }
-    if (2 * this.#head <= this.#events.length) return;
-    this.#events = this.#events.slice(this.#head);
-    this.#head = 0;
-  }
-
-  *from(since: number, skipCount = 0): Generator<Event> {
-    const events = this.#events;
-    let [low, high] = [this.#head, events.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (events[middle]!.index < since) low = middle + 1;
-      else high = middle;
-    }
-    for (let at = low + skipCount; at < events.length; at++) yield events[at]!;
-  }
-}
-
-function sizeOf(event: RedisEvent): number {
-  if (event.kind === 'message') return EVENT_BYTES + event.channel.length + event.message.length;
-  return EVENT_BYTES + (event.kind === 'key' ? event.key.length : 0);
+  return (event.kind === 'message' ? event.channel : event.key).startsWith(prefix);
 }

@@ -9,6 +9,7 @@ import { BatchRunner, type BatchRunnerOptions } from './batch-runner.js';
 import { capacityOf, type CapacitySources } from './capacity.js';
 import { ClockHold, type ClockHoldOptions } from './clock-hold.js';
 import { EventFeed } from './event-feed.js';
+import { Notifier } from './notifier.js';
 import { Reads } from './reads.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
 import { SpaceLimits, type SpaceLimitsOptions } from './space-limits.js';
@@ -40,6 +41,7 @@ export class RedisService {
   readonly #options: RedisServiceOptions;
   readonly #uploads: Uploads;
   readonly #space: SpaceLimits;
+  readonly #notifier: Notifier;
   /** Undefined until this node first meets a Redis command, so that other stores pay nothing. */
   #changeLog: ChangeLog | undefined;
 
@@ -66,6 +68,9 @@ export class RedisService {
       maxLargeBytes: () => capacity().memoryBytes,
       prefixOf: (serial) => runner.rightsOf(serial, 0)?.prefix,
     });
+    this.#notifier = new Notifier(stateMachine.store, (each) =>
+      this.events.recordNotification(each),
+    );
   }
 
   /** Whether something waits for a deadline or a tick. */
@@ -81,24 +86,33 @@ export class RedisService {
   /** Returns the observer of the state, which passes the native changes on to `next`. */
   observerBefore(next: NativeObserver): StateObserver {
     return {
-      onPut: (index, key, value) => {
+      onPut: (index, key, value, isNew = false, setsTtl = false) => {
         this.#onNativeChange(index, key);
+        this.#notifier.onPut(index, key, isNew, setsTtl);
         next.onPut(index, key, value);
       },
       onDelete: (index, key, isExpired) => {
         this.#onNativeChange(index, key);
+        this.#notifier.onDelete(index, key, isExpired);
         next.onDelete(index, key, isExpired);
       },
-      onTouch: (key) => this.#onNativeChange(this.#options.stateMachine.appliedIdx, key),
+      onTouch: (key, oldExpiry, expiry) => {
+        const index = this.#options.stateMachine.appliedIdx;
+        this.#onNativeChange(index, key);
+        this.#notifier.onTouch(index, key, oldExpiry, expiry);
+      },
+      onRedisEntry: (index) => this.#notifier.onRedisEntry(index),
       onEffect: (index, effect) => {
         this.#changes().addEffect(index, effect);
         this.#space.onEffect(effect);
         this.events.record(index, effect);
+        this.#notifier.onEffect(index, effect);
       },
       onTicket: (ticket) => next.onTicket(ticket),
       onLoaded: (appliedIdx) => {
         this.#changeLog &&= new ChangeLog(appliedIdx);
         this.events.restartAt(appliedIdx);
+        this.#notifier.readSetting();
         next.onLoaded(appliedIdx);
       },
     };
@@ -146,5 +160,6 @@ export class RedisService {
 
   #onNativeChange(index: number, key: string): void {
     this.#changeLog?.addKey(index, 0, bytesOfText(key));
+    this.events.recordNativeWrite(index, key);
   }
 }

@@ -1,0 +1,68 @@
+import type { RedisEvent } from '../../keyspace/batch/events.js';
+
+/** The memory of an event besides its strings. */
+const EVENT_BYTES = 96;
+
+/** The most recent events, in log order. */
+export class EventLog<Event extends RedisEvent> {
+  /** The log is complete for all entries from this index on. */
+  firstIdx: number;
+  #maxBytes: number;
+  #events: (Event | undefined)[] = [];
+  #head = 0;
+  #sizeBytes = 0;
+
+  constructor(firstIdx: number, maxBytes: number) {
+    this.firstIdx = firstIdx;
+    this.#maxBytes = maxBytes;
+  }
+
+  get maxBytes(): number {
+    return this.#maxBytes;
+  }
+
+  get last(): Event | undefined {
+    return this.#events.at(-1);
+  }
+
+  /** Whether adding the event would drop one of an entry at or after this index. */
+  wouldDrop(event: Event, index: number): boolean {
+    const isFull = this.#sizeBytes + sizeOf(event) > this.#maxBytes;
+    return isFull && (this.#events[this.#head]?.index ?? -1) >= index;
+  }
+
+  add(event: Event): void {
+    this.#events.push(event);
+    this.#sizeBytes += sizeOf(event);
+    this.resize(this.#maxBytes);
+  }
+
+  resize(maxBytes: number): void {
+    this.#maxBytes = maxBytes;
+    while (this.#sizeBytes > this.#maxBytes) {
+      const oldest = this.#events[this.#head]!;
+      this.#events[this.#head++] = undefined;
+      this.#sizeBytes -= sizeOf(oldest);
+      this.firstIdx = oldest.index + 1;
+    }
+    if (2 * this.#head <= this.#events.length) return;
+    this.#events = this.#events.slice(this.#head);
+    this.#head = 0;
+  }
+
+  *from(since: number, skipCount = 0): Generator<Event> {
+    const events = this.#events;
+    let [low, high] = [this.#head, events.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (events[middle]!.index < since) low = middle + 1;
+      else high = middle;
+    }
+    for (let at = low + skipCount; at < events.length; at++) yield events[at]!;
+  }
+}
+
+export function sizeOf(event: RedisEvent): number {
+  if (event.kind === 'message') return EVENT_BYTES + event.channel.length + event.message.length;
+  return EVENT_BYTES + (event.kind === 'database' ? 0 : event.key.length);
+}
