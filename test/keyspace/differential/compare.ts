@@ -3,7 +3,7 @@
 import type { ProtocolVersion } from '../../../src/core/keyspace/model/reply.js';
 import type { Command } from './choices.js';
 import type { Exchange, WireReply } from './exchange.js';
-import { withRealRedis } from './real-redis.js';
+import { withRealRedis, type RedisVersion } from './real-redis.js';
 import { IS_RECORDING, readRecording, writeRecording } from './recording.js';
 
 /** A test that controls omnikv's clock starts it here, so that the commands are generated only once. */
@@ -26,18 +26,24 @@ export interface Comparison {
   readonly dialogueAt: (startMs: number) => Dialogue;
   /** The name of a file in `recordings/`. Without one, the comparison starts a redis-server. */
   readonly recording: string | undefined;
+  /** Default: 7.0. */
+  readonly version?: RedisVersion | undefined;
 }
 
 /** Throws an error that shows the first command whose replies differ. omnikv must be empty. */
 export async function expectRepliesOfRedis(
   omnikv: Exchange,
-  { protocol, dialogueAt, recording }: Comparison,
+  { protocol, dialogueAt, recording, version }: Comparison,
 ): Promise<void> {
   const startMs = await unixMsOf(omnikv);
   const dialogue = dialogueAt(startMs);
   const ours = await repliesTo(dialogue, omnikv);
   const askRedis = () =>
-    withRealRedis(protocol, async (redis) => repliesTo(dialogueAt(await unixMsOf(redis)), redis));
+    withRealRedis(
+      protocol,
+      async (redis) => repliesTo(dialogueAt(await unixMsOf(redis)), redis),
+      version,
+    );
   let theirs: readonly string[];
   if (recording === undefined) theirs = await askRedis();
   else {

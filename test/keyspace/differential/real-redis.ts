@@ -2,35 +2,48 @@
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 
 import type { ProtocolVersion } from '../../../src/core/keyspace/model/reply.js';
 import { untilListening } from '../../support/until.js';
 import { SocketExchange, type Exchange } from './exchange.js';
 
-/**
- * Later versions of Redis word a few errors differently, and print doubles with fewer digits. On other
- * processors, Redis's long double has another precision.
- */
-export function hasRedis7(): boolean {
-  const version = String(spawnSync('redis-server', ['--version']).stdout);
-  return version.includes('v=7.0.') && process.arch === 'x64';
+/** omnikv has the commands of 7.2, but spells scores and words errors as 7.0 does. */
+export type RedisVersion = '7.0' | '7.2';
+
+/** Searches the whole PATH. On other processors, Redis's long double has another precision. */
+function findServer(version: RedisVersion): string | undefined {
+  if (process.arch !== 'x64') return undefined;
+  return (process.env.PATH ?? '')
+    .split(delimiter)
+    .map((directory) => join(directory, 'redis-server'))
+    .filter((path) => existsSync(path))
+    .find((path) => String(spawnSync(path, ['--version']).stdout).includes(`v=${version}.`));
+}
+
+export function hasRedis7(version: RedisVersion = '7.0'): boolean {
+  return findServer(version) !== undefined;
 }
 
 /** Runs `use` with one connection to an empty server. */
 export async function withRealRedis<Result>(
   protocol: ProtocolVersion,
   use: (redis: Exchange, socketPath: string) => Promise<Result>,
+  version: RedisVersion = '7.0',
 ): Promise<Result> {
-  if (!hasRedis7()) throw new Error('this needs redis-server 7.0 for x86-64 on the PATH');
+  const program = findServer(version);
+  if (program === undefined) {
+    throw new Error(`this needs redis-server ${version} for x86-64 on the PATH`);
+  }
   const directory = await mkdtemp(join(tmpdir(), 'omnikv-redis-'));
   const path = join(directory, 'redis.sock');
   const settings = ['--port', '0', '--unixsocket', path, '--dir', directory, '--save', ''];
   // SORT with ALPHA follows the locale.
   const env = { ...process.env, LC_ALL: 'C' };
-  const server = spawn('redis-server', settings, { stdio: 'ignore', env });
+  const server = spawn(program, settings, { stdio: 'ignore', env });
   const exited = once(server, 'exit');
   let connection: SocketExchange | undefined;
   try {

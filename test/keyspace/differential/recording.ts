@@ -1,5 +1,5 @@
 /**
- * Replies that were recorded from redis-server 7.0, so that the comparisons with Redis run on any
+ * Replies that were recorded from redis-server, so that the comparisons with Redis run on any
  * machine. A recording is text, compressed with Brotli: a digest of the commands, and then one
  * normalized reply on each line. The commands are not stored, because a seed determines them.
  */
@@ -13,7 +13,7 @@ import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
 export const IS_RECORDING = process.env.OMNIKV_RECORD === '1';
 
 const DIRECTORY = join(import.meta.dirname, 'recordings');
-const ADVICE = 'Install redis-server 7.0 and run `npm run redis:record`.';
+const ADVICE = 'Put redis-server 7.0 and 7.2 on the PATH, and run `npm run redis:record`.';
 
 /** Returns the recorded replies. Throws unless they were recorded for exactly these commands. */
 export function readRecording(name: string, commands: unknown): string[] {
