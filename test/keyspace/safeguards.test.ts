@@ -26,7 +26,7 @@ test.each<Edit>([
   { kind: 'groupPut', group: 'g'.repeat(100_000), lastId: MIN_ID, readCount: undefined },
 ])('a faulty command whose $kind cannot be decoded changes nothing', (edit) => {
   const faulty = vi.spyOn(findCommand('persist')!, 'run').mockImplementation((args, { db }) => {
-    return db.edit(args[1]!, typeOfEdit(edit), edit).size;
+    return db.edit(args.next(), typeOfEdit(edit), edit).size;
   });
   onTestFinished(() => faulty.mockRestore());
   const redis = new LocalRedis();

@@ -2,23 +2,21 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import type { Hash, HashField } from '../../kv/redis/collections/collection.js';
-import {
-  readCommand,
-  writeCommand,
-  type Arguments,
-  type Command,
-  type Context,
-} from '../model/positional.js';
+import type { ArgumentCursor } from '../model/argument-cursor.js';
+import { readCommand, writeCommand, type Command, type Context } from '../model/command.js';
 import { CommandError, wrongArity } from '../model/errors.js';
 import { OK, type Reply } from '../model/reply.js';
 import { addFloats, addIntegers, exactIntegerOf, longDoubleOf } from './common/arithmetic.js';
 import { lookupUnits } from './common/costs.js';
 import { flattened, mapped, pairsReply } from './common/elements.js';
+import { notifyRemoval } from './common/events.js';
 import { pickMany, pickOne, sampleOf } from './common/sampling.js';
 import { scanElements } from './common/scanning.js';
 
 export const HASH_COMMANDS: readonly Command[] = [
+  // HSET key field value [field value ...]
   writeCommand('hset', -4, (args, context) => putAll(args, context, 'hset')),
+  // HMSET key field value [field value ...]
   writeCommand('hmset', -4, (args, context) => {
     putAll(args, context, 'hmset');
     return OK;
@@ -27,15 +25,28 @@ export const HASH_COMMANDS: readonly Command[] = [
   writeCommand('hdel', -3, remove),
   writeCommand('hincrby', 4, increment),
   writeCommand('hincrbyfloat', 4, incrementByFloat),
-  readCommand('hget', 3, (args, context) => fieldValue(args, context) ?? null),
-  readCommand('hexists', 3, (args, context) => Number(fieldValue(args, context) !== undefined)),
-  readCommand('hstrlen', 3, (args, context) => fieldValue(args, context)?.length ?? 0),
+  // HGET key field
+  readCommand('hget', 3, (args, context) => valueOf(context, args.next(), args.next()) ?? null),
+  // HEXISTS key field
+  readCommand('hexists', 3, (args, context) =>
+    Number(valueOf(context, args.next(), args.next()) !== undefined),
+  ),
+  // HSTRLEN key field
+  readCommand(
+    'hstrlen',
+    3,
+    (args, context) => valueOf(context, args.next(), args.next())?.length ?? 0,
+  ),
   readCommand('hmget', -3, getMany),
-  readCommand('hlen', 2, (args, { db }) => db.collection(args[1]!, 'hash')?.size ?? 0),
+  // HLEN key
+  readCommand('hlen', 2, (args, { db }) => db.collection(args.next(), 'hash')?.size ?? 0),
   readCommand('hgetall', 2, getAll),
-  readCommand('hkeys', 2, (args, context) => column(args, context, 0)),
-  readCommand('hvals', 2, (args, context) => column(args, context, 1)),
+  // HKEYS key
+  readCommand('hkeys', 2, (args, context) => column(context, args.next(), 0)),
+  // HVALS key
+  readCommand('hvals', 2, (args, context) => column(context, args.next(), 1)),
   readCommand('hrandfield', -2, randomFields),
+  // HSCAN key cursor [MATCH pattern] [COUNT count]
   readCommand('hscan', -3, (args, context) =>
     scanElements(
       args,
@@ -55,69 +66,82 @@ function lookUp(
   return hash?.get(field);
 }
 
-/** Returns the value for the arguments `key field`. */
-function fieldValue(args: Arguments, context: Context): ByteString | undefined {
-  return lookUp(context, context.db.collection(args[1]!, 'hash'), args[2]!);
+function valueOf(context: Context, key: ByteString, field: ByteString): ByteString | undefined {
+  return lookUp(context, context.db.collection(key, 'hash'), field);
 }
 
-/** Sets the value for the arguments `key field`. */
-function putField(args: Arguments, { db }: Context, value: ByteString): void {
-  db.edit(args[1]!, 'hash', { kind: 'hashPut', field: args[2]!, value });
+function put({ db }: Context, key: ByteString, field: ByteString, value: ByteString): Hash {
+  return db.edit(key, 'hash', { kind: 'hashPut', field, value });
 }
 
 /** Returns the number of new fields. */
-function putAll(args: Arguments, { db }: Context, name: string): number {
-  if (args.length % 2 === 1) throw new CommandError(`ERR ${wrongArity(name)}`);
-  const key = args[1]!;
-  const oldSize = db.collection(key, 'hash')?.size ?? 0;
+function putAll(args: ArgumentCursor, context: Context, name: string): number {
+  const key = args.next();
+  if (args.left % 2 === 1) throw new CommandError(`ERR ${wrongArity(name)}`);
+  const oldSize = context.db.collection(key, 'hash')?.size ?? 0;
   let size = oldSize;
-  for (let at = 2; at < args.length; at += 2) {
-    size = db.edit(key, 'hash', { kind: 'hashPut', field: args[at]!, value: args[at + 1]! }).size;
-  }
+  while (args.hasNext()) size = put(context, key, args.next(), args.next()).size;
+  context.notify('hash', 'hset', key);
   return size - oldSize;
 }
 
-function putIfAbsent(args: Arguments, context: Context): Reply {
-  if (fieldValue(args, context) !== undefined) return 0;
-  putField(args, context, args[3]!);
+/** HSETNX key field value */
+function putIfAbsent(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const field = args.next();
+  if (valueOf(context, key, field) !== undefined) return 0;
+  put(context, key, field, args.next());
+  context.notify('hash', 'hset', key);
   return 1;
 }
 
-function remove(args: Arguments, context: Context): Reply {
-  const key = args[1]!;
+/** HDEL key field [field ...] */
+function remove(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
   let hash = context.db.collection(key, 'hash');
+  const oldSize = hash?.size ?? 0;
   let count = 0;
-  for (let at = 2; at < args.length; at++) {
-    const field = args[at]!;
+  while (args.hasNext()) {
+    const field = args.next();
     if (lookUp(context, hash, field) === undefined) continue;
     hash = context.db.edit(key, 'hash', { kind: 'hashRemove', field });
     count += 1;
   }
+  if (count > 0) notifyRemoval(context, 'hash', 'hdel', key, oldSize - count);
   return count;
 }
 
-function increment(args: Arguments, context: Context): Reply {
-  const by = exactIntegerOf(args[3]!);
-  const old = exactIntegerOf(fieldValue(args, context) ?? '0', 'ERR hash value is not an integer');
-  const sum = addIntegers(old, by);
-  putField(args, context, String(sum));
+/** HINCRBY key field increment */
+function increment(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const field = args.next();
+  const by = exactIntegerOf(args.next());
+  const old = valueOf(context, key, field) ?? '0';
+  const sum = addIntegers(exactIntegerOf(old, 'ERR hash value is not an integer'), by);
+  put(context, key, field, String(sum));
+  context.notify('hash', 'hincrby', key);
   return sum;
 }
 
-function incrementByFloat(args: Arguments, context: Context): Reply {
-  const by = longDoubleOf(context, args[3]!);
+/** HINCRBYFLOAT key field increment */
+function incrementByFloat(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const field = args.next();
+  const by = longDoubleOf(context, args.next());
   if (by === 'infinite') throw new CommandError('ERR value is NaN or Infinity');
-  const old = fieldValue(args, context) ?? '0';
+  const old = valueOf(context, key, field) ?? '0';
   const sum = addFloats(longDoubleOf(context, old, 'ERR hash value is not a float'), by);
-  putField(args, context, sum);
+  put(context, key, field, sum);
+  context.notify('hash', 'hincrbyfloat', key);
   return sum;
 }
 
-function getMany(args: Arguments, context: Context): Reply {
-  const hash = context.db.collection(args[1]!, 'hash');
+/** HMGET key field [field ...] */
+function getMany(args: ArgumentCursor, context: Context): Reply {
+  const hash = context.db.collection(args.next(), 'hash');
   const values: Reply[] = [];
-  for (let at = 2; at < args.length; at++) {
-    const value = lookUp(context, hash, args[at]!);
+  while (args.hasNext()) {
+    const value = lookUp(context, hash, args.next());
     // A repeated field can make the reply far larger than the hash.
     if (value !== undefined) context.allocate(value.length);
     values.push(value ?? null);
@@ -125,22 +149,25 @@ function getMany(args: Arguments, context: Context): Reply {
   return context.items('array', values.length, values);
 }
 
-function getAll(args: Arguments, context: Context): Reply {
-  const hash = context.db.collection(args[1]!, 'hash');
+/** HGETALL key */
+function getAll(args: ArgumentCursor, context: Context): Reply {
+  const hash = context.db.collection(args.next(), 'hash');
   if (hash === undefined) return { kind: 'map', items: [] };
   return context.items('map', 2 * hash.size, flattened(hash.entries()));
 }
 
-function column(args: Arguments, context: Context, index: 0 | 1): Reply {
-  const hash = context.db.collection(args[1]!, 'hash');
+function column(context: Context, key: ByteString, index: 0 | 1): Reply {
+  const hash = context.db.collection(key, 'hash');
   if (hash === undefined) return [];
   const strings = mapped(hash.entries(), (pair) => pair[index]);
   return context.items('array', hash.size, strings);
 }
 
-function randomFields(args: Arguments, context: Context): Reply {
-  const sample = args.length > 2 ? sampleOf(args, 'withvalues') : undefined;
-  const hash = context.db.collection(args[1]!, 'hash');
+/** HRANDFIELD key [count [WITHVALUES]] */
+function randomFields(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const sample = sampleOf(args, 'withvalues');
+  const hash = context.db.collection(key, 'hash');
   if (sample === undefined) return hash === undefined ? null : pickOne(context, hash)[0];
   if (hash === undefined) return [];
   const { count, wantsPairs } = sample;

@@ -2,10 +2,11 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { CollectionOf } from '../../../kv/redis/effect.js';
-import { integerFrom, optionOf } from '../../model/arguments.js';
-import type { Arguments, Command, Context } from '../../model/command.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { integerFrom } from '../../model/arguments.js';
+import type { Command, Context } from '../../model/command.js';
 import { doubleOf } from '../../model/double.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
+import { CommandError } from '../../model/errors.js';
 
 /** The declaration of a command whose keys are followed by a timeout. */
 export const BLOCKS_ON_KEYS: Partial<Command> = {
@@ -51,22 +52,18 @@ export interface MultiPop<End> {
   readonly count: number;
 }
 
-/** Parses `numkeys key... end [COUNT count]`, which begins at `from`. */
-export function multiPopOf<End>(
-  args: Arguments,
-  from: number,
-  endOf: (bytes: ByteString) => End,
+/** Reads `numkeys key [key ...] end [COUNT count]`. */
+export function multiPopOf<End extends string>(
+  args: ArgumentCursor,
+  ends: readonly End[],
 ): MultiPop<End> {
-  const endAt = from + 1 + keyCountOf(args[from]!);
-  if (endAt >= args.length) throw syntaxError();
-  const end = endOf(args[endAt]!);
-  let count = 1;
-  if (endAt + 1 < args.length) {
-    if (optionOf(args[endAt + 1]) !== 'count' || endAt + 2 === args.length) throw syntaxError();
-    count = integerFrom(1, args[endAt + 2]!, 'ERR count should be greater than 0');
-    if (endAt + 3 < args.length) throw syntaxError();
-  }
-  return { keys: args.slice(from + 1, endAt), end, count };
+  const keys = args.take(keyCountOf(args.next()));
+  const end = args.oneOf(ends);
+  const count = args.accept('count')
+    ? integerFrom(1, args.next(), 'ERR count should be greater than 0')
+    : 1;
+  args.end();
+  return { keys, end, count };
 }
 
 export function keyCountOf(bytes: ByteString): number {

@@ -1,8 +1,9 @@
 /** Random choices for SPOP, SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. */
 
-import { bigIntegerOf, optionOf, signedCountOf } from '../../model/arguments.js';
-import type { Arguments, Context } from '../../model/command.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { bigIntegerOf, signedCountOf } from '../../model/arguments.js';
+import type { Context } from '../../model/command.js';
+import { CommandError } from '../../model/errors.js';
 import { reserveItems, SEEK_UNITS, seekUnits } from './costs.js';
 
 interface Ranked<Item> {
@@ -57,15 +58,18 @@ export function pickDistinct<Item>(
   });
 }
 
-/** Parses `key count [option]`, in which the option asks for pairs. */
+/** Reads `[count [option]]`, in which the option asks for pairs. */
 export function sampleOf(
-  args: Arguments,
+  args: ArgumentCursor,
   option: 'withvalues' | 'withscores',
-): { readonly count: number; readonly wantsPairs: boolean } {
-  const count = signedCountOf(args[2]!);
-  if (args.length === 3) return { count, wantsPairs: false };
-  if (args.length > 4 || optionOf(args[3]) !== option) throw syntaxError();
-  const exact = bigIntegerOf(args[2]!);
+): { readonly count: number; readonly wantsPairs: boolean } | undefined {
+  const given = args.optional();
+  if (given === undefined) return undefined;
+  const count = signedCountOf(given);
+  const wantsPairs = args.accept(option);
+  args.end();
+  if (!wantsPairs) return { count, wantsPairs };
+  const exact = bigIntegerOf(given);
   if (exact > MAX_PAIRS || exact < -MAX_PAIRS) throw new CommandError('ERR value is out of range');
-  return { count, wantsPairs: true };
+  return { count, wantsPairs };
 }

@@ -3,8 +3,9 @@
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { Page } from '../../../kv/redis/collections/collection.js';
 import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../../../limits.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerOf, optionOf, parseSmallInteger } from '../../model/arguments.js';
-import type { Arguments, Context, Meter } from '../../model/command.js';
+import type { Context, Meter } from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import { Glob } from '../../model/glob.js';
 import type { Reply } from '../../model/reply.js';
@@ -38,14 +39,14 @@ export function cursorOf(bytes: ByteString): number {
   return Math.min(Number(unsigned), Number.MAX_SAFE_INTEGER);
 }
 
-export function scanOptionsOf(args: Arguments, subject: 'keys' | 'elements'): ScanOptions {
+/** Reads `[MATCH pattern] [COUNT count]`, and for keys also `[TYPE type]`. */
+export function scanOptionsOf(args: ArgumentCursor, subject: 'keys' | 'elements'): ScanOptions {
   let pattern = '*';
   let count = DEFAULT_COUNT;
   let type: string | undefined;
-  for (let at = subject === 'keys' ? 2 : 3; at < args.length; at += 2) {
-    const option = optionOf(args[at]);
-    const value = args[at + 1];
-    if (value === undefined) throw syntaxError();
+  while (args.hasNext()) {
+    const option = args.option();
+    const value = args.next();
     if (option === 'match') pattern = value;
     else if (option === 'type' && subject === 'keys') type = optionOf(value);
     else if (option !== 'count' || (count = integerOf(value)) < 1) throw syntaxError();
@@ -75,13 +76,14 @@ export function boundedPage<Item>(
  * with the string that the pattern must match.
  */
 export function scanElements<Item>(
-  args: Arguments,
+  args: ArgumentCursor,
   context: Context,
   fetch: (key: ByteString) => Paged<Item> | undefined,
   stringsOf: (item: Item) => readonly [ByteString, ByteString?],
 ): Reply {
-  const cursor = cursorOf(args[2]!);
-  const collection = fetch(args[1]!);
+  const key = args.next();
+  const cursor = cursorOf(args.next());
+  const collection = fetch(key);
   if (collection === undefined) return ['0', []];
   const { glob, count } = scanOptionsOf(args, 'elements');
   const page = boundedPage(

@@ -1,18 +1,20 @@
 /** The commands that set and report TTLs. */
 
+import type { ByteString } from '../../../codec/byte-string.js';
 import { REPLIES_DATABASE } from '../../../kv/model/format-constants.js';
-import { integerOf, optionOf } from '../../model/arguments.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { optionOf } from '../../model/arguments.js';
 import {
   NO_KEYS,
   readCommand,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
   type Ttl,
-} from '../../model/positional.js';
+} from '../../model/command.js';
 import { asCString, CommandError, syntaxError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
+import { deleteKey } from '../common/events.js';
 import {
   MILLISECONDS,
   SECONDS,
@@ -33,11 +35,8 @@ export const EXPIRY_COMMANDS: readonly Command[] = [
   expireCommand('pexpire', MILLISECONDS),
   expireCommand('expireat', UNIX_SECONDS),
   expireCommand('pexpireat', UNIX_MILLISECONDS),
-  writeCommand('persist', 2, (args, { db }) => {
-    if (db.ttl(args[1]!) === undefined) return 0;
-    db.expire(args[1]!, undefined);
-    return 1;
-  }),
+  // PERSIST key
+  writeCommand('persist', 2, (args, context) => Number(persistKey(context, args.next()))),
   ttlCommand('ttl', SECONDS),
   ttlCommand('pttl', MILLISECONDS),
   ttlCommand('expiretime', UNIX_SECONDS),
@@ -45,15 +44,34 @@ export const EXPIRY_COMMANDS: readonly Command[] = [
   writeCommand(SWEEP, -3, sweep, { keys: NO_KEYS, isInternal: true }),
 ];
 
+/** Gives a key that exists a TTL, or deletes it if the time has passed. */
+export function expireKey(context: Context, key: ByteString, ttl: Ttl): void {
+  if (ttl.ms <= 0) deleteKey(context, key);
+  else {
+    context.db.expire(key, ttl);
+    context.notify('generic', 'expire', key);
+  }
+}
+
+/** Removes a key's TTL, and returns whether it had one. */
+export function persistKey(context: Context, key: ByteString): boolean {
+  if (context.db.ttl(key) === undefined) return false;
+  context.db.expire(key, undefined);
+  context.notify('generic', 'persist', key);
+  return true;
+}
+
+/** EXPIRE key seconds [NX | XX | GT | LT], and likewise PEXPIRE, EXPIREAT and PEXPIREAT */
 function expireCommand(name: string, format: TimeFormat): Command {
-  return writeCommand(name, -3, (args, { db, wallMs }) => {
-    const conditions = args.length > 3 ? conditionsOf(args) : undefined;
-    const ttl = ttlOf(args[2]!, format, wallMs, name);
-    const key = args[1]!;
+  return writeCommand(name, -3, (args, context) => {
+    const { db, wallMs } = context;
+    const key = args.next();
+    const time = args.next();
+    const conditions = args.hasNext() ? conditionsOf(args) : undefined;
+    const ttl = ttlOf(time, format, wallMs, name);
     if (!db.has(key)) return 0;
     if (conditions !== undefined && !areMet(conditions, db.ttl(key), ttl)) return 0;
-    if (ttl.ms > 0) db.expire(key, ttl);
-    else db.delete(key);
+    expireKey(context, key, ttl);
     return 1;
   });
 }
@@ -69,9 +87,9 @@ function areMet(conditions: ReadonlySet<string>, old: Ttl | undefined, ttl: Ttl)
   return !conditions.has('lt') || gainMs < 0;
 }
 
-function conditionsOf(args: Arguments): ReadonlySet<string> {
+function conditionsOf(args: ArgumentCursor): ReadonlySet<string> {
   const conditions = new Set<string>();
-  for (const option of args.slice(3)) {
+  for (const option of args.rest()) {
     const condition = optionOf(option);
     if (!CONDITIONS.includes(condition)) {
       throw new CommandError(`ERR Unsupported option ${asCString(option, MAX_QUOTED_BYTES)}`);
@@ -87,20 +105,22 @@ function conditionsOf(args: Arguments): ReadonlySet<string> {
   return conditions;
 }
 
-function sweep(args: Arguments, context: Context): Reply {
-  for (let at = 1; at + 1 < args.length; at += 2) {
-    const db = integerOf(args[at]!);
+function sweep(args: ArgumentCursor, context: Context): Reply {
+  while (args.left >= 2) {
+    const db = args.integer();
     if (db < 0 || db > REPLIES_DATABASE) throw syntaxError();
     // A round deletes an overdue key when a command looks it up.
-    context.database(db).has(args[at + 1]!);
+    context.database(db).has(args.next());
   }
   return OK;
 }
 
+/** TTL key, and likewise PTTL, EXPIRETIME and PEXPIRETIME */
 function ttlCommand(name: string, { unitMs, isAbsolute }: TimeFormat): Command {
   return readCommand(name, 2, (args, { db, wallMs }) => {
-    const ttl = db.ttl(args[1]!);
-    if (ttl === undefined) return db.has(args[1]!) ? -1 : -2;
+    const key = args.next();
+    const ttl = db.ttl(key);
+    if (ttl === undefined) return db.has(key) ? -1 : -2;
     return Math.round((isAbsolute ? (ttl.unixMs ?? ttl.ms + Math.floor(wallMs)) : ttl.ms) / unitMs);
   });
 }

@@ -4,14 +4,8 @@ import type { ByteString } from '../../../codec/byte-string.js';
 import { parseI64 } from '../../../kv/model/signed.js';
 import type { RedisValue } from '../../../kv/redis/effect.js';
 import { usageOf } from '../../../kv/redis/values.js';
-import { integerOf, optionOf } from '../../model/arguments.js';
-import {
-  readCommand,
-  type Arguments,
-  type Command,
-  type Context,
-  type Meter,
-} from '../../model/positional.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { readCommand, type Command, type Context, type Meter } from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { SEEK_UNITS } from '../common/costs.js';
@@ -80,10 +74,11 @@ function isShort(bytes: ByteString): boolean {
   return bytes.length <= MAX_PACKED_BYTES;
 }
 
-function object(args: Arguments, context: Context): Reply {
-  const subcommand = optionOf(args[1]);
+/** OBJECT (ENCODING | FREQ | IDLETIME | REFCOUNT) key */
+function object(args: ArgumentCursor, context: Context): Reply {
+  const subcommand = args.option();
   if (subcommand === 'help') return helpReply(OBJECT_HELP);
-  const value = context.db.get(args[2]!);
+  const value = context.db.get(args.next());
   if (value === undefined) return null;
   if (subcommand === 'encoding') return encodingOf(context, value);
   if (subcommand === 'refcount') return 1;
@@ -92,15 +87,14 @@ function object(args: Arguments, context: Context): Reply {
   );
 }
 
-function memory(args: Arguments, { db }: Context): Reply {
-  if (optionOf(args[1]) === 'help') return helpReply(MEMORY_HELP);
-  for (let at = 3; at < args.length; at += 2) {
-    const isSamples = optionOf(args[at]) === 'samples' && at + 1 < args.length;
-    if (!isSamples || integerOf(args[at + 1]!) < 0) throw syntaxError();
-  }
-  const value = db.get(args[2]!);
-  if (value === undefined) return null;
-  return usageOf(args[2]!, value);
+/** MEMORY USAGE key [SAMPLES count] */
+function memory(args: ArgumentCursor, { db }: Context): Reply {
+  if (args.option() === 'help') return helpReply(MEMORY_HELP);
+  const key = args.next();
+  while (args.accept('samples')) if (args.integer() < 0) throw syntaxError();
+  args.end();
+  const value = db.get(key);
+  return value === undefined ? null : usageOf(key, value);
 }
 
 function helpReply(lines: readonly string[]): Reply {

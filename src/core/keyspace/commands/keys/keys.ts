@@ -2,19 +2,19 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { RedisValue } from '../../../kv/redis/effect.js';
-import { optionOf } from '../../model/arguments.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import {
   ALL_KEYS,
   readCommand,
   TWO_KEYS,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
   type Database,
-} from '../../model/positional.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
+} from '../../model/command.js';
+import { CommandError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
+import { deleteKey } from '../common/events.js';
 import { databaseIndexOf } from './databases.js';
 
 const SAME_OBJECT = 'ERR source and destination objects are the same';
@@ -24,7 +24,8 @@ export const KEY_COMMANDS: readonly Command[] = [
   writeCommand('unlink', -2, del, { keys: ALL_KEYS }),
   readCommand('exists', -2, exists, { keys: ALL_KEYS }),
   readCommand('touch', -2, exists, { keys: ALL_KEYS }),
-  readCommand('type', 2, (args, { db }) => ({ kind: 'status', text: typeOf(db.get(args[1]!)) })),
+  // TYPE key
+  readCommand('type', 2, (args, { db }) => ({ kind: 'status', text: typeOf(db.get(args.next())) })),
   writeCommand('rename', 3, rename, { keys: TWO_KEYS }),
   writeCommand('renamenx', 3, renameIfAbsent, { keys: TWO_KEYS }),
   writeCommand('copy', -3, copy, { keys: TWO_KEYS }),
@@ -36,64 +37,87 @@ export function typeOf(value: RedisValue | undefined): string {
   return typeof value === 'string' ? 'string' : value.type;
 }
 
-function del(args: Arguments, { db }: Context): Reply {
+/** DEL key [key ...], and likewise UNLINK */
+function del(args: ArgumentCursor, context: Context): Reply {
   let count = 0;
-  for (let at = 1; at < args.length; at++) if (db.delete(args[at]!)) count += 1;
+  while (args.hasNext()) if (deleteKey(context, args.next())) count += 1;
   return count;
 }
 
-function exists(args: Arguments, { db }: Context): Reply {
+/** EXISTS key [key ...], and likewise TOUCH */
+function exists(args: ArgumentCursor, { db }: Context): Reply {
   let count = 0;
-  for (let at = 1; at < args.length; at++) if (db.has(args[at]!)) count += 1;
+  while (args.hasNext()) if (db.has(args.next())) count += 1;
   return count;
 }
 
-function rename(args: Arguments, { db }: Context): Reply {
-  checkExists(db, args[1]!);
-  if (args[1] !== args[2]) transfer(db, args[1]!, db, args[2]!);
+/** RENAME key newkey */
+function rename(args: ArgumentCursor, context: Context): Reply {
+  const key = existingKey(context.db, args.next());
+  const newKey = args.next();
+  if (key !== newKey) changeName(context, key, newKey);
   return OK;
 }
 
-function renameIfAbsent(args: Arguments, { db }: Context): Reply {
-  checkExists(db, args[1]!);
-  if (db.has(args[2]!)) return 0;
-  transfer(db, args[1]!, db, args[2]!);
+/** RENAMENX key newkey */
+function renameIfAbsent(args: ArgumentCursor, context: Context): Reply {
+  const key = existingKey(context.db, args.next());
+  const newKey = args.next();
+  if (context.db.has(newKey)) return 0;
+  changeName(context, key, newKey);
   return 1;
 }
 
-function checkExists(db: Database, key: ByteString): void {
+function existingKey(db: Database, key: ByteString): ByteString {
   if (!db.has(key)) throw new CommandError('ERR no such key');
+  return key;
 }
 
-function transfer(db: Database, key: ByteString, target: Database, targetKey: ByteString): void {
-  db.copy(key, target, targetKey);
-  db.delete(key);
-}
-
-function copy(args: Arguments, context: Context): Reply {
+function changeName(context: Context, key: ByteString, newKey: ByteString): void {
   const { db } = context;
+  copyKey(context, key, db, newKey);
+  db.delete(key);
+  context.notify('generic', 'rename_from', key);
+  context.notify('generic', 'rename_to', newKey);
+}
+
+/** Redis deletes a key that a copy replaces, so that key is new although it existed. */
+function copyKey(context: Context, key: ByteString, target: Database, targetKey: ByteString): void {
+  const replaces = target.has(targetKey);
+  context.db.copy(key, target, targetKey);
+  if (replaces) context.notify('new', 'new', targetKey, target);
+}
+
+/** COPY source destination [DB destination-db] [REPLACE] */
+function copy(args: ArgumentCursor, context: Context): Reply {
+  const { db } = context;
+  const key = args.next();
+  const targetKey = args.next();
   let replaces = false;
   let index = db.index;
-  for (let at = 3; at < args.length; at++) {
-    const option = optionOf(args[at]);
-    if (option === 'replace') replaces = true;
-    else if (option === 'db' && at + 1 < args.length) index = databaseIndexOf(args[++at]!);
-    else throw syntaxError();
+  while (args.hasNext()) {
+    if (args.oneOf(['db', 'replace']) === 'db') index = databaseIndexOf(args.next());
+    else replaces = true;
   }
-  if (index === db.index && args[1] === args[2]) throw new CommandError(SAME_OBJECT);
+  if (index === db.index && key === targetKey) throw new CommandError(SAME_OBJECT);
   const target = context.database(index);
-  if (!db.has(args[1]!) || (!replaces && target.has(args[2]!))) return 0;
-  db.copy(args[1]!, target, args[2]!);
+  if (!db.has(key) || (!replaces && target.has(targetKey))) return 0;
+  copyKey(context, key, target, targetKey);
+  context.notify('generic', 'copy_to', targetKey, target);
   return 1;
 }
 
-function move(args: Arguments, context: Context): Reply {
+/** MOVE key db */
+function move(args: ArgumentCursor, context: Context): Reply {
   const { db } = context;
-  const key = args[1]!;
-  const index = databaseIndexOf(args[2]!);
+  const key = args.next();
+  const index = databaseIndexOf(args.next());
   if (index === db.index) throw new CommandError(SAME_OBJECT);
   const target = context.database(index);
   if (!db.has(key) || target.has(key)) return 0;
-  transfer(db, key, target, key);
+  db.copy(key, target, key);
+  db.delete(key);
+  context.notify('generic', 'move_from', key);
+  context.notify('generic', 'move_to', key, target);
   return 1;
 }

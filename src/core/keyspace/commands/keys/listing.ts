@@ -5,13 +5,8 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import { MAX_SCAN_LIMIT } from '../../../limits.js';
-import {
-  NO_KEYS,
-  readCommand,
-  type Arguments,
-  type Command,
-  type Context,
-} from '../../model/positional.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { NO_KEYS, readCommand, type Command, type Context } from '../../model/command.js';
 import { Glob } from '../../model/glob.js';
 import type { Reply } from '../../model/reply.js';
 import { reserveItems } from '../common/costs.js';
@@ -28,17 +23,20 @@ const MAX_FEW_PAGES = 5;
 
 export const LISTING_COMMANDS: readonly Command[] = [
   readCommand('scan', -2, scan, { keys: NO_KEYS }),
+  // KEYS pattern
   readCommand('keys', 2, (args, context) => listKeys(args, context, Infinity), { keys: NO_KEYS }),
   readCommand(FEW_KEYS, 2, (args, context) => listKeys(args, context, MAX_FEW_PAGES), {
     keys: NO_KEYS,
     isInternal: true,
   }),
+  // RANDOMKEY
   readCommand('randomkey', 1, (_, { db }) => db.randomKey() ?? null, { keys: NO_KEYS }),
 ];
 
-function scan(args: Arguments, context: Context): Reply {
+/** SCAN cursor [MATCH pattern] [COUNT count] [TYPE type] */
+function scan(args: ArgumentCursor, context: Context): Reply {
   const { db } = context;
-  const cursor = cursorOf(args[1]!);
+  const cursor = cursorOf(args.next());
   const { glob, count, type } = scanOptionsOf(args, 'keys');
   const { prefix } = glob;
   const page = boundedPage(
@@ -53,8 +51,8 @@ function scan(args: Arguments, context: Context): Reply {
   return [String(page.cursor), keys];
 }
 
-function listKeys(args: Arguments, context: Context, maxPages: number): Reply {
-  const glob = new Glob(args[1]!);
+function listKeys(args: ArgumentCursor, context: Context, maxPages: number): Reply {
+  const glob = new Glob(args.next());
   const { prefix } = glob;
   const keys: ByteString[] = [];
   let cursor = 0;

@@ -3,19 +3,14 @@
 import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES } from '../../../kv/model/format-constants.js';
 import type { List, MemberSet, SortedSet } from '../../../kv/redis/collections/collection.js';
-import { integerOf, optionOf } from '../../model/arguments.js';
-import {
-  readCommand,
-  writeCommand,
-  type Arguments,
-  type Command,
-  type Context,
-} from '../../model/positional.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
 import { parseWeight } from '../../model/double.js';
 import { CommandError, syntaxError, wrongType } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { chargeForSort, copyUnits, lookupUnits, reserveItems } from '../common/costs.js';
 import { mapped } from '../common/elements.js';
+import { storeResult } from '../common/events.js';
 
 type Sortable = List | MemberSet | SortedSet;
 
@@ -32,11 +27,13 @@ interface Options {
 }
 
 export const SORT_COMMANDS: readonly Command[] = [
-  writeCommand('sort', -2, (args, context) => sort(args[1]!, optionsOf(args, true), context)),
-  readCommand('sort_ro', -2, (args, context) => sort(args[1]!, optionsOf(args, false), context)),
+  // SORT key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] [STORE destination]
+  writeCommand('sort', -2, (args, context) => sort(args.next(), optionsOf(args, true), context)),
+  // SORT_RO is SORT without STORE.
+  readCommand('sort_ro', -2, (args, context) => sort(args.next(), optionsOf(args, false), context)),
 ];
 
-function optionsOf(args: Arguments, mayStore: boolean): Options {
+function optionsOf(args: ArgumentCursor, mayStore: boolean): Options {
   const options: Options = {
     isDescending: false,
     isAlphabetic: false,
@@ -47,19 +44,18 @@ function optionsOf(args: Arguments, mayStore: boolean): Options {
     target: undefined,
     gets: [],
   };
-  for (let at = 2; at < args.length; at++) {
-    const option = optionOf(args[at]);
-    const left = args.length - at - 1;
+  while (args.hasNext()) {
+    const option = args.option();
     if (option === 'asc' || option === 'desc') options.isDescending = option === 'desc';
     else if (option === 'alpha') options.isAlphabetic = true;
-    else if (option === 'limit' && left >= 2) {
-      options.offset = Math.max(integerOf(args[++at]!), 0);
-      const count = integerOf(args[++at]!);
+    else if (option === 'limit' && args.left >= 2) {
+      options.offset = Math.max(args.integer(), 0);
+      const count = args.integer();
       options.count = count < 0 ? Infinity : count;
-    } else if (option === 'store' && left >= 1 && mayStore) options.target = args[++at];
-    else if (option === 'get' && left >= 1) options.gets.push(args[++at]!);
-    else if (option === 'by' && left >= 1) {
-      options.by = args[++at]!;
+    } else if (option === 'store' && mayStore) options.target = args.next();
+    else if (option === 'get') options.gets.push(args.next());
+    else if (option === 'by') {
+      options.by = args.next();
       if (!options.by.includes('*')) options.keepsOrder = true;
     } else throw syntaxError();
   }
@@ -81,11 +77,9 @@ function sort(key: ByteString, options: Options, context: Context): Reply {
       ? elements
       : elements.flatMap((element) => gets.map((pattern) => lookUp(pattern, element, context)));
   if (target === undefined) return context.items('array', values.length, values);
-  db.delete(target);
-  values.forEach((value, at) =>
+  return storeResult(context, 'list', 'sortstore', target, values, (value, at) =>
     db.edit(target, 'list', { kind: 'listInsert', at, value: value ?? '' }),
   );
-  return values.length;
 }
 
 /** Returns the elements within the limit, in order. */

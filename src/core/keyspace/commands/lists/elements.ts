@@ -2,19 +2,20 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { List } from '../../../kv/redis/collections/collection.js';
-import { integerFrom, integerOf, optionOf, signedCountOf } from '../../model/arguments.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { integerFrom, signedCountOf } from '../../model/arguments.js';
 import {
   readCommand,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
   type Meter,
-} from '../../model/positional.js';
+} from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 import { copyUnits, ITEM_BYTES, SEEK_UNITS, STEP_UNITS } from '../common/costs.js';
 import { spanOf } from '../common/elements.js';
+import { notifyRemoval } from '../common/events.js';
 
 interface Search {
   readonly isReversed: boolean;
@@ -33,7 +34,8 @@ export const LIST_ELEMENT_COMMANDS: readonly Command[] = [
   pushCommand('lpushx', { isAtHead: true, creates: false }),
   pushCommand('rpushx', { isAtHead: false, creates: false }),
   writeCommand('linsert', 5, insert),
-  readCommand('llen', 2, (args, { db }) => db.collection(args[1]!, 'list')?.size ?? 0),
+  // LLEN key
+  readCommand('llen', 2, (args, { db }) => db.collection(args.next(), 'list')?.size ?? 0),
   readCommand('lindex', 3, elementAt),
   readCommand('lrange', 4, range),
   readCommand('lpos', -3, findPositions),
@@ -42,83 +44,99 @@ export const LIST_ELEMENT_COMMANDS: readonly Command[] = [
   writeCommand('ltrim', 4, trim),
 ];
 
+/** LPUSH key element [element ...], and likewise RPUSH, LPUSHX and RPUSHX */
 function pushCommand(
   name: string,
   { isAtHead, creates }: { readonly isAtHead: boolean; readonly creates: boolean },
 ): Command {
-  return writeCommand(name, -3, (args, { db }) => {
-    const key = args[1]!;
+  return writeCommand(name, -3, (args, context) => {
+    const { db } = context;
+    const key = args.next();
     let size = db.collection(key, 'list')?.size ?? 0;
     if (size === 0 && !creates) return 0;
-    for (let at = 2; at < args.length; at++, size++) {
-      db.edit(key, 'list', { kind: 'listInsert', at: isAtHead ? 0 : size, value: args[at]! });
+    for (; args.hasNext(); size++) {
+      db.edit(key, 'list', { kind: 'listInsert', at: isAtHead ? 0 : size, value: args.next() });
     }
+    context.notify('list', isAtHead ? 'lpush' : 'rpush', key);
     return size;
   });
 }
 
-function insert(args: Arguments, context: Context): Reply {
-  const side = optionOf(args[2]);
-  if (side !== 'before' && side !== 'after') throw syntaxError();
-  const list = context.db.collection(args[1]!, 'list');
+/** LINSERT key (BEFORE | AFTER) pivot element */
+function insert(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const side = args.oneOf(['before', 'after']);
+  const list = context.db.collection(key, 'list');
   if (list === undefined) return 0;
-  const [pivot] = search(context, list, args[3]!, FIRST_MATCH);
+  const [pivot] = search(context, list, args.next(), FIRST_MATCH);
   if (pivot === undefined) return -1;
   const at = side === 'after' ? pivot + 1 : pivot;
-  return context.db.edit(args[1]!, 'list', { kind: 'listInsert', at, value: args[4]! }).size;
+  const { size } = context.db.edit(key, 'list', { kind: 'listInsert', at, value: args.next() });
+  context.notify('list', 'linsert', key);
+  return size;
 }
 
-function positionOf(bytes: ByteString, { size }: List): number | undefined {
-  const index = integerOf(bytes);
+function positionOf(index: number, { size }: List): number | undefined {
   const position = index < 0 ? size + index : index;
   return position >= 0 && position < size ? position : undefined;
 }
 
-function elementAt(args: Arguments, context: Context): Reply {
-  const list = context.db.collection(args[1]!, 'list');
+/** LINDEX key index */
+function elementAt(args: ArgumentCursor, context: Context): Reply {
+  const list = context.db.collection(args.next(), 'list');
   if (list === undefined) return null;
-  const position = positionOf(args[2]!, list);
+  const position = positionOf(args.integer(), list);
   context.charge(SEEK_UNITS);
   return position === undefined ? null : list.at(position);
 }
 
-function replace(args: Arguments, { db }: Context): Reply {
-  const list = db.collection(args[1]!, 'list');
+/** LSET key index element */
+function replace(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const list = context.db.collection(key, 'list');
   if (list === undefined) throw new CommandError('ERR no such key');
-  const at = positionOf(args[2]!, list);
+  const at = positionOf(args.integer(), list);
   if (at === undefined) throw new CommandError('ERR index out of range');
-  db.edit(args[1]!, 'list', { kind: 'listReplace', at, value: args[3]! });
+  context.db.edit(key, 'list', { kind: 'listReplace', at, value: args.next() });
+  context.notify('list', 'lset', key);
   return OK;
 }
 
-function range(args: Arguments, context: Context): Reply {
-  const start = integerOf(args[2]!);
-  const stop = integerOf(args[3]!);
-  const list = context.db.collection(args[1]!, 'list');
+/** LRANGE key start stop */
+function range(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const start = args.integer();
+  const stop = args.integer();
+  const list = context.db.collection(key, 'list');
   if (list === undefined) return [];
   const { from, to } = spanOf(start, stop, list.size);
   return context.items('array', to - from, list.range(from, to));
 }
 
-function trim(args: Arguments, { db }: Context): Reply {
-  const key = args[1]!;
-  const start = integerOf(args[2]!);
-  const stop = integerOf(args[3]!);
+/** LTRIM key start stop */
+function trim(args: ArgumentCursor, context: Context): Reply {
+  const { db } = context;
+  const key = args.next();
+  const start = args.integer();
+  const stop = args.integer();
   const size = db.collection(key, 'list')?.size;
   if (size === undefined) return OK;
   const { from, to } = spanOf(start, stop, size);
   if (to < size) db.edit(key, 'list', { kind: 'listRemove', at: to, count: size - to });
   // WATCH notices even a trim that removes nothing, so there is always an edit.
   if (from > 0 || to === size) db.edit(key, 'list', { kind: 'listRemove', at: 0, count: from });
+  notifyRemoval(context, 'list', 'ltrim', key, to - from);
   return OK;
 }
 
-function remove(args: Arguments, context: Context): Reply {
-  const key = args[1]!;
-  const limit = integerOf(args[2]!);
+/** LREM key count element */
+function remove(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const limit = args.integer();
   const list = context.db.collection(key, 'list');
   if (list === undefined) return 0;
-  const positions = search(context, list, args[3]!, {
+  const { size } = list;
+  const positions = search(context, list, args.next(), {
     isReversed: limit < 0,
     skipCount: 0,
     maxCount: limit === 0 ? Infinity : Math.abs(limit),
@@ -133,25 +151,28 @@ function remove(args: Arguments, context: Context): Reply {
     context.db.edit(key, 'list', { kind: 'listRemove', at, count });
     count = 0;
   });
+  if (positions.length > 0) notifyRemoval(context, 'list', 'lrem', key, size - positions.length);
   return positions.length;
 }
 
-function findPositions(args: Arguments, context: Context): Reply {
+/** LPOS key element [RANK rank] [COUNT num-matches] [MAXLEN length] */
+function findPositions(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const element = args.next();
   let rank = 1;
   let count: number | undefined;
   let maxLength = 0;
-  for (let at = 3; at < args.length; at += 2) {
-    const option = optionOf(args[at]);
-    const value = args[at + 1];
-    if (value === undefined) throw syntaxError();
+  while (args.hasNext()) {
+    const option = args.option();
+    const value = args.next();
     if (option === 'rank') rank = rankOf(value);
     else if (option === 'count') count = integerFrom(0, value, "ERR COUNT can't be negative");
     else if (option === 'maxlen') maxLength = integerFrom(0, value, "ERR MAXLEN can't be negative");
     else throw syntaxError();
   }
-  const list = context.db.collection(args[1]!, 'list');
+  const list = context.db.collection(key, 'list');
   if (list === undefined) return count === undefined ? null : [];
-  const positions = search(context, list, args[2]!, {
+  const positions = search(context, list, element, {
     isReversed: rank < 0,
     skipCount: Math.abs(rank) - 1,
     maxCount: count === 0 ? Infinity : (count ?? 1),

@@ -2,16 +2,16 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { List } from '../../../kv/redis/collections/collection.js';
-import { countOf, optionOf } from '../../model/arguments.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { countOf } from '../../model/arguments.js';
 import {
   NO_KEYS,
   TWO_KEYS,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
-} from '../../model/positional.js';
-import { CommandError, syntaxError, wrongArity } from '../../model/errors.js';
+} from '../../model/command.js';
+import { CommandError, wrongArity } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import {
   BLOCKS_ON_KEYS,
@@ -21,8 +21,17 @@ import {
   type MultiPop,
 } from '../common/blocking.js';
 import { reserveItems } from '../common/costs.js';
+import { notifyRemoval } from '../common/events.js';
 
-type End = 'left' | 'right';
+const ENDS = ['left', 'right'] as const;
+type End = (typeof ENDS)[number];
+
+interface Move {
+  readonly key: ByteString;
+  readonly targetKey: ByteString;
+  readonly from: End;
+  readonly to: End;
+}
 
 const BLOCKING_MOVE: Partial<Command> = { keys: TWO_KEYS, mayBlock: true, isBannedInScripts: true };
 
@@ -33,41 +42,32 @@ export const LIST_POP_COMMANDS: readonly Command[] = [
   blockingPopCommand('brpop', 'right'),
   writeCommand('lmpop', -4, multiPop, { keys: NO_KEYS }),
   writeCommand('blmpop', -5, blockingMultiPop, { keys: NO_KEYS, mayBlock: true }),
-  writeCommand('rpoplpush', 3, (args, context) => move(args, context, 'right', 'left'), {
+  // RPOPLPUSH source destination
+  writeCommand('rpoplpush', 3, (args, context) => move(context, rotationOf(args)), {
     keys: TWO_KEYS,
   }),
-  writeCommand(
-    'lmove',
-    5,
-    (args, context) => move(args, context, endOf(args[3]!), endOf(args[4]!)),
-    {
-      keys: TWO_KEYS,
-    },
-  ),
+  // LMOVE source destination (LEFT | RIGHT) (LEFT | RIGHT)
+  writeCommand('lmove', 5, (args, context) => move(context, moveOf(args)), { keys: TWO_KEYS }),
+  // BRPOPLPUSH source destination timeout
   writeCommand(
     'brpoplpush',
     4,
-    (args, context) => blockingMove(args, context, 'right', 'left'),
+    (args, context) => blockingMove(context, rotationOf(args), args.next()),
     BLOCKING_MOVE,
   ),
+  // BLMOVE source destination (LEFT | RIGHT) (LEFT | RIGHT) timeout
   writeCommand(
     'blmove',
     6,
-    (args, context) => blockingMove(args, context, endOf(args[3]!), endOf(args[4]!)),
+    (args, context) => blockingMove(context, moveOf(args), args.next()),
     BLOCKING_MOVE,
   ),
 ];
 
-function endOf(bytes: ByteString): End {
-  const end = optionOf(bytes);
-  if (end !== 'left' && end !== 'right') throw syntaxError();
-  return end;
-}
-
-function popOne({ db }: Context, key: ByteString, list: List, end: End): ByteString {
+function popOne(context: Context, key: ByteString, list: List, end: End): ByteString {
   const at = end === 'left' ? 0 : list.size - 1;
   const element = list.at(at);
-  db.edit(key, 'list', { kind: 'listRemove', at, count: 1 });
+  remove(context, key, end, at, 1);
   return element;
 }
 
@@ -77,25 +77,32 @@ function popMany(context: Context, key: ByteString, list: List, end: End, limit:
   const at = end === 'left' ? 0 : list.size - count;
   reserveItems(context, count);
   const elements = [...list.range(at, at + count, end === 'right')];
-  context.db.edit(key, 'list', { kind: 'listRemove', at, count });
+  remove(context, key, end, at, count);
   return elements;
 }
 
+function remove(context: Context, key: ByteString, end: End, at: number, count: number): void {
+  const { size } = context.db.edit(key, 'list', { kind: 'listRemove', at, count });
+  notifyRemoval(context, 'list', end === 'left' ? 'lpop' : 'rpop', key, size);
+}
+
+/** LPOP key [count], and likewise RPOP */
 function popCommand(name: string, end: End): Command {
   return writeCommand(name, -2, (args, context) => {
-    if (args.length > 3) throw new CommandError(`ERR ${wrongArity(name)}`);
-    const key = args[1]!;
-    const count = args.length === 3 ? countOf(args[2]!) : undefined;
+    if (args.left > 2) throw new CommandError(`ERR ${wrongArity(name)}`);
+    const key = args.next();
+    const count = args.hasNext() ? countOf(args.next()) : undefined;
     const list = context.db.collection(key, 'list');
     if (count === undefined) return list === undefined ? null : popOne(context, key, list, end);
     return list === undefined ? NULL_ARRAY : popMany(context, key, list, end, count);
   });
 }
 
+/** BLPOP key [key ...] timeout, and likewise BRPOP */
 function blockingPopCommand(name: string, end: End): Command {
-  const run = (args: Arguments, context: Context): Reply => {
-    const timeoutMs = timeoutOf(args.at(-1)!, context);
-    const keys = args.slice(1, -1);
+  const run = (args: ArgumentCursor, context: Context): Reply => {
+    const keys = args.take(args.left - 1);
+    const timeoutMs = timeoutOf(args.next(), context);
     const ready = firstReady(context, keys, 'list');
     if (ready === undefined) return context.block({ keys, timeoutMs }, NULL_ARRAY);
     return [ready.key, popOne(context, ready.key, ready.collection, end)];
@@ -103,13 +110,16 @@ function blockingPopCommand(name: string, end: End): Command {
   return writeCommand(name, -3, run, BLOCKS_ON_KEYS);
 }
 
-function multiPop(args: Arguments, context: Context): Reply {
-  return popFromFirst(context, multiPopOf(args, 1, endOf)) ?? NULL_ARRAY;
+/** LMPOP numkeys key [key ...] (LEFT | RIGHT) [COUNT count] */
+function multiPop(args: ArgumentCursor, context: Context): Reply {
+  return popFromFirst(context, multiPopOf(args, ENDS)) ?? NULL_ARRAY;
 }
 
-function blockingMultiPop(args: Arguments, context: Context): Reply {
-  const pop = multiPopOf(args, 2, endOf);
-  const timeoutMs = timeoutOf(args[1]!, context);
+/** BLMPOP timeout numkeys key [key ...] (LEFT | RIGHT) [COUNT count] */
+function blockingMultiPop(args: ArgumentCursor, context: Context): Reply {
+  const timeout = args.next();
+  const pop = multiPopOf(args, ENDS);
+  const timeoutMs = timeoutOf(timeout, context);
   return popFromFirst(context, pop) ?? context.block({ keys: pop.keys, timeoutMs }, NULL_ARRAY);
 }
 
@@ -118,9 +128,16 @@ function popFromFirst(context: Context, { keys, end, count }: MultiPop<End>): Re
   return ready && [ready.key, popMany(context, ready.key, ready.collection, end, count)];
 }
 
-function move(args: Arguments, { db }: Context, from: End, to: End): Reply {
-  const key = args[1]!;
-  const targetKey = args[2]!;
+function moveOf(args: ArgumentCursor): Move {
+  return { key: args.next(), targetKey: args.next(), from: args.oneOf(ENDS), to: args.oneOf(ENDS) };
+}
+
+function rotationOf(args: ArgumentCursor): Move {
+  return { key: args.next(), targetKey: args.next(), from: 'right', to: 'left' };
+}
+
+function move(context: Context, { key, targetKey, from, to }: Move): Reply {
+  const { db } = context;
   const source = db.collection(key, 'list');
   if (source === undefined) return null;
   const { size } = source;
@@ -128,14 +145,15 @@ function move(args: Arguments, { db }: Context, from: End, to: End): Reply {
   const targetSize = db.collection(targetKey, 'list')?.size ?? 0;
   // The push comes first, so that a rotation never empties the list, which would drop its TTL.
   db.edit(targetKey, 'list', { kind: 'listInsert', at: to === 'left' ? 0 : targetSize, value });
+  context.notify('list', to === 'left' ? 'lpush' : 'rpush', targetKey);
   const last = key === targetKey ? size : size - 1;
-  db.edit(key, 'list', { kind: 'listRemove', at: from === 'left' ? 0 : last, count: 1 });
+  remove(context, key, from, from === 'left' ? 0 : last, 1);
   return value;
 }
 
-function blockingMove(args: Arguments, context: Context, from: End, to: End): Reply {
-  const timeoutMs = timeoutOf(args.at(-1)!, context);
-  const keys = [args[1]!];
-  if (firstReady(context, keys, 'list') !== undefined) return move(args, context, from, to);
+function blockingMove(context: Context, request: Move, timeout: ByteString): Reply {
+  const timeoutMs = timeoutOf(timeout, context);
+  const keys = [request.key];
+  if (firstReady(context, keys, 'list') !== undefined) return move(context, request);
   return context.block({ keys, timeoutMs }, null);
 }

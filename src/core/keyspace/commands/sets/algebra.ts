@@ -2,21 +2,22 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { MemberSet } from '../../../kv/redis/collections/collection.js';
-import { integerFrom, optionOf } from '../../model/arguments.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { integerFrom } from '../../model/arguments.js';
 import {
   ALL_KEYS,
   NO_KEYS,
   readCommand,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
   type Meter,
-} from '../../model/positional.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
+} from '../../model/command.js';
+import { CommandError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { keyCountOf } from '../common/blocking.js';
 import { ITEM_BYTES, reserveItems, STEP_UNITS } from '../common/costs.js';
+import { storeResult } from '../common/events.js';
 import { MemberMap } from '../common/member-map.js';
 import { contains } from './members.js';
 
@@ -30,21 +31,27 @@ export const SET_ALGEBRA_COMMANDS: readonly Command[] = [
   readCommand('sintercard', -3, countIntersection, { keys: NO_KEYS }),
 ];
 
-/** Declares the command that returns the result, and the one that stores it. */
+/**
+ * SINTER key [key ...]
+ * SINTERSTORE destination key [key ...]
+ * SUNION and SDIFF have the same two forms.
+ */
 function commandsOf(name: string, operation: Operation): Command[] {
-  const read = (args: Arguments, context: Context): Reply => {
-    const members = operation(context, operandsOf(context, args.slice(1)));
+  const storeName = `${name}store`;
+  const read = (args: ArgumentCursor, context: Context): Reply => {
+    const members = operation(context, operandsOf(context, args.rest()));
     return context.items('set', members.length, members);
   };
-  const store = (args: Arguments, context: Context): Reply => {
-    const members = operation(context, operandsOf(context, args.slice(2)));
-    context.db.delete(args[1]!);
-    for (const member of members) context.db.edit(args[1]!, 'set', { kind: 'setAdd', member });
-    return members.length;
+  const store = (args: ArgumentCursor, context: Context): Reply => {
+    const target = args.next();
+    const members = operation(context, operandsOf(context, args.rest()));
+    return storeResult(context, 'set', storeName, target, members, (member) =>
+      context.db.edit(target, 'set', { kind: 'setAdd', member }),
+    );
   };
   return [
     readCommand(name, -2, read, { keys: ALL_KEYS }),
-    writeCommand(`${name}store`, -3, store, { keys: ALL_KEYS }),
+    writeCommand(storeName, -3, store, { keys: ALL_KEYS }),
   ];
 }
 
@@ -52,17 +59,17 @@ function operandsOf({ db }: Context, keys: readonly ByteString[]): Operands {
   return keys.map((key) => db.collection(key, 'set'));
 }
 
-function countIntersection(args: Arguments, context: Context): Reply {
-  const end = 2 + keyCountOf(args[1]!);
-  if (end > args.length) {
+/** SINTERCARD numkeys key [key ...] [LIMIT limit] */
+function countIntersection(args: ArgumentCursor, context: Context): Reply {
+  const keyCount = keyCountOf(args.next());
+  if (keyCount > args.left) {
     throw new CommandError("ERR Number of keys can't be greater than number of args");
   }
+  const keys = args.take(keyCount);
   let limit = 0;
-  for (let at = end; at < args.length; at += 2) {
-    if (optionOf(args[at]) !== 'limit' || at + 1 === args.length) throw syntaxError();
-    limit = integerFrom(0, args[at + 1]!, "ERR LIMIT can't be negative");
-  }
-  return intersection(context, operandsOf(context, args.slice(2, end)), limit).length;
+  while (args.accept('limit')) limit = integerFrom(0, args.next(), "ERR LIMIT can't be negative");
+  args.end();
+  return intersection(context, operandsOf(context, keys), limit).length;
 }
 
 function intersection(meter: Meter, sets: Operands, limit = 0): ByteString[] {

@@ -2,19 +2,20 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { MemberSet } from '../../../kv/redis/collections/collection.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { countOf, signedCountOf } from '../../model/arguments.js';
 import {
   readCommand,
   TWO_KEYS,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
   type Meter,
-} from '../../model/positional.js';
+} from '../../model/command.js';
 import { syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { lookupUnits } from '../common/costs.js';
+import { notifyRemoval } from '../common/events.js';
 import { pickDistinct, pickMany, pickOne } from '../common/sampling.js';
 import { scanElements } from '../common/scanning.js';
 import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.js';
@@ -22,23 +23,30 @@ import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.js';
 const EMPTY_SET: Reply = { kind: 'set', items: [] };
 
 export const SET_MEMBER_COMMANDS: readonly Command[] = [
+  // SADD key member [member ...]
   writeCommand('sadd', -3, (args, context) => editAll(args, context, 'setAdd')),
+  // SREM key member [member ...]
   writeCommand('srem', -3, (args, context) => editAll(args, context, 'setRemove')),
   writeCommand('smove', 4, move, { keys: TWO_KEYS }),
   writeCommand('spop', -2, pop),
-  readCommand('scard', 2, (args, { db }) => db.collection(args[1]!, 'set')?.size ?? 0),
+  // SCARD key
+  readCommand('scard', 2, (args, { db }) => db.collection(args.next(), 'set')?.size ?? 0),
+  // SISMEMBER key member
   readCommand('sismember', 3, (args, context) =>
-    Number(contains(context, context.db.collection(args[1]!, 'set'), args[2]!)),
+    Number(contains(context, context.db.collection(args.next(), 'set'), args.next())),
   ),
+  // SMISMEMBER key member [member ...]
   readCommand('smismember', -3, (args, context) => {
-    const set = context.db.collection(args[1]!, 'set');
-    return args.slice(2).map((member) => Number(contains(context, set, member)));
+    const set = context.db.collection(args.next(), 'set');
+    return args.rest().map((member) => Number(contains(context, set, member)));
   }),
+  // SMEMBERS key
   readCommand('smembers', 2, (args, context) => {
-    const set = context.db.collection(args[1]!, 'set');
+    const set = context.db.collection(args.next(), 'set');
     return set === undefined ? EMPTY_SET : context.items('set', set.size, set.members());
   }),
   readCommand('srandmember', -2, randomMembers),
+  // SSCAN key cursor [MATCH pattern] [COUNT count]
   readCommand('sscan', -3, (args, context) =>
     scanElements(
       args,
@@ -55,49 +63,64 @@ export function contains(meter: Meter, set: MemberSet | undefined, member: ByteS
 }
 
 /** Returns the number of members that it added or removed. */
-function editAll(args: Arguments, context: Context, kind: 'setAdd' | 'setRemove'): Reply {
-  const key = args[1]!;
+function editAll(args: ArgumentCursor, context: Context, kind: 'setAdd' | 'setRemove'): Reply {
+  const key = args.next();
   let set = context.db.collection(key, 'set');
+  const oldSize = set?.size ?? 0;
   let count = 0;
-  for (let at = 2; at < args.length; at++) {
-    const member = args[at]!;
+  while (args.hasNext()) {
+    const member = args.next();
     if (contains(context, set, member) === (kind === 'setAdd')) continue;
     set = context.db.edit(key, 'set', { kind, member });
     count += 1;
   }
+  if (count === 0) return 0;
+  if (kind === 'setAdd') context.notify('set', 'sadd', key);
+  else notifyRemoval(context, 'set', 'srem', key, oldSize - count);
   return count;
 }
 
-function move(args: Arguments, context: Context): Reply {
+/** SMOVE source destination member */
+function move(args: ArgumentCursor, context: Context): Reply {
   const { db } = context;
-  const member = args[3]!;
-  const source = db.collection(args[1]!, 'set');
+  const key = args.next();
+  const targetKey = args.next();
+  const member = args.next();
+  const source = db.collection(key, 'set');
   if (source === undefined) return 0;
-  const isInTarget = contains(context, db.collection(args[2]!, 'set'), member);
+  const isInTarget = contains(context, db.collection(targetKey, 'set'), member);
   if (!contains(context, source, member)) return 0;
-  if (args[1] === args[2]) return 1;
-  db.edit(args[1]!, 'set', { kind: 'setRemove', member });
-  if (!isInTarget) db.edit(args[2]!, 'set', { kind: 'setAdd', member });
+  if (key === targetKey) return 1;
+  const { size } = db.edit(key, 'set', { kind: 'setRemove', member });
+  notifyRemoval(context, 'set', 'srem', key, size);
+  if (isInTarget) return 1;
+  db.edit(targetKey, 'set', { kind: 'setAdd', member });
+  context.notify('set', 'sadd', targetKey);
   return 1;
 }
 
-function pop(args: Arguments, context: Context): Reply {
-  if (args.length > 3) throw syntaxError();
+/** SPOP key [count] */
+function pop(args: ArgumentCursor, context: Context): Reply {
+  if (args.left > 2) throw syntaxError();
   const { db } = context;
-  const key = args[1]!;
-  const count = args.length === 3 ? countOf(args[2]!) : undefined;
+  const key = args.next();
+  const count = args.hasNext() ? countOf(args.next()) : undefined;
   const set = db.collection(key, 'set');
   if (set === undefined) return count === undefined ? null : EMPTY_SET;
   const members = count === undefined ? [pickOne(context, set)] : pickDistinct(context, set, count);
-  if (members.length === set.size && set.size > MAX_TAKEN_ONE_BY_ONE) db.delete(key);
+  const sizeLeft = set.size - members.length;
+  if (sizeLeft === 0 && set.size > MAX_TAKEN_ONE_BY_ONE) db.delete(key);
   else for (const member of members) db.edit(key, 'set', { kind: 'setRemove', member });
+  if (members.length > 0) notifyRemoval(context, 'set', 'spop', key, sizeLeft);
   return count === undefined ? members[0]! : { kind: 'set', items: members };
 }
 
-function randomMembers(args: Arguments, context: Context): Reply {
-  if (args.length > 3) throw syntaxError();
-  const count = args.length === 3 ? signedCountOf(args[2]!) : undefined;
-  const set = context.db.collection(args[1]!, 'set');
+/** SRANDMEMBER key [count] */
+function randomMembers(args: ArgumentCursor, context: Context): Reply {
+  if (args.left > 2) throw syntaxError();
+  const key = args.next();
+  const count = args.hasNext() ? signedCountOf(args.next()) : undefined;
+  const set = context.db.collection(key, 'set');
   if (count === undefined) return set === undefined ? null : pickOne(context, set);
   if (set === undefined) return [];
   const members = pickMany(context, set, count, (member) => member.length);

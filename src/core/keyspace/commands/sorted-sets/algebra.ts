@@ -9,16 +9,16 @@ import type {
   ScoredMember,
   SortedSet,
 } from '../../../kv/redis/collections/collection.js';
-import { integerFrom, integerOf, optionOf } from '../../model/arguments.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { integerFrom } from '../../model/arguments.js';
 import {
   NO_KEYS,
   readCommand,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
   type Meter,
-} from '../../model/positional.js';
+} from '../../model/command.js';
 import { doubleOf } from '../../model/double.js';
 import { CommandError, syntaxError, wrongType } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
@@ -65,53 +65,55 @@ export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [
   readCommand('zintercard', -3, countIntersection, { keys: NO_KEYS }),
 ];
 
-/** Declares the command that returns the result, and the one that stores it. */
+/**
+ * ZINTER numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE (SUM | MIN | MAX)] [WITHSCORES]
+ * ZINTERSTORE destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE (SUM | MIN | MAX)]
+ * ZUNION has the same two forms, and ZDIFF has them without WEIGHTS and AGGREGATE.
+ */
 function commandsOf(name: string, operation: Operation, options: readonly string[]): Command[] {
-  const read = (args: Arguments, context: Context): Reply => {
-    const query = queryOf(args, 1, [...options, 'withscores'], context);
+  const storeName = `${name}store`;
+  const read = (args: ArgumentCursor, context: Context): Reply => {
+    const query = queryOf(args, name, [...options, 'withscores'], context);
     const members = sort(context, operation(context, query));
     return membersReply(context, members.length, members, query.hasScores);
   };
-  const store = (args: Arguments, context: Context): Reply => {
-    const members = operation(context, queryOf(args, 2, options, context));
-    return storeMembers(context.db, args[1]!, members);
+  const store = (args: ArgumentCursor, context: Context): Reply => {
+    const target = args.next();
+    const members = operation(context, queryOf(args, storeName, options, context));
+    return storeMembers(context, storeName, target, members);
   };
-  return [readCommand(name, -3, read, { keys: NO_KEYS }), writeCommand(`${name}store`, -4, store)];
+  return [readCommand(name, -3, read, { keys: NO_KEYS }), writeCommand(storeName, -4, store)];
 }
 
-function countIntersection(args: Arguments, context: Context): Reply {
-  return intersection(context, queryOf(args, 1, ['limit'], context)).length;
+/** ZINTERCARD numkeys key [key ...] [LIMIT limit] */
+function countIntersection(args: ArgumentCursor, context: Context): Reply {
+  return intersection(context, queryOf(args, 'zintercard', ['limit'], context)).length;
 }
 
-/** Parses `numkeys key...`, which begins at `from`, and then the options that the command allows. */
+/** Reads `numkeys key [key ...]`, and then the options that the command allows. */
 function queryOf(
-  args: Arguments,
-  from: number,
+  args: ArgumentCursor,
+  name: string,
   allowed: readonly string[],
   context: Context,
 ): Query {
-  const keyCount = integerOf(args[from]!);
-  if (keyCount < 1) {
-    throw new CommandError(`ERR at least 1 input key is needed for '${optionOf(args[0])}' command`);
-  }
-  const end = from + 1 + keyCount;
-  if (end > args.length) throw syntaxError();
-  const operands = args.slice(from + 1, end).map((key) => operandOf(context, key));
+  const keyCount = args.integer();
+  if (keyCount < 1)
+    throw new CommandError(`ERR at least 1 input key is needed for '${name}' command`);
+  const operands = args.take(keyCount).map((key) => operandOf(context, key));
   const query: Query = { operands, aggregate: sum, hasScores: false, limit: 0 };
-  for (let at = end; at < args.length; at++) {
-    const option = optionOf(args[at]);
-    const left = args.length - at - 1;
-    if (!allowed.includes(option)) throw syntaxError();
+  while (args.hasNext()) {
+    const option = args.oneOf(allowed);
     if (option === 'withscores') query.hasScores = true;
-    else if (option === 'weights' && left >= keyCount) {
-      for (const operand of operands) {
-        context.charge(args[++at]!.length);
-        operand.weight = doubleOf(args[at]!, 'ERR weight value is not a float');
+    else if (option === 'weights') {
+      for (const [at, weight] of args.take(keyCount).entries()) {
+        context.charge(weight.length);
+        operands[at]!.weight = doubleOf(weight, 'ERR weight value is not a float');
       }
-    } else if (option === 'limit' && left >= 1) {
-      query.limit = integerFrom(0, args[++at]!, "ERR LIMIT can't be negative");
+    } else if (option === 'limit') {
+      query.limit = integerFrom(0, args.next(), "ERR LIMIT can't be negative");
     } else {
-      const aggregate = option === 'aggregate' ? AGGREGATES.get(optionOf(args[++at])) : undefined;
+      const aggregate = AGGREGATES.get(args.option());
       if (aggregate === undefined) throw syntaxError();
       query.aggregate = aggregate;
     }

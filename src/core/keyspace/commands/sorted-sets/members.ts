@@ -1,20 +1,21 @@
 /** The commands on single members of a sorted set. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import type { SortedSet } from '../../../kv/redis/collections/collection.js';
+import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { optionOf } from '../../model/arguments.js';
 import {
   readCommand,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
   type Meter,
-} from '../../model/positional.js';
+} from '../../model/command.js';
 import { doubleOf, doubleReply, formatDouble } from '../../model/double.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { lookupUnits } from '../common/costs.js';
+import { notifyRemoval } from '../common/events.js';
 import { pickMany, pickOne, sampleOf } from '../common/sampling.js';
 import { scanElements } from '../common/scanning.js';
 import { membersReply, putScore, SCORE_UNITS } from './scored-members.js';
@@ -29,20 +30,26 @@ const INCR = 32;
 const FLAGS = new Map(Object.entries({ nx: NX, xx: XX, gt: GT, lt: LT, ch: CH, incr: INCR }));
 
 export const SORTED_SET_MEMBER_COMMANDS: readonly Command[] = [
+  // ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]
   writeCommand('zadd', -4, (args, context) => add(args, context, 0)),
+  // ZINCRBY key increment member
   writeCommand('zincrby', 4, (args, context) => add(args, context, INCR)),
   writeCommand('zrem', -3, remove),
-  readCommand('zcard', 2, (args, { db }) => db.collection(args[1]!, 'zset')?.size ?? 0),
+  // ZCARD key
+  readCommand('zcard', 2, (args, { db }) => db.collection(args.next(), 'zset')?.size ?? 0),
+  // ZSCORE key member
   readCommand('zscore', 3, (args, context) =>
-    scoreReply(context, context.db.collection(args[1]!, 'zset'), args[2]!),
+    scoreReply(context, context.db.collection(args.next(), 'zset'), args.next()),
   ),
+  // ZMSCORE key member [member ...]
   readCommand('zmscore', -3, (args, context) => {
-    const zset = context.db.collection(args[1]!, 'zset');
-    return args.slice(2).map((member) => scoreReply(context, zset, member));
+    const zset = context.db.collection(args.next(), 'zset');
+    return args.rest().map((member) => scoreReply(context, zset, member));
   }),
   readCommand('zrank', 3, (args, context) => rank(args, context, false)),
   readCommand('zrevrank', 3, (args, context) => rank(args, context, true)),
   readCommand('zrandmember', -2, randomMembers),
+  // ZSCAN key cursor [MATCH pattern] [COUNT count]
   readCommand('zscan', -3, (args, context) =>
     scanElements(
       args,
@@ -69,30 +76,33 @@ function scoreReply(meter: Meter, zset: SortedSet | undefined, member: ByteStrin
   return doubleReply(score);
 }
 
-function add(args: Arguments, context: Context, impliedFlags: number): Reply {
+function add(args: ArgumentCursor, context: Context, impliedFlags: number): Reply {
+  const key = args.next();
   let flags = impliedFlags;
-  let first = 2;
-  for (let flag; (flag = FLAGS.get(optionOf(args[first]))) !== undefined; first++) flags |= flag;
-  checkFlags(flags, args.length - first);
-  const scores: number[] = [];
-  for (let at = first; at < args.length; at += 2) {
-    context.charge(args[at]!.length);
-    scores.push(doubleOf(args[at]!));
+  for (let flag; (flag = FLAGS.get(optionOf(args.peek()))) !== undefined; args.next())
+    flags |= flag;
+  checkFlags(flags, args.left);
+  const pairs: ScoredMember[] = [];
+  while (args.hasNext()) {
+    const score = args.next();
+    context.charge(score.length);
+    pairs.push({ score: doubleOf(score), member: args.next() });
   }
-  const key = args[1]!;
   let zset = context.db.collection(key, 'zset');
-  let count = 0;
+  let addedCount = 0;
+  let changedCount = 0;
   let score: number | undefined;
-  for (let pair = 0; pair < scores.length; pair++) {
-    const member = args[first + 2 * pair + 1]!;
+  for (const { member, score: given } of pairs) {
     const old = scoreOf(context, zset, member);
-    score = nextScore(flags, old, scores[pair]!);
+    score = nextScore(flags, old, given);
     if (score === undefined || score === old) continue;
     zset = putScore(context.db, key, member, score);
-    if (old === undefined || flags & CH) count += 1;
+    changedCount += 1;
+    if (old === undefined) addedCount += 1;
   }
+  if (changedCount > 0) context.notify('zset', flags & INCR ? 'zincr' : 'zadd', key);
   if (flags & INCR) return score === undefined ? null : doubleReply(score);
-  return count;
+  return flags & CH ? changedCount : addedCount;
 }
 
 function checkFlags(flags: number, argumentCount: number): void {
@@ -117,31 +127,38 @@ function nextScore(flags: number, old: number | undefined, given: number): numbe
   return (flags & GT && score <= old) || (flags & LT && score >= old) ? undefined : score;
 }
 
-function remove(args: Arguments, context: Context): Reply {
-  const key = args[1]!;
+/** ZREM key member [member ...] */
+function remove(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
   let zset = context.db.collection(key, 'zset');
+  const oldSize = zset?.size ?? 0;
   let count = 0;
-  for (let at = 2; at < args.length; at++) {
-    const member = args[at]!;
+  while (args.hasNext()) {
+    const member = args.next();
     if (scoreOf(context, zset, member) === undefined) continue;
     zset = context.db.edit(key, 'zset', { kind: 'zsetRemove', member });
     count += 1;
   }
+  if (count > 0) notifyRemoval(context, 'zset', 'zrem', key, oldSize - count);
   return count;
 }
 
-function rank(args: Arguments, context: Context, isReversed: boolean): Reply {
-  const zset = context.db.collection(args[1]!, 'zset');
+/** ZRANK key member, and likewise ZREVRANK */
+function rank(args: ArgumentCursor, context: Context, isReversed: boolean): Reply {
+  const zset = context.db.collection(args.next(), 'zset');
+  const member = args.next();
   if (zset === undefined) return null;
-  context.charge(2 * lookupUnits(args[2]!, zset.size));
-  const ascending = zset.rankOf(args[2]!);
+  context.charge(2 * lookupUnits(member, zset.size));
+  const ascending = zset.rankOf(member);
   if (ascending === undefined) return null;
   return isReversed ? zset.size - 1 - ascending : ascending;
 }
 
-function randomMembers(args: Arguments, context: Context): Reply {
-  const sample = args.length > 2 ? sampleOf(args, 'withscores') : undefined;
-  const zset = context.db.collection(args[1]!, 'zset');
+/** ZRANDMEMBER key [count [WITHSCORES]] */
+function randomMembers(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const sample = sampleOf(args, 'withscores');
+  const zset = context.db.collection(key, 'zset');
   if (sample === undefined) return zset === undefined ? null : pickOne(context, zset).member;
   if (zset === undefined) return [];
   const members = pickMany(context, zset, sample.count, ({ member }) => member.length);

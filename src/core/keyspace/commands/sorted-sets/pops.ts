@@ -2,14 +2,9 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { SortedSet } from '../../../kv/redis/collections/collection.js';
-import { countOf, optionOf } from '../../model/arguments.js';
-import {
-  NO_KEYS,
-  writeCommand,
-  type Arguments,
-  type Command,
-  type Context,
-} from '../../model/positional.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { countOf } from '../../model/arguments.js';
+import { NO_KEYS, writeCommand, type Command, type Context } from '../../model/command.js';
 import { syntaxError } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import {
@@ -23,7 +18,8 @@ import { reserveItems } from '../common/costs.js';
 import { pairsReply } from '../common/elements.js';
 import { pairOf, removeRanks, SCORE_UNITS } from './scored-members.js';
 
-type End = 'min' | 'max';
+const ENDS = ['min', 'max'] as const;
+type End = (typeof ENDS)[number];
 
 export const SORTED_SET_POP_COMMANDS: readonly Command[] = [
   popCommand('zpopmin', 'min'),
@@ -33,12 +29,6 @@ export const SORTED_SET_POP_COMMANDS: readonly Command[] = [
   writeCommand('zmpop', -4, multiPop, { keys: NO_KEYS }),
   writeCommand('bzmpop', -5, blockingMultiPop, { keys: NO_KEYS, mayBlock: true }),
 ];
-
-function endOf(bytes: ByteString): End {
-  const end = optionOf(bytes);
-  if (end !== 'min' && end !== 'max') throw syntaxError();
-  return end;
-}
 
 /** Returns each member with its score. The limit is at least 1. */
 function pop(
@@ -55,25 +45,32 @@ function pop(
     count === 1
       ? [pairOf(zset.at(rank))]
       : Array.from(zset.range(rank, rank + count, end === 'max'), pairOf);
-  removeRanks(context, key, zset, { from: rank, to: rank + count });
+  removeRanks(context, end === 'min' ? 'zpopmin' : 'zpopmax', key, zset, {
+    from: rank,
+    to: rank + count,
+  });
   return pairs;
 }
 
+/** ZPOPMIN key [count], and likewise ZPOPMAX */
 function popCommand(name: string, end: End): Command {
   return writeCommand(name, -2, (args, context) => {
-    if (args.length > 3) throw syntaxError();
-    const count = args.length === 3 ? countOf(args[2]!) : 1;
-    const zset = context.db.collection(args[1]!, 'zset');
+    if (args.left > 2) throw syntaxError();
+    const key = args.next();
+    const hasCount = args.hasNext();
+    const count = hasCount ? countOf(args.next()) : 1;
+    const zset = context.db.collection(key, 'zset');
     if (zset === undefined || count === 0) return [];
-    const pairs = pop(context, args[1]!, zset, end, count);
-    return args.length === 3 ? pairsReply(context, pairs.length, pairs) : pairs[0]!;
+    const pairs = pop(context, key, zset, end, count);
+    return hasCount ? pairsReply(context, pairs.length, pairs) : pairs[0]!;
   });
 }
 
+/** BZPOPMIN key [key ...] timeout, and likewise BZPOPMAX */
 function blockingPopCommand(name: string, end: End): Command {
-  const run = (args: Arguments, context: Context): Reply => {
-    const timeoutMs = timeoutOf(args.at(-1)!, context);
-    const keys = args.slice(1, -1);
+  const run = (args: ArgumentCursor, context: Context): Reply => {
+    const keys = args.take(args.left - 1);
+    const timeoutMs = timeoutOf(args.next(), context);
     const ready = firstReady(context, keys, 'zset');
     if (ready === undefined) return context.block({ keys, timeoutMs }, NULL_ARRAY);
     return [ready.key, ...pop(context, ready.key, ready.collection, end, 1)[0]!];
@@ -81,13 +78,16 @@ function blockingPopCommand(name: string, end: End): Command {
   return writeCommand(name, -3, run, BLOCKS_ON_KEYS);
 }
 
-function multiPop(args: Arguments, context: Context): Reply {
-  return popFromFirst(context, multiPopOf(args, 1, endOf)) ?? NULL_ARRAY;
+/** ZMPOP numkeys key [key ...] (MIN | MAX) [COUNT count] */
+function multiPop(args: ArgumentCursor, context: Context): Reply {
+  return popFromFirst(context, multiPopOf(args, ENDS)) ?? NULL_ARRAY;
 }
 
-function blockingMultiPop(args: Arguments, context: Context): Reply {
-  const request = multiPopOf(args, 2, endOf);
-  const wait = { keys: request.keys, timeoutMs: timeoutOf(args[1]!, context) };
+/** BZMPOP timeout numkeys key [key ...] (MIN | MAX) [COUNT count] */
+function blockingMultiPop(args: ArgumentCursor, context: Context): Reply {
+  const timeout = args.next();
+  const request = multiPopOf(args, ENDS);
+  const wait = { keys: request.keys, timeoutMs: timeoutOf(timeout, context) };
   return popFromFirst(context, request) ?? context.block(wait, NULL_ARRAY);
 }
 

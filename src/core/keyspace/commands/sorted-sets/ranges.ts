@@ -1,15 +1,15 @@
 /** The commands that read, count, copy and remove a range of a sorted set. */
 
+import type { ByteString } from '../../../codec/byte-string.js';
 import type { ScoredMember } from '../../../kv/redis/collections/collection.js';
-import { integerOf, optionOf } from '../../model/arguments.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import {
   readCommand,
   TWO_KEYS,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
-} from '../../model/positional.js';
+} from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { reserveItems } from '../common/costs.js';
@@ -24,6 +24,9 @@ interface Form {
 }
 
 interface Query {
+  readonly key: ByteString;
+  readonly min: ByteString;
+  readonly max: ByteString;
   readonly order: Order;
   readonly isReversed: boolean;
   readonly hasScores: boolean;
@@ -40,11 +43,17 @@ interface Selection {
 const STORE_FORM: Form = { order: undefined, isReversed: undefined, stores: true };
 
 export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
+  // ZRANGE key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]
   rangeCommand('zrange', undefined, undefined),
+  // ZREVRANGE key start stop [WITHSCORES]
   rangeCommand('zrevrange', 'rank', true),
+  // ZRANGEBYSCORE key min max [WITHSCORES] [LIMIT offset count]
   rangeCommand('zrangebyscore', 'score', false),
+  // ZREVRANGEBYSCORE key max min [WITHSCORES] [LIMIT offset count]
   rangeCommand('zrevrangebyscore', 'score', true),
+  // ZRANGEBYLEX key min max [LIMIT offset count]
   rangeCommand('zrangebylex', 'lex', false),
+  // ZREVRANGEBYLEX key max min [LIMIT offset count]
   rangeCommand('zrevrangebylex', 'lex', true),
   writeCommand('zrangestore', -5, storeRange, { keys: TWO_KEYS }),
   countCommand('zcount', 'score'),
@@ -58,49 +67,59 @@ function rangeCommand(name: string, order: Form['order'], isReversed: Form['isRe
   const form: Form = { order, isReversed, stores: false };
   return readCommand(name, -4, (args, context) => {
     const query = queryOf(args, form);
-    const { count, members } = select(args, 1, query, context);
+    const { count, members } = select(query, context);
     return count === 0 ? [] : membersReply(context, count, members, query.hasScores);
   });
 }
 
-function storeRange(args: Arguments, context: Context): Reply {
-  const { count, members } = select(args, 2, queryOf(args, STORE_FORM), context);
+/** ZRANGESTORE destination source start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] */
+function storeRange(args: ArgumentCursor, context: Context): Reply {
+  const target = args.next();
+  const { count, members } = select(queryOf(args, STORE_FORM), context);
   reserveItems(context, count);
-  return storeMembers(context.db, args[1]!, [...members]);
+  return storeMembers(context, 'zrangestore', target, [...members]);
 }
 
+/** ZCOUNT key min max, and likewise ZLEXCOUNT */
 function countCommand(name: string, order: Order): Command {
   return readCommand(name, 4, (args, context) => {
-    const interval = intervalOf(context, order, args[2]!, args[3]!);
-    const zset = context.db.collection(args[1]!, 'zset');
+    const key = args.next();
+    const interval = intervalOf(context, order, args.next(), args.next());
+    const zset = context.db.collection(key, 'zset');
     if (zset === undefined) return 0;
     const { from, to } = interval(zset);
     return to - from;
   });
 }
 
+/** ZREMRANGEBYSCORE key min max, and likewise ZREMRANGEBYLEX and ZREMRANGEBYRANK */
 function removeCommand(name: string, order: Order): Command {
   return writeCommand(name, 4, (args, context) => {
-    const interval = intervalOf(context, order, args[2]!, args[3]!);
-    const zset = context.db.collection(args[1]!, 'zset');
+    const key = args.next();
+    const interval = intervalOf(context, order, args.next(), args.next());
+    const zset = context.db.collection(key, 'zset');
     if (zset === undefined) return 0;
     const ranks = interval(zset);
-    removeRanks(context, args[1]!, zset, ranks);
+    removeRanks(context, name, key, zset, ranks);
     return ranks.to - ranks.from;
   });
 }
 
-function queryOf(args: Arguments, form: Form): Query {
+/** Reads the key, the two ends of the range, and the options. */
+function queryOf(args: ArgumentCursor, form: Form): Query {
+  const key = args.next();
+  const start = args.next();
+  const stop = args.next();
   let { order, isReversed } = form;
   let hasScores = false;
   let offset = 0;
   let limit = -1;
-  for (let at = form.stores ? 5 : 4; at < args.length; at++) {
-    const option = optionOf(args[at]);
+  while (args.hasNext()) {
+    const option = args.option();
     if (option === 'withscores' && !form.stores) hasScores = true;
-    else if (option === 'limit' && at + 2 < args.length) {
-      offset = integerOf(args[++at]!);
-      limit = integerOf(args[++at]!);
+    else if (option === 'limit' && args.left >= 2) {
+      offset = args.integer();
+      limit = args.integer();
     } else if (option === 'rev' && isReversed === undefined) isReversed = true;
     else if (option === 'byscore' && order === undefined) order = 'score';
     else if (option === 'bylex' && order === undefined) order = 'lex';
@@ -115,17 +134,17 @@ function queryOf(args: Arguments, form: Form): Query {
   if (order === 'lex' && hasScores) {
     throw new CommandError('ERR syntax error, WITHSCORES not supported in combination with BYLEX');
   }
-  return { order, isReversed: isReversed ?? false, hasScores, offset, limit };
+  isReversed ??= false;
+  const isMaxFirst = isReversed && order !== 'rank';
+  const min = isMaxFirst ? stop : start;
+  const max = isMaxFirst ? start : stop;
+  return { key, min, max, order, isReversed, hasScores, offset, limit };
 }
 
-/** The key is the argument at `keyAt`, and the two ends of the range follow it. */
-function select(args: Arguments, keyAt: number, query: Query, context: Context): Selection {
-  const { order, isReversed, offset, limit } = query;
-  const isMaxFirst = isReversed && order !== 'rank';
-  const min = args[keyAt + (isMaxFirst ? 2 : 1)]!;
-  const max = args[keyAt + (isMaxFirst ? 1 : 2)]!;
+function select(query: Query, context: Context): Selection {
+  const { key, min, max, order, isReversed, offset, limit } = query;
   const interval = intervalOf(context, order, min, max);
-  const zset = context.db.collection(args[keyAt]!, 'zset');
+  const zset = context.db.collection(key, 'zset');
   if (zset === undefined) return { count: 0, members: [] };
   const { from, to } = interval(zset);
   // The members of the result follow `skipped` others, counted in the direction of the query.

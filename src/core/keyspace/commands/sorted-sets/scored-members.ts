@@ -8,6 +8,7 @@ import type { Reply } from '../../model/reply.js';
 import { hashUnits, seekUnits } from '../common/costs.js';
 import { mapped, pairsReply, type Span } from '../common/elements.js';
 import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.js';
+import { notifyRemoval, storeResult } from '../common/events.js';
 
 /** Printing a score takes much longer than writing any other item of a reply. */
 export const SCORE_UNITS = 25;
@@ -42,30 +43,34 @@ export function putScore(
   return db.edit(key, 'zset', { kind: 'zsetPut', member, score: score === 0 ? 0 : score });
 }
 
-/** Replaces whatever the key holds, and returns the number of members. */
+/** Replaces whatever the key holds, reports `event`, and returns the number of members. */
 export function storeMembers(
-  db: Database,
+  context: Context,
+  event: string,
   key: ByteString,
   members: readonly ScoredMember[],
 ): Reply {
-  db.delete(key);
-  for (const { member, score } of members) putScore(db, key, member, score);
-  return members.length;
+  return storeResult(context, 'zset', event, key, members, ({ member, score }) =>
+    putScore(context.db, key, member, score),
+  );
 }
 
 /** Each member leaves the index by a lookup of its own, unless the whole sorted set is deleted. */
 export function removeRanks(
   context: Context,
+  event: string,
   key: ByteString,
   zset: SortedSet,
   { from, to }: Span,
 ): void {
   const { size } = zset;
   const count = to - from;
+  if (count === 0) return;
   if (count === size && size > MAX_TAKEN_ONE_BY_ONE) context.db.delete(key);
-  else if (count > 0) {
+  else {
     context.charge(count * seekUnits(size));
     for (const { member } of zset.range(from, to)) context.charge(hashUnits(member));
     context.db.edit(key, 'zset', { kind: 'zsetRemoveRange', rank: from, count });
   }
+  notifyRemoval(context, 'zset', event, key, size - count);
 }

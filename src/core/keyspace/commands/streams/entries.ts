@@ -12,14 +12,8 @@ import {
   nextId,
   type StreamId,
 } from '../../../kv/redis/stream/id.js';
-import { integerOf, optionOf } from '../../model/arguments.js';
-import {
-  readCommand,
-  writeCommand,
-  type Arguments,
-  type Command,
-  type Context,
-} from '../../model/positional.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
 import { CommandError, DiscardError, syntaxError, wrongArity } from '../../model/errors.js';
 import { NULL_ARRAY, OK, type Reply } from '../../model/reply.js';
 import { endArgument, idArgument, startArgument, storedCounter } from './arguments.js';
@@ -35,20 +29,22 @@ interface WantedId {
 
 const ANY_ID: WantedId = { id: undefined, hasSequence: false };
 
-function xadd(args: Arguments, context: Context): Reply {
-  const key = args[1]!;
+/**
+ * XADD key [NOMKSTREAM] [(MAXLEN | MINID) [= | ~] threshold [LIMIT count]] (* | id)
+ *   field value [field value ...]
+ */
+function xadd(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
   const trimming = new Trimming();
   let mayCreate = true;
-  let at = 2;
-  while (at < args.length && args[at] !== '*') {
-    const next = trimming.parse(args, at);
-    if (next > at) at = next;
-    else if (optionOf(args[at]) === 'nomkstream') [mayCreate, at] = [false, at + 1];
-    else break;
+  while (args.peek() !== '*') {
+    if (trimming.read(args)) continue;
+    if (!args.accept('nomkstream')) break;
+    mayCreate = false;
   }
-  const wanted = wantedIdOf(args[at] ?? '*');
+  const wanted = wantedIdOf(args.optional() ?? '*');
   trimming.check({ needsThreshold: false });
-  const items = args.slice(at + 1);
+  const items = args.rest();
   if (items.length === 0 || items.length % 2 === 1) {
     throw new CommandError(`ERR ${wrongArity('xadd')}`);
   }
@@ -61,7 +57,8 @@ function xadd(args: Arguments, context: Context): Reply {
   const id = chooseId(wanted, old?.lastId ?? MIN_ID, context.wallMs);
   context.charge(RECORD_UNITS + 2 * items.length);
   const stream = db.edit(key, 'stream', { kind: 'streamAdd', entry: checkedEntry(id, items) });
-  trimming.trim(db, key, stream);
+  context.notify('stream', 'xadd', key);
+  trimming.trim(context, key, stream);
   return formatId(id);
 }
 
@@ -87,7 +84,7 @@ function chooseId(wanted: WantedId, lastId: StreamId, wallMs: number): StreamId 
   );
 }
 
-function checkedEntry(id: StreamId, items: Arguments): StreamEntry {
+function checkedEntry(id: StreamId, items: readonly ByteString[]): StreamEntry {
   const entry = packEntry(id, items);
   if (entry.length > MAX_STREAM_ENTRY_BYTES) {
     throw new DiscardError(
@@ -97,27 +94,30 @@ function checkedEntry(id: StreamId, items: Arguments): StreamEntry {
   return entry;
 }
 
-function xtrim(args: Arguments, { db }: Context): Reply {
+/** XTRIM key (MAXLEN | MINID) [= | ~] threshold [LIMIT count] */
+function xtrim(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
   const trimming = new Trimming();
-  for (let at = 2; at < args.length;) {
-    const next = trimming.parse(args, at);
-    if (next === at) throw syntaxError();
-    at = next;
-  }
+  while (args.hasNext()) if (!trimming.read(args)) throw syntaxError();
   trimming.check({ needsThreshold: true });
-  const stream = db.collection(args[1]!, 'stream');
-  return stream === undefined ? 0 : trimming.trim(db, args[1]!, stream);
+  const stream = context.db.collection(key, 'stream');
+  return stream === undefined ? 0 : trimming.trim(context, key, stream);
 }
 
-function xrange(args: Arguments, context: Context, isReversed: boolean): Reply {
-  const start = startArgument(args[isReversed ? 3 : 2]!);
-  const end = endArgument(args[isReversed ? 2 : 3]!);
+/**
+ * XRANGE key start end [COUNT count]
+ * XREVRANGE key end start [COUNT count]
+ */
+function xrange(args: ArgumentCursor, context: Context, isReversed: boolean): Reply {
+  const key = args.next();
+  const first = args.next();
+  const second = args.next();
+  const start = startArgument(isReversed ? second : first);
+  const end = endArgument(isReversed ? first : second);
   let count = Infinity;
-  for (let at = 4; at < args.length; at += 2) {
-    if (optionOf(args[at]) !== 'count' || at + 1 === args.length) throw syntaxError();
-    count = integerOf(args[at + 1]!);
-  }
-  const stream = context.db.collection(args[1]!, 'stream');
+  while (args.accept('count')) count = args.integer();
+  args.end();
+  const stream = context.db.collection(key, 'stream');
   if (stream === undefined) return [];
   if (count <= 0) return NULL_ARRAY;
   const from = stream.countBelow(start);
@@ -137,44 +137,50 @@ function xrange(args: Arguments, context: Context, isReversed: boolean): Reply {
   return reply;
 }
 
-function xdel(args: Arguments, context: Context): Reply {
-  const key = args[1]!;
+/** XDEL key id [id ...] */
+function xdel(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
   let stream = context.db.collection(key, 'stream');
   if (stream === undefined) return 0;
-  context.charge(RECORD_UNITS * args.length);
+  context.charge(RECORD_UNITS * args.all.length);
   const { size } = stream;
-  for (const id of args.slice(2).map((text) => idArgument(text))) {
+  for (const id of args.rest().map((text) => idArgument(text))) {
     if (stream.get(id) === undefined) continue;
     stream = context.db.edit(key, 'stream', { kind: 'streamRemove', id });
   }
+  if (stream.size < size) context.notify('stream', 'xdel', key);
   return size - stream.size;
 }
 
-function xsetid(args: Arguments, { db }: Context): Reply {
-  const lastId = idArgument(args[2]!);
+/** XSETID key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id] */
+function xsetid(args: ArgumentCursor, context: Context): Reply {
+  const { db } = context;
+  const key = args.next();
+  const lastId = idArgument(args.next());
   let addedCount: number | undefined;
   let maxDeletedId = MIN_ID;
-  for (let at = 3; at < args.length; at += 2) {
-    const option = at + 1 < args.length ? optionOf(args[at]) : undefined;
+  while (args.hasNext()) {
+    const option = args.option();
     if (option === 'entriesadded') {
-      addedCount = integerOf(args[at + 1]!);
+      addedCount = args.integer();
       if (addedCount < 0) throw new CommandError('ERR entries_added must be positive');
     } else if (option === 'maxdeletedid') {
-      maxDeletedId = idArgument(args[at + 1]!);
+      maxDeletedId = idArgument(args.next());
       if (lastId < maxDeletedId) throw tooSmall('ID', 'provided max_deleted_entry_id');
     } else throw syntaxError();
   }
-  const stream = db.collection(args[1]!, 'stream');
+  const stream = db.collection(key, 'stream');
   if (stream === undefined) throw noSuchKey();
   if (lastId < stream.idAt(stream.size - 1)) throw tooSmall('ID', 'target stream top item');
   addedCount ??= stream.addedCount;
   if (addedCount < stream.size) throw tooSmall('entries_added', 'target stream length');
-  db.edit(args[1]!, 'stream', {
+  db.edit(key, 'stream', {
     kind: 'streamCounters',
     lastId,
     addedCount: storedCounter(addedCount),
     maxDeletedId: maxDeletedId === MIN_ID ? stream.maxDeletedId : maxDeletedId,
   });
+  context.notify('stream', 'xsetid', key);
   return OK;
 }
 
@@ -187,7 +193,8 @@ export const ENTRY_COMMANDS: readonly Command[] = [
   writeCommand('xtrim', -4, xtrim),
   writeCommand('xdel', -3, xdel),
   writeCommand('xsetid', -3, xsetid),
-  readCommand('xlen', 2, (args, { db }) => db.collection(args[1]!, 'stream')?.size ?? 0),
+  // XLEN key
+  readCommand('xlen', 2, (args, { db }) => db.collection(args.next(), 'stream')?.size ?? 0),
   readCommand('xrange', -4, (args, context) => xrange(args, context, false)),
   readCommand('xrevrange', -4, (args, context) => xrange(args, context, true)),
 ];

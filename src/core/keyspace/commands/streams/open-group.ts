@@ -61,8 +61,10 @@ export class OpenGroup {
   see(consumer: ByteString): void {
     const group = this.#name;
     const seenMs = Math.floor(this.#context.wallMs);
-    if (this.#stream.groups.consumer(group, consumer)?.seenMs === seenMs) return;
+    const old = this.#stream.groups.consumer(group, consumer);
+    if (old?.seenMs === seenMs) return;
     this.#edit({ kind: 'consumerPut', group, consumer: storedName(consumer), seenMs });
+    if (old === undefined) this.#context.notify('stream', 'xgroup-createconsumer', this.#key);
   }
 
   /** Makes an entry pending for a consumer, which must exist. */

@@ -4,14 +4,9 @@ import type { ByteString } from '../../../codec/byte-string.js';
 import type { Pending } from '../../../kv/redis/stream/edit.js';
 import { MIN_ID, formatId, type StreamId } from '../../../kv/redis/stream/id.js';
 import { incremented } from '../../../kv/redis/stream/stream.js';
-import { bigIntegerOf, integerOf, optionOf } from '../../model/arguments.js';
-import {
-  readCommand,
-  writeCommand,
-  type Arguments,
-  type Command,
-  type Context,
-} from '../../model/positional.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { bigIntegerOf } from '../../model/arguments.js';
+import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import { endArgument, idArgument, parseId, startArgument, storedCounter } from './arguments.js';
@@ -23,11 +18,12 @@ const MAX_AUTOCLAIM_COUNT = 2n ** 59n - 1n;
 /** XAUTOCLAIM examines at most this many pending entries for each one that it may claim. */
 const EXAMINED_PER_CLAIM = 10;
 
-function xack(args: Arguments, context: Context): Reply {
-  const group = OpenGroup.find(context, args[1]!, args[2]!);
+/** XACK key group id [id ...] */
+function xack(args: ArgumentCursor, context: Context): Reply {
+  const group = OpenGroup.find(context, args.next(), args.next());
   if (group === undefined) return 0;
   let count = 0;
-  for (const id of args.slice(3).map((text) => idArgument(text))) {
+  for (const id of args.rest().map((text) => idArgument(text))) {
     if (group.pendingAt(id) === undefined) continue;
     group.acknowledge(id);
     count += 1;
@@ -35,20 +31,16 @@ function xack(args: Arguments, context: Context): Reply {
   return count;
 }
 
-function xpending(args: Arguments, context: Context): Reply {
-  if (args.length === 3) return summaryOf(OpenGroup.open(context, args[1]!, args[2]!), context);
-  if (args.length < 6 || args.length > 9) throw syntaxError();
-  const hasIdle = optionOf(args[3]) === 'idle';
-  const minIdleMs = hasIdle ? integerOf(args[4]!) : 0;
-  if (hasIdle && args.length < 8) throw syntaxError();
-  const at = hasIdle ? 5 : 3;
-  const count = Math.max(0, integerOf(args[at + 2]!));
-  const filter = {
-    from: startArgument(args[at]!),
-    to: endArgument(args[at + 1]!),
-    consumer: args[at + 3],
-  };
-  const pending = OpenGroup.open(context, args[1]!, args[2]!).pending(filter);
+/** XPENDING key group [[IDLE min-idle-time] start end count [consumer]] */
+function xpending(args: ArgumentCursor, context: Context): Reply {
+  const [key, name] = [args.next(), args.next()];
+  if (!args.hasNext()) return summaryOf(OpenGroup.open(context, key, name), context);
+  if (args.left < 3 || args.left > 6) throw syntaxError();
+  const minIdleMs = args.accept('idle') ? args.integer() : 0;
+  const [start, end] = [args.next(), args.next()];
+  const count = Math.max(0, args.integer());
+  const filter = { from: startArgument(start), to: endArgument(end), consumer: args.optional() };
+  const pending = OpenGroup.open(context, key, name).pending(filter);
   const listed: Pending[] = [];
   for (const each of pending.first()) {
     if (listed.length === count) break;
@@ -89,9 +81,11 @@ interface Claim {
   lastId?: StreamId;
 }
 
-function claimOf(args: Arguments, name: string): Claim {
-  const minIdleMs = integerOf(args[4]!, `ERR Invalid min-idle-time argument for ${name}`);
-  return { consumer: args[3]!, minIdleMs, isJustId: false };
+/** Reads `consumer min-idle-time`. */
+function claimOf(args: ArgumentCursor, name: string): Claim {
+  const consumer = args.next();
+  const minIdleMs = args.integer(`ERR Invalid min-idle-time argument for ${name}`);
+  return { consumer, minIdleMs, isJustId: false };
 }
 
 /** Returns the reply for the entry if it was claimed. The pending record of a deleted entry goes. */
@@ -118,27 +112,27 @@ function claimEntry(
   return claim.isJustId ? formatId(id) : chargedEntryReply(entry, context);
 }
 
-function xclaim(args: Arguments, context: Context): Reply {
-  const group = OpenGroup.open(context, args[1]!, args[2]!);
+/**
+ * XCLAIM key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-ms] [RETRYCOUNT count]
+ *   [FORCE] [JUSTID] [LASTID id]
+ */
+function xclaim(args: ArgumentCursor, context: Context): Reply {
+  const group = OpenGroup.open(context, args.next(), args.next());
   const claim = claimOf(args, 'XCLAIM');
   const ids: StreamId[] = [];
-  for (const text of args.slice(5)) {
-    const id = parseId(text);
-    if (id === undefined) break;
-    ids.push(id);
-  }
-  parseClaimOptions(args.slice(5 + ids.length), claim, context);
+  for (let id; (id = parseId(args.peek() ?? '')) !== undefined; args.next()) ids.push(id);
+  readClaimOptions(args, claim, context);
   const { lastId, readCount } = group.state;
   if (claim.lastId !== undefined && claim.lastId > lastId) group.advance(claim.lastId, readCount);
   return ids.map((id) => claimEntry(group, id, claim, context)).filter((r) => r !== undefined);
 }
 
-function parseClaimOptions(options: Arguments, claim: Claim, { wallMs }: Context): void {
-  for (let at = 0; at < options.length; at++) {
-    const option = options[at]!.toUpperCase();
-    const hasValue = at + 1 < options.length;
-    const integer = (): number =>
-      integerOf(options[++at]!, `ERR Invalid ${option} option argument for XCLAIM`);
+function readClaimOptions(args: ArgumentCursor, claim: Claim, { wallMs }: Context): void {
+  while (args.hasNext()) {
+    const word = args.next();
+    const option = word.toUpperCase();
+    const hasValue = args.hasNext();
+    const integer = (): number => args.integer(`ERR Invalid ${option} option argument for XCLAIM`);
     if (option === 'FORCE') claim.isForced = true;
     else if (option === 'JUSTID') claim.isJustId = true;
     else if (hasValue && (option === 'IDLE' || option === 'TIME')) {
@@ -147,22 +141,22 @@ function parseClaimOptions(options: Arguments, claim: Claim, { wallMs }: Context
     } else if (hasValue && option === 'RETRYCOUNT') {
       const count = integer();
       claim.deliveryCount = count < 0 ? undefined : storedCounter(count);
-    } else if (hasValue && option === 'LASTID') claim.lastId = idArgument(options[++at]!);
-    else throw new CommandError(`ERR Unrecognized XCLAIM option ${quoted(options[at]!)}`);
+    } else if (hasValue && option === 'LASTID') claim.lastId = idArgument(args.next());
+    else throw new CommandError(`ERR Unrecognized XCLAIM option ${quoted(word)}`);
   }
 }
 
-function xautoclaim(args: Arguments, context: Context): Reply {
+/** XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID] */
+function xautoclaim(args: ArgumentCursor, context: Context): Reply {
+  const [key, name] = [args.next(), args.next()];
   const claim = claimOf(args, 'XAUTOCLAIM');
-  const from = startArgument(args[5]!);
+  const from = startArgument(args.next());
   let count = DEFAULT_AUTOCLAIM_COUNT;
-  for (let at = 6; at < args.length; at++) {
-    const option = optionOf(args[at]);
-    if (option === 'justid') claim.isJustId = true;
-    else if (option === 'count' && at + 1 < args.length) count = autoclaimCountOf(args[++at]!);
-    else throw syntaxError();
+  while (args.hasNext()) {
+    if (args.oneOf(['count', 'justid']) === 'count') count = autoclaimCountOf(args.next());
+    else claim.isJustId = true;
   }
-  const group = OpenGroup.open(context, args[1]!, args[2]!);
+  const group = OpenGroup.open(context, key, name);
   const claimed: Reply[] = [];
   const deleted: Reply[] = [];
   let next = group.pending({ from }).at(0);

@@ -4,16 +4,16 @@ import type { ByteString } from '../../../codec/byte-string.js';
 import { idOfEntry, type StreamEntry } from '../../../kv/redis/stream/entry.js';
 import { MAX_ID, MIN_ID, formatId, nextId, type StreamId } from '../../../kv/redis/stream/id.js';
 import { incremented, type Stream } from '../../../kv/redis/stream/stream.js';
-import { integerOf, optionOf } from '../../model/arguments.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { integerOf } from '../../model/arguments.js';
 import {
   NO_KEYS,
   readCommand,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
-} from '../../model/positional.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
+} from '../../model/command.js';
+import { CommandError } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import { idArgument } from './arguments.js';
 import { readCountAfter } from './lag.js';
@@ -34,19 +34,16 @@ interface Options {
 }
 
 interface Request extends Readonly<Options> {
-  readonly keys: Arguments;
-  readonly ids: Arguments;
+  readonly keys: readonly ByteString[];
+  readonly ids: readonly ByteString[];
 }
 
 type Found = readonly [key: ByteString, entries: readonly Reply[]];
 
-function parseRequest(args: Arguments, context: Context, isForGroup: boolean): Request {
+function parseRequest(args: ArgumentCursor, context: Context, isForGroup: boolean): Request {
   const options: Options = { count: 0, timeoutMs: undefined, reader: undefined, needsAck: true };
-  let at = 1;
-  while (at + 1 >= args.length || optionOf(args[at]) !== 'streams') {
-    at += parseOption(args, at, options, context, isForGroup);
-  }
-  const keyCount = (args.length - at - 1) / 2;
+  while (args.left < 2 || !args.accept('streams')) readOption(args, options, context, isForGroup);
+  const keyCount = args.left / 2;
   if (!Number.isInteger(keyCount)) {
     throw new CommandError(
       "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.",
@@ -57,46 +54,42 @@ function parseRequest(args: Arguments, context: Context, isForGroup: boolean): R
   }
   if (options.count <= 0) options.count = context.isRetry ? COUNT_AFTER_WAITING : Infinity;
   context.charge(RECORD_UNITS * keyCount);
-  return { ...options, keys: args.slice(at + 1, -keyCount), ids: args.slice(-keyCount) };
+  return { ...options, keys: args.take(keyCount), ids: args.rest() };
 }
 
-/** Returns the number of arguments that the option has taken. */
-function parseOption(
-  args: Arguments,
-  at: number,
+function readOption(
+  args: ArgumentCursor,
   options: Options,
   context: Context,
   isForGroup: boolean,
-): number {
-  const option = optionOf(args[at]);
-  const value = args[at + 1];
-  if (option === 'count' && value !== undefined) {
-    options.count = integerOf(value);
-    return 2;
-  }
-  if (option === 'block' && value !== undefined) {
-    if (context.isInScript) {
-      throw new CommandError(
-        `ERR ${args[0]} command is not allowed with BLOCK option from scripts`,
-      );
-    }
-    options.timeoutMs = integerOf(value, 'ERR timeout is not an integer or out of range');
-    if (options.timeoutMs < 0) throw new CommandError('ERR timeout is negative');
-    return 2;
-  }
-  if (option !== 'noack' && (option !== 'group' || at + 2 >= args.length)) throw syntaxError();
-  if (!isForGroup) {
+): void {
+  const option = args.oneOf(['count', 'block', 'group', 'noack']);
+  if (option === 'count') options.count = args.integer();
+  else if (option === 'block') options.timeoutMs = blockingMsOf(args, context);
+  else {
+    if (option === 'noack') options.needsAck = false;
+    else options.reader = { group: args.next(), consumer: args.next() };
+    if (isForGroup) return;
     throw new CommandError(
       `ERR The ${option.toUpperCase()} option is only supported by XREADGROUP. ` +
         'You called XREAD instead.',
     );
   }
-  if (option === 'noack') options.needsAck = false;
-  else options.reader = { group: value!, consumer: args[at + 2]! };
-  return option === 'noack' ? 1 : 3;
 }
 
-function xread(args: Arguments, context: Context): Reply {
+function blockingMsOf(args: ArgumentCursor, { isInScript }: Context): number {
+  const timeout = args.next();
+  if (isInScript) {
+    const [name = ''] = args.all;
+    throw new CommandError(`ERR ${name} command is not allowed with BLOCK option from scripts`);
+  }
+  const timeoutMs = integerOf(timeout, 'ERR timeout is not an integer or out of range');
+  if (timeoutMs < 0) throw new CommandError('ERR timeout is negative');
+  return timeoutMs;
+}
+
+/** XREAD [COUNT count] [BLOCK ms] STREAMS key [key ...] id [id ...] */
+function xread(args: ArgumentCursor, context: Context): Reply {
   const request = parseRequest(args, context, false);
   const { keys, ids, count, timeoutMs } = request;
   const sources = keys.map((key, at) => {
@@ -111,7 +104,7 @@ function xread(args: Arguments, context: Context): Reply {
   }
   if (found.length > 0 || timeoutMs === undefined) return replyOf(found, context);
   const retry = ids.includes('$')
-    ? [...args.slice(0, -ids.length), ...sources.map(({ after }) => formatId(after))]
+    ? [...args.all.slice(0, -ids.length), ...sources.map(({ after }) => formatId(after))]
     : undefined;
   return context.block({ keys, timeoutMs, retry }, NULL_ARRAY);
 }
@@ -125,8 +118,8 @@ function readPosition(text: ByteString, stream: Stream | undefined): StreamId {
   );
 }
 
-/** An attempt that finds nothing has no effects, so it cannot wake other readers. */
-function xreadgroup(args: Arguments, context: Context): Reply {
+/** XREADGROUP GROUP group consumer [COUNT count] [BLOCK ms] [NOACK] STREAMS key [key ...] id [id ...] */
+function xreadgroup(args: ArgumentCursor, context: Context): Reply {
   const request = parseRequest(args, context, true);
   const { keys, ids, timeoutMs } = request;
   const name = request.reader!.group;

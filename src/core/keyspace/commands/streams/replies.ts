@@ -3,7 +3,8 @@
 import type { ByteString } from '../../../codec/byte-string.js';
 import { itemsOfEntry, type StreamEntry } from '../../../kv/redis/stream/entry.js';
 import { formatId } from '../../../kv/redis/stream/id.js';
-import type { Arguments, Meter } from '../../model/command.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import type { Meter } from '../../model/command.js';
 import { CommandError, asCString } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { ITEM_BYTES } from '../common/costs.js';
@@ -62,10 +63,12 @@ export function noGroup(key: ByteString, group: ByteString): CommandError {
   );
 }
 
-export function subcommandSyntaxError(args: Arguments): CommandError {
+export function subcommandSyntaxError({
+  all: [name = '', subcommand = ''],
+}: ArgumentCursor): CommandError {
   return new CommandError(
-    `ERR unknown subcommand or wrong number of arguments for '${asCString(args[1]!)}'. ` +
-      `Try ${args[0]!.toUpperCase()} HELP.`,
+    `ERR unknown subcommand or wrong number of arguments for '${asCString(subcommand)}'. ` +
+      `Try ${name.toUpperCase()} HELP.`,
   );
 }
 

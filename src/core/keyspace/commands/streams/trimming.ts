@@ -3,8 +3,9 @@
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { StreamId } from '../../../kv/redis/stream/id.js';
 import type { Stream } from '../../../kv/redis/stream/stream.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerOf, optionOf } from '../../model/arguments.js';
-import type { Arguments, Database } from '../../model/command.js';
+import type { Context } from '../../model/command.js';
 import { CommandError } from '../../model/errors.js';
 import { idArgument } from './arguments.js';
 
@@ -20,24 +21,26 @@ export class Trimming {
   #isApproximate = false;
   #limit: number | undefined;
 
-  /** Parses the option at `at`. Returns the position after it, or `at` if it is no such option. */
-  parse(args: Arguments, at: number): number {
-    if (at + 1 >= args.length) return at;
-    const option = optionOf(args[at]);
+  /** Reads the next option if it is one of trimming and has a value. Returns whether it did. */
+  read(args: ArgumentCursor): boolean {
+    if (args.left < 2) return false;
+    const option = optionOf(args.peek());
+    if (option !== 'maxlen' && option !== 'minid' && option !== 'limit') return false;
+    args.next();
     if (option === 'limit') {
-      this.#limit = countOf(args[at + 1]!, 'LIMIT');
-      return at + 2;
+      this.#limit = countOf(args.next(), 'LIMIT');
+      return true;
     }
-    if (option !== 'maxlen' && option !== 'minid') return at;
     if (this.#threshold !== undefined) {
       throw invalid('MAXLEN and MINID options at the same time are not compatible');
     }
-    const sign = at + 2 < args.length ? args[at + 1] : undefined;
-    this.#isApproximate = sign === '~';
-    const valueAt = sign === '~' || sign === '=' ? at + 2 : at + 1;
-    const value = args[valueAt]!;
+    let value = args.next();
+    if ((value === '~' || value === '=') && args.hasNext()) {
+      this.#isApproximate = value === '~';
+      value = args.next();
+    }
     this.#threshold = option === 'maxlen' ? countOf(value, 'MAXLEN') : idArgument(value);
-    return valueAt + 1;
+    return true;
   }
 
   /** Checks that the options fit together. */
@@ -52,14 +55,15 @@ export class Trimming {
   }
 
   /** Returns the number of entries that were removed. */
-  trim(db: Database, key: ByteString, stream: Stream): number {
+  trim(context: Context, key: ByteString, stream: Stream): number {
     const threshold = this.#threshold;
     if (threshold === undefined) return 0;
     let count =
       typeof threshold === 'number' ? stream.size - threshold : stream.countBelow(threshold);
     if (count > 0 && this.#isApproximate) count = this.#inWholeNodes(stream, count);
     if (count <= 0) return 0;
-    db.edit(key, 'stream', { kind: 'streamTrim', count });
+    context.db.edit(key, 'stream', { kind: 'streamTrim', count });
+    context.notify('stream', 'xtrim', key);
     return count;
   }
 

@@ -1,9 +1,10 @@
 /** XGROUP, which creates and removes consumer groups and their consumers. */
 
+import type { ByteString } from '../../../codec/byte-string.js';
 import type { Stream } from '../../../kv/redis/stream/stream.js';
 import { MIN_ID } from '../../../kv/redis/stream/id.js';
-import { integerOf, optionOf } from '../../model/arguments.js';
-import { writeCommand, type Arguments, type Command, type Context } from '../../model/positional.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { writeCommand, type Command, type Context } from '../../model/command.js';
 import { CommandError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 import { boundArgument, idArgument, storedCounter, storedName } from './arguments.js';
@@ -23,17 +24,17 @@ const HELP = helpReply('XGROUP', [
   '    Let a group continue after <id>.',
 ]);
 
-function parseOptions(
-  args: Arguments,
+function optionsOf(
+  args: ArgumentCursor,
   isCreate: boolean,
 ): { readonly mayCreateStream: boolean; readonly readCount: number | undefined } {
   let mayCreateStream = false;
   let readCount = -1;
-  for (let at = 5; at < args.length; at++) {
-    const option = optionOf(args[at]);
+  while (args.hasNext()) {
+    const option = args.option();
     if (isCreate && option === 'mkstream') mayCreateStream = true;
-    else if (option === 'entriesread' && at + 1 < args.length) {
-      readCount = integerOf(args[++at]!);
+    else if (option === 'entriesread' && args.hasNext()) {
+      readCount = args.integer();
       if (readCount < -1)
         throw new CommandError('ERR value for ENTRIESREAD must be positive or -1');
     } else throw subcommandSyntaxError(args);
@@ -41,8 +42,8 @@ function parseOptions(
   return { mayCreateStream, readCount: readCount < 0 ? undefined : storedCounter(readCount) };
 }
 
-function existingStream(args: Arguments, { db }: Context): Stream {
-  const stream = db.collection(args[2]!, 'stream');
+function existingStream({ db }: Context, key: ByteString): Stream {
+  const stream = db.collection(key, 'stream');
   if (stream !== undefined) return stream;
   throw new CommandError(
     'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to ' +
@@ -50,59 +51,70 @@ function existingStream(args: Arguments, { db }: Context): Stream {
   );
 }
 
-function streamWithGroup(args: Arguments, context: Context): Stream {
-  const stream = existingStream(args, context);
-  if (stream.groups.get(args[3]!) === undefined) throw noGroup(args[2]!, args[3]!);
+function streamWithGroup(context: Context, key: ByteString, group: ByteString): Stream {
+  const stream = existingStream(context, key);
+  if (stream.groups.get(group) === undefined) throw noGroup(key, group);
   return stream;
 }
 
-function create(args: Arguments, context: Context): Reply {
-  const { mayCreateStream, readCount } = parseOptions(args, true);
+/** XGROUP CREATE key group (id | $) [MKSTREAM] [ENTRIESREAD entries-read] */
+function create(args: ArgumentCursor, context: Context): Reply {
+  const [key, name, id] = [args.next(), args.next(), args.next()];
+  const hasExtraOptions = args.left > 3;
+  const { mayCreateStream, readCount } = optionsOf(args, true);
   const { db } = context;
-  const stream = mayCreateStream
-    ? db.collection(args[2]!, 'stream')
-    : existingStream(args, context);
-  if (args.length > 8) throw subcommandSyntaxError(args);
-  const lastId = args[4] === '$' ? (stream?.lastId ?? MIN_ID) : idArgument(args[4]!);
-  const group = storedName(args[3]!);
+  const stream = mayCreateStream ? db.collection(key, 'stream') : existingStream(context, key);
+  if (hasExtraOptions) throw subcommandSyntaxError(args);
+  const lastId = id === '$' ? (stream?.lastId ?? MIN_ID) : idArgument(id);
+  const group = storedName(name);
   if (stream?.groups.get(group) !== undefined) {
     throw new CommandError('BUSYGROUP Consumer Group name already exists');
   }
-  db.edit(args[2]!, 'stream', { kind: 'groupPut', group, lastId, readCount });
+  db.edit(key, 'stream', { kind: 'groupPut', group, lastId, readCount });
+  context.notify('stream', 'xgroup-create', key);
   return OK;
 }
 
-function setId(args: Arguments, context: Context): Reply {
-  const { readCount } = parseOptions(args, false);
-  const stream = streamWithGroup(args, context);
-  if (args.length > 7) throw subcommandSyntaxError(args);
-  const lastId = args[4] === '$' ? stream.lastId : boundArgument(args[4]!);
-  context.db.edit(args[2]!, 'stream', { kind: 'groupPut', group: args[3]!, lastId, readCount });
+/** XGROUP SETID key group (id | $) [ENTRIESREAD entries-read] */
+function setId(args: ArgumentCursor, context: Context): Reply {
+  const [key, group, id] = [args.next(), args.next(), args.next()];
+  const hasExtraOptions = args.left > 2;
+  const { readCount } = optionsOf(args, false);
+  const stream = streamWithGroup(context, key, group);
+  if (hasExtraOptions) throw subcommandSyntaxError(args);
+  const lastId = id === '$' ? stream.lastId : boundArgument(id);
+  context.db.edit(key, 'stream', { kind: 'groupPut', group, lastId, readCount });
+  context.notify('stream', 'xgroup-setid', key);
   return OK;
 }
 
-function destroy(args: Arguments, context: Context): Reply {
-  const group = args[3]!;
-  if (existingStream(args, context).groups.get(group) === undefined) return 0;
-  context.db.edit(args[2]!, 'stream', { kind: 'groupRemove', group });
+/** XGROUP DESTROY key group */
+function destroy(args: ArgumentCursor, context: Context): Reply {
+  const [key, group] = [args.next(), args.next()];
+  if (existingStream(context, key).groups.get(group) === undefined) return 0;
+  context.db.edit(key, 'stream', { kind: 'groupRemove', group });
+  context.notify('stream', 'xgroup-destroy', key);
   return 1;
 }
 
-function createConsumer(args: Arguments, context: Context): Reply {
-  const { groups } = streamWithGroup(args, context);
-  if (groups.consumer(args[3]!, args[4]!) !== undefined) return 0;
-  OpenGroup.open(context, args[2]!, args[3]!).see(args[4]!);
+/** XGROUP CREATECONSUMER key group consumer */
+function createConsumer(args: ArgumentCursor, context: Context): Reply {
+  const [key, group, consumer] = [args.next(), args.next(), args.next()];
+  const { groups } = streamWithGroup(context, key, group);
+  if (groups.consumer(group, consumer) !== undefined) return 0;
+  OpenGroup.open(context, key, group).see(consumer);
   return 1;
 }
 
-/** Returns the number of entries that were pending for the consumer. */
-function deleteConsumer(args: Arguments, context: Context): Reply {
-  const { groups } = streamWithGroup(args, context);
-  const [group, consumer] = [args[3]!, args[4]!];
+/** XGROUP DELCONSUMER key group consumer returns the number of entries that were pending for it. */
+function deleteConsumer(args: ArgumentCursor, context: Context): Reply {
+  const [key, group, consumer] = [args.next(), args.next(), args.next()];
+  const { groups } = streamWithGroup(context, key, group);
   if (groups.consumer(group, consumer) === undefined) return 0;
   const { size } = groups.pending(group, { consumer });
   context.charge(RECORD_UNITS * size);
-  context.db.edit(args[2]!, 'stream', { kind: 'consumerRemove', group, consumer });
+  context.db.edit(key, 'stream', { kind: 'consumerRemove', group, consumer });
+  context.notify('stream', 'xgroup-delconsumer', key);
   return size;
 }
 
@@ -118,7 +130,7 @@ const SUBCOMMANDS: Readonly<Record<string, Command['run']>> = {
 export const XGROUP: Command = writeCommand(
   'xgroup',
   -2,
-  (args, context) => SUBCOMMANDS[args[1]!.toLowerCase()]!(args, context),
+  (args, context) => SUBCOMMANDS[args.option()]!(args, context),
   {
     keys: [2, 2, 1],
     subcommands: { create: -5, setid: -5, destroy: 4, createconsumer: 5, delconsumer: 5, help: 2 },

@@ -1,10 +1,11 @@
 /** XINFO, which describes a stream, its groups and their consumers. */
 
+import type { ByteString } from '../../../codec/byte-string.js';
 import type { Consumer, Group } from '../../../kv/redis/stream/edit.js';
 import { formatId } from '../../../kv/redis/stream/id.js';
 import type { Stream } from '../../../kv/redis/stream/stream.js';
-import { integerOf, optionOf } from '../../model/arguments.js';
-import { readCommand, type Arguments, type Command, type Context } from '../../model/positional.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { readCommand, type Command, type Context } from '../../model/command.js';
 import type { Reply } from '../../model/reply.js';
 import { lagOf } from './lag.js';
 import { idleMsSince } from './open-group.js';
@@ -33,10 +34,15 @@ function mapOf(fields: Readonly<Record<string, Reply>>): Reply {
   return { kind: 'map', items: Object.entries(fields).flat() };
 }
 
-function consumersInfo(stream: Stream, args: Arguments, context: Context): Reply {
+/** XINFO CONSUMERS key group */
+function consumersInfo(
+  stream: Stream,
+  key: ByteString,
+  group: ByteString,
+  context: Context,
+): Reply {
   const { groups } = stream;
-  const group = args[3]!;
-  if (groups.get(group) === undefined) throw noGroup(args[2]!, group);
+  if (groups.get(group) === undefined) throw noGroup(key, group);
   return repliesOf(groups.consumers(group).first(), context, ({ consumer, seenMs }) =>
     mapOf({
       name: consumer,
@@ -46,6 +52,7 @@ function consumersInfo(stream: Stream, args: Arguments, context: Context): Reply
   );
 }
 
+/** XINFO GROUPS key */
 function groupsInfo(stream: Stream, context: Context): Reply {
   const { groups } = stream;
   return repliesOf(groups.all().first(), context, (state) =>
@@ -66,7 +73,8 @@ function progressOf(stream: Stream, group: Group): Record<string, Reply> {
   };
 }
 
-function streamInfo(stream: Stream, args: Arguments, context: Context): Reply {
+/** XINFO STREAM key [FULL [COUNT count]] */
+function streamInfo(stream: Stream, args: ArgumentCursor, context: Context): Reply {
   const { size, groups } = stream;
   // There is no radix tree. The figures count the notional nodes that trimming uses.
   const nodeCount = Math.ceil(size / entriesPerNode(stream));
@@ -81,7 +89,7 @@ function streamInfo(stream: Stream, args: Arguments, context: Context): Reply {
   };
   const entries = (from: number, to: number): Reply[] =>
     Array.from(stream.range(from, to), (entry) => chargedEntryReply(entry, context));
-  if (args.length === 3) {
+  if (!args.hasNext()) {
     return mapOf({
       ...common,
       groups: groups.all().size,
@@ -99,13 +107,12 @@ function streamInfo(stream: Stream, args: Arguments, context: Context): Reply {
   });
 }
 
-/** Returns how many entries each list of `XINFO STREAM key FULL [COUNT count]` has at most. */
-function fullCountOf(args: Arguments): number {
-  const hasCount = args.length === 6 && optionOf(args[4]) === 'count';
-  if (optionOf(args[3]) !== 'full' || (args.length !== 4 && !hasCount)) {
-    throw subcommandSyntaxError(args);
-  }
-  const count = hasCount ? integerOf(args[5]!) : -1;
+/** Reads `FULL [COUNT count]`, and returns how many entries each list has at most. */
+function fullCountOf(args: ArgumentCursor): number {
+  if (!args.accept('full')) throw subcommandSyntaxError(args);
+  if (!args.hasNext()) return DEFAULT_FULL_COUNT;
+  if (args.left !== 2 || !args.accept('count')) throw subcommandSyntaxError(args);
+  const count = args.integer();
   if (count < 0) return DEFAULT_FULL_COUNT;
   return count === 0 ? Infinity : count;
 }
@@ -147,12 +154,13 @@ function fullConsumerInfo(
   });
 }
 
-function xinfo(args: Arguments, context: Context): Reply {
-  const subcommand = args[1]!.toLowerCase();
+function xinfo(args: ArgumentCursor, context: Context): Reply {
+  const subcommand = args.option();
   if (subcommand === 'help') return HELP;
-  const stream = context.db.collection(args[2]!, 'stream');
+  const key = args.next();
+  const stream = context.db.collection(key, 'stream');
   if (stream === undefined) throw noSuchKey();
-  if (subcommand === 'consumers') return consumersInfo(stream, args, context);
+  if (subcommand === 'consumers') return consumersInfo(stream, key, args.next(), context);
   return subcommand === 'groups' ? groupsInfo(stream, context) : streamInfo(stream, args, context);
 }
 

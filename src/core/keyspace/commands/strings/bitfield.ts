@@ -1,14 +1,9 @@
 /** BITFIELD reads and writes integers of any width at any bit of a string. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { bigIntegerOf, optionOf, parseSmallInteger } from '../../model/arguments.js';
-import {
-  readCommand,
-  writeCommand,
-  type Arguments,
-  type Command,
-  type Context,
-} from '../../model/positional.js';
+import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { bitOffsetOf, byteAt } from './bits.js';
@@ -31,16 +26,25 @@ interface Operation {
 }
 
 export const BITFIELD_COMMANDS: readonly Command[] = [
-  writeCommand('bitfield', -2, (args, context) =>
-    execute(args[1]!, operationsOf(args, context), context),
-  ),
-  readCommand('bitfield_ro', -2, (args, context) => {
-    const operations = operationsOf(args, context);
-    if (operations.every(({ kind }) => kind === 'get'))
-      return execute(args[1]!, operations, context);
-    throw new CommandError('ERR BITFIELD_RO only supports the GET subcommand');
-  }),
+  writeCommand('bitfield', -2, bitfield),
+  readCommand('bitfield_ro', -2, readFields),
 ];
+
+/**
+ * BITFIELD key [GET type offset | SET type offset value | INCRBY type offset increment |
+ *   OVERFLOW (WRAP | SAT | FAIL)] ...
+ */
+function bitfield(args: ArgumentCursor, context: Context): Reply {
+  return execute(args.next(), operationsOf(args, context), context);
+}
+
+/** BITFIELD_RO key [GET type offset ...] */
+function readFields(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const operations = operationsOf(args, context);
+  if (operations.every(({ kind }) => kind === 'get')) return execute(key, operations, context);
+  throw new CommandError('ERR BITFIELD_RO only supports the GET subcommand');
+}
 
 /** A string with the bytes that a command has changed so far. */
 class EditedString {
@@ -100,7 +104,8 @@ function paddingOf({ offset, width }: Field): number {
   return 7 - ((offset + width - 1) % 8);
 }
 
-function execute(key: ByteString, operations: readonly Operation[], { db }: Context): Reply {
+function execute(key: ByteString, operations: readonly Operation[], context: Context): Reply {
+  const { db } = context;
   const value = new EditedString(db.string(key) ?? '');
   const replies = operations.map(({ kind, field, operand, overflow }) => {
     const old = value.read(field);
@@ -112,7 +117,11 @@ function execute(key: ByteString, operations: readonly Operation[], { db }: Cont
     if (next === undefined) return null;
     return kind === 'set' ? old : next;
   });
-  for (const { offset, bytes } of value.patches()) db.patch(key, offset, bytes);
+  const patches = value.patches();
+  for (const { offset, bytes } of patches) db.patch(key, offset, bytes);
+  // An operation that fails still extends the string, which Redis does not report.
+  const hasWritten = operations.some(({ kind }, at) => kind !== 'get' && replies[at] !== null);
+  if (hasWritten && patches.length > 0) context.notify('string', 'setbit', key);
   return replies;
 }
 
@@ -126,29 +135,19 @@ function fit(number: bigint, { isSigned, width }: Field, overflow: Overflow): bi
   return isSigned ? -max - 1n : 0n;
 }
 
-function operationsOf(args: Arguments, context: Context): Operation[] {
+function operationsOf(args: ArgumentCursor, context: Context): Operation[] {
   const operations: Operation[] = [];
   let overflow: Overflow = 'wrap';
-  for (let at = 2; at < args.length;) {
+  while (args.hasNext()) {
     context.charge(OPERATION_UNITS);
-    const kind = optionOf(args[at]);
-    const left = args.length - at - 1;
-    if (kind === 'overflow' && left >= 1) {
-      overflow = overflowOf(args[at + 1]!);
-      at += 2;
-    } else if (kind === 'get' && left >= 2) {
-      operations.push({
-        kind,
-        field: fieldOf(args[at + 1]!, args[at + 2]!),
-        operand: 0n,
-        overflow,
-      });
-      at += 3;
-    } else if ((kind === 'set' || kind === 'incrby') && left >= 3) {
-      const field = fieldOf(args[at + 1]!, args[at + 2]!);
-      operations.push({ kind, field, operand: bigIntegerOf(args[at + 3]!), overflow });
-      at += 4;
-    } else throw syntaxError();
+    const kind = args.oneOf(['get', 'set', 'incrby', 'overflow']);
+    if (kind === 'overflow') overflow = overflowOf(args.next());
+    else {
+      if (args.left < (kind === 'get' ? 2 : 3)) throw syntaxError();
+      const field = fieldOf(args.next(), args.next());
+      const operand = kind === 'get' ? 0n : bigIntegerOf(args.next());
+      operations.push({ kind, field, operand, overflow });
+    }
   }
   return operations;
 }

@@ -1,18 +1,14 @@
 /** The commands that treat a string as bits. Bit 0 is the most significant bit of the first byte. */
 
 import { readByteString, type ByteString } from '../../../codec/byte-string.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerFrom, integerOf, optionOf } from '../../model/arguments.js';
-import {
-  readCommand,
-  writeCommand,
-  type Arguments,
-  type Command,
-  type Context,
-} from '../../model/positional.js';
+import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import type { Span } from '../common/elements.js';
-import { isBackwards, MAX_REDIS_STRING_BYTES, stringSpanOf } from './substrings.js';
+import { deleteKey } from '../common/events.js';
+import { indexesOf, MAX_REDIS_STRING_BYTES, stringSpanOf } from './substrings.js';
 
 const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 const BYTES_PER_UNIT = 2;
@@ -22,10 +18,7 @@ const ONES_IN_BYTE = Uint8Array.from(
 );
 
 export const BIT_COMMANDS: readonly Command[] = [
-  readCommand('getbit', 3, (args, { db }) => {
-    const offset = bitOffsetOf(args[2]!);
-    return bitAt(db.string(args[1]!) ?? '', offset);
-  }),
+  readCommand('getbit', 3, getBit),
   writeCommand('setbit', 4, setBit),
   readCommand('bitcount', -2, countBits),
   readCommand('bitpos', -3, findBit),
@@ -48,31 +41,42 @@ function bitAt(value: ByteString, offset: number): number {
   return (byteAt(value, offset >>> 3) >>> (7 - (offset & 7))) & 1;
 }
 
-function setBit(args: Arguments, { db }: Context): Reply {
-  const offset = bitOffsetOf(args[2]!);
-  if (args[3] !== '0' && args[3] !== '1') {
+/** GETBIT key offset */
+function getBit(args: ArgumentCursor, { db }: Context): Reply {
+  const key = args.next();
+  const offset = bitOffsetOf(args.next());
+  return bitAt(db.string(key) ?? '', offset);
+}
+
+/** SETBIT key offset (0 | 1) */
+function setBit(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const offset = bitOffsetOf(args.next());
+  const bit = args.next();
+  if (bit !== '0' && bit !== '1') {
     throw new CommandError('ERR bit is not an integer or out of range');
   }
-  const value = db.string(args[1]!) ?? '';
+  const value = context.db.string(key) ?? '';
   const position = offset >>> 3;
   const old = bitAt(value, offset);
-  const flipped = old === Number(args[3]) ? 0 : 0x80 >>> (offset & 7);
+  const flipped = old === Number(bit) ? 0 : 0x80 >>> (offset & 7);
   if (flipped !== 0 || position >= value.length) {
-    db.patch(args[1]!, position, String.fromCharCode(byteAt(value, position) ^ flipped));
+    context.db.patch(key, position, String.fromCharCode(byteAt(value, position) ^ flipped));
+    context.notify('string', 'setbit', key);
   }
   return old;
 }
 
-function countBits(args: Arguments, context: Context): Reply {
-  const value = context.db.string(args[1]!);
+/** BITCOUNT key [start end [BYTE | BIT]] */
+function countBits(args: ArgumentCursor, context: Context): Reply {
+  const value = context.db.string(args.next());
   if (value === undefined) return 0;
   let span: Span = { from: 0, to: 8 * value.length };
-  if (args.length === 3 || args.length > 5) throw syntaxError();
-  if (args.length > 3) {
-    const start = integerOf(args[2]!);
-    const end = integerOf(args[3]!);
-    if (isBackwards(args)) return 0;
-    span = bitSpanOf(value, start, end, unitOf(args[4]));
+  if (args.left === 1 || args.left > 3) throw syntaxError();
+  if (args.hasNext()) {
+    const { start, end, isBackwards } = indexesOf(args);
+    if (isBackwards) return 0;
+    span = bitSpanOf(value, start, end, unitOf(args.optional()));
   }
   context.charge(Math.ceil((span.to - span.from) / 8 / BYTES_PER_UNIT));
   let count = 0;
@@ -83,15 +87,18 @@ function countBits(args: Arguments, context: Context): Reply {
   return count;
 }
 
-function findBit(args: Arguments, context: Context): Reply {
-  const bit = integerOf(args[2]!);
+/** BITPOS key (0 | 1) [start [end [BYTE | BIT]]] */
+function findBit(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const bit = args.integer();
   if (bit !== 0 && bit !== 1) throw new CommandError('ERR The bit argument must be 1 or 0.');
-  const value = context.db.string(args[1]!);
+  const value = context.db.string(key);
   if (value === undefined) return bit === 1 ? -1 : 0;
-  if (args.length > 6) throw syntaxError();
-  const start = integerOf(args[3] ?? '0');
-  const unitBits = unitOf(args[5]);
-  const { from, to } = bitSpanOf(value, start, integerOf(args[4] ?? '-1'), unitBits);
+  if (args.left > 3) throw syntaxError();
+  const start = integerOf(args.optional() ?? '0');
+  const end = args.optional();
+  const unitBits = unitOf(args.optional());
+  const { from, to } = bitSpanOf(value, start, integerOf(end ?? '-1'), unitBits);
   const skippedByte = bit === 1 ? 0 : 0xff;
   let at = from;
   while (at < to && bitAt(value, at) !== bit) {
@@ -101,7 +108,7 @@ function findBit(args: Arguments, context: Context): Reply {
   context.charge(Math.ceil((at - from) / 8 / BYTES_PER_UNIT));
   if (at < to) return at;
   // Without an end, the search continues into the zeros that follow the string.
-  return bit === 0 && args.length < 5 && from < to ? to : -1;
+  return bit === 0 && end === undefined && from < to ? to : -1;
 }
 
 /** Returns the number of bits in the unit of a range. */
@@ -116,20 +123,21 @@ function bitSpanOf(value: ByteString, start: number, end: number, unitBits: numb
   return { from: from * unitBits, to: to * unitBits };
 }
 
-function combine(args: Arguments, context: Context): Reply {
-  const operation = optionOf(args[1]);
-  if (!['and', 'or', 'xor', 'not'].includes(operation)) throw syntaxError();
-  if (operation === 'not' && args.length !== 4) {
+/** BITOP (AND | OR | XOR | NOT) destkey key [key ...] */
+function combine(args: ArgumentCursor, context: Context): Reply {
+  const operation = args.oneOf(['and', 'or', 'xor', 'not']);
+  const target = args.next();
+  if (operation === 'not' && args.left !== 1) {
     throw new CommandError('ERR BITOP NOT must be called with a single source key.');
   }
-  const sources = args.slice(3).map((key) => {
+  const sources = args.rest().map((key) => {
     const source = context.db.string(key) ?? '';
     context.charge(Math.ceil(source.length / BYTES_PER_UNIT));
     return source;
   });
   const length = sources.reduce((longest, source) => Math.max(longest, source.length), 0);
   if (length === 0) {
-    context.db.delete(args[2]!);
+    deleteKey(context, target);
     return 0;
   }
   context.allocate(2 * length);
@@ -140,7 +148,8 @@ function combine(args: Arguments, context: Context): Reply {
     result.fill(0xff, 0, shortest);
   }
   for (const source of sources) applyOperation(operation, result, source);
-  context.db.set(args[2]!, readByteString(result));
+  context.db.set(target, readByteString(result));
+  context.notify('string', 'set', target);
   return length;
 }
 

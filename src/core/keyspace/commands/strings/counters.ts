@@ -3,11 +3,7 @@
 import type { ByteString } from '../../../codec/byte-string.js';
 import { MIN_I64 } from '../../../kv/model/signed.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import {
-  writeCommand,
-  type Command,
-  type Context,
-} from '../../model/command.js';
+import { writeCommand, type Command, type Context } from '../../model/command.js';
 import { CommandError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import {
@@ -45,6 +41,7 @@ function decrementBy(args: ArgumentCursor, context: Context): Reply {
 function increment(context: Context, key: ByteString, by: Integer): Reply {
   const sum = addIntegers(exactIntegerOf(context.db.string(key) ?? '0'), by);
   context.db.set(key, String(sum), 'keep');
+  context.notify('string', 'incrby', key);
   return sum;
 }
 
@@ -54,5 +51,6 @@ function incrementByFloat(args: ArgumentCursor, context: Context): Reply {
   const old = longDoubleOf(context, context.db.string(key) ?? '0');
   const sum = addFloats(old, longDoubleOf(context, args.next()));
   context.db.set(key, sum, 'keep');
+  context.notify('string', 'incrbyfloat', key);
   return sum;
 }

@@ -1,15 +1,14 @@
 /** LCS finds the longest common subsequence of two strings. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import { integerOf, optionOf } from '../../model/arguments.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import {
   readCommand,
   TWO_KEYS,
-  type Arguments,
   type Command,
   type Context,
   type Meter,
-} from '../../model/positional.js';
+} from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 
@@ -24,18 +23,19 @@ interface Run {
 
 export const LCS_COMMAND: Command = readCommand('lcs', -3, lcs, { keys: TWO_KEYS });
 
-function lcs(args: Arguments, context: Context): Reply {
-  const a = context.db.get(args[1]!) ?? '';
-  const b = context.db.get(args[2]!) ?? '';
+/** LCS key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN] */
+function lcs(args: ArgumentCursor, context: Context): Reply {
+  const a = context.db.get(args.next()) ?? '';
+  const b = context.db.get(args.next()) ?? '';
   if (typeof a !== 'string' || typeof b !== 'string') {
     throw new CommandError('ERR The specified keys must contain string values');
   }
   const flags = new Set<string>();
   let minLength = 0;
-  for (let at = 3; at < args.length; at++) {
-    const option = optionOf(args[at]);
+  while (args.hasNext()) {
+    const option = args.option();
     if (option === 'idx' || option === 'len' || option === 'withmatchlen') flags.add(option);
-    else if (option === 'minmatchlen' && at + 1 < args.length) minLength = integerOf(args[++at]!);
+    else if (option === 'minmatchlen') minLength = args.integer();
     else throw syntaxError();
   }
   if (flags.has('idx') && flags.has('len')) {

@@ -1,13 +1,8 @@
 /** The commands on parts of a string. */
 
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerOf } from '../../model/arguments.js';
-import {
-  readCommand,
-  writeCommand,
-  type Arguments,
-  type Command,
-  type Context,
-} from '../../model/positional.js';
+import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
 import { CommandError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { EMPTY_SPAN, spanOf, type Span } from '../common/elements.js';
@@ -16,12 +11,11 @@ import { EMPTY_SPAN, spanOf, type Span } from '../common/elements.js';
 export const MAX_REDIS_STRING_BYTES = 512 * 1_024 * 1_024;
 
 export const SUBSTRING_COMMANDS: readonly Command[] = [
-  readCommand('strlen', 2, (args, { db }) => db.string(args[1]!)?.length ?? 0),
+  // STRLEN key
+  readCommand('strlen', 2, (args, { db }) => db.string(args.next())?.length ?? 0),
   readCommand('getrange', 4, getRange),
   readCommand('substr', 4, getRange),
-  writeCommand('append', 3, (args, { db }) =>
-    db.patch(args[1]!, db.string(args[1]!)?.length ?? 0, args[2]!),
-  ),
+  writeCommand('append', 3, append),
   writeCommand('setrange', 4, setRange),
 ];
 
@@ -30,27 +24,48 @@ export function stringSpanOf(start: number, end: number, length: number): Span {
   return spanOf(start, Math.max(end, -length), length);
 }
 
-function getRange(args: Arguments, { db }: Context): Reply {
-  const start = integerOf(args[2]!);
-  const end = integerOf(args[3]!);
-  const value = db.string(args[1]!) ?? '';
-  const { from, to } = isBackwards(args) ? EMPTY_SPAN : stringSpanOf(start, end, value.length);
+/** GETRANGE key start end, and its old name SUBSTR */
+function getRange(args: ArgumentCursor, { db }: Context): Reply {
+  const key = args.next();
+  const { start, end, isBackwards } = indexesOf(args);
+  const value = db.string(key) ?? '';
+  const { from, to } = isBackwards ? EMPTY_SPAN : stringSpanOf(start, end, value.length);
   return value.slice(from, to);
 }
 
-/** Whether the integers in `key start end` both count from the end, and are in the wrong order. */
-export function isBackwards(args: Arguments): boolean {
-  return args[2]!.startsWith('-') && BigInt(args[3]!) < BigInt(args[2]!);
+/** Reads `start end`. They are backwards if both count from the end, and are in the wrong order. */
+export function indexesOf(args: ArgumentCursor): {
+  start: number;
+  end: number;
+  isBackwards: boolean;
+} {
+  const first = args.next();
+  const last = args.next();
+  const start = integerOf(first);
+  const end = integerOf(last);
+  return { start, end, isBackwards: start < 0 && BigInt(last) < BigInt(first) };
 }
 
-function setRange(args: Arguments, { db }: Context): Reply {
-  const offset = integerOf(args[2]!);
+/** APPEND key value */
+function append(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const length = context.db.patch(key, context.db.string(key)?.length ?? 0, args.next());
+  context.notify('string', 'append', key);
+  return length;
+}
+
+/** SETRANGE key offset value */
+function setRange(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const offset = args.integer();
+  const part = args.next();
   if (offset < 0) throw new CommandError('ERR offset is out of range');
-  const length = db.string(args[1]!)?.length ?? 0;
-  const part = args[3]!;
-  if (part === '') return length;
+  const oldLength = context.db.string(key)?.length ?? 0;
+  if (part === '') return oldLength;
   if (offset + part.length > MAX_REDIS_STRING_BYTES) {
     throw new CommandError('ERR string exceeds maximum allowed size (proto-max-bulk-len)');
   }
-  return db.patch(args[1]!, offset, part);
+  const length = context.db.patch(key, offset, part);
+  context.notify('string', 'setrange', key);
+  return length;
 }

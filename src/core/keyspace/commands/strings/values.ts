@@ -1,18 +1,19 @@
 /** The commands that read and write whole strings: GET, SET and their relatives. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import { optionOf } from '../../model/arguments.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import {
   ALL_KEYS,
   readCommand,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
   type KeyPositions,
-} from '../../model/positional.js';
+  type Ttl,
+} from '../../model/command.js';
 import { CommandError, syntaxError, wrongArity } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
+import { deleteKey } from '../common/events.js';
 import {
   MILLISECONDS,
   positiveTtlOf,
@@ -21,6 +22,7 @@ import {
   UNIX_SECONDS,
   type TimeFormat,
 } from '../common/times.js';
+import { expireKey, persistKey } from '../keys/expiry.js';
 
 const PAIRS: KeyPositions = [1, -1, 2];
 
@@ -42,7 +44,8 @@ interface Options {
 }
 
 export const VALUE_COMMANDS: readonly Command[] = [
-  readCommand('get', 2, (args, { db }) => db.string(args[1]!) ?? null),
+  // GET key
+  readCommand('get', 2, (args, { db }) => db.string(args.next()) ?? null),
   readCommand('mget', -2, mget, { keys: ALL_KEYS }),
   writeCommand('set', -3, set),
   writeCommand('setnx', 3, setIfAllAbsent),
@@ -55,8 +58,9 @@ export const VALUE_COMMANDS: readonly Command[] = [
   writeCommand('getex', -2, getex),
 ];
 
-function mget(args: Arguments, context: Context): Reply {
-  const values = args.slice(1).map((key) => {
+/** MGET key [key ...] */
+function mget(args: ArgumentCursor, context: Context): Reply {
+  const values = args.rest().map((key) => {
     const value = context.db.get(key);
     if (typeof value !== 'string') return null;
     // A repeated key can make the reply far larger than the store.
@@ -66,76 +70,110 @@ function mget(args: Arguments, context: Context): Reply {
   return context.items('array', values.length, values);
 }
 
-function set(args: Arguments, { db, wallMs }: Context): Reply {
-  const key = args[1]!;
-  if (args.length === 3) {
-    db.set(key, args[2]!);
+/** SET key value [NX | XX] [GET] [EX seconds | PX ms | EXAT unix-seconds | PXAT unix-ms | KEEPTTL] */
+function set(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const value = args.next();
+  if (!args.hasNext()) {
+    store(context, key, value);
     return OK;
   }
+  const { db, wallMs } = context;
   const { condition, returnsOld, expiry, time, format } = optionsOf(args, 'set');
   const ttl = format && positiveTtlOf(time, format, wallMs, 'set');
   const old = returnsOld ? (db.string(key) ?? null) : null;
   if (condition !== undefined && db.has(key) !== (condition === 'xx')) return old;
-  if (ttl === undefined || ttl.ms > 0) db.set(key, args[2]!, expiry === 'keepttl' ? 'keep' : ttl);
-  else if (!db.delete(key)) {
-    // The value expires at once, but WATCH must notice the write.
-    db.set(key, '');
-    db.delete(key);
-  }
+  if (ttl !== undefined && ttl.ms <= 0) storeExpired(context, key);
+  else store(context, key, value, expiry === 'keepttl' ? 'keep' : ttl);
   return returnsOld ? old : OK;
 }
 
+function store(context: Context, key: ByteString, value: ByteString, ttl?: Ttl | 'keep'): void {
+  context.db.set(key, value, ttl);
+  context.notify('string', 'set', key);
+  if (typeof ttl === 'object') context.notify('generic', 'expire', key);
+}
+
+/** A value whose time has passed expires at once, but WATCH and subscribers must notice the write. */
+function storeExpired(context: Context, key: ByteString): void {
+  const { db } = context;
+  if (!db.has(key)) db.set(key, '');
+  db.delete(key);
+  context.notify('string', 'set', key);
+  context.notify('generic', 'expire', key);
+  context.notify('expired', 'expired', key);
+}
+
+/**
+ * SETEX key seconds value
+ * PSETEX key ms value
+ */
 function setWithTtlCommand(name: string, format: TimeFormat): Command {
-  return writeCommand(name, 4, (args, { db, wallMs }) => {
-    db.set(args[1]!, args[3]!, positiveTtlOf(args[2]!, format, wallMs, name));
+  return writeCommand(name, 4, (args, context) => {
+    const key = args.next();
+    const ttl = positiveTtlOf(args.next(), format, context.wallMs, name);
+    store(context, key, args.next(), ttl);
     return OK;
   });
 }
 
-function mset(args: Arguments, { db }: Context): Reply {
+/** MSET key value [key value ...] */
+function mset(args: ArgumentCursor, context: Context): Reply {
   checkPairs(args, 'mset');
-  for (let at = 1; at < args.length; at += 2) db.set(args[at]!, args[at + 1]!);
+  while (args.hasNext()) store(context, args.next(), args.next());
   return OK;
 }
 
-function setIfAllAbsent(args: Arguments, context: Context): Reply {
+/**
+ * SETNX key value
+ * MSETNX key value [key value ...]
+ */
+function setIfAllAbsent(args: ArgumentCursor, context: Context): Reply {
   checkPairs(args, 'msetnx');
-  for (let at = 1; at < args.length; at += 2) if (context.db.has(args[at]!)) return 0;
-  mset(args, context);
+  const pairs: (readonly [key: ByteString, value: ByteString])[] = [];
+  while (args.hasNext()) {
+    const key = args.next();
+    if (context.db.has(key)) return 0;
+    pairs.push([key, args.next()]);
+  }
+  for (const [key, value] of pairs) store(context, key, value);
   return 1;
 }
 
-function checkPairs(args: Arguments, name: string): void {
-  if (args.length % 2 === 0) throw new CommandError(`ERR ${wrongArity(name)}`);
+function checkPairs(args: ArgumentCursor, name: string): void {
+  if (args.left % 2 === 1) throw new CommandError(`ERR ${wrongArity(name)}`);
 }
 
-function getset(args: Arguments, { db }: Context): Reply {
-  const old = db.string(args[1]!);
-  db.set(args[1]!, args[2]!);
+/** GETSET key value */
+function getset(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const old = context.db.string(key);
+  store(context, key, args.next());
   return old ?? null;
 }
 
-function getdel(args: Arguments, { db }: Context): Reply {
-  const old = db.string(args[1]!);
+/** GETDEL key */
+function getdel(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const old = context.db.string(key);
   if (old === undefined) return null;
-  db.delete(args[1]!);
+  deleteKey(context, key);
   return old;
 }
 
-function getex(args: Arguments, { db, wallMs }: Context): Reply {
+/** GETEX key [EX seconds | PX ms | EXAT unix-seconds | PXAT unix-ms | PERSIST] */
+function getex(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
   const { expiry, time, format } = optionsOf(args, 'getex');
-  const key = args[1]!;
-  const value = db.string(key);
+  const value = context.db.string(key);
   if (value === undefined) return null;
   if (format !== undefined) {
-    const ttl = positiveTtlOf(time, format, wallMs, 'getex');
-    if (ttl.ms > 0) db.expire(key, ttl);
-    else db.delete(key);
-  } else if (expiry === 'persist' && db.ttl(key) !== undefined) db.expire(key, undefined);
+    expireKey(context, key, positiveTtlOf(time, format, context.wallMs, 'getex'));
+  } else if (expiry === 'persist') persistKey(context, key);
   return value;
 }
 
-function optionsOf(args: Arguments, command: 'set' | 'getex'): Options {
+function optionsOf(args: ArgumentCursor, command: 'set' | 'getex'): Options {
   const options: Options = {
     condition: undefined,
     returnsOld: false,
@@ -144,13 +182,13 @@ function optionsOf(args: Arguments, command: 'set' | 'getex'): Options {
     format: undefined,
   };
   const isSet = command === 'set';
-  for (let at = isSet ? 3 : 2; at < args.length; at++) {
-    const option = optionOf(args[at]);
+  while (args.hasNext()) {
+    const option = args.option();
     const format = TIME_OPTIONS.get(option);
-    if (format !== undefined && at + 1 < args.length) {
+    if (format !== undefined) {
       options.expiry = choose(options.expiry, option);
       options.format = format;
-      options.time = args[++at]!;
+      options.time = args.next();
     } else if (option === (isSet ? 'keepttl' : 'persist')) {
       options.expiry = choose(options.expiry, option);
     } else if (isSet && (option === 'nx' || option === 'xx')) {
