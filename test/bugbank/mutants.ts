@@ -12,6 +12,7 @@ import { DISK_MUTANTS } from './mutants/disk.js';
 import { DOWNTIME_MUTANTS } from './mutants/downtime.js';
 import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
+import { GATEWAY_MUTANTS } from './mutants/gateway.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
 import { FULL_STORE_MUTANTS } from './mutants/full-store.js';
 import { MACHINE_MUTANTS } from './mutants/machine.js';
@@ -25,7 +26,7 @@ import { SLOW_DISK_MUTANTS } from './mutants/slow-disks.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
 import { USER_MACHINE_MUTANTS } from './mutants/user-machine.js';
 
-export const INCIDENT_COUNT = 131;
+export const INCIDENT_COUNT = 134;
 
 export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,
@@ -42,6 +43,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...USER_MACHINE_MUTANTS,
   ...REDIS_MUTANTS,
   ...LONG_COMMAND_MUTANTS,
+  ...GATEWAY_MUTANTS,
   ...REDIS_QUEUE_MUTANTS,
   ...SLOW_DISK_MUTANTS,
   ...FULL_STORE_MUTANTS,

@@ -29,16 +29,21 @@ export interface NemesisOptions {
 
 /** The delay before a node is restarted once the nemesis has ended. */
 const RESTART_AFTER_END_US = 10_000;
+/** A leader's parts are interrupted at most this often, so that commands also get through. */
+const INTERRUPT_EVERY_US = 400_000;
 const LOSSY: LinkWeather = { lossProbability: 0.3, extraLatencyUs: 0 };
 const SLOW: LinkWeather = { lossProbability: 0, extraLatencyUs: 500_000 };
 const PARTITION_KINDS = Object.keys(PARTITIONS) as PartitionKind[];
 
 export class Nemesis {
   readonly #options: NemesisOptions;
+  readonly #partsPrng: Prng;
   #hasEnded = false;
+  #interruptedUs = -Infinity;
 
   constructor(options: NemesisOptions) {
     this.#options = options;
+    this.#partsPrng = options.prng.split('parts');
   }
 
   start(): void {
@@ -116,6 +121,14 @@ export class Nemesis {
     // With no delay, the same draw would repeat, and a full disk would stall virtual time forever.
     const downMs = Math.max(1, prng.exponential(this.#options.plan.downMs));
     this.#after(downMs, () => this.#startIfDown(pid));
+  }
+
+  /** May strike a leader between two parts of a command, which a random timer rarely does (G20). */
+  interruptParts(pid: number): void {
+    const { nowUs } = this.#options.queue;
+    if (nowUs < this.#interruptedUs + INTERRUPT_EVERY_US || !this.#partsPrng.chance(0.02)) return;
+    this.#interruptedUs = nowUs;
+    this.#disturb(this.#partsPrng, pid, 0);
   }
 
   #crash(prng: Prng, pids: readonly number[], crash: () => void): void {
@@ -228,12 +241,12 @@ export class Nemesis {
     if (isNeeded) victim.damageSnapshot(pid);
   }
 
-  /** May inject a fault during a membership change, often right after it was proposed. */
-  #disturb(prng: Prng, pid: number): void {
+  /** May inject a fault into a node that has just begun something, often without any delay. */
+  #disturb(prng: Prng, pid: number, delayMs?: number): void {
     const { victim, plan } = this.#options;
     const kind = prng.pick(['none', 'none', 'none', 'kill', 'power cut', 'blackout', 'isolate']);
     if (kind === 'none') return;
-    this.#after(prng.fraction() * prng.pick([0, 2, 20]), () => {
+    this.#after(delayMs ?? prng.fraction() * prng.pick([0, 2, 20]), () => {
       if (kind === 'blackout') this.#crash(prng, victim.pids, () => victim.blackout());
       else if (victim.stateOf(pid) !== 'running') return;
       else if (kind === 'power cut') this.#crash(prng, [pid], () => victim.powerCut(pid));

@@ -100,6 +100,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
     onTrace,
     workload,
     onExit: (pid) => nemesisBox.nemesis?.restartLater(pid),
+    onPartSent: (pid) => nemesisBox.nemesis?.interruptParts(pid),
   });
   const nemesis = new Nemesis({
     plan: plan.nemesis,

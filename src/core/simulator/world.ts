@@ -8,6 +8,7 @@
  */
 
 import { OmnikvError, reasonOf } from '../errors.js';
+import { isPartEntry } from '../kv/operations/command-codec.js';
 import { HAND_OVER_TIMEOUT_MS } from '../limits.js';
 import { differenceOf, membershipOf, type Configuration, type Membership } from '../membership.js';
 import { parseBallot } from '../omnipaxos/model/ballot.js';
@@ -68,6 +69,8 @@ export interface WorldOptions {
   readonly onTrace?: ((line: string) => void) | undefined;
   /** Called when a node has exited by itself and may be restarted. */
   readonly onExit: (pid: number) => void;
+  /** Called when a leader sends a part of a Redis command without the entry that commits it. */
+  readonly onPartSent?: (pid: number) => void;
 }
 
 export class World {
@@ -480,6 +483,8 @@ export class World {
         return describeMessage(message);
       });
       this.network.send(node.pid, message.to, frame);
+      const last = message.body.kind === 'acceptDecide' ? message.body.entries.at(-1) : undefined;
+      if (last !== undefined && isPartEntry(last)) this.#options.onPartSent?.(node.pid);
     }
   }
 

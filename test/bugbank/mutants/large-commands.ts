@@ -23,7 +23,7 @@ export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
         replace: "if (command.kind === 'effects' && this",
       },
     ],
-    unseenBySimulator: 'it needs a fault between two parts, which the seeds 2,501 to 2,522 lack',
+    firstSeed,
     kill: async (load) => (await scenariosOf(load)).ignoresInterruptedParts(),
   },
   {

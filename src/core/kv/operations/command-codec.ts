@@ -114,6 +114,10 @@ export function isClockEntry(entry: Uint8Array): boolean {
   return entry[0] === COMMAND_KIND.clock;
 }
 
+export function isPartEntry(entry: Uint8Array): boolean {
+  return entry[0] === COMMAND_KIND.part;
+}
+
 export function isEffectsEntry(entry: Uint8Array): boolean {
   return entry[0] === COMMAND_KIND.effects || entry[0] === COMMIT_PARTS;
 }

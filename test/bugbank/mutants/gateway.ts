@@ -1,0 +1,79 @@
+/** Mutants of the gateway's behaviour in an outage and among costly users (G30 to G32). */
+
+import assert from 'node:assert/strict';
+
+import type * as Errors from '../../../src/core/errors.js';
+import type * as Simulated from '../../redis/simulated-gateway.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const NO_GATEWAY = "the simulator's Redis clients send their batches without a gateway";
+
+async function gatewayOf(load: Load) {
+  const { SimulatedCluster } = await load<typeof Simulated>('test/redis/simulated-gateway.ts');
+  const cluster = new SimulatedCluster('mutants');
+  return { cluster, gateway: cluster.startGateway() };
+}
+
+/** Sends a command while every request fails with `code` for a moment. */
+async function replyDespite(load: Load, code: Errors.OmnikvError['code'], command: string) {
+  const { OmnikvError } = await load<typeof Errors>('src/core/errors.ts');
+  const { cluster, gateway } = await gatewayOf(load);
+  gateway.intercept = () => new OmnikvError(code, 'injected');
+  const replies = gateway.connect().send(command);
+  await cluster.pass(300);
+  gateway.intercept = () => undefined;
+  return (await cluster.until(replies))[0];
+}
+
+export const GATEWAY_MUTANTS: readonly Mutant[] = [
+  {
+    id: 132,
+    title: 'a gateway reports a lost quorum because a request has waited in a queue',
+    takenFrom: 'rule G30',
+    edits: [
+      {
+        file: 'src/core/redis/requests/failures.ts',
+        find: "return code === 'OMNIKV_TIMEOUT' || code",
+        replace: 'return code',
+      },
+    ],
+    unseenBySimulator: NO_GATEWAY,
+    kill: async (load) => assert.equal(await replyDespite(load, 'OMNIKV_TIMEOUT', 'INCR a'), 1),
+  },
+  {
+    id: 133,
+    title: "a worker's script fails without a quorum, so its job is marked as failed",
+    takenFrom: 'rule G31',
+    edits: [
+      {
+        file: 'src/core/redis/requests/outage-policy.ts',
+        find: 'if (commands.some(isWorkerCommand)) return true;',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: NO_GATEWAY,
+    async kill(load) {
+      assert.equal(await replyDespite(load, 'OMNIKV_NO_QUORUM', 'EVAL return(7) 0'), 7);
+    },
+  },
+  {
+    id: 134,
+    title: "one user's costly patterns make another user's PUBLISH fail",
+    takenFrom: 'rule G32',
+    edits: [
+      {
+        file: 'src/core/keyspace/commands/pattern-count.ts',
+        find: 'if (error !== EXHAUSTED) throw error;',
+        replace: 'context.charge(Number.MAX_SAFE_INTEGER);',
+      },
+    ],
+    unseenBySimulator: NO_GATEWAY,
+    async kill(load) {
+      const { gateway } = await gatewayOf(load);
+      const costly = await gateway.logIn(await gateway.addUser('greedy'));
+      const pattern = `*[${'q'.repeat(20_000)}]`;
+      await costly.run(...Array.from({ length: 40 }, (_, at) => `PSUBSCRIBE ${pattern}${at}`));
+      assert.deepEqual(await gateway.connect().run(`PUBLISH ${'0123456789'.repeat(20)} paid`), [0]);
+    },
+  },
+];
