@@ -80,6 +80,7 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [108, 1502n],
   [110, 1502n],
   [111, 1510n],
+  [112, 2501n],
   [114, 2501n],
   [115, 2501n],
   [117, 2501n],
