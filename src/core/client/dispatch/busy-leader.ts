@@ -4,7 +4,7 @@ import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
 import type { ClientBusyNotice } from '../../wire/client-busy-notice.js';
 import type { Call } from './call.js';
 
-/** A steady stream of long commands must not keep a call open for ever. */
+/** A steady stream of long commands must not keep a call open indefinitely. */
 const MAX_WAIT_MS = 120_000;
 
 export class BusyLeader {
