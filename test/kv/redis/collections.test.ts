@@ -58,7 +58,7 @@ function hashModel(): Model<'hash'> {
     },
     check(hash, prng) {
       expectSame([...hash.entries()].sort(), [...model].sort());
-      expectSame(scanned(hash), hash.entries());
+      expectSame(scanned(hash).sort(), [...model].sort());
       expectSame(
         ranksOf(hash.size).map((rank) => hash.at(rank)),
         hash.entries(),
@@ -205,7 +205,7 @@ describe('the order of a small collection is that of Redis', () => {
     const edits = [...fields, 'f37'].map((field): Edit => ({ kind: 'hashPut', field, value: '' }));
     expect(
       built('hash', edits)
-        .page(0, 1)
+        .page(0, 128)
         .items.map(([field]) => field),
     ).toEqual(fields);
   });
@@ -218,7 +218,7 @@ describe('the order of a small collection is that of Redis', () => {
       numbers.map((number) => ({ kind: 'setAdd', member: `${number}` })),
     );
     const items = numbers.sort((a, b) => (a < b ? -1 : 1)).map(String);
-    expect(set.page(0, 1)).toEqual({ items, cursor: 0 });
+    expect(set.page(0, 512)).toEqual({ items, cursor: 0 });
   });
 });
 

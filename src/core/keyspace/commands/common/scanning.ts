@@ -16,6 +16,7 @@ import {
   SEEK_UNITS,
   type Indexable,
 } from './costs.js';
+import { isCompact } from './encodings.js';
 
 const CURSOR = /^(?:([+-]?)0{0,64}(\d{1,20}))?$/;
 const DEFAULT_COUNT = 10;
@@ -88,7 +89,7 @@ export function scanElements<Item>(
   const { glob, count } = scanOptionsOf(args, 'elements');
   const page = boundedPage(
     context,
-    count,
+    isCompact(context, collection) ? collection.size : count,
     (limit) => {
       // A flat collection may build a temporary index for each page.
       if (collection.size <= maxFlatSizeOf(collection)) context.charge(conversionUnits(collection));

@@ -1,21 +1,11 @@
 /** OBJECT and MEMORY describe how a value is stored. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
-import { parseI64 } from '../../../kv/model/signed.js';
-import type { RedisValue } from '../../../kv/redis/effect.js';
 import { usageOf } from '../../../kv/redis/values.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { readCommand, type Command, type Context, type Meter } from '../../model/command.js';
+import { readCommand, type Command, type Context } from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
-import { SEEK_UNITS } from '../common/costs.js';
-
-/** Redis's default thresholds for its compact encodings. */
-const MAX_EMBEDDED_BYTES = 44;
-const MAX_PACKED_BYTES = 64;
-const MAX_PACKED_FIELDS = 512;
-const MAX_PACKED_INTEGERS = 512;
-const MAX_PACKED_SCORES = 128;
+import { encodingOf } from '../common/encodings.js';
 
 const OBJECT_HELP = [
   'OBJECT ENCODING <key>: the encoding that Redis would choose for the value by default.',
@@ -33,46 +23,6 @@ export const INTROSPECTION_COMMANDS: readonly Command[] = [
   }),
   readCommand('memory', -2, memory, { keys: [2, 2, 1], subcommands: { usage: -3, help: 2 } }),
 ];
-
-/** Returns the encoding that Redis would choose if it loaded the value with its default settings. */
-function encodingOf(meter: Meter, value: RedisValue): string {
-  if (typeof value === 'string') {
-    if (isInteger(value)) return 'int';
-    return value.length <= MAX_EMBEDDED_BYTES ? 'embstr' : 'raw';
-  }
-  const all = <Item>(max: number, items: () => Iterable<Item>, fits: (item: Item) => boolean) => {
-    if (value.size > max) return false;
-    meter.charge(value.size * SEEK_UNITS);
-    return [...items()].every(fits);
-  };
-  switch (value.type) {
-    case 'hash': {
-      const isPacked = all(
-        MAX_PACKED_FIELDS,
-        () => value.entries(),
-        (pair) => pair.every(isShort),
-      );
-      return isPacked ? 'listpack' : 'hashtable';
-    }
-    case 'set':
-      return all(MAX_PACKED_INTEGERS, () => value.members(), isInteger) ? 'intset' : 'hashtable';
-    case 'zset': {
-      const members = () => value.range(0, value.size);
-      const isPacked = all(MAX_PACKED_SCORES, members, ({ member }) => isShort(member));
-      return isPacked ? 'listpack' : 'skiplist';
-    }
-    default:
-      return value.type === 'list' ? 'quicklist' : 'stream';
-  }
-}
-
-function isInteger(bytes: ByteString): boolean {
-  return parseI64(bytes) !== undefined;
-}
-
-function isShort(bytes: ByteString): boolean {
-  return bytes.length <= MAX_PACKED_BYTES;
-}
 
 /** OBJECT (ENCODING | FREQ | IDLETIME | REFCOUNT) key */
 function object(args: ArgumentCursor, context: Context): Reply {

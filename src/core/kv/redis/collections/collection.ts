@@ -45,7 +45,7 @@ export interface Hash extends Editable<Hash, HashEdit> {
   /** `rank` must be below `size`. */
   at(rank: number): HashField;
   entries(): Iterable<HashField>;
-  /** Returns about `count` fields, or all of a small hash. */
+  /** Returns about `count` fields. */
   page(cursor: number, count: number): Page<HashField>;
 }
 
@@ -74,7 +74,7 @@ export interface MemberSet extends Editable<MemberSet, SetEdit> {
   /** `rank` must be below `size`. */
   at(rank: number): ByteString;
   members(): Iterable<ByteString>;
-  /** Returns about `count` members, or all of a small set. */
+  /** Returns about `count` members. */
   page(cursor: number, count: number): Page<ByteString>;
 }
 
@@ -100,6 +100,6 @@ export interface SortedSet extends Editable<SortedSet, SortedSetEdit> {
   countBefore(isBefore: (score: number, member: ByteString) => boolean): number;
   /** Yields the ranks from `from` up to, but not including, `to`; the last first if reversed. */
   range(from: number, to: number, isReversed?: boolean): Iterable<ScoredMember>;
-  /** Returns about `count` members, or all of a small set. */
+  /** Returns about `count` members. */
   page(cursor: number, count: number): Page<ScoredMember>;
 }

@@ -3,11 +3,9 @@
  * a copy has none of the spare capacity that V8 gives to an array that grows.
  */
 
-/** Up to this size, a hash or a sorted set is flat, and a scan may return all of it at once. */
+/** Up to this size, a hash or a sorted set is flat. */
 export const MAX_FLAT_SIZE = 128;
 /** Up to this size a set is flat, because Redis keeps this many integers in numeric order. */
 export const MAX_FLAT_MEMBERS = 512;
-/** A flat collection with more content than this is scanned in pages, like a large one. */
-export const MAX_WHOLE_PAGE_BYTES = 64 * 1024;
 
 export const NO_ITEMS: readonly never[] = [];

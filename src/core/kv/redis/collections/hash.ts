@@ -5,7 +5,7 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { Hash, HashEdit, HashField, Page } from './collection.js';
-import { MAX_FLAT_SIZE, MAX_WHOLE_PAGE_BYTES, NO_ITEMS } from './flat-arrays.js';
+import { MAX_FLAT_SIZE, NO_ITEMS } from './flat-arrays.js';
 import { hashOfName, NameIndex, type Named } from './name-index.js';
 import { COLLECTION_BYTES, ELEMENT_BYTES, INDEXED_BYTES } from './usage.js';
 
@@ -62,8 +62,8 @@ export class StoredHash implements Hash {
 
   page(cursor: number, count: number): Page<HashField> {
     if (this.#fields instanceof NameIndex) return this.#fields.page(cursor, count, pairOf);
-    if (this.#contentBytes > MAX_WHOLE_PAGE_BYTES) return indexOf(this).page(cursor, count, pairOf);
-    return { items: [...this.entries()], cursor: 0 };
+    if (cursor === 0 && count >= this.size) return { items: [...this.entries()], cursor: 0 };
+    return indexOf(this).page(cursor, count, pairOf);
   }
 
   apply(edit: HashEdit): void {

@@ -2,12 +2,11 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { MemberSet, Page, SetEdit } from './collection.js';
-import { MAX_FLAT_MEMBERS, MAX_FLAT_SIZE, MAX_WHOLE_PAGE_BYTES, NO_ITEMS } from './flat-arrays.js';
+import { MAX_FLAT_MEMBERS, NO_ITEMS } from './flat-arrays.js';
 import { hashOfName, NameIndex, type Named } from './name-index.js';
 import { bisect } from './tree.js';
 import { COLLECTION_BYTES, ELEMENT_BYTES, INDEXED_BYTES } from './usage.js';
 
-const INTEGER = /^-?\d{1,19}$/;
 const MINUS = 0x2d;
 
 export class StoredSet implements MemberSet {
@@ -55,10 +54,7 @@ export class StoredSet implements MemberSet {
   page(cursor: number, count: number): Page<ByteString> {
     const members = this.#members;
     if (members instanceof NameIndex) return members.page(cursor, count, nameOf);
-    const isWhole =
-      this.#contentBytes <= MAX_WHOLE_PAGE_BYTES &&
-      (members.length <= MAX_FLAT_SIZE || members.every((member) => INTEGER.test(member)));
-    if (isWhole) return { items: members, cursor: 0 };
+    if (cursor === 0 && count >= members.length) return { items: members, cursor: 0 };
     return NameIndex.of(members.map(named)).page(cursor, count, nameOf);
   }
 

@@ -5,7 +5,7 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { Page, ScoredMember, SortedSet, SortedSetEdit } from './collection.js';
-import { MAX_FLAT_SIZE, MAX_WHOLE_PAGE_BYTES, NO_ITEMS } from './flat-arrays.js';
+import { MAX_FLAT_SIZE, NO_ITEMS } from './flat-arrays.js';
 import { hashOfName, NameIndex, type Named } from './name-index.js';
 import { bisect, Tree } from './tree.js';
 import { COLLECTION_BYTES, ELEMENT_BYTES, INDEXED_BYTES, SCORE_BYTES } from './usage.js';
@@ -88,7 +88,7 @@ export class StoredSortedSet implements SortedSet {
   }
 
   page(cursor: number, count: number): Page<ScoredMember> {
-    if (this.#trees === undefined && this.#contentBytes <= MAX_WHOLE_PAGE_BYTES) {
+    if (this.#trees === undefined && cursor === 0 && count >= this.size) {
       return { items: [...this.range(0, this.size)], cursor: 0 };
     }
     const { byName } = this.#trees ?? treesOf(this.#members, this.#scores);

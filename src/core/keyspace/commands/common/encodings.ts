@@ -1,0 +1,46 @@
+/** The encodings that Redis would choose if it loaded a value with its default settings. */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import { parseI64 } from '../../../kv/model/signed.js';
+import type { RedisValue } from '../../../kv/redis/effect.js';
+import type { Meter } from '../../model/command.js';
+import { SEEK_UNITS, type Indexable } from './costs.js';
+
+const MAX_EMBEDDED_BYTES = 44;
+const MAX_PACKED_BYTES = 64;
+const MAX_PACKED_SIZES = { hash: 512, set: 512, zset: 128 };
+
+export function encodingOf(meter: Meter, value: RedisValue): string {
+  if (typeof value === 'string') {
+    if (isInteger(value)) return 'int';
+    return value.length <= MAX_EMBEDDED_BYTES ? 'embstr' : 'raw';
+  }
+  switch (value.type) {
+    case 'hash':
+      return isCompact(meter, value) ? 'listpack' : 'hashtable';
+    case 'set':
+      return isCompact(meter, value) ? 'intset' : 'hashtable';
+    case 'zset':
+      return isCompact(meter, value) ? 'listpack' : 'skiplist';
+    default:
+      return value.type === 'list' ? 'quicklist' : 'stream';
+  }
+}
+
+/** Whether the collection would be one small array, which a scan returns whole. */
+export function isCompact(meter: Meter, collection: Indexable): boolean {
+  const { type, size } = collection;
+  if (size > MAX_PACKED_SIZES[type]) return false;
+  meter.charge(size * SEEK_UNITS);
+  if (type === 'hash') return [...collection.entries()].every((pair) => pair.every(isShort));
+  if (type === 'set') return [...collection.members()].every(isInteger);
+  return [...collection.range(0, size)].every(({ member }) => isShort(member));
+}
+
+function isInteger(bytes: ByteString): boolean {
+  return parseI64(bytes) !== undefined;
+}
+
+function isShort(bytes: ByteString): boolean {
+  return bytes.length <= MAX_PACKED_BYTES;
+}
