@@ -80,6 +80,8 @@ describe('in a cluster from init --redis', () => {
     expect(await ask({ path }, 'SET greeting hello')).toBe('+OK\r\n');
     expect(await cluster.ok('get', 'greeting')).toBe('hello');
     expect(await ask({ path }, 'WAIT 1 0')).toBe(':0\r\n');
+    expect(await ask({ path }, 'WAITAOF 1 0 0')).toBe('*2\r\n:1\r\n:0\r\n');
+    expect(await ask({ path }, 'WAITAOF 2 0 0')).toMatch(/^-ERR value is out of range/);
     const { osPid } = started;
     expect(await gatewayOf('start')).toMatchObject({ outcome: 'alreadyRunning', osPid });
     expect(await gatewayOf('status')).toMatchObject({ state: 'running', osPid });

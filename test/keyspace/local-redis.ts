@@ -48,12 +48,18 @@ export class LocalRedis {
   freeSpace: FreeSpace | undefined;
   /** The size of the effects of the last call. */
   effectBytes = 0;
+  /** The key-space events of the last call, each as `DB EVENT KEY`. */
+  events: string[] = [];
   #randomCount = 0;
 
   constructor() {
     this.store.observe({
       ...NO_OBSERVER,
-      onEffect: (index, effect) => this.changeLog.addEffect(index, effect),
+      onEffect: (index, effect) => {
+        this.changeLog.addEffect(index, effect);
+        if (effect.kind === 'notify')
+          this.events.push(`${effect.db} ${effect.event} ${effect.key}`);
+      },
     });
   }
 
@@ -97,6 +103,7 @@ export class LocalRedis {
 
   #run(batches: readonly (readonly Unit[])[], mode: 'round' | 'read'): BatchResult[] {
     const { store, logMs, wallMs, changeLog, freeSpace, limits } = this;
+    this.events = [];
     const executor = new Executor({
       state: store,
       draft: new Draft(store),

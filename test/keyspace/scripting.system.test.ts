@@ -51,7 +51,6 @@ const EXPRESSIONS = lines(String.raw`
   redis.call('get', true)
   redis.call('get')
   redis.call('object', 'nothing')
-  redis.call('blpop', 'l', 0)
   redis.call('multi')
   redis.call('eval', 'return 1', 0)
   redis.sha1hex()

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { checkScript, compileScript } from '../../src/core/keyspace/scripting/script.js';
 import { ScriptCache } from '../../src/core/keyspace/scripting/script-cache.js';
 import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../src/core/limits.js';
-import { LocalRedis } from './local-redis.js';
+import { LocalRedis, unitOf } from './local-redis.js';
 
 const sha1 = (text: string): string => createHash('sha1').update(text, 'latin1').digest('hex');
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
@@ -136,4 +136,14 @@ describe('compiled scripts', () => {
     expect(new LocalRedis().run('EVAL', body, '0')).toBe(`-${checkScript(body)!.text}\r\n`);
     expect(checkScript('return 1')).toBeUndefined();
   });
+});
+
+test('a blocking pop in a script takes an element, and never waits', () => {
+  const redis = new LocalRedis();
+  const pop = "return redis.call('blpop', 'jobs', 0)";
+  expect(redis.round([unitOf([['EVAL', pop, '0']])])[0]!.results).toEqual([
+    { kind: 'reply', reply: '$-1\r\n' },
+  ]);
+  redis.run('RPUSH', 'jobs', 'a');
+  expect(redis.run('EVAL', pop, '0')).toBe('*2\r\n$4\r\njobs\r\n$1\r\na\r\n');
 });

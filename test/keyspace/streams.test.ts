@@ -33,7 +33,7 @@ describe('a blocked reader', () => {
     expect(retry(redis, again)).toMatchObject({ reply: expect.stringContaining('6-0') as string });
   });
 
-  it('has no effect while its group has nothing to deliver', () => {
+  it('has no effect when it wakes and its group has nothing to deliver', () => {
     const redis = withGroup();
     expect(retry(redis, READ_GROUP)?.kind).toBe('blocked');
     expect(redis.effectBytes).toBe(0);
@@ -50,6 +50,51 @@ describe('a blocked reader', () => {
     const redis = withGroup();
     redis.run(...words(command));
     expect(retry(redis, READ_GROUP)).toEqual({ kind: 'reply', reply: `-${error}\r\n` });
+  });
+});
+
+describe('a consumer', () => {
+  const POLL = words('XREADGROUP GROUP g ann STREAMS s >');
+  const timesOf = (redis: LocalRedis) =>
+    /idle\r\n:(\d+)\r\n\$8\r\ninactive\r\n:(-?\d+)/
+      .exec(redis.run(...words('XINFO CONSUMERS s g')))
+      ?.slice(1)
+      .map(Number);
+
+  it('is seen at every attempt, and active when it gets an entry', () => {
+    const redis = withGroup();
+    expect(redis.round([unitOf([READ_GROUP])])[0]!.results[0]?.kind).toBe('blocked');
+    redis.advance(10);
+    expect(timesOf(redis)).toEqual([10, -1]);
+    redis.run(...words('XADD s 6 f v'));
+    redis.run(...POLL);
+    for (const attempt of [
+      POLL,
+      POLL.with(-1, '0'),
+      words('XCLAIM s g ann 9999 6'),
+      words('XAUTOCLAIM s g ann 9999 -'),
+    ]) {
+      redis.advance(100);
+      redis.run(...attempt);
+      expect(timesOf(redis)?.[0]).toBe(0);
+    }
+    expect(timesOf(redis)).toEqual([0, 400]);
+    redis.run(...words('XCLAIM s g ann 0 6'));
+    redis.advance(7);
+    expect(timesOf(redis)).toEqual([7, 7]);
+  });
+
+  it('has one time below feature level 5, which older nodes can store', () => {
+    const redis = withGroup();
+    redis.level = 4;
+    redis.run(...POLL);
+    expect(redis.effectBytes).toBe(0);
+    redis.run(...words('XGROUP CREATECONSUMER s g ann'));
+    expect(timesOf(redis)).toEqual([0, 0]);
+    redis.advance(10);
+    redis.run(...POLL.with(-1, '0'));
+    redis.advance(5);
+    expect(timesOf(redis)).toEqual([5, 5]);
   });
 });
 

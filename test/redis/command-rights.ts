@@ -73,7 +73,7 @@ export const COMMAND_RIGHTS = {
   runsScript: lines('eval, evalsha, eval_ro, evalsha_ro'),
   /** These reveal and change nothing that belongs to another user, or always fail. */
   needsNothing: lines(`
-    ping, echo, time, quit, role, wait, multi, exec, discard, unwatch, save, shutdown, cluster, function
+    ping, echo, time, quit, role, wait, waitaof, multi, exec, discard, unwatch, save, shutdown, cluster, function
     unsubscribe, punsubscribe, sunsubscribe, script kill, script debug, config get
     object freq, object idletime
     command count, command list, command info, command getkeys, command docs

@@ -74,7 +74,13 @@ test.each([2, 3] as const)(
   'random commands get the same replies through the gateway as from Redis in RESP%i',
   (protocol) => {
     const recording = `gateway-resp${protocol}`;
-    return compareGateway(cluster, { protocol, stepCount: 1_000, scripts: SCRIPTS, recording });
+    return compareGateway(cluster, {
+      protocol,
+      version: '7.2',
+      stepCount: 1_000,
+      scripts: SCRIPTS,
+      recording,
+    });
   },
 );
 

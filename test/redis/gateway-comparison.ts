@@ -12,14 +12,17 @@ import {
 } from '../keyspace/differential/choices.js';
 import { expectRepliesOfRedis } from '../keyspace/differential/compare.js';
 import { SocketExchange } from '../keyspace/differential/exchange.js';
-import { GENERATORS } from '../keyspace/differential/generators/index.js';
+import { GENERATORS, GENERATORS_7_0 } from '../keyspace/differential/generators/index.js';
 import { slotOf } from '../keyspace/differential/generators/keys.js';
+import { withoutSpelling } from '../keyspace/differential/normalizers.js';
 import { randomDialogue } from '../keyspace/differential/random-dialogue.js';
+import type { RedisVersion } from '../keyspace/differential/real-redis.js';
 import type { TempCluster } from '../support/temp-cluster.js';
 import type { ScriptCase } from './library-scripts.js';
 
 export interface GatewayComparison {
   readonly protocol: ProtocolVersion;
+  readonly version: RedisVersion;
   readonly stepCount: number;
   readonly scripts: readonly ScriptCase[];
   /** Without a recording, the comparison starts a redis-server. */
@@ -29,7 +32,7 @@ export interface GatewayComparison {
 /** Empties the running cluster, and sends random commands to its gateway. */
 export async function compareGateway(
   cluster: TempCluster,
-  { protocol, stepCount, scripts, recording }: GatewayComparison,
+  { protocol, version, stepCount, scripts, recording }: GatewayComparison,
 ): Promise<void> {
   const omnikv = await SocketExchange.open(
     realpathSync(cluster.path('run', 'redis.sock')),
@@ -38,13 +41,14 @@ export async function compareGateway(
   const options = {
     seed: `gateway ${protocol}`,
     stepCount,
-    generators: [...GENERATORS, gatewayGenerator(scripts)],
+    generators: [...(version === '7.2' ? GENERATORS : GENERATORS_7_0), gatewayGenerator(scripts)],
+    prepare: version === '7.2' ? withoutSpelling : undefined,
     wrap: withTransactions,
   };
   try {
     await omnikv.exchange([['FLUSHALL'], ['SCRIPT', 'FLUSH']]);
     const dialogueAt = (startMs: number) => randomDialogue(startMs, options);
-    await expectRepliesOfRedis(omnikv.exchange, { protocol, dialogueAt, recording });
+    await expectRepliesOfRedis(omnikv.exchange, { protocol, version, dialogueAt, recording });
   } finally {
     omnikv.close();
   }

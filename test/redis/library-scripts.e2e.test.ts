@@ -23,7 +23,12 @@ describe.skipIf(!hasRedis7())(
       'get the same replies through the gateway as from a running Redis in RESP%i',
       { timeout: 900_000 },
       (protocol) =>
-        compareGateway(cluster, { protocol, stepCount: STEP_COUNT, scripts: libraryScripts() }),
+        compareGateway(cluster, {
+          protocol,
+          version: '7.0',
+          stepCount: STEP_COUNT,
+          scripts: libraryScripts(),
+        }),
     );
   },
 );

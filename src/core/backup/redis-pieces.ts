@@ -60,6 +60,7 @@ function elementOf(edit: Edit): string | Pair | StreamItem {
       return { kind: 'group', group, lastId: formatId(edit.lastId), entriesRead: readCount };
     }
     case 'consumerPut':
+    case 'consumerSeen':
       return { kind: 'consumer', group: edit.group, consumer: edit.consumer };
     case 'pendingPut': {
       const { group, consumer, deliveredMs, deliveryCount } = edit;

@@ -28,20 +28,26 @@ export interface Comparison {
   readonly recording: string | undefined;
   /** Default: 7.0. */
   readonly version?: RedisVersion | undefined;
+  /** What is compared in place of the replies. The clock is still read through the plain exchange. */
+  readonly observers?: {
+    readonly omnikv: Exchange;
+    readonly redis: (socketPath: string) => Promise<Exchange>;
+  };
 }
 
 /** Throws an error that shows the first command whose replies differ. omnikv must be empty. */
 export async function expectRepliesOfRedis(
   omnikv: Exchange,
-  { protocol, dialogueAt, recording, version }: Comparison,
+  { protocol, dialogueAt, recording, version, observers }: Comparison,
 ): Promise<void> {
   const startMs = await unixMsOf(omnikv);
   const dialogue = dialogueAt(startMs);
-  const ours = await repliesTo(dialogue, omnikv);
+  const ours = await repliesTo(dialogue, observers?.omnikv ?? omnikv);
   const askRedis = () =>
     withRealRedis(
       protocol,
-      async (redis) => repliesTo(dialogueAt(await unixMsOf(redis)), redis),
+      async (redis, path) =>
+        repliesTo(dialogueAt(await unixMsOf(redis)), (await observers?.redis(path)) ?? redis),
       version,
     );
   let theirs: readonly string[];

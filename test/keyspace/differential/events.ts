@@ -45,7 +45,8 @@ export async function eventsOfRedis(socketPath: string): Promise<Exchange> {
 export function withEarlyExpiry(_batch: readonly Command[], replies: WireReply[]): WireReply[] {
   const events = replies as string[][];
   for (const [at, ofCommand] of events.entries()) {
-    if (at > 0 && /^\d+ expired /.test(ofCommand[0] ?? '')) events[at - 1]!.push(ofCommand.shift()!);
+    if (at > 0 && /^\d+ expired /.test(ofCommand[0] ?? ''))
+      events[at - 1]!.push(ofCommand.shift()!);
   }
   return events;
 }

@@ -20,7 +20,7 @@ export function parseReplies(bytes: string): [WireReply[], string] {
     const line = bytes.slice(at, end);
     const length = Number(line.slice(1));
     at = end + 2;
-    if (!'$*%~'.includes(line[0]!)) return line;
+    if (!'$*%~>'.includes(line[0]!)) return line;
     if (length < 0) return `null ${line[0]}`;
     if (line[0] === '$') {
       at += length + 2;
@@ -47,6 +47,9 @@ export class SocketExchange {
   readonly #socket: Socket;
   readonly #chunks: AsyncIterator<string>;
 
+  /** Gets each message of a RESP3 subscription, and the number of replies of the batch before it. */
+  onMessage: ((message: WireReply[], replyCount: number) => void) | undefined;
+
   private constructor(path: string) {
     this.#socket = connect(path).setEncoding('latin1');
     this.#chunks = this.#socket[Symbol.asyncIterator]() as AsyncIterator<string>;
@@ -70,7 +73,11 @@ export class SocketExchange {
       const chunk = await this.#chunks.next();
       if (chunk.done === true) throw new Error('the server closed the connection');
       const [parsed, rest] = parseReplies(unparsed + chunk.value);
-      replies.push(...parsed);
+      for (const reply of parsed) {
+        if (Array.isArray(reply) && reply[1] === '$pmessage')
+          this.onMessage?.(reply, replies.length);
+        else replies.push(reply);
+      }
       unparsed = rest;
     }
     return replies;

@@ -19,3 +19,14 @@ export function unorderedPage(reply: WireReply, width = 1): WireReply {
 export function shapeOf(reply: WireReply): WireReply {
   return Array.isArray(reply) ? reply.map(shapeOf) : reply.replace(/^([$,]).*/s, '$1');
 }
+
+/** Redis 7.2 prints a score with the fewest digits, and omnikv with 17, as Redis 7.0 does. */
+const LONG_NUMBER = /^[$,]-?(?:\d+\.\d+|[\d.]+e[+-]?\d+|\d{16,})$/;
+const REWORDED_ERRORS = /^-ERR (Unbalanced|timeout is) (?:'?xread|negative|out of range).*/is;
+
+/** Hides the spelling of scores and the wording of errors, in which omnikv follows Redis 7.0. */
+export function withoutSpelling(reply: WireReply): WireReply {
+  if (Array.isArray(reply)) return reply.map(withoutSpelling);
+  if (LONG_NUMBER.test(reply)) return `${reply[0]!}${Number(reply.slice(1))}`;
+  return reply.replace(REWORDED_ERRORS, '-ERR $1');
+}

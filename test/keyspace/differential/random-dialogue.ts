@@ -12,6 +12,8 @@ export interface RandomOptions {
   readonly seed: string;
   readonly stepCount: number;
   readonly generators?: readonly Generator[];
+  /** Applies to every reply, before the normalizer of its command. */
+  readonly prepare?: ((reply: WireReply) => WireReply) | undefined;
   /** Turns the commands of a step into those that are sent. */
   readonly wrap?: (step: Command[], choices: Choices) => Command[];
 }
@@ -32,7 +34,11 @@ export function randomDialogue(startMs: number, options: RandomOptions): Dialogu
   const normalizers = new Map(generators.flatMap((each) => Object.entries(each.normalizers ?? {})));
   const normalize = (command: Command, reply: WireReply): WireReply =>
     normalizers.get(command[0]!.toLowerCase())?.(reply, command, startMs) ?? reply;
-  return { batches, normalize: (batch, replies) => normalizeAll(batch, replies, normalize) };
+  const prepared = (replies: WireReply[]) => replies.map(options.prepare ?? ((reply) => reply));
+  return {
+    batches,
+    normalize: (batch, replies) => normalizeAll(batch, prepared(replies), normalize),
+  };
 }
 
 /** The elements of EXEC's reply belong to the commands that were queued. */

@@ -29,7 +29,7 @@ class Model {
   entries: string[] = [];
   counters = { lastId: MIN_ID, addedCount: 0, maxDeletedId: MIN_ID };
   groups: EditOf<'groupPut'>[] = [];
-  consumers: EditOf<'consumerPut'>[] = [];
+  consumers: EditOf<'consumerPut' | 'consumerSeen'>[] = [];
   pending: EditOf<'pendingPut'>[] = [];
 
   apply(edit: StreamEdit): void {
@@ -67,6 +67,7 @@ class Model {
         this.pending = others(this.pending, 'group');
         return;
       case 'consumerPut':
+      case 'consumerSeen':
         if (others(this.groups, 'group').length === this.groups.length) return;
         this.consumers = [...others(this.consumers, 'group', 'consumer'), edit];
         return;
@@ -114,6 +115,7 @@ function randomEdit(prng: Prng, step: number): StreamEdit {
     { kind: 'streamRemove', id },
     { kind: prng.pick(['groupPut', 'groupAdvance'] as const), group, lastId, readCount },
     { kind: 'consumerPut', group, consumer, seenMs: step },
+    { kind: 'consumerSeen', group, consumer, seenMs: step + 3, activeMs: readCount },
     { kind: 'pendingPut', group, consumer, id, deliveredMs: step, deliveryCount: 1 },
     { kind: 'pendingPut', group, consumer, id: lastId, deliveredMs: 2 ** 45, deliveryCount: step },
     { kind: 'pendingRemove', group, id },

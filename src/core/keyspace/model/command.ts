@@ -94,6 +94,8 @@ export interface Context extends Meter {
   readonly isInScript: boolean;
   /** For commands that omit what the user may not see. Each access is checked in any case. */
   readonly rights: Rights;
+  /** The feature level of the state, for a command that does without what an older node lacks. */
+  readonly level: number;
   /** What the store uses and may use under the quota. */
   readonly usage: { readonly usedBytes: number; readonly quotaBytes: number | undefined };
 

@@ -37,7 +37,7 @@ const CONNECTION_COMMANDS = new Set(
     'acl auth bgrewriteaof bgsave client cluster command config debug discard exec failover fcall ' +
     'fcall_ro function hello info latency module monitor multi psubscribe psync punsubscribe quit ' +
     'replconf replicaof reset role save script shutdown slaveof slowlog ssubscribe subscribe ' +
-    'sunsubscribe sync unsubscribe unwatch wait watch'
+    'sunsubscribe sync unsubscribe unwatch wait waitaof watch'
   ).split(' '),
 );
 /** No command has a longer name, so a longer one need not be converted to lower case. */
@@ -54,8 +54,8 @@ export function redisGlobals(current: () => Invocation): Members {
   const redis = readOnlyTableOf({
     ...LOG_LEVELS,
     ...REPLICATION,
-    REDIS_VERSION: '7.0.15',
-    REDIS_VERSION_NUM: 0x07_00_0f,
+    REDIS_VERSION: '7.2.0',
+    REDIS_VERSION_NUM: 0x07_02_00,
     call: (args) => callCommand(args, current(), raise),
     pcall: (args) => callCommand(args, current(), (error) => error),
     error_reply: (args) => errorReplyOf(args, current().context),

@@ -111,6 +111,7 @@ function isRegistration(edit: Edit): boolean {
     // The consumer of a stream creates its group and itself before it reads.
     case 'groupPut':
     case 'consumerPut':
+    case 'consumerSeen':
       return true;
     default:
       return false;

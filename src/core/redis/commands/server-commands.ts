@@ -2,17 +2,17 @@
 
 import { integerOf } from '../../keyspace/model/arguments.js';
 import { NO_KEYS, type Arguments } from '../../keyspace/model/command.js';
-import { CommandError, syntaxError } from '../../keyspace/model/errors.js';
+import { syntaxError } from '../../keyspace/model/errors.js';
 import { Glob } from '../../keyspace/model/glob.js';
 import { errorReply, type Reply } from '../../keyspace/model/reply.js';
 import { checkSignature } from '../../keyspace/model/signature.js';
 import { epochMs } from '../../platform/node/real-time.js';
-import type { NodeStatus } from '../../wire/node-status.js';
 import { MatchMeter } from '../model/match-meter.js';
 import type { Command } from '../pipeline/command-table.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { info } from './info.js';
 import { unsupported, withSubcommands } from './subcommands.js';
+import { WAIT_COMMANDS } from './wait-commands.js';
 
 /** A name of a few bytes has a description of about a hundred. */
 const MAX_DESCRIBED_NAMES = 4_096;
@@ -105,20 +105,6 @@ function getKeys(args: Arguments, { gateway }: ClientState): Reply {
   return errorReply('ERR The command has no key arguments');
 }
 
-/**
- * Every acknowledged write is already on a write quorum of nodes, so there is nothing to wait for.
- * Returns that quorum without the leader.
- */
-async function countReplicas(args: Arguments, { gateway }: ClientState): Promise<number> {
-  integerOf(args[1]!);
-  if (integerOf(args[2]!, 'ERR timeout is not an integer or out of range') < 0) {
-    throw new CommandError('ERR timeout is negative');
-  }
-  const { json } = await gateway.cluster.send({ kind: 'status' });
-  const { configuration } = JSON.parse(json) as NodeStatus;
-  return (configuration?.writeQuorumSize ?? 1) - 1;
-}
-
 const kind = 'connection';
 
 /** Redis rejects these inside MULTI, whatever they would do. */
@@ -132,7 +118,7 @@ export const SERVER_COMMANDS: readonly GatewayCommand[] = [
   missing('save', 'SAVE; use omnikv backup'),
   missing('shutdown', 'SHUTDOWN; use omnikv stop'),
   { kind, name: 'role', arity: 1, run: () => ['master', 0, []] },
-  { kind, name: 'wait', arity: 3, run: countReplicas },
+  ...WAIT_COMMANDS,
   {
     kind,
     name: 'cluster',

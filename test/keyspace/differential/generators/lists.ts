@@ -17,7 +17,9 @@ function elements(c: Choices): Command[] {
     () => ['LLEN', key],
     () => ['LINDEX', key, c.index()],
     () => [c.word('LRANGE LRANGE LTRIM'), key, c.index(), c.index()],
-    () => [c.word('LSET LREM LREM'), key, c.index(), element()],
+    // Redis 7.2 cuts the index of LSET to 32 bits.
+    () => ['LSET', key, c.index().slice(0, 9), element()],
+    () => ['LREM', key, c.index(), element()],
     () => ['LPOS', key, element(), ...c.options(3, search(), search(), search())],
   );
 }

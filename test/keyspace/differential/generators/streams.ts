@@ -123,7 +123,7 @@ function withoutClocks(reply: WireReply, startMs: number, label?: WireReply): Wi
   if (String(label).startsWith('$radix-tree')) return ':';
   const number = Number(reply.slice(1));
   if (number > 1e12) return `time ${Math.round((number - startMs) / TIME_SLOT_MS) + 0}`;
-  return label === '$idle' ? slotOf(reply) : reply;
+  return label === '$idle' || (label === '$inactive' && number >= 0) ? slotOf(reply) : reply;
 }
 
 function slotOf(integer: WireReply): string {

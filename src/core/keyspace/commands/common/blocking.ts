@@ -12,7 +12,6 @@ import { CommandError } from '../../model/errors.js';
 export const BLOCKS_ON_KEYS: Partial<Command> = {
   keys: [1, -2, 1],
   mayBlock: true,
-  isBannedInScripts: true,
 };
 
 /** Parses a timeout in seconds, and returns it in milliseconds. */

@@ -33,7 +33,7 @@ interface Move {
   readonly to: End;
 }
 
-const BLOCKING_MOVE: Partial<Command> = { keys: TWO_KEYS, mayBlock: true, isBannedInScripts: true };
+const BLOCKING_MOVE: Partial<Command> = { keys: TWO_KEYS, mayBlock: true };
 
 export const LIST_POP_COMMANDS: readonly Command[] = [
   popCommand('lpop', 'left'),

@@ -12,8 +12,8 @@ import {
   type Meter,
 } from '../../model/command.js';
 import { doubleOf, doubleReply, formatDouble } from '../../model/double.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
+import { CommandError, syntaxError, wrongArity } from '../../model/errors.js';
+import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import { lookupUnits } from '../common/costs.js';
 import { notifyRemoval } from '../common/events.js';
 import { pickMany, pickOne, sampleOf } from '../common/sampling.js';
@@ -46,8 +46,8 @@ export const SORTED_SET_MEMBER_COMMANDS: readonly Command[] = [
     const zset = context.db.collection(args.next(), 'zset');
     return args.rest().map((member) => scoreReply(context, zset, member));
   }),
-  readCommand('zrank', 3, (args, context) => rank(args, context, false)),
-  readCommand('zrevrank', 3, (args, context) => rank(args, context, true)),
+  rankCommand('zrank', { isReversed: false }),
+  rankCommand('zrevrank', { isReversed: true }),
   readCommand('zrandmember', -2, randomMembers),
   // ZSCAN key cursor [MATCH pattern] [COUNT count]
   readCommand('zscan', -3, (args, context) =>
@@ -143,15 +143,21 @@ function remove(args: ArgumentCursor, context: Context): Reply {
   return count;
 }
 
-/** ZRANK key member, and likewise ZREVRANK */
-function rank(args: ArgumentCursor, context: Context, isReversed: boolean): Reply {
-  const zset = context.db.collection(args.next(), 'zset');
-  const member = args.next();
-  if (zset === undefined) return null;
-  context.charge(2 * lookupUnits(member, zset.size));
-  const ascending = zset.rankOf(member);
-  if (ascending === undefined) return null;
-  return isReversed ? zset.size - 1 - ascending : ascending;
+/** ZRANK key member [WITHSCORE], and likewise ZREVRANK */
+function rankCommand(name: string, { isReversed }: { readonly isReversed: boolean }): Command {
+  return readCommand(name, -3, (args, context) => {
+    if (args.left > 3) throw new CommandError(`ERR ${wrongArity(name)}`);
+    const key = args.next();
+    const member = args.next();
+    const hasScore = args.accept('withscore');
+    args.end();
+    const zset = context.db.collection(key, 'zset');
+    if (zset !== undefined) context.charge(2 * lookupUnits(member, zset.size));
+    const ascending = zset?.rankOf(member);
+    if (zset === undefined || ascending === undefined) return hasScore ? NULL_ARRAY : null;
+    const rank = isReversed ? zset.size - 1 - ascending : ascending;
+    return hasScore ? [rank, scoreReply(context, zset, member)] : rank;
+  });
 }
 
 /** ZRANDMEMBER key [count [WITHSCORES]] */

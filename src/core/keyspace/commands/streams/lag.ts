@@ -1,6 +1,6 @@
 /**
  * How far a consumer group has read, counted in entries. The count can be unknown after XDEL or
- * XGROUP SETID. These functions know it in exactly the cases in which Redis 7.0 does.
+ * XGROUP SETID. These functions know it in exactly the cases in which Redis 7.2 does.
  */
 
 import type { Group } from '../../../kv/redis/stream/edit.js';
@@ -10,16 +10,20 @@ import { incremented, type Stream } from '../../../kv/redis/stream/stream.js';
 /** Returns a group's `readCount` after it has read the next entry, whose id is `id`. */
 export function readCountAfter(
   stream: Stream,
-  readCount: number | undefined,
+  { lastId, readCount }: Pick<Group, 'lastId' | 'readCount'>,
   id: StreamId,
 ): number | undefined {
-  if (readCount !== undefined && !hasGapFrom(stream, id)) return incremented(readCount);
+  const isCounted =
+    readCount !== undefined && lastId >= stream.idAt(0) && !hasGapFrom(stream, lastId);
+  if (isCounted) return incremented(readCount);
   return addedUpTo(stream, id);
 }
 
 /** Returns the number of entries that the group has yet to read. */
 export function lagOf(stream: Stream, { lastId, readCount }: Group): number | undefined {
-  if (stream.addedCount === 0) return 0;
+  if (stream.size === 0) return 0;
+  const firstId = stream.idAt(0);
+  if (lastId < firstId && stream.maxDeletedId < firstId) return stream.size;
   const isCounted = readCount !== undefined && !hasGapFrom(stream, lastId);
   const read = isCounted ? readCount : addedUpTo(stream, lastId);
   return read === undefined ? undefined : stream.addedCount - read;

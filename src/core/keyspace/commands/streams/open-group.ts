@@ -1,5 +1,11 @@
 import type { ByteString } from '../../../codec/byte-string.js';
-import type { Group, Pending, StreamEdit } from '../../../kv/redis/stream/edit.js';
+import { LARGE_DATA_LEVEL } from '../../../kv/model/format-constants.js';
+import {
+  consumerEdit,
+  type Group,
+  type Pending,
+  type StreamEdit,
+} from '../../../kv/redis/stream/edit.js';
 import type { PendingFilter, ReadonlySpan } from '../../../kv/redis/stream/groups.js';
 import type { StreamId } from '../../../kv/redis/stream/id.js';
 import type { Stream } from '../../../kv/redis/stream/stream.js';
@@ -57,14 +63,25 @@ export class OpenGroup {
     this.#edit({ kind: 'groupAdvance', group: this.#name, lastId, readCount });
   }
 
-  /** Creates the consumer, or notes that it was seen now. */
-  see(consumer: ByteString): void {
+  /** Creates the consumer, or notes that it was seen now. `isActive` says that it got an entry. */
+  see(consumer: ByteString, { isActive }: { readonly isActive: boolean }): void {
     const group = this.#name;
     const seenMs = Math.floor(this.#context.wallMs);
     const old = this.#stream.groups.consumer(group, consumer);
-    if (old?.seenMs === seenMs) return;
-    this.#edit({ kind: 'consumerPut', group, consumer: storedName(consumer), seenMs });
+    const activeMs = isActive || !this.#storesBothTimes ? seenMs : old?.activeMs;
+    if (old?.seenMs === seenMs && old.activeMs === activeMs) return;
+    this.#edit(consumerEdit({ group, consumer: storedName(consumer), seenMs, activeMs }));
     if (old === undefined) this.#context.notify('stream', 'xgroup-createconsumer', this.#key);
+  }
+
+  /** Notes an attempt to read or claim, unless the consumer would then count as active. */
+  noteAttempt(consumer: ByteString): void {
+    if (this.#storesBothTimes) this.see(consumer, { isActive: false });
+  }
+
+  /** An older node stores one time for a consumer, which is no reason to raise the level (O8). */
+  get #storesBothTimes(): boolean {
+    return this.#context.level >= LARGE_DATA_LEVEL;
   }
 
   /** Makes an entry pending for a consumer, which must exist. */

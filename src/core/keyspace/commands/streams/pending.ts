@@ -107,7 +107,7 @@ function claimEntry(
   if (!isClaimable) return undefined;
   const oldCount = pending?.deliveryCount ?? 1;
   const count = claim.deliveryCount ?? (claim.isJustId ? oldCount : incremented(oldCount));
-  group.see(claim.consumer);
+  group.see(claim.consumer, { isActive: true });
   group.assign(id, claim.consumer, count, claim.deliveredMs);
   return claim.isJustId ? formatId(id) : chargedEntryReply(entry, context);
 }
@@ -124,7 +124,9 @@ function xclaim(args: ArgumentCursor, context: Context): Reply {
   readClaimOptions(args, claim, context);
   const { lastId, readCount } = group.state;
   if (claim.lastId !== undefined && claim.lastId > lastId) group.advance(claim.lastId, readCount);
-  return ids.map((id) => claimEntry(group, id, claim, context)).filter((r) => r !== undefined);
+  const replies = ids.map((id) => claimEntry(group, id, claim, context));
+  group.noteAttempt(claim.consumer);
+  return replies.filter((reply) => reply !== undefined);
 }
 
 function readClaimOptions(args: ArgumentCursor, claim: Claim, { wallMs }: Context): void {
@@ -168,6 +170,7 @@ function xautoclaim(args: ArgumentCursor, context: Context): Reply {
     if (reply !== undefined) claimed.push(reply);
     else if (group.stream.get(id) === undefined) deleted.push(formatId(id));
   }
+  group.noteAttempt(claim.consumer);
   return [formatId(next?.id ?? MIN_ID), claimed, deleted];
 }
 

@@ -165,11 +165,16 @@ function deliverNew(group: OpenGroup, request: Request, context: Context): Reply
   const { consumer } = request.reader!;
   let { lastId, readCount } = group.state;
   const entries = entriesAfter(group.stream, lastId, request.count, context);
-  if (entries.length === 0) return [];
-  group.see(consumer);
+  if (entries.length === 0) {
+    // A new entry wakes all blocked readers, and those that come too late should not each write.
+    if (!context.isRetry) group.noteAttempt(consumer);
+    return [];
+  }
+  group.see(consumer, { isActive: request.needsAck });
   for (const entry of entries) {
-    lastId = idOfEntry(entry);
-    readCount = readCountAfter(group.stream, readCount, lastId);
+    const id = idOfEntry(entry);
+    readCount = readCountAfter(group.stream, { lastId, readCount }, id);
+    lastId = id;
     if (request.needsAck) group.assign(lastId, consumer, 1);
   }
   group.advance(lastId, readCount);
@@ -184,7 +189,7 @@ function deliverAgain(
   context: Context,
 ): Reply[] {
   const { consumer } = request.reader!;
-  group.see(consumer);
+  group.see(consumer, { isActive: false });
   const pending = group.pending({ consumer, from: nextId(after)! });
   context.charge(RECORD_UNITS * Math.min(pending.size, request.count));
   return [...pending.first(request.count)].map(({ id, deliveryCount }) => {

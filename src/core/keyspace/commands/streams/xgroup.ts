@@ -102,7 +102,7 @@ function createConsumer(args: ArgumentCursor, context: Context): Reply {
   const [key, group, consumer] = [args.next(), args.next(), args.next()];
   const { groups } = streamWithGroup(context, key, group);
   if (groups.consumer(group, consumer) !== undefined) return 0;
-  OpenGroup.open(context, key, group).see(consumer);
+  OpenGroup.open(context, key, group).see(consumer, { isActive: false });
   return 1;
 }
 

@@ -43,11 +43,12 @@ function consumersInfo(
 ): Reply {
   const { groups } = stream;
   if (groups.get(group) === undefined) throw noGroup(key, group);
-  return repliesOf(groups.consumers(group).first(), context, ({ consumer, seenMs }) =>
+  return repliesOf(groups.consumers(group).first(), context, ({ consumer, seenMs, activeMs }) =>
     mapOf({
       name: consumer,
       pending: groups.pending(group, { consumer }).size,
       idle: idleMsSince(seenMs, context),
+      inactive: activeMs === undefined ? -1 : idleMsSince(activeMs, context),
     }),
   );
 }
@@ -137,7 +138,7 @@ function fullGroupInfo(stream: Stream, group: Group, count: number, context: Con
 
 function fullConsumerInfo(
   stream: Stream,
-  { group, consumer, seenMs }: Consumer,
+  { group, consumer, seenMs, activeMs }: Consumer,
   count: number,
   context: Context,
 ): Reply {
@@ -145,6 +146,7 @@ function fullConsumerInfo(
   return mapOf({
     name: consumer,
     'seen-time': seenMs,
+    'active-time': activeMs ?? -1,
     'pel-count': pending.size,
     pending: repliesOf(pending.first(count), context, (each) => [
       formatId(each.id),

@@ -27,8 +27,10 @@ export interface Group {
 export interface Consumer {
   readonly group: ByteString;
   readonly consumer: ByteString;
-  /** The Unix time at which the consumer last read or claimed. */
+  /** The Unix time at which the consumer last tried to read or claim. */
   readonly seenMs: number;
+  /** The Unix time at which it last got a pending entry, if it ever did. */
+  readonly activeMs: number | undefined;
 }
 
 /** An entry that was delivered to a consumer and is not acknowledged. It outlives the entry itself. */
@@ -47,7 +49,10 @@ export type GroupEdit =
   /** Equals `groupPut`, but records a delivery, which gives no other reader anything to read. */
   | ({ readonly kind: 'groupAdvance' } & Group)
   | { readonly kind: 'groupRemove'; readonly group: ByteString }
-  | ({ readonly kind: 'consumerPut' } & Consumer)
+  /** The consumer was also active when it was seen. */
+  | ({ readonly kind: 'consumerPut' } & Omit<Consumer, 'activeMs'>)
+  /** Needs feature level 5. */
+  | ({ readonly kind: 'consumerSeen' } & Consumer)
   /** Also removes the consumer's pending entries. */
   | { readonly kind: 'consumerRemove'; readonly group: ByteString; readonly consumer: ByteString }
   | ({ readonly kind: 'pendingPut' } & Pending)
@@ -66,6 +71,13 @@ export type StreamEdit =
 /** Whether a blocked XREAD or XREADGROUP may have an answer after this edit of its key. */
 export function mayWakeReaders({ kind }: { readonly kind: string }): boolean {
   return kind === 'streamAdd' || kind === 'groupPut' || kind === 'groupRemove';
+}
+
+/** Returns the edit that stores a consumer. Older nodes can read it if both times are equal. */
+export function consumerEdit({ group, consumer, seenMs, activeMs }: Consumer): GroupEdit {
+  return activeMs === seenMs
+    ? { kind: 'consumerPut', group, consumer, seenMs }
+    : { kind: 'consumerSeen', group, consumer, seenMs, activeMs };
 }
 
 function bytes(minBytes: number, maxBytes: number, what: string): Field<ByteString> {
@@ -123,4 +135,10 @@ export const STREAM_EDIT_FORMATS: { readonly [Kind in StreamEdit['kind']]: Forma
     deliveryCount: uint,
   }),
   pendingRemove: format(42, 'pendingRemove', { group, id }),
+  consumerSeen: format(43, 'consumerSeen', {
+    group,
+    consumer,
+    seenMs: uint,
+    activeMs: optional(uint),
+  }),
 };

@@ -6,7 +6,7 @@
 import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
 import { Tree } from '../collections/tree.js';
 import { GROUPS_BYTES, GROUP_RECORD_BYTES, PENDING_BYTES } from '../collections/usage.js';
-import type { Consumer, Group, GroupEdit, Pending } from './edit.js';
+import { consumerEdit, type Consumer, type Group, type GroupEdit, type Pending } from './edit.js';
 import { MAX_ID, MIN_ID, type StreamId } from './id.js';
 
 /** Consecutive records of a tree. A span is stale after an edit. */
@@ -130,10 +130,12 @@ export class Groups implements ReadonlyGroups {
         new Span<Pending>(this.#pending, byGroup(group)).remove();
         new Span<Pending>(this.#owned, byGroup(group)).remove();
         return;
-      case 'consumerPut': {
+      case 'consumerPut':
+      case 'consumerSeen': {
         const { consumer, seenMs } = edit;
         if (this.get(group) === undefined) return;
-        put(this.#consumers, byConsumer(group, consumer), { group, consumer, seenMs });
+        const activeMs = edit.kind === 'consumerPut' ? seenMs : edit.activeMs;
+        put(this.#consumers, byConsumer(group, consumer), { group, consumer, seenMs, activeMs });
         return;
       }
       case 'consumerRemove':
@@ -149,7 +151,7 @@ export class Groups implements ReadonlyGroups {
 
   *rebuild(): Iterable<GroupEdit> {
     for (const group of this.#groups.range()) yield { kind: 'groupPut', ...group };
-    for (const consumer of this.#consumers.range()) yield { kind: 'consumerPut', ...consumer };
+    for (const consumer of this.#consumers.range()) yield consumerEdit(consumer);
     for (const pending of this.#pending.range()) yield { kind: 'pendingPut', ...pending };
   }
 

@@ -1,0 +1,49 @@
+/**
+ * WAIT and WAITAOF. Every acknowledged write is already in the logs of a write quorum of nodes, so
+ * there is nothing to wait for. Both report that quorum without the leader as the replicas.
+ */
+
+import { ArgumentCursor } from '../../keyspace/model/argument-cursor.js';
+import { countOf } from '../../keyspace/model/arguments.js';
+import type { Arguments } from '../../keyspace/model/command.js';
+import { CommandError } from '../../keyspace/model/errors.js';
+import type { Reply } from '../../keyspace/model/reply.js';
+import type { NodeStatus } from '../../wire/node-status.js';
+import type { ClientState, GatewayCommand } from './client-state.js';
+
+export const WAIT_COMMANDS: readonly GatewayCommand[] = [
+  { kind: 'connection', name: 'wait', arity: 3, run: wait },
+  { kind: 'connection', name: 'waitaof', arity: 4, run: waitForDisks },
+];
+
+/** WAIT numreplicas timeout */
+async function wait(command: Arguments, client: ClientState): Promise<Reply> {
+  const args = new ArgumentCursor(command);
+  args.integer();
+  checkTimeout(args);
+  return await countReplicas(client);
+}
+
+/** WAITAOF numlocal numreplicas timeout */
+async function waitForDisks(command: Arguments, client: ClientState): Promise<Reply> {
+  const args = new ArgumentCursor(command);
+  const localCount = args.integer();
+  if (localCount !== 0 && localCount !== 1) {
+    throw new CommandError('ERR value is out of range, value must between 0 and 1');
+  }
+  countOf(args.next());
+  checkTimeout(args);
+  return [1, await countReplicas(client)];
+}
+
+function checkTimeout(args: ArgumentCursor): void {
+  if (args.integer('ERR timeout is not an integer or out of range') < 0) {
+    throw new CommandError('ERR timeout is negative');
+  }
+}
+
+async function countReplicas({ gateway }: ClientState): Promise<number> {
+  const { json } = await gateway.cluster.send({ kind: 'status' });
+  const { configuration } = JSON.parse(json) as NodeStatus;
+  return (configuration?.writeQuorumSize ?? 1) - 1;
+}
