@@ -35,7 +35,8 @@ function describe(effect: Effect): string {
   if (effect.kind === 'publish') return `publish ${quote(effect.channel)}`;
   if (effect.kind === 'clear') return `clear database ${effect.db}`;
   if (effect.kind === 'swap') return `swap databases ${effect.db} and ${effect.otherDb}`;
-  const verb = effect.kind === 'edit' ? effect.edit.kind : effect.kind;
+  const isEvicted = effect.kind === 'drop' && effect.isEvicted === true;
+  const verb = effect.kind === 'edit' ? effect.edit.kind : isEvicted ? 'evict' : effect.kind;
   return `${verb} ${quote(effect.key)}${effect.db === 0 ? '' : ` in database ${effect.db}`}`;
 }
 

@@ -8,7 +8,7 @@ import { candidatesOf, overviewOf, sickNodesOf } from '../../core/admin/status/c
 import type { ClusterStatus, NodeState } from '../../core/admin/index.js';
 import { lacksDiskSpace } from '../../core/admin/status/cluster-status.js';
 import { describeDifference } from '../../core/admin/status/compare-states.js';
-import { describeUsage, quotaWarning, storeOf } from '../../core/admin/status/store-usage.js';
+import { describeEviction, describeUsage, quotaWarning, storeOf } from '../../core/admin/status/store-usage.js';
 import { cutLinks, linkNames } from '../../core/admin/diagnosis/diagnosis.js';
 import { OmnikvError } from '../../core/errors.js';
 import type { DirectedFault } from '../../core/wire/link-fault.js';
@@ -51,8 +51,10 @@ export function loopDelays(status: ClusterStatus): string[] {
  */
 export function usageLines(status: ClusterStatus, isDetailed: boolean): string[] {
   const store = storeOf(status);
-  if (store === undefined || (store.quotaBytes === null && !isDetailed)) return [];
-  return [`${counted(store.keyCount, 'key')}, ${describeUsage(store)}`];
+  if (store === undefined) return [];
+  const eviction = describeEviction(store);
+  if (store.quotaBytes === null && eviction.length === 0 && !isDetailed) return [];
+  return [`${counted(store.keyCount, 'key')}, ${describeUsage(store)}`, ...eviction];
 }
 
 /**

@@ -12,6 +12,7 @@ import { ENDLESS, type Lifetime } from './model/expiry.js';
 import type { Store } from './store.js';
 import { readEffect } from './redis/effect-codec.js';
 import type { Edit, Effect, KeyEffect } from './redis/effect.js';
+import { countEviction } from './redis/eviction.js';
 import { bytesOfValue, fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
 import type { RedisData } from './redis/redis-data.js';
 import { lifetimeOfEffect, patched } from './redis/values.js';
@@ -114,6 +115,7 @@ export class EffectApplier {
 
   #applyToKey(effect: KeyEffect): void {
     const { db, key } = effect;
+    if (effect.kind === 'drop' && effect.isEvicted === true) countEviction(this.#redis);
     const database = this.#redis.writable(db);
     // A key that the database has is not a native key as well, so the table is not searched for it.
     if (effect.kind === 'edit' && database.edit(key, effect.edit)) return;

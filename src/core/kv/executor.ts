@@ -18,6 +18,8 @@ import {
   type Transaction,
 } from './operations/index.js';
 import type { OperationReply } from './operations/replies.js';
+import type { SetQuota } from './operations/set-quota.js';
+import { changePolicy } from './redis/eviction.js';
 import type { RedisData } from './redis/redis-data.js';
 import type { Store } from './store.js';
 
@@ -71,8 +73,7 @@ export class Executor {
       case 'release':
         return { kind: 'released', count: this.#locks.release(operation.tickets, index) };
       case 'setQuota':
-        this.#quotaBytes = operation.quotaBytes;
-        return { kind: 'quotaSet', usedBytes: this.usedBytes };
+        return this.#setQuota(operation, index);
     }
   }
 
@@ -82,6 +83,15 @@ export class Executor {
     const overlay = new Overlay(this.#store);
     executeStatement(overlay, operation, index);
     return !this.#fits(overlay);
+  }
+
+  #setQuota({ quotaBytes, eviction }: SetQuota, index: number): OperationReply {
+    if (eviction?.keepsQuota !== true) this.#quotaBytes = quotaBytes;
+    if (eviction !== undefined) {
+      const effect = changePolicy(this.#redis, eviction);
+      this.#store.observer.onEffect?.(index, effect);
+    }
+    return { kind: 'quotaSet', usedBytes: this.usedBytes };
   }
 
   /**

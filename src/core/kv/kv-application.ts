@@ -17,6 +17,7 @@ import {
 } from './frozen-state.js';
 import { Locks } from './locks.js';
 import { estimateMemory, type MemoryUse } from './memory-use.js';
+import { isVolatile, type KeyPool } from './model/eviction.js';
 import type { Expiry } from './model/expiry.js';
 import { BASE_LEVEL } from './model/format-constants.js';
 import { RECORD_BYTES } from './model/record.js';
@@ -29,6 +30,7 @@ import { keysOf, type ApplicationOperation, type Operation } from './operations/
 import { isMachineOperation } from './operations/machine.js';
 import type { WrongType } from './operations/replies.js';
 import { EffectApplier } from './apply-effects.js';
+import { policiesOf } from './redis/eviction.js';
 import { RedisData } from './redis/redis-data.js';
 import { loadRedisPart, redisParts, writeRedisPart } from './redis/snapshot-parts.js';
 import { Store } from './store.js';
@@ -82,6 +84,24 @@ export class KvApplication implements Application {
   /** What all keys and tickets count under the quota. */
   get usedBytes(): number {
     return this.#executor.usedBytes;
+  }
+
+  /** What the native keys count under the quota. */
+  get nativeBytes(): number {
+    return this.#store.usedBytes;
+  }
+
+  /** What the keys that the policies may evict count under the quota, and at most take on the heap. */
+  get evictable(): Pick<KeyPool, 'sizeBytes' | 'heapBytes'> {
+    const sum = { sizeBytes: 0, heapBytes: 0 };
+    for (const [db, policy] of policiesOf(this.#redis)) {
+      for (const table of [this.#redis.database(db), ...(db === 0 ? [this.#store] : [])]) {
+        const pool = table.poolOf(isVolatile(policy));
+        sum.sizeBytes += pool?.sizeBytes ?? 0;
+        sum.heapBytes += pool?.heapBytes ?? 0;
+      }
+    }
+    return sum;
   }
 
   get expiringKeyCount(): number {
@@ -202,10 +222,11 @@ export class KvApplication implements Application {
 
   /**
    * Whether an operation on one key would exceed the quota as the next entry, at `index`. False
-   * while a snapshot is loading.
+   * while a snapshot is loading, and if eviction may make space.
    */
   exceedsQuota(operation: Operation, index: number): boolean {
-    return !this.#isLoading && this.#executor.exceedsQuota(operation, index);
+    if (this.#isLoading || this.evictable.sizeBytes > 0) return false;
+    return this.#executor.exceedsQuota(operation, index);
   }
 
   /**
@@ -214,6 +235,11 @@ export class KvApplication implements Application {
    */
   scan(bounds: ScanRange): ScanResult {
     return this.#store.scan(bounds, this.#copies);
+  }
+
+  /** The native keys, or those with a TTL, for eviction. Undefined if there are none. */
+  poolOf(isExpiringOnly: boolean): KeyPool | undefined {
+    return this.#store.poolOf(isExpiringOnly);
   }
 
   /** Returns keys in the order of their rows, which needs no sorting. */

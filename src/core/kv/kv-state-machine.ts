@@ -14,11 +14,12 @@
 
 import { assert, unreachable } from '../assert.js';
 import type { Configuration } from '../membership.js';
-import type {
-  Command,
-  CommandReply,
-  EffectsCommand,
-  OperationReply,
+import {
+  isOwnEffects,
+  type Command,
+  type CommandReply,
+  type EffectsCommand,
+  type OperationReply,
 } from './operations/command.js';
 import { wrongMachine, type Application } from './application.js';
 import type { EffectApplier } from './apply-effects.js';
@@ -150,8 +151,9 @@ export class KvStateMachine {
   applyAhead(index: number, command: EffectsCommand, stepCount: number): boolean {
     if (this.#effects === undefined) {
       const effects = this.#effectsOf(index, command);
-      if (effects === undefined || !this.isNextOfSession(command.sessionId, command.sequence))
-        return true;
+      const counts =
+        isOwnEffects(command) || this.isNextOfSession(command.sessionId, command.sequence);
+      if (effects === undefined || !counts) return true;
       this.#effects = this.store.beginEffects(effects, index);
     }
     return this.#effects.run(stepCount);
@@ -362,10 +364,13 @@ export class KvStateMachine {
   #applyEffects(index: number, command: EffectsCommand, sessions: SessionTable): CommandReply {
     const effects = this.#effectsOf(index, command);
     if (effects === undefined) return CONFIGURED;
-    const verdict = sessions.classify(command.sessionId, command.sequence);
-    if (verdict.kind === 'answered') return verdict.reply;
+    const verdict = isOwnEffects(command)
+      ? undefined
+      : sessions.classify(command.sessionId, command.sequence);
+    if (verdict?.kind === 'answered') return verdict.reply;
     (this.#effects ?? this.store.beginEffects(effects, index)).run(Infinity);
     this.#effects = undefined;
+    if (verdict === undefined) return CONFIGURED;
     // A view would keep the whole entry in memory.
     const results = new Uint8Array(command.results);
     const answer: CommandReply = { kind: 'executed', reply: { kind: 'redisResults', results } };

@@ -12,10 +12,12 @@ import type { RowsPart } from './table/frozen-rows.js';
 import type { StateHead } from './frozen-state.js';
 import { KeyTable, NO_ROW } from './table/key-table.js';
 import { OrderedKeys } from './table/ordered-keys.js';
+import { poolOfAllRows, poolOfExpiringRows } from './table/row-pools.js';
 import { Rows } from './table/rows.js';
 import type { SlabCopies } from '../codec/slab-copies.js';
 import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';
 import type { RowPage, RowRange, ScanRange, ScanResult, StoredItem } from './model/scan.js';
+import type { KeyPool } from './model/eviction.js';
 import type { KeySpace } from './execute/key-space.js';
 import {
   expiryOfTtl,
@@ -42,6 +44,8 @@ export class Store implements KeySpace {
   readonly #keys: OrderedKeys;
   readonly expiries: ExpiryQueue;
   observer: StateObserver = NO_OBSERVER;
+  /** The part of `usedBytes` that belongs to keys with a TTL. */
+  #expiringBytes = 0;
 
   constructor(hashSeed?: number) {
     this.#rows = new Rows(hashSeed);
@@ -53,6 +57,14 @@ export class Store implements KeySpace {
   /** What the keys count under the quota (O14). */
   get usedBytes(): number {
     return this.size * KEY_OVERHEAD_BYTES + this.#rows.keyBytes + this.#rows.values.sizeBytes;
+  }
+
+  /** Returns undefined if there is no such key. */
+  poolOf(isExpiringOnly: boolean): KeyPool | undefined {
+    if ((isExpiringOnly ? this.expiries.size : this.size) === 0) return undefined;
+    return isExpiringOnly
+      ? poolOfExpiringRows(this.#rows, this.expiries, this.#expiringBytes)
+      : poolOfAllRows(this.#rows, this.size, this.usedBytes);
   }
 
   /** Whether lookups are likely to miss the CPU cache. */
@@ -105,7 +117,13 @@ export class Store implements KeySpace {
       row = this.#rows.add(key, value, version);
       this.#table.add(key, row);
       this.#keys.added(row, this.size);
-    } else this.#rows.set(row, value, version);
+      return row;
+    }
+    const { values } = this.#rows;
+    const oldBytes = values.sizeBytes;
+    this.#rows.set(row, value, version);
+    if (this.expiries.size > 0 && this.#rows.expiryOf(row) !== NO_EXPIRY)
+      this.#expiringBytes += values.sizeBytes - oldBytes;
     return row;
   }
 
@@ -232,14 +250,23 @@ export class Store implements KeySpace {
       if (!rows.isFree(row)) taken.push(row);
     this.#table.addRows(taken);
     for (const row of taken) this.#keys.added(row, this.size);
-    part.expiries?.forEach((expiry, at) => this.expiries.set(part.firstRow + at, expiry));
+    part.expiries?.forEach((expiry, at) => this.#moveExpiry(part.firstRow + at, expiry));
     part.unixTimes?.forEach((unixMs, at) => rows.setUnixTime(part.firstRow + at, unixMs));
   }
 
   /** A Unix time belongs to one expiry, so every new expiry replaces it (V16). */
   #setExpiry(row: number, expiry: Expiry, unixMs = 0): void {
-    this.expiries.set(row, expiry);
+    this.#moveExpiry(row, expiry);
     if (unixMs > 0 || this.#rows.unixTimeCount > 0) this.#rows.setUnixTime(row, unixMs);
+  }
+
+  #moveExpiry(row: number, expiry: Expiry): void {
+    const { expiries } = this;
+    const oldCount = expiries.size;
+    expiries.set(row, expiry);
+    if (expiries.size === oldCount) return;
+    const sizeBytes = KEY_OVERHEAD_BYTES + this.#rows.contentBytesOf(row);
+    this.#expiringBytes += (expiries.size - oldCount) * sizeBytes;
   }
 
   #removeRow(row: number, key: string): void {

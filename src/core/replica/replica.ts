@@ -337,6 +337,7 @@ export class Replica {
           this.#redis.events.submit(waiter, body, serial);
         else this.#longPolls.submit(waiter, body);
       } else {
+        this.#redis.eviction.noteRead(body);
         this.#reader.submit({
           sink,
           requestId: request.id,
@@ -569,6 +570,7 @@ export class Replica {
       sizeOf: (entry) => storage.sizeOf(entry),
       diskRoom: this.#diskRoom,
       memoryGuard: this.#memoryGuard,
+      eviction: this.#redis.eviction,
       tableLimits: tableLimits ?? DEFAULT_TABLE_LIMITS,
     });
   }
@@ -598,6 +600,7 @@ export class Replica {
       freeLogBytes: this.#options.freeLogBytes,
       spareDisk: this.#options.spareDisk,
       partBytes: this.#options.redisPartBytes ?? REDIS_PART_BYTES,
+      waitingWrites: () => this.#proposer.arrived,
       isReadable: () => this.#isReadable(),
       submitOwn: (sink, command) => {
         const body = { kind: 'execute', command } as const;

@@ -13,6 +13,7 @@ import type { NodeConfig } from '../config/node-config.js';
 import type { TcpEndpoint } from '../endpoint.js';
 import { OmnikvError } from '../errors.js';
 import { KvStateMachine } from '../kv/index.js';
+import { evictedKeyCountOf, policiesOf } from '../kv/redis/eviction.js';
 import { machine } from '../platform/machine.js';
 import { nodeClock } from '../platform/node/node-clock.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
@@ -405,6 +406,9 @@ export class ServerNode {
       longPollCount,
       usedBytes,
       quotaBytes: quotaBytes ?? null,
+      eviction: Object.fromEntries(policiesOf(redis)),
+      evictableBytes: store.evictable.sizeBytes,
+      evictedKeyCount: evictedKeyCountOf(redis),
     };
   }
 

@@ -180,6 +180,11 @@ export interface StoreStatus {
   readonly longPollCount: number;
   readonly usedBytes: number;
   readonly quotaBytes: number | null;
+  /** The policy of each database that evicts, by its number. Absent before version 0.4.0. */
+  readonly eviction?: Readonly<Record<string, string>> | undefined;
+  /** The part of `usedBytes` that these policies may evict. */
+  readonly evictableBytes?: number | undefined;
+  readonly evictedKeyCount?: number | undefined;
 }
 
 /** What a running Redis gateway reports about itself. The counters begin at its start. */

@@ -39,7 +39,8 @@ function storeToJson(status: ClusterStatus): Json | null {
   const store = storeOf(status);
   if (store === undefined) return null;
   const { level, keyCount, expiringKeyCount, ticketCount, usedBytes, quotaBytes } = store;
-  return { level, keyCount, expiringKeyCount, ticketCount, usedBytes, quotaBytes };
+  const { eviction = {}, evictedKeyCount = 0 } = store;
+  return { level, keyCount, expiringKeyCount, ticketCount, usedBytes, quotaBytes, eviction, evictedKeyCount };
 }
 
 type Links = Readonly<Record<string, { readonly state: string }>>;

@@ -3,6 +3,7 @@
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import { NO_KEYS, readCommand, type Command, type Context } from '../model/command.js';
 import type { Reply } from '../model/reply.js';
+import { EVICTION_COMMAND } from './eviction.js';
 
 /** Returns the bytes that the store uses, and its quota or 0. */
 export const USAGE = 'omnikv.usage';
@@ -22,4 +23,5 @@ const INTERNAL = { keys: NO_KEYS, isInternal: true };
 export const FIGURE_COMMANDS: readonly Command[] = [
   readCommand(USAGE, 1, (_args, { usage }) => [usage.usedBytes, usage.quotaBytes ?? 0], INTERNAL),
   readCommand(KEY_COUNTS, 1, (_args, context) => keyCounts(context), INTERNAL),
+  EVICTION_COMMAND,
 ];

@@ -42,6 +42,8 @@ export interface ViewOwner extends Meter {
   /** Adds work to the budget, for a step that is certain to end in a change. */
   earn(units: number): void;
   random(): number;
+  /** Reports that a command has fetched the value of a key, for the LRU policies. */
+  noteUse(db: number, key: ByteString): void;
   emit(effect: Effect): Collection | undefined;
   /** Removes a key whose deadline has passed. Returns false if the key must count as existing. */
   removeOverdue(db: number, key: ByteString, expiry: Expiry): boolean;
@@ -80,7 +82,9 @@ export class DatabaseView implements Database {
   }
 
   get(key: ByteString): RedisValue | undefined {
-    return this.#find(key)?.value;
+    const value = this.#find(key)?.value;
+    if (value !== undefined) this.#owner.noteUse(this.index, key);
+    return value;
   }
 
   has(key: ByteString): boolean {

@@ -9,7 +9,7 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { reasonOf } from '../../errors.js';
-import { MAX_SHARED_READ_BYTES, REDIS_ROUND_BYTES, REDIS_ROUND_WORK } from '../../limits.js';
+import { MAX_REDIS_UNIT_BYTES, MAX_SHARED_READ_BYTES, REDIS_ROUND_BYTES, REDIS_ROUND_WORK } from '../../limits.js';
 import { BatchReader, type Unit } from '../batch/batch.js';
 import {
   beginResults,
@@ -28,7 +28,7 @@ import { checkSignature, unknownCommand } from '../model/signature.js';
 import { Budget, NeedsCeiling, OutOfWork, type BudgetLimits } from './budget.js';
 import type { ChangeLog } from './change-log.js';
 import type { DraftMark } from './draft.js';
-import type { Rights } from '../model/rights.js';
+import { ALL_RIGHTS, type Rights } from '../model/rights.js';
 import { checkSpace, type FreeSpace } from './space-check.js';
 import { Postponed, UnitContext, type Scope } from './unit-context.js';
 
@@ -87,6 +87,15 @@ const MAX_ENCODED_READ_BYTES = 256 * 1_024;
 /** The most common reply is not encoded again. */
 const ENCODED_OK = '+OK\r\n';
 const DROPPED: UnitResult = { kind: 'reply', reply: '' };
+const OWN_UNIT: Unit = {
+  commands: [],
+  isTransaction: false,
+  isRetry: false,
+  protocol: 2,
+  db: 0,
+  user: 0,
+  watches: [],
+};
 
 export class Executor {
   readonly #options: ExecutorOptions;
@@ -99,6 +108,7 @@ export class Executor {
 
   /** Whether the event loop should get control back before further units run (R8). */
   get isFull(): boolean {
+    if (this.#options.freeSpace?.evictor?.isSpent === true) return true;
     const sizeBytes = this.#options.draft.sizeBytes + this.#resultBytes;
     return this.#usedUnits >= REDIS_ROUND_WORK || sizeBytes >= REDIS_ROUND_BYTES;
   }
@@ -116,6 +126,24 @@ export class Executor {
       draft.rewind(mark);
       throw error;
     }
+  }
+
+  /**
+   * Runs work of the leader itself, which must bound its own length. Returns undefined and undoes the
+   * work if it fails, or if the effects since `entryMark` outgrow one entry.
+   */
+  runOwn<Result>(work: (context: UnitContext) => Result, entryMark: DraftMark): Result | undefined {
+    const { draft, onBug } = this.#options;
+    const mark = draft.mark();
+    try {
+      const budget = new Budget({ workUnits: Infinity, memoryBytes: Infinity });
+      const result = work(new UnitContext(this.#options, OWN_UNIT, ALL_RIGHTS, budget));
+      if (draft.sizeBytes - entryMark.sizeBytes <= MAX_REDIS_UNIT_BYTES) return result;
+    } catch (error) {
+      if (!(error instanceof DiscardError)) onBug(error);
+    }
+    draft.rewind(mark);
+    return undefined;
   }
 
   #runUnits(reader: BatchReader, options: BatchOptions, mark: DraftMark): BatchOutcome {
@@ -162,8 +190,9 @@ export class Executor {
     const budget = new Budget(limits);
     let isDiscarded = false;
     try {
-      const result = this.#execute(unit, new UnitContext(this.#options, unit, rights, budget));
-      checkSpace(this.#options, mark, result, budget);
+      const context = new UnitContext(this.#options, unit, rights, budget);
+      const result = this.#execute(unit, context);
+      checkSpace(this.#options, mark, result, context);
       draft.checkDecodable(mark);
       return result;
     } catch (error) {

@@ -8,6 +8,7 @@
 
 import { bytesOfText, textOfBytes, type ByteString } from '../../codec/byte-string.js';
 import type { KvApplication } from '../../kv/kv-application.js';
+import type { KeyPool } from '../../kv/model/eviction.js';
 import { ENDLESS, NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
 import {
   KEY_OVERHEAD_BYTES,
@@ -39,9 +40,11 @@ export type State = Pick<
   | 'unixTimeOf'
   | 'nextDeadlineMs'
   | 'listRows'
+  | 'poolOf'
   | 'keyCount'
   | 'expiringKeyCount'
   | 'usedBytes'
+  | 'nativeBytes'
   | 'quotaBytes'
 >;
 
@@ -59,6 +62,8 @@ interface Layer {
   readonly changes: Map<ByteString, Slot | null>;
   keyCount: number;
   expiringCount: number;
+  /** What the keys count under the quota. */
+  usedBytes: number;
 }
 
 /**
@@ -78,7 +83,7 @@ export class Overlay {
   #lastLayer: Layer | undefined;
   #lastKey = '';
   #lastSlot: Slot | undefined;
-  /** By how much the effects change the usage under the quota. A flush counts as nothing. */
+  /** By how much the effects change the usage under the quota. */
   growthBytes = 0;
 
   constructor(state: State) {
@@ -113,6 +118,7 @@ export class Overlay {
       case 'publish':
         return undefined;
       case 'clear':
+        if (effect.db < REDIS_DATABASES) this.growthBytes -= this.#layerOf(effect.db).usedBytes;
         this.#layers[effect.db] = emptyLayer();
         return undefined;
       case 'swap': {
@@ -154,6 +160,18 @@ export class Overlay {
     const fromRow = Math.floor((rank / nativeCount) * this.#rowCount());
     const [key] = this.#state.listRows({ fromRow, limit: 1, prefix: '' }).keys;
     return key && bytesOfText(key);
+  }
+
+  /** The keys of the applied state that the database still shows, or those with a TTL. */
+  poolsOf(db: number, isExpiringOnly: boolean): Record<'redis' | 'native', KeyPool | undefined> {
+    const { base, hasNative } = this.#layerOf(db);
+    const native = hasNative ? this.#state.poolOf(isExpiringOnly) : undefined;
+    return { redis: base?.poolOf(isExpiringOnly), native };
+  }
+
+  /** The keys that the effects have written or deleted. */
+  changedKeys(db: number): Iterable<ByteString> {
+    return this.#layerOf(db).changes.keys();
   }
 
   /** Yields the keys of database 0 that are, or will be, stored in the native table. */
@@ -210,6 +228,7 @@ export class Overlay {
     // Settings are few and short, and one of them may be the remedy for a full store.
     if (db === SETTINGS_DATABASE) return undefined;
     const growthBytes = (slot === undefined ? 0 : usageIn(db, key, slot.value)) - oldBytes;
+    layer.usedBytes += growthBytes;
     // Hidden keys take memory but are outside the quota, so dropping one frees none of it.
     if (growthBytes > 0 || db < REDIS_DATABASES) this.growthBytes += growthBytes;
     return edited;
@@ -295,6 +314,7 @@ export class Overlay {
       changes: new Map(),
       keyCount: base.size + (native?.keyCount ?? 0),
       expiringCount: base.expiringCount + (native?.expiringKeyCount ?? 0),
+      usedBytes: base.usedBytes + (native?.nativeBytes ?? 0),
     });
   }
 }
@@ -316,7 +336,7 @@ export function isNative(db: number, key: ByteString, value: RedisValue | undefi
 }
 
 function emptyLayer(): Layer {
-  return { base: undefined, hasNative: false, changes: new Map(), keyCount: 0, expiringCount: 0 };
+  return { base: undefined, hasNative: false, changes: new Map(), keyCount: 0, expiringCount: 0, usedBytes: 0 };
 }
 
 function hasTtl(entry: RedisEntry | undefined): boolean {
@@ -324,7 +344,7 @@ function hasTtl(entry: RedisEntry | undefined): boolean {
 }
 
 /** The native table stores a number in its key's record, so a counter never grows. */
-function usageIn(db: number, key: ByteString, value: RedisValue): number {
+export function usageIn(db: number, key: ByteString, value: RedisValue): number {
   const mayBeNumber =
     typeof value === 'string' && value.length <= MAX_U64_DIGITS && value.charCodeAt(0) <= DIGIT_9;
   const isNumber = mayBeNumber && parseU64(value) !== undefined && isNative(db, key, value);

@@ -4,13 +4,25 @@ import type { ByteString } from '../../codec/byte-string.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Effect } from '../../kv/redis/effect.js';
 import type { UnitResult } from '../batch/results.js';
-import type { Meter } from '../model/command.js';
 import { DiscardError } from '../model/errors.js';
 import type { KeyFacts } from '../space/footprint.js';
 import type { Reserve } from '../space/reserve.js';
 import { creditOf } from '../space/takes.js';
 import type { DraftMark } from './draft.js';
-import type { Scope } from './unit-context.js';
+import type { Overlay } from './overlay.js';
+import type { Scope, UnitContext } from './unit-context.js';
+
+/** Frees space in the databases that have an eviction policy. One instance serves one round. */
+export interface Evictor {
+  /** Replaces `FreeSpace.sizeBytes`, because not every victim frees the scarcest kind of memory. */
+  readonly freeBytes: number;
+  /** Whether further writes should wait for the next round. */
+  readonly isSpent: boolean;
+  /** What `freeBytes` would be if the round evicted all that it still can. */
+  attainableBytes(overlay: Overlay): number;
+  /** Makes space for the last `growthBytes` of the round, or returns false and evicts nothing. */
+  evictFor(context: UnitContext, growthBytes: number, keptKeys: ReadonlySet<ByteString>): boolean;
+}
 
 /** How far the state may grow. `error` is the reply of a unit that does not fit. */
 export interface FreeSpace {
@@ -21,6 +33,7 @@ export interface FreeSpace {
   readonly error: ByteString;
   /** Without it, only a unit that does not grow the state is accepted beyond the limit. */
   readonly reserve?: Reserve;
+  readonly evictor?: Evictor | undefined;
 }
 
 /** A reply that is sent in parts belongs to a read, which has no effects. */
@@ -29,24 +42,32 @@ type Outcome = UnitResult | { readonly kind: 'rest' };
 /** The record of an element of this size could cross the disk guard and the hard floor at once. */
 const LARGE_REPLY_BYTES = 1_024 * 1_024;
 
-/** Throws a `DiscardError` unless the effects since the mark may be kept. */
+/** Throws a `DiscardError` unless the effects since the mark may be kept. May add evictions. */
 export function checkSpace(
   scope: Pick<Scope, 'draft' | 'state'> & { readonly freeSpace: FreeSpace | undefined },
   mark: DraftMark,
   result: Outcome,
-  meter: Meter,
+  context: UnitContext,
 ): void {
   const { draft, state, freeSpace } = scope;
   if (freeSpace === undefined || draft.effects.length === mark.effectCount) return;
-  const { sizeBytes, isOnlyForDeletes, reserve } = freeSpace;
+  const { isOnlyForDeletes, reserve, evictor } = freeSpace;
+  const sizeBytes = evictor?.freeBytes ?? freeSpace.sizeBytes;
   const { overlay } = draft;
-  const roundGrowthBytes = overlay.growthBytes;
   const replyBytes = replyBytesOf(result);
-  const isNearLimit = isOnlyForDeletes || roundGrowthBytes + creditOf(replyBytes, 1) > sizeBytes;
+  const creditBytes = creditOf(replyBytes, 1);
+  let isNearLimit = isOnlyForDeletes || overlay.growthBytes + creditBytes > sizeBytes;
   if (!isNearLimit && replyBytes < LARGE_REPLY_BYTES) return;
   const effects = draft.effects.slice(mark.effectCount);
-  const growthBytes = roundGrowthBytes - mark.growthBytes;
-  const isTooLarge = growthBytes > 0 && roundGrowthBytes > sizeBytes;
+  const growthBytes = overlay.growthBytes - mark.growthBytes;
+  let isTooLarge = growthBytes > 0 && overlay.growthBytes > sizeBytes;
+  if (evictor !== undefined) {
+    isTooLarge &&= !evictor.evictFor(context, growthBytes, keysOf(effects));
+    // A worker's record can evict too, so a full cache does not make a queue depend on the reserve.
+    isNearLimit &&=
+      isTooLarge || overlay.growthBytes + creditBytes > evictor.attainableBytes(overlay);
+    if (!isNearLimit && replyBytes < LARGE_REPLY_BYTES) return;
+  }
   const fits = !isTooLarge && !(isOnlyForDeletes && effects.some(adds));
   const keys: KeyFacts = {
     collectionOf: (db, key) => {
@@ -61,13 +82,20 @@ export function checkSpace(
     replies,
     replyBytes,
     keys,
-    meter,
+    meter: context,
     growthBytes,
-    roundGrowthBytes,
+    roundGrowthBytes: overlay.growthBytes,
     fits,
     isNearLimit,
   };
   if (!(reserve?.admits(claim) ?? fits)) throw new DiscardError(freeSpace.error);
+}
+
+/** The keys that the effects write. */
+function keysOf(effects: readonly Effect[]): Set<ByteString> {
+  const keys = new Set<ByteString>();
+  for (const effect of effects) if ('key' in effect) keys.add(effect.key);
+  return keys;
 }
 
 function replyBytesOf(result: Outcome): number {

@@ -48,6 +48,7 @@ export interface Scope {
   readonly mode: 'round' | 'read';
   /** A read reports the overdue keys here. Without it, they count as existing. */
   readonly overdueKeys?: OverdueKeys;
+  readonly noteUse?: ViewOwner['noteUse'];
 }
 
 /** Stops a batch before a unit that must run later, or in another kind of batch. */
@@ -159,6 +160,10 @@ export class UnitContext implements Context, ViewOwner {
 
   random(): number {
     return this.#scope.random();
+  }
+
+  noteUse(db: number, key: ByteString): void {
+    this.#scope.noteUse?.(db, key);
   }
 
   database(index: number): DatabaseView {

@@ -87,6 +87,16 @@ export interface PartCommand {
   readonly bytes: Uint8Array;
 }
 
+/** The entry of effects that the leader has created for no client, from feature level 5 on (G38). */
+export function ownEffects(index: number, effects: Uint8Array): EffectsCommand {
+  return { kind: 'effects', index, sessionId: 0, sequence: 0, effects, results: new Uint8Array(0) };
+}
+
+/** No session has the id 0, and the entry of a client that names it has results. */
+export function isOwnEffects({ sessionId, results }: EffectsCommand): boolean {
+  return sessionId === 0 && results.length === 0;
+}
+
 export function isClientCommand(command: Command): command is ClientCommand {
   return command.kind === 'request' || command.kind === 'oneShot' || command.kind === 'register';
 }

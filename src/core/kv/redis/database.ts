@@ -1,6 +1,7 @@
 /** One Redis database: its keys, and an index of their expiries. */
 
 import type { ByteString } from '../../codec/byte-string.js';
+import type { KeyPool } from '../model/eviction.js';
 import { ENDLESS, NO_EXPIRY, type Expiry, type Lifetime } from '../model/expiry.js';
 import type { Page } from './collections/collection.js';
 import type { Collection, Edit, RedisValue } from './effect.js';
@@ -21,6 +22,8 @@ export interface RedisDatabase {
   get(key: ByteString): RedisEntry | undefined;
   /** `rank` must be below `size`. */
   keyAt(rank: number): ByteString;
+  /** The keys, or those with a TTL, for eviction. Undefined if there are none. */
+  poolOf(isExpiringOnly: boolean): KeyPool | undefined;
   /** Returns about `count` keys, in the order of a fixed hash. A cursor is below 2^30. */
   page(cursor: number, count: number): Page<ByteString>;
 }
@@ -45,6 +48,8 @@ export class Database implements RedisDatabase {
   /** Ordered by expiry and key. TTLs that have not started are negative, and so come first. */
   readonly #expiring = new Tree<Expiring>();
   #usedBytes = 0;
+  /** The part of `#usedBytes` that belongs to keys with a TTL. */
+  #expiringBytes = 0;
   #storedBytes = 0;
   #queueCount = 0;
   #epoch = SHARED + 1;
@@ -91,6 +96,23 @@ export class Database implements RedisDatabase {
     return this.#entries.at(rank).name;
   }
 
+  poolOf(isExpiringOnly: boolean): KeyPool | undefined {
+    const count = isExpiringOnly ? this.expiringCount : this.size;
+    if (count === 0) return undefined;
+    const sizeBytes = isExpiringOnly ? this.#expiringBytes : this.#usedBytes;
+    const keyAt = (rank: number): ByteString =>
+      isExpiringOnly ? this.#expiring.at(rank)!.key : this.keyAt(rank);
+    return {
+      count,
+      sizeBytes,
+      heapBytes: sizeBytes,
+      sample: (random) => keyAt(Math.floor(random * count)),
+      *keys() {
+        for (let rank = 0; rank < count; rank++) yield keyAt(rank);
+      },
+    };
+  }
+
   page(cursor: number, count: number): Page<ByteString> {
     return this.#entries.page(cursor, count, ({ name }) => name);
   }
@@ -130,7 +152,7 @@ export class Database implements RedisDatabase {
     const old = this.#entries.remove(key);
     if (old === undefined) return false;
     this.#last = undefined;
-    this.#count(key, old.value, -1);
+    this.#count(key, old.value, old.expiry, -1);
     this.#moveExpiry(key, old.expiry, NO_EXPIRY);
     return true;
   }
@@ -142,9 +164,11 @@ export class Database implements RedisDatabase {
   edit(key: ByteString, edit: Edit): boolean {
     const entry = this.get(key);
     const collection = this.#editable(key, entry, edit);
-    this.#count(key, collection, -1);
+    // A collection that has replaced another value has no TTL.
+    const { expiry } = this.get(key)!;
+    this.#count(key, collection, expiry, -1);
     applyEdit(collection, edit);
-    this.#count(key, collection, 1);
+    this.#count(key, collection, expiry, 1);
     if (isDroppedWhenEmpty(collection)) this.remove(key);
     return entry !== undefined;
   }
@@ -179,15 +203,17 @@ export class Database implements RedisDatabase {
         ? { hash, name, value, expiry, epoch }
         : { hash, name, value, expiry, epoch, unixMs };
     const old = this.#entries.put(this.#last);
-    if (old !== undefined) this.#count(name, old.value, -1);
-    this.#count(name, value, 1);
+    if (old !== undefined) this.#count(name, old.value, old.expiry, -1);
+    this.#count(name, value, expiry, 1);
     this.#moveExpiry(name, old?.expiry ?? NO_EXPIRY, expiry);
   }
 
   /** Adds a key to the sums, or subtracts it. */
-  #count(key: ByteString, value: RedisValue, sign: 1 | -1): void {
+  #count(key: ByteString, value: RedisValue, expiry: Expiry, sign: 1 | -1): void {
     const valueBytes = typeof value === 'string' ? value.length : value.storedBytes;
-    this.#usedBytes += sign * usageOf(key, value);
+    const usedBytes = sign * usageOf(key, value);
+    this.#usedBytes += usedBytes;
+    if (expiry !== NO_EXPIRY) this.#expiringBytes += usedBytes;
     this.#storedBytes += sign * (STORED_KEY_BYTES + key.length + valueBytes);
     if (typeof value === 'string' || value.type === 'hash' || value.type === 'set') return;
     this.#queueCount += sign;

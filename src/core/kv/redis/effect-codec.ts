@@ -33,6 +33,8 @@ const TAGS = {
 const CLEAR_WITH_NATIVE = 9;
 /** An `expire` that ends with its Unix time, from feature level 5 on. */
 const EXPIRE_AT_TAG = 10;
+/** A `drop` ends with 0 for a deleted key, 1 for an expired one, or this. */
+const EVICTED = 2;
 
 export function writeEffect(writer: ByteWriter, effect: Effect): void {
   if (effect.kind === 'clear' && effect.hasNative === true) {
@@ -77,8 +79,11 @@ export function readEffect(reader: ByteReader): Effect {
         throw new DecodeFailure('a patch is too long');
       return { kind: 'patch', db, key, offset, bytes };
     }
-    case TAGS.drop:
-      return { kind: 'drop', db, key, isExpired: reader.bool() };
+    case TAGS.drop: {
+      const cause = reader.uintUpTo(EVICTED, 'cause of a drop');
+      if (cause === EVICTED) return { kind: 'drop', db, key, isExpired: false, isEvicted: true };
+      return { kind: 'drop', db, key, isExpired: cause === 1 };
+    }
     case TAGS.copy:
       return { kind: 'copy', db, key, fromDb: readDatabase(reader), fromKey: readRedisKey(reader) };
     case TAGS.expire:
@@ -113,7 +118,7 @@ function writeKeyEffect(writer: ByteWriter, effect: KeyEffect): void {
       writer.byteString(effect.bytes);
       return;
     case 'drop':
-      writer.bool(effect.isExpired);
+      writer.uint(effect.isEvicted === true ? EVICTED : Number(effect.isExpired));
       return;
     case 'copy':
       writer.uint(effect.fromDb);

@@ -31,7 +31,8 @@ export type KeyEffect = { readonly db: number; readonly key: ByteString } & (
     { readonly kind: 'set'; readonly value: ByteString; readonly keepsTtl: boolean }
   /** Overwrites part of a string, which is created or padded with zeros as needed. The TTL stays. */
   | { readonly kind: 'patch'; readonly offset: number; readonly bytes: ByteString }
-  | { readonly kind: 'drop'; readonly isExpired: boolean }
+  /** `isEvicted` needs feature level 5, and excludes `isExpired`. */
+  | { readonly kind: 'drop'; readonly isExpired: boolean; readonly isEvicted?: true }
   /** Replaces whatever the key holds by a copy of a collection, without a TTL. */
   | { readonly kind: 'copy'; readonly fromDb: number; readonly fromKey: ByteString }
   /** Sets a TTL, which the next clock entry starts, or (undefined) removes it. See `Lifetime`. */

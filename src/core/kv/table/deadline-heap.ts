@@ -30,6 +30,11 @@ export class DeadlineHeap {
     return this.#items[0]!;
   }
 
+  /** `position` must be below `size`. */
+  itemAt(position: number): number {
+    return this.#items[position]!;
+  }
+
   /** Adds the item, or moves it to its new deadline. */
   set(item: number, deadline: number): void {
     if (item >= this.#positions.length) {

@@ -39,6 +39,16 @@ export class ExpiryQueue {
     return this.#heap.firstDeadline;
   }
 
+  /** Every item with an expiry has a place below this. Some have two, or have lost their expiry. */
+  get placeCount(): number {
+    return this.#heap.size + this.#unstarted.length;
+  }
+
+  itemAt(place: number): number {
+    const heap = this.#heap;
+    return place < heap.size ? heap.itemAt(place) : this.#unstarted[place - heap.size]!;
+  }
+
   set(item: number, expiry: Expiry): void {
     const old = this.#column.expiryOf(item);
     if (old === expiry) return;

@@ -62,6 +62,10 @@ export class RowValues {
     return [...this.#slots.values()].reduce((sum, slots) => sum + slots.slabBytes, 0);
   }
 
+  sizeOf(row: number): number {
+    return this.#formOf(row) >> KIND_BITS;
+  }
+
   /** False if none of these rows has ever had a value. */
   mayHave(firstRow: number, endRow: number): boolean {
     const pages = this.#pages.slice(firstRow >> PAGE_BITS, ((endRow - 1) >> PAGE_BITS) + 1);

@@ -31,7 +31,7 @@ import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
 
 const RECORD_WORDS = RECORD_BYTES / 8;
 const KEY_AT = 17;
-const MAX_INLINE_KEY = RECORD_BYTES - KEY_AT;
+export const MAX_INLINE_KEY = RECORD_BYTES - KEY_AT;
 /** The value of the key length field for a key that is stored outside the record. */
 const KEY_BESIDE = 254;
 const NO_ROW = -1;
@@ -247,6 +247,11 @@ export class Rows implements RowSource {
     this.values.remove(row);
     if (this.keyBeside(row) !== undefined) this.#setKeyBeside(row, undefined);
     this.#firstFree = row;
+  }
+
+  /** The size of the row's key and of its string or binary value. */
+  contentBytesOf(row: number): number {
+    return this.#keyBytesOf(row) + this.values.sizeOf(row);
   }
 
   get rowCount(): number {

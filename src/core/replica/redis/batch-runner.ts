@@ -56,6 +56,7 @@ export interface BatchRunnerOptions {
   readonly versionOf: ((pid: number) => number) | undefined;
   readonly changeLog: () => ChangeLog;
   readonly overdueKeys: OverdueKeys;
+  readonly noteUse: NonNullable<Scope['noteUse']>;
   readonly wallMs: () => number;
   readonly memoryBudget: (() => MemoryBudget) | undefined;
   readonly capacity: () => Capacity;
@@ -195,6 +196,7 @@ export class BatchRunner {
       logIn: (name, passwordHash) => this.#users.logIn(name, passwordHash),
       changeLog: changeLog(),
       overdueKeys: this.#options.overdueKeys,
+      noteUse: this.#options.noteUse,
       freeSpace,
       onBug: (error) => logger.error('redisCommandFailed', { reason: reasonOf(error) }),
     });

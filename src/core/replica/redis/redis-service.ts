@@ -9,6 +9,7 @@ import { BatchRunner, type BatchRunnerOptions } from './batch-runner.js';
 import { capacityOf, type CapacitySources } from './capacity.js';
 import { ClockHold, type ClockHoldOptions } from './clock-hold.js';
 import { EventFeed } from './event-feed.js';
+import { Eviction, type EvictionOptions } from './eviction.js';
 import { Reads } from './reads.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
 import { SpaceLimits, type SpaceLimitsOptions } from './space-limits.js';
@@ -17,7 +18,8 @@ import { UPLOAD_GONE, Uploads } from './uploads.js';
 
 export interface RedisServiceOptions
   extends
-    Omit<RoundsOptions, 'runner' | 'uploads' | 'capacity' | 'space'>,
+    Omit<RoundsOptions, 'runner' | 'uploads' | 'capacity' | 'space' | 'eviction'>,
+    Pick<EvictionOptions, 'waitingWrites'>,
     Pick<CapacitySources, 'spareDisk'>,
     Pick<SpaceLimitsOptions, 'memoryGuard' | 'freeLogBytes'>,
     Pick<BatchRunnerOptions, 'authorizer' | 'memoryBudget' | 'wallMs' | 'workLimit' | 'logger'>,
@@ -37,6 +39,7 @@ export class RedisService {
   readonly reads: Reads;
   readonly events: EventFeed;
   readonly clockHold: ClockHold;
+  readonly eviction: Eviction;
   readonly #options: RedisServiceOptions;
   readonly #uploads: Uploads;
   readonly #space: SpaceLimits;
@@ -50,6 +53,8 @@ export class RedisService {
     const capacity = (): Capacity => capacityOf(options);
     const uploads = (this.#uploads = new Uploads(() => capacity().memoryBytes));
     const space = (this.#space = new SpaceLimits({ ...options, capacity }));
+    const seed = firstId % 2 ** 31;
+    const eviction = (this.eviction = new Eviction({ ...options, seed }));
     const sweeper = new Sweeper(options);
     const runner = new BatchRunner({
       ...options,
@@ -57,9 +62,10 @@ export class RedisService {
       clockHold: this.clockHold,
       changeLog: () => this.#changes(),
       overdueKeys: sweeper.found,
-      seed: firstId % 2 ** 31,
+      noteUse: eviction.noteUse,
+      seed,
     });
-    this.rounds = new Rounds({ ...options, runner, space, uploads, capacity });
+    this.rounds = new Rounds({ ...options, runner, space, eviction, uploads, capacity });
     this.reads = new Reads({ ...options, runner, sweeper, clockHold: this.clockHold });
     this.events = new EventFeed({
       stateMachine,
@@ -83,6 +89,7 @@ export class RedisService {
     return {
       onPut: (index, key, value) => {
         this.#onNativeChange(index, key);
+        this.eviction.noteNativeUse(key);
         next.onPut(index, key, value);
       },
       onDelete: (index, key, isExpired) => {
@@ -93,12 +100,14 @@ export class RedisService {
       onEffect: (index, effect) => {
         this.#changes().addEffect(index, effect);
         this.#space.onEffect(effect);
+        this.eviction.onEffect(effect);
         this.events.record(index, effect);
       },
       onTicket: (ticket) => next.onTicket(ticket),
       onLoaded: (appliedIdx) => {
         this.#changeLog &&= new ChangeLog(appliedIdx);
         this.events.restartAt(appliedIdx);
+        this.eviction.readPolicies();
         next.onLoaded(appliedIdx);
       },
     };

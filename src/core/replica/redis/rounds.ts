@@ -20,7 +20,7 @@ import {
   REDIS_LEVEL,
   REPLIES_DATABASE,
 } from '../../kv/model/format-constants.js';
-import type { ClientCommand, CommandReply, EffectsCommand } from '../../kv/operations/command.js';
+import { ownEffects, type ClientCommand, type CommandReply, type EffectsCommand } from '../../kv/operations/command.js';
 import { encodeCommand } from '../../kv/operations/command-codec.js';
 import { MAX_REDIS_CHANGE_BYTES, MAX_WAITING_REQUESTS } from '../../limits.js';
 import { ballotsEqual, type Ballot } from '../../omnipaxos/model/ballot.js';
@@ -39,6 +39,7 @@ import {
   type Waiter,
 } from '../requests/request.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
+import type { Eviction } from './eviction.js';
 import { LargeWrite } from './large-write.js';
 import type { SpaceLimits } from './space-limits.js';
 import type { Uploads } from './uploads.js';
@@ -50,6 +51,7 @@ export interface RoundsOptions {
   readonly levels: Pick<FeatureLevels, 'admit' | 'obstacleTo'>;
   readonly logClock: Pick<LogClock, 'nowMs'>;
   readonly space: Pick<SpaceLimits, 'freeSpace' | 'onApplied'>;
+  readonly eviction: Eviction;
   readonly diskRoom: () => DiskRoom;
   readonly uploads: Pick<Uploads, 'resolve'>;
   readonly capacity: () => Capacity;
@@ -102,6 +104,8 @@ export class Rounds {
   #hasFilledLinks = false;
   /** Whether a command of the last round waits for a higher feature level. */
   #needsLevel = false;
+  /** Whether a large write has ended the last round before its evictions for native writes (G38). */
+  #owesEvictions = false;
   #ttlCount = 0;
 
   constructor(options: RoundsOptions) {
@@ -113,13 +117,13 @@ export class Rounds {
   }
 
   get isWaiting(): boolean {
-    return this.#waiting.length + this.pendingCount > 0;
+    return this.pendingCount > 0 || this.#needsRound();
   }
 
   /** Whether the log takes another part, or is applied now that batches were waiting for that. */
   get isDue(): boolean {
     if (this.#large !== undefined) return this.#large.write.isDue;
-    return this.#awaitsApply && this.#waiting.length > 0 && this.#isApplied();
+    return this.#awaitsApply && this.#isApplied() && this.#needsRound();
   }
 
   submit(waiter: Waiter, command: ClientCommand, serial: number | undefined): void {
@@ -159,8 +163,9 @@ export class Rounds {
     if (this.pendingCount > 0 && !this.#leadsIn(this.#ballot)) {
       this.endPending('the leader changed before the request was decided');
     }
+    this.#options.eviction.beginTurn();
     if (this.#large !== undefined) return this.#appendPart();
-    if (this.#waiting.length === 0) return false;
+    if (!this.#needsRound()) return false;
     if (disposition.kind === 'wait') {
       const { timeoutMs, refusal } = disposition;
       this.#refuseIf(({ arrivedAtMs }) => nowMs - arrivedAtMs >= timeoutMs, refusal);
@@ -177,14 +182,17 @@ export class Rounds {
       return false;
     }
     // This also appends the proposals that the protocol has buffered, which would precede the round.
-    if (this.#waiting.length === 0 || !this.#options.consensus.appendNow([])) return false;
+    if (!this.#needsRound() || !this.#options.consensus.appendNow([])) return false;
     if (this.#isApplied()) {
       // Another entry would make a long command wait for the log again, and its notice lapse.
+      const { runner, eviction } = this.#options;
+      const isOnlyEvicting = this.#owesEvictions && eviction.wantsRound;
       if (
-        this.#options.runner.arrange(this.#waiting, 'writes', this.#awaitsRelease) === 'announced'
+        !isOnlyEvicting &&
+        runner.arrange(this.#waiting, 'writes', this.#awaitsRelease) === 'announced'
       )
         return true;
-      if (this.#runRound() === 'large') return this.#appendPart();
+      if (this.#runRound(isOnlyEvicting ? [] : this.#takeWaiting(), nowMs) === 'large') return this.#appendPart();
       // The level entry must follow the round, whose entries name their own indices (G7).
       if (this.#needsLevel) this.#options.levels.admit(LARGE_DATA_LEVEL);
       this.#awaitsApply = !this.#isApplied();
@@ -265,6 +273,10 @@ export class Rounds {
     this.#large = undefined;
   }
 
+  #needsRound(): boolean {
+    return this.#waiting.length > 0 || this.#options.eviction.wantsRound;
+  }
+
   #isApplied(): boolean {
     const { consensus, stateMachine } = this.#options;
     return !stateMachine.isLoading && stateMachine.appliedIdx === consensus.getAcceptedIdx();
@@ -287,17 +299,17 @@ export class Rounds {
     return levels.admit(REDIS_LEVEL);
   }
 
-  #runRound(): 'large' | 'done' {
-    const { consensus, stateMachine, runner } = this.#options;
+  #runRound(batches: readonly Batch[], nowMs: number): 'large' | 'done' {
+    const { consensus, stateMachine, runner, space, eviction } = this.#options;
     this.endPending('another entry took the place of the request');
-    const { executor, draft } = runner.begin('round', this.#options.space.freeSpace());
+    const { executor, draft } = runner.begin('round', space.freeSpace(eviction.beginRound()));
     this.#needsLevel = false;
     const round: Batch[] = [];
     const entries: Uint8Array[] = [];
     const sessions = new Set<number>();
     let { freeReplyBytes } = stateMachine;
     let large: { readonly batch: Batch; readonly outcome: Outcome } | undefined;
-    for (const batch of this.#takeWaiting()) {
+    for (const batch of batches) {
       const { sessionId, sequence } = batch.command;
       const stored = stateMachine.findReply(batch.command);
       if (stored !== undefined) {
@@ -324,8 +336,13 @@ export class Rounds {
         freeReplyBytes -= results.length;
       }
     }
+    this.#owesEvictions = large !== undefined;
+    const evictions = large === undefined ? eviction.endRound(executor, draft, nowMs) : undefined;
+    if (evictions !== undefined)
+      entries.push(encodeCommand(ownEffects(stateMachine.appliedIdx + entries.length, evictions)));
     if (entries.length === 0 && large === undefined) return 'done';
     if (!consensus.appendNow(entries)) {
+      eviction.cancelRound();
       for (const batch of large === undefined ? round : [...round, large.batch]) this.#keep(batch);
       return 'done';
     }

@@ -2,7 +2,7 @@
 
 import { arrayOfBytes, bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import type { Capacity } from '../../keyspace/execution/size-limits.js';
-import type { FreeSpace } from '../../keyspace/execution/space-check.js';
+import type { Evictor, FreeSpace } from '../../keyspace/execution/space-check.js';
 import { takenCountOf } from '../../keyspace/space/footprint.js';
 import { SEARCHED_BYTES } from '../../keyspace/space/job-ids.js';
 import { Reserve, type Spent } from '../../keyspace/space/reserve.js';
@@ -88,7 +88,7 @@ export class SpaceLimits {
   }
 
   /** The tightest of the disk, the quota and the memory, for the next round. */
-  freeSpace(): FreeSpace {
+  freeSpace(evictor: Evictor | undefined): FreeSpace {
     const { stateMachine, memoryGuard, diskRoom } = this.#options;
     const { quotaBytes = Infinity, usedBytes } = stateMachine.store;
     const memory = memoryGuard?.freeMemory;
@@ -101,7 +101,10 @@ export class SpaceLimits {
     if (isOnlyForDeletes) [sizeBytes, error] = [Math.min(0, sizeBytes), DISK_ERROR];
     this.#usedAtDiskGuard = isOnlyForDeletes ? (this.#usedAtDiskGuard ?? usedBytes) : undefined;
     this.#wasFull = sizeBytes <= 0;
-    return { sizeBytes, isOnlyForDeletes, error, reserve: this.#reserve(memory?.sizeBytes) };
+    const reserve = this.#reserve(memory?.sizeBytes);
+    // Evicting a key frees no disk space until the next snapshot.
+    if (isOnlyForDeletes) return { sizeBytes, isOnlyForDeletes, error, reserve };
+    return { sizeBytes, isOnlyForDeletes, error, reserve, evictor };
   }
 
   #reserve(freeMemoryBytes: number | undefined): Reserve {

@@ -69,6 +69,10 @@ export class MemoryGuard {
   get warning(): string | undefined {
     const limit = this.#nearestLimit();
     if (limit.usedBytes < WARNING_SHARE * limit.budgetBytes) return undefined;
+    // A cache is meant to be full.
+    const { sizeBytes, heapBytes } = this.#options.stateMachine.store.evictable;
+    const evictableBytes = limit.name === 'heap' ? heapBytes : sizeBytes;
+    if (limit.usedBytes - evictableBytes < WARNING_SHARE * limit.budgetBytes) return undefined;
     const isFull = limit.usedBytes >= limit.budgetBytes;
     return `${isFull ? 'writes are rejected' : 'writes will soon be rejected'}: ${describe(limit)}`;
   }
@@ -96,13 +100,17 @@ export class MemoryGuard {
     this.#reservableBytes = Math.min(this.#freeBytes, isBlind ? BLIND_BYTES : Infinity);
   }
 
-  /** Reserves memory for an admitted proposal that may grow the state or store a large reply. */
-  admit(proposal: Proposal, operation: Operation): 'admitted' | 'wait' | Refusal {
+  /**
+   * Reserves memory for an admitted proposal that may grow the state or store a large reply.
+   * `isFunded` says that evictions in the log have made space for its growth.
+   */
+  admit(proposal: Proposal, operation: Operation, isFunded = false): 'admitted' | 'wait' | Refusal {
     // Only replies stored in sessions count. The table for idempotency keys has its own bound.
     const replyBytes = proposal.command.kind === 'request' ? this.#replyBytesOf(operation) : 0;
-    if (replyBytes === 0 && !mayGrow(operation)) return 'admitted';
+    if (replyBytes === 0 && (isFunded || !mayGrow(operation))) return 'admitted';
     // A conditional delete must work on a full node. The budget for replies bounds what it stores.
-    if (this.#freeBytes <= 0 && (replyBytes > 0 ? mayGrow(operation) : this.#growsNow(operation))) {
+    const isFull = this.#freeBytes <= 0 && !isFunded;
+    if (isFull && (replyBytes > 0 ? mayGrow(operation) : this.#growsNow(operation))) {
       return outOfMemory(`the leader is out of memory: ${describe(this.#nearestLimit())}`);
     }
     if (replyBytes > 0 && this.#freeReplyBytes <= 0) {

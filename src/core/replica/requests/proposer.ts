@@ -36,7 +36,7 @@ import {
   type Waiter,
 } from './request.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import { levelOf, mayGrow, ttlCountOf } from '../../kv/operations/index.js';
+import { levelOf, mayGrow, ttlCountOf, type Operation } from '../../kv/operations/index.js';
 import { readsClock } from '../../kv/operations/statements.js';
 import { isMachineOperation } from '../../kv/operations/machine.js';
 import type { FeatureLevels } from './feature-levels.js';
@@ -48,6 +48,10 @@ export interface ProposerOptions {
   readonly diskRoom: () => DiskRoom;
   /** If undefined, memory is not limited. */
   readonly memoryGuard?: MemoryGuard | undefined;
+  /** Holds a write back until keys are evicted for it. See `Eviction.admit`. */
+  readonly eviction?: {
+    admit(proposal: Proposal, operation: Operation): 'admitted' | 'funded' | 'wait';
+  };
   readonly levels: Pick<FeatureLevels, 'admit'>;
   readonly tableLimits: TableLimits;
 }
@@ -103,6 +107,11 @@ export class Proposer {
 
   get waitingCount(): number {
     return this.#arrived.length + this.#again.length + this.#forwarded.length;
+  }
+
+  /** The writes that are not proposed yet, in order. */
+  get arrived(): readonly Proposal[] {
+    return this.#arrived;
   }
 
   /** Whether the result of a write that is not proposed yet depends on the log time. */
@@ -313,7 +322,7 @@ export class Proposer {
     precedingBytes: number,
     room: DiskRoom,
   ): 'admitted' | 'wait' | Refusal {
-    const { consensus, memoryGuard, levels } = this.#options;
+    const { consensus, memoryGuard, levels, eviction } = this.#options;
     const { command } = proposal;
     if (!hasSpaceFor(command, room)) return DISK_FULL;
     const code = consensus.refusal(precedingBytes + proposal.sizeBytes);
@@ -322,7 +331,9 @@ export class Proposer {
     if (isMachineOperation(command.operation) !== this.#runsMachine) return this.#wrongMachine();
     const byLevel = levels.admit(levelOf(command.operation));
     if (byLevel !== 'admitted') return byLevel;
-    const result = memoryGuard?.admit(proposal, command.operation) ?? 'admitted';
+    const space = eviction?.admit(proposal, command.operation);
+    if (space === 'wait') return space;
+    const result = memoryGuard?.admit(proposal, command.operation, space === 'funded') ?? 'admitted';
     if (result === 'admitted') this.#ttlCount += ttlCountOf(command.operation);
     return result;
   }

@@ -6,6 +6,7 @@
  */
 
 import type { KvStateMachine } from '../../kv/index.js';
+import { evictedKeyCountOf } from '../../kv/redis/eviction.js';
 import { ballotsEqual, ZERO_BALLOT, type Ballot } from '../../omnipaxos/model/ballot.js';
 import type { Replica } from '../../replica/replica.js';
 import type { MemoryBudget } from '../../replica/requests/memory-guard.js';
@@ -204,6 +205,11 @@ export class NodeMonitor implements HealthSource {
       state?.store.usedBytes,
     );
     out.gauge('omnikv_quota_bytes', 'The quota, if one is set.', state?.store.quotaBytes);
+    out.counter(
+      'omnikv_evicted_keys_total',
+      'Keys that the cluster has evicted.',
+      state && evictedKeyCountOf(state.store.redis),
+    );
     out.gauge('omnikv_sessions', 'Client sessions that the store remembers.', state?.sessionCount);
     out.gauge('omnikv_lock_tickets', 'Holders and waiters of all locks.', state?.store.ticketCount);
     out.gauge('omnikv_long_polls', 'Watches and lock waiters on this node.', replica.longPollCount);

@@ -17,6 +17,8 @@ export const REDIS_MARKS = [
   'EXEC aborted by a watched key',
   'Redis script discarded',
   'Redis command rejected by a full store',
+  'key evicted by a command',
+  'key evicted by the leader',
   'blocked command served',
   'blocked command left waiting',
   'message delivered',

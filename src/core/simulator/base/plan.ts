@@ -184,6 +184,8 @@ function drawRedis(prng: Prng) {
     hasQuota: prng.chance(0.3),
     /** How often a script exceeds its budget, for which the nodes hold their clocks (G13). */
     greedyShare: prng.pick([0, 0, 0.3]),
+    /** Whether a client uses further databases as caches, if there is a quota. */
+    hasCache: prng.chance(0.6),
   };
 }
 

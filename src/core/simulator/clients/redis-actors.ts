@@ -1,3 +1,4 @@
+import { RedisCache } from './redis-cache.js';
 import type { RedisActorOptions } from './redis-calls.js';
 import { RedisSubscriber } from './redis-subscriber.js';
 import { RedisUser } from './redis-user.js';
@@ -8,9 +9,11 @@ import type { Actor } from './simulated-client.js';
 export function redisActors(clientId: number, shared: Omit<RedisActorOptions, 'name'>): Actor[] {
   const optionsOf = (name: string) => ({ ...shared, name, prng: shared.prng.split(name) });
   const names = Array.from({ length: shared.plan.userCount }, (_, i) => `${clientId}.${i}`);
+  const { hasQuota, hasCache } = shared.plan;
   return [
     ...names.map((name) => new RedisUser(optionsOf(`u${name}`))),
     ...names.map((name) => new RedisWaiter(optionsOf(`w${name}`))),
     new RedisSubscriber(optionsOf(`s${clientId}`)),
+    ...(hasQuota && hasCache ? [new RedisCache(optionsOf(`c${clientId}`))] : []),
   ];
 }

@@ -18,6 +18,7 @@ import { nativeKeyOf } from '../../kv/redis/native-keys.js';
 import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
 import type { AnswerTo, RequestOf } from '../../wire/requests.js';
 import type { Mark } from '../base/marks.js';
+import { EvictionCheck } from './eviction.js';
 import { InvariantViolation } from './invariant-violation.js';
 import { checkLeaseEnd, type Lease } from './leases.js';
 
@@ -76,6 +77,7 @@ export class CoordinationCheck {
   /** What the state machine has reported and `onFolded` has not examined yet. */
   readonly #changedTickets = new Set<number>();
   readonly #effects: Effect[] = [];
+  readonly #eviction: EvictionCheck;
   #examinedCount = 0;
   /** The usage of native keys and tickets, and the whole usage after the previous entry. */
   #usedBytes = 0;
@@ -91,6 +93,7 @@ export class CoordinationCheck {
   constructor(machine: KvStateMachine, options: CoordinationOptions, next: KeyListener) {
     this.#machine = machine;
     this.#options = options;
+    this.#eviction = new EvictionCheck(options.mark);
     const onChange = (change: KeyChange): void => {
       this.changes.push(change);
       next.onNativeChange(change.key);
@@ -131,6 +134,7 @@ export class CoordinationCheck {
     if (execution !== undefined) this.#onExecuted(index, execution);
     if (this.#changedTickets.size > 0) this.#onTickets(index, execution?.operation);
     this.#checkUsage(index, command.kind === 'effects' && this.#mayUseReserve());
+    this.#eviction.onFolded(index, execution?.operation, this.#effects);
     this.#effects.length = 0;
   }
 
@@ -200,7 +204,7 @@ export class CoordinationCheck {
     if (reply.kind === 'quotaExceeded') this.#options.mark('write rejected by the quota');
     switch (operation.kind) {
       case 'setQuota':
-        this.#quotaBytes = operation.quotaBytes ?? Infinity;
+        if (operation.eviction?.keepsQuota !== true) this.#quotaBytes = operation.quotaBytes ?? Infinity;
         return;
       case 'acquire': {
         if (reply.kind !== 'held' && reply.kind !== 'waiting') return;

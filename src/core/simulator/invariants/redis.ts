@@ -313,6 +313,8 @@ export class RedisCheck {
     const { commands, watches } = unit;
     const { mark } = this.#options;
     const text = textOf(result);
+    // The model has only database 0.
+    if (unit.db !== 0) return text;
     if (watches.some(({ key, sinceIdx }) => (this.#changedIdx.get(key) ?? -1) >= sinceIdx)) {
       mark('EXEC aborted by a watched key');
       return ABORTED;

@@ -1,0 +1,165 @@
+/**
+ * Makes space for the writes of one round. It chooses all victims of a write first, and deletes them
+ * only if they free enough, so a write that cannot fit evicts nothing (G37).
+ *
+ * The round's own count of bytes decides when enough is free. The memory guard's estimate changes
+ * only when the entries are applied, and the process's real memory much later.
+ */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { isDue } from '../../kv/model/expiry.js';
+import type { Policies } from '../../kv/redis/eviction.js';
+import { countOf } from '../execution/overdue-keys.js';
+import type { Overlay } from '../execution/overlay.js';
+import type { Evictor } from '../execution/space-check.js';
+import type { UnitContext } from '../execution/unit-context.js';
+import type { Recency } from './recency.js';
+import { sourcesOf, Victims, type Source, type Victim } from './victims.js';
+
+/** How far the applied state may grow. A number is negative if the state exceeds that limit. */
+export interface Headroom {
+  /** Under the tightest limit. */
+  readonly sizeBytes: number;
+  readonly quotaBytes: number;
+  readonly heapBytes: number;
+}
+
+/**
+ * A write to a store that is already beyond a limit frees twice its growth and this much. The excess
+ * thus shrinks, but a passing one, such as a held reply at the memory guard, costs only a few keys.
+ */
+const CATCH_UP_BYTES = 512;
+/** Samples come from the applied state, so they are a poor choice once a round has replaced more of it. */
+const MAX_EVICTED_SHARE = 1 / 8;
+/** One round works off this much of an excess over the quota (R8). A long key counts as several. */
+const MAX_SHRINK_KEYS = 2_048;
+const MAX_SHRINK_BYTES = 8 * 1_024 * 1_024;
+
+export class RoundEvictor implements Evictor {
+  readonly #policies: Policies;
+  readonly #recency: Recency | undefined;
+  readonly #headroom: Headroom;
+  #evictedBytes = 0;
+  /** The part of `#evictedBytes` that was not on the heap. */
+  #offHeapBytes = 0;
+  #reservedBytes = 0;
+  #isSpent = false;
+
+  constructor(policies: Policies, recency: Recency | undefined, headroom: Headroom) {
+    this.#policies = policies;
+    this.#recency = recency;
+    this.#headroom = headroom;
+  }
+
+  get freeBytes(): number {
+    const { sizeBytes, heapBytes } = this.#headroom;
+    return Math.min(sizeBytes, heapBytes - this.#offHeapBytes) - this.#reservedBytes;
+  }
+
+  get isSpent(): boolean {
+    return this.#isSpent;
+  }
+
+  /** The space that is set aside for the native writes that follow the round. */
+  get reservedBytes(): number {
+    return this.#reservedBytes;
+  }
+
+  attainableBytes(overlay: Overlay): number {
+    return this.#attainableFrom(sourcesOf(overlay, this.#policies)) - this.#evictedBytes;
+  }
+
+  evictFor(context: UnitContext, growthBytes: number, keptKeys: ReadonlySet<ByteString>): boolean {
+    const roundGrowthBytes = context.overlay.growthBytes;
+    const sources = sourcesOf(context.overlay, this.#policies);
+    // This saves the search for a write that is far too large.
+    if (Math.min(growthBytes, roundGrowthBytes + this.#reservedBytes) > this.#attainableFrom(sources))
+      return false;
+    const { sizeBytes, heapBytes } = this.#headroom;
+    const takenBytes = roundGrowthBytes + this.#reservedBytes;
+    const maxBytes = 2 * growthBytes + CATCH_UP_BYTES;
+    let missingBytes = Math.min(takenBytes - sizeBytes, maxBytes);
+    let missingHeapBytes = Math.min(takenBytes + this.#offHeapBytes - heapBytes, maxBytes);
+    const candidates = this.#victimsOf(context, sources, keptKeys);
+    const victims: Victim[] = [];
+    while (missingBytes > 0 || missingHeapBytes > 0) {
+      const victim = candidates.next(missingHeapBytes > 0);
+      if (victim === undefined) return false;
+      victims.push(victim);
+      missingBytes -= victim.sizeBytes;
+      missingHeapBytes -= victim.heapBytes;
+    }
+    this.#evict(context, victims);
+    this.#isSpent = this.#evictedBytes > MAX_EVICTED_SHARE * sumOf(sources, 'sizeBytes');
+    return true;
+  }
+
+  /** Sets space aside for a native write, and evicts for it if necessary. */
+  reserve(context: UnitContext, growthBytes: number, keptKeys: ReadonlySet<ByteString>): boolean {
+    this.#reservedBytes += growthBytes;
+    let isReserved = false;
+    try {
+      const fits = context.overlay.growthBytes <= this.freeBytes;
+      return (isReserved = fits || this.evictFor(context, growthBytes, keptKeys));
+    } finally {
+      if (!isReserved) this.#reservedBytes -= growthBytes;
+    }
+  }
+
+  /** Whether the state exceeds the quota after the round, and whether eviction can end that. */
+  excessOf(overlay: Overlay): 'none' | 'evictable' | 'permanent' {
+    const excessBytes = overlay.growthBytes - this.#headroom.quotaBytes;
+    if (excessBytes <= 0) return 'none';
+    const evictableBytes = sumOf(sourcesOf(overlay, this.#policies), 'sizeBytes');
+    return excessBytes + this.#evictedBytes <= evictableBytes ? 'evictable' : 'permanent';
+  }
+
+  /** Evicts a part of the excess over the quota. */
+  shrink(context: UnitContext): void {
+    const { overlay } = context;
+    const candidates = this.#victimsOf(context, sourcesOf(overlay, this.#policies), new Set());
+    const victims: Victim[] = [];
+    let missingBytes = Math.min(overlay.growthBytes - this.#headroom.quotaBytes, MAX_SHRINK_BYTES);
+    for (let count = 0; missingBytes > 0 && count < MAX_SHRINK_KEYS;) {
+      const victim = candidates.next(false);
+      if (victim === undefined) break;
+      victims.push(victim);
+      missingBytes -= victim.sizeBytes;
+      count += countOf(victim.key);
+    }
+    this.#evict(context, victims);
+  }
+
+  #attainableFrom(sources: readonly Source[]): number {
+    const { sizeBytes, heapBytes } = this.#headroom;
+    return Math.min(sizeBytes + sumOf(sources, 'sizeBytes'), heapBytes + sumOf(sources, 'heapBytes'));
+  }
+
+  #victimsOf(
+    context: UnitContext,
+    sources: readonly Source[],
+    keptKeys: ReadonlySet<ByteString>,
+  ): Victims {
+    const options = { context, keptKeys, policies: this.#policies, recency: this.#recency };
+    return new Victims(options, sources);
+  }
+
+  /** The leader evicts, so the rights of the user whose write needs the space do not apply. */
+  #evict(context: UnitContext, victims: readonly Victim[]): void {
+    for (const { db, key, expiry } of victims) {
+      if (isDue(expiry, context.logMs)) context.removeOverdue(db, key, expiry);
+      else {
+        context.emit({ kind: 'drop', db, key, isExpired: false, isEvicted: true });
+        context.notify('evicted', 'evicted', key, context.database(db));
+      }
+    }
+    for (const { sizeBytes, heapBytes } of victims) {
+      this.#evictedBytes += sizeBytes;
+      this.#offHeapBytes += sizeBytes - heapBytes;
+    }
+  }
+}
+
+function sumOf(sources: readonly Source[], field: 'sizeBytes' | 'heapBytes'): number {
+  return sources.reduce((sum, { pool }) => sum + pool[field], 0);
+}

@@ -1,0 +1,41 @@
+/** The eviction policies of the Redis databases, and the keys from which a leader chooses victims. */
+
+/** The position of a policy is its number in the log, so new ones are added at the end (O1). */
+export const EVICTION_POLICIES = [
+  'noeviction',
+  'allkeys-lru',
+  'allkeys-random',
+  'volatile-lru',
+  'volatile-random',
+  'volatile-ttl',
+] as const;
+
+export type EvictionPolicy = (typeof EVICTION_POLICIES)[number];
+
+export interface PolicyChange {
+  readonly policy: EvictionPolicy;
+  /** Undefined stands for all databases. */
+  readonly db: number | undefined;
+}
+
+export function isEvictionPolicy(name: string): name is EvictionPolicy {
+  return (EVICTION_POLICIES as readonly string[]).includes(name);
+}
+
+/** Whether the policy evicts only keys that have a TTL. */
+export function isVolatile(policy: EvictionPolicy): boolean {
+  return policy.startsWith('volatile');
+}
+
+/** All keys of a table, or those with a TTL. A pool is valid until the next entry is applied. */
+export interface KeyPool {
+  readonly count: number;
+  /** What the keys count under the quota. */
+  readonly sizeBytes: number;
+  /** An upper bound for the part of that which is on the JavaScript heap. */
+  readonly heapBytes: number;
+  /** Returns the key for a number from 0 up to 1, or undefined if the attempt has found none. */
+  sample(random: number): string | undefined;
+  /** This and `sample` may return a key that has just lost its TTL. */
+  keys(): Iterable<string>;
+}

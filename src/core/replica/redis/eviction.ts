@@ -1,0 +1,227 @@
+/**
+ * The eviction of one node: it follows the policies and the use of keys, and makes space for native
+ * writes. Redis commands make their own space while they execute.
+ *
+ * The log decides whether a native write fits the quota (O14), so its victims must precede it. A
+ * write that might not fit therefore waits for a round, which sees the whole log (G9). That round
+ * ends with an entry of evictions, and the writes that it has cleared follow in the same turn (G38).
+ */
+
+import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
+import { maxGrowthOf, NativeGrowth } from '../../keyspace/eviction/native-growth.js';
+import { Recency } from '../../keyspace/eviction/recency.js';
+import { RoundEvictor, type Headroom } from '../../keyspace/eviction/round-evictor.js';
+import type { Draft, DraftMark } from '../../keyspace/execution/draft.js';
+import type { Executor } from '../../keyspace/execution/executor.js';
+import { SETTINGS_DATABASE } from '../../kv/model/format-constants.js';
+import type { Operation } from '../../kv/operations/index.js';
+import type { Effect } from '../../kv/redis/effect.js';
+import { policiesOf, type Policies } from '../../kv/redis/eviction.js';
+import { REDIS_ROUND_BYTES } from '../../limits.js';
+import { ballotsEqual, type Ballot } from '../../omnipaxos/model/ballot.js';
+import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
+import type { ClientRequest } from '../../wire/client-messages.js';
+import type { Consensus } from '../ports/consensus.js';
+import type { StateMachine } from '../ports/state-machine.js';
+import type { MemoryBudget } from '../requests/memory-guard.js';
+import type { Proposal } from '../requests/request.js';
+
+export interface EvictionOptions {
+  readonly pid: number;
+  readonly consensus: Pick<Consensus, 'getAcceptedIdx' | 'getCurrentLeader'>;
+  readonly stateMachine: StateMachine;
+  readonly memoryBudget: (() => MemoryBudget) | undefined;
+  readonly diskRoom: () => DiskRoom;
+  /** The native writes that are not proposed yet, in order. */
+  readonly waitingWrites: () => readonly Proposal[];
+  readonly seed: number;
+}
+
+interface Round {
+  readonly executor: Executor;
+  readonly draft: Draft;
+  /** Where the leader's own effects begin. */
+  readonly mark: DraftMark;
+}
+
+/** A waiting write delays all later ones, even renewals of locks, so its wait for a smaller store ends. */
+const MAX_SHRINK_WAIT_MS = 1_000;
+
+export class Eviction {
+  readonly #options: EvictionOptions;
+  #policies: Policies = new Map();
+  /** One bit for each database with an LRU policy. */
+  #lruMask = 0;
+  #recency: Recency | undefined;
+  /** The evictor of the current round. */
+  #evictor: RoundEvictor | undefined;
+  /** The writes that the last round has cleared, and whether each has its space. */
+  readonly #cleared = new Map<Proposal, boolean>();
+  /** A bound for the growth by the entries of `#ballot` that are not applied yet. */
+  #unappliedBytes = Infinity;
+  /** How far the applied state could grow when the turn began. */
+  #freeBytes = 0;
+  #ballot: Ballot | undefined;
+  /** The applied index at which an excess over the quota yielded no victim. */
+  #stuckAtIdx = -1;
+
+  constructor(options: EvictionOptions) {
+    this.#options = options;
+    this.readPolicies();
+  }
+
+  /** Whether this node leads and needs a round, for native writes or for an excess over the quota. */
+  get wantsRound(): boolean {
+    if (this.#policies.size === 0) return false;
+    const { pid, consensus, stateMachine, diskRoom, waitingWrites } = this.#options;
+    if (consensus.getCurrentLeader()?.pid !== pid || !stateMachine.isReadable) return false;
+    if (diskRoom() !== 'enough') return false;
+    if (this.#canShrink()) return true;
+    const writes = waitingWrites().map(operationOf);
+    const growthBytes = writes.reduce((sum, each) => sum + (each ? maxGrowthOf(each) : 0), 0);
+    return growthBytes > 0 && this.#unappliedBytes + growthBytes > this.#freeBytes;
+  }
+
+  /** Called before a turn appends anything. */
+  beginTurn(): void {
+    if (this.#policies.size === 0) return;
+    const { consensus, stateMachine } = this.#options;
+    const ballot = consensus.getCurrentLeader()?.ballot;
+    if (!ballot || !this.#ballot || !ballotsEqual(ballot, this.#ballot)) this.cancelRound();
+    this.#ballot = ballot;
+    // Under a steady load the bound only grows, until it causes a round that resets it.
+    if (stateMachine.appliedIdx === consensus.getAcceptedIdx()) {
+      this.#cleared.clear();
+      this.#unappliedBytes = 0;
+    }
+    this.#freeBytes = this.#headroom().sizeBytes;
+  }
+
+  readPolicies(): void {
+    const { stateMachine, seed } = this.#options;
+    this.#policies = policiesOf(stateMachine.store.redis);
+    this.cancelRound();
+    this.#lruMask = 0;
+    for (const [db, policy] of this.#policies) if (policy.endsWith('lru')) this.#lruMask |= 1 << db;
+    if (this.#lruMask === 0) this.#recency = undefined;
+    else this.#recency ??= new Recency(seed, () => this.#lruKeyCount());
+  }
+
+  readonly noteUse = (db: number, key: ByteString): void => {
+    if ((this.#lruMask & (1 << db)) !== 0) this.#recency!.noteUse(key);
+  };
+
+  noteNativeUse(key: string): void {
+    if ((this.#lruMask & 1) !== 0) this.#recency!.noteUse(bytesOfText(key));
+  }
+
+  noteRead(body: ClientRequest['body']): void {
+    if (body.kind === 'get') this.noteNativeUse(body.key);
+    else if (body.kind === 'getMany') for (const key of body.keys) this.noteNativeUse(key);
+  }
+
+  /** Called on every node, so that a new leader knows which keys were written recently. */
+  onEffect(effect: Effect): void {
+    if (!('key' in effect)) return;
+    if (effect.db === SETTINGS_DATABASE) this.readPolicies();
+    else if (effect.kind !== 'drop') this.noteUse(effect.db, effect.key);
+  }
+
+  /**
+   * Says whether a native write may be proposed. `funded` means that victims in the log have freed
+   * its space, although the applied state does not show that yet.
+   */
+  admit(proposal: Proposal, operation: Operation): 'admitted' | 'funded' | 'wait' {
+    if (this.#policies.size === 0) return 'admitted';
+    const hasSpace = this.#cleared.get(proposal);
+    if (hasSpace !== undefined) return hasSpace ? 'funded' : 'admitted';
+    const growthBytes = maxGrowthOf(operation);
+    if (growthBytes > 0 && this.#unappliedBytes + growthBytes > this.#freeBytes) return 'wait';
+    this.#unappliedBytes += growthBytes;
+    return 'admitted';
+  }
+
+  /** Returns the evictor for the commands of a new round, if a database has a policy. */
+  beginRound(): RoundEvictor | undefined {
+    if (this.#policies.size === 0) return (this.#evictor = undefined);
+    this.cancelRound();
+    return (this.#evictor = new RoundEvictor(this.#policies, this.#recency, this.#headroom()));
+  }
+
+  /**
+   * Ends the round with the evictions that no command has caused, and clears the native writes that
+   * may follow it. Returns the effects, which are valid until the draft changes.
+   */
+  endRound(executor: Executor, draft: Draft, nowMs: number): Uint8Array | undefined {
+    const evictor = this.#evictor;
+    if (evictor === undefined) return undefined;
+    const mark = draft.mark();
+    if (this.#options.diskRoom() === 'enough') {
+      if (evictor.excessOf(draft.overlay) === 'evictable') {
+        executor.runOwn((context) => evictor.shrink(context), mark);
+        const isStuck = draft.effects.length === mark.effectCount;
+        if (isStuck) this.#stuckAtIdx = this.#options.stateMachine.appliedIdx;
+      }
+      this.#clearWrites(evictor, { executor, draft, mark }, nowMs);
+    }
+    this.#unappliedBytes = Math.max(0, draft.overlay.growthBytes) + evictor.reservedBytes;
+    return draft.effects.length > mark.effectCount ? draft.encodedSince(mark) : undefined;
+  }
+
+  /** The round's entries were not appended, so no write has its space. */
+  cancelRound(): void {
+    this.#cleared.clear();
+    this.#unappliedBytes = Infinity;
+  }
+
+  #clearWrites(evictor: RoundEvictor, { executor, draft, mark }: Round, nowMs: number): void {
+    const excess = evictor.excessOf(draft.overlay);
+    let growth = new NativeGrowth();
+    let hasFunded = false;
+    for (const proposal of this.#options.waitingWrites()) {
+      const operation = operationOf(proposal);
+      if (operation === undefined || maxGrowthOf(operation) === 0) continue;
+      if (hasFunded && (evictor.isSpent || evictor.reservedBytes >= REDIS_ROUND_BYTES)) return;
+      const growthBytes = growth.measure(operation, draft.overlay);
+      const { keys } = growth;
+      const hasSpace =
+        growthBytes === 0 ||
+        (excess === 'none' &&
+          executor.runOwn((context) => evictor.reserve(context, growthBytes, keys), mark) === true);
+      if (!hasSpace) {
+        // The next round can evict the keys of the earlier writes too, or finds a smaller store.
+        const isYoung = nowMs - proposal.arrivedAtMs < MAX_SHRINK_WAIT_MS;
+        if (hasFunded || (excess === 'evictable' && isYoung)) return;
+        growth = new NativeGrowth();
+      }
+      hasFunded ||= hasSpace;
+      this.#cleared.set(proposal, hasSpace);
+    }
+  }
+
+  #canShrink(): boolean {
+    const { store, appliedIdx } = this.#options.stateMachine;
+    const excessBytes = store.usedBytes - (store.quotaBytes ?? Infinity);
+    if (excessBytes <= 0 || appliedIdx === this.#stuckAtIdx) return false;
+    return excessBytes <= store.evictable.sizeBytes;
+  }
+
+  #headroom(): Headroom {
+    const { stateMachine, memoryBudget } = this.#options;
+    const { store, memoryUse } = stateMachine;
+    const budget = memoryBudget?.() ?? { heapBytes: Infinity, totalBytes: Infinity };
+    const quotaBytes = (store.quotaBytes ?? Infinity) - store.usedBytes;
+    const heapBytes = budget.heapBytes - memoryUse.heapBytes;
+    const sizeBytes = Math.min(quotaBytes, heapBytes, budget.totalBytes - memoryUse.totalBytes);
+    return { sizeBytes, quotaBytes, heapBytes };
+  }
+
+  #lruKeyCount(): number {
+    const { store } = this.#options.stateMachine;
+    return store.redis.keyCount + ((this.#lruMask & 1) === 0 ? 0 : store.keyCount);
+  }
+}
+
+function operationOf({ command }: Proposal): Operation | undefined {
+  return command.kind === 'register' ? undefined : command.operation;
+}
