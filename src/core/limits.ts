@@ -534,6 +534,11 @@ export const MAX_REDIS_SCRIPTS = 10_000;
 export const MAX_REDIS_SCRIPT_CACHE_BYTES = 64 * MiB;
 /** The memory of one gateway's subscriptions. */
 export const MAX_REDIS_SUBSCRIPTION_BYTES = 256 * MiB;
+/** The memory of the keys that one gateway tracks for its clients. Beyond it, old ones are invalidated. */
+export const MAX_REDIS_TRACKING_BYTES = 128 * MiB;
+export const MAX_REDIS_TRACKED_PREFIXES = 256;
+/** A gateway that cannot confirm for this long that it follows the log invalidates all keys (G35). */
+export const REDIS_TRACKING_LEASE_MS = 3_000;
 /** The subscribers of a gateway that has died or lost the cluster still count for this long. */
 export const REDIS_SUBSCRIBERS_TTL_MS = 15_000;
 /** What a Redis connection gets before it has authenticated, and how many may be in that state. */

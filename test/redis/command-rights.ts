@@ -65,10 +65,10 @@ export const COMMAND_RIGHTS = {
   watches: lines('watch @s @t'),
   /** These would affect all clients of the gateway, so no user may run them. */
   changesGateway: lines('config set list-max-listpack-size 5, config resetstat'),
-  /** What these show or change is limited to the user. users.test.ts has a test for each. */
+  /** What these show or change is limited to the user. users.test.ts and tracking.test.ts test them. */
   isPerUser: lines(`
     client list, client kill, client unblock, script load, script exists, script flush, info
-    pubsub numpat, select, auth, hello, reset`),
+    client tracking, pubsub numpat, select, auth, hello, reset`),
   /** The leader checks each command that a script calls. */
   runsScript: lines('eval, evalsha, eval_ro, evalsha_ro'),
   /** These reveal and change nothing that belongs to another user, or always fail. */
@@ -78,7 +78,7 @@ export const COMMAND_RIGHTS = {
     object freq, object idletime
     command count, command list, command info, command getkeys, command docs
     client id, client getname, client setname, client setinfo, client info, client reply
-    client no-evict, client no-touch, client tracking, client getredir
+    client no-evict, client no-touch, client getredir, client caching, client trackinginfo
     sentinel get-master-addr-by-name, sentinel masters, sentinel master, sentinel sentinels
     sentinel replicas, sentinel slaves`),
 } as const;

@@ -24,7 +24,7 @@ describe('the limits', () => {
 
   test('add up to less than a quarter of a pod of 1 GiB', () => {
     const inputBytes = POD.incompleteBytes + POD.unansweredBudgetBytes;
-    const keptBytes = POD.subscriptionBytes + POD.scriptBytes;
+    const keptBytes = POD.subscriptionBytes + POD.scriptBytes + POD.trackingBytes;
     expect(inputBytes + POD.totalUnreadBytes + keptBytes).toBeLessThan(GiB / 4 - 64 * MiB);
   });
 

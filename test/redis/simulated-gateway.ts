@@ -204,7 +204,7 @@ export class SimulatedGateway {
  * array `*-1`, and every aggregate an array.
  */
 export class TestConnection {
-  /** The messages of subscriptions, as arrays. */
+  /** The messages of subscriptions and of client tracking, as arrays. */
   readonly messages: unknown[][] = [];
   readonly socket = new TestSocket(() => this.#parse());
   isClosed = false;
@@ -269,7 +269,7 @@ export class TestConnection {
     if (parent !== undefined) {
       parent.items.push(value);
       if (--parent.left === 0) this.#add(this.#open.pop()!.items);
-    } else if (Array.isArray(value) && /^[ps]?message$/.test(String(value[0]))) {
+    } else if (Array.isArray(value) && /^(?:[ps]?message|invalidate)$/.test(String(value[0]))) {
       this.messages.push(value);
     } else this.#waiting[this.#answeredCount++]!(value);
   }

@@ -21,7 +21,13 @@ export interface Notification {
 /** `index` is that of the log entry. */
 export type RedisEvent = { readonly index: number } & (
   | /** The key has changed, so a blocking command on it may have an answer now. */
-    { readonly kind: 'key'; readonly db: number; readonly key: ByteString }
+    {
+      readonly kind: 'key';
+      readonly db: number;
+      readonly key: ByteString;
+      /** The key has expired or was evicted. Only the response to an extended poll says so. */
+      readonly isLost?: true;
+    }
   /** The database was flushed or swapped, so the same holds for all its keys. */
   | { readonly kind: 'database'; readonly db: number }
   | { readonly kind: 'message'; readonly channel: ByteString; readonly message: ByteString }
@@ -41,13 +47,13 @@ export interface MoreMessages {
 }
 
 const eventKind = oneOf(
-  { key: 1, database: 2, message: 3, more: 4, notification: 5 },
+  { key: 1, database: 2, message: 3, more: 4, notification: 5, lost: 6 },
   'event kind',
 );
 
 export function writeEvent(writer: ByteWriter, event: RedisEvent | MoreMessages): void {
   writer.uint(event.index);
-  eventKind.write(writer, event.kind);
+  eventKind.write(writer, event.kind === 'key' && event.isLost ? 'lost' : event.kind);
   if (event.kind === 'message') {
     writer.byteString(event.channel);
     writer.byteString(event.message);
@@ -74,6 +80,8 @@ export function decodeEvents(bytes: Uint8Array): Decoded<readonly (RedisEvent | 
       const kind = eventKind.read(reader);
       if (kind === 'database') events.push({ index, kind, db: reader.u8() });
       else if (kind === 'key') events.push({ index, kind, db: reader.u8(), key: name() });
+      else if (kind === 'lost')
+        events.push({ index, kind: 'key', db: reader.u8(), key: name(), isLost: true });
       else if (kind === 'more')
         events.push({ index, kind, number: reader.uint(), offset: reader.uint() });
       else if (kind === 'notification') {

@@ -10,7 +10,8 @@ import { NO_REPLY, type Answer } from '../model/connection.js';
 import { encodeError } from '../model/encode-reply.js';
 import { copyOf } from '../model/units.js';
 import { visibleClients, type ClientState, type GatewayCommand } from './client-state.js';
-import { unsupported, withSubcommands } from './subcommands.js';
+import { withSubcommands } from './subcommands.js';
+import { describeTracking, redirectOf, setCaching, setTracking } from './tracking-commands.js';
 
 /** Each filter visits every connection. */
 const MAX_KILL_FILTERS = 32;
@@ -80,6 +81,8 @@ function flagsOf(client: ClientState): string {
     client.isSubscribed ? 'P' : '',
     client.queuedCount === undefined ? '' : 'x',
     client.waiter === undefined ? '' : 'b',
+    client.tracker === undefined ? '' : 't',
+    client.tracker?.mode === 'bcast' ? 'B' : '',
     client.isNoEvict ? 'e' : '',
   ];
   return flags.join('') || 'N';
@@ -203,10 +206,6 @@ function setNoTouch([, , word = '']: Arguments): Reply {
   return OK;
 }
 
-function setTracking(args: Arguments): Reply {
-  return isFirstOf(args[2]!, 'on', 'off') ? unsupported('client tracking') : OK;
-}
-
 function isFirstOf(word: ByteString, first: string, second: string): boolean {
   const lower = word.toLowerCase();
   if (lower !== first && lower !== second) throw syntaxError();
@@ -225,6 +224,12 @@ export const CLIENT_COMMAND: GatewayCommand = withSubcommands('client', {
   reply: { arity: 3, usage: '(ON|OFF|SKIP)', run: setReplyMode },
   'no-evict': { arity: 3, usage: '(ON|OFF)', run: setNoEvict },
   'no-touch': { arity: 3, usage: '(ON|OFF)', run: setNoTouch },
-  tracking: { arity: -3, usage: 'OFF', run: setTracking },
-  getredir: { arity: 2, run: () => -1 },
+  tracking: {
+    arity: -3,
+    usage: '(ON|OFF) [BCAST [PREFIX <prefix>] ...|OPTIN|OPTOUT] [NOLOOP]',
+    run: setTracking,
+  },
+  caching: { arity: 3, usage: '(YES|NO)', run: setCaching },
+  trackinginfo: { arity: 2, run: describeTracking },
+  getredir: { arity: 2, run: redirectOf },
 });

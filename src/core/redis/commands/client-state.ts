@@ -12,6 +12,8 @@ import type { Command } from '../pipeline/command-table.js';
 import type { ScriptCache } from '../pipeline/script-cache.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
+import type { Tracker } from '../tracking/tracker.js';
+import type { Tracking } from '../tracking/tracking.js';
 import type { GuessThrottle } from './guess-throttle.js';
 import type { Settings } from './settings.js';
 import type { Totals } from './totals.js';
@@ -37,6 +39,7 @@ export interface GatewayState {
   readonly batcher: Batcher;
   readonly scripts: ScriptCache;
   readonly subscriptions: Subscriptions;
+  readonly tracking: Tracking;
   readonly settings: Settings;
   readonly commands: readonly Command<never>[];
   readonly users: Users;
@@ -83,6 +86,8 @@ export interface ClientState extends Caller, Subscriber {
   db: number;
   replyMode: ReplyMode;
   isNoEvict: boolean;
+  /** Undefined while client tracking is off. */
+  tracker: Tracker | undefined;
   name: ByteString;
   libraryName: ByteString;
   libraryVersion: ByteString;

@@ -9,6 +9,7 @@ import { copyOf } from '../model/units.js';
 import { checkName } from './client-command.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { REDIS_VERSION } from './info.js';
+import { stopTracking } from './tracking-commands.js';
 
 const SYNTAX_ERROR = errorReply('ERR syntax error');
 const PONG: Reply = { kind: 'status', text: 'PONG' };
@@ -73,6 +74,9 @@ async function authenticate(
   if (client.isSubscribed && (login?.serial ?? 0) !== client.user) {
     return errorReply('ERR a connection with subscriptions cannot change its user');
   }
+  if (client.tracker !== undefined && (login?.serial ?? 0) !== client.user) {
+    return errorReply('ERR a connection cannot change its user before CLIENT TRACKING OFF');
+  }
   client.authenticate(login);
   return undefined;
 }
@@ -98,6 +102,8 @@ async function hello(args: Arguments, client: ClientState): Promise<Reply> {
   if (!client.isAuthenticated) return HELLO_NEEDS_AUTH;
   client.name = copyOf(name);
   client.protocol = version === 3n ? 3 : 2;
+  // RESP2 would take an invalidation for the next reply.
+  if (client.protocol === 2) stopTracking(client);
   const fields = {
     server: 'redis',
     version: REDIS_VERSION,

@@ -78,7 +78,7 @@ function keysOfSort(args: Arguments): Arguments {
   return keys;
 }
 
-function keysOf(command: Command<never>, args: Arguments): Arguments {
+export function keysOf(command: Command<never>, args: Arguments): Arguments {
   if (command.name === 'sort') return keysOfSort(args);
   if (command.name.startsWith('xread')) {
     const rest = args.slice(args.findIndex((word) => word.toLowerCase() === 'streams') + 1);

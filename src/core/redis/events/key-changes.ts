@@ -1,6 +1,7 @@
 /**
- * Follows the changes of keys for blocked clients. The result of an attempt can arrive after the feed
- * has passed its index, so recent changes are remembered; otherwise a wake-up could be lost (G17).
+ * Follows the changes of keys, for blocked clients or for clients that cache. The result of a command
+ * can arrive after the feed has passed its index, so recent changes are remembered; otherwise a wake-up
+ * or an invalidation could be lost (G17, G35).
  */
 
 import type { ByteString } from '../../codec/byte-string.js';
@@ -9,11 +10,27 @@ import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import type { Cluster } from '../requests/cluster.js';
 import { EventFeed } from './event-feed.js';
 
+export interface KeyChange {
+  readonly db: number;
+  /** Undefined if all keys of the database may have changed. */
+  readonly key: ByteString | undefined;
+  readonly index: number;
+  /** The key has expired or was evicted. Only the feed of all changes tells. */
+  readonly isLost: boolean;
+}
+
 export interface KeyListener {
+  /** Whether the listener needs all changes, and not only those that may wake a blocked client. */
+  readonly isExtended?: boolean;
+  /** The longest wait of a poll. */
+  readonly pollMs?: number;
   /** The feed stops when this is false at the end of a poll. */
   readonly hasWaiters: boolean;
-  /** `key` is undefined if all keys of the database have changed. */
-  onChange(db: number, key: ByteString | undefined, index: number): void;
+  /** The changes of a response are held back until the returned promise has resolved. */
+  beforeChanges?(): Promise<unknown> | undefined;
+  onChange(change: KeyChange): void;
+  /** Every change before this index has been reported. */
+  onProgress?(nextIdx: number): void;
   /** Any key may have changed. The feed has stopped. */
   onGap(): void;
 }
@@ -39,6 +56,8 @@ export class KeyChanges {
   constructor(cluster: Cluster, listener: KeyListener) {
     this.#listener = listener;
     this.#feed = new EventFeed(cluster, 'keys', {
+      isExtended: () => listener.isExtended === true,
+      beforeEvents: () => listener.beforeChanges?.(),
       onEvents: (events, nextIdx) => this.#onEvents(events, nextIdx),
       onGap: () => {
         this.#isRunning = false;
@@ -52,7 +71,7 @@ export class KeyChanges {
     if (this.#isRunning) return;
     this.#isRunning = true;
     this.#floorIdx = sinceIdx;
-    this.#feed.poll(sinceIdx);
+    this.#feed.poll(sinceIdx, this.#listener.pollMs);
   }
 
   /** The highest index at which the key may have changed without the listener being told again. */
@@ -73,9 +92,12 @@ export class KeyChanges {
         continue;
       if (event.kind === 'database') this.#databaseIdxs[event.db] = event.index;
       else this.#remember(`${event.db} ${event.key}`, event.index);
-      this.#listener.onChange(event.db, event.kind === 'key' ? event.key : undefined, event.index);
+      const { db, index } = event;
+      const { key = undefined, isLost = false } = event.kind === 'key' ? event : {};
+      this.#listener.onChange({ db, key, index, isLost });
     }
-    if (this.#listener.hasWaiters) this.#feed.poll(nextIdx);
+    this.#listener.onProgress?.(nextIdx);
+    if (this.#listener.hasWaiters) this.#feed.poll(nextIdx, this.#listener.pollMs);
     else this.#isRunning = false;
   }
 

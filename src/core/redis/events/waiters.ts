@@ -18,7 +18,7 @@ import type { Scheduler } from '../../platform/ports/index.js';
 import { copyOf } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
-import { KeyChanges, type KeyListener } from './key-changes.js';
+import { KeyChanges, type KeyChange, type KeyListener } from './key-changes.js';
 import { Waiter, type BlockedCommand, type WaiterHost } from './waiter.js';
 
 /** One attempt takes a new element, and the other finds that there are no more. */
@@ -126,7 +126,7 @@ export class Waiters implements WaiterHost, KeyListener {
     this.#changes.stop();
   }
 
-  onChange(db: number, key: ByteString | undefined, index: number): void {
+  onChange({ db, key, index }: KeyChange): void {
     const keys = this.#lines[db]!;
     for (const lines of key === undefined ? keys.values() : [keys.get(key)]) {
       for (const line of lines?.values() ?? []) {

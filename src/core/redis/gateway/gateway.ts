@@ -18,6 +18,7 @@ import { Totals } from '../commands/totals.js';
 import { Discovery } from '../events/discovery.js';
 import { DEFAULT_MEMORY_LIMITS, type MemoryLimits } from '../model/memory-limits.js';
 import { Engine } from '../pipeline/engine.js';
+import { Tracking } from '../tracking/tracking.js';
 import { MemoryBudget } from './memory-budget.js';
 import { RedisConnection, type ConnectionContext, type Peer } from './redis-connection.js';
 import { Unauthenticated } from './unauthenticated.js';
@@ -49,6 +50,7 @@ export class Gateway implements GatewayState {
   readonly scripts: GatewayState['scripts'];
   readonly subscriptions: GatewayState['subscriptions'];
   readonly users: GatewayState['users'];
+  readonly tracking: Tracking;
   readonly guesses: GuessThrottle;
   readonly masterName: string;
   discovery: Discovery | undefined;
@@ -76,6 +78,7 @@ export class Gateway implements GatewayState {
     this.scripts = this.#engine.scripts;
     this.subscriptions = this.#engine.subscriptions;
     this.users = this.#engine.users;
+    this.tracking = new Tracking(this.cluster, this.batcher, this.users, this.limits.trackingBytes);
     this.guesses = new GuessThrottle(ports);
     this.masterName = options.masterName ?? 'mymaster';
     const throttle = new LogThrottle(logger, clock);
@@ -148,6 +151,7 @@ export class Gateway implements GatewayState {
     await new Promise<void>((resolve) => {
       const timer = this.#context.scheduler.after(graceMs, resolve);
       this.#onEmpty = () => {
+        this.tracking.close();
         void Promise.all([this.#engine.close(), withdrawn]).then(() => {
           timer.cancel();
           resolve();

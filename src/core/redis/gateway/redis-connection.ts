@@ -22,12 +22,14 @@ import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import type { ByteString } from '../../codec/byte-string.js';
 import type { ProtocolVersion } from '../../keyspace/model/reply.js';
 import type { ClientState, GatewayState, ReplyMode } from '../commands/client-state.js';
+import { stopTracking } from '../commands/tracking-commands.js';
 import type { ConnectedUser } from '../events/users.js';
 import type { Connection } from '../model/connection.js';
 import type { Push, SharedBytes } from '../model/push.js';
 import { memoryOf } from '../model/units.js';
 import type { Pipeline } from '../pipeline/pipeline.js';
 import { RequestParser, type Request, type RequestError } from '../resp/request-parser.js';
+import type { Tracker } from '../tracking/tracker.js';
 import type { MemoryBudget, MemoryUser } from './memory-budget.js';
 import { ReplyQueue } from './reply-queue.js';
 import type { Unauthenticated } from './unauthenticated.js';
@@ -78,6 +80,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   activeAtMs: number;
   isAuthenticated = false;
   login: ConnectedUser | undefined;
+  tracker: Tracker | undefined;
   user = 0;
   protocol: ProtocolVersion = 2;
   db = 0;
@@ -186,6 +189,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     this.#unansweredBytes -= this.#commandSizes[this.#answeredCount++] ?? 0;
     if (this.replyMode === 'on') this.#write(bytes);
     else if (this.replyMode !== 'off') this.replyMode = this.replyMode === 'skip' ? 'on' : 'skip';
+    this.tracker?.afterReply();
     if (this.#isQuitting) this.#stopExecuting();
   }
 
@@ -215,6 +219,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   reset(): void {
     this.#pipeline.reset();
+    stopTracking(this);
     this.protocol = 2;
     this.db = 0;
     this.replyMode = 'on';
@@ -257,6 +262,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     this.#phase = 'closed';
     this.#pipeline.close();
     void this.gateway.subscriptions.remove(this);
+    stopTracking(this);
     this.#cancelTimer();
     this.#probeTimer?.cancel();
     this.#queue.clear();

@@ -1,6 +1,7 @@
 /** What the command pipeline needs from a client connection, and the commands that act on one. */
 
 import type { ByteString } from '../../codec/byte-string.js';
+import type { Unit } from '../../keyspace/batch/batch.js';
 import type { Arguments, CommandSignature } from '../../keyspace/model/command.js';
 import type { ProtocolVersion, Reply } from '../../keyspace/model/reply.js';
 
@@ -12,8 +13,29 @@ export interface Caller {
   readonly user: number;
 }
 
+/** A unit that the leader has executed. */
+export interface Executed {
+  readonly unit: Unit;
+  readonly isTracked: boolean;
+  /** See `BatchResult.sinceIdx`. */
+  readonly sinceIdx: number;
+  /** Whether the entry at that index holds the writes of this connection and of no other. */
+  readonly hasOwnEntry: boolean;
+}
+
+/** What the pipeline reports of a connection that has client tracking on. */
+export interface ReadTracker {
+  /** Takes the argument of CLIENT CACHING, and returns its reply. */
+  choose(word: ByteString, isQueued: boolean): Reply;
+  /** Returns whether the reads of the command count, and forgets the choice unless it is kept. */
+  tracksNext(keepsChoice: boolean): boolean;
+  /** The connection's next reply is that of this unit. */
+  beforeReply(executed: Executed): void;
+}
+
 export interface Connection extends Caller {
   db: number;
+  readonly tracker: ReadTracker | undefined;
   /** The name of the latest command, for CLIENT LIST. */
   lastCommand: string;
   /** While this is false, only commands with `isAllowedBeforeAuth` run. */

@@ -6,6 +6,7 @@ import {
   MAX_REDIS_REPLY_BYTES,
   MAX_REDIS_SCRIPT_CACHE_BYTES,
   MAX_REDIS_SUBSCRIPTION_BYTES,
+  MAX_REDIS_TRACKING_BYTES,
   MAX_REDIS_UNREAD_BYTES,
   REDIS_RESERVED_BYTES,
   REDIS_UNANSWERED_BUDGET_BYTES,
@@ -31,6 +32,8 @@ export interface MemoryLimits {
   readonly totalUnreadBytes: number;
   readonly subscriptionBytes: number;
   readonly scriptBytes: number;
+  /** The keys and prefixes of client tracking. */
+  readonly trackingBytes: number;
 }
 
 /** The memory that an argument, or a piece of one, occupies in addition to its bytes. */
@@ -53,7 +56,7 @@ export function memoryLimitsFor({ heapBytes, machineBytes }: ProcessMemory): Mem
 /** The limits of a gateway with ample memory. */
 export const DEFAULT_MEMORY_LIMITS = limitsWithin(4_096 * MiB);
 
-/** The totals add up to nine tenths of `usableBytes`. */
+/** The totals add up to slightly less than `usableBytes`. */
 function limitsWithin(usableBytes: number): MemoryLimits {
   const part = (divisor: number, max = Infinity): number =>
     Math.min(Math.floor(usableBytes / divisor), max);
@@ -70,6 +73,7 @@ function limitsWithin(usableBytes: number): MemoryLimits {
     totalUnreadBytes: part(3),
     subscriptionBytes: part(16, MAX_REDIS_SUBSCRIPTION_BYTES),
     scriptBytes: part(20, MAX_REDIS_SCRIPT_CACHE_BYTES),
+    trackingBytes: part(25, MAX_REDIS_TRACKING_BYTES),
   };
 }
 

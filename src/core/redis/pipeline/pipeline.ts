@@ -27,6 +27,7 @@ import { Inbox, type Incoming } from './inbox.js';
 import { encodeDiscarded, encodeFailure, type Outcome, type Plan, type Step } from './plan.js';
 import { Planner, type PlannerContext } from './planner.js';
 import { withBodies } from './script-cache.js';
+import { withTracking } from './tracked-plans.js';
 
 /** What the pipelines of one gateway share. */
 export interface PipelineContext<C> extends PlannerContext<C> {
@@ -175,14 +176,18 @@ export class Pipeline<C extends Connection> implements Run {
     return this.#hasGivenUp && (delayMs > RESEND_MS || this.#awaitsQuorum);
   }
 
-  answered({ results, stop, sinceIdx }: BatchResult): void {
+  answered({ results, stop, sinceIdx }: BatchResult, isAlone = false): void {
+    const hasOwnEntry = isAlone && !this.isRead;
     const plans = this.#endRun();
     let next = 0;
     for (let at = 0; at < plans.length && !this.#isClosed; at++) {
       const plan = plans[at]!;
       if (typeof plan === 'string') this.#connection.reply(plan);
-      else if (next < results.length) this.#onResult(plan, results[next++]!, sinceIdx);
-      else {
+      else if (next < results.length) {
+        const { unit, isTracked } = plan;
+        this.#connection.tracker?.beforeReply({ unit, isTracked, sinceIdx, hasOwnEntry });
+        this.#onResult(plan, results[next++]!, sinceIdx);
+      } else {
         this.#planned.push(...plans.slice(at + 1).reverse(), this.#adapt(plan, stop));
         break;
       }
@@ -234,7 +239,11 @@ export class Pipeline<C extends Connection> implements Run {
     if (this.#planned.length > 0) return this.#planned.pop();
     const item = this.#inbox.shift();
     if (item === undefined) return undefined;
-    return typeof item === 'string' ? this.#planner.reject(item) : this.#planner.plan(item);
+    if (typeof item === 'string') return this.#planner.reject(item);
+    const plan = this.#planner.plan(item);
+    const { tracker } = this.#connection;
+    if (tracker === undefined) return plan;
+    return withTracking(plan, item, tracker, this.#connection, this.queuedCount !== undefined);
   }
 
   #startNext(): void {

@@ -19,6 +19,8 @@ export class Step {
   /** Whether the next command may be planned only when this one has its reply. */
   isLast = false;
   mayBlock = false;
+  /** Whether its reads count, if the connection has client tracking on. */
+  isTracked = true;
   bodies: Bodies | undefined;
   /** Builds the reply to EXEC from those of the unit's commands. */
   finish: ((replies: readonly ByteString[]) => Outcome) | undefined;

@@ -37,8 +37,11 @@ export interface Run {
    * run have empty replies, unless an earlier attempt has executed them.
    */
   isDropped(delayMs: number): boolean;
-  /** There is at least one result, or a reason to stop. Units without a result had no effect. */
-  answered(answer: BatchResult): void;
+  /**
+   * There is at least one result, or a reason to stop. Units without a result had no effect.
+   * `isAlone` says that the batch held no other run.
+   */
+  answered(answer: BatchResult, isAlone?: boolean): void;
   failed(error: OmnikvError): void;
 }
 
@@ -255,7 +258,8 @@ export class Batcher {
     for (let at = 0; at < runs.length; at++) {
       const run = runs[at]!;
       const results = answer.results.slice(from, (from += run.units.length));
-      if (results.length === run.units.length) run.answered({ results, stop: 'none', sinceIdx });
+      if (results.length === run.units.length)
+        run.answered({ results, stop: 'none', sinceIdx }, runs.length === 1);
       else {
         const isReached = results.length > 0 || answer.stop !== 'none';
         this.#queueFirst(runs.slice(isReached ? at + 1 : at));

@@ -16,7 +16,7 @@ import {
   type RedisEvent,
 } from '../../keyspace/batch/events.js';
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import type { Edit, Effect } from '../../kv/redis/effect.js';
+import type { Edit, Effect, KeyEffect } from '../../kv/redis/effect.js';
 import { mayWakeReaders } from '../../kv/redis/stream/edit.js';
 import {
   LARGE_MESSAGE_HISTORY_MS,
@@ -122,7 +122,7 @@ export class EventFeed {
         this.#writes?.add({ kind: 'database', index, db });
       }
     } else {
-      if (this.#writes !== undefined) addKey(this.#writes, index, effect.db, effect.key);
+      if (this.#writes !== undefined) addWrite(this.#writes, index, effect);
       const wakes = effect.kind === 'edit' ? mayWake(effect.edit) : WAKING_EFFECTS.has(effect.kind);
       if (wakes) addKey(this.#keys, index, effect.db, effect.key);
     }
@@ -326,6 +326,13 @@ function keyEventsOf(
   if (since >= (log?.firstIdx ?? Infinity) && sizeBytes <= 2 * WATCH_RESPONSE_BYTES) return events;
   const index = next - 1;
   return Array.from({ length: REDIS_DATABASES }, (_, db) => ({ kind: 'database', index, db }));
+}
+
+function addWrite(log: EventLog<RedisEvent>, index: number, effect: KeyEffect): void {
+  const { db, key } = effect;
+  const isLost = effect.kind === 'drop' && (effect.isExpired || effect.isEvicted === true);
+  if (isLost) log.add({ kind: 'key', index, db, key, isLost });
+  else addKey(log, index, db, key);
 }
 
 function addKey(log: EventLog<RedisEvent>, index: number, db: number, key: ByteString): void {

@@ -1,0 +1,161 @@
+/** The subcommands of CLIENT for client-side caching. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { ArgumentCursor } from '../../keyspace/model/argument-cursor.js';
+import type { Arguments } from '../../keyspace/model/command.js';
+import { asCString, CommandError } from '../../keyspace/model/errors.js';
+import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
+import { MAX_REDIS_NAME_BYTES, MAX_REDIS_TRACKED_PREFIXES } from '../../limits.js';
+import { checkCaching, Tracker, type TrackingMode } from '../tracking/tracker.js';
+import type { ClientState } from './client-state.js';
+import { keysOf } from './server-commands.js';
+
+interface TrackingRequest {
+  readonly isOn: boolean;
+  readonly options: ReadonlySet<string>;
+  readonly prefixes: readonly ByteString[];
+}
+
+const OPTIONS = ['redirect', 'prefix', 'bcast', 'optin', 'optout', 'noloop'] as const;
+const BEFORE_DISABLING =
+  'before disabling tracking for this client, and then re-enabling it with a different mode.';
+const USE_RESP3 = 'use RESP3 (HELLO 3), in which a connection gets its own invalidations';
+
+function parse(all: Arguments): TrackingRequest {
+  const args = new ArgumentCursor(all.slice(1));
+  const isOn = args.oneOf(['on', 'off']) === 'on';
+  const options = new Set<string>();
+  const prefixes: ByteString[] = [];
+  while (args.hasNext()) {
+    const option = args.oneOf(OPTIONS);
+    options.add(option);
+    if (option === 'prefix') prefixes.push(args.next());
+    else if (option === 'redirect') args.next();
+  }
+  return { isOn, options, prefixes };
+}
+
+function modeOf({ options }: TrackingRequest, old: TrackingMode | undefined): TrackingMode {
+  const modes = (['bcast', 'optin', 'optout'] as const).filter((mode) => options.has(mode));
+  const [mode = 'all'] = modes;
+  if (mode !== 'bcast' && options.has('prefix'))
+    fail('PREFIX option requires BCAST mode to be enabled');
+  if (old !== undefined && (old === 'bcast') !== (mode === 'bcast')) {
+    fail(`You can't switch BCAST mode on/off ${BEFORE_DISABLING}`);
+  }
+  if (modes.length > 1) {
+    fail(
+      mode === 'bcast'
+        ? 'OPTIN and OPTOUT are not compatible with BCAST'
+        : "You can't use both OPTIN and OPTOUT",
+    );
+  }
+  if (old !== undefined && old !== mode && old !== 'all' && mode !== 'all') {
+    fail(`You can't switch OPTIN/OPTOUT mode ${BEFORE_DISABLING}`);
+  }
+  return mode;
+}
+
+/** Returns the prefixes that the connection does not have yet. */
+function newPrefixesOf({ prefixes }: TrackingRequest, old: readonly ByteString[]): ByteString[] {
+  if (old.length + prefixes.length > MAX_REDIS_TRACKED_PREFIXES) {
+    fail(`omnikv allows at most ${MAX_REDIS_TRACKED_PREFIXES} prefixes for one connection`);
+  }
+  const wanted = prefixes.length > 0 ? prefixes : [''];
+  for (const [at, prefix] of wanted.entries()) {
+    if (prefix.length > MAX_REDIS_NAME_BYTES)
+      fail(`a prefix has at most ${MAX_REDIS_NAME_BYTES} bytes`);
+    checkOverlap(
+      prefix,
+      old.filter((other) => other !== prefix),
+      'an existing',
+    );
+    checkOverlap(prefix, wanted.slice(at + 1), 'another provided');
+  }
+  return wanted.filter((prefix) => !old.includes(prefix));
+}
+
+function checkOverlap(prefix: ByteString, others: readonly ByteString[], which: string): void {
+  const other = others.find((each) => each.startsWith(prefix) || prefix.startsWith(each));
+  if (other === undefined) return;
+  fail(
+    `Prefix '${asCString(prefix)}' overlaps with ${which} prefix '${asCString(other)}'. ` +
+      'Prefixes for a single client must not overlap.',
+  );
+}
+
+function fail(reason: string): never {
+  throw new CommandError(`ERR ${reason}`);
+}
+
+export function stopTracking(client: ClientState): void {
+  client.tracker?.stop();
+  client.tracker = undefined;
+}
+
+/** CLIENT TRACKING (ON|OFF) [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP] */
+export async function setTracking(args: Arguments, client: ClientState): Promise<Reply> {
+  const request = parse(args);
+  if (!request.isOn) {
+    stopTracking(client);
+    return OK;
+  }
+  if (request.options.has('redirect')) fail(`omnikv does not support REDIRECT; ${USE_RESP3}`);
+  if (client.protocol !== 3) fail(`omnikv does not support client tracking in RESP2; ${USE_RESP3}`);
+  const { tracking, users, cluster } = client.gateway;
+  const mode = modeOf(request, client.tracker?.mode);
+  const old = [...(client.tracker?.prefixes ?? [])];
+  const prefixes = mode === 'bcast' ? newPrefixesOf(request, old) : [];
+  if (client.login !== undefined && (await users.readPrefix(client)) === undefined) {
+    return errorReply(
+      'ERR OMNIKV_UPGRADE_PENDING client tracking needs this version on every node',
+    );
+  }
+  await tracking.start();
+  if (client.isClosing) return OK;
+  const { scheduler } = cluster.ports;
+  const tracker =
+    client.tracker ??
+    new Tracker({
+      client,
+      tracking,
+      scheduler,
+      keysOf: (command, all) => keysOf({ ...command, kind: 'data' }, all),
+    });
+  tracking.add(tracker, prefixes);
+  tracker.mode = mode;
+  tracker.isNoLoop = request.options.has('noloop');
+  tracker.hasChosen = false;
+  tracker.hasMissedReads = isInExec(client);
+  if (mode === 'bcast') users.noteSubscriber(client.user);
+  client.tracker = tracker;
+  return OK;
+}
+
+function isInExec({ lastCommand }: ClientState): boolean {
+  return lastCommand === 'exec';
+}
+
+/** CLIENT CACHING (YES|NO). The pipeline has passed a valid choice to the tracker already. */
+export function setCaching([, , word = '']: Arguments, { tracker }: ClientState): Reply {
+  return checkCaching(tracker?.mode, word) ?? OK;
+}
+
+export function redirectOf(_args: Arguments, { tracker }: ClientState): number {
+  return tracker === undefined ? -1 : 0;
+}
+
+export function describeTracking(args: Arguments, client: ClientState): Reply {
+  const { tracker } = client;
+  const flags = [tracker === undefined ? 'off' : 'on'];
+  if (tracker !== undefined && tracker.mode !== 'all') flags.push(tracker.mode);
+  if (tracker?.hasChosen === true)
+    flags.push(tracker.mode === 'optin' ? 'caching-yes' : 'caching-no');
+  if (tracker?.isNoLoop === true) flags.push('noloop');
+  const fields: Record<string, Reply> = {
+    flags: { kind: 'set', items: flags },
+    redirect: redirectOf(args, client),
+    prefixes: [...(tracker?.prefixes ?? [])].sort(),
+  };
+  return { kind: 'map', items: Object.entries(fields).flat() };
+}

@@ -1,0 +1,272 @@
+/** A client that caches is told of every change of what it has read (G35). */
+
+import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+
+import { OmnikvError } from '../../src/core/errors.js';
+import { REDIS_TRACKING_LEASE_MS } from '../../src/core/limits.js';
+import { Prng } from '../../src/core/simulator/base/prng.js';
+import {
+  SimulatedCluster,
+  type SimulatedGateway,
+  type TestConnection,
+} from './simulated-gateway.js';
+
+const ALL = null;
+
+let cluster: SimulatedCluster;
+let gateway: SimulatedGateway;
+/** A client of another gateway. */
+let writer: TestConnection;
+
+beforeAll(() => {
+  cluster = new SimulatedCluster('tracking');
+  writer = cluster.startGateway().connect();
+});
+
+beforeEach(async () => {
+  await writer.run('FLUSHALL', 'SELECT 0');
+  gateway = cluster.startGateway();
+  return async () => void (await cluster.until(gateway.gateway.close(100)));
+});
+
+async function tracking(options = '', client = gateway.connect()): Promise<TestConnection> {
+  const replies = await client.run('HELLO 3', `CLIENT TRACKING ON ${options}`.trim());
+  expect(replies[1]).toBe('+OK');
+  return client;
+}
+
+/** Lets time pass, and returns the keys that were invalidated since the last call. */
+async function invalidated({ messages }: TestConnection, waitMs = 200): Promise<unknown[]> {
+  await cluster.pass(waitMs);
+  return messages.splice(0).flatMap(([, keys]) => keys);
+}
+
+/** Delays the responses to the gateway's requests of one kind. */
+function delay(kind: string, delayMs: () => number): void {
+  const { sender } = gateway.client;
+  const send = sender.send.bind(sender);
+  sender.send = (request, options, settle) => {
+    const resolve: typeof settle.resolve = (reply) => {
+      gateway.life.after(delayMs(), () => settle.resolve(reply));
+    };
+    send(request, options, request.kind === kind ? { ...settle, resolve } : settle);
+  };
+}
+
+describe('the default mode', () => {
+  it('invalidates a key once after each read, and nothing while all is quiet', async () => {
+    const client = await tracking();
+    await writer.run('SET a 0');
+    await client.run('MGET a b', 'ZUNION 2 z y', 'ZUNION x y', ['EVAL_RO', 'return 1', '1', 's']);
+    expect(await invalidated(client, 3 * REDIS_TRACKING_LEASE_MS)).toEqual([]);
+    await writer.run('SET a 1', 'SET a 2', 'SET c 1', 'HSET b f v', 'ZADD y 1 m', 'SADD s m');
+    expect(await invalidated(client)).toEqual(['a', 'b', 'y', 's']);
+    await client.run('GET a');
+    await writer.run('EXPIRE a 100');
+    expect(await invalidated(client)).toEqual(['a']);
+  });
+
+  it('reports expiries, native writes, flushes and swaps', async () => {
+    const client = await tracking();
+    await writer.run('SET string v PX 100', 'RPUSH list v', 'PEXPIRE list 150');
+    await client.run('EXISTS string list native');
+    await cluster.until(gateway.client.send({ kind: 'increment', key: 'native', by: 1n }));
+    expect(await invalidated(client, 500)).toEqual(['native', 'string', 'list']);
+    for (const command of ['SWAPDB 0 1', 'FLUSHALL']) {
+      await writer.run(command);
+      expect(await invalidated(client)).toEqual([ALL]);
+    }
+  });
+
+  it("invalidates a client's own write before the feed reports it", async () => {
+    delay('redisEvents', () => 400);
+    const client = await tracking();
+    await client.run('GET k');
+    await client.run('SET k v');
+    expect(client.messages).toEqual([['invalidate', ['k']]]);
+  });
+
+  it('invalidates a key whose change the feed has passed before the reply to the read', async () => {
+    const client = await tracking();
+    delay('redisRead', () => 300);
+    const reading = client.send('GET k');
+    await cluster.pass(50);
+    await writer.run('SET k v');
+    expect(await invalidated(client, 100)).toEqual([]);
+    expect(await cluster.until(reading)).toEqual([null]);
+    expect(await invalidated(client)).toEqual(['k']);
+  });
+
+  it('invalidates the oldest keys when they outgrow their memory', async () => {
+    gateway = cluster.startGateway({ trackingBytes: 10_000 });
+    const client = await tracking();
+    const keys = Array.from({ length: 100 }, (_, at) => `k${at}`);
+    await client.run(...keys.map((key) => `GET ${key}`));
+    const evicted = await invalidated(client);
+    expect(evicted.length).toBeGreaterThan(60);
+    await writer.run(...keys.map((key) => `SET ${key} v`));
+    expect([...evicted, ...(await invalidated(client))]).toEqual(keys);
+  });
+
+  it.each(['CLIENT TRACKING OFF', 'RESET', 'HELLO 2'])('ends with %s', async (command) => {
+    const client = await tracking();
+    await client.run('GET k', command);
+    await writer.run('SET k v');
+    expect(await invalidated(client, 3_000)).toEqual([]);
+    const count = gateway.requests.length;
+    await cluster.pass(3_000);
+    expect(gateway.requests).toHaveLength(count);
+  });
+
+  it('invalidates everything after a transaction that has turned it on', async () => {
+    const client = gateway.connect();
+    await client.run('HELLO 3', 'MULTI', 'CLIENT TRACKING ON', 'GET k', 'EXEC');
+    expect(await invalidated(client)).toEqual([ALL]);
+  });
+});
+
+describe('the other modes', () => {
+  it('OPTIN tracks the command or transaction after CLIENT CACHING, in one round trip', async () => {
+    const client = await tracking('OPTIN');
+    const count = gateway.requests.length;
+    const cached = ['CLIENT CACHING YES', 'MULTI', 'PTTL b', 'GET c', 'EXEC'];
+    await client.run('GET a', ...cached, 'GET d', 'CLIENT CACHING YES', 'GET e', 'GET f');
+    expect(gateway.requests.slice(count)).toHaveLength(1);
+    await writer.run('MSET a 1 b 1 c 1 d 1 e 1 f 1');
+    expect(await invalidated(client)).toEqual(['b', 'c', 'e']);
+  });
+
+  it('OPTOUT tracks all but the command after CLIENT CACHING', async () => {
+    const client = await tracking('OPTOUT');
+    await client.run('GET a', 'CLIENT CACHING NO', 'GET b', 'GET c');
+    await client.run('MULTI', 'GET d', 'CLIENT CACHING NO', 'EXEC', 'GET e');
+    await writer.run('MSET a 1 b 1 c 1 d 1 e 1');
+    expect(await invalidated(client)).toEqual(['a', 'c', 'd', 'e']);
+  });
+
+  it('BCAST reports every change under its prefixes', async () => {
+    const client = await tracking('BCAST PREFIX a: PREFIX long:');
+    await writer.run('MSET a:1 1 b:1 1 long:1 1 a 1');
+    expect(await invalidated(client)).toEqual(['a:1', 'long:1']);
+    await writer.run('DEL a:1');
+    expect(await invalidated(client)).toEqual(['a:1']);
+  });
+
+  it("NOLOOP omits a client's own writes, but not their expiry", async () => {
+    const client = await tracking('BCAST NOLOOP');
+    delay('redis', () => 20);
+    await client.run('SET own v PX 400');
+    await writer.run('SET other v');
+    expect(await invalidated(client)).toEqual(['other']);
+    expect(await invalidated(client, 500)).toEqual(['own']);
+  });
+
+  it('NOLOOP reports the write of another client that shares an entry with its own', async () => {
+    const [client, other] = [await tracking('NOLOOP'), gateway.connect()];
+    await client.run('GET k');
+    await cluster.until(Promise.all([client.send('SET k 1'), other.send('SET k 2')]));
+    expect(await invalidated(client)).toEqual(['k']);
+  });
+
+  it('are described by CLIENT TRACKINGINFO, and reject what Redis rejects', async () => {
+    const client = await tracking('BCAST NOLOOP PREFIX b PREFIX a');
+    const error = (text: string): unknown => expect.stringContaining(text);
+    expect(
+      await client.run(
+        'CLIENT TRACKINGINFO',
+        'CLIENT TRACKING ON BCAST PREFIX ab',
+        'CLIENT TRACKING ON',
+        'CLIENT CACHING YES',
+        'CLIENT TRACKING ON REDIRECT 1',
+        'CLIENT TRACKING OFF',
+        'CLIENT TRACKING ON PREFIX a',
+        'CLIENT TRACKINGINFO',
+      ),
+    ).toEqual([
+      ['flags', ['on', 'bcast', 'noloop'], 'redirect', 0, 'prefixes', ['a', 'b']],
+      error("Prefix 'ab' overlaps with an existing prefix 'a'"),
+      error("can't switch BCAST mode"),
+      error('only valid when tracking is enabled in OPTIN mode'),
+      error('does not support REDIRECT'),
+      '+OK',
+      error('PREFIX option requires BCAST'),
+      ['flags', ['off'], 'redirect', -1, 'prefixes', []],
+    ]);
+  });
+});
+
+it('a user learns only of changes of its own keys', async () => {
+  const auth = await gateway.addUser('shop', { prefix: 'shop:', db: 0 });
+  const listener = await tracking('BCAST', await gateway.logIn(auth));
+  const reader = await tracking('', await gateway.logIn(auth));
+  await reader.run(['EVAL', 'return 1', '2', 'bank:a', 'shop:a'], 'GET shop:b');
+  await writer.run('MSET bank:a 1 shop:a 1', 'SELECT 1', 'SET shop:b 1', 'FLUSHDB');
+  expect([await invalidated(listener), await invalidated(reader)]).toEqual([
+    ['shop:a'],
+    ['shop:a'],
+  ]);
+  expect(await listener.run(await gateway.addUser('bank'))).toEqual([
+    expect.stringContaining('cannot change its user'),
+  ]);
+});
+
+describe('a gateway that may have missed a change invalidates everything', () => {
+  it('when it is cut off', async () => {
+    const client = await tracking();
+    await client.run('GET k');
+    gateway.intercept = () => new OmnikvError('OMNIKV_UNREACHABLE', 'cut off');
+    expect(await invalidated(client, REDIS_TRACKING_LEASE_MS + 500)).toEqual([ALL]);
+  });
+
+  it('when its reads succeed, but its feed does not move', async () => {
+    const client = await tracking();
+    await client.run('GET k');
+    delay('redisEvents', () => 60_000);
+    await cluster.pass(600);
+    await writer.run('SET k v');
+    expect(await invalidated(client, REDIS_TRACKING_LEASE_MS + 500)).toEqual([ALL]);
+  });
+
+  it('when its node runs an earlier release', async () => {
+    gateway.intercept = ({ kind }) =>
+      kind === 'redisEvents' ? new OmnikvError('OMNIKV_UPGRADE_PENDING', 'too old') : undefined;
+    const client = await tracking();
+    await client.run('GET k');
+    expect(await invalidated(client)).toEqual([ALL]);
+  });
+});
+
+it('a cache ends up current after random reads, writes, delays and deaths of nodes', async () => {
+  const prng = new Prng('cache');
+  const client = await tracking();
+  delay('redisRead', () => prng.pick([0, 0, 30]));
+  delay('redisEvents', () => prng.pick([0, 0, 30]));
+  const keys = Array.from({ length: 8 }, (_, at) => `k${at}`);
+  const cache = new Map<unknown, unknown>();
+  const applyInvalidations = (): void => {
+    for (const [, names] of client.messages.splice(0)) {
+      if (names === ALL) cache.clear();
+      else for (const name of names as unknown[]) cache.delete(name);
+    }
+  };
+  let checkedCount = 0;
+  for (let round = 0; round < 30; round++) {
+    const victim = round % 10 === 5 ? cluster.world.pids[(round - 5) / 10]! : undefined;
+    if (victim !== undefined) cluster.world.kill(victim);
+    for (let step = 0; step < 4; step++) {
+      const key = prng.pick(keys);
+      const writing = writer.send(`INCR ${prng.pick([key, ...keys])}`);
+      cache.set(key, (await client.run(`GET ${key}`))[0]);
+      applyInvalidations();
+      await cluster.until(writing);
+    }
+    if (victim !== undefined) cluster.world.start(victim);
+    await cluster.pass(victim === undefined ? 150 : REDIS_TRACKING_LEASE_MS + 500);
+    applyInvalidations();
+    const cached = [...cache.keys()] as string[];
+    if (cached.length === 0) continue;
+    expect([[...cache.values()]]).toEqual(await writer.run(['MGET', ...cached]));
+    checkedCount += cached.length;
+  }
+  expect(checkedCount).toBeGreaterThan(30);
+});
