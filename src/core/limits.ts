@@ -514,7 +514,7 @@ export const REDIS_SUBSCRIBER_BACKLOG_BYTES = 32 * MiB;
 export const MAX_GATEWAY_ARGUMENTS = 1_048_576;
 export const MAX_GATEWAY_COMMAND_BYTES = 6 * MiB;
 /** The replies of the commands that the gateway executes itself in one transaction. */
-export const MAX_GATEWAY_REPLY_BYTES = 8 * MiB;
+export const MAX_GATEWAY_REPLY_BYTES = 32 * MiB;
 /** What a Redis connection may buffer in each direction even when the gateway is short of memory. */
 export const REDIS_RESERVED_BYTES = 64 * KiB;
 /** Above this size of all unanswered commands, connections that use more than their reserve wait. */

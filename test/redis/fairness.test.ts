@@ -5,8 +5,9 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import type { Request } from '../../src/core/client/index.js';
 import { OmnikvError } from '../../src/core/errors.js';
 import { BatchReader } from '../../src/core/keyspace/batch/batch.js';
+import { DEFAULT_MEMORY_LIMITS } from '../../src/core/redis/model/memory-limits.js';
 import { GatewayHarness } from './gateway-harness.js';
-import { encodeCommand } from './resp-streams.js';
+import { encodeArguments } from './resp-streams.js';
 import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
 
 let cluster: SimulatedCluster;
@@ -86,15 +87,24 @@ describe('the commands that the gateway executes', () => {
     expect(countBeforeReply).toBeLessThan(5);
   });
 
-  test.each([
-    ['COMMAND INFO', 'eval', 5_000],
-    ['CLIENT KILL', 'type normal', 100],
-    ['INFO', 'x'.repeat(1 << 20), 7],
-  ])('reject %s with too many arguments', async (start, words, count) => {
-    const harness = new GatewayHarness();
+  const askWithMany = (start: string, words: string, count: number, replyBytes?: number) => {
+    const memoryLimits = { ...DEFAULT_MEMORY_LIMITS, ...(replyBytes && { replyBytes }) };
+    const harness = new GatewayHarness({ memoryLimits });
+    harness.connect();
     const line = `${start}${` ${words}`.repeat(count)}`;
-    const reply = await harness.ask(harness.connect(), encodeCommand(...line.split(' ')));
-    expect(reply).toMatch(/^-ERR omnikv allows at most/);
+    return harness.ask(harness.connect(), encodeArguments(line.split(' ')));
+  };
+
+  test('accept as many names and filters as release 0.3.0 did', async () => {
+    expect(await askWithMany('COMMAND INFO', 'eval', 5_000)).toMatch(/^\*5000\r\n/);
+    expect(await askWithMany('CLIENT KILL', 'type Normal user default', 5_000)).toBe(':1\r\n');
+    expect(await askWithMany('CLIENT KILL', 'id 1 id 2', 5_000)).toBe(':0\r\n');
+  });
+
+  test('reject arguments or a reply beyond their memory', async () => {
+    const rejection = /^-ERR omnikv allows at most/;
+    expect(await askWithMany('INFO', 'x'.repeat(1 << 20), 7)).toMatch(rejection);
+    expect(await askWithMany('COMMAND INFO', 'eval', 5_000, 100_000)).toMatch(rejection);
   });
 });
 

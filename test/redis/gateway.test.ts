@@ -69,9 +69,10 @@ describe('connection commands', () => {
 
   it('stop running in a transaction whose reply has become too large', async () => {
     const harness = new GatewayHarness();
-    const queued = 'CLIENT GETNAME\n'.repeat(MAX_GATEWAY_REPLY_BYTES / KiB);
-    const commands = `CLIENT SETNAME ${'n'.repeat(KiB)}\nMULTI\n${queued}EXEC\nPING\n`;
-    const received = await harness.ask(harness.connect(), commands);
+    const echo = encodeCommand('ECHO', 'e'.repeat(MiB));
+    const queued = echo.repeat(MAX_GATEWAY_REPLY_BYTES / MiB + 1);
+    const received = await harness.ask(harness.connect(), `MULTI\n${queued}EXEC\nPING\n`);
+    expect(received.length).toBeGreaterThan(32 * MiB);
     expect(received.slice(-300)).toMatch(/-ERR omnikv did not run this command.*\r\n\+PONG\r\n$/);
   });
 

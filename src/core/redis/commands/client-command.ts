@@ -12,8 +12,6 @@ import { copyOf } from '../model/units.js';
 import { visibleClients, type ClientState, type GatewayCommand } from './client-state.js';
 import { unsupported, withSubcommands } from './subcommands.js';
 
-/** Each filter visits every connection. */
-const MAX_KILL_FILTERS = 32;
 /** A line of CLIENT LIST without the names that the client has chosen. */
 const LINE_BYTES = 256;
 
@@ -123,7 +121,7 @@ function describe(clients: readonly ClientState[]): Reply {
   return { kind: 'verbatim', text: lines.join('') };
 }
 
-function killFilterOf(option: string, value: ByteString, caller: ClientState): Filter {
+function killFilterOf(option: string, value: ByteString, users: ReadonlySet<ByteString>): Filter {
   switch (option) {
     case 'id': {
       const message = 'ERR client-id should be greater than 0';
@@ -139,7 +137,7 @@ function killFilterOf(option: string, value: ByteString, caller: ClientState): F
       return ({ localAddress }) => localAddress === value;
     case 'user':
       // The gateway knows only the users that are connected.
-      if (value !== 'default' && !clientsOf(caller).some((one) => userNameOf(one) === value)) {
+      if (value !== 'default' && !users.has(value)) {
         throw new CommandError(`ERR No such user '${asCString(value)}'`);
       }
       return (client) => userNameOf(client) === value;
@@ -152,15 +150,21 @@ function kill(args: Arguments, caller: ClientState): Reply {
   const isOldForm = args.length === 3;
   const options = isOldForm ? ['addr', args[2]!, 'skipme', 'no'] : args.slice(2);
   if (options.length % 2 !== 0) throw syntaxError();
-  if (options.length > 2 * MAX_KILL_FILTERS) {
-    return errorReply(`ERR omnikv allows at most ${MAX_KILL_FILTERS} filters in CLIENT KILL`);
-  }
   let victims = clientsOf(caller);
+  const users = new Set(victims.map(userNameOf));
+  // Two values of one option leave no victim, so only a few distinct filters visit every connection.
+  const applied = new Set<string>();
   let skipsCaller = true;
   for (let at = 0; at < options.length; at += 2) {
     const [option, value] = [options[at]!.toLowerCase(), options[at + 1]!];
     if (option === 'skipme') skipsCaller = isFirstOf(value, 'yes', 'no');
-    else victims = victims.filter(killFilterOf(option, value, caller));
+    else {
+      const filter = killFilterOf(option, value, users);
+      const text = `${option} ${option === 'type' ? value.toLowerCase() : value}`;
+      if (victims.length === 0 || applied.has(text)) continue;
+      applied.add(text);
+      victims = victims.filter(filter);
+    }
   }
   if (skipsCaller) victims = victims.filter((client) => client !== caller);
   for (const victim of victims) {

@@ -6,16 +6,18 @@ import { CommandError, syntaxError } from '../../keyspace/model/errors.js';
 import { Glob } from '../../keyspace/model/glob.js';
 import { errorReply, type Reply } from '../../keyspace/model/reply.js';
 import { checkSignature } from '../../keyspace/model/signature.js';
+import { MAX_REDIS_REPLY_BYTES } from '../../limits.js';
 import { epochMs } from '../../platform/node/real-time.js';
 import type { NodeStatus } from '../../wire/node-status.js';
+import { Encoded, type Answer } from '../model/connection.js';
+import { encodeReply } from '../model/encode-reply.js';
 import { MatchMeter } from '../model/match-meter.js';
+import { memoryAdvice } from '../model/memory-limits.js';
 import type { Command } from '../pipeline/command-table.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { info } from './info.js';
 import { unsupported, withSubcommands } from './subcommands.js';
 
-/** A name of a few bytes has a description of about a hundred. */
-const MAX_DESCRIBED_NAMES = 4_096;
 const EMPTY_SET: Reply = { kind: 'set', items: [] };
 const ACCESS_FLAGS = { read: 'readonly', write: 'write', script: 'may_replicate' } as const;
 /** The commands with a number of keys among their arguments, and its position. */
@@ -48,13 +50,20 @@ function describe(command: Command<never>): Reply {
   return [command.name, command.arity, flags, ...keys, EMPTY_SET, EMPTY_SET, EMPTY_SET, EMPTY_SET];
 }
 
-function describeCommands(args: Arguments, { gateway }: ClientState): Reply {
-  if (args.length - 2 > MAX_DESCRIBED_NAMES) {
-    return errorReply(`ERR omnikv allows at most ${MAX_DESCRIBED_NAMES} names in COMMAND INFO`);
+/** Each description is encoded once, because a request may repeat a name a million times. */
+function describeCommands(args: Arguments, { gateway, protocol }: ClientState): Answer {
+  const all = new Map(
+    gateway.commands.map((command) => [command.name, encodeReply(describe(command), protocol)]),
+  );
+  const unknown = encodeReply(null, protocol);
+  const names = args.length <= 2 ? [...all.keys()] : args.slice(2);
+  const items = names.map((name) => all.get(name.toLowerCase()) ?? unknown);
+  const { replyBytes } = gateway.limits;
+  if (items.reduce((sum, { length }) => sum + length, 0) > replyBytes) {
+    const advice = memoryAdvice(replyBytes, MAX_REDIS_REPLY_BYTES);
+    return errorReply(`ERR omnikv allows at most ${replyBytes} bytes in this reply${advice}`);
   }
-  const all = new Map(gateway.commands.map((command) => [command.name, describe(command)]));
-  if (args.length <= 2) return [...all.values()];
-  return args.slice(2).map((name) => all.get(name.toLowerCase()) ?? null);
+  return new Encoded(`*${items.length}\r\n${items.join('')}`);
 }
 
 function listCommands(args: Arguments, { gateway }: ClientState): Reply {

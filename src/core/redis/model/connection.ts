@@ -40,7 +40,13 @@ export interface Connection extends Caller {
 
 /** The result of a command that has answered with push messages. */
 export const NO_REPLY = Symbol('no reply');
-export type Answer = Reply | typeof NO_REPLY;
+
+/** A reply that a command has encoded itself, in the protocol of its connection. */
+export class Encoded {
+  constructor(readonly bytes: ByteString) {}
+}
+
+export type Answer = Reply | Encoded | typeof NO_REPLY;
 
 /**
  * A command that the gateway executes. It runs when all earlier commands of its connection have been

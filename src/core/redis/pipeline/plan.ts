@@ -4,7 +4,7 @@ import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import { OmnikvError } from '../../errors.js';
 import { unitBytes, type Unit } from '../../keyspace/batch/batch.js';
 import { encodeError, encodeReply } from '../model/encode-reply.js';
-import { NO_REPLY, type Answer, type Caller, type ConnectionCommand } from '../model/connection.js';
+import { Encoded, NO_REPLY, type Answer, type Caller, type ConnectionCommand } from '../model/connection.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { replyOfFailure } from '../requests/failures.js';
 import type { Bodies } from './script-cache.js';
@@ -50,8 +50,10 @@ export function runLocally<C extends Caller>(
   args: Arguments,
   connection: C,
 ): Outcome {
-  const encode = (answer: Answer): ByteString =>
-    answer === NO_REPLY ? '' : encodeReply(answer, connection.protocol);
+  const encode = (answer: Answer): ByteString => {
+    if (answer instanceof Encoded) return answer.bytes;
+    return answer === NO_REPLY ? '' : encodeReply(answer, connection.protocol);
+  };
   try {
     const answer = command.run(args, connection);
     return answer instanceof Promise ? answer.then(encode, encodeFailedRead) : encode(answer);

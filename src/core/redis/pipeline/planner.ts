@@ -279,7 +279,8 @@ export class Planner<C extends Connection> {
   #mayCollectMore(ownBytes: number): boolean {
     const { tasks, limits } = this.#context;
     if (ownBytes <= limits.reservedBytes) return true;
-    return ownBytes <= MAX_GATEWAY_REPLY_BYTES && tasks.heldBytes <= limits.unansweredBudgetBytes;
+    if (ownBytes > Math.min(MAX_GATEWAY_REPLY_BYTES, limits.replyBytes)) return false;
+    return tasks.heldBytes - ownBytes <= limits.unansweredBudgetBytes;
   }
 }
 
