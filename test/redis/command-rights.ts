@@ -68,7 +68,8 @@ export const COMMAND_RIGHTS = {
   /** What these show or change is limited to the user. users.test.ts has a test for each. */
   isPerUser: lines(`
     client list, client kill, client unblock, script load, script exists, script flush, info
-    pubsub numpat, select, auth, hello, reset`),
+    pubsub numpat, select, auth, hello, reset
+    slowlog get, slowlog len, slowlog reset, monitor, acl whoami`),
   /** The leader checks each command that a script calls. */
   runsScript: lines('eval, evalsha, eval_ro, evalsha_ro'),
   /** These reveal and change nothing that belongs to another user, or always fail. */

@@ -24,6 +24,10 @@ export interface Unit {
   /** The serial number of the user's credential, or 0 for the gateway's own. */
   readonly user: number;
   readonly watches: readonly Watch[];
+  /** The gateway has made up the commands, so SLOWLOG and INFO omit them. */
+  readonly isUnlisted?: boolean;
+  /** The client sent its scripts with EVAL, whatever form they have here. */
+  readonly hadBodies?: boolean;
   /** Whether the unit's batch has passed `allowHeldReply`. Only the decoder sets this. */
   readonly takesHeldReply?: boolean;
 }
@@ -37,7 +41,15 @@ export interface Watch {
   readonly existed: boolean;
 }
 
-const FLAGS = { isTransaction: 1, isRetry: 2, isResp3: 4, hasWatches: 8 } as const;
+/** Nodes before protocol 11 ignore the last two, which affect only statistics. */
+const FLAGS = {
+  isTransaction: 1,
+  isRetry: 2,
+  isResp3: 4,
+  hasWatches: 8,
+  isUnlisted: 16,
+  hadBodies: 32,
+} as const;
 /** These flags of a batch's first byte apply to the whole batch. Older nodes ignore the first. */
 const TAKES_HELD_REPLY = 64;
 const IS_UPLOADED = 128;
@@ -71,7 +83,9 @@ function writeUnit(writer: ByteWriter, unit: Unit): void {
     (unit.isTransaction ? FLAGS.isTransaction : 0) |
       (unit.isRetry ? FLAGS.isRetry : 0) |
       (unit.protocol === 3 ? FLAGS.isResp3 : 0) |
-      (watches.length > 0 ? FLAGS.hasWatches : 0),
+      (watches.length > 0 ? FLAGS.hasWatches : 0) |
+      (unit.isUnlisted === true ? FLAGS.isUnlisted : 0) |
+      (unit.hadBodies === true ? FLAGS.hadBodies : 0),
   );
   writer.u8(unit.db);
   writer.uint(unit.user);
@@ -167,6 +181,8 @@ export class BatchReader {
       db,
       user,
       watches: (flags & FLAGS.hasWatches) === 0 ? NO_WATCHES : this.#watches(),
+      isUnlisted: (flags & FLAGS.isUnlisted) !== 0,
+      hadBodies: (flags & FLAGS.hadBodies) !== 0,
       takesHeldReply: this.#takesHeldReply,
     };
   }

@@ -9,13 +9,20 @@ import { LEVEL_COMMAND } from './feature-level.js';
 import { FIGURE_COMMANDS } from './figures.js';
 import { GATEWAY_SERVICES } from './gateways.js';
 import { HELD_REPLY_COMMANDS } from './held-replies.js';
+import { NAMED_CLIENT_SERVICES } from './named-clients.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
+import { SHARED_SCRIPT_SERVICES } from './shared-scripts.js';
+import { COUNTER_SERVICES, SLOWLOG_COMMAND } from './statistics.js';
 
 export const COMMANDS: readonly Command[] = [
   ...DATA_COMMANDS,
   ...CONNECTION_COMMANDS,
   ...SCRIPT_COMMANDS,
   ...PUBSUB_COMMANDS,
+  SLOWLOG_COMMAND,
+  ...COUNTER_SERVICES,
+  ...SHARED_SCRIPT_SERVICES,
+  ...NAMED_CLIENT_SERVICES,
   ...FIGURE_COMMANDS,
   ...GATEWAY_SERVICES,
   ...HELD_REPLY_COMMANDS,

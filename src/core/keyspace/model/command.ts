@@ -18,6 +18,8 @@ export interface CommandSignature {
   readonly arity: number;
   /** The arity of each subcommand, by its name in lower case. Other subcommands are rejected. */
   readonly subcommands?: Readonly<Record<string, number>>;
+  /** The feature of Redis that the other subcommands belong to, for their error. */
+  readonly lacks?: string;
 }
 
 /** Where COMMAND INFO says that the keys are. A negative `last` counts from the end. */
@@ -28,6 +30,23 @@ export const ONE_KEY: KeyPositions = [1, 1, 1];
 export const TWO_KEYS: KeyPositions = [1, 2, 1];
 export const ALL_KEYS: KeyPositions = [1, -1, 1];
 
+/** Keys whose positions depend on the arguments. */
+export type MovableKeys =
+  /** The argument at this position is the number of the keys that follow it. */
+  | { readonly kind: 'counted'; readonly at: number }
+  /** The first half of the arguments after STREAMS, whose earliest position is `from`. */
+  | { readonly kind: 'streams'; readonly from: number }
+  /**
+   * A destination follows the last of `keywords` among the options, which begin at `from`. `skips`
+   * are the options whose value could be mistaken for a keyword.
+   */
+  | {
+      readonly kind: 'store';
+      readonly from: number;
+      readonly keywords: readonly string[];
+      readonly skips?: readonly string[];
+    };
+
 export interface Command extends CommandSignature {
   /**
    * A `read` has no effects, so it needs no log entry. A `write` needs the role of a writer. A
@@ -35,12 +54,17 @@ export interface Command extends CommandSignature {
    */
   readonly access: 'read' | 'write' | 'script';
   readonly keys: KeyPositions;
+  readonly movableKeys?: MovableKeys;
+  /** The command runs the script in its first argument. `twin` is the command for the other form. */
+  readonly script?: { readonly takes: 'body' | 'sha1'; readonly twin: string };
   /** The command may call `Context.block`, so the later commands of its connection must wait. */
   readonly mayBlock?: boolean;
   /** Scripts may not call the command. */
   readonly isBannedInScripts?: boolean;
   /** Only a gateway sends the command. Clients and scripts find it unknown. */
   readonly isInternal?: boolean;
+  /** The client's command for which a gateway sends this internal one, as statistics name it. */
+  readonly standsFor?: string;
   /**
    * Executes the command, whose arity has been checked. It may throw a `CommandError`, which keeps
    * its earlier effects, so it checks its arguments and the types of its keys first.
@@ -92,6 +116,8 @@ export interface Context extends Meter {
   readonly isRetry: boolean;
   /** Whether a script has called the command. */
   readonly isInScript: boolean;
+  /** The serial number of the user's credential, or 0 for the gateway's own. */
+  readonly user: number;
   /** For commands that omit what the user may not see. Each access is checked in any case. */
   readonly rights: Rights;
   /** What the store uses and may use under the quota. */

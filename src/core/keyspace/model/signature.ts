@@ -8,7 +8,7 @@ const QUOTED_BYTES = 128;
 
 /** Returns the message for a wrong number of arguments or an unknown subcommand. */
 export function checkSignature(
-  { name, arity, subcommands }: CommandSignature,
+  { name, arity, subcommands, lacks }: CommandSignature,
   args: Arguments,
 ): string | undefined {
   if (subcommands === undefined || args.length === 1) return checkArity(name, arity, args);
@@ -16,7 +16,17 @@ export function checkSignature(
   if (Object.hasOwn(subcommands, subcommand)) {
     return checkArity(`${name}|${subcommand}`, subcommands[subcommand]!, args);
   }
-  return `unknown subcommand '${asCString(args[1]!)}'. Try ${name.toUpperCase()} HELP.`;
+  const unknown = `unknown subcommand '${asCString(args[1]!)}'`;
+  return lacks === undefined
+    ? `${unknown}. Try ${name.toUpperCase()} HELP.`
+    : `${unknown}: omnikv does not support ${lacks}`;
+}
+
+/** The name in CLIENT LIST and INFO, such as `get` or `xinfo|stream`. The signature must be valid. */
+export function fullNameOf({ name, subcommands }: CommandSignature, args: Arguments): string {
+  return subcommands === undefined || args.length === 1
+    ? name
+    : `${name}|${args[1]!.toLowerCase()}`;
 }
 
 export function unknownCommand(args: Arguments): string {

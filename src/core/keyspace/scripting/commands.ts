@@ -15,10 +15,10 @@ import { replyOfFailure, replyOfValue } from './to-reply.js';
 const SHA1_LENGTH = 40;
 
 export const SCRIPT_COMMANDS: readonly Command[] = [
-  scriptCommand('eval', 'body', 'script'),
-  scriptCommand('evalsha', 'sha1', 'script'),
-  scriptCommand('eval_ro', 'body', 'read'),
-  scriptCommand('evalsha_ro', 'sha1', 'read'),
+  scriptCommand('eval', 'evalsha', 'body', 'script'),
+  scriptCommand('evalsha', 'eval', 'sha1', 'script'),
+  scriptCommand('eval_ro', 'evalsha_ro', 'body', 'read'),
+  scriptCommand('evalsha_ro', 'eval_ro', 'sha1', 'read'),
 ];
 
 const caches = new WeakMap<object, ScriptCache>();
@@ -28,7 +28,12 @@ let sandbox: Sandbox | undefined;
 let invocation: Invocation | undefined;
 
 /** EVAL script numkeys [key ...] [arg ...], and EVALSHA with the script's SHA-1 in its place */
-function scriptCommand(name: string, takes: 'body' | 'sha1', access: 'script' | 'read'): Command {
+function scriptCommand(
+  name: string,
+  twin: string,
+  takes: 'body' | 'sha1',
+  access: 'script' | 'read',
+): Command {
   const run = (args: ArgumentCursor, context: Context): Reply => {
     const given = args.next();
     if (takes === 'sha1' && given.length !== SHA1_LENGTH) {
@@ -43,7 +48,21 @@ function scriptCommand(name: string, takes: 'body' | 'sha1', access: 'script' | 
     const isReadOnly = access === 'read' || script.intent === 'reads';
     return execute(script, sha1, args, keyCount, { context, isReadOnly });
   };
-  return { name, arity: -3, access, keys: NO_KEYS, isBannedInScripts: true, run };
+  return {
+    name,
+    arity: -3,
+    access,
+    keys: NO_KEYS,
+    movableKeys: { kind: 'counted', at: 2 },
+    script: { takes, twin },
+    isBannedInScripts: true,
+    run,
+  };
+}
+
+/** Returns the beginning of a script that the node has cached. */
+export function excerptOfScript(node: object, sha1: ByteString): ByteString | undefined {
+  return caches.get(node)?.get(sha1.toLowerCase())?.excerpt;
 }
 
 function keyCountOf(args: ArgumentCursor): number {

@@ -36,7 +36,7 @@ const CONNECTION_COMMANDS = new Set(
   (
     'acl auth bgrewriteaof bgsave client cluster command config debug discard exec failover fcall ' +
     'fcall_ro function hello info latency module monitor multi psubscribe psync punsubscribe quit ' +
-    'replconf replicaof reset role save script shutdown slaveof slowlog ssubscribe subscribe ' +
+    'replconf replicaof reset role save script shutdown slaveof ssubscribe subscribe ' +
     'sunsubscribe sync unsubscribe unwatch wait watch'
   ).split(' '),
 );

@@ -6,11 +6,14 @@ import { compile, textOf, type LuaFunction } from '../../lua/index.js';
 import type { Meter } from '../model/command.js';
 import { asCString, CommandError, replyOfError } from '../model/errors.js';
 import type { ErrorReply } from '../model/reply.js';
+import { shorten } from '../statistics/slow-log.js';
 
 export interface Script {
   readonly code: LuaFunction;
   /** What the shebang line declares. A script without one may or may not write. */
   readonly intent: 'reads' | 'writes' | 'undeclared';
+  /** The beginning of the body, for SLOWLOG. */
+  readonly excerpt: ByteString;
   /** An upper bound for the memory that the compiled script occupies. */
   readonly sizeBytes: number;
 }
@@ -40,7 +43,9 @@ export function compileScript(body: ByteString, outer?: Meter): Script {
   const intent = hasShebang ? intentOf(body.slice(0, start), meter) : 'undeclared';
   // The body is a slice of its batch, which the constants of the script would keep alive.
   const outcome = compile(readByteString(arrayOfBytes(body), start), '@user_script', meter);
-  if (outcome.kind === 'done') return { code: outcome.value, intent, sizeBytes: meter.sizeBytes };
+  if (outcome.kind === 'done') {
+    return { code: outcome.value, intent, excerpt: shorten(body), sizeBytes: meter.sizeBytes };
+  }
   const reason = outcome.kind === 'error' ? textOf(outcome.error.value) : outcome.reason;
   throw new CommandError(`ERR Error compiling script (new function): ${reason}`);
 }

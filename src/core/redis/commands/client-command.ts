@@ -1,4 +1,7 @@
-/** CLIENT, which sees the connections of this gateway that belong to the caller's user. */
+/**
+ * CLIENT, which sees the connections of this gateway that belong to the caller's user. CLIENT LIST also
+ * shows the user's named connections to other gateways.
+ */
 
 import type { ByteString } from '../../codec/byte-string.js';
 import { integerOf } from '../../keyspace/model/arguments.js';
@@ -6,16 +9,24 @@ import type { Arguments } from '../../keyspace/model/command.js';
 import { asCString, CommandError, syntaxError } from '../../keyspace/model/errors.js';
 import { errorReply, OK, type ErrorReply, type Reply } from '../../keyspace/model/reply.js';
 import { MAX_REDIS_NAME_BYTES } from '../../limits.js';
-import { NO_REPLY, type Answer } from '../model/connection.js';
-import { encodeError } from '../model/encode-reply.js';
+import { Encoded, NO_REPLY, type Answer } from '../model/connection.js';
+import { encodeError, encodeReply } from '../model/encode-reply.js';
 import { copyOf } from '../model/units.js';
-import { visibleClients, type ClientState, type GatewayCommand } from './client-state.js';
+import { lineOf } from './client-line.js';
+import {
+  userNameOf,
+  visibleClients,
+  type ClientState,
+  type GatewayCommand,
+  type ListedClient,
+} from './client-state.js';
 import { unsupported, withSubcommands } from './subcommands.js';
 
 /** A line of CLIENT LIST without the names that the client has chosen. */
 const LINE_BYTES = 256;
 
 type Filter = (client: ClientState) => boolean;
+type ListFilter = (client: Omit<ListedClient, 'line'>) => boolean;
 
 /** CLIENT LIST separates its fields by spaces, and its clients by line breaks. */
 export function checkName(what: string, name: ByteString): ErrorReply | undefined {
@@ -28,8 +39,10 @@ export function checkName(what: string, name: ByteString): ErrorReply | undefine
 
 function setName([, , name = '']: Arguments, client: ClientState): Reply {
   const error = checkName('Client names', name);
-  if (error === undefined) client.name = copyOf(name);
-  return error ?? OK;
+  if (error !== undefined) return error;
+  client.name = copyOf(name);
+  client.gateway.namedClients.add(client);
+  return OK;
 }
 
 function setInfo([, , attribute = '', value = '']: Arguments, client: ClientState): Reply {
@@ -48,7 +61,7 @@ function clientsOf(caller: ClientState): ClientState[] {
   return visibleClients(caller).filter(({ isClosing }) => !isClosing);
 }
 
-function filterByType(word: ByteString): Filter {
+function filterByType(word: ByteString): ListFilter {
   const type = word.toLowerCase();
   if (type === 'normal' || type === 'pubsub') {
     return ({ isSubscribed }) => isSubscribed === (type === 'pubsub');
@@ -57,68 +70,43 @@ function filterByType(word: ByteString): Filter {
   throw new CommandError(`ERR Unknown client type '${asCString(word)}'`);
 }
 
-function list(args: Arguments, caller: ClientState): Reply {
-  const clients = clientsOf(caller);
-  const filter = args[2]?.toLowerCase();
-  if (filter === undefined) return describe(clients);
-  if (filter === 'id' && args.length > 3) {
+function listFilterOf(args: Arguments): ListFilter {
+  const option = args[2]?.toLowerCase();
+  if (option === undefined) return () => true;
+  if (option === 'id' && args.length > 3) {
     const ids = new Set(args.slice(3).map((id) => integerOf(id, 'ERR Invalid client ID')));
-    return describe(clients.filter(({ id }) => ids.has(id)));
+    return ({ id }) => ids.has(id);
   }
-  if (filter !== 'type' || args.length !== 4) throw syntaxError();
-  return describe(clients.filter(filterByType(args[3]!)));
+  if (option !== 'type' || args.length !== 4) throw syntaxError();
+  return filterByType(args[3]!);
 }
 
-function userNameOf({ login }: ClientState): ByteString {
-  return login?.name ?? 'default';
+async function list(args: Arguments, caller: ClientState): Promise<Answer> {
+  const { namedClients, tasks } = caller.gateway;
+  const filter = listFilterOf(args);
+  const others = await namedClients.others(caller);
+  // Many callers may have waited for the same answer, and each builds its reply in its user's turn.
+  const bytes = await tasks.run(caller.user, () =>
+    encodeReply(describe(caller, others, filter), caller.protocol),
+  );
+  return new Encoded(bytes);
 }
 
-function flagsOf(client: ClientState): string {
-  const flags = [
-    client.isSubscribed ? 'P' : '',
-    client.queuedCount === undefined ? '' : 'x',
-    client.waiter === undefined ? '' : 'b',
-    client.isNoEvict ? 'e' : '',
-  ];
-  return flags.join('') || 'N';
-}
-
-function describe(clients: readonly ClientState[]): Reply {
-  let sizeBytes = 0;
-  for (const { gateway, name, libraryName, libraryVersion } of clients) {
+function describe(
+  caller: ClientState,
+  ofOthers: readonly ListedClient[],
+  filter: ListFilter,
+): Reply {
+  const clients = clientsOf(caller).filter(filter);
+  const lines = ofOthers.filter(filter).map(({ line }) => line);
+  let sizeBytes = lines.reduce((sum, { length }) => sum + length, 0);
+  for (const { name, libraryName, libraryVersion } of clients) {
     sizeBytes += LINE_BYTES + name.length + libraryName.length + libraryVersion.length;
-    if (sizeBytes > gateway.limits.unansweredBudgetBytes) {
-      return errorReply('ERR the list of clients is too large; use CLIENT LIST ID or TYPE');
-    }
   }
-  const lines = clients.map((client) => {
-    const secondsSince = (ms: number): number => Math.floor((client.gateway.uptimeMs - ms) / 1_000);
-    const fields = {
-      id: client.id,
-      addr: client.address,
-      laddr: client.localAddress,
-      name: client.name,
-      age: secondsSince(client.connectedAtMs),
-      idle: secondsSince(client.activeAtMs),
-      flags: flagsOf(client),
-      db: client.db,
-      sub: client.topics.channel.size,
-      psub: client.topics.pattern.size,
-      ssub: client.topics.shard.size,
-      multi: client.queuedCount ?? -1,
-      qbuf: client.inputBytes,
-      omem: client.unreadBytes,
-      'tot-mem': client.inputBytes + client.unreadBytes,
-      cmd: client.lastCommand,
-      user: userNameOf(client),
-      resp: client.protocol,
-      'lib-name': client.libraryName,
-      'lib-ver': client.libraryVersion,
-    };
-    const pairs = Object.entries(fields).map(([name, value]) => `${name}=${value}`);
-    return `${pairs.join(' ')}\n`;
-  });
-  return { kind: 'verbatim', text: lines.join('') };
+  if (sizeBytes > caller.gateway.limits.unansweredBudgetBytes) {
+    return errorReply('ERR the list of clients is too large; use CLIENT LIST ID or TYPE');
+  }
+  return { kind: 'verbatim', text: clients.map(lineOf).concat(lines).join('') };
 }
 
 function killFilterOf(option: string, value: ByteString, users: ReadonlySet<ByteString>): Filter {
@@ -222,7 +210,7 @@ export const CLIENT_COMMAND: GatewayCommand = withSubcommands('client', {
   getname: { arity: 2, run: (_args, { name }) => (name === '' ? null : name) },
   setname: { arity: 3, usage: '<name>', run: setName },
   setinfo: { arity: 4, usage: '(LIB-NAME|LIB-VER) <value>', run: setInfo },
-  info: { arity: 2, run: (_args, client) => describe([client]) },
+  info: { arity: 2, run: (_args, client) => ({ kind: 'verbatim', text: lineOf(client) }) },
   list: { arity: -2, usage: '[TYPE <type>|ID <id> ...]', run: list },
   kill: { arity: -3, usage: '(ID|TYPE|ADDR|LADDR|USER|SKIPME) <value> ...', run: kill },
   unblock: { arity: -3, usage: '<id> [TIMEOUT|ERROR]', run: unblock },

@@ -2,6 +2,7 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import type { ProtocolVersion } from '../../keyspace/model/reply.js';
+import type { CommandCounts } from '../../keyspace/statistics/command-counts.js';
 import type { Discovery } from '../events/discovery.js';
 import type { Subscriber, Subscriptions } from '../events/subscriptions.js';
 import type { ConnectedUser, Users } from '../events/users.js';
@@ -10,9 +11,12 @@ import type { Caller, ConnectionCommand } from '../model/connection.js';
 import type { MemoryLimits } from '../model/memory-limits.js';
 import type { Command } from '../pipeline/command-table.js';
 import type { ScriptCache } from '../pipeline/script-cache.js';
+import type { SharedScripts } from '../pipeline/shared-scripts.js';
+import type { TaskTurns } from '../pipeline/task-turns.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
 import type { GuessThrottle } from './guess-throttle.js';
+import type { Monitor, Monitors } from './monitors.js';
 import type { Settings } from './settings.js';
 import type { Totals } from './totals.js';
 
@@ -20,6 +24,13 @@ export type GatewayCommand = ConnectionCommand<ClientState>;
 
 /** CLIENT REPLY SKIP sets `skipNext`, which becomes `skip` after that command, and then `on`. */
 export type ReplyMode = 'on' | 'off' | 'skipNext' | 'skip';
+
+/** A client as CLIENT LIST shows it. */
+export interface ListedClient {
+  readonly id: number;
+  readonly isSubscribed: boolean;
+  readonly line: ByteString;
+}
 
 export interface GatewayState {
   /** The version of omnikv. */
@@ -36,6 +47,16 @@ export interface GatewayState {
   readonly cluster: Cluster;
   readonly batcher: Batcher;
   readonly scripts: ScriptCache;
+  readonly sharedScripts: SharedScripts;
+  /** The commands that the gateway has executed or rejected itself. */
+  readonly calls: CommandCounts;
+  readonly tasks: TaskTurns;
+  readonly monitors: Monitors;
+  readonly namedClients: {
+    add(client: ClientState): void;
+    remove(client: ClientState): void;
+    others(caller: ClientState): Promise<ListedClient[]>;
+  };
   readonly subscriptions: Subscriptions;
   readonly settings: Settings;
   readonly commands: readonly Command<never>[];
@@ -49,7 +70,7 @@ export interface GatewayState {
   readonly isPassword: ((candidate: ByteString) => boolean) | undefined;
 }
 
-export interface ClientState extends Caller, Subscriber {
+export interface ClientState extends Caller, Subscriber, Monitor {
   readonly gateway: GatewayState;
   readonly id: number;
   /** The client's `host:port`, or the socket's path followed by `:0`. */
@@ -93,6 +114,10 @@ export interface ClientState extends Caller, Subscriber {
   quit(): void;
   /** Closes the connection at once. */
   destroy(): void;
+}
+
+export function userNameOf({ login }: ClientState): ByteString {
+  return login?.name ?? 'default';
 }
 
 /** A user sees only its own connections. A client with the gateway's rights sees all. */

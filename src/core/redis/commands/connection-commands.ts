@@ -5,12 +5,15 @@ import type { Arguments } from '../../keyspace/model/command.js';
 import { errorReply, OK, type ErrorReply, type Reply } from '../../keyspace/model/reply.js';
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import { parseI64 } from '../../kv/model/signed.js';
+import { isError } from '../model/encode-reply.js';
 import { copyOf } from '../model/units.js';
 import { checkName } from './client-command.js';
-import type { ClientState, GatewayCommand } from './client-state.js';
+import { userNameOf, type ClientState, type GatewayCommand } from './client-state.js';
 import { REDIS_VERSION } from './info.js';
+import { withSubcommands } from './subcommands.js';
 
 const SYNTAX_ERROR = errorReply('ERR syntax error');
+const REDACTED = '(redacted)';
 const PONG: Reply = { kind: 'status', text: 'PONG' };
 const HELLO_NEEDS_AUTH = errorReply(
   'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH ' +
@@ -39,6 +42,21 @@ function select([, text = '']: Arguments, client: ClientState): Reply {
   if (db !== Number(index)) return errorReply(`NOPERM this user may use only database ${db}`);
   client.db = Number(index);
   return OK;
+}
+
+function noteSelected([, index]: Arguments, reply: ByteString, client: ClientState): void {
+  if (!isError(reply)) client.db = Number(index);
+}
+
+function redactAuth(args: Arguments): Arguments {
+  return args.map((bytes, at) => (at === 0 ? bytes : REDACTED));
+}
+
+/** A malformed HELLO may have its password anywhere, so only what is certainly harmless remains. */
+function redactHello(args: Arguments): Arguments {
+  return args.map((bytes, at) =>
+    at === 0 || /^(?:[23]|auth|setname)$/i.test(bytes) ? bytes : REDACTED,
+  );
 }
 
 async function auth(args: Arguments, client: ClientState): Promise<Reply> {
@@ -97,6 +115,7 @@ async function hello(args: Arguments, client: ClientState): Promise<Reply> {
   if (error !== undefined) return error;
   if (!client.isAuthenticated) return HELLO_NEEDS_AUTH;
   client.name = copyOf(name);
+  client.gateway.namedClients.add(client);
   client.protocol = version === 3n ? 3 : 2;
   const fields = {
     server: 'redis',
@@ -129,11 +148,22 @@ const ALWAYS = {
 } as const;
 
 export const CONNECTION_COMMANDS: readonly GatewayCommand[] = [
-  { kind, name: 'ping', arity: -1, isAllowedWhileSubscribed: true, run: ping },
-  { kind, name: 'echo', arity: 2, run: (args) => args[1]! },
-  { kind, name: 'select', arity: 2, inMulti: 'atLeader', run: select },
-  { kind, name: 'auth', arity: -2, isAllowedBeforeAuth: true, run: auth },
-  { kind, name: 'hello', arity: -1, isAllowedBeforeAuth: true, run: hello },
+  {
+    kind,
+    name: 'ping',
+    arity: -1,
+    isAllowedWhileSubscribed: true,
+    takesLargeArguments: true,
+    run: ping,
+  },
+  { kind, name: 'echo', arity: 2, takesLargeArguments: true, run: (args) => args[1]! },
+  { kind, name: 'select', arity: 2, inMulti: 'atLeader', afterLeader: noteSelected, run: select },
+  { kind, name: 'auth', arity: -2, isAllowedBeforeAuth: true, redact: redactAuth, run: auth },
+  { kind, name: 'hello', arity: -1, isAllowedBeforeAuth: true, redact: redactHello, run: hello },
+  {
+    ...withSubcommands('acl', { whoami: { arity: 2, run: (_args, client) => userNameOf(client) } }),
+    lacks: 'ACL, except for WHOAMI; use omnikv access',
+  },
   { kind, name: 'quit', arity: -1, ...ALWAYS, run: quit },
   { kind, name: 'reset', arity: 1, ...ALWAYS, run: reset },
 ];

@@ -1,11 +1,13 @@
 /**
- * The reply to INFO. Memory and keys are those of the cluster, and the rest is the gateway's. A user
- * with a prefix or a database gets no counter that would show what other users do.
+ * The reply to INFO. Memory, keys and the counts of data commands are those of the cluster, and the
+ * rest is the gateway's. A user with a prefix or a database gets no counter that would show what
+ * other users do.
  */
 
 import type { Arguments } from '../../keyspace/model/command.js';
 import type { Reply } from '../../keyspace/model/reply.js';
 import { visibleClients, type ClientState, type GatewayState } from './client-state.js';
+import { readCommandFields, readLookupFields } from './counters.js';
 import { readFigures, type Figures } from './figures.js';
 
 /** The version whose behaviour the gateway follows. Clients choose their commands by it. */
@@ -15,10 +17,13 @@ type Fields = Readonly<Record<string, string | number>>;
 
 interface View extends Figures {
   readonly isConfined: boolean;
+  readonly lookups: Fields;
+  readonly commands: Fields;
   readonly clients: () => readonly ClientState[];
 }
 
-const SHARED_SECTIONS = new Set(['Stats', 'CPU', 'Errorstats']);
+const FIGURE_SECTIONS = new Set(['Memory', 'Keyspace']);
+const SHARED_SECTIONS = new Set(['Stats', 'CPU', 'Commandstats', 'Errorstats']);
 
 const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => Fields>> = {
   Server: ({ version, port, uptimeMs }) => ({
@@ -62,11 +67,14 @@ const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => F
     aof_rewrite_in_progress: 0,
     aof_rewrite_scheduled: 0,
   }),
-  Stats: ({ totals, subscriptions: { topics } }) => ({
+  Stats: ({ totals, subscriptions: { topics } }, view) => ({
     total_connections_received: totals.connections,
     total_commands_processed: totals.commands,
+    total_net_input_bytes: totals.inputBytes,
+    total_net_output_bytes: totals.outputBytes,
     rejected_connections: totals.rejectedConnections,
     evicted_keys: 0,
+    ...view.lookups,
     pubsub_channels: topics.channel.size,
     pubsub_patterns: topics.pattern.size,
     pubsubshard_channels: topics.shard.size,
@@ -78,6 +86,7 @@ const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => F
     const { system, user } = process.cpuUsage();
     return { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) };
   },
+  Commandstats: (_gateway, { commands }) => commands,
   Errorstats: ({ totals }) =>
     Object.fromEntries(
       [...totals.errorsByCode].map(([code, count]) => [`errorstat_${code}`, `count=${count}`]),
@@ -100,19 +109,29 @@ function size(name: string, bytes: number): Fields {
   return { [name]: bytes, [`${name}_human`]: human };
 }
 
-export async function info(args: Arguments, client: ClientState): Promise<Reply> {
+/** As in Redis, the default omits the long section on commands. */
+function titlesFor(args: Arguments): string[] {
   const wanted = new Set(args.slice(1).map((word) => word.toLowerCase()));
-  const isAll = wanted.size === 0 || ['all', 'default', 'everything'].some((w) => wanted.has(w));
-  const needsLeader = isAll || wanted.has('memory') || wanted.has('keyspace');
-  const figures = needsLeader ? await readFigures(client) : {};
+  const isAll = wanted.has('all') || wanted.has('everything');
+  const isDefault = wanted.size === 0 || wanted.has('default');
+  return Object.keys(SECTIONS).filter((title) => {
+    return isAll || (isDefault && title !== 'Commandstats') || wanted.has(title.toLowerCase());
+  });
+}
+
+export async function info(args: Arguments, client: ClientState): Promise<Reply> {
   const isConfined = client.login?.isConfined === true;
+  const titles = titlesFor(args).filter((title) => !isConfined || !SHARED_SECTIONS.has(title));
+  const [figures, lookups, commands] = await Promise.all([
+    titles.some((title) => FIGURE_SECTIONS.has(title)) ? readFigures(client) : {},
+    titles.includes('Stats') ? readLookupFields(client) : {},
+    titles.includes('Commandstats') ? readCommandFields(client) : {},
+  ]);
   const clients = () => (isConfined ? visibleClients(client) : [...client.gateway.clients]);
-  const sections = Object.entries(SECTIONS)
-    .filter(([title]) => isAll || wanted.has(title.toLowerCase()))
-    .filter(([title]) => !isConfined || !SHARED_SECTIONS.has(title))
-    .map(([title, fieldsOf]) => {
-      const fields = Object.entries(fieldsOf(client.gateway, { ...figures, isConfined, clients }));
-      return `# ${title}\r\n${fields.map(([key, value]) => `${key}:${value}\r\n`).join('')}`;
-    });
+  const view: View = { ...figures, lookups, commands, isConfined, clients };
+  const sections = titles.map((title) => {
+    const fields = Object.entries(SECTIONS[title]!(client.gateway, view));
+    return `# ${title}\r\n${fields.map(([key, value]) => `${key}:${value}\r\n`).join('')}`;
+  });
   return { kind: 'verbatim', text: sections.join('\r\n') };
 }

@@ -9,7 +9,7 @@ import { checkSignature } from '../../keyspace/model/signature.js';
 import { MAX_REDIS_REPLY_BYTES } from '../../limits.js';
 import { epochMs } from '../../platform/node/real-time.js';
 import type { NodeStatus } from '../../wire/node-status.js';
-import { Encoded, type Answer } from '../model/connection.js';
+import { Encoded, NO_REPLY, type Answer } from '../model/connection.js';
 import { encodeReply } from '../model/encode-reply.js';
 import { MatchMeter } from '../model/match-meter.js';
 import { memoryAdvice } from '../model/memory-limits.js';
@@ -128,6 +128,11 @@ async function countReplicas(args: Arguments, { gateway }: ClientState): Promise
   return (configuration?.writeQuorumSize ?? 1) - 1;
 }
 
+function monitor(_args: Arguments, client: ClientState): Answer {
+  client.gateway.monitors.add(client);
+  return NO_REPLY;
+}
+
 const kind = 'connection';
 
 /** Redis rejects these inside MULTI, whatever they would do. */
@@ -138,6 +143,7 @@ function missing(name: string, feature: string): GatewayCommand {
 export const SERVER_COMMANDS: readonly GatewayCommand[] = [
   { kind, name: 'info', arity: -1, run: info },
   { kind, name: 'time', arity: 1, inMulti: 'atLeader', run: time },
+  { kind, name: 'monitor', arity: 1, inMulti: 'rejected', redact: () => undefined, run: monitor },
   missing('save', 'SAVE; use omnikv backup'),
   missing('shutdown', 'SHUTDOWN; use omnikv stop'),
   { kind, name: 'role', arity: 1, run: () => ['master', 0, []] },

@@ -15,6 +15,7 @@ export const GATEWAY_COMMANDS: readonly GatewayCommand[] = [
   ...SCRIPT_CACHE_COMMANDS,
   ...SUBSCRIBE_COMMANDS,
   CLIENT_COMMAND,
-  CONFIG_COMMAND,
+  // Redis shows no CONFIG in MONITOR, because a client may try to set a password with it.
+  { ...CONFIG_COMMAND, redact: () => undefined },
   SENTINEL_COMMAND,
 ];

@@ -12,6 +12,8 @@ export class Totals {
   rejectedConnections = 0;
   commands = 0;
   errorReplies = 0;
+  inputBytes = 0;
+  outputBytes = 0;
   readonly errorsByCode = new Map<string, number>();
 
   /** Counts a command by the RESP bytes of its reply. */
@@ -27,6 +29,7 @@ export class Totals {
 
   reset(): void {
     this.connections = this.rejectedConnections = this.commands = this.errorReplies = 0;
+    this.inputBytes = this.outputBytes = 0;
     this.errorsByCode.clear();
   }
 }

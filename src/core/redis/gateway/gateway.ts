@@ -12,6 +12,8 @@ import { LogThrottle } from '../../transport/log-throttle.js';
 import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import type { GatewayState } from '../commands/client-state.js';
 import { GuessThrottle } from '../commands/guess-throttle.js';
+import { Monitors } from '../commands/monitors.js';
+import { NamedClients } from '../commands/named-clients.js';
 import { Settings } from '../commands/settings.js';
 import { GATEWAY_COMMANDS } from '../commands/table.js';
 import { Totals } from '../commands/totals.js';
@@ -47,6 +49,10 @@ export class Gateway implements GatewayState {
   readonly settings = new Settings();
   readonly cluster: GatewayState['cluster'];
   readonly scripts: GatewayState['scripts'];
+  readonly sharedScripts: GatewayState['sharedScripts'];
+  readonly calls: GatewayState['calls'];
+  readonly monitors: Monitors;
+  readonly namedClients: NamedClients;
   readonly subscriptions: GatewayState['subscriptions'];
   readonly users: GatewayState['users'];
   readonly guesses: GuessThrottle;
@@ -74,6 +80,10 @@ export class Gateway implements GatewayState {
     this.#engine = new Engine<RedisConnection>(client, ports, GATEWAY_COMMANDS, this.limits);
     this.cluster = this.#engine.cluster;
     this.scripts = this.#engine.scripts;
+    this.sharedScripts = this.#engine.sharedScripts;
+    this.calls = this.#engine.calls;
+    this.monitors = new Monitors(scheduler);
+    this.namedClients = new NamedClients(ports, this.#engine.batcher);
     this.subscriptions = this.#engine.subscriptions;
     this.users = this.#engine.users;
     this.guesses = new GuessThrottle(ports);
@@ -89,6 +99,8 @@ export class Gateway implements GatewayState {
       warn: (event, fields) => throttle.warn(event, event, fields),
       onClosed: (connection) => {
         this.clients.delete(connection);
+        this.monitors.remove(connection);
+        this.namedClients.remove(connection);
         if (this.clients.size === 0) this.#onEmpty?.();
       },
     };
@@ -104,6 +116,10 @@ export class Gateway implements GatewayState {
 
   get batcher(): GatewayState['batcher'] {
     return this.#engine.batcher;
+  }
+
+  get tasks(): GatewayState['tasks'] {
+    return this.#engine.tasks;
   }
 
   get blockedCount(): number {
@@ -148,7 +164,7 @@ export class Gateway implements GatewayState {
     await new Promise<void>((resolve) => {
       const timer = this.#context.scheduler.after(graceMs, resolve);
       this.#onEmpty = () => {
-        void Promise.all([this.#engine.close(), withdrawn]).then(() => {
+        void Promise.all([this.#engine.close(), this.namedClients.close(), withdrawn]).then(() => {
           timer.cancel();
           resolve();
         });

@@ -20,10 +20,12 @@ import {
 } from '../../limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import type { ByteString } from '../../codec/byte-string.js';
+import type { Arguments } from '../../keyspace/model/command.js';
 import type { ProtocolVersion } from '../../keyspace/model/reply.js';
+import { fullNameOf } from '../../keyspace/model/signature.js';
 import type { ClientState, GatewayState, ReplyMode } from '../commands/client-state.js';
 import type { ConnectedUser } from '../events/users.js';
-import type { Connection } from '../model/connection.js';
+import type { Connection, Shown } from '../model/connection.js';
 import type { Push, SharedBytes } from '../model/push.js';
 import { memoryOf } from '../model/units.js';
 import type { Pipeline } from '../pipeline/pipeline.js';
@@ -180,6 +182,11 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     return this.unreadBytes > this.#context.budget.unreadLimit(this, this.isAuthenticated);
   }
 
+  noteCommand(command: Shown, args: Arguments): void {
+    this.lastCommand = fullNameOf(command, args);
+    this.gateway.monitors.show(this, command, args);
+  }
+
   reply(bytes: ByteString): void {
     if (this.isClosing) return;
     this.gateway.totals.countReply(bytes);
@@ -189,11 +196,15 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     if (this.#isQuitting) this.#stopExecuting();
   }
 
-  /** Messages cannot wait as commands do, so a subscriber that reads too slowly is disconnected. */
   push(message: Push): void {
+    this.pushBytes(message.encodedFor(this.protocol));
+  }
+
+  /** Messages cannot wait as commands do, so a client that reads them too slowly is disconnected. */
+  pushBytes(bytes: ByteString | SharedBytes): void {
     if (this.isClosing) return;
     if (this.unreadBytes > this.gateway.limits.unreadBytes) this.evict();
-    else this.#write(message.encodedFor(this.protocol));
+    else this.#write(bytes);
   }
 
   flush(): void {
@@ -215,6 +226,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   reset(): void {
     this.#pipeline.reset();
+    this.gateway.monitors.remove(this);
     this.protocol = 2;
     this.db = 0;
     this.replyMode = 'on';
@@ -276,6 +288,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   #setLogin(login: ConnectedUser | undefined): void {
     if (login?.serial === this.login?.serial) return;
+    this.gateway.monitors.remove(this);
     this.gateway.users.remove(this.user, this);
     this.login = login;
     this.user = login?.serial ?? 0;
@@ -283,6 +296,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   }
 
   #onData(chunk: Buffer): void {
+    this.gateway.totals.inputBytes += chunk.length;
     if (!this.isAuthenticated) this.#beforeAuth.sizeBytes += chunk.length;
     // A closing connection reads and discards its input. Unread input would reset a TCP connection,
     // and the client could lose the last replies.
@@ -334,6 +348,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   #send(bytes: ByteString | SharedBytes): void {
     if (this.#phase === 'closed') return;
+    this.gateway.totals.outputBytes += (typeof bytes === 'string' ? bytes : bytes.buffer).length;
     this.#queue.push(bytes);
     this.#context.budget.setUnread(this, this.unreadBytes);
   }
@@ -434,7 +449,8 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   #waitsForReader(): boolean {
     if (this.#phase === 'flushing' || this.isCongested) return true;
-    return this.unreadBytes > REDIS_SUBSCRIBER_BACKLOG_BYTES && this.isSubscribed;
+    if (this.unreadBytes <= REDIS_SUBSCRIBER_BACKLOG_BYTES) return false;
+    return this.isSubscribed || this.gateway.monitors.has(this);
   }
 
   /** The client has read nothing for a long time. Its limit may have risen meanwhile. */

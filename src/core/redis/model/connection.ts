@@ -12,10 +12,13 @@ export interface Caller {
   readonly user: number;
 }
 
+export interface Shown extends CommandSignature {
+  /** Returns what MONITOR may show of a command with secrets, or undefined for nothing at all. */
+  readonly redact?: (args: Arguments) => Arguments | undefined;
+}
+
 export interface Connection extends Caller {
   db: number;
-  /** The name of the latest command, for CLIENT LIST. */
-  lastCommand: string;
   /** While this is false, only commands with `isAllowedBeforeAuth` run. */
   readonly isAuthenticated: boolean;
   /** While this is true, only commands with `isAllowedWhileSubscribed` run. */
@@ -24,6 +27,8 @@ export interface Connection extends Caller {
   readonly isEnding: boolean;
   /** While this is true, no further command starts. Call `Pipeline.run` when it becomes false. */
   readonly isCongested: boolean;
+  /** Reports a command that has passed the checks, for CLIENT LIST and MONITOR. */
+  noteCommand(command: Shown, args: Arguments): void;
   /**
    * Receives the RESP bytes of one reply for each command, in the order of the commands. They are
    * empty for a command that answers with push messages.
@@ -52,15 +57,21 @@ export type Answer = Reply | Encoded | typeof NO_REPLY;
  * A command that the gateway executes. It runs when all earlier commands of its connection have been
  * answered, and before any later one starts.
  */
-export interface ConnectionCommand<C> extends CommandSignature {
+export interface ConnectionCommand<C> extends Shown {
   readonly kind: 'connection';
   readonly isAllowedBeforeAuth?: boolean;
+  /** The command only copies its arguments, so they may be as large as those of a data command. */
+  readonly takesLargeArguments?: boolean;
   readonly isAllowedWhileSubscribed?: boolean;
   /**
    * By default, MULTI queues the command, and it runs when the reply to EXEC is built. `atLeader`
    * queues the leader's command of the same name instead.
    */
   readonly inMulti?: 'atOnce' | 'atLeader' | 'rejected';
+  /** Called at EXEC, before the transaction's commands go to the leader. */
+  beforeExec?(args: Arguments, connection: C): void;
+  /** Called with the leader's reply, if the leader has executed the command of a transaction. */
+  afterLeader?(args: Arguments, reply: ByteString, connection: C): void;
   /** The arity has been checked. It may throw a `CommandError`, or the error of a failed read. */
   run(args: Arguments, connection: C): Answer | Promise<Answer>;
 }

@@ -13,6 +13,10 @@ export function encodeReply(reply: Reply, protocol: ProtocolVersion): ByteString
   return bytes;
 }
 
+export function isError(reply: ByteString): boolean {
+  return reply.startsWith('-');
+}
+
 /** `text` begins with the error's code. Errors are the same in both protocols. */
 export function encodeError(text: ByteString): ByteString {
   return `-${errorReply(text).text}\r\n`;

@@ -18,6 +18,8 @@ export interface TransactionCommand extends CommandSignature {
   readonly kind: 'transaction';
   readonly name: 'multi' | 'exec' | 'discard' | 'watch' | 'unwatch';
   readonly keys: KeyPositions;
+  /** MULTI queues the command. The others run at once. */
+  readonly isQueued?: boolean;
 }
 
 export interface DataCommand extends LeaderCommand {
@@ -26,12 +28,19 @@ export interface DataCommand extends LeaderCommand {
 
 export type Command<C> = DataCommand | TransactionCommand | ConnectionCommand<C>;
 
+export const EXEC: TransactionCommand = {
+  kind: 'transaction',
+  name: 'exec',
+  arity: 1,
+  keys: NO_KEYS,
+};
+
 const TRANSACTION_COMMANDS: readonly TransactionCommand[] = [
   { kind: 'transaction', name: 'multi', arity: 1, keys: NO_KEYS },
-  { kind: 'transaction', name: 'exec', arity: 1, keys: NO_KEYS },
+  EXEC,
   { kind: 'transaction', name: 'discard', arity: 1, keys: NO_KEYS },
   { kind: 'transaction', name: 'watch', arity: -2, keys: ALL_KEYS },
-  { kind: 'transaction', name: 'unwatch', arity: 1, keys: NO_KEYS },
+  { kind: 'transaction', name: 'unwatch', arity: 1, keys: NO_KEYS, isQueued: true },
 ];
 
 /** The features of Redis that omnikv lacks, and the names of their commands. */
@@ -42,7 +51,8 @@ const MISSING_FEATURES: Readonly<Record<string, RegExp>> = {
   'geospatial indexes': /^geo(?:add|dist|hash|pos|radius|search)/,
   HyperLogLog: /^pf(?:add|count|merge|debug|selftest)$/,
   "Redis's serialization; use omnikv export and import": /^(?:dump|restore|migrate)$/,
-  MONITOR: /^monitor$/,
+  'the expiry of hash fields': /^h(?:p?expire(?:at|time)?|p?ttl|persist|[gs]etex)$/,
+  'LATENCY; use SLOWLOG and omnikv metrics': /^latency$/,
   "Redis's replication; it has its own": /^(?:replicaof|slaveof|p?sync|replconf|failover)$/,
   "Redis's files; use omnikv backup": /^(?:bgsave|bgrewriteaof|lastsave)$/,
 };

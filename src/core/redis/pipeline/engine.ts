@@ -1,6 +1,7 @@
 /** Executes Redis commands on an omnikv cluster, for all connections of one gateway. */
 
 import type { Client } from '../../client/index.js';
+import { CommandCounts } from '../../keyspace/statistics/command-counts.js';
 import { Subscriptions } from '../events/subscriptions.js';
 import { Users } from '../events/users.js';
 import { Waiters } from '../events/waiters.js';
@@ -13,6 +14,7 @@ import { Quorum } from '../requests/quorum.js';
 import { CommandTable } from './command-table.js';
 import { Pipeline, type PipelineContext } from './pipeline.js';
 import { ScriptCache } from './script-cache.js';
+import { SharedScripts } from './shared-scripts.js';
 import { TaskTurns } from './task-turns.js';
 
 export class Engine<C extends Connection> implements PipelineContext<C> {
@@ -26,6 +28,8 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
   readonly users: Users;
   readonly tasks: TaskTurns;
   readonly scripts: ScriptCache;
+  readonly sharedScripts: SharedScripts;
+  readonly calls = new CommandCounts();
 
   constructor(
     client: Client,
@@ -38,6 +42,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
     this.cluster = new Cluster(client, ports);
     this.quorum = new Quorum(client);
     this.batcher = new Batcher(this.cluster, this.quorum, limits.replyBytes);
+    this.sharedScripts = new SharedScripts(ports.scheduler, this.batcher, this.scripts);
     this.tasks = new TaskTurns(ports);
     this.keyListing = new KeyListing(this.batcher, limits.replyBytes);
     this.waiters = new Waiters(this.cluster, this.batcher);
@@ -53,6 +58,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
   close(): Promise<void> {
     this.waiters.close();
     this.users.close();
+    this.sharedScripts.close();
     return this.subscriptions.close();
   }
 }

@@ -16,21 +16,19 @@ import type { Subscriptions } from '../events/subscriptions.js';
 import type { Waiter } from '../events/waiter.js';
 import type { Waiters } from '../events/waiters.js';
 import type { Connection } from '../model/connection.js';
-import { encodeError } from '../model/encode-reply.js';
+import { encodeError, isError } from '../model/encode-reply.js';
 import { MAX_UNIT_BYTES } from '../model/units.js';
 import { isNoOp, RESUBMIT_MS, type Run } from '../requests/batcher.js';
-import type { Cluster } from '../requests/cluster.js';
 import { isUnavailable, isUnknownOutcome } from '../requests/failures.js';
 import { deleteNativeKeys } from '../requests/native-flush.js';
 import { waitsForQuorum } from '../requests/outage-policy.js';
 import { Inbox, type Incoming } from './inbox.js';
-import { encodeDiscarded, encodeFailure, type Outcome, type Plan, type Step } from './plan.js';
+import { encodeDiscarded, encodeFailure, type Plan, type Step, type Task } from './plan.js';
 import { Planner, type PlannerContext } from './planner.js';
 import { withBodies } from './script-cache.js';
 
 /** What the pipelines of one gateway share. */
 export interface PipelineContext<C> extends PlannerContext<C> {
-  readonly cluster: Cluster;
   readonly waiters: Waiters;
   readonly subscriptions: Subscriptions;
 }
@@ -322,7 +320,10 @@ export class Pipeline<C extends Connection> implements Run {
 
   /** Only the last step of a run can make the pipeline busy again. */
   #onResult(step: Step, result: UnitResult, sinceIdx: number): void {
-    const { waiters, scripts } = this.#context;
+    const { waiters, sharedScripts } = this.#context;
+    if (step.bodies !== undefined) {
+      sharedScripts.noteRun(step.unit.user, step.bodies, !hasSucceeded(result, step.unit));
+    }
     if (result.kind === 'blocked') this.#block(step, result, sinceIdx);
     else if (result.kind === 'discarded') this.#onDiscarded(step, result.error);
     else if (isNoOp(result)) this.#abort();
@@ -332,9 +333,6 @@ export class Pipeline<C extends Connection> implements Run {
         const { replies } = result;
         this.#settle(step.finish?.(replies) ?? `*${replies.length}\r\n${replies.join('')}`);
         return;
-      }
-      if (step.bodies !== undefined && result.reply.startsWith('-ERR Error compiling script')) {
-        for (const sha1 of step.bodies.keys()) scripts.delete(step.unit.user, sha1);
       }
       this.#connection.reply(result.reply);
     }
@@ -370,7 +368,7 @@ export class Pipeline<C extends Connection> implements Run {
     this.#waiter = this.#context.waiters.add({ unit, isRead, result, sinceIdx, onEnd });
   }
 
-  #settle(outcome: Outcome): void {
+  #settle(outcome: ReturnType<Task['run']>): void {
     if (typeof outcome === 'string') {
       this.#connection.reply(outcome);
       return;
@@ -395,6 +393,12 @@ export class Pipeline<C extends Connection> implements Run {
     this.close();
     this.#connection.abort(reason);
   }
+}
+
+/** An EXEC that a watched key has aborted, like a dropped unit, has run none of its commands. */
+function hasSucceeded(result: UnitResult, { isTransaction }: Unit): boolean {
+  if (result.kind === 'transaction') return !result.replies.some(isError);
+  return result.kind === 'reply' && !isTransaction && !isNoOp(result) && !isError(result.reply);
 }
 
 function countsSubscribers({ commands }: Unit): boolean {

@@ -4,7 +4,13 @@ import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import { OmnikvError } from '../../errors.js';
 import { unitBytes, type Unit } from '../../keyspace/batch/batch.js';
 import { encodeError, encodeReply } from '../model/encode-reply.js';
-import { Encoded, NO_REPLY, type Answer, type Caller, type ConnectionCommand } from '../model/connection.js';
+import {
+  Encoded,
+  NO_REPLY,
+  type Answer,
+  type Caller,
+  type ConnectionCommand,
+} from '../model/connection.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { replyOfFailure } from '../requests/failures.js';
 import type { Bodies } from './script-cache.js';
@@ -38,7 +44,8 @@ export class Step {
 /** Runs in the gateway, while no other command of its connection runs. */
 export interface Task {
   readonly kind: 'task';
-  run(): Outcome;
+  /** A task may prepare a step, which then runs in its place. */
+  run(): ByteString | Promise<ByteString | Step>;
 }
 
 /** A string is a reply that is known in advance. */

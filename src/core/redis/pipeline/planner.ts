@@ -1,23 +1,27 @@
 /** Turns the commands of one connection into plans, in order, after the checks that Redis makes. */
 
 import type { ByteString } from '../../codec/byte-string.js';
+import type { Unit } from '../../keyspace/batch/batch.js';
 import { integerOf } from '../../keyspace/model/arguments.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { NULL_ARRAY } from '../../keyspace/model/reply.js';
-import { checkSignature } from '../../keyspace/model/signature.js';
+import { checkSignature, fullNameOf } from '../../keyspace/model/signature.js';
+import type { CommandCounts } from '../../keyspace/statistics/command-counts.js';
 import {
   MAX_GATEWAY_ARGUMENTS,
   MAX_GATEWAY_COMMAND_BYTES,
   MAX_GATEWAY_REPLY_BYTES,
 } from '../../limits.js';
 import type { Connection, ConnectionCommand } from '../model/connection.js';
-import { encodeError, encodeReply, OK_BYTES } from '../model/encode-reply.js';
+import { encodeError, encodeReply, isError, OK_BYTES } from '../model/encode-reply.js';
 import type { MemoryLimits } from '../model/memory-limits.js';
 import { commandUnit, transactionUnit } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
+import type { Cluster } from '../requests/cluster.js';
 import type { KeyListing } from '../requests/key-listing.js';
 import {
   describeUnknown,
+  EXEC,
   type Command,
   type CommandTable,
   type DataCommand,
@@ -31,15 +35,20 @@ import {
   type Outcome,
   type Plan,
 } from './plan.js';
-import { sha1Of, type Bodies, type ScriptCache } from './script-cache.js';
+import type { Bodies, ScriptCache } from './script-cache.js';
+import type { SharedScripts } from './shared-scripts.js';
 import type { TaskTurns } from './task-turns.js';
 import { Transaction, type Queued } from './transaction.js';
 
 export interface PlannerContext<C> {
   readonly table: CommandTable<C>;
+  readonly cluster: Cluster;
   readonly batcher: Batcher;
   readonly keyListing: KeyListing;
   readonly scripts: ScriptCache;
+  readonly sharedScripts: SharedScripts;
+  /** The commands that the gateway has executed or rejected itself. */
+  readonly calls: CommandCounts;
   readonly tasks: TaskTurns;
   readonly limits: MemoryLimits;
 }
@@ -93,12 +102,11 @@ export class Planner<C extends Connection> {
       return this.#rejectCommand(command, NO_AUTH, '');
     }
     if (isTooLargeForGateway(command, args)) return this.reject(TOO_LARGE_FOR_GATEWAY);
-    const name = command.subcommands && args[1] ? fullName(command, args[1]) : command.name;
-    connection.lastCommand = name;
     if (connection.isInSubscriberMode && local?.isAllowedWhileSubscribed !== true) {
-      const message = `Can't execute '${name}': only ${SUBSCRIBER_COMMANDS} are allowed in this context`;
+      const message = `Can't execute '${fullNameOf(command, args)}': only ${SUBSCRIBER_COMMANDS} are allowed in this context`;
       return this.#rejectCommand(command, message, 'ERR ');
     }
+    connection.noteCommand(command, args);
     if (this.#transaction?.queued !== undefined && isQueued(command)) {
       if (local?.inMulti === 'rejected') {
         return this.reject('ERR Command not allowed inside a transaction');
@@ -130,27 +138,79 @@ export class Planner<C extends Connection> {
 
   #runLocally(command: ConnectionCommand<C>, args: Arguments): Outcome {
     const connection = this.#connection;
-    return this.#context.tasks.run(connection.user, () =>
-      this.isClosed ? '' : runLocally(command, args, connection),
-    );
+    const { tasks, calls, cluster } = this.#context;
+    return tasks.run(connection.user, () => {
+      if (this.isClosed) return '';
+      const startedAtMs = cluster.ports.clock.nowMs();
+      const outcome = runLocally(command, args, connection);
+      // The time in which a command waits for the leader does not count.
+      const durationMs = cluster.ports.clock.nowMs() - startedAtMs;
+      const count = (reply: ByteString): ByteString => {
+        const failedCalls = Number(isError(reply));
+        calls.add(fullNameOf(command, args), {
+          calls: 1,
+          durationMs,
+          rejectedCalls: 0,
+          failedCalls,
+        });
+        return reply;
+      };
+      return typeof outcome === 'string' ? count(outcome) : outcome.then(count);
+    });
   }
 
   #rejectCommand(command: Command<C>, message: string, code: string): ByteString {
-    if (command.name !== 'exec') return this.reject(code + message);
+    this.#context.calls.of(command.name).rejectedCalls++;
+    if (command !== EXEC) return this.reject(code + message);
     this.reset();
     return encodeAborted(message);
   }
 
   #planData(command: DataCommand, args: Arguments): Plan {
-    const bodies: Bodies | undefined = isScript(command) ? new Map() : undefined;
-    const { user } = this.#connection;
-    const sent = bodies ? this.#context.scripts.prepare(user, command.name, args, bodies) : args;
-    if (sent === undefined) return replyToUnknownScript(args);
-    const step = new Step(commandUnit(sent, this.#connection), command.access === 'read');
-    step.bodies = bodies;
+    if (command.script !== undefined) {
+      const step = this.#planScript(command, args);
+      if (step !== undefined) return step;
+      return this.#afterFetching([{ command, args }], () => {
+        return this.#planScript(command, args) ?? replyToUnknownScript(args);
+      });
+    }
+    const step = new Step(commandUnit(args, this.#connection), command.access === 'read');
     step.isLast = step.mayBlock = mayBlock(command, args);
     if (isFlush(command)) allowNativeFlush(step);
     return step;
+  }
+
+  /** Returns undefined if this gateway does not know the script. */
+  #planScript({ script, access }: DataCommand, args: Arguments): Step | undefined {
+    const bodies: Bodies = new Map();
+    const sent = this.#context.scripts.prepare(this.#connection.user, script!, args, bodies);
+    if (sent === undefined) return undefined;
+    const unit = commandUnit(sent, this.#connection);
+    const step = new Step(
+      script!.takes === 'body' ? { ...unit, hadBodies: true } : unit,
+      access === 'read',
+    );
+    step.bodies = bodies;
+    return step;
+  }
+
+  /** Fetches the scripts of these commands that another gateway may have loaded, and then plans. */
+  #afterFetching(queued: readonly Queued<C>[], plan: () => Plan): Plan {
+    const { sharedScripts } = this.#context;
+    const { user } = this.#connection;
+    const missing: string[] = [];
+    for (const { command, args } of queued) {
+      if (command.kind !== 'data' || command.script?.takes !== 'sha1') continue;
+      const sha1 = args[1]!.length === SHA1_LENGTH ? args[1]!.toLowerCase() : '';
+      if (sharedScripts.mayFetch(user, sha1)) missing.push(sha1);
+    }
+    if (missing.length === 0) return plan();
+    const run = async (): Promise<ByteString | Step> => {
+      await sharedScripts.fetch(user, missing);
+      const next = this.isClosed ? '' : plan();
+      return typeof next === 'object' && next.kind === 'task' ? next.run() : next;
+    };
+    return { kind: 'task', run };
   }
 
   #planKeys(args: Arguments): Plan {
@@ -163,6 +223,7 @@ export class Planner<C extends Connection> {
   #control({ name }: TransactionCommand, args: Arguments): Plan {
     const transaction = (this.#transaction ??= new Transaction(this.#context.limits));
     const isOpen = transaction.queued !== undefined;
+    this.#context.calls.of(name).calls++;
     switch (name) {
       case 'multi':
         if (isOpen) return encodeError('ERR MULTI calls can not be nested');
@@ -178,7 +239,7 @@ export class Planner<C extends Connection> {
         if (!isOpen) return encodeError('ERR EXEC without MULTI');
         this.executingBytes += transaction.heldBytes;
         this.reset();
-        return this.#exec(transaction);
+        return this.#afterFetching(transaction.queued!, () => this.#exec(transaction));
       case 'discard':
         if (!isOpen) return encodeError('ERR DISCARD without MULTI');
         this.reset();
@@ -205,7 +266,11 @@ export class Planner<C extends Connection> {
       return { kind: 'task', run: () => this.#splice(queued, parts, []) };
     }
     // The leader takes a unit without commands for one that was dropped.
-    const unit = transactionUnit(commands.length > 0 ? commands : [['ping']], connection, watches);
+    const unit: Unit = {
+      ...transactionUnit(commands.length > 0 ? commands : [['ping']], connection, watches),
+      isUnlisted: commands.length === 0,
+      hadBodies: bodies.size > 0 && queued.some(({ command }) => takesBody(command)),
+    };
     // Watches are checked among the writes, so that they notice a pop for a client that was woken.
     const isRead = watches.length === 0 && queued.every(({ command }) => !mayWrite(command));
     const step = new Step(unit, isRead);
@@ -230,13 +295,10 @@ export class Planner<C extends Connection> {
     // UNWATCH is the only transaction command that is queued, and EXEC forgets the keys anyway.
     if (command.kind === 'transaction') return OK_BYTES;
     if (command.kind === 'data') {
-      if (!isScript(command)) return args;
-      return scripts.prepare(user, command.name, args, bodies) ?? replyToUnknownScript(args);
+      if (command.script === undefined) return args;
+      return scripts.prepare(user, command.script, args, bodies) ?? replyToUnknownScript(args);
     }
-    // A later command of the transaction may call the script, before SCRIPT LOAD itself has run.
-    if (command.name === 'script' && args[1]!.toLowerCase() === 'load') {
-      scripts.add(user, sha1Of(args[2]!), args[2]!);
-    }
+    command.beforeExec?.(args, this.#connection);
     return command.inMulti === 'atLeader' ? args : undefined;
   }
 
@@ -257,8 +319,7 @@ export class Planner<C extends Connection> {
         if (typeof part === 'string') bytes += part;
         else if (part !== undefined) {
           const reply = replies[next++]!;
-          if (command.name === 'select' && reply === OK_BYTES)
-            this.#connection.db = Number(args[1]);
+          if (command.kind === 'connection') command.afterLeader?.(args, reply, this.#connection);
           bytes += reply;
         } else if (!this.#mayCollectMore(localBytes)) bytes += REPLY_TOO_LARGE;
         else if (command.kind === 'connection') {
@@ -285,19 +346,16 @@ export class Planner<C extends Connection> {
 }
 
 /** The work of these commands grows with their arguments, and runs on the shared event loop. */
-function isTooLargeForGateway<C>({ kind, name }: Command<C>, args: Arguments): boolean {
-  if (kind === 'data' || name === 'echo' || name === 'ping') return false;
+function isTooLargeForGateway<C>(command: Command<C>, args: Arguments): boolean {
+  if (command.kind === 'data') return false;
+  if (command.kind === 'connection' && command.takesLargeArguments === true) return false;
   if (args.length > MAX_GATEWAY_ARGUMENTS) return true;
   return args.reduce((sum, { length }) => sum + length, 0) > MAX_GATEWAY_COMMAND_BYTES;
 }
 
-function fullName({ name }: { readonly name: string }, subcommand: ByteString): string {
-  return `${name}|${subcommand.toLowerCase()}`;
-}
-
 function isQueued<C>(command: Command<C>): boolean {
   if (command.kind === 'connection') return command.inMulti !== 'atOnce';
-  return command.kind === 'data' || command.name === 'unwatch';
+  return command.kind === 'data' || command.isQueued === true;
 }
 
 function mayWrite<C>(command: Command<C>): boolean {
@@ -310,8 +368,8 @@ function mayBlock(command: DataCommand, args: Arguments): boolean {
   return !command.name.startsWith('xread') || args.some((word) => /^block$/i.test(word));
 }
 
-function isScript({ name }: DataCommand): boolean {
-  return name.startsWith('eval');
+function takesBody<C>(command: Command<C>): boolean {
+  return command.kind === 'data' && command.script?.takes === 'body';
 }
 
 function isFlush({ name }: { readonly name: string }): boolean {

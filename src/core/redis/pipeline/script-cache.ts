@@ -8,14 +8,21 @@
 import { createHash } from 'node:crypto';
 
 import type { ByteString } from '../../codec/byte-string.js';
-import type { Arguments } from '../../keyspace/model/command.js';
+import { findCommand } from '../../keyspace/commands/table.js';
+import type { Arguments, Command } from '../../keyspace/model/command.js';
 import { MAX_REDIS_SCRIPTS } from '../../limits.js';
 import { copyOf } from '../model/units.js';
 
-/** The bodies that a unit may need, by SHA-1 in lower case. */
-export type Bodies = Map<string, ByteString>;
+export interface CachedScript {
+  readonly body: ByteString;
+  /** Gives the script a second chance before it is evicted. */
+  isUsed: boolean;
+  /** The script is known to compile, and has been offered to the other gateways. */
+  isShared: boolean;
+}
 
-const BY_SHA1 = /^evalsha(_ro)?$/i;
+/** The scripts that a unit may need, by SHA-1 in lower case. */
+export type Bodies = Map<string, CachedScript>;
 
 export function sha1Of(body: ByteString): string {
   return createHash('sha1').update(body, 'latin1').digest('hex');
@@ -23,8 +30,7 @@ export function sha1Of(body: ByteString): string {
 
 export class ScriptCache {
   sizeBytes = 0;
-  /** `isUsed` gives a script a second chance before it is evicted. */
-  readonly #scripts = new Map<string, { readonly body: ByteString; isUsed: boolean }>();
+  readonly #scripts = new Map<string, CachedScript>();
   readonly #maxBytes: number;
 
   constructor(maxBytes: number) {
@@ -35,21 +41,24 @@ export class ScriptCache {
     return this.#scripts.size;
   }
 
-  get(user: number, sha1: string): ByteString | undefined {
+  get(user: number, sha1: string): CachedScript | undefined {
     const script = this.#scripts.get(keyOf(user, sha1));
     if (script !== undefined) script.isUsed = true;
-    return script?.body;
+    return script;
   }
 
-  add(user: number, sha1: string, body: ByteString): void {
-    if (body.length > this.#maxBytes || this.get(user, sha1) !== undefined) return;
+  /** Returns the script, even if it is too large to be cached. */
+  add(user: number, sha1: string, body: ByteString): CachedScript {
+    if (body.length > this.#maxBytes) return { body, isUsed: false, isShared: false };
+    const known = this.get(user, sha1);
+    if (known !== undefined) return known;
     for (const [oldest, script] of this.#scripts) {
       const fits = this.sizeBytes + body.length <= this.#maxBytes;
       if (fits && this.count < MAX_REDIS_SCRIPTS) break;
       this.#remove(oldest);
-      if (script.isUsed) this.#insert(oldest, script.body);
+      if (script.isUsed) this.#insert(oldest, script);
     }
-    this.#insert(keyOf(user, sha1), copyOf(body));
+    return this.#insert(keyOf(user, sha1), { body: copyOf(body), isUsed: false, isShared: false });
   }
 
   delete(user: number, sha1: string): void {
@@ -62,23 +71,28 @@ export class ScriptCache {
   }
 
   /**
-   * Returns the form in which EVAL, EVALSHA or their `_RO` variants are sent, and adds the script to
-   * `bodies`. Returns undefined if the script is unknown.
+   * Returns the form in which a command that runs a script is sent, and adds the script to `bodies`.
+   * Returns undefined if the script is unknown.
    */
-  prepare(user: number, name: string, args: Arguments, bodies: Bodies): Arguments | undefined {
-    const isBySha1 = name.startsWith('evalsha');
-    const sha1 = isBySha1 ? args[1]!.toLowerCase() : sha1Of(args[1]!);
+  prepare(
+    user: number,
+    { takes, twin }: NonNullable<Command['script']>,
+    args: Arguments,
+    bodies: Bodies,
+  ): Arguments | undefined {
+    const given = args[1]!;
+    const sha1 = takes === 'sha1' ? given.toLowerCase() : sha1Of(given);
     const known = this.get(user, sha1);
-    if (known === undefined && isBySha1) return undefined;
-    bodies.set(sha1, known ?? args[1]!);
-    if (known === undefined) this.add(user, sha1, args[1]!);
-    if (isBySha1 || known === undefined) return args;
-    return args.with(0, name.replace('eval', 'evalsha')).with(1, sha1);
+    if (known === undefined && takes === 'sha1') return undefined;
+    bodies.set(sha1, known ?? this.add(user, sha1, given));
+    return takes === 'sha1' || known === undefined ? args : args.with(0, twin).with(1, sha1);
   }
 
-  #insert(key: string, body: ByteString): void {
-    this.#scripts.set(key, { body, isUsed: false });
-    this.sizeBytes += body.length;
+  #insert(key: string, script: CachedScript): CachedScript {
+    script.isUsed = false;
+    this.#scripts.set(key, script);
+    this.sizeBytes += script.body.length;
+    return script;
   }
 
   #remove(key: string): void {
@@ -98,10 +112,11 @@ function keyOf(user: number, sha1: string): string {
 export function withBodies(commands: readonly Arguments[], bodies: Bodies): Arguments[] {
   const unsent = new Map(bodies);
   return commands.map((args) => {
-    const match = BY_SHA1.exec(args[0]!);
-    const sha1 = match === null ? '' : args[1]!.toLowerCase();
-    const body = unsent.get(sha1);
+    const script = findCommand(args[0]!)?.script;
+    if (script?.takes !== 'sha1') return args;
+    const sha1 = args[1]!.toLowerCase();
+    const body = unsent.get(sha1)?.body;
     unsent.delete(sha1);
-    return body === undefined ? args : args.with(0, `eval${match![1] ?? ''}`).with(1, body);
+    return body === undefined ? args : args.with(0, script.twin).with(1, body);
   });
 }

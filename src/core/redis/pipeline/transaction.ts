@@ -73,7 +73,7 @@ export class Transaction<C> {
       const error = this.#reserve(keys, keys.length);
       if (error !== undefined) throw new CommandError(error);
       const commands = keys.map((key) => ['exists', key]);
-      const unit = transactionUnit(commands, caller);
+      const unit = { ...transactionUnit(commands, caller), isUnlisted: true };
       const { result, sinceIdx } = await batcher.readFor(unit, () => caller.isEnding);
       if (result.kind === 'discarded') throw new CommandError(result.error);
       if (result.kind !== 'transaction' || this.isAbandoned) return;

@@ -112,6 +112,11 @@ export class Batcher {
     }
   }
 
+  /** Executes one write for a client, in its user's turn. */
+  writeFor(unit: Unit): Promise<Executed> {
+    return this.#execute(unit, { isRead: false, isOwn: false });
+  }
+
   #execute(unit: Unit, kind: { isRead: boolean; isOwn: boolean }): Promise<Executed> {
     return new Promise((resolve, reject) => {
       this.submit({

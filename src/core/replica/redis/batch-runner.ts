@@ -16,11 +16,14 @@ import type { ChangeLog } from '../../keyspace/execution/change-log.js';
 import { Draft } from '../../keyspace/execution/draft.js';
 import { Executor, type BatchOutcome } from '../../keyspace/execution/executor.js';
 import type { OverdueKeys } from '../../keyspace/execution/overdue-keys.js';
+import { Recorder } from '../../keyspace/execution/recorder.js';
 import type { FreeSpace } from '../../keyspace/execution/space-check.js';
 import { ALL_RIGHTS, commonRights, type Rights } from '../../keyspace/model/rights.js';
 import type { Capacity } from '../../keyspace/execution/size-limits.js';
 import type { Scope } from '../../keyspace/execution/unit-context.js';
+import { MAX_LENGTH, SLOWER_THAN } from '../../keyspace/statistics/slow-log.js';
 import { includesRole } from '../../kv/model/rights.js';
+import { storedSetting } from '../../kv/redis/settings.js';
 import { hashKey } from '../../kv/table/key-hash.js';
 import {
   DEFAULT_REDIS_WORK_LIMIT,
@@ -41,6 +44,7 @@ import type { LogClock } from '../requests/log-clock.js';
 import type { MemoryBudget } from '../requests/memory-guard.js';
 import type { Refusal } from '../requests/request.js';
 import type { ClockHold } from './clock-hold.js';
+import { DiscardLog } from './discard-log.js';
 import { UserIndex } from './user-index.js';
 import { accountOfBatch, accountOfUser, UserQueue, type Account } from './user-queue.js';
 
@@ -93,6 +97,7 @@ export class BatchRunner {
   readonly #options: BatchRunnerOptions;
   readonly #users: UserIndex;
   readonly #queue: UserQueue;
+  readonly #recorder: Recorder;
   /** The user whose long command is the first in each queue. */
   readonly #claims = new Map<Queue, { readonly account: Account; readonly atMs: number }>();
   /** The batch that the last call of `arrange` has allowed a long attempt. */
@@ -110,6 +115,14 @@ export class BatchRunner {
     this.#options = options;
     this.#users = new UserIndex(options.stateMachine);
     this.#queue = new UserQueue(() => options.clock.nowMs());
+    const discards = new DiscardLog(options.logger, options.clock);
+    this.#recorder = new Recorder({
+      node: this,
+      clock: options.clock,
+      wallMs: options.wallMs,
+      nameOf: (user) => this.#users.nameOf(user),
+      onDiscard: (discard) => discards.add(discard),
+    });
   }
 
   /** The memory that a command may use besides the data. */
@@ -177,6 +190,7 @@ export class BatchRunner {
   begin(mode: Scope['mode'], freeSpace?: FreeSpace): { executor: Executor; draft: Draft } {
     const { stateMachine, logClock, changeLog, wallMs, logger } = this.#options;
     this.#spareBytesOfExecutor = this.spareBytes;
+    this.#configureRecorder();
     const draft = new Draft(
       stateMachine.store,
       mode === 'round' ? (this.#buffer ??= new Uint8Array(REDIS_ROUND_BYTES)) : undefined,
@@ -192,6 +206,7 @@ export class BatchRunner {
       obstacleTo: this.#obstacleTo,
       capacity: this.#options.capacity,
       node: this,
+      recorder: this.#recorder,
       logIn: (name, passwordHash) => this.#users.logIn(name, passwordHash),
       changeLog: changeLog(),
       overdueKeys: this.#options.overdueKeys,
@@ -229,6 +244,15 @@ export class BatchRunner {
     if (user === 0 || ofGateway === undefined) return ofGateway;
     const ofUser = this.#users.rightsOf(user);
     return ofUser && commonRights(ofUser, ofGateway);
+  }
+
+  #configureRecorder(): void {
+    const { redis } = this.#options.stateMachine.store;
+    const slowerThanUs = Number(storedSetting(redis, SLOWER_THAN.name) ?? SLOWER_THAN.preset);
+    this.#recorder.slowerThanMs = slowerThanUs < 0 ? Infinity : slowerThanUs / 1_000;
+    this.#recorder.maxSlowCount = Number(
+      storedSetting(redis, MAX_LENGTH.name) ?? MAX_LENGTH.preset,
+    );
   }
 
   #rightsOfGateway(serial: number | undefined): Rights | undefined {

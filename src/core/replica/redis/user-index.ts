@@ -12,6 +12,7 @@ export class UserIndex {
   readonly #stateMachine: Pick<StateMachine, 'access'>;
   #indexed: AccessState['users'];
   #byName = new Map<ByteString, StoredUser>();
+  #names = new Map<number, ByteString>();
   #rights = new Map<number, Rights>();
 
   constructor(stateMachine: Pick<StateMachine, 'access'>) {
@@ -21,6 +22,12 @@ export class UserIndex {
   rightsOf(serial: number): Rights | undefined {
     this.#update();
     return this.#rights.get(serial);
+  }
+
+  /** A client with the rights of its gateway has the serial number 0, and is `default` in Redis. */
+  nameOf(serial: number): ByteString {
+    this.#update();
+    return this.#names.get(serial) ?? 'default';
   }
 
   logIn(name: ByteString, passwordHash: ByteString): Login | undefined {
@@ -35,6 +42,7 @@ export class UserIndex {
     if (users === this.#indexed) return;
     this.#indexed = users;
     this.#byName = new Map(users?.map((user) => [user.name, user]));
+    this.#names = new Map(users?.map(({ serial, name }) => [serial, name]));
     this.#rights = new Map(
       users?.map(({ serial, role, prefix, db }) => {
         return [serial, { mayWrite: role === 'writer', prefix: bytesOfText(prefix), db }];

@@ -1,0 +1,103 @@
+/** SLOWLOG, and the commands with which a gateway reads and resets the leader's counters. */
+
+import type { ArgumentCursor } from '../model/argument-cursor.js';
+import { integerFrom } from '../model/arguments.js';
+import { NO_KEYS, readCommand, type Command, type Context } from '../model/command.js';
+import { asCString, CommandError } from '../model/errors.js';
+import { OK, type Reply } from '../model/reply.js';
+import { checkDatabase, checkWriter } from '../model/rights.js';
+import { statisticsOf, type NodeStatistics } from '../statistics/node-statistics.js';
+import { MAX_LENGTH, type SlowCommand } from '../statistics/slow-log.js';
+
+/** Returns the numbers of hits, misses and expired keys. */
+export const LOOKUP_COUNTS = 'omnikv.lookups';
+/** Returns a string with a line `NAME CALLS MICROSECONDS FAILURES` for each command. */
+export const CALL_COUNTS = 'omnikv.calls';
+export const RESET_COUNTS = 'omnikv.resetcounts';
+
+const DEFAULT_COUNT = 10;
+const ENTRY_UNITS = 5;
+const LISTED_ENTRY_UNITS = 200;
+/** The leader does not know the connection of a command. Redis writes an unknown address like this. */
+const UNKNOWN_ADDRESS = '?:0';
+const HELP = [
+  'SLOWLOG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:',
+  'GET [<count>]',
+  'LEN',
+  'RESET',
+  'HELP',
+];
+
+/** SLOWLOG GET [count] | LEN | RESET | HELP */
+function slowLog(args: ArgumentCursor, context: Context): Reply {
+  const log = statisticsOf(context.node).slowLog;
+  const subcommand = args.next();
+  const option = subcommand.toLowerCase();
+  if (option === 'help') return HELP.map((text) => ({ kind: 'status', text }));
+  log.trim(Number(context.setting(MAX_LENGTH.name) ?? MAX_LENGTH.preset));
+  context.charge(ENTRY_UNITS * log.length);
+  if (option === 'reset') {
+    log.reset(context);
+    return OK;
+  }
+  const entries = log.visibleTo(context);
+  if (option === 'len') return entries.length;
+  if (args.left > 1) {
+    throw new CommandError(
+      `ERR unknown subcommand or wrong number of arguments for '${asCString(subcommand)}'. Try SLOWLOG HELP.`,
+    );
+  }
+  const count = args.hasNext()
+    ? integerFrom(-1, args.next(), 'ERR count should be greater than or equal to -1')
+    : DEFAULT_COUNT;
+  const listed = count < 0 ? entries : entries.slice(0, count);
+  context.charge(LISTED_ENTRY_UNITS * listed.length);
+  return listed.map(describe);
+}
+
+function describe({ id, unixMs, durationMs, args, userName }: SlowCommand): Reply {
+  const seconds = Math.floor(unixMs / 1_000);
+  return [id, seconds, Math.round(durationMs * 1_000), args, UNKNOWN_ADDRESS, userName];
+}
+
+/** The counters show what all users do, so they need the right to read every key (G39). */
+function countersOf(context: Context): NodeStatistics {
+  context.checkRights('');
+  for (const db of [0, 1]) checkDatabase(context.rights, db);
+  return statisticsOf(context.node);
+}
+
+function lookupCounts(_args: ArgumentCursor, context: Context): Reply {
+  const { hitCount, missCount, expiredCount } = countersOf(context);
+  return [hitCount, missCount, expiredCount];
+}
+
+function callCounts(_args: ArgumentCursor, context: Context): Reply {
+  const counts = [...countersOf(context).commands.byName];
+  context.charge(LISTED_ENTRY_UNITS * counts.length);
+  return counts
+    .map(([name, { calls, durationMs, failedCalls }]) => {
+      return `${name} ${calls} ${Math.round(durationMs * 1_000)} ${failedCalls}\n`;
+    })
+    .join('');
+}
+
+function resetCounts(_args: ArgumentCursor, context: Context): Reply {
+  checkWriter(context.rights);
+  countersOf(context).reset();
+  return OK;
+}
+
+export const SLOWLOG_COMMAND = readCommand('slowlog', -2, slowLog, {
+  keys: NO_KEYS,
+  isBannedInScripts: true,
+  subcommands: { get: -2, len: 2, reset: 2, help: 2 },
+});
+
+const INTERNAL = { keys: NO_KEYS, isInternal: true };
+
+export const COUNTER_SERVICES: readonly Command[] = [
+  readCommand(LOOKUP_COUNTS, 1, lookupCounts, INTERNAL),
+  readCommand(CALL_COUNTS, 1, callCounts, INTERNAL),
+  readCommand(RESET_COUNTS, 1, resetCounts, INTERNAL),
+];

@@ -1,0 +1,318 @@
+/** What an operator looks for: SLOWLOG, the counters of INFO, MONITOR and the log of discards. */
+
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
+
+import { Recorder, type Discard } from '../../src/core/keyspace/execution/recorder.js';
+import { findCommand } from '../../src/core/keyspace/commands/table.js';
+import { ALL_RIGHTS } from '../../src/core/keyspace/model/rights.js';
+import { statisticsOf } from '../../src/core/keyspace/statistics/node-statistics.js';
+import { SlowLog } from '../../src/core/keyspace/statistics/slow-log.js';
+import { silentLogger } from '../../src/core/platform/node/file-logger.js';
+import { commandUnit, GATEWAY, transactionUnit } from '../../src/core/redis/model/units.js';
+import { DiscardLog } from '../../src/core/replica/redis/discard-log.js';
+import { TestSocket } from './gateway-harness.js';
+import { encodeArguments } from './resp-streams.js';
+import {
+  SimulatedCluster,
+  type SimulatedGateway,
+  type TestConnection,
+} from './simulated-gateway.js';
+
+let cluster: SimulatedCluster;
+let gateway: SimulatedGateway;
+let redis: TestConnection;
+let shop: string;
+let bank: string;
+
+beforeAll(async () => {
+  cluster = new SimulatedCluster('statistics');
+  gateway = cluster.startGateway();
+  redis = gateway.connect();
+  shop = await gateway.addUser('shop', { prefix: 'shop:' });
+  bank = await gateway.addUser('bank');
+});
+
+beforeEach(() => redis.run('FLUSHALL', 'CONFIG RESETSTAT'));
+
+async function info(section: string, connection = redis): Promise<Record<string, string>> {
+  const [text] = (await connection.run(`INFO ${section}`)) as [string];
+  return Object.fromEntries(
+    [...text.matchAll(/^([^#:\r\n]+):(.*)\r$/gm)].map(([, name, value]) => [name!, value!]),
+  );
+}
+
+describe('INFO', () => {
+  test('counts each command once, under the name that its client used', async () => {
+    const script = "return redis.call('incr', 'n')";
+    const [sha1] = await redis.run(['SCRIPT', 'LOAD', `${script} + 1`]);
+    await redis.run(['EVAL', script, '0'], ['EVAL', script, '0'], `EVALSHA ${String(sha1)} 0`);
+    await redis.run('WATCH n', 'MULTI', 'LPOP n', 'GET n', 'EXEC', 'GET', 'KEYS *', 'PING');
+    const blocked = gateway.connect().send('BLPOP jobs 0');
+    await cluster.pass(100);
+    await redis.run('RPUSH jobs a');
+    await cluster.until(blocked);
+    const counts = Object.entries(await info('commandstats')).map(([name, value]) => {
+      const [, calls, rejected, failed] =
+        /^calls=(\d+),usec=\d+,usec_per_call=[\d.]+,rejected_calls=(\d+),failed_calls=(\d+)$/.exec(
+          value,
+        )!;
+      return `${name.slice('cmdstat_'.length)} ${calls!} ${rejected!} ${failed!}`;
+    });
+    expect(counts.toSorted()).toEqual([
+      'blpop 1 0 0',
+      'config|resetstat 1 0 0',
+      'eval 2 0 0',
+      'evalsha 1 0 0',
+      'exec 1 0 0',
+      'get 1 1 0',
+      'incr 3 0 0',
+      'keys 1 0 0',
+      'lpop 1 0 1',
+      'multi 1 0 0',
+      'ping 1 0 0',
+      'rpush 1 0 0',
+      'script|load 1 0 0',
+      'watch 1 0 0',
+    ]);
+  });
+
+  test('counts the hits and misses of reads, and the bytes on the network', async () => {
+    await redis.run(
+      'SET a 1',
+      'HSET h f v',
+      'GET a',
+      'MGET a b c',
+      'TTL a',
+      'HGET h none',
+      'INCR n',
+      'SCAN 0',
+    );
+    const before = await info('stats');
+    expect(before).toMatchObject({ keyspace_hits: '4', keyspace_misses: '2' });
+    await redis.run(['ECHO', 'e'.repeat(10_000)]);
+    const after = await info('stats');
+    for (const name of ['total_net_input_bytes', 'total_net_output_bytes']) {
+      expect(Math.floor((Number(after[name]) - Number(before[name])) / 1_000)).toBe(10);
+    }
+  });
+
+  test('counts each expired key once, whoever removes it', async () => {
+    await redis.run('SET a 1 PX 50', 'SADD s m', 'PEXPIRE s 50', 'SET kept 1 EX 99');
+    await cluster.pass(1_000);
+    for (let ttlMs = 1; ttlMs <= 10; ttlMs++) {
+      await redis.run(`SET b 1 PX ${ttlMs}`);
+      await cluster.pass(ttlMs + 1);
+      await redis.run('DEL b');
+    }
+    expect(await info('stats')).toMatchObject({ expired_keys: '12' });
+  });
+
+  test('shows a user with a prefix no counter of others', async () => {
+    await redis.run('GET a');
+    expect(Object.keys(await info('all', await gateway.logIn(shop))).join()).not.toMatch(
+      /cmdstat|keyspace_hits/,
+    );
+    expect(await info('all', await gateway.logIn(bank))).toHaveProperty('cmdstat_get');
+  });
+});
+
+describe('SLOWLOG', () => {
+  const logged = async (connection: TestConnection): Promise<string[]> => {
+    const [entries] = (await connection.run('SLOWLOG GET -1')) as [
+      [0, 0, 0, string[], '', string][],
+    ];
+    return entries
+      .map((entry) => `${entry[5]}: ${entry[3].join(' ')}`)
+      .filter((line) => !line.includes('SLOWLOG'))
+      .reverse();
+  };
+
+  test("shows every gateway's commands, but a user only its own (G39)", async () => {
+    await redis.run('CONFIG SET slowlog-log-slower-than 0', 'SLOWLOG RESET');
+    const [ofShop, ofBank] = [await gateway.logIn(shop), await cluster.startGateway().logIn(bank)];
+    await ofShop.run('SET shop:a 1');
+    await ofBank.run(['EVAL', 'return 1', '0']);
+    await ofBank.run(['EVAL', 'return 1', '0']);
+    await cluster.pass(2_000);
+    const scripts = ['bank: EVAL return 1 0', 'bank: eval return 1 0'];
+    expect(await logged(redis)).toEqual(['shop: SET shop:a 1', ...scripts]);
+    expect(await logged(ofShop)).toEqual(['shop: SET shop:a 1']);
+    expect(await logged(ofBank)).toEqual(scripts);
+    await ofShop.run('SLOWLOG RESET');
+    expect(await logged(redis)).toEqual(scripts);
+    await redis.run('CONFIG SET slowlog-max-len 2 slowlog-log-slower-than -1');
+    expect(await redis.run('GET a', 'SLOWLOG LEN', 'SLOWLOG RESET', 'SLOWLOG LEN')).toEqual([
+      null,
+      2,
+      '+OK',
+      0,
+    ]);
+  });
+
+  test("hides from a gateway with a prefix what is outside it, and keeps others' entries from a reader", () => {
+    const log = new SlowLog();
+    const callerOf = (prefix: string, mayWrite = true) => ({
+      user: 0,
+      rights: { ...ALL_RIGHTS, prefix, mayWrite },
+    });
+    for (const prefix of ['', 'a:', 'a:b:', 'c:']) {
+      log.add({ ...callerOf(prefix), args: [prefix], unixMs: 0, durationMs: 0, userName: '' }, 9);
+    }
+    log.reset(callerOf('', false));
+    expect(log.visibleTo(callerOf('a:')).flatMap(({ args }) => args)).toEqual(['a:b:', 'a:']);
+  });
+});
+
+describe('the leader', () => {
+  function timed() {
+    const clock = { ms: 0, nowMs: () => clock.ms };
+    const discards: Discard[] = [];
+    const recorder = new Recorder({
+      node: clock,
+      clock,
+      wallMs: () => 0,
+      nameOf: () => 'app',
+      onDiscard: (each) => discards.push(each),
+    });
+    Object.assign(recorder, { slowerThanMs: 10, maxSlowCount: 9 });
+    const run = (...calls: [line: string, durationMs: number][]): void => {
+      const commands = calls.map(([line]) => line.split(' '));
+      recorder.begin(
+        calls.length > 1 ? transactionUnit(commands, GATEWAY) : commandUnit(commands[0]!, GATEWAY),
+      );
+      commands.forEach((args, at) => {
+        recorder.noteCall(findCommand(args[0]!)!, args, false);
+        clock.ms += calls[at]![1];
+      });
+    };
+    const slow = () =>
+      statisticsOf(clock)
+        .slowLog.visibleTo({ user: 0, rights: ALL_RIGHTS })
+        .map(({ args, durationMs }) => `${args.join(' ')} ${durationMs}`)
+        .reverse();
+    return { recorder, run, slow, discards };
+  }
+
+  test('logs a slow command, and a transaction that is slow only as a whole', () => {
+    const { recorder, run, slow } = timed();
+    const runs: Parameters<typeof run>[] = [
+      [['get a', 9]],
+      [[`get ${'k'.repeat(130)}`, 10]],
+      [
+        ['get b', 1],
+        ['sort c', 20],
+        ['get d', 1],
+      ],
+      [
+        ['get e', 6],
+        ['get f', 6],
+      ],
+      [[`del${' k'.repeat(40)}`, 11]],
+    ];
+    for (const calls of runs) {
+      run(...calls);
+      recorder.finish({ kind: 'rest' }, ALL_RIGHTS);
+    }
+    run(['get again', 50]);
+    recorder.abandon();
+    expect(slow()).toEqual([
+      `get ${'k'.repeat(128)}... (2 more bytes) 10`,
+      'sort c 20',
+      'EXEC get e get f 12',
+      `del${' k'.repeat(30)} ... (10 more arguments) 11`,
+    ]);
+  });
+
+  test('reports a discarded command without its data', () => {
+    const { recorder, run, slow, discards } = timed();
+    run(['set secret value', 700]);
+    recorder.finish({ kind: 'discarded', error: 'OOM full' }, ALL_RIGHTS);
+    expect(discards).toEqual([{ command: 'set', user: 'app', durationMs: 700, error: 'OOM full' }]);
+    expect(slow()).toHaveLength(1);
+  });
+
+  test('limits the lines about cheap discards, but never omits a stall', () => {
+    const lines: unknown[] = [];
+    const log = new DiscardLog(
+      { ...silentLogger, warn: (_event, fields) => lines.push(fields) },
+      { nowMs: () => 0 },
+    );
+    const discard = { command: 'set', script: undefined, user: 'app', durationMs: 0, error: 'OOM' };
+    for (let count = 0; count < 1_000; count++) log.add(discard);
+    log.add({ ...discard, durationMs: 500 });
+    expect([lines.length, lines.at(-1)]).toMatchObject([101, { durationMs: 500, heldBack: 900 }]);
+  });
+});
+
+describe('MONITOR', () => {
+  async function monitor(...before: string[]): Promise<TestSocket> {
+    const socket = new TestSocket();
+    gateway.gateway.accept(socket.stream, { address: 'watcher:1', needsPassword: false });
+    socket.send([...before, 'MONITOR'].map((line) => encodeArguments(line.split(' '))).join(''));
+    await cluster.pass(100);
+    expect(socket.received).toBe('+OK\r\n'.repeat(before.length + 1));
+    socket.received = '';
+    return socket;
+  }
+  const linesOf = ({ received }: TestSocket) =>
+    received
+      .replaceAll(/^\+\d+\.\d{6} /gm, '')
+      .split('\r\n')
+      .slice(0, -1);
+
+  test('hides passwords, and shows a user only its own commands (G39)', async () => {
+    const [all, own] = [await monitor(), await monitor(shop)];
+    const password = shop.split(' ')[2]!;
+    const user = await gateway.logIn(shop);
+    await user.run(['SET', 'shop:a', '"\r\n\xff'], 'ACL WHOAMI');
+    await redis.run(
+      `HELLO 2 AUTH none ${password}`,
+      `HELLO ${password}`,
+      `CONFIG SET requirepass ${password}`,
+      `ACL SETUSER a >${password}`,
+      'GET b',
+    );
+    await cluster.pass(10);
+    const ofUser = ['[0 app:0] "SET" "shop:a" "\\"\\r\\n\\xff"', '[0 app:0] "ACL" "WHOAMI"'];
+    expect(linesOf(own)).toEqual(ofUser);
+    expect(linesOf(all)).toEqual(
+      expect.arrayContaining([
+        '[0 app:0] "AUTH" "(redacted)" "(redacted)"',
+        ...ofUser,
+        '[0 test:0] "GET" "b"',
+      ]),
+    );
+    expect(all.received).not.toContain(password);
+  });
+
+  test.each(['RESET', 'AUTH'])('ends with %s', async (command) => {
+    const socket = await monitor();
+    socket.send(`${command === 'AUTH' ? shop : command}\n`);
+    await cluster.pass(100);
+    await redis.run('GET secret');
+    await cluster.pass(10);
+    expect(socket.received).not.toContain('secret');
+  });
+});
+
+test('ACL names the user, and says that the rest of it is missing', async () => {
+  expect(await (await gateway.logIn(shop)).run('ACL WHOAMI')).toEqual(['shop']);
+  expect(await redis.run('ACL WHOAMI', 'ACL LIST')).toEqual([
+    'default',
+    "-ERR unknown subcommand 'LIST': omnikv does not support ACL, except for WHOAMI; use omnikv access",
+  ]);
+});
+
+test.each([
+  ['ASKING', 'Redis Cluster'],
+  ['MODULE LIST', 'modules'],
+  ['JSON.GET k', 'modules'],
+  ['FCALL f 0', 'functions'],
+  ['FUNCTION LOAD x', 'functions'],
+  ['HEXPIRE k 1 FIELDS 1 f', 'the expiry of hash fields'],
+  ['HPTTL k FIELDS 1 f', 'the expiry of hash fields'],
+])('%s names the missing feature', async (line, feature) => {
+  expect(await redis.run(line)).toEqual([
+    expect.stringContaining(`omnikv does not support ${feature}`),
+  ]);
+});
