@@ -41,6 +41,8 @@ export interface ViewOwner extends Meter {
   requireLevel(level: number): void;
   /** Adds work to the budget, for a step that is certain to end in a change. */
   earn(units: number): void;
+  /** Counts a hit or a miss, if the running command only reads. */
+  noteLookup(key: ByteString, isFound: boolean): void;
   random(): number;
   emit(effect: Effect): Collection | undefined;
   /** Removes a key whose deadline has passed. Returns false if the key must count as existing. */
@@ -233,6 +235,7 @@ export class DatabaseView implements Database {
     const length = typeof entry?.value === 'string' ? entry.value.length : 0;
     const valueLength = length > MAX_VALUE_BYTES ? 0 : length;
     owner.charge(LOOKUP_UNITS + (key.length >> 2) + Math.floor(valueLength / BYTES_PER_UNIT));
+    owner.noteLookup(key, entry !== undefined && !isDue(entry.expiry, owner.logMs));
     if (entry === undefined || !isDue(entry.expiry, owner.logMs)) return entry;
     // Only a clock entry ends a gateway's record, because its renewal may be waiting (V15).
     if (this.index === SUBSCRIPTIONS_DATABASE) return entry;

@@ -157,7 +157,8 @@ export class Executor {
     if (unit.commands.length === 0 && !unit.isTransaction) return DROPPED;
     const rights = rightsOf(unit.user);
     if (rights === undefined) return { kind: 'discarded', error: 'NOPERM this user was revoked' };
-    const { draft } = this.#options;
+    const { draft, recorder } = this.#options;
+    recorder?.begin(unit);
     const mark = draft.mark();
     const budget = new Budget(limits);
     let isDiscarded = false;
@@ -165,11 +166,14 @@ export class Executor {
       const result = this.#execute(unit, new UnitContext(this.#options, unit, rights, budget));
       checkSpace(this.#options, mark, result, budget);
       draft.checkDecodable(mark);
+      recorder?.finish(result, rights);
       return result;
     } catch (error) {
       this.#usedUnits += REPLAY_UNITS * draft.rewind(mark);
       const outcome = this.#outcomeOf(error, isTrial);
       isDiscarded = outcome.kind === 'discarded';
+      if (outcome.kind === 'discarded') recorder?.finish(outcome, rights);
+      else recorder?.abandon();
       return outcome;
     } finally {
       this.#usedUnits += budget.usedUnits;

@@ -23,6 +23,7 @@ import { DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
 import type { Draft } from './draft.js';
 import type { OverdueKeys } from './overdue-keys.js';
 import type { Overlay, State } from './overlay.js';
+import type { Recorder } from './recorder.js';
 import { AMPLE_CAPACITY, checkLargeUnit, checkValueSize, type Capacity } from './size-limits.js';
 import { ALL_RIGHTS, checkName, checkWriter, type Rights } from '../model/rights.js';
 
@@ -44,6 +45,8 @@ export interface Scope {
   readonly capacity?: () => Capacity;
   /** See `Context.node`. */
   readonly node: object;
+  /** Without it, the commands appear in no statistics. */
+  readonly recorder?: Recorder;
   /** A `round` may have effects, and removes overdue keys itself. A `read` has none (G14). */
   readonly mode: 'round' | 'read';
   /** A read reports the overdue keys here. Without it, they count as existing. */
@@ -127,6 +130,10 @@ export class UnitContext implements Context, ViewOwner {
     return (this.#isRead ??= commands.every((args) => findCommand(args[0]!)?.access === 'read'));
   }
 
+  get user(): number {
+    return this.#unit.user;
+  }
+
   get rights(): Rights {
     return this.#rights;
   }
@@ -155,6 +162,10 @@ export class UnitContext implements Context, ViewOwner {
 
   noteValue(sizeBytes: number): void {
     this.#budget.noteValue(sizeBytes);
+  }
+
+  noteLookup(key: ByteString, isFound: boolean): void {
+    this.#scope.recorder?.noteLookup(key, isFound);
   }
 
   random(): number {
@@ -207,6 +218,7 @@ export class UnitContext implements Context, ViewOwner {
   }
 
   call(command: Command, args: Arguments): Reply {
+    this.#scope.recorder?.noteCall(command, args, this.#depth > 0);
     this.#budget.charge(COMMAND_UNITS + args.length);
     if (command.access === 'write' && command.isInternal !== true) checkWriter(this.#rights);
     this.#depth += 1;

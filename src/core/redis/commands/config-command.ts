@@ -7,6 +7,7 @@ import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import { MatchMeter } from '../model/match-meter.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
+import { resetCounters } from './counters.js';
 import { readFigures } from './figures.js';
 import { withoutUnit } from './settings.js';
 import { withSubcommands } from './subcommands.js';
@@ -91,9 +92,9 @@ async function set(args: Arguments, client: ClientState): Promise<Reply> {
   return OK;
 }
 
-function resetTotals(_args: Arguments, { gateway, user }: ClientState): Reply {
-  if (user !== 0) return NOT_FOR_USERS;
-  gateway.totals.reset();
+async function resetTotals(_args: Arguments, client: ClientState): Promise<Reply> {
+  if (client.user !== 0) return NOT_FOR_USERS;
+  await resetCounters(client);
   return OK;
 }
 

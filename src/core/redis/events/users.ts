@@ -114,7 +114,7 @@ export class Users {
 
   /** Asks the leader until it answers, or until the user has no connection. */
   async #check(serial: number): Promise<void> {
-    const unit = commandUnit(['ping'], { ...GATEWAY, user: serial });
+    const unit = { ...commandUnit(['ping'], { ...GATEWAY, user: serial }), isUnlisted: true };
     while (this.#entries.has(serial)) {
       try {
         const { result } = await this.#batcher.execute(unit, true);

@@ -3,12 +3,14 @@
 import { bytesOfText } from '../../codec/byte-string.js';
 import { ChangeLog } from '../../keyspace/execution/change-log.js';
 import type { Capacity } from '../../keyspace/execution/size-limits.js';
+import { statisticsOf } from '../../keyspace/statistics/node-statistics.js';
 import type { StateObserver } from '../../kv/state-observer.js';
 import { refuse, type Read, type Refusal } from '../requests/request.js';
 import { BatchRunner, type BatchRunnerOptions } from './batch-runner.js';
 import { capacityOf, type CapacitySources } from './capacity.js';
 import { ClockHold, type ClockHoldOptions } from './clock-hold.js';
 import { EventFeed } from './event-feed.js';
+import { ExpiryCounter } from './expiry-counter.js';
 import { Reads } from './reads.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
 import { SpaceLimits, type SpaceLimitsOptions } from './space-limits.js';
@@ -39,6 +41,7 @@ export class RedisService {
   readonly clockHold: ClockHold;
   readonly #options: RedisServiceOptions;
   readonly #uploads: Uploads;
+  readonly #expiries: ExpiryCounter;
   readonly #space: SpaceLimits;
   /** Undefined until this node first meets a Redis command, so that other stores pay nothing. */
   #changeLog: ChangeLog | undefined;
@@ -59,6 +62,7 @@ export class RedisService {
       overdueKeys: sweeper.found,
       seed: firstId % 2 ** 31,
     });
+    this.#expiries = new ExpiryCounter(statisticsOf(runner));
     this.rounds = new Rounds({ ...options, runner, space, uploads, capacity });
     this.reads = new Reads({ ...options, runner, sweeper, clockHold: this.clockHold });
     this.events = new EventFeed({
@@ -87,10 +91,12 @@ export class RedisService {
       },
       onDelete: (index, key, isExpired) => {
         this.#onNativeChange(index, key);
+        if (isExpired) this.#expiries.onNativeExpiry(index, key);
         next.onDelete(index, key, isExpired);
       },
       onTouch: (key) => this.#onNativeChange(this.#options.stateMachine.appliedIdx, key),
       onEffect: (index, effect) => {
+        this.#expiries.onEffect(index, effect);
         this.#changes().addEffect(index, effect);
         this.#space.onEffect(effect);
         this.events.record(index, effect);

@@ -196,8 +196,13 @@ export class NodeMonitor implements HealthSource {
     const { replica, stateMachine } = this.#node;
     // A partly loaded state would look like a loss of data.
     const state = replica.isLoading ? undefined : stateMachine;
-    out.gauge('omnikv_keys', 'Keys in the store.', state?.store.keyCount);
-    out.gauge('omnikv_expiring_keys', 'Keys that have a TTL.', state?.store.expiringKeyCount);
+    const store = state?.store;
+    out.gauge('omnikv_keys', 'Keys in the store.', store && store.keyCount + store.redis.keyCount);
+    out.gauge(
+      'omnikv_expiring_keys',
+      'Keys that have a TTL.',
+      store && store.expiringKeyCount + store.redis.expiringCount,
+    );
     out.gauge(
       'omnikv_state_bytes',
       'The size that counts towards the quota.',

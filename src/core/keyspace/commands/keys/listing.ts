@@ -32,6 +32,7 @@ export const LISTING_COMMANDS: readonly Command[] = [
   readCommand(FEW_KEYS, 2, (args, context) => listKeys(args, context, MAX_FEW_PAGES), {
     keys: NO_KEYS,
     isInternal: true,
+    standsFor: 'keys',
   }),
   readCommand('randomkey', 1, (_, { db }) => db.randomKey() ?? null, { keys: NO_KEYS }),
 ];
