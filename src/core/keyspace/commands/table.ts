@@ -10,6 +10,7 @@ import { FIGURE_COMMANDS } from './figures.js';
 import { GATEWAY_SERVICES } from './gateways.js';
 import { HELD_REPLY_COMMANDS } from './held-replies.js';
 import { NAMED_CLIENT_SERVICES } from './named-clients.js';
+import { NOTIFY_SETTING_COMMANDS } from './notification-setting.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
 import { SHARED_SCRIPT_SERVICES } from './shared-scripts.js';
 import { COUNTER_SERVICES, SLOWLOG_COMMAND } from './statistics.js';
@@ -23,6 +24,7 @@ export const COMMANDS: readonly Command[] = [
   ...COUNTER_SERVICES,
   ...SHARED_SCRIPT_SERVICES,
   ...NAMED_CLIENT_SERVICES,
+  ...NOTIFY_SETTING_COMMANDS,
   ...FIGURE_COMMANDS,
   ...GATEWAY_SERVICES,
   ...HELD_REPLY_COMMANDS,
