@@ -44,6 +44,8 @@ export interface ViewOwner extends Meter {
   /** Counts a hit or a miss, if the running command only reads. */
   noteLookup(key: ByteString, isFound: boolean): void;
   random(): number;
+  /** Reports that a command has fetched the value of a key, for the LRU policies. */
+  noteUse(db: number, key: ByteString): void;
   emit(effect: Effect): Collection | undefined;
   /** Removes a key whose deadline has passed. Returns false if the key must count as existing. */
   removeOverdue(db: number, key: ByteString, expiry: Expiry): boolean;
@@ -82,7 +84,9 @@ export class DatabaseView implements Database {
   }
 
   get(key: ByteString): RedisValue | undefined {
-    return this.#find(key)?.value;
+    const value = this.#find(key)?.value;
+    if (value !== undefined) this.#owner.noteUse(this.index, key);
+    return value;
   }
 
   has(key: ByteString): boolean {
