@@ -128,7 +128,7 @@ export class EffectApplier {
       }
       case 'patch': {
         const old = database.get(key)?.value ?? this.#nativeValue(native);
-        const value = patched(typeof old === 'string' ? old : '', effect.offset, effect.bytes);
+        const value = patched(typeof old === 'string' ? old : '', effect);
         this.#setString(effect, native, value, this.#lifetimeOf(effect, native));
         return;
       }

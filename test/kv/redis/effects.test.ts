@@ -23,8 +23,8 @@ function observed(): { state: RedisState; events: string[] } {
 }
 
 const drop = (key: string, isExpired = false): Effect => ({ kind: 'drop', db: 0, key, isExpired });
-const patch = (key: string, offset: number, bytes: string): Effect => ({
-  kind: 'patch',
+const patch = (key: string, offset: number, bytes: string) => ({
+  kind: 'patch' as const,
   db: 0,
   key,
   offset,
@@ -53,6 +53,14 @@ describe('the encoding of effects', () => {
     expect(read).toThrow(DecodeFailure);
     expect(read).toThrow(reason);
   });
+});
+
+it.each([0, 1])('a patch can lengthen and shorten a string of database %i', (db) => {
+  const state = new RedisState();
+  state.run([set('k', 'abcdef', db), { ...patch('k', 1, 'XYZ'), db, replacedCount: 1 }]);
+  expect(state.contentOf('k', db)).toBe('aXYZcdef');
+  state.run([{ ...patch('k', 4, '-'), db, replacedCount: 3 }]);
+  expect(state.contentOf('k', db)).toBe('aXYZ-f');
 });
 
 describe('strings of database 0', () => {

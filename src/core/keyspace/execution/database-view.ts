@@ -118,13 +118,16 @@ export class DatabaseView implements Database {
     if (newTtl !== undefined) this.expire(key, newTtl);
   }
 
-  patch(key: ByteString, offset: number, bytes: ByteString): number {
-    const length = Math.max(this.string(key)?.length ?? 0, offset + bytes.length);
+  patch(key: ByteString, offset: number, bytes: ByteString, count = bytes.length): number {
+    const restLength = Math.max(0, (this.string(key)?.length ?? 0) - offset - count);
+    const length = offset + bytes.length + restLength;
+    const replacedCount = count === bytes.length ? undefined : count;
+    if (replacedCount !== undefined) this.#owner.requireLevel(LARGE_DATA_LEVEL);
     checkValueSize(length, this.#owner);
     // Every node copies the whole string when it applies the effect.
     this.#owner.earn(length >> 2);
     this.#owner.charge(length >> 3);
-    this.#write({ kind: 'patch', db: this.index, key, offset, bytes });
+    this.#write({ kind: 'patch', db: this.index, key, offset, bytes, replacedCount });
     return length;
   }
 

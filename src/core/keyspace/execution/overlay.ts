@@ -224,7 +224,7 @@ export class Overlay {
           : { value: effect.value, expiry: NO_EXPIRY };
       case 'patch':
         return {
-          value: patched((old?.value ?? '') as ByteString, effect.offset, effect.bytes),
+          value: patched((old?.value ?? '') as ByteString, effect),
           expiry,
           unixMs,
         };

@@ -162,8 +162,11 @@ export interface Database {
 
   /** Replaces whatever the key holds. `ttl` is at least 1 ms, or `keep`, or undefined for none. */
   set(key: ByteString, value: ByteString, ttl?: number | Ttl | 'keep'): void;
-  /** Overwrites part of a string, which is created or padded with zeros. Returns the new length. */
-  patch(key: ByteString, offset: number, bytes: ByteString): number;
+  /**
+   * Overwrites part of a string, which is created or padded with zeros. If `replacedCount` differs from
+   * the number of `bytes`, the rest of the string moves. Returns the new length.
+   */
+  patch(key: ByteString, offset: number, bytes: ByteString, replacedCount?: number): number;
   /** Sets or (undefined) removes the TTL of a key that exists. */
   expire(key: ByteString, ttl: number | Ttl | undefined): void;
   /** Returns whether the key existed. */

@@ -33,6 +33,8 @@ const TAGS = {
 const CLEAR_WITH_NATIVE = 9;
 /** An `expire` that ends with its Unix time, from feature level 5 on. */
 const EXPIRE_AT_TAG = 10;
+/** A `patch` that ends with the number of bytes that it replaces, from feature level 5 on. */
+const SPLICE_TAG = 15;
 
 export function writeEffect(writer: ByteWriter, effect: Effect): void {
   if (effect.kind === 'clear' && effect.hasNative === true) {
@@ -40,6 +42,7 @@ export function writeEffect(writer: ByteWriter, effect: Effect): void {
     return;
   }
   if (effect.kind === 'expire' && effect.unixMs !== undefined) writer.u8(EXPIRE_AT_TAG);
+  else if (effect.kind === 'patch' && effect.replacedCount !== undefined) writer.u8(SPLICE_TAG);
   else writer.u8(effect.kind === 'edit' ? formatOfEdit(effect.edit).tag : TAGS[effect.kind]);
   if (effect.kind === 'publish') {
     writer.byteString(effect.channel);
@@ -70,12 +73,14 @@ export function readEffect(reader: ByteReader): Effect {
   switch (tag) {
     case TAGS.set:
       return { kind: 'set', db, key, value: readElement(reader), keepsTtl: reader.bool() };
-    case TAGS.patch: {
+    case TAGS.patch:
+    case SPLICE_TAG: {
       const offset = reader.uint();
       const bytes = readElement(reader);
       if (offset + bytes.length > MAX_REDIS_VALUE_BYTES)
         throw new DecodeFailure('a patch is too long');
-      return { kind: 'patch', db, key, offset, bytes };
+      if (tag === TAGS.patch) return { kind: 'patch', db, key, offset, bytes };
+      return { kind: 'patch', db, key, offset, bytes, replacedCount: reader.uint() };
     }
     case TAGS.drop:
       return { kind: 'drop', db, key, isExpired: reader.bool() };
@@ -111,6 +116,7 @@ function writeKeyEffect(writer: ByteWriter, effect: KeyEffect): void {
     case 'patch':
       writer.uint(effect.offset);
       writer.byteString(effect.bytes);
+      if (effect.replacedCount !== undefined) writer.uint(effect.replacedCount);
       return;
     case 'drop':
       writer.bool(effect.isExpired);

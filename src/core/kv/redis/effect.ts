@@ -29,8 +29,16 @@ export type RedisValue = ByteString | Collection;
 export type KeyEffect = { readonly db: number; readonly key: ByteString } & (
   | /** Replaces whatever the key holds by a string, and removes its TTL unless `keepsTtl`. */
     { readonly kind: 'set'; readonly value: ByteString; readonly keepsTtl: boolean }
-  /** Overwrites part of a string, which is created or padded with zeros as needed. The TTL stays. */
-  | { readonly kind: 'patch'; readonly offset: number; readonly bytes: ByteString }
+  /**
+   * Overwrites part of a string, which is created or padded with zeros as needed. The TTL stays. With
+   * `replacedCount`, which needs feature level 5, `bytes` replace that many bytes, and the rest moves.
+   */
+  | {
+      readonly kind: 'patch';
+      readonly offset: number;
+      readonly bytes: ByteString;
+      readonly replacedCount?: number | undefined;
+    }
   | { readonly kind: 'drop'; readonly isExpired: boolean }
   /** Replaces whatever the key holds by a copy of a collection, without a TTL. */
   | { readonly kind: 'copy'; readonly fromDb: number; readonly fromKey: ByteString }

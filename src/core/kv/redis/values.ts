@@ -51,9 +51,10 @@ export function isDroppedWhenEmpty(collection: Collection): boolean {
 }
 
 /** Overwrites part of a string, which is padded with zeros up to `offset`. */
-export function patched(old: ByteString, offset: number, bytes: ByteString): ByteString {
+export function patched(old: ByteString, patch: Extract<Effect, { kind: 'patch' }>): ByteString {
+  const { offset, bytes, replacedCount = bytes.length } = patch;
   if (offset >= old.length) return old.padEnd(offset, '\0') + bytes;
-  return old.slice(0, offset) + bytes + old.slice(offset + bytes.length);
+  return old.slice(0, offset) + bytes + old.slice(offset + replacedCount);
 }
 
 export function lifetimeOfEffect({ ttlMs, unixMs }: Extract<Effect, { kind: 'expire' }>): Lifetime {
