@@ -11,6 +11,7 @@ function lines(text: string): string[] {
 export const SEED = lines(`
   set @s 7 ex 9999, set @t 8, hset @h f 1, rpush @l 1 2, rpush @m 1, sadd @e a b, sadd @f a
   zadd @z 1 a 2 b, zadd @y 1 a, xadd @x 1-1 f v, xadd @x 2-1 f v, xadd @w 1-1 f v
+  pfadd @p a, pfadd @q b, geoadd @g 13 52 a 14 52 b
   xgroup create @x g 0, xgroup create @w g 0, xreadgroup group g c count 1 streams @x >`);
 
 export const COMMAND_RIGHTS = {
@@ -27,6 +28,8 @@ export const COMMAND_RIGHTS = {
     zrange @z 0 1, zrevrange @z 0 1, zrangebyscore @z 0 9, zrevrangebyscore @z 9 0
     zrangebylex @z - +, zrevrangebylex @z + -
     xlen @x, xrange @x - +, xrevrange @x + -, xread streams @x @w 0 0, xpending @x g
+    pfcount @p @q, geopos @g a, geohash @g a, geodist @g a b, geosearch @g frommember a byradius 99 km
+    georadius_ro @g 13 52 99 km, georadiusbymember_ro @g a 99 km
     xinfo stream @x, xinfo groups @x, xinfo consumers @x g
     exists @s @t, touch @s @t, type @s, sort_ro @l by @* get @*, object encoding @s, object refcount @s
     memory usage @s, ttl @s, pttl @s, expiretime @s, pexpiretime @s, scan 0 match @*, keys @*`),
@@ -50,6 +53,8 @@ export const COMMAND_RIGHTS = {
     xgroup createconsumer @x g d, xgroup delconsumer @x g c
     blpop @n @l 1, brpop @n @l 1, blmpop 1 2 @n @l left, brpoplpush @l @m 1, blmove @l @m left left 1
     bzpopmin @n @z 1, bzpopmax @n @z 1, bzmpop 1 2 @n @z min
+    pfadd @p c, pfmerge @n @p @q, geoadd @g 15 52 c, geosearchstore @n @g frommember a byradius 99 km
+    georadius @g 13 52 99 km store @n, georadiusbymember @g a 99 km storedist @n
     del @s @t, unlink @s @t, rename @s @n, renamenx @s @n, copy @s @n, copy @h @n, move @s 2
     sort @l by @* get @* store @n
     expire @s 9, pexpire @s 9000, expireat @s 1, pexpireat @s 1, persist @s`),
@@ -64,7 +69,7 @@ export const COMMAND_RIGHTS = {
   subscribes: lines('subscribe @c, psubscribe @*, ssubscribe @c'),
   watches: lines('watch @s @t'),
   /** These would affect all clients of the gateway, so no user may run them. */
-  changesGateway: lines('config set list-max-listpack-size 5, config resetstat'),
+  changesGateway: lines('config set list-max-listpack-size 5, config resetstat, sentinel reset *'),
   /** What these show or change is limited to the user. users.test.ts has a test for each. */
   isPerUser: lines(`
     client list, client kill, client unblock, script load, script exists, script flush, info

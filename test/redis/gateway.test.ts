@@ -41,7 +41,7 @@ describe('connection commands', () => {
     ['CLIENT REPLY OFF\nECHO a\nCLIENT REPLY SKIP\nCLIENT REPLY ON', '+OK\r\n'],
     ['CLIENT KILL ID 1\nCLIENT KILL ID 1 SKIPME no\nPING', ':0\r\n:1\r\n'],
     ['CLIENT TRACKING ON', '-ERR omnikv does not support client tracking\r\n'],
-    ['PFADD a b', "-ERR unknown command 'PFADD': omnikv does not support HyperLogLog\r\n"],
+    ['JSON.GET a', "-ERR unknown command 'JSON.GET': omnikv does not support modules\r\n"],
     [
       'EXEC\nCONFIG RESETSTAT\nHELLO 4\nINFO errorstats',
       /stats\r\nerrorstat_NOPROTO:count=1\r\n\r/,

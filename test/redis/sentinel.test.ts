@@ -132,5 +132,50 @@ it('gateways on loopback write nothing until one is asked, and are never named t
 
 it('no client can send Sentinel clients elsewhere', async () => {
   const client = new SimulatedCluster('forge').startGateway().connect();
-  expect((await client.run('publish +switch-master x'))[0]).toMatch(/^-NOPERM/);
+  for (const channel of '+switch-master +reboot +sentinel +slave -sdown switch-master'.split(' ')) {
+    const publish = ['publish', channel, 'x'];
+    const replies = await client.run(publish, ['eval', 'redis.pcall(unpack(ARGV))', '0', ...publish]);
+    expect(replies).toEqual([expect.stringMatching(/^-NOPERM/), expect.stringMatching(/^-NOPERM/)]);
+  }
+  expect(await client.run('publish +15551234 x')).toEqual([0]);
+});
+
+it("a user with a prefix hears Sentinel's events and its own channels through patterns, and nothing else", async () => {
+  const { cluster, a, c, auth } = await threeGateways('patterns');
+  const [nodeRedis, lettuce, owner] = [await c.logIn(auth), await c.logIn(auth), c.connect()];
+  await nodeRedis.run('psubscribe switch-master [-+]sdown +slave +sentinel [-+]odown');
+  await lettuce.run('psubscribe *');
+  const [count] = await owner.run('publish bank:news secret', 'publish shop:news sale');
+  expect(count).toBe(0);
+  a.intercept = noQuorum;
+  await cluster.pass(9_000);
+  expect(nodeRedis.messages.filter((message) => String(message).includes('master mymaster'))).toEqual([
+    ['pmessage', '[-+]sdown', '+sdown', 'master mymaster a 6379'],
+    ['pmessage', '[-+]odown', '+odown', 'master mymaster a 6379 #quorum 1/1'],
+  ]);
+  expect(lettuce.messages.map((message) => (message as string[])[2])).toEqual(
+    'shop:news +sdown +odown +switch-master +sdown'.split(' '),
+  );
+});
+
+it('a gateway that is down counts as a Sentinel, also for one that starts later, until a reset', async () => {
+  const { cluster, a, b, c } = await threeGateways('count');
+  const viewOf = async (gateway: SimulatedGateway) => {
+    const replies = await gateway.connect().run('sentinel master mymaster', 'sentinel sentinels mymaster');
+    return String(replies).match(/(?<=num-other-sentinels,)\d+|(?<=name,)\w(?=:)|s_down/g);
+  };
+  const listener = b.connect();
+  await listener.run('psubscribe *');
+  await cluster.pass(2_000);
+  c.intercept = noQuorum;
+  await cluster.pass(9_000);
+  expect(await viewOf(b)).toEqual(['2', 'a', 'c', 's_down']);
+  await cluster.until(a.gateway.close(5_000));
+  expect(await viewOf(await announced(cluster, 'a'))).toEqual(['2', 'b', 'c', 's_down']);
+
+  expect(await b.connect().run('sentinel reset other', 'sentinel reset my*')).toEqual([0, 1]);
+  expect(await viewOf(await announced(cluster, 'd'))).toEqual(['2', 'b', 'a']);
+  await cluster.pass(1_100);
+  expect(await viewOf(b)).toEqual(['2', 'a', 'd']);
+  expect(String(listener.messages.at(-1))).toMatch(/\+sentinel,sentinel \w{40} d 6379 @ mymaster b 6379$/);
 });

@@ -261,7 +261,9 @@ it('a scan returns every member that stays, although the set grows and shrinks',
 });
 
 it('a patch overwrites, extends or pads a string', () => {
-  expect([patched('abcd', 1, 'X'), patched('ab', 1, 'XYZ'), patched('a', 3, 'X')]).toEqual([
+  const patch = (old: string, offset: number, bytes: string) =>
+    patched(old, { kind: 'patch', db: 0, key: 'k', offset, bytes });
+  expect([patch('abcd', 1, 'X'), patch('ab', 1, 'XYZ'), patch('a', 3, 'X')]).toEqual([
     'aXcd',
     'aXYZ',
     'a\0\0X',

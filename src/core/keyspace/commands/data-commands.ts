@@ -1,7 +1,10 @@
 /** The commands on keys, strings, hashes, lists, sets, sorted sets and streams. */
 
 import type { Command } from '../model/command.js';
+import { GEO_MEMBER_COMMANDS } from './geo/members.js';
+import { GEO_SEARCH_COMMANDS } from './geo/search.js';
 import { HASH_COMMANDS } from './hashes.js';
+import { HYPERLOGLOG_COMMANDS } from './hyperloglog/commands.js';
 import { DATABASE_COMMANDS } from './keys/databases.js';
 import { EXPIRY_COMMANDS } from './keys/expiry.js';
 import { INTROSPECTION_COMMANDS } from './keys/introspection.js';
@@ -47,4 +50,7 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...SORTED_SET_POP_COMMANDS,
   ...SORTED_SET_ALGEBRA_COMMANDS,
   ...STREAM_COMMANDS,
+  ...HYPERLOGLOG_COMMANDS,
+  ...GEO_MEMBER_COMMANDS,
+  ...GEO_SEARCH_COMMANDS,
 ];

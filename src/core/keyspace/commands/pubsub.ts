@@ -19,6 +19,7 @@ import { asCString, CommandError, DiscardError, syntaxError } from '../model/err
 import { Glob } from '../model/glob.js';
 import { OK, type Reply } from '../model/reply.js';
 import { countPatternSubscribers } from './pattern-count.js';
+import { isSentinelChannel } from './sentinel-channels.js';
 
 const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
 export type TopicKind = (typeof TOPIC_KINDS)[number];
@@ -35,13 +36,6 @@ export const CHECK_TOPICS = 'omnikv.topics';
 const SHARD_SUFFIX = '\0\u00ffshard';
 const MAX_CHANNEL_BYTES = MAX_REDIS_KEY_BYTES - SHARD_SUFFIX.length;
 const PAGE_KEYS = 1_000;
-
-export const SWITCH_MASTER = '+switch-master';
-/**
- * Sentinel clients subscribe to these, and follow what they say. Therefore every user may subscribe
- * to them, and none may publish.
- */
-const SENTINEL_CHANNELS = new Set([SWITCH_MASTER, '+slave-reconf-done', '+replica-reconf-done']);
 
 /** Returns the sharded channel that a channel of the log stands for, if it stands for one. */
 export function shardChannelOf(channel: ByteString): ByteString | undefined {
@@ -98,7 +92,7 @@ function publish(args: ArgumentCursor, context: Context): Reply {
   if (shardChannelOf(channel) !== undefined) {
     throw new DiscardError('ERR omnikv reserves the end of this name for sharded channels');
   }
-  if (SENTINEL_CHANNELS.has(channel)) {
+  if (isSentinelChannel(channel)) {
     throw new DiscardError('NOPERM omnikv reserves this channel for Sentinel discovery');
   }
   const count =
@@ -164,7 +158,7 @@ function describe(args: ArgumentCursor, context: Context): Reply {
 
 function checkTopic(context: Context, kind: ByteString, name: ByteString): void {
   checkLength(name);
-  if (context.rights.prefix === '' || (kind === 'channel' && SENTINEL_CHANNELS.has(name))) return;
+  if (context.rights.prefix === '' || (kind === 'channel' && isSentinelChannel(name))) return;
   context.charge(name.length);
   context.checkRights(kind === 'pattern' ? new Glob(name).prefix : name);
 }

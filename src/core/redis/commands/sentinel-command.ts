@@ -1,38 +1,44 @@
 /** The subcommands of SENTINEL with which clients find a gateway. */
 
-import { createHash } from 'node:crypto';
-
 import { formatEndpoint, type TcpEndpoint } from '../../endpoint.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { CommandError } from '../../keyspace/model/errors.js';
+import { Glob } from '../../keyspace/model/glob.js';
 import { NULL_ARRAY, type Reply } from '../../keyspace/model/reply.js';
 import { REDIS_ANNOUNCEMENT_TTL_MS } from '../../limits.js';
-import type { GatewayGroup } from '../events/discovery.js';
+import { runIdOf, type GatewayGroup } from '../events/sentinel-events.js';
+import { MatchMeter } from '../model/match-meter.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { withSubcommands } from './subcommands.js';
 
 function describe(endpoint: TcpEndpoint, more: Readonly<Record<string, string | number>>): Reply {
-  const address = formatEndpoint(endpoint);
   const fields = {
-    name: address,
+    name: formatEndpoint(endpoint),
     ip: endpoint.host,
     port: endpoint.port,
-    runid: createHash('sha1').update(address).digest('hex'),
+    runid: runIdOf(endpoint),
     'down-after-milliseconds': REDIS_ANNOUNCEMENT_TTL_MS,
     ...more,
   };
   return { kind: 'map', items: Object.entries(fields).flat().map(String) };
 }
 
-function describeMaster({ master, others }: GatewayGroup, name: string): Reply {
+function describeMaster({ master, others, down }: GatewayGroup, name: string): Reply {
   return describe(master, {
     name,
     flags: 'master',
     'role-reported': 'master',
     'num-slaves': 0,
-    'num-other-sentinels': others.length,
+    'num-other-sentinels': others.length + down.length,
     quorum: 1,
   });
+}
+
+function describeSentinels({ others, down }: GatewayGroup): Reply {
+  return [
+    ...others.map((peer) => describe(peer, { flags: 'sentinel' })),
+    ...down.map((peer) => describe(peer, { flags: 's_down,sentinel,disconnected' })),
+  ];
 }
 
 /** A gateway without a quorum knows no master, which makes a client ask the next Sentinel. */
@@ -53,6 +59,15 @@ async function masters(_args: Arguments, { gateway }: ClientState): Promise<Repl
   return group === undefined ? [] : [describeMaster(group, gateway.masterName)];
 }
 
+/** SENTINEL RESET pattern */
+async function reset([, , pattern = '']: Arguments, { gateway, user }: ClientState): Promise<Reply> {
+  if (user !== 0) throw new CommandError('NOPERM this user may not change what all clients of a gateway share');
+  const { discovery, masterName } = gateway;
+  if (discovery === undefined || !new MatchMeter().matches(new Glob(pattern), masterName)) return 0;
+  await discovery.forgetDown();
+  return 1;
+}
+
 function aboutMaster(answer: (group: GatewayGroup, name: string) => Reply) {
   const run = async (args: Arguments, client: ClientState): Promise<Reply> => {
     const group = await groupOf(args, client);
@@ -67,7 +82,8 @@ export const SENTINEL_COMMAND: GatewayCommand = withSubcommands('sentinel', {
   'get-master-addr-by-name': { arity: 3, usage: '<master-name>', run: masterAddress },
   masters: { arity: 2, run: masters },
   master: aboutMaster(describeMaster),
-  sentinels: aboutMaster(({ others }) => others.map((one) => describe(one, { flags: 'sentinel' }))),
+  sentinels: aboutMaster(describeSentinels),
   replicas: aboutMaster(() => []),
   slaves: aboutMaster(() => []),
+  reset: { arity: 3, usage: '<pattern>', run: reset },
 });

@@ -22,6 +22,8 @@ import type { Batcher } from '../requests/batcher.js';
 import type { ClusterPorts } from '../requests/cluster.js';
 import { isUnavailable } from '../requests/failures.js';
 import type { Quorum } from '../requests/quorum.js';
+import { KnownGateways, type Listing } from './known-gateways.js';
+import { eventsBetween, type GatewayGroup } from './sentinel-events.js';
 
 export interface DiscoveryOptions extends Pick<ClusterPorts, 'clock' | 'scheduler'> {
   readonly batcher: Batcher;
@@ -29,15 +31,10 @@ export interface DiscoveryOptions extends Pick<ClusterPorts, 'clock' | 'schedule
   readonly masterName: string;
   /** The address at which clients reach this gateway. */
   readonly endpoint: TcpEndpoint;
-  readonly onSwitch: (from: TcpEndpoint, to: TcpEndpoint) => void;
+  /** Sends a Sentinel's message to the subscribers of this gateway. */
+  readonly publish: (channel: string, message: string) => void;
   /** The gateway has had no quorum for long, and its clients know other gateways. */
   readonly onIsolated: () => void;
-}
-
-export interface GatewayGroup {
-  readonly master: TcpEndpoint;
-  /** The announced gateways except this one. */
-  readonly others: readonly TcpEndpoint[];
 }
 
 /** The quorum counts as lost before the other gateways can see the announcement end. */
@@ -58,8 +55,9 @@ export class Discovery {
   readonly #options: DiscoveryOptions;
   readonly #address: string;
   readonly #groupName: string;
+  readonly #known: KnownGateways;
   #isAnnouncing: boolean;
-  #group: GatewayGroup | undefined;
+  #group: Omit<GatewayGroup, 'down'> | undefined;
   #answeredAtMs = -Infinity;
   /** When a node last confirmed the quorum while an announcement was waiting. */
   #confirmedAtMs = -Infinity;
@@ -76,6 +74,9 @@ export class Discovery {
     this.#options = options;
     this.#address = formatEndpoint(options.endpoint);
     this.#groupName = `${isLoopback ? 'loopback' : 'network'}:${options.masterName}`;
+    this.#known = new KnownGateways(this.#groupName, options.clock, (unit, isRead) =>
+      this.#execute(unit, isRead),
+    );
     this.#isAnnouncing = !isLoopback;
     this.#onTick();
   }
@@ -95,7 +96,21 @@ export class Discovery {
     const isFirstUse = !this.#isAnnouncing;
     this.#isAnnouncing = true;
     if (isFirstUse || !this.hasQuorum) await this.#briefly(this.#refresh());
-    return this.hasQuorum ? this.#group : undefined;
+    if (this.#known.loading !== undefined) await this.#briefly(this.#known.loading);
+    return this.hasQuorum ? this.#wholeGroup : undefined;
+  }
+
+  get #wholeGroup(): GatewayGroup | undefined {
+    return this.#group && { ...this.#group, down: this.#peersAmong(this.#known.down) };
+  }
+
+  #peersAmong(addresses: readonly string[]): TcpEndpoint[] {
+    return endpointsOf(addresses.filter((address) => address !== this.#address));
+  }
+
+  /** Stops counting the gateways that are down. */
+  forgetDown(): Promise<void> {
+    return this.#briefly(this.#known.forgetDown());
   }
 
   /** Withdraws the announcement, so that the other gateways name a new master at once. */
@@ -173,10 +188,7 @@ export class Discovery {
     return [ANNOUNCE_GATEWAY, this.#groupName, address, String(ttlMs)];
   }
 
-  async #execute(
-    unit: Unit,
-    isRead: boolean,
-  ): Promise<readonly string[] | 'rejected' | 'unavailable'> {
+  async #execute(unit: Unit, isRead: boolean): Promise<Listing> {
     try {
       const { result } = await this.#options.batcher.execute(unit, isRead);
       if (result.kind === 'discarded') return 'rejected';
@@ -190,21 +202,19 @@ export class Discovery {
   }
 
   #onAnswer(addresses: readonly string[]): void {
-    const { clock, endpoint, onSwitch } = this.#options;
-    const before = this.#group?.master;
+    const { clock, endpoint, masterName, publish } = this.#options;
+    const before = this.#wholeGroup;
     const isIgnored = this.#isDisplaced(addresses) && this.#ignoredCount < HELD_ANSWERS;
     this.#ignoredCount = isIgnored ? this.#ignoredCount + 1 : 0;
-    const endpointsOf = (texts: readonly string[]): TcpEndpoint[] =>
-      texts.map((text) => readTcpEndpoint(text)).filter((each) => typeof each === 'object');
-    const master = isIgnored ? before! : (endpointsOf(addresses)[0] ?? endpoint);
-    const others = endpointsOf(addresses.filter((address) => address !== this.#address));
+    const master = isIgnored ? before!.master : (endpointsOf(addresses)[0] ?? endpoint);
+    const others = this.#peersAmong(addresses);
     this.#group = { master, others };
+    this.#known.update(addresses);
     this.#answeredAtMs = clock.nowMs();
     this.#isolatedAtMs = others.length > 0 ? this.#answeredAtMs + ISOLATED_MS : Infinity;
     this.#isAnnouncing ||= others.length > 0;
-    if (before !== undefined && formatEndpoint(before) !== formatEndpoint(master)) {
-      onSwitch(before, master);
-    }
+    if (before === undefined) return;
+    for (const event of eventsBetween(before, this.#wholeGroup!, masterName)) publish(...event);
   }
 
   #briefly(work: Promise<unknown>): Promise<void> {
@@ -216,4 +226,8 @@ export class Discovery {
       });
     });
   }
+}
+
+function endpointsOf(addresses: readonly string[]): TcpEndpoint[] {
+  return addresses.map((text) => readTcpEndpoint(text)).filter((each) => typeof each === 'object');
 }

@@ -5,7 +5,6 @@ import type { Duplex } from 'node:stream';
 
 import type { Client } from '../../client/index.js';
 import type { TcpEndpoint } from '../../endpoint.js';
-import { SWITCH_MASTER } from '../../keyspace/commands/pubsub.js';
 import { CLOSE_TIMEOUT_MS } from '../../limits.js';
 import type { Clock, Logger, Random, Scheduler } from '../../platform/ports/index.js';
 import { LogThrottle } from '../../transport/log-throttle.js';
@@ -119,10 +118,7 @@ export class Gateway implements GatewayState {
       quorum: this.#engine.quorum,
       masterName,
       endpoint,
-      onSwitch: (from, to) => {
-        const words = [masterName, from.host, from.port, to.host, to.port];
-        this.subscriptions.publishLocally(SWITCH_MASTER, words.join(' '));
-      },
+      publish: (channel, message) => this.subscriptions.publishLocally(channel, message),
       onIsolated: () => {
         // A client of the Unix socket has no other gateway to go to.
         for (const connection of this.clients) {

@@ -1,0 +1,99 @@
+/** The geospatial commands on single members. An index is a sorted set whose scores are geohashes. */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import {
+  readCommand,
+  writeCommand,
+  type Command,
+  type Context,
+  type Meter,
+} from '../../model/command.js';
+import { syntaxError } from '../../model/errors.js';
+import { NULL_ARRAY, type Reply } from '../../model/reply.js';
+import { lookupUnits, reserveItems } from '../common/costs.js';
+import { putScore } from '../sorted-sets/scored-members.js';
+import { pointOf, scoreOf, textOf, type Point } from './geohash.js';
+import { distanceReply, pointReply, PRINT_UNITS, readPoint, readUnit } from './quantities.js';
+import { distanceBetween } from './sphere.js';
+
+const HASH_UNITS = 10;
+
+export const GEO_MEMBER_COMMANDS: readonly Command[] = [
+  writeCommand('geoadd', -5, add),
+  // GEOPOS key [member ...]
+  readCommand('geopos', -2, (args, context) => describe(args, context, pointReply, NULL_ARRAY)),
+  // GEOHASH key [member ...]
+  readCommand('geohash', -2, (args, context) => describe(args, context, textOf, null)),
+  readCommand('geodist', -4, distance),
+];
+
+export function locate(
+  meter: Meter,
+  zset: SortedSet | undefined,
+  member: ByteString,
+): Point | undefined {
+  meter.charge(lookupUnits(member, zset?.size) + HASH_UNITS);
+  const score = zset?.scoreOf(member);
+  return score === undefined ? undefined : pointOf(score);
+}
+
+/** GEOADD key [NX|XX] [CH] longitude latitude member [longitude latitude member ...] */
+function add(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  let [onlyNew, onlyExisting, countsMoved] = [false, false, false];
+  for (;;) {
+    if (args.accept('nx')) onlyNew = true;
+    else if (args.accept('xx')) onlyExisting = true;
+    else if (args.accept('ch')) countsMoved = true;
+    else break;
+  }
+  if (!args.hasNext() || args.left % 3 !== 0 || (onlyNew && onlyExisting)) throw syntaxError();
+  reserveItems(context, args.left / 3, HASH_UNITS);
+  const members: ScoredMember[] = [];
+  while (args.hasNext()) {
+    members.push({ score: scoreOf(readPoint(args, context)), member: args.next() });
+  }
+  let zset = context.db.collection(key, 'zset');
+  let [addedCount, changedCount] = [0, 0];
+  for (const { member, score } of members) {
+    context.charge(lookupUnits(member, zset?.size));
+    const old = zset?.scoreOf(member);
+    if (score === old || (old === undefined ? onlyExisting : onlyNew)) continue;
+    zset = putScore(context.db, key, member, score);
+    changedCount += 1;
+    if (old === undefined) addedCount += 1;
+  }
+  if (changedCount > 0) context.notify('zset', 'zadd', key);
+  return countsMoved ? changedCount : addedCount;
+}
+
+function describe(
+  args: ArgumentCursor,
+  context: Context,
+  replyOf: (point: Point) => Reply,
+  missing: Reply,
+): Reply {
+  const zset = context.db.collection(args.next(), 'zset');
+  reserveItems(context, 3 * args.left);
+  return args.rest().map((member) => {
+    const point = locate(context, zset, member);
+    if (point === undefined) return missing;
+    context.charge(2 * PRINT_UNITS);
+    return replyOf(point);
+  });
+}
+
+/** GEODIST key member1 member2 [M|KM|FT|MI] */
+function distance(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const members = args.take(2);
+  if (args.left > 1) throw syntaxError();
+  const unit = args.hasNext() ? readUnit(args) : 1;
+  const zset = context.db.collection(key, 'zset');
+  const [from, to] = members.map((member) => locate(context, zset, member));
+  if (from === undefined || to === undefined) return null;
+  context.charge(PRINT_UNITS);
+  return distanceReply(distanceBetween(from, to) / unit);
+}

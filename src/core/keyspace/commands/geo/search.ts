@@ -1,0 +1,146 @@
+/** The commands that find the members within a circle or a box. */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import {
+  readCommand,
+  TWO_KEYS,
+  writeCommand,
+  type Command,
+  type Context,
+  type Meter,
+} from '../../model/command.js';
+import type { Reply } from '../../model/reply.js';
+import { chargeForSort, ITEM_BYTES, seekUnits } from '../common/costs.js';
+import { putScore } from '../sorted-sets/scored-members.js';
+import { cellsCovering } from './cover.js';
+import { pointOf, scoresOf } from './geohash.js';
+import { distanceReply, pointReply, PRINT_UNITS } from './quantities.js';
+import { hasDetails, radiusQueryOf, searchQueryOf, type Query, type Source } from './query.js';
+import { distanceWithin } from './sphere.js';
+
+/** Decoding the score of one member, and computing its distance. */
+const CANDIDATE_UNITS = 20;
+const COVER_UNITS = 100;
+
+interface Match extends ScoredMember {
+  /** In the unit of the query. */
+  readonly distance: number;
+}
+
+export const GEO_SEARCH_COMMANDS: readonly Command[] = [
+  readCommand('geosearch', -7, search),
+  writeCommand('geosearchstore', -8, searchAndStore, { keys: TWO_KEYS }),
+  // GEORADIUS key longitude latitude radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH]
+  //   [COUNT count [ANY]] [ASC|DESC] [STORE key|STOREDIST key]
+  writeCommand('georadius', -6, radiusSearch('point', true)),
+  // GEORADIUSBYMEMBER key member radius M|KM|FT|MI, with the options of GEORADIUS
+  writeCommand('georadiusbymember', -5, radiusSearch('member', true)),
+  // These two have neither STORE nor STOREDIST.
+  readCommand('georadius_ro', -6, radiusSearch('point', false)),
+  readCommand('georadiusbymember_ro', -5, radiusSearch('member', false)),
+];
+
+/**
+ * GEOSEARCH key (FROMMEMBER member|FROMLONLAT longitude latitude)
+ *   (BYRADIUS radius|BYBOX width height) M|KM|FT|MI
+ *   [ASC|DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]
+ */
+function search(args: ArgumentCursor, context: Context): Reply {
+  const source = sourceOf(args, context);
+  const query = searchQueryOf(source);
+  return replyOf(context, find(source, query), query);
+}
+
+/** GEOSEARCHSTORE destination source, the options of GEOSEARCH except WITH…, [STOREDIST] */
+function searchAndStore(args: ArgumentCursor, context: Context): Reply {
+  const destination = args.next();
+  const source = sourceOf(args, context);
+  const query = searchQueryOf(source, destination);
+  return store(context, destination, scored(find(source, query), query), 'geosearchstore');
+}
+
+function radiusSearch(from: 'point' | 'member', mayStore: boolean): Command['run'] {
+  return (args, context) => {
+    const source = sourceOf(args, context);
+    const query = radiusQueryOf(source, from, mayStore);
+    const matches = find(source, query);
+    if (query.destination === undefined) return replyOf(context, matches, query);
+    return store(context, query.destination, scored(matches, query), 'georadiusstore');
+  };
+}
+
+function sourceOf(args: ArgumentCursor, context: Context): Source {
+  return { args, meter: context, zset: context.db.collection(args.next(), 'zset') };
+}
+
+function find({ meter, zset }: Source, query: Query): Match[] {
+  const { count = Infinity, takesAny = false } = query;
+  if (zset === undefined) return [];
+  const matches = collect(meter, zset, query, takesAny ? count : Infinity);
+  // Without ANY, COUNT asks for the nearest members.
+  const order = query.order ?? (count === Infinity || takesAny ? undefined : 'asc');
+  if (order !== undefined) {
+    const sign = order === 'asc' ? 1 : -1;
+    chargeForSort(meter, matches.length, 0);
+    matches.sort((a, b) => sign * (a.distance - b.distance));
+  }
+  return matches.slice(0, count);
+}
+
+function collect(meter: Meter, zset: SortedSet, query: Query, maxCount: number): Match[] {
+  const [centre, { shape, unit }] = [query.centre!, query.area!];
+  const matches: Match[] = [];
+  meter.charge(COVER_UNITS);
+  for (const cell of cellsCovering(shape, centre)) {
+    const { min, max } = scoresOf(cell);
+    meter.charge(3 * seekUnits(zset.size));
+    const from = zset.countBefore((score) => score < min);
+    const to = zset.countBefore((score) => score < max);
+    for (const { member, score } of from < to ? zset.range(from, to) : []) {
+      meter.charge(CANDIDATE_UNITS);
+      const metres = distanceWithin(shape, centre, pointOf(score));
+      if (metres === undefined) continue;
+      meter.allocate(ITEM_BYTES);
+      if (matches.push({ member, score, distance: metres / unit }) === maxCount) return matches;
+    }
+  }
+  return matches;
+}
+
+function replyOf(context: Context, matches: readonly Match[], query: Query): Reply {
+  const { withDistance = false, withHash = false, withPoint = false } = query;
+  const isPlain = !hasDetails(query);
+  const itemOf = ({ member, score, distance }: Match): Reply => {
+    if (isPlain) return member;
+    const item: Reply[] = [member];
+    if (withDistance) item.push(distanceReply(distance));
+    if (withHash) item.push(BigInt(Math.trunc(score)));
+    if (withPoint) item.push(pointReply(pointOf(score)));
+    return item;
+  };
+  const numberCount = matches.length * (Number(withDistance) + Number(withHash) + 2 * Number(withPoint));
+  context.charge(numberCount * PRINT_UNITS);
+  context.allocate(numberCount * ITEM_BYTES);
+  return matches.map(itemOf);
+}
+
+function scored(matches: readonly Match[], { storesDistance }: Query): readonly ScoredMember[] {
+  if (storesDistance !== true) return matches;
+  return matches.map(({ member, distance }) => ({ member, score: distance }));
+}
+
+/** Replaces whatever the key holds, and returns the number of members. */
+function store(
+  context: Context,
+  key: ByteString,
+  members: readonly ScoredMember[],
+  event: string,
+): Reply {
+  const hasExisted = context.db.delete(key);
+  for (const { member, score } of members) putScore(context.db, key, member, score);
+  if (members.length > 0) context.notify('zset', event, key);
+  else if (hasExisted) context.notify('generic', 'del', key);
+  return members.length;
+}

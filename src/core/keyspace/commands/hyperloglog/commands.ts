@@ -1,0 +1,81 @@
+/** The HyperLogLog commands. A counter is a string with the bytes that Redis would store. */
+
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import {
+  ALL_KEYS,
+  readCommand,
+  writeCommand,
+  type Command,
+  type Context,
+} from '../../model/command.js';
+import { OK, type Reply } from '../../model/reply.js';
+import { Counter } from './counter.js';
+import { cachedCountOf, EMPTY_COUNTER } from './format.js';
+import { estimateOf, observationOf, PASS_UNITS, REGISTER_COUNT } from './registers.js';
+
+const HASH_UNITS = 10;
+const MAX_COUNT = 2n ** 63n - 1n;
+
+export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
+  writeCommand('pfadd', -2, add),
+  readCommand('pfcount', -2, count, { keys: ALL_KEYS }),
+  writeCommand('pfmerge', -2, merge, { keys: ALL_KEYS }),
+];
+
+/** PFADD key [element ...] */
+function add(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const counter = new Counter(context, key);
+  let hasChanged = counter.stored === undefined;
+  while (args.hasNext()) {
+    const element = args.next();
+    context.charge(HASH_UNITS + (element.length >>> 2));
+    const { index, rank } = observationOf(element);
+    if (counter.raise(index, rank)) hasChanged = true;
+  }
+  if (!hasChanged) return 0;
+  counter.save();
+  context.notify('string', 'pfadd', key);
+  return 1;
+}
+
+/**
+ * PFCOUNT key [key ...]
+ *
+ * Redis writes the count of a single key into the counter's header. This command uses such a count but
+ * writes none, so that it needs neither a log entry nor the rights of a writer.
+ */
+function count(args: ArgumentCursor, context: Context): Reply {
+  const isSingle = args.left === 1;
+  const registers = new Uint8Array(REGISTER_COUNT);
+  context.charge(PASS_UNITS);
+  while (args.hasNext()) {
+    const counter = new Counter(context, args.next());
+    const cached = isSingle ? cachedCountOf(counter.stored ?? EMPTY_COUNTER) : undefined;
+    if (cached !== undefined) return cached;
+    counter.mergeInto(registers);
+  }
+  const estimate = estimateOf(registers);
+  return estimate > MAX_COUNT ? MAX_COUNT : BigInt(estimate);
+}
+
+/** PFMERGE destkey [sourcekey ...] */
+function merge(args: ArgumentCursor, context: Context): Reply {
+  const key = args.next();
+  const target = new Counter(context, key);
+  const registers = new Uint8Array(REGISTER_COUNT);
+  target.mergeInto(registers);
+  const before = registers.slice();
+  while (args.hasNext()) {
+    const source = new Counter(context, args.next());
+    source.mergeInto(registers);
+    if (source.isDense) target.convertToDense();
+  }
+  context.charge(PASS_UNITS);
+  for (let index = 0; index < REGISTER_COUNT; index++) {
+    if (registers[index]! > before[index]!) target.raise(index, registers[index]!);
+  }
+  target.save();
+  context.notify('string', 'pfadd', key);
+  return OK;
+}

@@ -1,0 +1,49 @@
+/** HyperLogLog and the geospatial commands, compared with Redis. */
+
+import { describe, test } from 'vitest';
+
+import type { ProtocolVersion } from '../../src/core/keyspace/model/reply.js';
+import { sweep } from '../support/sweep.js';
+import type { Generator } from './differential/choices.js';
+import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
+import { GEO } from './differential/generators/geo.js';
+import { HYPERLOGLOGS } from './differential/generators/hyperloglogs.js';
+import { localExchange } from './differential/local-exchange.js';
+import { randomDialogue } from './differential/random-dialogue.js';
+import { hasRedis7 } from './differential/real-redis.js';
+import { LocalRedis } from './local-redis.js';
+
+const LIVE_SEEDS = Array.from({ length: sweep({ part: 0, whole: 10 }) }, (_, seed) => seed);
+
+/** Without a seed, the replies of Redis come from recordings. */
+function defineTests(seed?: number): void {
+  const compare = (name: string, protocol: ProtocolVersion, generator: Generator, steps: number) => {
+    const local = new LocalRedis();
+    local.protocol = protocol;
+    local.wallMs = FIXED_START_MS;
+    const options = {
+      seed: `${name} ${seed ?? 'recorded'}`,
+      stepCount: seed === undefined ? steps : 3 * steps,
+      generators: [generator],
+    };
+    return expectRepliesOfRedis(localExchange(local), {
+      protocol,
+      dialogueAt: (startMs) => randomDialogue(startMs, options),
+      recording: seed === undefined ? name : undefined,
+    });
+  };
+
+  test('give a HyperLogLog the bytes and the count that Redis gives it', () =>
+    compare('hyperloglogs', 2, HYPERLOGLOGS, 800));
+
+  test.each([2, 3] as const)('store and find places as Redis does, in RESP%i', (protocol) =>
+    compare(`geo-resp${protocol}`, protocol, GEO, 1_000),
+  );
+}
+
+describe('the recorded random commands', () => defineTests());
+
+describe.skipIf(LIVE_SEEDS.length > 0 && !hasRedis7()).each(LIVE_SEEDS)(
+  'the random commands of seed %i',
+  (seed) => defineTests(seed),
+);

@@ -1,0 +1,66 @@
+/** What omnikv promises about HyperLogLog beyond the replies of Redis, which a recording checks. */
+
+import { expect, test } from 'vitest';
+
+import { REDIS_LEVEL } from '../../src/core/kv/model/format-constants.js';
+import { LocalRedis, unitOf } from './local-redis.js';
+
+const DENSE_REPLY = ':12304\r\n';
+
+function elements(from: number, count: number): string[] {
+  return Array.from({ length: count }, (_, at) => `user:${from + at}`);
+}
+
+test.each([
+  ['sparse', 1_000],
+  ['dense', 20_000],
+])('an addition to a %s counter logs a few bytes', (encoding, count) => {
+  const redis = new LocalRedis();
+  redis.run('pfadd', 'visitors', ...elements(0, count));
+  const sizes = elements(count, 300).map((element) => {
+    redis.run('pfadd', 'visitors', element);
+    return redis.effectBytes;
+  });
+  expect(redis.run('strlen', 'visitors') === DENSE_REPLY).toBe(encoding === 'dense');
+  expect(Math.max(...sizes)).toBeGreaterThan(0);
+  expect(Math.max(...sizes)).toBeLessThan(64);
+});
+
+test('a reader can count, and the count changes nothing', () => {
+  const redis = new LocalRedis();
+  redis.run('pfadd', 'visitors', 'ada', 'bob');
+  redis.rights = { mayWrite: false, prefix: '', db: undefined };
+  expect([redis.run('pfcount', 'visitors'), redis.effectBytes]).toEqual([':2\r\n', 0]);
+});
+
+test('the count that Redis has cached holds until an addition', () => {
+  const redis = new LocalRedis();
+  redis.run('pfadd', 'visitors', 'ada');
+  redis.run('setrange', 'visitors', '8', '\x07\x01\0\0\0\0\0\0');
+  expect(redis.run('pfcount', 'visitors')).toBe(':263\r\n');
+  redis.run('pfadd', 'visitors', 'bob');
+  expect(redis.run('pfcount', 'visitors')).toBe(':2\r\n');
+});
+
+test('a command that meets the damage in a counter half-way changes nothing', () => {
+  const redis = new LocalRedis();
+  // The runs cover only the first half of the registers.
+  redis.run('set', 'visitors', 'HYLL\x01\0\0\0\0\0\0\0\0\0\0\x80\x5f\xff');
+  expect(redis.run('pfadd', 'visitors', ...elements(0, 50))).toMatch(/^-INVALIDOBJ /);
+  expect(redis.effectBytes).toBe(0);
+});
+
+test('an insertion into a sparse counter waits for the level at which every node can apply it', () => {
+  const redis = new LocalRedis();
+  redis.level = REDIS_LEVEL;
+  redis.run('pfadd', 'visitors', ...elements(0, 200));
+  expect(redis.round([unitOf([['pfadd', 'visitors', 'new']])])).toMatchObject([{ stop: 'needsLevel' }]);
+});
+
+test('counting and merging are charged', () => {
+  const redis = new LocalRedis();
+  redis.run('pfadd', 'visitors', ...elements(0, 5_000));
+  redis.limits = { ...redis.limits, workUnits: 100_000 };
+  const keys = Array.from({ length: 100 }, () => 'visitors');
+  for (const name of ['pfcount', 'pfmerge']) expect(redis.run(name, ...keys)).toMatch(/units of work/);
+});
