@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 
 import { REDIS_LEVEL } from '../../src/core/kv/model/format-constants.js';
-import { LocalRedis, unitOf } from './local-redis.js';
+import { LocalRedis } from './local-redis.js';
 
 const DENSE_REPLY = ':12304\r\n';
 
@@ -54,7 +54,7 @@ test('an insertion into a sparse counter waits for the level at which every node
   const redis = new LocalRedis();
   redis.level = REDIS_LEVEL;
   redis.run('pfadd', 'visitors', ...elements(0, 200));
-  expect(redis.round([unitOf([['pfadd', 'visitors', 'new']])])).toMatchObject([{ stop: 'needsLevel' }]);
+  expect(() => redis.run('pfadd', 'visitors', 'new')).toThrow('needsLevel');
 });
 
 test('counting and merging are charged', () => {
