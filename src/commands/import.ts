@@ -1,5 +1,5 @@
 /**
- * omnikv import: stores the keys of a JSON, CSV, .env, etcd or Consul file, or of a running Redis.
+ * omnikv import: stores the keys of a JSON, CSV, .env, etcd, Consul or RDB file, or of a running Redis.
  *
  * A list of operations runs line by line, as in `batch`, unless --prefix, --dry-run or --encoding
  * is given. All other input is validated completely before the first key is written.
@@ -18,12 +18,13 @@ import {
 } from '../cli/operations/import-lines.js';
 import { RedisImport } from '../cli/operations/import-redis.js';
 import { runOperation } from '../cli/operations/operation-outcome.js';
+import { openServerSource } from '../cli/operations/redis-server-source.js';
 import { counted } from '../cli/terminal/counted.js';
 import { progressBar } from '../cli/terminal/progress-bar.js';
 import type { Client } from '../core/client/index.js';
 import { bytesOfText } from '../core/codec/byte-string.js';
 import { OmnikvError } from '../core/errors.js';
-import { Input, rejectOtherKind } from '../core/files/index.js';
+import { Input, kindOfInput, nameOfInput, openSeekable, rejectOtherKind } from '../core/files/index.js';
 import {
   detectFormat,
   IMPORT_FORMATS,
@@ -33,12 +34,12 @@ import {
   type StagedImport,
 } from '../core/formats/index.js';
 import { printable } from '../core/text.js';
-import { isRedisUrl, KeyWriter } from '../core/transfer/index.js';
+import { isUrl, KeyWriter, RdbSource, type ImportSource } from '../core/transfer/index.js';
 
 const PROGRESS_MS = 100;
 const REPEAT = 'Run the same import again: storing a key twice does no harm.';
-const FILE_FLAGS = [
-  'format',
+const FORMATS = [...IMPORT_FORMATS, 'rdb'] as const;
+const TEXT_FLAGS = [
   'encoding',
   'delimiter',
   'quoting',
@@ -46,13 +47,11 @@ const FILE_FLAGS = [
   'key-column',
   'value-column',
 ] as const;
-const REDIS_FLAGS = ['password-file', 'redis-ca', 'skip-unsupported'] as const;
+const URL_FLAGS = ['password-file', 'redis-ca'] as const;
 
 interface RedisFlags extends BatchFlags {
   readonly prefix: string | undefined;
   readonly 'dry-run': boolean | undefined;
-  readonly 'password-file': string | undefined;
-  readonly 'redis-ca': string | undefined;
   readonly 'skip-unsupported': boolean;
 }
 
@@ -68,7 +67,8 @@ export default class Import extends BatchCommand {
     'or consul kv export, plain or gzip. The whole file is validated before the first key is written, ' +
     'and existing keys are overwritten. A list of operations, such as the default output of omnikv ' +
     'export, runs line by line as in omnikv batch; --format jsonl validates an export first. ' +
-    'A redis:// or rediss:// URL copies a running Redis, with all its types, databases and TTLs. ' +
+    "Redis's dump.rdb, or the redis:// or rediss:// URL of a running Redis or Valkey, is copied " +
+    'with all its types, databases and TTLs. ' +
     'If something cannot be copied, the command names it and writes nothing.';
   static override examples = [
     '<%= config.bin %> import data.ndjson --dir other',
@@ -82,8 +82,8 @@ export default class Import extends BatchCommand {
     }),
   };
   static override flags = {
-    format: option({ options: IMPORT_FORMATS })({
-      description: `one of ${IMPORT_FORMATS.join(', ')} (detected)`,
+    format: option({ options: FORMATS })({
+      description: `one of ${FORMATS.join(', ')} (detected)`,
       helpValue: 'NAME',
     }),
     prefix: string({ description: 'put this before every key', helpValue: 'TEXT' }),
@@ -112,17 +112,18 @@ export default class Import extends BatchCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Import);
     const { prefix, encoding, 'dry-run': isDryRun } = flags;
-    const isRedis = isRedisUrl(args.file ?? '');
-    const misplaced = (isRedis ? FILE_FLAGS : REDIS_FLAGS).find(
-      (name) => flags[name] !== undefined,
-    );
-    if (misplaced !== undefined) {
-      throw usageError('import', `--${misplaced} is only for a ${isRedis ? 'file' : 'Redis URL'}`);
-    }
-    if (isRedis) {
-      await this.#importRedis(args.file!, flags);
+    if (isUrl(args.file ?? '')) {
+      rejectFlags(flags, ['format', ...TEXT_FLAGS], 'a file');
+      if (!isDryRun) this.reachCluster(flags);
+      const source = await openServerSource(args.file!, {
+        passwordFile: flags['password-file'],
+        authorityFile: flags['redis-ca'],
+        signal: this.interruption.signal,
+      });
+      await this.#importRedis(source, 'redis', flags);
       return;
     }
+    rejectFlags(flags, URL_FLAGS, 'a Redis URL');
     const delimiter = ['tab', '\\t'].includes(flags.delimiter ?? '') ? '\t' : flags.delimiter;
     if (delimiter !== undefined && !/^[^"\r\n]+$/.test(delimiter)) {
       throw usageError('import', "--delimiter takes a separator, such as ';' or tab");
@@ -135,7 +136,12 @@ export default class Import extends BatchCommand {
     try {
       const isTyped = input.path === '-' && process.stdin.isTTY;
       if (isTyped) this.askTerminalFor(flags.format ?? 'operations, one per line');
+      if (flags.format === 'rdb' || (await kindOfInput(input, 'export')) === 'redisDump') {
+        await this.#importRdb(input, flags);
+        return;
+      }
       await rejectOtherKind(input, 'export', 'OMNIKV_USAGE');
+      rejectFlags(flags, ['skip-unsupported'], 'a Redis URL or an RDB file');
       const format =
         flags.format ??
         ((delimiter ?? flags.quoting) === undefined ? undefined : 'csv') ??
@@ -236,12 +242,20 @@ export default class Import extends BatchCommand {
     signal.throwIfAborted();
   }
 
-  async #importRedis(url: string, flags: RedisFlags): Promise<void> {
+  async #importRdb(input: Input, flags: RedisFlags & { format: string | undefined }) {
+    rejectFlags(flags, TEXT_FLAGS, 'a text file');
+    if (flags.format !== undefined && flags.format !== 'rdb') {
+      throw usageError('import', `${nameOfInput(input.path)} is an RDB file: omit --format`);
+    }
+    await rejectOtherKind(input, 'redisDump', 'OMNIKV_USAGE');
+    const source = new RdbSource(await openSeekable(input), nameOfInput(input.path));
+    await this.#importRedis(source, 'rdb', flags);
+  }
+
+  /** Closes the source. */
+  async #importRedis(source: ImportSource, format: string, flags: RedisFlags): Promise<void> {
     const isDryRun = flags['dry-run'] === true;
-    if (!isDryRun) this.reachCluster(flags);
-    const source = await RedisImport.open(url, {
-      passwordFile: flags['password-file'],
-      authorityFile: flags['redis-ca'],
+    const copy = new RedisImport(source, {
       prefix: bytesOfText(flags.prefix ?? ''),
       signal: this.interruption.signal,
       note: (text) => {
@@ -250,34 +264,33 @@ export default class Import extends BatchCommand {
       },
     });
     try {
-      await this.#withProgress('checking', () => source.surveyedShare, source.survey());
-      const isAccepted = (): boolean => source.obstacleCount === 0 || flags['skip-unsupported'];
+      await this.#withProgress('checking', () => source.checkedShare, copy.survey());
+      const isAccepted = (): boolean => copy.obstacleCount === 0 || flags['skip-unsupported'];
       const mayCopy = isAccepted() && !isDryRun;
-      const { imported, error } = mayCopy ? await this.#copy(source, flags) : { imported: 0 };
-      const { keyCount: keys, obstacleCount: skipped } = source;
+      const { imported, error } = mayCopy ? await this.#copy(copy, source, flags) : { imported: 0 };
+      const { keyCount: keys, obstacleCount: skipped } = copy;
       const failure = error ?? (isAccepted() ? undefined : cannotCopy(skipped, imported));
       if (failure === undefined) {
         const done = isDryRun
           ? `would import ${counted(keys, 'key')}`
           : `imported ${counted(imported, 'key')}`;
-        this.output.line(`${done} (redis${skipped > 0 ? `, ${skipped} skipped` : ''})`);
+        this.output.line(`${done} (${format}${skipped > 0 ? `, ${skipped} skipped` : ''})`);
       }
-      this.conclude({ format: 'redis', keys, imported, skipped, dryRun: isDryRun }, failure);
+      this.conclude({ format, keys, imported, skipped, dryRun: isDryRun }, failure);
     } finally {
       source.close();
     }
   }
 
-  async #copy(source: RedisImport, flags: BatchFlags): Promise<Stored> {
+  async #copy(copy: RedisImport, source: ImportSource, flags: BatchFlags): Promise<Stored> {
     let count = 0;
-    const stored = await this.#write(flags, source, { count: 0 }, async (_client, writer) => {
-      const hasChanged = await source.copy(writer);
+    const stored = await this.#write(flags, copy, { count: 0 }, async (_client, writer) => {
+      await copy.copy(writer);
       count = writer.keyCount;
-      if (!hasChanged) return;
+      const warning = await source.changeWarning();
+      if (warning === undefined) return;
       this.output.endLine();
-      this.output.warn(
-        'the Redis accepted writes meanwhile, and the copy may lack them; stop its clients and import again',
-      );
+      this.output.warn(warning);
     });
     return stored.error === undefined ? { imported: count } : stored;
   }
@@ -329,6 +342,12 @@ export default class Import extends BatchCommand {
       return await work.finally(() => clearInterval(timer));
     });
   }
+}
+
+/** `owner` is the kind of input that the flags apply to. */
+function rejectFlags(flags: object, names: readonly string[], owner: string): void {
+  const given = Object.entries(flags).find(([name, value]) => names.includes(name) && value !== undefined);
+  if (given !== undefined) throw usageError('import', `--${given[0]} is only for ${owner}`);
 }
 
 function cannotCopy(obstacleCount: number, imported: number): OmnikvError {

@@ -1,28 +1,21 @@
 /**
- * Copies a running Redis for `omnikv import`. The source is read twice: first to say what cannot be
- * copied before anything is written, and then to copy. Neither pass keeps the data.
+ * Copies a running Redis or an RDB file for `omnikv import`. The source is read twice: first to say
+ * what cannot be copied before anything is written, and then to copy. Neither pass keeps the data.
  */
 
-import { OmnikvError } from '../../core/errors.js';
-import { openRawInput, readError } from '../../core/files/index.js';
 import { MAX_REDIS_KEY_BYTES } from '../../core/kv/model/format-constants.js';
 import { printable } from '../../core/text.js';
 import {
   describeKey,
-  parseRedisUrl,
-  RedisConnection,
-  RedisSource,
   workOf,
+  type ImportSource,
   type KeyPiece,
   type KeyWriter,
-  type Obstacle,
-  type Overview,
+  type Unfinished,
 } from '../../core/transfer/index.js';
 import { counted } from '../terminal/counted.js';
 
 export interface RedisImportOptions {
-  readonly passwordFile: string | undefined;
-  readonly authorityFile: string | undefined;
   /** The bytes to put before every key. */
   readonly prefix: string;
   readonly signal: AbortSignal;
@@ -31,8 +24,13 @@ export interface RedisImportOptions {
 
 type Place = Pick<KeyPiece, 'db' | 'key'>;
 
-const SILENCE_MS = 30_000;
-const MAX_OPTION_LENGTH = 1_024 * 1_024;
+interface Visitor {
+  readonly onPiece: (piece: KeyPiece) => Promise<void> | void;
+  /** Gets the keys of which some pieces were visited. */
+  readonly onUnfinished: (key: Unfinished) => void;
+  readonly onNote?: (text: string) => void;
+}
+
 /** Further obstacles are only counted, so that the memory and the output stay bounded. */
 const MAX_NAMED_OBSTACLES = 1_000;
 
@@ -43,103 +41,59 @@ export class RedisImport {
   work = 0;
   /** What the latest pass could not copy. */
   obstacleCount = 0;
-  readonly #connection: RedisConnection;
-  readonly #source: RedisSource;
-  readonly #overview: Overview;
+  readonly #source: ImportSource;
   readonly #options: RedisImportOptions;
   readonly #named = new Set<string>();
-  /** Keys whose obstacle lies after their first piece. The copy leaves the cluster's key alone. */
+  /** Keys whose obstacle comes after their first piece. The copy leaves the cluster's key alone. */
   readonly #skipped = new Set<string>();
 
-  private constructor(
-    connection: RedisConnection,
-    source: RedisSource,
-    overview: Overview,
-    options: RedisImportOptions,
-  ) {
-    this.#connection = connection;
+  constructor(source: ImportSource, options: RedisImportOptions) {
     this.#source = source;
-    this.#overview = overview;
     this.#options = options;
-    options.signal.addEventListener('abort', () => connection.close());
-  }
-
-  /** The caller closes the import. */
-  static async open(url: string, options: RedisImportOptions): Promise<RedisImport> {
-    const address = parseRedisUrl(url);
-    const { passwordFile, authorityFile } = options;
-    if (authorityFile !== undefined && !address.isTls) {
-      throw new OmnikvError('OMNIKV_USAGE', '--redis-ca needs a URL that begins with rediss://');
-    }
-    const password =
-      passwordFile === undefined
-        ? (address.password ?? passwordOfEnvironment())
-        : (await readOption('--password-file', passwordFile)).replace(/\r?\n$/, '');
-    const authority = authorityFile === undefined ? undefined : await readAuthority(authorityFile);
-    const connection = await RedisConnection.open(
-      { ...address, password },
-      { authority, timeoutMs: SILENCE_MS },
-    );
-    try {
-      const source = new RedisSource(connection.exchange, address);
-      return new RedisImport(connection, source, await source.overview(), options);
-    } catch (error) {
-      connection.close();
-      throw error;
-    }
-  }
-
-  get surveyedShare(): number {
-    return (this.keyCount + this.obstacleCount) / this.#overview.keyCount;
   }
 
   async survey(): Promise<void> {
-    for (const note of this.#overview.notes) this.#options.note(note);
-    await this.#read(
-      (piece) => {
+    await this.#read({
+      onPiece: (piece) => {
         this.work += workOf(piece);
         if (piece.isLast) this.keyCount += 1;
       },
-      (obstacle) => {
-        const isRemembered = obstacle.pieceCount > 0 && this.#skipped.size < MAX_NAMED_OBSTACLES;
-        if (isRemembered) this.#skipped.add(placeOf(obstacle));
+      onUnfinished: (key) => {
+        const isRemembered = key.reason !== undefined && this.#skipped.size < MAX_NAMED_OBSTACLES;
+        if (isRemembered) this.#skipped.add(placeOf(key));
       },
-    );
+      onNote: this.#options.note,
+    });
   }
 
-  /** Returns whether the source accepted writes since the start of the survey. */
-  async copy(writer: KeyWriter): Promise<boolean> {
+  async copy(writer: KeyWriter): Promise<void> {
     const isSkipped = (key: Place): boolean =>
       this.#skipped.size > 0 && this.#skipped.has(placeOf(key));
-    await this.#read(
-      (piece) => (isSkipped(piece) ? undefined : writer.write(piece)),
-      (obstacle) => {
-        if (obstacle.pieceCount > 0 && !isSkipped(obstacle)) writer.abandon(obstacle);
-      },
-    );
+    await this.#read({
+      onPiece: (piece) => (isSkipped(piece) ? undefined : writer.write(piece)),
+      onUnfinished: (key) => (isSkipped(key) ? undefined : writer.abandon(key)),
+    });
     await writer.flush();
-    return (await this.#source.overview()).changeMark !== this.#overview.changeMark;
   }
 
-  close(): void {
-    this.#connection.close();
-  }
-
-  async #read(
-    onPiece: (piece: KeyPiece) => Promise<void> | void,
-    onObstacle: (obstacle: Obstacle) => void,
-  ): Promise<void> {
+  async #read({ onPiece, onUnfinished, onNote }: Visitor): Promise<void> {
     const { prefix, signal, note } = this.#options;
     this.obstacleCount = 0;
-    for (const obstacle of this.#overview.obstacles) this.#report(obstacle);
-    for await (const findings of this.#source.read(this.#overview.databases)) {
+    for await (const findings of this.#source.read()) {
       signal.throwIfAborted();
       for (const finding of findings) {
+        if (!('key' in finding)) {
+          if ('note' in finding) onNote?.(finding.note);
+          else this.#report(finding.obstacle);
+          continue;
+        }
         const key = prefix + finding.key;
+        const fits = key.length <= MAX_REDIS_KEY_BYTES;
         if ('reason' in finding) {
-          this.#report(`${describeKey(finding)}: ${finding.reason}`);
-          if (key.length <= MAX_REDIS_KEY_BYTES) onObstacle({ ...finding, key });
-        } else if (key.length <= MAX_REDIS_KEY_BYTES) await onPiece({ ...finding, key });
+          const { reason, pieceCount } = finding;
+          if (reason !== undefined) this.#report(`${describeKey(finding)}: ${reason}`);
+          if (fits && pieceCount > 0) onUnfinished({ ...finding, key });
+        } else if (fits) await onPiece({ ...finding, key });
         else if (finding.isLast)
           this.#report(`${describeKey(finding)}: the prefix makes it too long`);
       }
@@ -157,34 +111,6 @@ export class RedisImport {
   }
 }
 
-/** This is the variable that redis-cli reads. */
-function passwordOfEnvironment(): string | undefined {
-  const password = process.env.REDISCLI_AUTH;
-  return password === '' ? undefined : password;
-}
-
 function placeOf({ db, key }: Place): string {
   return `${db} ${key}`;
-}
-
-/** Node would treat an empty file as no setting, and trust the system's authorities. */
-async function readAuthority(path: string): Promise<string> {
-  const text = await readOption('--redis-ca', path);
-  if (text.includes('CERTIFICATE-----')) return text;
-  throw new OmnikvError('OMNIKV_USAGE', 'the file of --redis-ca holds no certificate in PEM');
-}
-
-async function readOption(flag: string, path: string): Promise<string> {
-  try {
-    let text = '';
-    for await (const chunk of openRawInput(path).setEncoding('utf8')) {
-      text += chunk as string;
-      if (text.length > MAX_OPTION_LENGTH) {
-        throw new OmnikvError('OMNIKV_USAGE', `the file of ${flag} is larger than 1 MiB`);
-      }
-    }
-    return text;
-  } catch (cause) {
-    throw readError(path, cause, `${flag} FILE names a file, - is standard input`);
-  }
 }

@@ -5,7 +5,7 @@
 
 import { OmnikvError, type ErrorId } from '../errors.js';
 import { shellQuote } from '../text.js';
-import { nameOfInput, type Input } from './input.js';
+import { APPEND_ONLY_ADVICE, nameOfInput, type Input } from './input.js';
 
 interface KindEntry {
   /** Matches the first bytes, read as Latin-1. */
@@ -58,6 +58,16 @@ const KINDS = {
     signature: /^\0{8}[^]{8}\xed\xda\x0c\xed/,
     what: 'an etcd snapshot or another bbolt database',
     advice: () => ["etcdctl get '' --prefix -w json | omnikv import"],
+  },
+  redisDump: {
+    signature: /^(?:REDIS\d{4}|VALKEY\d{3})(?:[\xf1-\xff]|$)/,
+    what: 'an RDB file of Redis or Valkey',
+    advice: (file) => [`omnikv import ${file} stores its keys in a running cluster`],
+  },
+  redisLog: {
+    signature: /^(?:#TS:\d+\r\n)?\*\d+\r\n\$\d+\r\n|^file \S+ seq \d+ type [bhi]\b/,
+    what: "a part of Redis's append-only log",
+    advice: () => APPEND_ONLY_ADVICE,
   },
   export: {
     signature: /^(?:\xef\xbb\xbf)?\s*(?:\{\s*"op"\s*:|key,value\b)/,

@@ -2,7 +2,7 @@
  * Reads a file, a pipe or standard input (`-`) once, from front to back.
  */
 
-import { constants, createReadStream, existsSync, fstatSync, openSync, statSync } from 'node:fs';
+import { constants, createReadStream, existsSync, fstatSync, openSync, readdirSync, statSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { pipeline, type Readable } from 'node:stream';
@@ -19,6 +19,11 @@ const READ_FAILURES: Readonly<Record<string, string>> = {
   EISDIR: 'it is a directory',
   ENOTDIR: 'a part of the path is not a directory',
 };
+
+export const APPEND_ONLY_ADVICE = [
+  "Only Redis can replay an append-only log: start redis-server --appendonly yes on a copy of it.",
+  'Then import that server by its redis:// URL, or the file that redis-cli --rdb dump.rdb writes.',
+] as const;
 
 export function nameOfInput(path: string): string {
   return path === '-' ? 'standard input' : JSON.stringify(path);
@@ -57,7 +62,7 @@ export function readError(
   });
 }
 
-/** Undefined unless the directory belongs to a cluster. */
+/** Undefined unless the directory belongs to a cluster or to a Redis. */
 export function adviceForDirectory(path: string): readonly string[] | undefined {
   const has = (name: string): boolean => existsSync(join(path, name));
   const restore = (data: string): string =>
@@ -69,7 +74,23 @@ export function adviceForDirectory(path: string): readonly string[] | undefined 
   const isData = ['', ...Array.from('123456789')].some((n) =>
     has(n === '' ? 'IDENTITY' : `node${n}/IDENTITY`),
   );
-  return isData ? [restore(path)] : undefined;
+  return isData ? [restore(path)] : adviceForRedisDirectory(path);
+}
+
+/** An append-only log is newer than a dump in the same directory. */
+function adviceForRedisDirectory(path: string): readonly string[] | undefined {
+  let names: readonly string[];
+  try {
+    names = readdirSync(path);
+  } catch {
+    return undefined;
+  }
+  if (names.some((name) => /^appendonlydir$|\.aof(?:\.manifest)?$/.test(name))) {
+    return APPEND_ONLY_ADVICE;
+  }
+  const dump = names.find((name) => name.endsWith('.rdb'));
+  if (dump === undefined) return undefined;
+  return [`omnikv import ${shellQuote(join(path, dump))} stores the keys of this Redis`];
 }
 
 /** An input that is decompressed if it is gzip, and whose beginning can be inspected first. */

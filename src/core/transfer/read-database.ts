@@ -3,18 +3,9 @@
 import type { ByteString } from '../codec/byte-string.js';
 import type { DatabaseReader, KeyFacts } from './database-reader.js';
 import { RejectionError } from './exchange.js';
-import { bytesIn, exceededLimit, type KeyPiece } from './key-piece.js';
+import type { KeyFinding } from './import-source.js';
+import { bytesIn, exceededLimit } from './key-piece.js';
 import { PAGE_BYTES, readKey, UncopyableError } from './read-key.js';
-
-/** A key that cannot be copied. It follows the pieces of the key that were already read. */
-export interface Obstacle {
-  readonly db: number;
-  readonly key: ByteString;
-  readonly reason: string;
-  readonly pieceCount: number;
-}
-
-export type Finding = KeyPiece | Obstacle;
 
 const SCAN_COUNT = '1000';
 /** The keys that are read at the same time have about this size together. */
@@ -22,7 +13,7 @@ const GROUP_BYTES = 16 * PAGE_BYTES;
 const UNKNOWN_KEY_BYTES = GROUP_BYTES / 64;
 
 /** Yields the findings in runs. Like SCAN, it may repeat a key while the server resizes its table. */
-export async function* readDatabase(reader: DatabaseReader): AsyncGenerator<Finding[], void> {
+export async function* readDatabase(reader: DatabaseReader): AsyncGenerator<KeyFinding[], void> {
   let cursor = '0';
   do {
     const page = await reader.call<[string, ByteString[]]>('SCAN', cursor, 'COUNT', SCAN_COUNT);
@@ -32,7 +23,7 @@ export async function* readDatabase(reader: DatabaseReader): AsyncGenerator<Find
     const found = facts.filter((each) => each !== undefined);
     for (const group of groupsOf(await Promise.all(found.map((each) => withSize(reader, each))))) {
       const keys = group.map((each) => findingsOf(reader, each, seenAtMs));
-      let ready: Finding[] = [];
+      let ready: KeyFinding[] = [];
       for (const [at, run] of (await Promise.all(keys.map(nextRun))).entries()) {
         ready.push(...run);
         while (!endsKey(ready.at(-1))) {
@@ -67,8 +58,8 @@ function* groupsOf(keys: readonly KeyFacts[]): Generator<readonly KeyFacts[], vo
 }
 
 /** Reads to the end of the key, or about one page of it. */
-async function nextRun(findings: AsyncIterator<Finding, void>): Promise<Finding[]> {
-  const run: Finding[] = [];
+async function nextRun(findings: AsyncIterator<KeyFinding, void>): Promise<KeyFinding[]> {
+  const run: KeyFinding[] = [];
   for (let sizeBytes = 0; sizeBytes < PAGE_BYTES;) {
     const next = await findings.next();
     if (next.done === true) break;
@@ -79,7 +70,7 @@ async function nextRun(findings: AsyncIterator<Finding, void>): Promise<Finding[
   return run;
 }
 
-function endsKey(finding: Finding | undefined): boolean {
+function endsKey(finding: KeyFinding | undefined): boolean {
   return finding === undefined || 'reason' in finding || finding.isLast;
 }
 
@@ -87,7 +78,7 @@ async function* findingsOf(
   reader: DatabaseReader,
   facts: KeyFacts,
   seenAtMs: number,
-): AsyncGenerator<Finding, void> {
+): AsyncGenerator<KeyFinding, void> {
   const { db } = reader;
   const { key } = facts;
   let part = 0;
@@ -107,8 +98,11 @@ async function* findingsOf(
     }
   } catch (error) {
     if (!(error instanceof UncopyableError || error instanceof RejectionError)) throw error;
-    // A stream that was deleted before its first page is simply no longer part of the data.
-    if (part === 0 && error.message === 'ERR no such key') return;
+    // Unlike other reads, those of a stream fail if the key has expired or was deleted meanwhile.
+    if (error instanceof RejectionError && (await reader.factsOf([key]))[0] === undefined) {
+      if (part > 0) yield { db, key, reason: undefined, pieceCount: part };
+      return;
+    }
     const reason =
       error instanceof RejectionError ? `reading it failed: ${error.message}` : error.message;
     yield { db, key, reason, pieceCount: part };

@@ -15,14 +15,24 @@ export interface RedisAddress {
 }
 
 const DEFAULT_PORT = 6379;
+/** Whether each scheme uses TLS. */
+const SCHEMES: ReadonlyMap<string, boolean> = new Map([
+  ['redis:', false],
+  ['rediss:', true],
+  ['valkey:', false],
+  ['valkeys:', true],
+]);
 
-export function isRedisUrl(text: string): boolean {
-  return /^rediss?:\/\//i.test(text);
+/** Accepts any scheme, so that no URL is taken for a file, whose name an error would repeat. */
+export function isUrl(text: string): boolean {
+  return /^\s*[a-z][\w+.-]*:\/\//i.test(text);
 }
 
 export function parseRedisUrl(text: string): RedisAddress {
   if (!URL.canParse(text)) throw invalid('cannot be parsed');
   const url = new URL(text);
+  const isTls = SCHEMES.get(url.protocol);
+  if (isTls === undefined) throw invalid('must begin with redis://, rediss://, valkey:// or valkeys://');
   if (url.hostname === '') throw invalid('has no host');
   if (url.search !== '' || url.hash !== '') throw invalid('must not have a query or a fragment');
   const path = /^(?:\/(\d{1,9})?)?$/.exec(url.pathname);
@@ -31,7 +41,7 @@ export function parseRedisUrl(text: string): RedisAddress {
   return {
     host: url.hostname.replace(/^\[|\]$/g, ''),
     port,
-    isTls: url.protocol === 'rediss:',
+    isTls,
     username: decoded(url.username),
     password: decoded(url.password),
     db: path[1] === undefined ? undefined : Number(path[1]),

@@ -5,7 +5,8 @@ import { OmnikvError } from '../errors.js';
 import { REDIS_DATABASES } from '../kv/model/format-constants.js';
 import { DatabaseReader } from './database-reader.js';
 import { RejectionError, type Exchange } from './exchange.js';
-import { readDatabase, type Finding } from './read-database.js';
+import type { KeyFinding } from './import-source.js';
+import { readDatabase } from './read-database.js';
 import type { RedisAddress } from './redis-address.js';
 
 export interface Overview {
@@ -16,8 +17,29 @@ export interface Overview {
   /** What cannot be copied, apart from single keys. */
   readonly obstacles: readonly string[];
   readonly notes: readonly string[];
-  /** Differs between two overviews if the server has accepted writes in between. */
-  readonly changeMark: string | undefined;
+  readonly activity: Activity;
+}
+
+/** Each field differs between two overviews if something of its kind happened in between. */
+interface Activity {
+  /** The writes since the last save, which resets this count. */
+  readonly writes: string | undefined;
+  readonly saves: string;
+  /** The calls of commands that may write. Undefined if the server does not count them. */
+  readonly calls: string | undefined;
+}
+
+/** The commands of this import, of monitoring, and of saving. None of them changes a key. */
+const HARMLESS_COMMAND =
+  /^(?:auth|hello|select|quit|ping|info|time|dbsize|scan|type|pttl|memory|strlen|get|lrange|[hsz]scan|xinfo|xrange|xpending|save|bgsave|bgrewriteaof|lastsave|client|command|config|latency|slowlog|role|replconf|p?sync|publish|subscribe)(?:\||$)/;
+
+/** Says whether the server accepted writes between two overviews. */
+export function writesBetween(
+  { activity: before }: Overview,
+  { activity: after }: Overview,
+): 'none' | 'some' | 'unknown' {
+  if (before.saves === after.saves) return before.writes === after.writes ? 'none' : 'some';
+  return before.calls !== undefined && before.calls === after.calls ? 'none' : 'unknown';
 }
 
 export class RedisSource {
@@ -57,24 +79,35 @@ export class RedisSource {
       } else {
         databases.push(db);
         keyCount += keys;
-        if (/\bsubexpiry=[1-9]/.test(counts)) {
+        if (/\b(?:subexpiry|keys_with_volatile_items)=[1-9]/.test(counts)) {
           obstacles.push(
             `the TTLs of hash fields in database ${db}: those fields would not expire`,
           );
         }
       }
     }
-    const changeMark = info.get('rdb_changes_since_last_save');
-    return { databases, keyCount, obstacles, notes, changeMark };
+    return { databases, keyCount, obstacles, notes, activity: await this.#activity(info) };
   }
 
   /** Reads every key of the databases. This is not one consistent state if the server is in use. */
-  async *read(databases: readonly number[]): AsyncGenerator<readonly Finding[], void> {
+  async *read(databases: readonly number[]): AsyncGenerator<readonly KeyFinding[], void> {
     try {
       for (const db of databases) yield* readDatabase(new DatabaseReader(this.#exchange, db));
     } catch (error) {
       throw this.#explained(error);
     }
+  }
+
+  async #activity(info: ReadonlyMap<string, string>): Promise<Activity> {
+    const [statistics] = await this.#exchange(0, [['INFO', 'commandstats']]);
+    const counts =
+      typeof statistics === 'string' ? [...statistics.matchAll(/^cmdstat_(.+?):calls=\d+/gm)] : [];
+    const mayWrite = counts.filter(([, name]) => !HARMLESS_COMMAND.test(name!));
+    return {
+      writes: info.get('rdb_changes_since_last_save'),
+      saves: `${info.get('rdb_saves')} ${info.get('rdb_last_save_time')}`,
+      calls: counts.length === 0 ? undefined : mayWrite.map(([count]) => count).sort().join(),
+    };
   }
 
   #explained(error: unknown): unknown {

@@ -3,6 +3,7 @@
 import type { Command } from '../model/command.js';
 import { HASH_COMMANDS } from './hashes.js';
 import { DATABASE_COMMANDS } from './keys/databases.js';
+import { DUMP_COMMANDS } from './keys/dump.js';
 import { EXPIRY_COMMANDS } from './keys/expiry.js';
 import { INTROSPECTION_COMMANDS } from './keys/introspection.js';
 import { KEY_COMMANDS } from './keys/keys.js';
@@ -32,6 +33,7 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...BITFIELD_COMMANDS,
   LCS_COMMAND,
   ...KEY_COMMANDS,
+  ...DUMP_COMMANDS,
   ...EXPIRY_COMMANDS,
   ...LISTING_COMMANDS,
   ...DATABASE_COMMANDS,

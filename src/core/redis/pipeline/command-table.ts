@@ -41,7 +41,7 @@ const MISSING_FEATURES: Readonly<Record<string, RegExp>> = {
   'functions; use EVAL': /^fcall(?:_ro)?$/,
   'geospatial indexes': /^geo(?:add|dist|hash|pos|radius|search)/,
   HyperLogLog: /^pf(?:add|count|merge|debug|selftest)$/,
-  "Redis's serialization; use omnikv export and import": /^(?:dump|restore|migrate)$/,
+  'MIGRATE; use DUMP and RESTORE, or omnikv export': /^migrate$/,
   MONITOR: /^monitor$/,
   "Redis's replication; it has its own": /^(?:replicaof|slaveof|p?sync|replconf|failover)$/,
   "Redis's files; use omnikv backup": /^(?:bgsave|bgrewriteaof|lastsave)$/,

@@ -1,0 +1,43 @@
+import { nodeFileSystem } from '../platform/node/node-file-system.js';
+import { systemError } from '../system-error.js';
+import { nameOfInput, type Input } from './input.js';
+import { TemporaryFile } from './temporary-file.js';
+
+export interface SeekableFile {
+  readonly sizeBytes: number;
+  /** Returns fewer than `length` bytes only at the end of the file. */
+  read(position: number, length: number): Uint8Array;
+  close(): void;
+}
+
+/**
+ * Opens an input for reading at any position. A pipe or a gzip file is first copied to a temporary
+ * file. The caller has peeked at the input, and closes both.
+ */
+export async function openSeekable(input: Input): Promise<SeekableFile> {
+  if (input.sizeBytes === undefined || input.isCompressed) return await copyOf(input);
+  const attempt = <Result>(work: () => Result): Result => {
+    try {
+      return work();
+    } catch (cause) {
+      throw systemError(cause, `reading ${nameOfInput(input.path)}`);
+    }
+  };
+  const file = attempt(() => nodeFileSystem.open(input.path, 'read'));
+  return {
+    sizeBytes: file.size(),
+    read: (position, length) => attempt(() => file.read(position, length)),
+    close: () => file.close(),
+  };
+}
+
+async function copyOf(input: Input): Promise<TemporaryFile> {
+  const file = new TemporaryFile();
+  try {
+    for await (const chunk of input) file.append(chunk);
+    return file;
+  } catch (error) {
+    file.close();
+    throw error;
+  }
+}

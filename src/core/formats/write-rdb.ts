@@ -1,0 +1,93 @@
+/** Writes an export as an RDB file, which Redis and Valkey load. */
+
+import { arrayOfBytes, bytesOfText, type ByteString } from '../codec/byte-string.js';
+import { TemporaryFile } from '../files/index.js';
+import { bytesOfValue } from '../kv/redis/native-keys.js';
+import { databaseRecord, expiryRecord, fileHead, sealFile, ValueWriter } from '../rdb/index.js';
+import type { KeyPiece } from '../transfer/key-piece.js';
+import { editsOf } from '../transfer/piece-edits.js';
+import type { KeyRecord } from './record.js';
+
+const CHUNK_BYTES = 64 * 1_024;
+const MAX_HELD_BYTES = 1_024 * 1_024;
+
+/** The native keys become strings of database 0. The TTLs count from `nowMs`, a Unix time. */
+export function writeRdb(
+  records: Iterable<KeyRecord>,
+  pieces: Iterable<KeyPiece>,
+  nowMs: number,
+): Generator<Uint8Array, void> {
+  const all = (function* () {
+    for (const record of records) yield pieceOf(record);
+    yield* pieces;
+  })();
+  return sealFile(chunksOf(all, nowMs));
+}
+
+function pieceOf({ key, value, ttlMs }: KeyRecord): KeyPiece {
+  const content = { type: 'string', value: bytesOfValue(value) } as const;
+  return { db: 0, key: bytesOfText(key), part: 0, isLast: true, ttlMs, content };
+}
+
+function* chunksOf(pieces: Iterable<KeyPiece>, nowMs: number): Generator<Uint8Array, void> {
+  const body = new Body();
+  let chunk = fileHead(nowMs);
+  let selected: number | undefined;
+  let writer: ValueWriter | undefined;
+  try {
+    for (const { db, key, part, isLast, ttlMs, content } of pieces) {
+      if (part === 0) writer = new ValueWriter(content.type, body.append);
+      for (const edit of editsOf(content, nowMs)) writer!.add(edit);
+      if (!isLast) continue;
+      if (db !== selected) chunk += databaseRecord((selected = db));
+      if (ttlMs !== undefined) chunk += expiryRecord(nowMs + ttlMs);
+      chunk += writer!.head(key);
+      if (body.isSpilled) {
+        yield arrayOfBytes(chunk);
+        chunk = '';
+        yield* body.takeSpilled();
+      }
+      chunk += body.takeRest();
+      if (chunk.length < CHUNK_BYTES) continue;
+      yield arrayOfBytes(chunk);
+      chunk = '';
+    }
+    yield arrayOfBytes(chunk);
+  } finally {
+    body.close();
+  }
+}
+
+/** Holds the elements of one key, because their number and the TTL precede them in the file. */
+class Body {
+  #rest: ByteString = '';
+  #spilled: TemporaryFile | undefined;
+
+  get isSpilled(): boolean {
+    return this.#spilled !== undefined;
+  }
+
+  readonly append = (bytes: ByteString): void => {
+    if (this.#rest.length >= MAX_HELD_BYTES) {
+      (this.#spilled ??= new TemporaryFile()).append(arrayOfBytes(this.takeRest()));
+    }
+    this.#rest += bytes;
+  };
+
+  *takeSpilled(): Generator<Uint8Array, void> {
+    const file = this.#spilled!;
+    for (let at = 0; at < file.sizeBytes; at += MAX_HELD_BYTES) yield file.read(at, MAX_HELD_BYTES);
+    this.close();
+  }
+
+  takeRest(): ByteString {
+    const rest = this.#rest;
+    this.#rest = '';
+    return rest;
+  }
+
+  close(): void {
+    this.#spilled?.close();
+    this.#spilled = undefined;
+  }
+}

@@ -1,0 +1,64 @@
+/** The payload of DUMP and RESTORE: a type, a value, the version of the format, and a checksum. */
+
+import { arrayOfBytes, type ByteString } from '../codec/byte-string.js';
+import { Crc64 } from './crc64.js';
+import { Cursor } from './cursor.js';
+import { littleEndian } from './encode.js';
+import {
+  check,
+  CHECKSUM_BYTES,
+  FIRST_VALKEY_VERSION,
+  OPCODE,
+  WRITTEN_VERSION,
+  type Meter,
+} from './format.js';
+import { skipKeyMetadata } from './modules.js';
+import { readValue, type ValuePart } from './read-value.js';
+import { ValueInput } from './value-input.js';
+
+export interface Payload {
+  readonly parts: Iterable<ValuePart>;
+  /** Says what omnikv cannot store of the value, once all parts have been read. */
+  readonly findings: Pick<ValueInput, 'obstacle' | 'loss'>;
+}
+
+const FOOTER_BYTES = 2 + CHECKSUM_BYTES;
+
+/** Appends the footer to the head and the body of a value. */
+export function sealPayload(value: ByteString, meter: Meter): ByteString {
+  const covered = value + littleEndian(WRITTEN_VERSION, 2);
+  return covered + new Crc64().add(checkedBytes(covered, meter)).digest();
+}
+
+/**
+ * Returns undefined if the checksum is wrong. Any version is accepted, because a new encoding always
+ * gets a new type. Reading the parts throws like `readValue`.
+ */
+export function openPayload(payload: ByteString, nowMs: number, meter: Meter): Payload | undefined {
+  if (payload.length < FOOTER_BYTES) return undefined;
+  const bytes = checkedBytes(payload.slice(0, -CHECKSUM_BYTES), meter);
+  if (!payload.endsWith(new Crc64().add(bytes).digest())) return undefined;
+  const isValkey = new Cursor(bytes.subarray(-2), meter).uint(2) >= FIRST_VALKEY_VERSION;
+  const cursor = new Cursor(bytes.subarray(0, -2), meter);
+  const input = new ValueInput(cursor, { isValkey, nowMs, templates: new Map() });
+  return { parts: partsOf(input), findings: input };
+}
+
+function* partsOf(input: ValueInput): Generator<ValuePart, void> {
+  const { cursor } = input;
+  let type = cursor.u8();
+  if (type === OPCODE.keyMetadata) {
+    skipKeyMetadata(cursor);
+    input.loss = 'the metadata of modules';
+    type = cursor.u8();
+  }
+  yield* readValue(input, type);
+  check(cursor.remainingBytes === 0, 'bytes follow the value');
+}
+
+/** Copies the bytes, and charges for their checksum. */
+function checkedBytes(bytes: ByteString, meter: Meter): Uint8Array {
+  meter.allocate(bytes.length);
+  meter.charge(20 + (bytes.length >> 3));
+  return arrayOfBytes(bytes);
+}

@@ -1,0 +1,33 @@
+/** Writes the records that surround the values in an RDB file. */
+
+import { arrayOfBytes, type ByteString } from '../codec/byte-string.js';
+import { Crc64 } from './crc64.js';
+import { byte, encodeLength, encodeString, littleEndian } from './encode.js';
+import { OPCODE, WRITTEN_VERSION } from './format.js';
+
+/** Returns the bytes that begin a file, which was created at this Unix time. */
+export function fileHead(nowMs: number): ByteString {
+  const created = encodeString('ctime') + encodeString(String(Math.floor(nowMs / 1_000)));
+  return `REDIS${String(WRITTEN_VERSION).padStart(4, '0')}${byte(OPCODE.property)}${created}`;
+}
+
+/** Returns the record that precedes the keys of a database. */
+export function databaseRecord(db: number): ByteString {
+  return byte(OPCODE.database) + encodeLength(db);
+}
+
+/** Returns the record that precedes a key with a TTL. */
+export function expiryRecord(unixMs: number): ByteString {
+  return byte(OPCODE.expiryMs) + littleEndian(unixMs, 8);
+}
+
+/** Passes the chunks of a file on, and appends its end and its checksum. */
+export function* sealFile(chunks: Iterable<Uint8Array>): Generator<Uint8Array, void> {
+  const crc = new Crc64();
+  for (const chunk of chunks) {
+    crc.add(chunk);
+    yield chunk;
+  }
+  const end = byte(OPCODE.end);
+  yield arrayOfBytes(end + crc.add(arrayOfBytes(end)).digest());
+}

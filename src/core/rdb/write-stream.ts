@@ -1,0 +1,136 @@
+/** Writes a stream in the encoding of Redis 7.0. */
+
+import type { ByteString } from '../codec/byte-string.js';
+import type { Consumer, Group, StreamCounters, StreamEdit } from '../kv/redis/stream/edit.js';
+import { idOfEntry, itemsOfEntry, type StreamEntry } from '../kv/redis/stream/entry.js';
+import { MIN_ID, type StreamId } from '../kv/redis/stream/id.js';
+import { encodeLength, encodeString, halvesOf, littleEndian } from './encode.js';
+import { ENTRY_HAS_SAME_FIELDS, type Meter } from './format.js';
+import { encodeListpack, type Element } from './packed.js';
+
+interface GroupRecords {
+  readonly group: Group;
+  readonly deliveries: ByteString[];
+  readonly consumers: Map<ByteString, Consumer & { readonly ids: StreamId[] }>;
+}
+
+/** These are Redis's own defaults. */
+const NODE_ENTRIES = 100;
+const NODE_BYTES = 4_096;
+const EDIT_UNITS = 80;
+const EDIT_BYTES = 128;
+const ITEM_UNITS = 15;
+const UNKNOWN_COUNT = 2n ** 64n - 1n;
+
+/** Takes the edits in the order of `Stream.rebuild`. The groups are held until the end. */
+export class StreamWriter {
+  nodeCount = 0;
+  readonly #write: (bytes: ByteString) => void;
+  readonly #meter: Meter;
+  readonly #groups = new Map<ByteString, GroupRecords>();
+  #entries: StreamEntry[] = [];
+  #heldBytes = 0;
+  #size = 0;
+  #firstId = MIN_ID;
+
+  constructor(write: (bytes: ByteString) => void, meter: Meter) {
+    this.#write = write;
+    this.#meter = meter;
+  }
+
+  add(edit: StreamEdit): void {
+    this.#meter.charge(EDIT_UNITS);
+    this.#meter.allocate(EDIT_BYTES);
+    switch (edit.kind) {
+      case 'groupPut':
+        this.#groups.set(edit.group, { group: edit, deliveries: [], consumers: new Map() });
+        return;
+      case 'consumerPut':
+        this.#groups.get(edit.group)!.consumers.set(edit.consumer, { ...edit, ids: [] });
+        return;
+      case 'pendingPut': {
+        const { id, deliveredMs, deliveryCount } = edit;
+        const { deliveries, consumers } = this.#groups.get(edit.group)!;
+        deliveries.push(id + littleEndian(deliveredMs, 8) + encodeLength(deliveryCount));
+        consumers.get(edit.consumer)!.ids.push(id);
+        return;
+      }
+      case 'streamAdd':
+        this.#addEntry(edit.entry);
+        return;
+      case 'streamCounters':
+        this.#end(edit);
+        return;
+      default:
+        throw new Error(`an edit of the kind ${edit.kind} does not build a stream`);
+    }
+  }
+
+  #addEntry(entry: StreamEntry): void {
+    const isFull =
+      this.#entries.length === NODE_ENTRIES || this.#heldBytes + entry.length > NODE_BYTES;
+    if (isFull) this.#writeNode();
+    if (this.#size === 0) this.#firstId = idOfEntry(entry);
+    this.#size += 1;
+    this.#entries.push(entry);
+    this.#heldBytes += entry.length;
+  }
+
+  #writeNode(): void {
+    const [first] = this.#entries;
+    if (first === undefined) return;
+    this.#write(encodeString(idOfEntry(first)) + encodeString(encodeNode(this.#entries, this.#meter)));
+    this.nodeCount += 1;
+    this.#entries = [];
+    this.#heldBytes = 0;
+  }
+
+  #end({ lastId, addedCount, maxDeletedId }: StreamCounters): void {
+    this.#writeNode();
+    const write = this.#write;
+    const ids = [lastId, this.#firstId, maxDeletedId].map(encodeId).join('');
+    write(encodeLength(this.#size) + ids + encodeLength(addedCount));
+    write(encodeLength(this.#groups.size));
+    const writeAll = (records: readonly ByteString[]): void => {
+      write(encodeLength(records.length));
+      for (const record of records) write(record);
+    };
+    for (const { group, deliveries, consumers } of this.#groups.values()) {
+      write(encodeString(group.group) + encodeId(group.lastId));
+      write(encodeLength(group.readCount ?? UNKNOWN_COUNT));
+      writeAll(deliveries);
+      write(encodeLength(consumers.size));
+      for (const consumer of consumers.values()) {
+        write(encodeString(consumer.consumer) + littleEndian(consumer.seenMs, 8));
+        writeAll(consumer.ids);
+      }
+    }
+  }
+}
+
+function encodeNode(entries: readonly StreamEntry[], meter: Meter): ByteString {
+  const [baseMs, baseSequence] = halvesOf(entries[0]!);
+  const fields = itemsOfEntry(entries[0]!).filter((_, at) => at % 2 === 0);
+  const elements: Element[] = [entries.length, 0, fields.length, ...fields, 0];
+  for (const entry of entries) {
+    const [ms, sequence] = halvesOf(entry);
+    const items = itemsOfEntry(entry);
+    meter.charge(ITEM_UNITS * items.length);
+    const isSame =
+      items.length === 2 * fields.length && fields.every((field, at) => field === items[2 * at]);
+    const from = elements.length;
+    elements.push(
+      isSame ? ENTRY_HAS_SAME_FIELDS : 0,
+      BigInt.asIntN(64, ms - baseMs),
+      BigInt.asIntN(64, sequence - baseSequence),
+    );
+    if (!isSame) elements.push(items.length / 2);
+    for (const [at, item] of items.entries()) if (!isSame || at % 2 === 1) elements.push(item);
+    elements.push(elements.length - from);
+  }
+  return encodeListpack(elements);
+}
+
+function encodeId(id: StreamId): ByteString {
+  return halvesOf(id).map(encodeLength).join('');
+}

@@ -1,0 +1,60 @@
+/** Writes a value in the plainest encoding that Redis has for its type. Redis packs it when it loads it. */
+
+import type { ByteString } from '../codec/byte-string.js';
+import type { CollectionType } from '../kv/redis/effect.js';
+import type { StreamEdit } from '../kv/redis/stream/edit.js';
+import { byte, encodeDouble, encodeLength, encodeString } from './encode.js';
+import { TYPE, UNMETERED, type Meter } from './format.js';
+import type { ValuePart } from './read-value.js';
+import { StreamWriter } from './write-stream.js';
+
+type ValueType = CollectionType | 'string';
+
+const TYPES: Readonly<Record<ValueType, number>> = { ...TYPE, stream: TYPE.stream2 };
+
+/**
+ * A value is its `head`, followed by what was passed to `write`. The head holds the number of
+ * elements, so it is known only after the last part.
+ */
+export class ValueWriter {
+  readonly #type: ValueType;
+  readonly #write: (bytes: ByteString) => void;
+  readonly #stream: StreamWriter | undefined;
+  #count = 0;
+
+  /** `meter` counts only the work of packing a stream. The rest is proportional to the writes. */
+  constructor(type: ValueType, write: (bytes: ByteString) => void, meter: Meter = UNMETERED) {
+    this.#type = type;
+    this.#write = write;
+    this.#stream = type === 'stream' ? new StreamWriter(write, meter) : undefined;
+  }
+
+  /** Takes a string, or the edits of a collection in the order of its `rebuild`. */
+  add(part: ValuePart): void {
+    this.#count += 1;
+    if (this.#stream === undefined) this.#write(encodePart(part));
+    else this.#stream.add(part as StreamEdit);
+  }
+
+  /** A file has the name of the key in the head, and a payload of DUMP has none. */
+  head(key?: ByteString): ByteString {
+    const count = this.#type === 'string' ? '' : encodeLength(this.#stream?.nodeCount ?? this.#count);
+    return byte(TYPES[this.#type]) + (key === undefined ? '' : encodeString(key)) + count;
+  }
+}
+
+function encodePart(part: ValuePart): ByteString {
+  if (typeof part === 'string') return encodeString(part);
+  switch (part.kind) {
+    case 'listInsert':
+      return encodeString(part.value);
+    case 'setAdd':
+      return encodeString(part.member);
+    case 'hashPut':
+      return encodeString(part.field) + encodeString(part.value);
+    case 'zsetPut':
+      return encodeString(part.member) + encodeDouble(part.score);
+    default:
+      throw new Error(`an edit of the kind ${part.kind} does not build a collection`);
+  }
+}
