@@ -13,10 +13,14 @@ import { isStandardOutput, writeOutput } from '../core/files/index.js';
 import {
   EXPORT_FORMATS,
   writePieces,
+  writeRdb,
   writeRecords,
-  type ExportFormat,
 } from '../core/formats/index.js';
 import { printable } from '../core/text.js';
+
+const FORMATS = [...EXPORT_FORMATS, 'rdb'] as const;
+
+type Format = (typeof FORMATS)[number];
 
 interface ExportFlags extends DirectoryFlags {
   readonly timeout: number;
@@ -26,12 +30,13 @@ interface ExportFlags extends DirectoryFlags {
 
 export default class Export extends ClusterCommand {
   static override readonly effect = 'reads';
-  static override summary = 'Print all keys and values, as JSON Lines or CSV.';
+  static override summary = 'Print all keys and values, as JSON Lines, CSV or RDB.';
   static override description =
     'The export is one consistent state, in key order: that of the running cluster, or of a backup. ' +
-    'omnikv import restores every key, value, kind and remaining TTL from either format. The TTLs ' +
+    'omnikv import restores every key, value, kind and remaining TTL from each format. The TTLs ' +
     'in a backup are shortened by its age, and keys that have expired since then are left out. ' +
-    'Only JSON Lines can hold the data types, databases and binary keys of Redis.';
+    'CSV cannot hold the data types, databases and binary keys of Redis. RDB is the format of ' +
+    'dump.rdb, which Redis 7.0 or later and Valkey load.';
   static override examples = [
     '<%= config.bin %> export > data.ndjson',
     '<%= config.bin %> export --format csv',
@@ -44,8 +49,8 @@ export default class Export extends ClusterCommand {
     }),
   };
   static override flags = {
-    format: option({ options: EXPORT_FORMATS })({
-      description: 'the format (jsonl, or csv if --output ends in .csv)',
+    format: option({ options: FORMATS })({
+      description: 'the format (jsonl, unless --output ends in .csv or .rdb)',
     }),
     output: string({
       description: 'a new file to write; a name that ends in .gz is compressed',
@@ -60,19 +65,19 @@ export default class Export extends ClusterCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Export);
-    const { output: path } = flags;
-    const format = flags.format ?? (/\.csv(?:\.gz)?$/i.test(path ?? '') ? 'csv' : 'jsonl');
+    const format = flags.format ?? formatOfName(flags.output ?? '');
+    const path = flags.output ?? (format === 'rdb' ? '-' : undefined);
     const isPrinted = path === undefined || isStandardOutput(path);
     if (path === '') throw usageError('export', '--output is empty: it names the file to write');
-    if (isPrinted && format === 'csv' && this.output.isJson) {
+    if (isPrinted && format !== 'jsonl' && this.output.isJson) {
       throw usageError(
         'export',
-        'CSV and --json cannot both use standard output: add --output FILE',
+        `${format.toUpperCase()} and --json cannot both use standard output: add --output FILE`,
       );
     }
-    const texts = this.#texts(args.file, flags, format);
+    const chunks = this.#chunks(args.file, flags, format);
     if (path === undefined) {
-      for await (const text of texts) {
+      for await (const text of chunks as AsyncIterable<string>) {
         // A write to a file never waits, so signals and write errors need a turn of the event loop.
         await setImmediate();
         // Unlike JSON, CSV leaves control characters as they are.
@@ -80,20 +85,20 @@ export default class Export extends ClusterCommand {
           format === 'csv' && this.output.isTerminal ? printable(text) : text,
         );
       }
-    } else await this.#write(path, texts);
+    } else await this.#write(path, chunks, format === 'rdb');
     if (!isPrinted) this.output.line(`${path}: ${counted(this.#keyCount, 'key')}`);
     this.output.success({ keys: this.#keyCount });
   }
 
-  async #write(path: string, texts: AsyncIterable<string>): Promise<void> {
+  async #write(path: string, chunks: AsyncIterable<string | Uint8Array>, isBinary: boolean): Promise<void> {
     const { interruption } = this;
-    const chunks = async function* () {
-      for await (const text of texts) yield Buffer.from(text);
+    const bytes = async function* () {
+      for await (const chunk of chunks) yield typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
     };
     interruption.begin();
     try {
-      await writeOutput(path, chunks(), {
-        isBinary: false,
+      await writeOutput(path, bytes(), {
+        isBinary,
         signal: interruption.signal,
         note: (text) => this.output.note(text),
       });
@@ -106,25 +111,29 @@ export default class Export extends ClusterCommand {
     }
   }
 
-  async *#texts(backup: string | undefined, flags: ExportFlags, format: ExportFormat) {
+  async *#chunks(backup: string | undefined, flags: ExportFlags, format: Format) {
     const { signal } = this.interruption;
     const { file, name } = await this.#open(backup, flags);
     // Only the TTLs of a backup are shortened by its age. A running cluster has its own clock,
     // which stops while it has no leader.
-    const wallMs = backup === undefined || flags['keep-deadlines'] ? undefined : Date.now();
+    const nowMs = Date.now();
+    const wallMs = backup === undefined || flags['keep-deadlines'] ? undefined : nowMs;
     const sorted = await sortRecords(file, name, { signal, wallMs }).finally(() => file.close());
     const { sorter, pieces, redisKeyCount } = sorted;
     try {
       noteAgeing(this.output, sorted, 'will not be exported');
       this.#keyCount = sorter.count;
       const redisKeys = counted(redisKeyCount, 'Redis key');
-      if (redisKeyCount > 0 && flags['native-only']) this.output.note(`left out ${redisKeys}`);
-      else if (redisKeyCount > 0) {
-        if (format !== 'jsonl') throw cannotHold(redisKeys);
-        this.#keyCount += redisKeyCount;
-        // These lines come first, so that `import` sees at once that this is no list of operations.
-        yield* writePieces(pieces.sorted());
+      const hasPieces = redisKeyCount > 0 && !flags['native-only'];
+      if (hasPieces) this.#keyCount += redisKeyCount;
+      else if (redisKeyCount > 0) this.output.note(`left out ${redisKeys}`);
+      if (format === 'rdb') {
+        yield* writeRdb(sorter.sorted(), hasPieces ? pieces.sorted() : [], nowMs);
+        return;
       }
+      if (hasPieces && format === 'csv') throw cannotHold(redisKeys);
+      // These lines come first, so that `import` sees at once that this is no list of operations.
+      if (hasPieces) yield* writePieces(pieces.sorted());
       yield* writeRecords(sorter.sorted(), format);
     } finally {
       sorter.close();
@@ -139,9 +148,13 @@ export default class Export extends ClusterCommand {
   }
 }
 
+function formatOfName(path: string): Format {
+  return (/\.(csv|rdb)(?:\.gz)?$/.exec(path.toLowerCase())?.[1] as Format | undefined) ?? 'jsonl';
+}
+
 function cannotHold(redisKeys: string): OmnikvError {
   const message = `the data has ${redisKeys} with a type, database or name that CSV cannot hold`;
   return new OmnikvError('OMNIKV_USAGE', `${message}; nothing was exported`, {
-    suggestions: ['--format jsonl exports everything', '--native-only leaves those keys out'],
+    suggestions: ['--format jsonl and --format rdb export everything', '--native-only leaves those keys out'],
   });
 }

@@ -13,6 +13,9 @@ export const SEED = lines(`
   zadd @z 1 a 2 b, zadd @y 1 a, xadd @x 1-1 f v, xadd @x 2-1 f v, xadd @w 1-1 f v
   xgroup create @x g 0, xgroup create @w g 0, xreadgroup group g c count 1 streams @x >`);
 
+/** The payload of DUMP for the string 7, in a version whose bytes include no separator. */
+const PAYLOAD = '\x00\xc0\x07\x09\x00\xa4\x3f\x19\x6e\xd7\x2d\xad\x23';
+
 export const COMMAND_RIGHTS = {
   /** These need the keys and their database. */
   readsKeys: lines(`
@@ -29,6 +32,7 @@ export const COMMAND_RIGHTS = {
     xlen @x, xrange @x - +, xrevrange @x + -, xread streams @x @w 0 0, xpending @x g
     xinfo stream @x, xinfo groups @x, xinfo consumers @x g
     exists @s @t, touch @s @t, type @s, sort_ro @l by @* get @*, object encoding @s, object refcount @s
+    dump @s, dump @x
     memory usage @s, ttl @s, pttl @s, expiretime @s, pexpiretime @s, scan 0 match @*, keys @*`),
   /** These also need the role writer. */
   writesKeys: lines(`
@@ -52,6 +56,7 @@ export const COMMAND_RIGHTS = {
     bzpopmin @n @z 1, bzpopmax @n @z 1, bzmpop 1 2 @n @z min
     del @s @t, unlink @s @t, rename @s @n, renamenx @s @n, copy @s @n, copy @h @n, move @s 2
     sort @l by @* get @* store @n
+    restore @n 0 ${PAYLOAD} absttl, restore @h 9000 ${PAYLOAD} replace
     expire @s 9, pexpire @s 9000, expireat @s 1, pexpireat @s 1, persist @s`),
   /** These need all keys of the database. */
   readsAll: lines('dbsize, randomkey, scan 0, keys *'),

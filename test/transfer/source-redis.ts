@@ -2,7 +2,7 @@
 
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,8 +11,8 @@ import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
 import { connectToCluster, findCluster } from '../../src/core/cluster/index.js';
 import type { Arguments } from '../../src/core/keyspace/model/command.js';
 import { clusterExchange, parseRedisUrl, RedisConnection } from '../../src/core/transfer/index.js';
-import { SocketExchange } from '../keyspace/differential/exchange.js';
-import { untilListening } from '../support/until.js';
+import { SocketExchange, type WireReply } from '../keyspace/differential/exchange.js';
+import { until, untilListening } from '../support/until.js';
 import { dump, type DumpedKey } from './sample-data.js';
 
 /** The comparison needs the counters of streams, which Redis has since version 7.0. */
@@ -28,13 +28,16 @@ export class SourceRedis {
   #process: ChildProcess | undefined;
   #admin: SocketExchange | undefined;
 
-  async start(): Promise<void> {
+  /** `file` is an RDB file for the server to load. */
+  async start(program = 'redis-server', file?: Uint8Array): Promise<void> {
+    if (file !== undefined) writeFileSync(join(this.#directory, 'dump.rdb'), file);
     const settings = ['--unixsocket', this.#path, '--dir', this.#directory, '--databases', '20'];
-    this.#process = spawn('redis-server', ['--port', '0', '--save', '', ...settings], {
+    this.#process = spawn(program, ['--port', '0', '--save', '', ...settings], {
       stdio: 'ignore',
     });
     await untilListening(this.#path);
     this.#admin = await SocketExchange.open(this.#path, 2);
+    await until(async () => (await this.ask('DBSIZE'))[0] === ':', 'the end of loading');
     this.url = `redis://127.0.0.1:${await this.listen()}`;
   }
 
@@ -69,6 +72,16 @@ export class SourceRedis {
     };
     for (const command of commands) if (batch.push(command) === 2_000) await send();
     await send();
+  }
+
+  async ask(...command: string[]): Promise<WireReply> {
+    return (await this.#admin!.exchange([command]))[0]!;
+  }
+
+  /** Returns the server's dump.rdb. */
+  async save(): Promise<Buffer> {
+    await this.run([['SAVE']]);
+    return readFileSync(join(this.#directory, 'dump.rdb'));
   }
 
   async dump(): Promise<DumpedKey[]> {

@@ -8,4 +8,4 @@ export { FormatError, type KeyRecord } from './record.js';
 export { importError, stageImport, type StagedImport } from './stage-import.js';
 export { QUOTINGS } from './table-quoting.js';
 export { writeRdb } from './write-rdb.js';
-export { EXPORT_FORMATS, writePieces, writeRecords, type ExportFormat } from './write-records.js';
+export { EXPORT_FORMATS, writePieces, writeRecords } from './write-records.js';

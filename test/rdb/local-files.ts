@@ -1,0 +1,65 @@
+/** Imports and exports RDB files without a cluster or a disk. */
+
+import { readdirSync, readFileSync } from 'node:fs';
+
+import { RedisImport } from '../../src/cli/operations/import-redis.js';
+import { writeRdb } from '../../src/core/formats/index.js';
+import { sealFile } from '../../src/core/rdb/index.js';
+import { parseAnswer } from '../../src/core/transfer/exchange.js';
+import {
+  KeyWriter,
+  RdbSource,
+  RedisSource,
+  type Exchange,
+  type KeyPiece,
+} from '../../src/core/transfer/index.js';
+import type { LocalRedis } from '../keyspace/local-redis.js';
+import { localClient } from '../transfer/local-client.js';
+
+/** Each RDB file was written by the server in its name. `servers.system.test.ts` records them. */
+export const FIXTURES = new URL('fixtures/', import.meta.url);
+
+export function fixtureNames(): string[] {
+  return readdirSync(FIXTURES).filter((name) => name.endsWith('.rdb'));
+}
+
+export function fixture(name: string): Buffer {
+  return readFileSync(new URL(name, FIXTURES));
+}
+
+/** Builds a file from its signature and records, and adds the end and the checksum. */
+export function fileOf(...records: string[]): Buffer {
+  return Buffer.concat([...sealFile([Buffer.from(records.join(''), 'latin1')])]);
+}
+
+export function sourceOf(file: Buffer): RdbSource {
+  const read = (position: number, length: number) => file.subarray(position, position + length);
+  return new RdbSource({ sizeBytes: file.length, read, close: () => undefined }, 'dump.rdb');
+}
+
+/** Imports what can be imported, and returns the notes. */
+export async function importFile(redis: LocalRedis, file: Buffer): Promise<string[]> {
+  const notes: string[] = [];
+  const copy = new RedisImport(sourceOf(file), {
+    prefix: '',
+    signal: new AbortController().signal,
+    note: (text) => notes.push(text),
+  });
+  await copy.survey();
+  await copy.copy(new KeyWriter(localClient(redis), {}));
+  return notes;
+}
+
+export async function exportFile(redis: LocalRedis): Promise<Buffer> {
+  const source = new RedisSource(exchangeOf(redis), { db: undefined, name: 'omnikv' });
+  const pieces: KeyPiece[] = [];
+  for await (const run of source.read([0, 15])) pieces.push(...(run as KeyPiece[]));
+  return Buffer.concat([...writeRdb([], pieces, redis.wallMs)]);
+}
+
+export function exchangeOf(redis: LocalRedis): Exchange {
+  return async (db, commands) => {
+    redis.db = db;
+    return await Promise.resolve(commands.map((args) => parseAnswer(redis.run(...args))));
+  };
+}
