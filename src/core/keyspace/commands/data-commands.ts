@@ -6,6 +6,7 @@ import { GEO_SEARCH_COMMANDS } from './geo/search.js';
 import { HASH_COMMANDS } from './hashes.js';
 import { HYPERLOGLOG_COMMANDS } from './hyperloglog/commands.js';
 import { DATABASE_COMMANDS } from './keys/databases.js';
+import { DUMP_COMMANDS } from './keys/dump.js';
 import { EXPIRY_COMMANDS } from './keys/expiry.js';
 import { INTROSPECTION_COMMANDS } from './keys/introspection.js';
 import { KEY_COMMANDS } from './keys/keys.js';
@@ -35,6 +36,7 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...BITFIELD_COMMANDS,
   LCS_COMMAND,
   ...KEY_COMMANDS,
+  ...DUMP_COMMANDS,
   ...EXPIRY_COMMANDS,
   ...LISTING_COMMANDS,
   ...DATABASE_COMMANDS,

@@ -49,7 +49,7 @@ const MISSING_FEATURES: Readonly<Record<string, RegExp>> = {
   modules: /^(?:module|(?:json|ft|ts|bf|cf|cms|topk|tdigest)\..*)$/,
   'functions; use EVAL': /^fcall(?:_ro)?$/,
   "Redis's own tests of HyperLogLog": /^pf(?:debug|selftest)$/,
-  "Redis's serialization; use omnikv export and import": /^(?:dump|restore|migrate)$/,
+  'MIGRATE; use DUMP and RESTORE, or omnikv export': /^migrate$/,
   'the expiry of hash fields': /^h(?:p?expire(?:at|time)?|p?ttl|persist|[gs]etex)$/,
   'LATENCY; use SLOWLOG and omnikv metrics': /^latency$/,
   "Redis's replication; it has its own": /^(?:replicaof|slaveof|p?sync|replconf|failover)$/,
