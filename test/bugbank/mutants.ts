@@ -12,6 +12,7 @@ import { DISK_MUTANTS } from './mutants/disk.js';
 import { DOWNTIME_MUTANTS } from './mutants/downtime.js';
 import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
+import { EVICTION_MUTANTS } from './mutants/eviction.js';
 import { GATEWAY_MUTANTS } from './mutants/gateway.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
 import { FULL_STORE_MUTANTS } from './mutants/full-store.js';
@@ -47,6 +48,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REDIS_QUEUE_MUTANTS,
   ...SLOW_DISK_MUTANTS,
   ...FULL_STORE_MUTANTS,
+  ...EVICTION_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
   ...DOWNTIME_MUTANTS,
 ].sort((a, b) => a.id - b.id);

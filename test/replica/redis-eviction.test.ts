@@ -4,8 +4,10 @@ import type { EvictionPolicy } from '../../src/core/kv/model/eviction.js';
 import type { Operation } from '../../src/core/kv/operations/index.js';
 import { evictedKeyCountOf } from '../../src/core/kv/redis/eviction.js';
 import { unitOf } from '../keyspace/local-redis.js';
+import { exactLru, hitRateOf } from '../keyspace/skewed-load.js';
 import { CacheWorld, inDb, range } from './cache-world.js';
 import { repliesOf } from './redis-world.js';
+import { replicaHitRate } from './skewed-cache.js';
 
 const KiB = 1_024;
 const OOM = expect.stringMatching(/^OOM /) as string;
@@ -144,6 +146,12 @@ describe.each([0, 1])('a cache in database %i', (db) => {
 });
 
 describe('eviction', () => {
+  it('nearly reaches the hit rate of an exact LRU cache under a skewed load, beside a queue', async () => {
+    const load = { keyCount: 4_000, requestCount: 8_000, skew: 0.9 };
+    const hitRate = await replicaHitRate({ policy: 'allkeys-lru', db: 1, capacity: 200 }, load);
+    expect(hitRate).toBeGreaterThan(0.97 * (await hitRateOf(exactLru(200), load)));
+  });
+
   it('loses only a few keys to a passing excess of memory', () => {
     const world = fullCache('allkeys-lru');
     const oldCount = world.sizeOf(1);

@@ -205,6 +205,11 @@ export class NodeMonitor implements HealthSource {
       state?.store.usedBytes,
     );
     out.gauge('omnikv_quota_bytes', 'The quota, if one is set.', state?.store.quotaBytes);
+    out.gauge(
+      'omnikv_evictable_bytes',
+      'The part of omnikv_state_bytes that the eviction policies may free.',
+      state?.store.evictable.sizeBytes,
+    );
     out.counter(
       'omnikv_evicted_keys_total',
       'Keys that the cluster has evicted.',

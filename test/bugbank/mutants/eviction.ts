@@ -1,0 +1,56 @@
+/** Mutants of eviction (G36, G37). */
+
+import assert from 'node:assert/strict';
+
+import type * as CacheWorldModule from '../../replica/cache-world.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const PAGE = 'x'.repeat(900);
+
+/** Returns a full store with two pages in database 1, which have a TTL. */
+async function fullCacheOf(load: Load) {
+  const { CacheWorld } = await load<typeof CacheWorldModule>('test/replica/cache-world.ts');
+  const world = new CacheWorld({}, 1);
+  world.setPolicy('volatile-random', 1, 2_500);
+  world.run(1, `SET a ${PAGE} EX 100`, `SET b ${PAGE} EX 100`);
+  return world;
+}
+
+export const EVICTION_MUTANTS: readonly Mutant[] = [
+  {
+    id: 137,
+    title: 'a volatile policy evicts a key that has lost its TTL in the same round',
+    takenFrom: 'rule G36',
+    edits: [
+      {
+        file: 'src/core/keyspace/eviction/victims.ts',
+        find: 'if (expiry === NO_EXPIRY && isVolatile(policies.get(db)!)) return undefined;',
+        replace: '',
+      },
+    ],
+    firstSeed: 1001n,
+    async kill(load) {
+      const world = await fullCacheOf(load);
+      world.run(1, 'PERSIST a', 'PERSIST b', `SET c ${PAGE}`);
+      assert.deepEqual(world.run(1, 'EXISTS a b'), [':2']);
+    },
+  },
+  {
+    id: 138,
+    title: 'a write evicts what it finds, although that is not enough',
+    takenFrom: 'rule G37',
+    edits: [
+      {
+        file: 'src/core/keyspace/eviction/round-evictor.ts',
+        find: 'if (victim === undefined) return false;',
+        replace: 'if (victim === undefined) break;',
+      },
+    ],
+    firstSeed: 1001n,
+    async kill(load) {
+      const world = await fullCacheOf(load);
+      world.run(1, `APPEND a ${PAGE}${PAGE}`);
+      assert.deepEqual(world.run(1, 'EXISTS b'), [':1']);
+    },
+  },
+];
