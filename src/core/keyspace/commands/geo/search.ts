@@ -1,6 +1,5 @@
 /** The commands that find the members within a circle or a box. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
 import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import {
@@ -13,7 +12,7 @@ import {
 } from '../../model/command.js';
 import type { Reply } from '../../model/reply.js';
 import { chargeForSort, ITEM_BYTES, seekUnits } from '../common/costs.js';
-import { putScore } from '../sorted-sets/scored-members.js';
+import { storeMembers } from '../sorted-sets/scored-members.js';
 import { cellsCovering } from './cover.js';
 import { pointOf, scoresOf } from './geohash.js';
 import { distanceReply, pointReply, PRINT_UNITS } from './quantities.js';
@@ -58,7 +57,7 @@ function searchAndStore(args: ArgumentCursor, context: Context): Reply {
   const destination = args.next();
   const source = sourceOf(args, context);
   const query = searchQueryOf(source, destination);
-  return store(context, destination, scored(find(source, query), query), 'geosearchstore');
+  return storeMembers(context, 'geosearchstore', destination, scored(find(source, query), query));
 }
 
 function radiusSearch(from: 'point' | 'member', mayStore: boolean): Command['run'] {
@@ -67,7 +66,7 @@ function radiusSearch(from: 'point' | 'member', mayStore: boolean): Command['run
     const query = radiusQueryOf(source, from, mayStore);
     const matches = find(source, query);
     if (query.destination === undefined) return replyOf(context, matches, query);
-    return store(context, query.destination, scored(matches, query), 'georadiusstore');
+    return storeMembers(context, 'georadiusstore', query.destination, scored(matches, query));
   };
 }
 
@@ -129,18 +128,4 @@ function replyOf(context: Context, matches: readonly Match[], query: Query): Rep
 function scored(matches: readonly Match[], { storesDistance }: Query): readonly ScoredMember[] {
   if (storesDistance !== true) return matches;
   return matches.map(({ member, distance }) => ({ member, score: distance }));
-}
-
-/** Replaces whatever the key holds, and returns the number of members. */
-function store(
-  context: Context,
-  key: ByteString,
-  members: readonly ScoredMember[],
-  event: string,
-): Reply {
-  const hasExisted = context.db.delete(key);
-  for (const { member, score } of members) putScore(context.db, key, member, score);
-  if (members.length > 0) context.notify('zset', event, key);
-  else if (hasExisted) context.notify('generic', 'del', key);
-  return members.length;
 }
