@@ -53,7 +53,7 @@ const MODULES = {
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', REAL_TIME], node: ANY },
 
   cli:       { imports: ['admin', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'kv', 'load', 'platform', 'simulator', 'storage', 'testing', 'transfer', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
-  commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|backup|checker|client|cluster|dashboard|files|formats|founding|load|redis|simulator|storage|testing|transfer)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
+  commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|backup|checker|client|cluster|dashboard|files|formats|founding|load|rdb|redis|simulator|storage|testing|transfer)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
   page:      { types: ['admin', 'dashboard'], packages: ['preact'] },
 };
 

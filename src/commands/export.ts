@@ -16,7 +16,9 @@ import {
   writeRdb,
   writeRecords,
 } from '../core/formats/index.js';
+import { LISTPACK_FORMS, type ListpackForm } from '../core/rdb/index.js';
 import { printable } from '../core/text.js';
+import { describeKey, type KeyPiece } from '../core/transfer/index.js';
 
 const FORMATS = [...EXPORT_FORMATS, 'rdb'] as const;
 
@@ -26,6 +28,7 @@ interface ExportFlags extends DirectoryFlags {
   readonly timeout: number;
   readonly 'keep-deadlines': boolean;
   readonly 'native-only': boolean;
+  readonly listpacks: ListpackForm | undefined;
 }
 
 export default class Export extends ClusterCommand {
@@ -58,10 +61,14 @@ export default class Export extends ClusterCommand {
     }),
     'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the backup' }),
     'native-only': boolean({ description: 'leave out the keys that only Redis clients see' }),
+    listpacks: option({ options: LISTPACK_FORMS })({
+      description: 'whether RDB is for an old or a new server, if a warning asks (old)',
+    }),
     timeout: snapshotTimeoutFlag(),
   };
 
   #keyCount = 0;
+  #listpackForm: ListpackForm | undefined;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Export);
@@ -128,7 +135,10 @@ export default class Export extends ClusterCommand {
       if (hasPieces) this.#keyCount += redisKeyCount;
       else if (redisKeyCount > 0) this.output.note(`left out ${redisKeys}`);
       if (format === 'rdb') {
-        yield* writeRdb(sorter.sorted(), hasPieces ? pieces.sorted() : [], nowMs);
+        yield* writeRdb(sorter.sorted(), hasPieces ? pieces.sorted() : [], {
+          nowMs,
+          chooseForm: (key) => (this.#listpackForm ??= flags.listpacks ?? this.#assumeOldForm(key)),
+        });
         return;
       }
       if (hasPieces && format === 'csv') throw cannotHold(redisKeys);
@@ -139,6 +149,15 @@ export default class Export extends ClusterCommand {
       sorter.close();
       pieces.close();
     }
+  }
+
+  #assumeOldForm(key: Pick<KeyPiece, 'db' | 'key'>): ListpackForm {
+    this.output.warn(
+      `${printable(describeKey(key))} has a string of a length that servers store in two ways. ` +
+        'This file suits Redis 7.0 and 7.2, but Redis 8.8 and Valkey 9.1 would crash when they ' +
+        'read that stream: for them, export again with --listpacks new',
+    );
+    return 'old';
   }
 
   async #open(backup: string | undefined, flags: ExportFlags): ReturnType<typeof openBackup> {

@@ -1,8 +1,9 @@
 /** Redis data moves from a real Redis into a cluster, and through an export into another one. */
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { TempCluster } from '../support/temp-cluster.js';
 import {
@@ -90,6 +91,32 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     expect(readFileSync(path, 'utf8')).toContain(
       '{"op":"redis","db":15,"key":"native","type":"string","value":"other"}\n',
     );
+  });
+
+  it('goes back to Redis as an RDB file, and comes in again from a compressed one', async () => {
+    const path = first.path('back.rdb');
+    expect(await first.ok('export', '--output', path)).toBe(`${path}: ${SAMPLE_KEY_COUNT} keys`);
+    const loaded = new SourceRedis();
+    onTestFinished(() => loaded.dispose());
+    await loaded.start('redis-server', readFileSync(path));
+    // An exported TTL may be 10 s too long, so other tests compare the times.
+    const contents = (keys: readonly DumpedKey[]) => keys.map(({ line, ttlMs }) => [line, ttlMs > 0]);
+    expect(contents(await loaded.dump())).toEqual(contents(expected));
+
+    await loaded.run([['SET', 'native', 'changed']]);
+    writeFileSync(second.path('dump.gz'), gzipSync(await loaded.save()));
+    expect(await second.ok('import', 'dump.gz')).toBe(`imported ${SAMPLE_KEY_COUNT} keys (rdb)`);
+    expect(contents(await redis.dumpCluster(second.directory))).toEqual(contents(await loaded.dump()));
+  });
+
+  it('is not read from an append-only log, and the error says what to do', async () => {
+    const manifest = 'aof/appendonly.aof.manifest';
+    mkdirSync(second.path('aof'));
+    writeFileSync(second.path(manifest), 'file appendonly.aof.1.base.rdb seq 1 type b\n');
+    for (const path of ['aof', manifest]) {
+      const { status, stderr } = await second.run(['import', path]);
+      expect([status, stderr]).toEqual([64, expect.stringContaining('redis-cli --rdb')]);
+    }
   });
 
   it('is never left out of a CSV file or a list of operations silently', async () => {

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
 import { writeRdb } from '../../src/core/formats/index.js';
 import { encodeLength, encodeString, littleEndian } from '../../src/core/rdb/encode.js';
-import { encodeListpack } from '../../src/core/rdb/packed.js';
+import { encodeListpack, LISTPACK_FORMS } from '../../src/core/rdb/packed.js';
 import { parseAnswer } from '../../src/core/transfer/exchange.js';
 import type { KeyPiece } from '../../src/core/transfer/index.js';
 import { LocalRedis } from '../keyspace/local-redis.js';
@@ -140,10 +140,12 @@ describe('a file', () => {
 });
 
 describe('an export', () => {
-  it('imports equal to its source', async () => {
+  const options = () => ({ nowMs: redis.wallMs, chooseForm: () => 'old' as const });
+
+  it.each(LISTPACK_FORMS)('with %s listpacks imports equal to its source', async (form) => {
     await importFile(redis, fixture('redis-7.0.rdb'));
     const copy = new LocalRedis();
-    await importFile(copy, await exportFile(redis));
+    await importFile(copy, await exportFile(redis, form));
     const [before, after] = [redis, copy].map((each) => summarize(exchangeOf(each), each.wallMs));
     expect(await after).toEqual(await before);
   });
@@ -153,7 +155,7 @@ describe('an export', () => {
       { key: 'größe', value: { kind: 'u64', value: 2n ** 64n - 1n }, ttlMs: 5_000 },
       { key: 'photo', value: { kind: 'bytes', value: Uint8Array.of(0, 255) } },
     ] as const;
-    await importFile(redis, Buffer.concat([...writeRdb(records, [], redis.wallMs)]));
+    await importFile(redis, Buffer.concat([...writeRdb(records, [], options())]));
     const key = 'gr\xc3\xb6\xc3\x9fe';
     expect(ask(`MGET ${key} photo`)).toEqual(['18446744073709551615', '\0\xff']);
     expect(ask(`PTTL ${key}`)).toBe(5_000);
@@ -165,7 +167,7 @@ describe('an export', () => {
       const content = { type: 'list', value: [element] } as const;
       return { db: 3, key: 'k', part, isLast: part === 39, ttlMs: undefined, content };
     });
-    const chunks = [...writeRdb([], pieces, redis.wallMs)];
+    const chunks = [...writeRdb([], pieces, options())];
     expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(1_200_000);
     const read: (readonly unknown[])[] = [];
     for await (const run of sourceOf(Buffer.concat(chunks)).read()) {

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 
 import { RedisImport } from '../../src/cli/operations/import-redis.js';
 import { writeRdb } from '../../src/core/formats/index.js';
-import { sealFile } from '../../src/core/rdb/index.js';
+import { sealFile, type ListpackForm } from '../../src/core/rdb/index.js';
 import { parseAnswer } from '../../src/core/transfer/exchange.js';
 import {
   KeyWriter,
@@ -50,11 +50,11 @@ export async function importFile(redis: LocalRedis, file: Buffer): Promise<strin
   return notes;
 }
 
-export async function exportFile(redis: LocalRedis): Promise<Buffer> {
+export async function exportFile(redis: LocalRedis, form: ListpackForm = 'old'): Promise<Buffer> {
   const source = new RedisSource(exchangeOf(redis), { db: undefined, name: 'omnikv' });
   const pieces: KeyPiece[] = [];
   for await (const run of source.read([0, 15])) pieces.push(...(run as KeyPiece[]));
-  return Buffer.concat([...writeRdb([], pieces, redis.wallMs)]);
+  return Buffer.concat([...writeRdb([], pieces, { nowMs: redis.wallMs, chooseForm: () => form })]);
 }
 
 export function exchangeOf(redis: LocalRedis): Exchange {

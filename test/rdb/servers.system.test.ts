@@ -9,6 +9,7 @@ import { delimiter } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
+import type { ListpackForm } from '../../src/core/rdb/index.js';
 import { parseRedisUrl, RedisConnection } from '../../src/core/transfer/index.js';
 import { LocalRedis } from '../keyspace/local-redis.js';
 import { HAS_REDIS, SourceRedis } from '../transfer/source-redis.js';
@@ -44,6 +45,7 @@ describe.skipIf(!HAS_REDIS).each(PROGRAMS)('%s', (program) => {
   let name: string;
   /** Redis 5 and 6 cannot read the format of 7.0. */
   let isOld: boolean;
+  let form: ListpackForm;
 
   const newLocal = () => Object.assign(new LocalRedis(), { wallMs: source.nowMs });
   const summaryOf = (local: LocalRedis) => summarize(exchangeOf(local), local.wallMs);
@@ -54,6 +56,7 @@ describe.skipIf(!HAS_REDIS).each(PROGRAMS)('%s', (program) => {
     )!;
     name = `${product!.toLowerCase()}-${version}`;
     isOld = Number(version) < 7;
+    form = Number(version) < 8 ? 'old' : 'new';
     source = await start(program);
     await source.server.run(sampleCommands());
     expected = await summarize(source.exchange, source.nowMs);
@@ -66,13 +69,13 @@ describe.skipIf(!HAS_REDIS).each(PROGRAMS)('%s', (program) => {
     if (process.env.OMNIKV_RECORD === '1') {
       writeFileSync(new URL(`${name}.rdb`, FIXTURES), file);
       writeFileSync(new URL(`${name}.json`, FIXTURES), `${JSON.stringify(expected, null, 2)}\n`);
-      if (/^redis-8|^valkey/.test(name)) await recordExtras(program, name);
+      if (form === 'new') await recordExtras(program, name);
     }
     const local = newLocal();
     expect(await importFile(local, file)).toEqual([]);
     expect(await summaryOf(local)).toEqual(expected);
 
-    const copy = await start(isOld ? 'redis-server' : program, await exportFile(local));
+    const copy = await start(isOld ? 'redis-server' : program, await exportFile(local, form));
     onTestFinished(copy.stop);
     const loaded = await summarize(copy.exchange, copy.nowMs);
     expect(loaded).toEqual(expected);
@@ -91,6 +94,8 @@ describe.skipIf(!HAS_REDIS).each(PROGRAMS)('%s', (program) => {
       for (const db of [0, 15]) {
         const [keys] = (await from(db, [['KEYS', '*']])) as [string[]];
         for (const key of keys) {
+          // DUMP writes the old form of listpacks, which matters only for this stream.
+          if (key === 'sizes' && to === copy.exchange && form === 'new') continue;
           const [payload, ttlMs] = await from(db, [
             ['DUMP', key],
             ['PTTL', key],
@@ -101,6 +106,7 @@ describe.skipIf(!HAS_REDIS).each(PROGRAMS)('%s', (program) => {
       }
     }
     expect(await summaryOf(local)).toEqual(expected);
-    expect(await summarize(copy.exchange, copy.nowMs)).toEqual(expected);
+    const copied = Object.entries(expected).filter(([key]) => form === 'old' || !/sizes/.test(key));
+    expect(await summarize(copy.exchange, copy.nowMs)).toEqual(Object.fromEntries(copied));
   });
 });

@@ -7,6 +7,8 @@ import {
   parseRedisUrl,
   RedisSource,
   RejectionError,
+  isUrl,
+  writesBetween,
   type Exchange,
 } from '../../src/core/transfer/index.js';
 import { LocalRedis } from '../keyspace/local-redis.js';
@@ -18,7 +20,7 @@ function scripted(answers: Readonly<Record<string, unknown>>): RedisSource {
     Object.entries(answers).find(([start]) => args.join(' ').startsWith(start))?.[1] ??
     new RejectionError('ERR unknown command');
   const exchange = async (_db: number, commands: readonly (readonly string[])[]) =>
-    await Promise.resolve(commands.map(answerTo));
+    await Promise.resolve(commands.map(answerTo).map((each) => (each instanceof Function ? (each() as unknown) : each)));
   return new RedisSource(exchange as unknown as Exchange, {
     db: undefined,
     name: 'redis://source:6379',
@@ -75,9 +77,39 @@ describe('a source', () => {
     ['master_link_status:down', 'replica'],
     ['number_of_libraries:2', 'function libraries'],
     ['db3:keys=5,expires=0,avg_ttl=0,subexpiry=1', 'TTLs of hash fields in database 3'],
+    ['db3:keys=5,avg_ttl=0,keys_with_volatile_items=1', 'TTLs of hash fields in database 3'],
   ])('with %s cannot be copied whole', async (line, obstacle) => {
     const overview = await scripted({ INFO: `# Section\r\n${line}\r\n` }).overview();
     expect(overview.obstacles).toEqual([expect.stringContaining(obstacle)]);
+  });
+
+  it('has no obstacle in a stream that expires between two reads', async () => {
+    const types = ['stream', 'none'];
+    const source = scripted({
+      SCAN: ['0', ['stream']],
+      TYPE: () => types.shift(),
+      PTTL: 1,
+      'XINFO GROUPS': [['name', 'g', 'last-delivered-id', '0-0']],
+      'XINFO CONSUMERS': new RejectionError('ERR no such key'),
+    });
+    const findings = [];
+    for await (const run of source.read([0])) findings.push(...run);
+    expect(findings.at(-1)).toEqual({ db: 0, key: 'stream', reason: undefined, pieceCount: 1 });
+  });
+
+  it.each([
+    ['a write', 'some', { changes: 1, saves: 1, statistics: 'set:calls=2' }],
+    ['a write and a save', 'unknown', { changes: 0, saves: 2, statistics: 'set:calls=2' }],
+    ['a save', 'none', { changes: 0, saves: 2, statistics: 'set:calls=1\ncmdstat_get:calls=9' }],
+    ['reads', 'none', { changes: 0, saves: 1, statistics: 'set:calls=1\ncmdstat_hget:calls=9' }],
+  ])('after %s has accepted %s writes', async (_name, writes, after) => {
+    const overview = ({ changes, saves, statistics }: typeof after) =>
+      scripted({
+        'INFO commandstats': `cmdstat_${statistics}`,
+        INFO: `rdb_changes_since_last_save:${changes}\r\nrdb_saves:${saves}\r\n`,
+      }).overview();
+    const before = await overview({ changes: 0, saves: 1, statistics: 'set:calls=1' });
+    expect(writesBetween(before, await overview(after))).toBe(writes);
   });
 
   it('is rejected if it is a Sentinel, or wants a password', async () => {
@@ -125,12 +157,18 @@ describe('a Redis URL', () => {
     });
   });
 
+  it('may have the schemes of Valkey', () => {
+    expect(['valkey://h', 'valkeys://h'].map((url) => parseRedisUrl(url).isTls)).toEqual([false, true]);
+  });
+
   it.each([
+    'redis+sentinel://:secret@h',
     'redis://:secret@',
     'redis://:secret@h/x',
     'redis://h?password=secret',
     'redis://:secret%@h',
   ])('%s is rejected without being echoed', (url) => {
+    expect(isUrl(url)).toBe(true);
     expect(() => parseRedisUrl(url)).toThrow(/^the Redis URL (?!.*secret)/);
   });
 });

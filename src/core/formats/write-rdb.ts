@@ -3,7 +3,7 @@
 import { arrayOfBytes, bytesOfText, type ByteString } from '../codec/byte-string.js';
 import { TemporaryFile } from '../files/index.js';
 import { bytesOfValue } from '../kv/redis/native-keys.js';
-import { databaseRecord, expiryRecord, fileHead, sealFile, ValueWriter } from '../rdb/index.js';
+import { databaseRecord, expiryRecord, fileHead, sealFile, ValueWriter, type ListpackForm } from '../rdb/index.js';
 import type { KeyPiece } from '../transfer/key-piece.js';
 import { editsOf } from '../transfer/piece-edits.js';
 import type { KeyRecord } from './record.js';
@@ -11,17 +11,24 @@ import type { KeyRecord } from './record.js';
 const CHUNK_BYTES = 64 * 1_024;
 const MAX_HELD_BYTES = 1_024 * 1_024;
 
-/** The native keys become strings of database 0. The TTLs count from `nowMs`, a Unix time. */
+export interface RdbOptions {
+  /** The Unix time from which the TTLs count. */
+  readonly nowMs: number;
+  /** Is called for a stream with an element that old and new servers store differently. */
+  readonly chooseForm: (key: Pick<KeyPiece, 'db' | 'key'>) => ListpackForm;
+}
+
+/** The native keys become strings of database 0. */
 export function writeRdb(
   records: Iterable<KeyRecord>,
   pieces: Iterable<KeyPiece>,
-  nowMs: number,
+  options: RdbOptions,
 ): Generator<Uint8Array, void> {
   const all = (function* () {
     for (const record of records) yield pieceOf(record);
     yield* pieces;
   })();
-  return sealFile(chunksOf(all, nowMs));
+  return sealFile(chunksOf(all, options));
 }
 
 function pieceOf({ key, value, ttlMs }: KeyRecord): KeyPiece {
@@ -29,14 +36,17 @@ function pieceOf({ key, value, ttlMs }: KeyRecord): KeyPiece {
   return { db: 0, key: bytesOfText(key), part: 0, isLast: true, ttlMs, content };
 }
 
-function* chunksOf(pieces: Iterable<KeyPiece>, nowMs: number): Generator<Uint8Array, void> {
+function* chunksOf(pieces: Iterable<KeyPiece>, { nowMs, chooseForm }: RdbOptions): Generator<Uint8Array, void> {
   const body = new Body();
   let chunk = fileHead(nowMs);
   let selected: number | undefined;
   let writer: ValueWriter | undefined;
   try {
     for (const { db, key, part, isLast, ttlMs, content } of pieces) {
-      if (part === 0) writer = new ValueWriter(content.type, body.append);
+      if (part === 0) {
+        const options = { chooseForm: () => chooseForm({ db, key }) };
+        writer = new ValueWriter(content.type, body.append, options);
+      }
       for (const edit of editsOf(content, nowMs)) writer!.add(edit);
       if (!isLast) continue;
       if (db !== selected) chunk += databaseRecord((selected = db));

@@ -5,6 +5,7 @@
 
 export { ENDS_EARLY } from './cursor.js';
 export { MalformedError, UnknownEncodingError } from './format.js';
+export { LISTPACK_FORMS, type ListpackForm } from './packed.js';
 export { openPayload, sealPayload } from './payload.js';
 export {
   FileReader,

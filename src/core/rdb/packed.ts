@@ -9,6 +9,16 @@ import { check, MalformedError } from './format.js';
 export type Element = ByteString | number | bigint;
 export type Elements = Generator<Element, void>;
 
+/**
+ * Redis up to 7.2 pads the size that follows an element of one of the `DISPUTED_SIZES`, and Redis 8.8
+ * and Valkey 9.1 do not. A server crashes when it reads the other form, and no form suits both.
+ */
+export const LISTPACK_FORMS = ['old', 'new'] as const;
+export type ListpackForm = (typeof LISTPACK_FORMS)[number];
+/** Is called only for an element whose encoding depends on the form. */
+export type ChooseForm = () => ListpackForm;
+
+const DISPUTED_SIZES = [2 ** 14 - 1, 2 ** 21 - 1];
 const END = 0xff;
 /** A header has this count if the real one does not fit 16 bits. */
 const UNKNOWN_COUNT = 0xffff;
@@ -41,7 +51,7 @@ function listpackElement(cursor: Cursor, first: number): Element {
   return cursor.int64();
 }
 
-/** Each element is followed by its size, in groups of 7 bits. Some sizes have a leading zero. */
+/** Each element is followed by its size, in groups of 7 bits. This accepts both forms. */
 function skipBackLength(cursor: Cursor, sizeBytes: number): void {
   let stored = cursor.u8();
   while (stored < sizeBytes) stored = stored * 128 + (cursor.u8() & 127);
@@ -118,11 +128,11 @@ export function nextInteger(elements: Elements): number | bigint {
   return element;
 }
 
-export function encodeListpack(elements: readonly Element[]): ByteString {
+export function encodeListpack(elements: readonly Element[], chooseForm: ChooseForm = () => 'old'): ByteString {
   let body = '';
   for (const element of elements) {
     const encoded = typeof element === 'string' ? packString(element) : packInteger(element);
-    body += encoded + backLengthOf(encoded.length);
+    body += encoded + backLengthOf(encoded.length, chooseForm);
   }
   const count = littleEndian(Math.min(elements.length, UNKNOWN_COUNT), 2);
   return littleEndian(LISTPACK_HEADER_BYTES + body.length + 1, 4) + count + body + byte(END);
@@ -143,13 +153,10 @@ function packInteger(integer: number | bigint): ByteString {
   return `\xf4${encodeInt64(BigInt(integer))}`;
 }
 
-/** Redis adds a group one step early, at 16,383 and so on, and relies on that when it reads. */
-function backLengthOf(sizeBytes: number): ByteString {
-  if (sizeBytes < 128) return byte(sizeBytes);
+function backLengthOf(sizeBytes: number, chooseForm: ChooseForm): ByteString {
   let bytes = '';
   let rest = sizeBytes;
-  for (let limit = 128; sizeBytes >= limit - 1; limit *= 128, rest >>>= 7) {
-    bytes = byte((rest & 127) | 128) + bytes;
-  }
-  return byte(rest) + bytes;
+  for (; rest >= 128; rest >>>= 7) bytes = byte((rest & 127) | 128) + bytes;
+  const isPadded = DISPUTED_SIZES.includes(sizeBytes) && chooseForm() === 'old';
+  return (isPadded ? byte(0, rest | 128) : byte(rest)) + bytes;
 }

@@ -5,8 +5,14 @@ import type { Consumer, Group, StreamCounters, StreamEdit } from '../kv/redis/st
 import { idOfEntry, itemsOfEntry, type StreamEntry } from '../kv/redis/stream/entry.js';
 import { MIN_ID, type StreamId } from '../kv/redis/stream/id.js';
 import { encodeLength, encodeString, halvesOf, littleEndian } from './encode.js';
-import { ENTRY_HAS_SAME_FIELDS, type Meter } from './format.js';
-import { encodeListpack, type Element } from './packed.js';
+import { ENTRY_HAS_SAME_FIELDS, UNMETERED, type Meter } from './format.js';
+import { encodeListpack, type ChooseForm, type Element } from './packed.js';
+
+export interface WriteOptions {
+  /** Counts the work of packing a stream. All other work is proportional to the writes. */
+  readonly meter?: Meter;
+  readonly chooseForm?: ChooseForm;
+}
 
 interface GroupRecords {
   readonly group: Group;
@@ -27,15 +33,17 @@ export class StreamWriter {
   nodeCount = 0;
   readonly #write: (bytes: ByteString) => void;
   readonly #meter: Meter;
+  readonly #chooseForm: ChooseForm | undefined;
   readonly #groups = new Map<ByteString, GroupRecords>();
   #entries: StreamEntry[] = [];
   #heldBytes = 0;
   #size = 0;
   #firstId = MIN_ID;
 
-  constructor(write: (bytes: ByteString) => void, meter: Meter) {
+  constructor(write: (bytes: ByteString) => void, options: WriteOptions) {
     this.#write = write;
-    this.#meter = meter;
+    this.#meter = options.meter ?? UNMETERED;
+    this.#chooseForm = options.chooseForm;
   }
 
   add(edit: StreamEdit): void {
@@ -79,7 +87,8 @@ export class StreamWriter {
   #writeNode(): void {
     const [first] = this.#entries;
     if (first === undefined) return;
-    this.#write(encodeString(idOfEntry(first)) + encodeString(encodeNode(this.#entries, this.#meter)));
+    const node = encodeListpack(elementsOf(this.#entries, this.#meter), this.#chooseForm);
+    this.#write(encodeString(idOfEntry(first)) + encodeString(node));
     this.nodeCount += 1;
     this.#entries = [];
     this.#heldBytes = 0;
@@ -108,7 +117,7 @@ export class StreamWriter {
   }
 }
 
-function encodeNode(entries: readonly StreamEntry[], meter: Meter): ByteString {
+function elementsOf(entries: readonly StreamEntry[], meter: Meter): readonly Element[] {
   const [baseMs, baseSequence] = halvesOf(entries[0]!);
   const fields = itemsOfEntry(entries[0]!).filter((_, at) => at % 2 === 0);
   const elements: Element[] = [entries.length, 0, fields.length, ...fields, 0];
@@ -128,7 +137,7 @@ function encodeNode(entries: readonly StreamEntry[], meter: Meter): ByteString {
     for (const [at, item] of items.entries()) if (!isSame || at % 2 === 1) elements.push(item);
     elements.push(elements.length - from);
   }
-  return encodeListpack(elements);
+  return elements;
 }
 
 function encodeId(id: StreamId): ByteString {

@@ -4,9 +4,9 @@ import type { ByteString } from '../codec/byte-string.js';
 import type { CollectionType } from '../kv/redis/effect.js';
 import type { StreamEdit } from '../kv/redis/stream/edit.js';
 import { byte, encodeDouble, encodeLength, encodeString } from './encode.js';
-import { TYPE, UNMETERED, type Meter } from './format.js';
+import { TYPE } from './format.js';
 import type { ValuePart } from './read-value.js';
-import { StreamWriter } from './write-stream.js';
+import { StreamWriter, type WriteOptions } from './write-stream.js';
 
 type ValueType = CollectionType | 'string';
 
@@ -22,11 +22,10 @@ export class ValueWriter {
   readonly #stream: StreamWriter | undefined;
   #count = 0;
 
-  /** `meter` counts only the work of packing a stream. The rest is proportional to the writes. */
-  constructor(type: ValueType, write: (bytes: ByteString) => void, meter: Meter = UNMETERED) {
+  constructor(type: ValueType, write: (bytes: ByteString) => void, options: WriteOptions) {
     this.#type = type;
     this.#write = write;
-    this.#stream = type === 'stream' ? new StreamWriter(write, meter) : undefined;
+    this.#stream = type === 'stream' ? new StreamWriter(write, options) : undefined;
   }
 
   /** Takes a string, or the edits of a collection in the order of its `rebuild`. */

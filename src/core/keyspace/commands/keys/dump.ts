@@ -48,7 +48,8 @@ function encoded(value: RedisValue, context: Context): ByteString {
     context.charge(PART_UNITS + copyUnits(bytes.length));
     body += bytes;
   };
-  const writer = new ValueWriter(typeof value === 'string' ? 'string' : value.type, write, context);
+  const type = typeof value === 'string' ? 'string' : value.type;
+  const writer = new ValueWriter(type, write, { meter: context });
   for (const part of typeof value === 'string' ? [value] : value.rebuild()) writer.add(part);
   return writer.head() + body;
 }
