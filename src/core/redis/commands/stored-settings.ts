@@ -53,7 +53,7 @@ async function setNotifyFlags(value: ByteString, client: ClientState): Promise<v
   if (wanted === current) return;
   try {
     const unit = commandUnit([SET_NOTIFY_FLAGS, mode, wanted], client);
-    const { result } = await client.gateway.batcher.execute(unit, false);
+    const { result } = await client.gateway.batcher.writeFor(unit);
     if (result.kind === 'discarded') throw new CommandError(result.error);
     if (result.kind !== 'reply' || result.reply.startsWith('-'))
       throw new CommandError(NEEDS_UPGRADE);
