@@ -14,6 +14,7 @@ import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
 import { EVICTION_MUTANTS } from './mutants/eviction.js';
 import { GATEWAY_MUTANTS } from './mutants/gateway.js';
+import { KEY_EVENT_MUTANTS } from './mutants/key-events.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
 import { FULL_STORE_MUTANTS } from './mutants/full-store.js';
 import { MACHINE_MUTANTS } from './mutants/machine.js';
@@ -45,6 +46,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REDIS_MUTANTS,
   ...LONG_COMMAND_MUTANTS,
   ...GATEWAY_MUTANTS,
+  ...KEY_EVENT_MUTANTS,
   ...REDIS_QUEUE_MUTANTS,
   ...SLOW_DISK_MUTANTS,
   ...FULL_STORE_MUTANTS,

@@ -31,7 +31,7 @@ describe('connection commands', () => {
       /id=1 addr=test:0 laddr=test:0 name= .* lib-name=x lib-ver=\n/,
     ],
     [`CLIENT SETNAME ${'a'.repeat(1_025)}`, /^-ERR Client names cannot be longer than 1024 bytes/],
-    ['CLIENT HELP', /^\*15\r\n\+CLIENT <subcommand>.*\r\n\+ID\r\n/],
+    ['CLIENT HELP', /^\*17\r\n\+CLIENT <subcommand>.*\r\n\+ID\r\n/],
     ['CLIENT constructor', "-ERR unknown subcommand 'constructor'. Try CLIENT HELP.\r\n"],
     ['HELLO 3\nCLIENT GETNAME', /^%7\r\n.*\$5\r\nproto\r\n:3\r\n.*_\r\n$/s],
     ['HELLO 3 SETNAME a\nMULTI\nRESET\nCLIENT GETNAME', /\+OK\r\n\+RESET\r\n\$-1\r\n$/],

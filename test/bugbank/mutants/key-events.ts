@@ -1,0 +1,72 @@
+/** Mutants of key-space notifications and client tracking (G33 to G35). */
+
+import assert from 'node:assert/strict';
+
+import type * as Simulated from '../../redis/simulated-gateway.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const NO_GATEWAY = "the simulator's Redis clients send their batches without a gateway";
+
+async function gatewayOf(load: Load) {
+  const { SimulatedCluster } = await load<typeof Simulated>('test/redis/simulated-gateway.ts');
+  const cluster = new SimulatedCluster('mutants');
+  return { cluster, gateway: cluster.startGateway() };
+}
+
+export const KEY_EVENT_MUTANTS: readonly Mutant[] = [
+  {
+    id: 135,
+    title: "a key-event channel tells a user the names of other users' keys",
+    takenFrom: 'rule G34',
+    edits: [
+      {
+        file: 'src/core/redis/events/subscriptions.ts',
+        find: 'mayWatch(login, db, key)',
+        replace: 'true',
+      },
+    ],
+    unseenBySimulator: NO_GATEWAY,
+    async kill(load) {
+      const { cluster, gateway } = await gatewayOf(load);
+      const shop = await gateway.logIn(await gateway.addUser('shop', { prefix: 'shop:' }));
+      await shop.run('CONFIG SET notify-keyspace-events E$', 'SUBSCRIBE __keyevent@0__:set');
+      await gateway.connect().run('MSET bank:a 1 shop:a 1');
+      await cluster.pass(200);
+      assert.deepEqual(shop.messages, [['message', '__keyevent@0__:set', 'shop:a']]);
+    },
+  },
+  {
+    id: 136,
+    title:
+      'a client caches an old value for ever, because the change overtook the reply to its read',
+    takenFrom: 'rule G35',
+    edits: [
+      {
+        file: 'src/core/redis/tracking/tracking.ts',
+        find: 'if (this.#mayHaveChanged(key, sinceIdx))',
+        replace: 'if (false)',
+      },
+    ],
+    unseenBySimulator: NO_GATEWAY,
+    async kill(load) {
+      const { cluster, gateway } = await gatewayOf(load);
+      const [client, writer] = [gateway.connect(), gateway.connect()];
+      await client.run('HELLO 3', 'CLIENT TRACKING ON');
+      await writer.run('SET k old');
+      const { sender } = gateway.client;
+      const send = sender.send.bind(sender);
+      sender.send = (request, options, settle) => {
+        const resolve: typeof settle.resolve = (reply) => {
+          gateway.life.after(300, () => settle.resolve(reply));
+        };
+        send(request, options, request.kind === 'redisRead' ? { ...settle, resolve } : settle);
+      };
+      const reading = client.send('GET k');
+      await cluster.pass(50);
+      await writer.run('SET k new');
+      assert.deepEqual(await cluster.until(reading), ['old']);
+      await cluster.pass(200);
+      assert.deepEqual(client.messages, [['invalidate', ['k']]]);
+    },
+  },
+];
