@@ -1,0 +1,132 @@
+/** COMMAND, which describes the command table to clients and proxies. */
+
+import type { ByteString } from '../../codec/byte-string.js';
+import { optionOf } from '../../keyspace/model/arguments.js';
+import type { Arguments } from '../../keyspace/model/command.js';
+import { CommandError, syntaxError } from '../../keyspace/model/errors.js';
+import { Glob } from '../../keyspace/model/glob.js';
+import { errorReply, type Reply } from '../../keyspace/model/reply.js';
+import { MAX_GATEWAY_REPLY_BYTES, MAX_REDIS_REPLY_BYTES } from '../../limits.js';
+import { describe, replyOf, statusSet, type Description } from '../description/description.js';
+import type { KeyFlags } from '../description/hints.js';
+import { keysOf } from '../description/key-specs.js';
+import { Encoded, type Answer } from '../model/connection.js';
+import { encodeReply } from '../model/encode-reply.js';
+import { MatchMeter } from '../model/match-meter.js';
+import { memoryAdvice } from '../model/memory-limits.js';
+import type { ClientState, GatewayCommand, GatewayState } from './client-state.js';
+import { withSubcommands } from './subcommands.js';
+
+const DESCRIPTIONS = new WeakMap<object, ReadonlyMap<string, Description>>();
+
+/** Returns the commands and their subcommands by name. */
+function descriptionsOf({ commands }: GatewayState): ReadonlyMap<string, Description> {
+  let descriptions = DESCRIPTIONS.get(commands);
+  if (descriptions === undefined) {
+    const all = commands.map(describe).flatMap((each) => [each, ...each.subcommands]);
+    DESCRIPTIONS.set(commands, (descriptions = new Map(all.map((each) => [each.name, each]))));
+  }
+  return descriptions;
+}
+
+/**
+ * COMMAND INFO [name ...]
+ *
+ * A request may repeat a name a million times, so each description is encoded once, and a huge reply
+ * omits the details.
+ */
+function describeCommands(args: Arguments, { gateway, protocol }: ClientState): Answer {
+  const descriptions = descriptionsOf(gateway);
+  const names = args.length > 2 ? args.slice(2) : gateway.commands.map(({ name }) => name);
+  const wanted = names.map((name) => descriptions.get(name.toLowerCase()));
+  const encode = (detail: 'full' | 'brief', maxBytes: number): Encoded | undefined => {
+    const encoded = new Map<Description | undefined, ByteString>();
+    for (const each of new Set(wanted)) {
+      encoded.set(each, encodeReply(each === undefined ? null : replyOf(each, detail), protocol));
+    }
+    const items = wanted.map((each) => encoded.get(each)!);
+    if (items.reduce((sum, { length }) => sum + length, 0) > maxBytes) return undefined;
+    return new Encoded(`*${items.length}\r\n${items.join('')}`);
+  };
+  const { replyBytes } = gateway.limits;
+  const advice = memoryAdvice(replyBytes, MAX_REDIS_REPLY_BYTES);
+  return (
+    encode('full', Math.min(MAX_GATEWAY_REPLY_BYTES, replyBytes)) ??
+    encode('brief', replyBytes) ??
+    errorReply(`ERR omnikv allows at most ${replyBytes} bytes in this reply${advice}`)
+  );
+}
+
+/** COMMAND LIST [FILTERBY (MODULE name | ACLCAT category | PATTERN pattern)] */
+function listCommands(args: Arguments, { gateway }: ClientState): Reply {
+  const all = [...descriptionsOf(gateway).values()];
+  const [, , keyword, filter, value = ''] = args;
+  if (args.length > 2 && (args.length !== 5 || optionOf(keyword) !== 'filterby'))
+    throw syntaxError();
+  const isListed = args.length === 2 ? () => true : filterOf(optionOf(filter), value.toLowerCase());
+  return all.filter(isListed).map(({ name }) => name);
+}
+
+function filterOf(filter: string, value: ByteString): (description: Description) => boolean {
+  if (filter === 'module') return () => false;
+  if (filter === 'aclcat') return ({ categories }) => categories.includes(value);
+  if (filter !== 'pattern') throw syntaxError();
+  const [glob, meter] = [new Glob(value), new MatchMeter()];
+  return ({ name }) => meter.matches(glob, name);
+}
+
+/** COMMAND (GETKEYS | GETKEYSANDFLAGS) command [arg ...] */
+function keysWithFlags(args: Arguments, { gateway }: ClientState): [ByteString, KeyFlags][] {
+  const inner = args.slice(2);
+  const [name = '', subcommand] = inner.slice(0, 2).map((word) => word.toLowerCase());
+  const descriptions = descriptionsOf(gateway);
+  let command = name.includes('|') ? undefined : descriptions.get(name);
+  if (command !== undefined && command.subcommands.length > 0 && subcommand !== undefined) {
+    command = descriptions.get(`${name}|${subcommand}`);
+  }
+  if (command === undefined) throw new CommandError('ERR Invalid command specified');
+  const { arity, keys: positions, movableKeys, flags } = command;
+  const keys = isValidArity(arity, inner) ? keysOf(command, inner) : undefined;
+  if (
+    (positions[0] === 0 && movableKeys === undefined) ||
+    keys?.[0]?.[1].includes('not_key') === true
+  ) {
+    throw new CommandError('ERR The command has no key arguments');
+  }
+  if (!isValidArity(arity, inner)) {
+    throw new CommandError('ERR Invalid number of arguments specified for command');
+  }
+  if ((keys?.length ?? 0) > 0 || flags.includes('no_mandatory_keys')) return keys ?? [];
+  throw new CommandError('ERR Invalid arguments specified for command');
+}
+
+function isValidArity(arity: number, { length }: Arguments): boolean {
+  return arity < 0 ? length >= -arity : length === arity;
+}
+
+function getKeys(args: Arguments, client: ClientState): Reply {
+  return keysWithFlags(args, client).map(([key]) => key);
+}
+
+function getKeysAndFlags(args: Arguments, client: ClientState): Reply {
+  const keys = keysWithFlags(args, client);
+  const sets = new Map(
+    [...new Set(keys.map(([, flags]) => flags))].map((flags) => {
+      return [flags, statusSet(flags.filter((flag) => flag !== 'variable_flags'))];
+    }),
+  );
+  return keys.map(([key, flags]) => [key, sets.get(flags)!]);
+}
+
+export const COMMAND_COMMAND: GatewayCommand = withSubcommands(
+  'command',
+  {
+    count: { arity: 2, run: (_args, { gateway }) => gateway.commands.length },
+    list: { arity: -2, usage: '[FILTERBY (MODULE|ACLCAT|PATTERN) <value>]', run: listCommands },
+    info: { arity: -2, usage: '[<name> ...]', run: describeCommands },
+    getkeys: { arity: -3, usage: '<command> [<arg> ...]', run: getKeys },
+    getkeysandflags: { arity: -3, usage: '<command> [<arg> ...]', run: getKeysAndFlags },
+    docs: { arity: -2, usage: '[<name> ...]', run: () => ({ kind: 'map', items: [] }) },
+  },
+  describeCommands,
+);
