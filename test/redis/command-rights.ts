@@ -84,10 +84,10 @@ export const COMMAND_RIGHTS = {
   runsScript: lines('eval, evalsha, eval_ro, evalsha_ro'),
   /** These reveal and change nothing that belongs to another user, or always fail. */
   needsNothing: lines(`
-    ping, echo, time, quit, role, wait, multi, exec, discard, unwatch, save, shutdown, cluster, function
+    ping, echo, time, quit, role, wait, multi, exec, discard, unwatch, save, shutdown, cluster, function flush
     unsubscribe, punsubscribe, sunsubscribe, script kill, script debug, config get
     object freq, object idletime
-    command count, command list, command info, command getkeys, command docs
+    command count, command list, command info, command getkeys, command getkeysandflags, command docs
     client id, client getname, client setname, client setinfo, client info, client reply
     client no-evict, client no-touch, client tracking, client getredir
     sentinel get-master-addr-by-name, sentinel masters, sentinel master, sentinel sentinels

@@ -58,7 +58,7 @@ describe('connection commands', () => {
     ['CONFIG GET DATA* none', '*2\r\n$9\r\ndatabases\r\n$2\r\n16\r\n'],
     [
       'COMMAND INFO MSET none',
-      /^\*2\r\n\*10\r\n\$4\r\nmset\r\n:-3\r\n\*1\r\n\+write\r\n:1\r\n:-1\r\n:2\r\n.*\$-1\r\n$/s,
+      /^\*2\r\n\*10\r\n\$4\r\nmset\r\n:-3\r\n\*2\r\n\+write\r\n\+denyoom\r\n:1\r\n:-1\r\n:2\r\n.*\$-1\r\n$/s,
     ],
     ['TIME', /^\*2\r\n\$10\r\n\d+\r\n\$\d\r\n\d{1,6}\r\n$/],
   ])('answer case %#', async (commands, expected) => {

@@ -20,7 +20,16 @@ export type UnitResult =
   /** A blocking command found nothing. `reply` is for its timeout. */
   | { readonly kind: 'blocked'; readonly reply: ByteString; readonly wait: Wait }
   /** The unit changed nothing. `error` is the text of its error reply, which begins with a code. */
-  | { readonly kind: 'discarded'; readonly error: ByteString };
+  | { readonly kind: 'discarded'; readonly error: ByteString; readonly cause?: DiscardCause };
+
+/** `tooManyNativeKeys`: a flush fits one entry only after its sender has deleted the native keys. */
+export type DiscardCause = 'tooManyNativeKeys';
+
+/**
+ * A cause is encoded as the beginning of the error. Gateways and leaders of protocol 10 use these
+ * bytes, and this cause arises only while one of their nodes is a member, so they cannot change.
+ */
+export const TOO_MANY_NATIVE_KEYS = 'ERR too many native keys';
 
 /** Why the unit after the last result did not run. */
 export type Stop =
@@ -101,7 +110,7 @@ export function decodeResults(bytes: Uint8Array): BatchResult {
     const kind = code.read(reader);
     if (kind === 'reply') results.push({ kind, reply: string() });
     else if (kind === 'transaction') results.push({ kind, replies: strings() });
-    else if (kind === 'discarded') results.push({ kind, error: string() });
+    else if (kind === 'discarded') results.push(discardOf(string()));
     else if (kind === 'blocked') {
       const [reply, keys, timeoutMs, retry] = [string(), strings(), reader.uint(), strings()];
       const wait = { keys, timeoutMs, retry: retry.length > 0 ? retry : undefined };
@@ -111,6 +120,13 @@ export function decodeResults(bytes: Uint8Array): BatchResult {
       return { results, stop: 'none', sinceIdx };
     } else return { results, stop: kind, sinceIdx };
   }
+}
+
+function discardOf(error: ByteString): UnitResult {
+  const kind = 'discarded';
+  return error.startsWith(TOO_MANY_NATIVE_KEYS)
+    ? { kind, error, cause: 'tooManyNativeKeys' }
+    : { kind, error };
 }
 
 /** The encoded results without their index. */

@@ -1,5 +1,6 @@
-/** The commands on keys, strings, hashes, lists, sets, sorted sets and streams. */
+/** The commands on keys and their values. */
 
+import { inGroup, type Grouped } from '../model/command-groups.js';
 import type { Command } from '../model/command.js';
 import { GEO_MEMBER_COMMANDS } from './geo/members.js';
 import { GEO_SEARCH_COMMANDS } from './geo/search.js';
@@ -28,31 +29,24 @@ import { LCS_COMMAND } from './strings/lcs.js';
 import { SUBSTRING_COMMANDS } from './strings/substrings.js';
 import { VALUE_COMMANDS } from './strings/values.js';
 
-export const DATA_COMMANDS: readonly Command[] = [
-  ...VALUE_COMMANDS,
-  ...SUBSTRING_COMMANDS,
-  ...COUNTER_COMMANDS,
-  ...BIT_COMMANDS,
-  ...BITFIELD_COMMANDS,
-  LCS_COMMAND,
-  ...KEY_COMMANDS,
-  ...DUMP_COMMANDS,
-  ...EXPIRY_COMMANDS,
-  ...LISTING_COMMANDS,
-  ...DATABASE_COMMANDS,
-  ...INTROSPECTION_COMMANDS,
-  ...SORT_COMMANDS,
-  ...HASH_COMMANDS,
-  ...LIST_ELEMENT_COMMANDS,
-  ...LIST_POP_COMMANDS,
-  ...SET_MEMBER_COMMANDS,
-  ...SET_ALGEBRA_COMMANDS,
-  ...SORTED_SET_MEMBER_COMMANDS,
-  ...SORTED_SET_RANGE_COMMANDS,
-  ...SORTED_SET_POP_COMMANDS,
-  ...SORTED_SET_ALGEBRA_COMMANDS,
-  ...STREAM_COMMANDS,
-  ...HYPERLOGLOG_COMMANDS,
-  ...GEO_MEMBER_COMMANDS,
-  ...GEO_SEARCH_COMMANDS,
+export const DATA_COMMANDS: readonly Grouped<Command>[] = [
+  ...inGroup('strings', ...VALUE_COMMANDS, ...SUBSTRING_COMMANDS, ...COUNTER_COMMANDS, LCS_COMMAND),
+  ...inGroup('bits', ...BIT_COMMANDS, ...BITFIELD_COMMANDS),
+  ...inGroup(
+    'keys',
+    ...KEY_COMMANDS,
+    ...DUMP_COMMANDS,
+    ...SORT_COMMANDS,
+    ...INTROSPECTION_COMMANDS,
+  ),
+  ...inGroup('expiry', ...EXPIRY_COMMANDS),
+  ...inGroup('databases', ...LISTING_COMMANDS, ...DATABASE_COMMANDS),
+  ...inGroup('hashes', ...HASH_COMMANDS),
+  ...inGroup('lists', ...LIST_ELEMENT_COMMANDS, ...LIST_POP_COMMANDS),
+  ...inGroup('sets', ...SET_MEMBER_COMMANDS, ...SET_ALGEBRA_COMMANDS),
+  ...inGroup('sortedSets', ...SORTED_SET_MEMBER_COMMANDS, ...SORTED_SET_RANGE_COMMANDS),
+  ...inGroup('sortedSets', ...SORTED_SET_POP_COMMANDS, ...SORTED_SET_ALGEBRA_COMMANDS),
+  ...inGroup('streams', ...STREAM_COMMANDS),
+  ...inGroup('hyperLogLog', ...HYPERLOGLOG_COMMANDS),
+  ...inGroup('geo', ...GEO_MEMBER_COMMANDS, ...GEO_SEARCH_COMMANDS),
 ];

@@ -195,10 +195,11 @@ function recordSubscribers(args: ArgumentCursor, context: Context): Reply {
 }
 
 export const PUBSUB_COMMANDS: readonly Command[] = [
-  writeCommand('publish', 3, publish, { keys: NO_KEYS }),
-  writeCommand('spublish', 3, publishToShard),
+  writeCommand('publish', 3, publish, { keys: NO_KEYS, countsSubscribers: true }),
+  writeCommand('spublish', 3, publishToShard, { countsSubscribers: true }),
   readCommand('pubsub', -2, describe, {
     keys: NO_KEYS,
+    countsSubscribers: true,
     subcommands: {
       channels: -2,
       numpat: 2,

@@ -2,18 +2,27 @@
 
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import { integerFrom } from '../model/arguments.js';
-import { NO_KEYS, readCommand, type Command, type Context } from '../model/command.js';
-import { asCString, CommandError } from '../model/errors.js';
+import {
+  NO_KEYS,
+  readCommand,
+  writeCommand,
+  type Command,
+  type Context,
+} from '../model/command.js';
+import { asCString, CommandError, syntaxError } from '../model/errors.js';
 import { OK, type Reply } from '../model/reply.js';
 import { checkDatabase, checkWriter } from '../model/rights.js';
 import { statisticsOf, type NodeStatistics } from '../statistics/node-statistics.js';
-import { MAX_LENGTH, type SlowCommand } from '../statistics/slow-log.js';
+import { MAX_LENGTH, SLOW_LOG_SETTINGS, type SlowCommand } from '../statistics/slow-log.js';
 
 /** Returns the numbers of hits, misses and expired keys. */
 export const LOOKUP_COUNTS = 'omnikv.lookups';
 /** Returns a string with a line `NAME CALLS MICROSECONDS FAILURES` for each command. */
 export const CALL_COUNTS = 'omnikv.calls';
 export const RESET_COUNTS = 'omnikv.resetcounts';
+/** `NAME` returns a setting of the slow log as a string, and `NAME VALUE` stores it. */
+export const GET_SLOW_LOG_SETTING = 'omnikv.getslowlog';
+export const SET_SLOW_LOG_SETTING = 'omnikv.setslowlog';
 
 const DEFAULT_COUNT = 10;
 const ENTRY_UNITS = 5;
@@ -60,10 +69,15 @@ function describe({ id, unixMs, durationMs, args, userName }: SlowCommand): Repl
   return [id, seconds, Math.round(durationMs * 1_000), args, UNKNOWN_ADDRESS, userName];
 }
 
+function checkAllKeys(context: Context): void {
+  context.checkRights('');
+  // A user with a database has only one of these.
+  for (const db of [0, 1]) checkDatabase(context.rights, db);
+}
+
 /** The counters show what all users do, so they need the right to read every key (G39). */
 function countersOf(context: Context): NodeStatistics {
-  context.checkRights('');
-  for (const db of [0, 1]) checkDatabase(context.rights, db);
+  checkAllKeys(context);
   return statisticsOf(context.node);
 }
 
@@ -88,6 +102,28 @@ function resetCounts(_args: ArgumentCursor, context: Context): Reply {
   return OK;
 }
 
+function settingOf(args: ArgumentCursor): (typeof SLOW_LOG_SETTINGS)[number] {
+  const wanted = args.next();
+  const setting = SLOW_LOG_SETTINGS.find(({ name }) => name === wanted);
+  if (setting === undefined) throw syntaxError();
+  return setting;
+}
+
+function getSetting(args: ArgumentCursor, context: Context): Reply {
+  const { name, preset } = settingOf(args);
+  return context.setting(name) ?? String(preset);
+}
+
+function setSetting(args: ArgumentCursor, context: Context): Reply {
+  checkWriter(context.rights);
+  checkAllKeys(context);
+  const { name, preset, min } = settingOf(args);
+  const value = args.next();
+  const number = integerFrom(min, value, 'ERR syntax error');
+  context.setSetting(name, number === preset ? undefined : value);
+  return OK;
+}
+
 export const SLOWLOG_COMMAND = readCommand('slowlog', -2, slowLog, {
   keys: NO_KEYS,
   isBannedInScripts: true,
@@ -100,4 +136,6 @@ export const COUNTER_SERVICES: readonly Command[] = [
   readCommand(LOOKUP_COUNTS, 1, lookupCounts, INTERNAL),
   readCommand(CALL_COUNTS, 1, callCounts, INTERNAL),
   readCommand(RESET_COUNTS, 1, resetCounts, INTERNAL),
+  readCommand(GET_SLOW_LOG_SETTING, 2, getSetting, INTERNAL),
+  writeCommand(SET_SLOW_LOG_SETTING, 3, setSetting, INTERNAL),
 ];

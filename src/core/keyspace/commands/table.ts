@@ -1,6 +1,7 @@
 /** The commands that the leader executes. */
 
 import type { ByteString } from '../../codec/byte-string.js';
+import { inGroup, type Grouped } from '../model/command-groups.js';
 import type { Command } from '../model/command.js';
 import { SCRIPT_COMMANDS } from '../scripting/commands.js';
 import { CONNECTION_COMMANDS } from './connection.js';
@@ -15,12 +16,17 @@ import { PUBSUB_COMMANDS } from './pubsub.js';
 import { SHARED_SCRIPT_SERVICES } from './shared-scripts.js';
 import { COUNTER_SERVICES, SLOWLOG_COMMAND } from './statistics.js';
 
-export const COMMANDS: readonly Command[] = [
+/** The commands of Redis. A few of them come with an internal command. */
+export const REDIS_COMMANDS: readonly Grouped<Command>[] = [
   ...DATA_COMMANDS,
-  ...CONNECTION_COMMANDS,
-  ...SCRIPT_COMMANDS,
-  ...PUBSUB_COMMANDS,
-  SLOWLOG_COMMAND,
+  ...inGroup('connection', ...CONNECTION_COMMANDS),
+  ...inGroup('scripts', ...SCRIPT_COMMANDS),
+  ...inGroup('pubSub', ...PUBSUB_COMMANDS),
+  ...inGroup('server', SLOWLOG_COMMAND),
+];
+
+const COMMANDS: readonly Command[] = [
+  ...REDIS_COMMANDS,
   ...COUNTER_SERVICES,
   ...SHARED_SCRIPT_SERVICES,
   ...NAMED_CLIENT_SERVICES,

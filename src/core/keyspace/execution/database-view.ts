@@ -19,6 +19,7 @@ import type {
 } from '../../kv/redis/effect.js';
 import type { RedisEntry } from '../../kv/redis/redis-data.js';
 import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../limits.js';
+import { TOO_MANY_NATIVE_KEYS } from '../batch/results.js';
 import { conversionUnits, maxFlatSizeOf } from '../commands/common/costs.js';
 import type { Database, Meter, Ttl } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';
@@ -285,9 +286,8 @@ export class DatabaseView implements Database {
       this.#owner.requireLevel(LARGE_DATA_LEVEL);
     } catch (error) {
       if (!(error instanceof DiscardError)) throw error;
-      // Gateways recognise the beginning of this text, and then delete the keys in parts.
       throw new DiscardError(
-        'ERR too many native keys for one atomic step until every node is upgraded: flush database 0 outside MULTI and scripts',
+        `${TOO_MANY_NATIVE_KEYS} for one atomic step until every node is upgraded: flush database 0 outside MULTI and scripts`,
       );
     }
     this.#write({ kind: 'clear', db: 0, hasNative: true });

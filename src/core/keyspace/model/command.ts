@@ -36,16 +36,15 @@ export type MovableKeys =
   | { readonly kind: 'counted'; readonly at: number }
   /** The first half of the arguments after STREAMS, whose earliest position is `from`. */
   | { readonly kind: 'streams'; readonly from: number }
-  /**
-   * A destination follows the last of `keywords` among the options, which begin at `from`. `skips`
-   * are the options whose value could be mistaken for a keyword.
-   */
-  | {
-      readonly kind: 'store';
-      readonly from: number;
-      readonly keywords: readonly string[];
-      readonly skips?: readonly string[];
-    };
+  /** A destination follows the last of these keywords among the options, which begin at `from`. */
+  | { readonly kind: 'store'; readonly from: number; readonly keywords: readonly string[] }
+  /** The keys that the patterns of SORT name, which depend on the data, and the key after its STORE. */
+  | { readonly kind: 'sort' };
+
+/** For a command whose argument at this position is the number of the keys that follow it. */
+export function countedKeys(at: number, keys = NO_KEYS): Pick<Command, 'keys' | 'movableKeys'> {
+  return { keys, movableKeys: { kind: 'counted', at } };
+}
 
 export interface Command extends CommandSignature {
   /**
@@ -59,6 +58,16 @@ export interface Command extends CommandSignature {
   readonly script?: { readonly takes: 'body' | 'sha1'; readonly twin: string };
   /** The command may call `Context.block`, so the later commands of its connection must wait. */
   readonly mayBlock?: boolean;
+  /** Without this keyword, in lower case, the command never blocks, and can be pipelined. */
+  readonly blocksOnlyWith?: string;
+  /** The command enqueues a job. Its caller can handle an error, so it waits for no quorum (G31). */
+  readonly isProducer?: boolean;
+  /** The reply may depend on the numbers of subscribers, so the gateway's must be current (G18). */
+  readonly countsSubscribers?: boolean;
+  /** The command empties databases. Below feature level 5, the gateway may have to do that in parts. */
+  readonly isFlush?: boolean;
+  /** Outside MULTI, the gateway collects the reply page by page, so that the leader is not held up. */
+  readonly listsKeys?: boolean;
   /** Scripts may not call the command. */
   readonly isBannedInScripts?: boolean;
   /** Only a gateway sends the command. Clients and scripts find it unknown. */

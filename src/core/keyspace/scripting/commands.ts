@@ -3,7 +3,7 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import { LuaTable, Sandbox, withMeter } from '../../lua/index.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
-import { NO_KEYS, type Command, type Context } from '../model/command.js';
+import { countedKeys, type Command, type Context } from '../model/command.js';
 import { CommandError, DiscardError, MissingScript } from '../model/errors.js';
 import type { Reply } from '../model/reply.js';
 import { redisGlobals, type Invocation } from './redis-library.js';
@@ -52,8 +52,8 @@ function scriptCommand(
     name,
     arity: -3,
     access,
-    keys: NO_KEYS,
-    movableKeys: { kind: 'counted', at: 2 },
+    ...countedKeys(2),
+    countsSubscribers: true,
     script: { takes, twin },
     isBannedInScripts: true,
     run,

@@ -5,8 +5,9 @@ import type { Arguments } from '../model/command.js';
 import type { Rights } from '../model/rights.js';
 
 /** The names of the stored settings, and their defaults. A negative threshold turns the log off. */
-export const SLOWER_THAN = { name: 'slowlog-log-slower-than', preset: 10_000 } as const;
-export const MAX_LENGTH = { name: 'slowlog-max-len', preset: 128 } as const;
+export const SLOWER_THAN = { name: 'slowlog-log-slower-than', preset: 10_000, min: -1 } as const;
+export const MAX_LENGTH = { name: 'slowlog-max-len', preset: 128, min: 0 } as const;
+export const SLOW_LOG_SETTINGS = [SLOWER_THAN, MAX_LENGTH] as const;
 
 /** An entry takes up to 6 KiB, so the log has this limit whatever the setting says. */
 const MAX_ENTRIES = 4_096;

@@ -1,6 +1,7 @@
 /** What the connection commands see of a connection and of the gateway that serves it. */
 
 import type { ByteString } from '../../codec/byte-string.js';
+import type { Grouped } from '../../keyspace/model/command-groups.js';
 import type { ProtocolVersion } from '../../keyspace/model/reply.js';
 import type { CommandCounts } from '../../keyspace/statistics/command-counts.js';
 import type { Discovery } from '../events/discovery.js';
@@ -59,7 +60,7 @@ export interface GatewayState {
   };
   readonly subscriptions: Subscriptions;
   readonly settings: Settings;
-  readonly commands: readonly Command<never>[];
+  readonly commands: readonly Grouped<Command<never>>[];
   readonly users: Users;
   readonly guesses: GuessThrottle;
   /** The name by which Sentinel clients ask for the master. */

@@ -1,7 +1,6 @@
 /** SCRIPT, which manages the scripts that the gateways share, and FUNCTION FLUSH. */
 
 import type { Arguments } from '../../keyspace/model/command.js';
-import { asCString } from '../../keyspace/model/errors.js';
 import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
 import { checkScript } from '../../keyspace/scripting/script.js';
 import { sha1Of } from '../pipeline/script-cache.js';
@@ -53,13 +52,7 @@ function debug([, , mode = '']: Arguments): Reply {
 }
 
 /** There are no functions, but test suites flush them between tests. */
-function manageFunctions(args: Arguments): Reply {
-  if (args[1]!.toLowerCase() !== 'flush') {
-    const name = asCString(args[1]!);
-    return errorReply(
-      `ERR unknown subcommand '${name}': omnikv does not support functions; use EVAL`,
-    );
-  }
+function flushFunctions(args: Arguments): Reply {
   if (hasFlushMode(args)) return OK;
   return errorReply(
     args.length === 3
@@ -79,5 +72,10 @@ export const SCRIPT_CACHE_COMMANDS: readonly GatewayCommand[] = [
     }),
     beforeExec: loadEarly,
   },
-  { kind: 'connection', name: 'function', arity: -2, run: manageFunctions },
+  {
+    ...withSubcommands('function', {
+      flush: { arity: -2, usage: '[ASYNC|SYNC]', run: flushFunctions },
+    }),
+    lacks: 'functions; use EVAL',
+  },
 ];

@@ -6,12 +6,16 @@ import {
   GET_NOTIFY_FLAGS,
   SET_NOTIFY_FLAGS,
 } from '../../keyspace/commands/notification-setting.js';
+import { GET_SLOW_LOG_SETTING, SET_SLOW_LOG_SETTING } from '../../keyspace/commands/statistics.js';
+import type { Arguments } from '../../keyspace/model/command.js';
 import { CommandError } from '../../keyspace/model/errors.js';
 import {
   formatEventFlags,
   NOTIFY_SETTING,
   parseEventFlags,
 } from '../../keyspace/model/notifications.js';
+import { SLOW_LOG_SETTINGS } from '../../keyspace/statistics/slow-log.js';
+import { parseI64 } from '../../kv/model/signed.js';
 import { bulkStringOf, commandUnit } from '../model/units.js';
 import { isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
 import type { ClientState } from './client-state.js';
@@ -51,8 +55,12 @@ async function setNotifyFlags(value: ByteString, client: ClientState): Promise<v
   const current = await getNotifyFlags(client);
   const wanted = formatEventFlags(parseEventFlags(mode === 'add' ? value + current : value)!);
   if (wanted === current) return;
+  await write([SET_NOTIFY_FLAGS, mode, wanted], client);
+}
+
+async function write(args: Arguments, client: ClientState): Promise<void> {
   try {
-    const unit = commandUnit([SET_NOTIFY_FLAGS, mode, wanted], client);
+    const unit = commandUnit(args, client);
     const { result } = await client.gateway.batcher.execute(unit, false);
     if (result.kind === 'discarded') throw new CommandError(result.error);
     if (result.kind !== 'reply' || result.reply.startsWith('-'))
@@ -65,7 +73,30 @@ async function setNotifyFlags(value: ByteString, client: ClientState): Promise<v
   }
 }
 
+function slowLogSetting({
+  name,
+  preset,
+  min,
+}: (typeof SLOW_LOG_SETTINGS)[number]): [string, StoredSetting] {
+  const check = (value: ByteString): string | undefined => {
+    const number = parseI64(value);
+    if (number === undefined) return "argument couldn't be parsed into an integer";
+    return number >= min
+      ? undefined
+      : `argument must be between ${min} and ${2n ** 63n - 1n} inclusive`;
+  };
+  const get = async (client: ClientState): Promise<ByteString> => {
+    const unit = commandUnit([GET_SLOW_LOG_SETTING, name], client);
+    const { result } = await client.gateway.batcher.readFor(unit, () => client.isEnding);
+    return bulkStringOf(result) ?? String(preset);
+  };
+  const set: StoredSetting['set'] = (value, client) =>
+    write([SET_SLOW_LOG_SETTING, name, value], client);
+  return [name, { isForUsers: false, check, get, set }];
+}
+
 export const STORED_SETTINGS: ReadonlyMap<string, StoredSetting> = new Map([
+  ...SLOW_LOG_SETTINGS.map(slowLogSetting),
   [
     NOTIFY_SETTING,
     { isForUsers: true, check: checkNotifyFlags, get: getNotifyFlags, set: setNotifyFlags },

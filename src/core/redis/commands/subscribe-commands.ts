@@ -1,7 +1,7 @@
 /** SUBSCRIBE, UNSUBSCRIBE and their variants, which answer with one push message for each name. */
 
 import { CHECK_TOPICS, type TopicKind } from '../../keyspace/commands/pubsub.js';
-import type { Arguments } from '../../keyspace/model/command.js';
+import { ALL_KEYS, NO_KEYS, type Arguments } from '../../keyspace/model/command.js';
 import { isFilteredTopic, mayGetNotifications } from '../../keyspace/model/notifications.js';
 import { errorReply } from '../../keyspace/model/reply.js';
 import { NO_REPLY, type Answer } from '../model/connection.js';
@@ -36,6 +36,7 @@ function commandsOf(kind: TopicKind, prefix: string): GatewayCommand[] {
     kind: 'connection',
     isAllowedWhileSubscribed: true,
     inMulti: 'rejected',
+    keys: kind === 'shard' ? ALL_KEYS : NO_KEYS,
   } as const;
   return [
     { ...common, name: `${prefix}subscribe`, arity: -2, run: subscribe.bind(undefined, kind) },

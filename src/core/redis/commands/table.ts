@@ -1,21 +1,23 @@
 /** The commands that the gateway executes itself. */
 
+import { inGroup, type Grouped } from '../../keyspace/model/command-groups.js';
 import { CLIENT_COMMAND } from './client-command.js';
 import type { GatewayCommand } from './client-state.js';
+import { COMMAND_COMMAND } from './command-command.js';
 import { CONFIG_COMMAND } from './config-command.js';
 import { CONNECTION_COMMANDS } from './connection-commands.js';
 import { SCRIPT_CACHE_COMMANDS } from './script-commands.js';
 import { SENTINEL_COMMAND } from './sentinel-command.js';
-import { SERVER_COMMANDS } from './server-commands.js';
+import { SERVER_COMMANDS, UNSUPPORTED_COMMANDS } from './server-commands.js';
 import { SUBSCRIBE_COMMANDS } from './subscribe-commands.js';
 
-export const GATEWAY_COMMANDS: readonly GatewayCommand[] = [
-  ...CONNECTION_COMMANDS,
-  ...SERVER_COMMANDS,
-  ...SCRIPT_CACHE_COMMANDS,
-  ...SUBSCRIBE_COMMANDS,
-  CLIENT_COMMAND,
-  // Redis shows no CONFIG in MONITOR, because a client may try to set a password with it.
-  { ...CONFIG_COMMAND, redact: () => undefined },
-  SENTINEL_COMMAND,
+export const GATEWAY_COMMANDS: readonly Grouped<GatewayCommand>[] = [
+  ...inGroup('connection', ...CONNECTION_COMMANDS, CLIENT_COMMAND),
+  ...inGroup('server', ...SERVER_COMMANDS, COMMAND_COMMAND),
+  // MONITOR shows no CONFIG, because a client may try to set a password with it.
+  ...inGroup('server', { ...CONFIG_COMMAND, redact: () => undefined }),
+  ...inGroup('scripts', ...SCRIPT_CACHE_COMMANDS),
+  ...inGroup('pubSub', ...SUBSCRIBE_COMMANDS),
+  ...inGroup('discovery', SENTINEL_COMMAND),
+  ...inGroup('unsupported', ...UNSUPPORTED_COMMANDS),
 ];

@@ -1,7 +1,7 @@
 /** What the command pipeline needs from a client connection, and the commands that act on one. */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import type { Arguments, CommandSignature } from '../../keyspace/model/command.js';
+import type { Arguments, CommandSignature, KeyPositions } from '../../keyspace/model/command.js';
 import type { ProtocolVersion, Reply } from '../../keyspace/model/reply.js';
 
 /** The state of a connection that decides how the leader executes its commands. */
@@ -59,6 +59,8 @@ export type Answer = Reply | Encoded | typeof NO_REPLY;
  */
 export interface ConnectionCommand<C> extends Shown {
   readonly kind: 'connection';
+  /** Sharded channels take the place of keys in COMMAND INFO. */
+  readonly keys?: KeyPositions;
   readonly isAllowedBeforeAuth?: boolean;
   /** The command only copies its arguments, so they may be as large as those of a data command. */
   readonly takesLargeArguments?: boolean;

@@ -1,6 +1,7 @@
 /** The commands that a client can send: those of the gateway, and those of the leader. */
 
-import { COMMANDS } from '../../keyspace/commands/table.js';
+import { REDIS_COMMANDS } from '../../keyspace/commands/table.js';
+import { inGroup, type Grouped } from '../../keyspace/model/command-groups.js';
 import {
   ALL_KEYS,
   NO_KEYS,
@@ -20,6 +21,8 @@ export interface TransactionCommand extends CommandSignature {
   readonly keys: KeyPositions;
   /** MULTI queues the command. The others run at once. */
   readonly isQueued?: boolean;
+  /** If the command is rejected, the transaction ends with EXECABORT at once. */
+  readonly failureAborts?: boolean;
 }
 
 export interface DataCommand extends LeaderCommand {
@@ -28,16 +31,9 @@ export interface DataCommand extends LeaderCommand {
 
 export type Command<C> = DataCommand | TransactionCommand | ConnectionCommand<C>;
 
-export const EXEC: TransactionCommand = {
-  kind: 'transaction',
-  name: 'exec',
-  arity: 1,
-  keys: NO_KEYS,
-};
-
 const TRANSACTION_COMMANDS: readonly TransactionCommand[] = [
   { kind: 'transaction', name: 'multi', arity: 1, keys: NO_KEYS },
-  EXEC,
+  { kind: 'transaction', name: 'exec', arity: 1, keys: NO_KEYS, failureAborts: true },
   { kind: 'transaction', name: 'discard', arity: 1, keys: NO_KEYS },
   { kind: 'transaction', name: 'watch', arity: -2, keys: ALL_KEYS },
   { kind: 'transaction', name: 'unwatch', arity: 1, keys: NO_KEYS, isQueued: true },
@@ -57,16 +53,20 @@ const MISSING_FEATURES: Readonly<Record<string, RegExp>> = {
 };
 
 export class CommandTable<C> {
-  readonly commands: readonly Command<C>[];
+  readonly commands: readonly Grouped<Command<C>>[];
   /** Has each name in lower and in upper case, so that the usual spellings need no conversion. */
-  readonly #byName = new Map<string, Command<C>>();
+  readonly #byName = new Map<string, Grouped<Command<C>>>();
 
   /** A connection command replaces the leader's command of the same name. */
-  constructor(connectionCommands: readonly ConnectionCommand<C>[]) {
-    const data = COMMANDS.filter(({ isInternal }) => isInternal !== true).map(
-      (command): DataCommand => ({ ...command, kind: 'data' }),
+  constructor(connectionCommands: readonly Grouped<ConnectionCommand<C>>[]) {
+    const data = REDIS_COMMANDS.filter(({ isInternal }) => isInternal !== true).map(
+      (command): Grouped<DataCommand> => ({ ...command, kind: 'data' }),
     );
-    for (const command of [...data, ...TRANSACTION_COMMANDS, ...connectionCommands]) {
+    for (const command of [
+      ...data,
+      ...inGroup('transactions', ...TRANSACTION_COMMANDS),
+      ...connectionCommands,
+    ]) {
       this.#byName.set(command.name, command).set(command.name.toUpperCase(), command);
     }
     this.commands = [...new Set(this.#byName.values())];

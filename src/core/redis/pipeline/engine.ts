@@ -1,6 +1,7 @@
 /** Executes Redis commands on an omnikv cluster, for all connections of one gateway. */
 
 import type { Client } from '../../client/index.js';
+import type { Grouped } from '../../keyspace/model/command-groups.js';
 import { CommandCounts } from '../../keyspace/statistics/command-counts.js';
 import { Subscriptions } from '../events/subscriptions.js';
 import { Users } from '../events/users.js';
@@ -34,7 +35,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
   constructor(
     client: Client,
     ports: ClusterPorts,
-    connectionCommands: readonly ConnectionCommand<C>[],
+    connectionCommands: readonly Grouped<ConnectionCommand<C>>[],
     readonly limits: MemoryLimits,
   ) {
     this.scripts = new ScriptCache(limits.scriptBytes);

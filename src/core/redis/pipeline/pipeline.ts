@@ -11,6 +11,7 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { OmnikvError } from '../../errors.js';
 import { unitBytes, type Unit } from '../../keyspace/batch/batch.js';
 import type { BatchResult, UnitResult } from '../../keyspace/batch/results.js';
+import { findCommand } from '../../keyspace/commands/table.js';
 import { MAX_REDIS_WAITING_BYTES, REDIS_BATCH_BYTES } from '../../limits.js';
 import type { Subscriptions } from '../events/subscriptions.js';
 import type { Waiter } from '../events/waiter.js';
@@ -325,7 +326,7 @@ export class Pipeline<C extends Connection> implements Run {
       sharedScripts.noteRun(step.unit.user, step.bodies, !hasSucceeded(result, step.unit));
     }
     if (result.kind === 'blocked') this.#block(step, result, sinceIdx);
-    else if (result.kind === 'discarded') this.#onDiscarded(step, result.error);
+    else if (result.kind === 'discarded') this.#onDiscarded(step, result);
     else if (isNoOp(result)) this.#abort();
     else {
       if (waiters.hasWaiters && !step.isRead) waiters.noteWrite(step.unit, sinceIdx);
@@ -338,8 +339,8 @@ export class Pipeline<C extends Connection> implements Run {
     }
   }
 
-  #onDiscarded(step: Step, error: ByteString): void {
-    if (!error.startsWith('ERR too many native keys') || step.nativeFlushesLeft-- <= 0) {
+  #onDiscarded(step: Step, { error, cause }: Extract<UnitResult, { kind: 'discarded' }>): void {
+    if (cause !== 'tooManyNativeKeys' || step.nativeFlushesLeft-- <= 0) {
       this.#connection.reply(encodeDiscarded(step.unit, error));
       return;
     }
@@ -402,5 +403,5 @@ function hasSucceeded(result: UnitResult, { isTransaction }: Unit): boolean {
 }
 
 function countsSubscribers({ commands }: Unit): boolean {
-  return commands.some(([name = '']) => /^(?:s?publish|pubsub|eval)/i.test(name));
+  return commands.some(([name = '']) => findCommand(name)?.countsSubscribers === true);
 }

@@ -2,7 +2,7 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import type { Unit } from '../../keyspace/batch/batch.js';
-import { integerOf } from '../../keyspace/model/arguments.js';
+import { integerOf, optionOf } from '../../keyspace/model/arguments.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { NULL_ARRAY } from '../../keyspace/model/reply.js';
 import { checkSignature, fullNameOf } from '../../keyspace/model/signature.js';
@@ -21,7 +21,6 @@ import type { Cluster } from '../requests/cluster.js';
 import type { KeyListing } from '../requests/key-listing.js';
 import {
   describeUnknown,
-  EXEC,
   type Command,
   type CommandTable,
   type DataCommand,
@@ -114,7 +113,6 @@ export class Planner<C extends Connection> {
       const error = this.#transaction.enqueue(command, args);
       return error === undefined ? QUEUED : this.reject(error);
     }
-    if (command.name === 'keys') return this.#planKeys(args);
     if (command.kind === 'data') return this.#planData(command, args);
     if (command.kind === 'transaction') return this.#control(command, args);
     return { kind: 'task', run: () => this.#runLocally(command, args) };
@@ -161,12 +159,14 @@ export class Planner<C extends Connection> {
 
   #rejectCommand(command: Command<C>, message: string, code: string): ByteString {
     this.#context.calls.of(command.name).rejectedCalls++;
-    if (command !== EXEC) return this.reject(code + message);
+    if (command.kind !== 'transaction' || command.failureAborts !== true)
+      return this.reject(code + message);
     this.reset();
     return encodeAborted(message);
   }
 
   #planData(command: DataCommand, args: Arguments): Plan {
+    if (command.listsKeys === true) return this.#planKeys(args);
     if (command.script !== undefined) {
       const step = this.#planScript(command, args);
       if (step !== undefined) return step;
@@ -362,18 +362,17 @@ function mayWrite<C>(command: Command<C>): boolean {
   return command.kind === 'data' && command.access !== 'read';
 }
 
-/** A read of streams without BLOCK can be pipelined like any other command. */
-function mayBlock(command: DataCommand, args: Arguments): boolean {
-  if (command.mayBlock !== true) return false;
-  return !command.name.startsWith('xread') || args.some((word) => /^block$/i.test(word));
+function mayBlock({ mayBlock: isBlocking, blocksOnlyWith }: DataCommand, args: Arguments): boolean {
+  if (isBlocking !== true) return false;
+  return blocksOnlyWith === undefined || args.some((word) => optionOf(word) === blocksOnlyWith);
 }
 
 function takesBody<C>(command: Command<C>): boolean {
   return command.kind === 'data' && command.script?.takes === 'body';
 }
 
-function isFlush({ name }: { readonly name: string }): boolean {
-  return name === 'flushdb' || name === 'flushall';
+function isFlush<C>(command: Command<C>): boolean {
+  return command.kind === 'data' && command.isFlush === true;
 }
 
 function allowNativeFlush(step: Step): void {

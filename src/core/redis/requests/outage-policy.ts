@@ -22,7 +22,7 @@ const EXAMINED_BYTES = 256;
 export function waitsForQuorum({ commands, watches }: Unit): boolean {
   if (commands.some(isWorkerCommand)) return true;
   // A push comes from a producer, whose caller can handle an error.
-  if (commands.some(([name = '']) => /^[lr]push$/i.test(name))) return false;
+  if (commands.some(([name = '']) => findCommand(name)?.isProducer === true)) return false;
   return (
     commands.some(([, key = '']) => isWorkerName(key)) ||
     watches.some(({ key }) => isWorkerName(key))
@@ -34,7 +34,7 @@ function isWorkerCommand(args: Arguments): boolean {
   // A Sentinel client whose subscription fails asks the next Sentinel.
   if (args[0] === CHECK_TOPICS) return args[2]?.startsWith('+') !== true;
   const command = findCommand(args[0]!);
-  return command?.mayBlock === true || command?.name.startsWith('eval') === true;
+  return command?.mayBlock === true || command?.script !== undefined;
 }
 
 function isWorkerName(name: string): boolean {

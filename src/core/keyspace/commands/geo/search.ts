@@ -33,13 +33,17 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
   writeCommand('geosearchstore', -8, searchAndStore, { keys: TWO_KEYS }),
   // GEORADIUS key longitude latitude radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH]
   //   [COUNT count [ANY]] [ASC|DESC] [STORE key|STOREDIST key]
-  writeCommand('georadius', -6, radiusSearch('point', true)),
+  writeCommand('georadius', -6, radiusSearch('point', true), storesFrom(6)),
   // GEORADIUSBYMEMBER key member radius M|KM|FT|MI, with the options of GEORADIUS
-  writeCommand('georadiusbymember', -5, radiusSearch('member', true)),
+  writeCommand('georadiusbymember', -5, radiusSearch('member', true), storesFrom(5)),
   // These two have neither STORE nor STOREDIST.
   readCommand('georadius_ro', -6, radiusSearch('point', false)),
   readCommand('georadiusbymember_ro', -5, radiusSearch('member', false)),
 ];
+
+function storesFrom(from: number): Partial<Command> {
+  return { movableKeys: { kind: 'store', from, keywords: ['store', 'storedist'] } };
+}
 
 /**
  * GEOSEARCH key (FROMMEMBER member|FROMLONLAT longitude latitude)
@@ -119,7 +123,8 @@ function replyOf(context: Context, matches: readonly Match[], query: Query): Rep
     if (withPoint) item.push(pointReply(pointOf(score)));
     return item;
   };
-  const numberCount = matches.length * (Number(withDistance) + Number(withHash) + 2 * Number(withPoint));
+  const numberCount =
+    matches.length * (Number(withDistance) + Number(withHash) + 2 * Number(withPoint));
   context.charge(numberCount * PRINT_UNITS);
   context.allocate(numberCount * ITEM_BYTES);
   return matches.map(itemOf);

@@ -22,8 +22,8 @@ export const DATABASE_COMMANDS: readonly Command[] = [
   // DBSIZE
   readCommand('dbsize', 1, (_, { db }) => db.counts().keyCount, { keys: NO_KEYS }),
   writeCommand('swapdb', 3, swap, { keys: NO_KEYS }),
-  writeCommand('flushdb', -1, flushOne, { keys: NO_KEYS }),
-  writeCommand('flushall', -1, flushAll, { keys: NO_KEYS }),
+  writeCommand('flushdb', -1, flushOne, { keys: NO_KEYS, isFlush: true }),
+  writeCommand('flushall', -1, flushAll, { keys: NO_KEYS, isFlush: true }),
 ];
 
 export function databaseIndexOf(bytes: ByteString): number {

@@ -24,7 +24,10 @@ const MAX_FEW_PAGES = 5;
 export const LISTING_COMMANDS: readonly Command[] = [
   readCommand('scan', -2, scan, { keys: NO_KEYS }),
   // KEYS pattern
-  readCommand('keys', 2, (args, context) => listKeys(args, context, Infinity), { keys: NO_KEYS }),
+  readCommand('keys', 2, (args, context) => listKeys(args, context, Infinity), {
+    keys: NO_KEYS,
+    listsKeys: true,
+  }),
   readCommand(FEW_KEYS, 2, (args, context) => listKeys(args, context, MAX_FEW_PAGES), {
     keys: NO_KEYS,
     isInternal: true,

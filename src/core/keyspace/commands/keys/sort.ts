@@ -26,11 +26,23 @@ interface Options {
   readonly gets: ByteString[];
 }
 
+const PATTERNS: Partial<Command> = { movableKeys: { kind: 'sort' } };
+
 export const SORT_COMMANDS: readonly Command[] = [
   // SORT key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] [STORE destination]
-  writeCommand('sort', -2, (args, context) => sort(args.next(), optionsOf(args, true), context)),
+  writeCommand(
+    'sort',
+    -2,
+    (args, context) => sort(args.next(), optionsOf(args, true), context),
+    PATTERNS,
+  ),
   // SORT_RO is SORT without STORE.
-  readCommand('sort_ro', -2, (args, context) => sort(args.next(), optionsOf(args, false), context)),
+  readCommand(
+    'sort_ro',
+    -2,
+    (args, context) => sort(args.next(), optionsOf(args, false), context),
+    PATTERNS,
+  ),
 ];
 
 function optionsOf(args: ArgumentCursor, mayStore: boolean): Options {

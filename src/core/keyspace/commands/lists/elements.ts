@@ -29,8 +29,8 @@ interface Search {
 const FIRST_MATCH: Search = { isReversed: false, skipCount: 0, maxCount: 1, maxLength: Infinity };
 
 export const LIST_ELEMENT_COMMANDS: readonly Command[] = [
-  pushCommand('lpush', { isAtHead: true, creates: true }),
-  pushCommand('rpush', { isAtHead: false, creates: true }),
+  { ...pushCommand('lpush', { isAtHead: true, creates: true }), isProducer: true },
+  { ...pushCommand('rpush', { isAtHead: false, creates: true }), isProducer: true },
   pushCommand('lpushx', { isAtHead: true, creates: false }),
   pushCommand('rpushx', { isAtHead: false, creates: false }),
   writeCommand('linsert', 5, insert),

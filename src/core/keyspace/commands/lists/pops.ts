@@ -5,7 +5,7 @@ import type { List } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { countOf } from '../../model/arguments.js';
 import {
-  NO_KEYS,
+  countedKeys,
   TWO_KEYS,
   writeCommand,
   type Command,
@@ -40,8 +40,8 @@ export const LIST_POP_COMMANDS: readonly Command[] = [
   popCommand('rpop', 'right'),
   blockingPopCommand('blpop', 'left'),
   blockingPopCommand('brpop', 'right'),
-  writeCommand('lmpop', -4, multiPop, { keys: NO_KEYS }),
-  writeCommand('blmpop', -5, blockingMultiPop, { keys: NO_KEYS, mayBlock: true }),
+  writeCommand('lmpop', -4, multiPop, countedKeys(1)),
+  writeCommand('blmpop', -5, blockingMultiPop, { ...countedKeys(2), mayBlock: true }),
   // RPOPLPUSH source destination
   writeCommand('rpoplpush', 3, (args, context) => move(context, rotationOf(args)), {
     keys: TWO_KEYS,

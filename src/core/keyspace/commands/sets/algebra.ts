@@ -6,7 +6,7 @@ import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerFrom } from '../../model/arguments.js';
 import {
   ALL_KEYS,
-  NO_KEYS,
+  countedKeys,
   readCommand,
   writeCommand,
   type Command,
@@ -28,7 +28,7 @@ export const SET_ALGEBRA_COMMANDS: readonly Command[] = [
   ...commandsOf('sinter', intersection),
   ...commandsOf('sunion', union),
   ...commandsOf('sdiff', difference),
-  readCommand('sintercard', -3, countIntersection, { keys: NO_KEYS }),
+  readCommand('sintercard', -3, countIntersection, countedKeys(1)),
 ];
 
 /**

@@ -12,7 +12,8 @@ import type {
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerFrom } from '../../model/arguments.js';
 import {
-  NO_KEYS,
+  countedKeys,
+  ONE_KEY,
   readCommand,
   writeCommand,
   type Command,
@@ -62,7 +63,7 @@ export const SORTED_SET_ALGEBRA_COMMANDS: readonly Command[] = [
   ...commandsOf('zinter', intersection, ['weights', 'aggregate']),
   ...commandsOf('zunion', union, ['weights', 'aggregate']),
   ...commandsOf('zdiff', difference, []),
-  readCommand('zintercard', -3, countIntersection, { keys: NO_KEYS }),
+  readCommand('zintercard', -3, countIntersection, countedKeys(1)),
 ];
 
 /**
@@ -82,7 +83,10 @@ function commandsOf(name: string, operation: Operation, options: readonly string
     const members = operation(context, queryOf(args, storeName, options, context));
     return storeMembers(context, storeName, target, members);
   };
-  return [readCommand(name, -3, read, { keys: NO_KEYS }), writeCommand(storeName, -4, store)];
+  return [
+    readCommand(name, -3, read, countedKeys(1)),
+    writeCommand(storeName, -4, store, countedKeys(2, ONE_KEY)),
+  ];
 }
 
 /** ZINTERCARD numkeys key [key ...] [LIMIT limit] */

@@ -4,7 +4,7 @@ import type { ByteString } from '../../../codec/byte-string.js';
 import type { SortedSet } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { countOf } from '../../model/arguments.js';
-import { NO_KEYS, writeCommand, type Command, type Context } from '../../model/command.js';
+import { countedKeys, writeCommand, type Command, type Context } from '../../model/command.js';
 import { syntaxError } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import {
@@ -26,8 +26,8 @@ export const SORTED_SET_POP_COMMANDS: readonly Command[] = [
   popCommand('zpopmax', 'max'),
   blockingPopCommand('bzpopmin', 'min'),
   blockingPopCommand('bzpopmax', 'max'),
-  writeCommand('zmpop', -4, multiPop, { keys: NO_KEYS }),
-  writeCommand('bzmpop', -5, blockingMultiPop, { keys: NO_KEYS, mayBlock: true }),
+  writeCommand('zmpop', -4, multiPop, countedKeys(1)),
+  writeCommand('bzmpop', -5, blockingMultiPop, { ...countedKeys(2), mayBlock: true }),
 ];
 
 /** Returns each member with its score. The limit is at least 1. */

@@ -217,7 +217,12 @@ function replyOf(found: readonly Found[], { protocol }: Context): Reply {
   return protocol === 3 ? { kind: 'map', items: found.flat() } : found;
 }
 
+const BLOCKS: Partial<Command> = { keys: NO_KEYS, mayBlock: true, blocksOnlyWith: 'block' };
+
 export const READ_COMMANDS: readonly Command[] = [
-  readCommand('xread', -4, xread, { keys: NO_KEYS, mayBlock: true }),
-  writeCommand('xreadgroup', -7, xreadgroup, { keys: NO_KEYS, mayBlock: true }),
+  readCommand('xread', -4, xread, { ...BLOCKS, movableKeys: { kind: 'streams', from: 1 } }),
+  writeCommand('xreadgroup', -7, xreadgroup, {
+    ...BLOCKS,
+    movableKeys: { kind: 'streams', from: 4 },
+  }),
 ];
