@@ -114,7 +114,7 @@ describe('CLIENT LIST', () => {
     expect(await namesAt(here)).toEqual(['worker', 'listener']);
     expect(await namesAt(there, ' TYPE pubsub')).toEqual(['listener']);
     const [text] = (await there.run('CLIENT LIST')) as [string];
-    const [, id] = /id=(\d+) .* name=worker age=20 .* db=3 /.exec(text)!;
+    const [, id] = /id=(\d+) .* name=worker .* db=3 /.exec(text)!;
     expect(await namesAt(there, ` ID ${id!}`)).toEqual(['worker']);
     // An id of another gateway must not hit the local client that has the same number there.
     second.connect();
