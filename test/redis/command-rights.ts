@@ -78,7 +78,7 @@ export const COMMAND_RIGHTS = {
   /** What these show or change is limited to the user. users.test.ts has a test for each. */
   isPerUser: lines(`
     client list, client kill, client unblock, script load, script exists, script flush, info
-    pubsub numpat, select, auth, hello, reset
+    client tracking, pubsub numpat, select, auth, hello, reset
     slowlog get, slowlog len, slowlog reset, monitor, acl whoami`),
   /** The leader checks each command that a script calls. */
   runsScript: lines('eval, evalsha, eval_ro, evalsha_ro'),
@@ -89,7 +89,7 @@ export const COMMAND_RIGHTS = {
     object freq, object idletime
     command count, command list, command info, command getkeys, command getkeysandflags, command docs
     client id, client getname, client setname, client setinfo, client info, client reply
-    client no-evict, client no-touch, client tracking, client getredir
+    client no-evict, client no-touch, client getredir, client caching, client trackinginfo
     sentinel get-master-addr-by-name, sentinel masters, sentinel master, sentinel sentinels
     sentinel replicas, sentinel slaves`),
 } as const;

@@ -16,6 +16,8 @@ import type { SharedScripts } from '../pipeline/shared-scripts.js';
 import type { TaskTurns } from '../pipeline/task-turns.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
+import type { Tracker } from '../tracking/tracker.js';
+import type { Tracking } from '../tracking/tracking.js';
 import type { GuessThrottle } from './guess-throttle.js';
 import type { Monitor, Monitors } from './monitors.js';
 import type { Settings } from './settings.js';
@@ -59,6 +61,7 @@ export interface GatewayState {
     others(caller: ClientState): Promise<ListedClient[]>;
   };
   readonly subscriptions: Subscriptions;
+  readonly tracking: Tracking;
   readonly settings: Settings;
   readonly commands: readonly Grouped<Command<never>>[];
   readonly users: Users;
@@ -105,6 +108,8 @@ export interface ClientState extends Caller, Subscriber, Monitor {
   db: number;
   replyMode: ReplyMode;
   isNoEvict: boolean;
+  /** Undefined while client tracking is off. */
+  tracker: Tracker | undefined;
   name: ByteString;
   libraryName: ByteString;
   libraryVersion: ByteString;

@@ -8,7 +8,7 @@ import { Glob } from '../../keyspace/model/glob.js';
 import { errorReply, type Reply } from '../../keyspace/model/reply.js';
 import { MAX_GATEWAY_REPLY_BYTES, MAX_REDIS_REPLY_BYTES } from '../../limits.js';
 import { describe, replyOf, statusSet, type Description } from '../description/description.js';
-import type { KeyFlags } from '../description/hints.js';
+import { keyFlagsOf, type KeyFlags } from '../description/hints.js';
 import { keysOf } from '../description/key-specs.js';
 import { Encoded, type Answer } from '../model/connection.js';
 import { encodeReply } from '../model/encode-reply.js';
@@ -76,7 +76,7 @@ function filterOf(filter: string, value: ByteString): (description: Description)
 }
 
 /** COMMAND (GETKEYS | GETKEYSANDFLAGS) command [arg ...] */
-function keysWithFlags(args: Arguments, { gateway }: ClientState): [ByteString, KeyFlags][] {
+function findKeys(args: Arguments, { gateway }: ClientState): { command: Description; keys: Arguments } {
   const inner = args.slice(2);
   const [name = '', subcommand] = inner.slice(0, 2).map((word) => word.toLowerCase());
   const descriptions = descriptionsOf(gateway);
@@ -86,36 +86,29 @@ function keysWithFlags(args: Arguments, { gateway }: ClientState): [ByteString, 
   }
   if (command === undefined) throw new CommandError('ERR Invalid command specified');
   const { arity, keys: positions, movableKeys, flags } = command;
-  const keys = isValidArity(arity, inner) ? keysOf(command, inner) : undefined;
-  if (
-    (positions[0] === 0 && movableKeys === undefined) ||
-    keys?.[0]?.[1].includes('not_key') === true
-  ) {
+  const hasChannels = keyFlagsOf(command.name, command.isRead).first.includes('not_key');
+  if ((positions[0] === 0 && movableKeys === undefined) || hasChannels) {
     throw new CommandError('ERR The command has no key arguments');
   }
-  if (!isValidArity(arity, inner)) {
+  if (arity < 0 ? inner.length < -arity : inner.length !== arity) {
     throw new CommandError('ERR Invalid number of arguments specified for command');
   }
-  if ((keys?.length ?? 0) > 0 || flags.includes('no_mandatory_keys')) return keys ?? [];
+  const keys = keysOf(command, inner) ?? [];
+  if (keys.length > 0 || flags.includes('no_mandatory_keys')) return { command, keys };
   throw new CommandError('ERR Invalid arguments specified for command');
 }
 
-function isValidArity(arity: number, { length }: Arguments): boolean {
-  return arity < 0 ? length >= -arity : length === arity;
-}
-
 function getKeys(args: Arguments, client: ClientState): Reply {
-  return keysWithFlags(args, client).map(([key]) => key);
+  return findKeys(args, client).keys;
 }
 
+/** The flags are those of the key specifications, whatever options the command has. */
 function getKeysAndFlags(args: Arguments, client: ClientState): Reply {
-  const keys = keysWithFlags(args, client);
-  const sets = new Map(
-    [...new Set(keys.map(([, flags]) => flags))].map((flags) => {
-      return [flags, statusSet(flags.filter((flag) => flag !== 'variable_flags'))];
-    }),
-  );
-  return keys.map(([key, flags]) => [key, sets.get(flags)!]);
+  const { command, keys } = findKeys(args, client);
+  const { first, others = first } = keyFlagsOf(command.name, command.isRead);
+  const setOf = (flags: KeyFlags): Reply => statusSet(flags.filter((flag) => flag !== 'variable_flags'));
+  const [ofFirst, ofOthers] = [setOf(first), setOf(others)];
+  return keys.map((key, at) => [key, at === 0 ? ofFirst : ofOthers]);
 }
 
 export const COMMAND_COMMAND: GatewayCommand = withSubcommands(

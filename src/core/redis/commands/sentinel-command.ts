@@ -60,8 +60,12 @@ async function masters(_args: Arguments, { gateway }: ClientState): Promise<Repl
 }
 
 /** SENTINEL RESET pattern */
-async function reset([, , pattern = '']: Arguments, { gateway, user }: ClientState): Promise<Reply> {
-  if (user !== 0) throw new CommandError('NOPERM this user may not change what all clients of a gateway share');
+async function reset(
+  [, , pattern = '']: Arguments,
+  { gateway, user }: ClientState,
+): Promise<Reply> {
+  if (user !== 0)
+    throw new CommandError('NOPERM this user may not change what all clients of a gateway share');
   const { discovery, masterName } = gateway;
   if (discovery === undefined || !new MatchMeter().matches(new Glob(pattern), masterName)) return 0;
   await discovery.forgetDown();

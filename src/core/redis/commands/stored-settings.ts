@@ -61,7 +61,7 @@ async function setNotifyFlags(value: ByteString, client: ClientState): Promise<v
 async function write(args: Arguments, client: ClientState): Promise<void> {
   try {
     const unit = commandUnit(args, client);
-    const { result } = await client.gateway.batcher.execute(unit, false);
+    const { result } = await client.gateway.batcher.writeFor(unit);
     if (result.kind === 'discarded') throw new CommandError(result.error);
     if (result.kind !== 'reply' || result.reply.startsWith('-'))
       throw new CommandError(NEEDS_UPGRADE);

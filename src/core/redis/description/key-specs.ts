@@ -1,16 +1,18 @@
 /** Where the keys of a command are, as key specifications for clients and for given arguments. */
 
-import type { ByteString } from '../../codec/byte-string.js';
 import { optionOf, parseSmallInteger } from '../../keyspace/model/arguments.js';
 import type { Arguments, KeyPositions, MovableKeys } from '../../keyspace/model/command.js';
 import { keyFlagsOf, type KeyFlags } from './hints.js';
 
-export interface KeyLayout {
+interface KeyLocations {
+  readonly keys: KeyPositions;
+  readonly movableKeys?: MovableKeys | undefined;
+}
+
+export interface KeyLayout extends KeyLocations {
   /** Such as `get` or `xinfo|stream`. */
   readonly name: string;
   readonly isRead: boolean;
-  readonly keys: KeyPositions;
-  readonly movableKeys: MovableKeys | undefined;
 }
 
 /** A step of a search, with the names that Redis gives to its type and its fields. */
@@ -84,16 +86,15 @@ function movableSpecsOf({ movableKeys, isRead }: KeyLayout, flags: KeyFlags): Ke
 }
 
 /** The arity must be valid. Returns undefined if the arguments give no valid positions. */
-export function keysOf(layout: KeyLayout, args: Arguments): [ByteString, KeyFlags][] | undefined {
+export function keysOf(layout: KeyLocations, args: Arguments): Arguments | undefined {
   const [first, last, step] = layout.keys;
-  const { first: flags, others = flags } = keyFlagsOf(layout.name, layout.isRead);
   const end = last < 0 ? args.length + last : last;
   const fixed = first === 0 ? [] : args.slice(first, end + 1).filter((_, at) => at % step === 0);
   const movable = movableKeysOf(layout, args);
-  return movable && fixed.concat(movable).map((key, at) => [key, at === 0 ? flags : others]);
+  return movable && fixed.concat(movable);
 }
 
-function movableKeysOf({ movableKeys, isRead }: KeyLayout, args: Arguments): Arguments | undefined {
+function movableKeysOf({ movableKeys }: KeyLocations, args: Arguments): Arguments | undefined {
   switch (movableKeys?.kind) {
     case undefined:
       return [];
@@ -112,7 +113,7 @@ function movableKeysOf({ movableKeys, isRead }: KeyLayout, args: Arguments): Arg
     case 'store':
       return destinationOf(args, movableKeys.from, movableKeys.keywords);
     case 'sort':
-      return isRead ? [] : destinationOf(args, 2, ['store']);
+      return destinationOf(args, 2, ['store']);
   }
 }
 
