@@ -98,11 +98,12 @@ test('the manual lists the commands of the table; npm run docs:redis updates it'
   const rows = Object.entries(COMMAND_GROUPS).map(([key, { title }]) => {
     const names = harness.gateway.commands
       .filter(({ group }) => group === key)
+      .sort((a, b) => (a.name < b.name ? -1 : 1))
       .map(({ name, subcommands = {} }) => {
         const words = Object.keys(subcommands).filter((word) => word !== 'help');
         return `\`${name}\`${words.length > 0 ? ` (${words.join(', ')})` : ''}`.toUpperCase();
       });
-    return `| ${title} | ${names.sort().join(' ')} |\n`;
+    return `| ${title} | ${names.join(' ')} |\n`;
   });
   const table = `| Group | Commands |\n|---|---|\n${rows.join('')}`;
   const path = join(import.meta.dirname, '../../docs/redis.md');

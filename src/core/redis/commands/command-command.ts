@@ -76,7 +76,10 @@ function filterOf(filter: string, value: ByteString): (description: Description)
 }
 
 /** COMMAND (GETKEYS | GETKEYSANDFLAGS) command [arg ...] */
-function findKeys(args: Arguments, { gateway }: ClientState): { command: Description; keys: Arguments } {
+function findKeys(
+  args: Arguments,
+  { gateway }: ClientState,
+): { command: Description; keys: Arguments } {
   const inner = args.slice(2);
   const [name = '', subcommand] = inner.slice(0, 2).map((word) => word.toLowerCase());
   const descriptions = descriptionsOf(gateway);
@@ -106,7 +109,8 @@ function getKeys(args: Arguments, client: ClientState): Reply {
 function getKeysAndFlags(args: Arguments, client: ClientState): Reply {
   const { command, keys } = findKeys(args, client);
   const { first, others = first } = keyFlagsOf(command.name, command.isRead);
-  const setOf = (flags: KeyFlags): Reply => statusSet(flags.filter((flag) => flag !== 'variable_flags'));
+  const setOf = (flags: KeyFlags): Reply =>
+    statusSet(flags.filter((flag) => flag !== 'variable_flags'));
   const [ofFirst, ofOthers] = [setOf(first), setOf(others)];
   return keys.map((key, at) => [key, at === 0 ? ofFirst : ofOthers]);
 }

@@ -5,6 +5,7 @@ import { ArgumentCursor } from '../../keyspace/model/argument-cursor.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { asCString, CommandError } from '../../keyspace/model/errors.js';
 import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
+import { keysOf } from '../description/key-specs.js';
 import { MAX_REDIS_NAME_BYTES, MAX_REDIS_TRACKED_PREFIXES } from '../../limits.js';
 import { checkCaching, Tracker, type TrackingMode } from '../tracking/tracker.js';
 import type { ClientState } from './client-state.js';

@@ -18,7 +18,8 @@ export function withTracking<C>(
   isInMulti: boolean,
 ): Plan {
   const isAccepted = typeof plan === 'object' || plan.startsWith('+');
-  const role = isAccepted && command?.kind === 'connection' ? command.trackingRole?.(args) : undefined;
+  const role =
+    isAccepted && command?.kind === 'connection' ? command.trackingRole?.(args) : undefined;
   if (role === 'chooses') {
     const reply = tracker.choose(args[2]!, isInMulti);
     return isInMulti ? plan : encodeReply(reply, protocol);
