@@ -202,7 +202,7 @@ function isFirstOf(word: ByteString, first: string, second: string): boolean {
   return lower === first;
 }
 
-export const CLIENT_COMMAND: GatewayCommand = withSubcommands('client', {
+const SUBCOMMANDS = withSubcommands('client', {
   id: { arity: 2, run: (_args, client) => client.id },
   getname: { arity: 2, run: (_args, { name }) => (name === '' ? null : name) },
   setname: { arity: 3, usage: '<name>', run: setName },
@@ -223,3 +223,8 @@ export const CLIENT_COMMAND: GatewayCommand = withSubcommands('client', {
   trackinginfo: { arity: 2, run: describeTracking },
   getredir: { arity: 2, run: redirectOf },
 });
+
+export const CLIENT_COMMAND: GatewayCommand = {
+  ...SUBCOMMANDS,
+  trackingRole: ([, word]) => (word?.toLowerCase() === 'caching' ? 'chooses' : 'keepsChoice'),
+};

@@ -2,7 +2,7 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import type { Unit } from '../../keyspace/batch/batch.js';
-import type { Arguments, CommandSignature } from '../../keyspace/model/command.js';
+import type { Arguments, CommandSignature, KeyPositions } from '../../keyspace/model/command.js';
 import type { ProtocolVersion, Reply } from '../../keyspace/model/reply.js';
 
 /** The state of a connection that decides how the leader executes its commands. */
@@ -41,8 +41,6 @@ export interface Shown extends CommandSignature {
 export interface Connection extends Caller {
   db: number;
   readonly tracker: ReadTracker | undefined;
-  /** The name of the latest command that `noteCommand` has received. */
-  readonly lastCommand: string;
   /** While this is false, only commands with `isAllowedBeforeAuth` run. */
   readonly isAuthenticated: boolean;
   /** While this is true, only commands with `isAllowedWhileSubscribed` run. */
@@ -83,6 +81,8 @@ export type Answer = Reply | Encoded | typeof NO_REPLY;
  */
 export interface ConnectionCommand<C> extends Shown {
   readonly kind: 'connection';
+  /** Sharded channels take the place of keys in COMMAND INFO. */
+  readonly keys?: KeyPositions;
   readonly isAllowedBeforeAuth?: boolean;
   /** The command only copies its arguments, so they may be as large as those of a data command. */
   readonly takesLargeArguments?: boolean;
@@ -92,6 +92,8 @@ export interface ConnectionCommand<C> extends Shown {
    * queues the leader's command of the same name instead.
    */
   readonly inMulti?: 'atOnce' | 'atLeader' | 'rejected';
+  /** Whether the command is CLIENT CACHING, or leaves its choice for the next command. */
+  trackingRole?(args: Arguments): 'chooses' | 'keepsChoice';
   /** Called at EXEC, before the transaction's commands go to the leader. */
   beforeExec?(args: Arguments, connection: C): void;
   /** Called with the leader's reply, if the leader has executed the command of a transaction. */

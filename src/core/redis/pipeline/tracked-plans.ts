@@ -3,26 +3,28 @@
 import type { Arguments } from '../../keyspace/model/command.js';
 import type { Connection, ReadTracker } from '../model/connection.js';
 import { encodeReply } from '../model/encode-reply.js';
+import type { Command } from './command-table.js';
 import type { Plan } from './plan.js';
 
 /**
  * Call this for each command as soon as it has been planned. CLIENT CACHING is answered here, because
  * as a task it would cost its pipeline a round trip for every cached read.
  */
-export function withTracking(
+export function withTracking<C>(
   plan: Plan,
-  args: Arguments,
+  { command, args }: { readonly command: Command<C> | undefined; readonly args: Arguments },
   tracker: ReadTracker,
-  { lastCommand, protocol }: Connection,
+  { protocol }: Connection,
   isInMulti: boolean,
 ): Plan {
-  const isClientCommand = lastCommand.startsWith('client|');
   const isAccepted = typeof plan === 'object' || plan.startsWith('+');
-  if (lastCommand === 'client|caching' && isAccepted) {
+  const role =
+    isAccepted && command?.kind === 'connection' ? command.trackingRole?.(args) : undefined;
+  if (role === 'chooses') {
     const reply = tracker.choose(args[2]!, isInMulti);
     return isInMulti ? plan : encodeReply(reply, protocol);
   }
-  const isTracked = tracker.tracksNext(isInMulti || (isClientCommand && isAccepted));
+  const isTracked = tracker.tracksNext(isInMulti || role !== undefined);
   if (typeof plan === 'object' && plan.kind === 'step') plan.isTracked = isTracked;
   return plan;
 }
