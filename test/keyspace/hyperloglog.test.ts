@@ -62,5 +62,6 @@ test('counting and merging are charged', () => {
   redis.run('pfadd', 'visitors', ...elements(0, 5_000));
   redis.limits = { ...redis.limits, workUnits: 100_000 };
   const keys = Array.from({ length: 100 }, () => 'visitors');
-  for (const name of ['pfcount', 'pfmerge']) expect(redis.run(name, ...keys)).toMatch(/units of work/);
+  for (const name of ['pfcount', 'pfmerge'])
+    expect(redis.run(name, ...keys)).toMatch(/units of work/);
 });

@@ -17,7 +17,12 @@ const LIVE_SEEDS = Array.from({ length: sweep({ part: 0, whole: 10 }) }, (_, see
 
 /** Without a seed, the replies of Redis come from recordings. */
 function defineTests(seed?: number): void {
-  const compare = (name: string, protocol: ProtocolVersion, generator: Generator, steps: number) => {
+  const compare = (
+    name: string,
+    protocol: ProtocolVersion,
+    generator: Generator,
+    steps: number,
+  ) => {
     const local = new LocalRedis();
     local.protocol = protocol;
     local.wallMs = FIXED_START_MS;

@@ -125,7 +125,7 @@ describe.each(Object.entries(WAYS))('%s', { timeout: 120_000 }, (way, wrap) => {
 });
 
 it('a subscription or WATCH needs the rights for each of its names', async () => {
-  const patterns = ['*', 'shop*', 'shop?*', '[sb]hop:*', 'shop[:x]*'].map((glob) => [
+  const patterns = ['b*', 'shop*', 'shop?*', '[sb]hop:*', 'shop[:x]*'].map((glob) => [
     'psubscribe',
     glob,
   ]);

@@ -134,7 +134,12 @@ it('no client can send Sentinel clients elsewhere', async () => {
   const client = new SimulatedCluster('forge').startGateway().connect();
   for (const channel of '+switch-master +reboot +sentinel +slave -sdown switch-master'.split(' ')) {
     const publish = ['publish', channel, 'x'];
-    const replies = await client.run(publish, ['eval', 'redis.pcall(unpack(ARGV))', '0', ...publish]);
+    const replies = await client.run(publish, [
+      'eval',
+      'redis.pcall(unpack(ARGV))',
+      '0',
+      ...publish,
+    ]);
     expect(replies).toEqual([expect.stringMatching(/^-NOPERM/), expect.stringMatching(/^-NOPERM/)]);
   }
   expect(await client.run('publish +15551234 x')).toEqual([0]);
@@ -143,13 +148,16 @@ it('no client can send Sentinel clients elsewhere', async () => {
 it("a user with a prefix hears Sentinel's events and its own channels through patterns, and nothing else", async () => {
   const { cluster, a, c, auth } = await threeGateways('patterns');
   const [nodeRedis, lettuce, owner] = [await c.logIn(auth), await c.logIn(auth), c.connect()];
-  await nodeRedis.run('psubscribe switch-master [-+]sdown +slave +sentinel [-+]odown');
+  const patterns = 'switch-master [-+]sdown +slave +sentinel [-+]odown'.split(' ');
+  await nodeRedis.run(...patterns.map((pattern) => `psubscribe ${pattern}`));
   await lettuce.run('psubscribe *');
   const [count] = await owner.run('publish bank:news secret', 'publish shop:news sale');
   expect(count).toBe(0);
   a.intercept = noQuorum;
   await cluster.pass(9_000);
-  expect(nodeRedis.messages.filter((message) => String(message).includes('master mymaster'))).toEqual([
+  expect(
+    nodeRedis.messages.filter((message) => String(message).includes('master mymaster')),
+  ).toEqual([
     ['pmessage', '[-+]sdown', '+sdown', 'master mymaster a 6379'],
     ['pmessage', '[-+]odown', '+odown', 'master mymaster a 6379 #quorum 1/1'],
   ]);
@@ -158,10 +166,21 @@ it("a user with a prefix hears Sentinel's events and its own channels through pa
   );
 });
 
+it('AUTH as another user does not open a pattern to all channels', async () => {
+  const gateway = new SimulatedCluster('second AUTH').startGateway();
+  const listener = await gateway.logIn(await gateway.addUser('shop', { prefix: 'shop:' }));
+  await listener.run('hello 3', 'psubscribe *', await gateway.addUser('blog', { prefix: 'blog:' }));
+  await gateway.connect().run('publish bank:news secret');
+  await listener.run('punsubscribe');
+  expect(listener.messages).toEqual([]);
+});
+
 it('a gateway that is down counts as a Sentinel, also for one that starts later, until a reset', async () => {
   const { cluster, a, b, c } = await threeGateways('count');
   const viewOf = async (gateway: SimulatedGateway) => {
-    const replies = await gateway.connect().run('sentinel master mymaster', 'sentinel sentinels mymaster');
+    const replies = await gateway
+      .connect()
+      .run('sentinel master mymaster', 'sentinel sentinels mymaster');
     return String(replies).match(/(?<=num-other-sentinels,)\d+|(?<=name,)\w(?=:)|s_down/g);
   };
   const listener = b.connect();
@@ -177,5 +196,7 @@ it('a gateway that is down counts as a Sentinel, also for one that starts later,
   expect(await viewOf(await announced(cluster, 'd'))).toEqual(['2', 'b', 'a']);
   await cluster.pass(1_100);
   expect(await viewOf(b)).toEqual(['2', 'a', 'd']);
-  expect(String(listener.messages.at(-1))).toMatch(/\+sentinel,sentinel \w{40} d 6379 @ mymaster b 6379$/);
+  expect(String(listener.messages.at(-1))).toMatch(
+    /\+sentinel,sentinel \w{40} d 6379 @ mymaster b 6379$/,
+  );
 });

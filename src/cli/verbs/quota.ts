@@ -1,7 +1,16 @@
-import { describeEviction, describeUsage, quotaWarning, type Usage } from '../../core/admin/status/store-usage.js';
+import {
+  describeEviction,
+  describeUsage,
+  quotaWarning,
+  type Usage,
+} from '../../core/admin/status/store-usage.js';
 import type { Client, NodeStatus } from '../../core/client/index.js';
 import { OmnikvError } from '../../core/errors.js';
-import { EVICTION_POLICIES, isEvictionPolicy, type PolicyChange } from '../../core/kv/model/eviction.js';
+import {
+  EVICTION_POLICIES,
+  isEvictionPolicy,
+  type PolicyChange,
+} from '../../core/kv/model/eviction.js';
 import { REDIS_DATABASES } from '../../core/kv/model/format-constants.js';
 import type { SetQuota } from '../../core/kv/operations/set-quota.js';
 import { defineVerb, type Answer, type UsageRequest, type WriteRequest } from '../syntax/verb.js';

@@ -20,7 +20,7 @@ import { Glob } from '../model/glob.js';
 import { isFilteredTopic } from '../model/notifications.js';
 import type { Reply } from '../model/reply.js';
 import { countPatternSubscribers } from './pattern-count.js';
-import { isSentinelChannel } from './sentinel-channels.js';
+import { isSentinelChannel, isSentinelPattern } from './sentinel-channels.js';
 
 const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
 export type TopicKind = (typeof TOPIC_KINDS)[number];
@@ -157,6 +157,18 @@ function describe(args: ArgumentCursor, context: Context): Reply {
   return [...namesOf(context, kind)].filter((name) => glob.matches(name, context));
 }
 
+/**
+ * Whether a gateway may record a topic beyond its prefix. `CHECK_TOPICS` rejects these topics, because
+ * a gateway of 0.3.0 would not filter their messages.
+ */
+function isExempt(context: Context, kind: ByteString, name: ByteString): boolean {
+  const { prefix } = context.rights;
+  if (prefix === '') return false;
+  return (
+    isFilteredTopic(kind, name, prefix) || (kind === 'pattern' && isSentinelPattern(name, context))
+  );
+}
+
 function checkTopic(context: Context, kind: ByteString, name: ByteString): void {
   checkLength(name);
   if (context.rights.prefix === '' || (kind === 'channel' && isSentinelChannel(name))) return;
@@ -186,7 +198,7 @@ function recordSubscribers(args: ArgumentCursor, context: Context): Reply {
     const key = `${kind} ${gateway}`;
     if (!keys.includes(key) || !/^\d{1,9}$/.test(count)) throw new DiscardError('ERR syntax error');
     // The hidden database checks no rights, and every user's PUBLISH examines what is stored there.
-    if (!isFilteredTopic(kind, field, context.rights.prefix)) checkTopic(context, kind, field);
+    if (!isExempt(context, kind, field)) checkTopic(context, kind, field);
     if (count !== '0') db.edit(key, 'hash', { kind: 'hashPut', field, value: count });
     else if (db.has(key)) db.edit(key, 'hash', { kind: 'hashRemove', field });
   }

@@ -4,6 +4,7 @@
  */
 
 import type { ByteString } from '../../codec/byte-string.js';
+import type { Meter } from '../model/command.js';
 import { Glob } from '../model/glob.js';
 
 /** Each of these is reserved with `+` and with `-` before it. */
@@ -25,16 +26,16 @@ const CHANNELS: ReadonlySet<ByteString> = new Set([
   ...UNSIGNED_EVENTS.split(' '),
 ]);
 /** The bound keeps the matches cheap. */
-const MAX_PATTERN_BYTES = 64;
+const MAX_PATTERN_BYTES = 40;
 
 export function isSentinelChannel(channel: ByteString): boolean {
   return CHANNELS.has(channel);
 }
 
 /** Whether the pattern matches one of Sentinel's channels. It may match other channels as well. */
-export function isSentinelPattern(pattern: ByteString): boolean {
+export function isSentinelPattern(pattern: ByteString, meter?: Meter): boolean {
   if (pattern.length > MAX_PATTERN_BYTES) return false;
   const glob = new Glob(pattern);
-  for (const channel of CHANNELS) if (glob.matches(channel)) return true;
+  for (const channel of CHANNELS) if (glob.matches(channel, meter)) return true;
   return false;
 }

@@ -1,6 +1,7 @@
 /** SUBSCRIBE, UNSUBSCRIBE and their variants, which answer with one push message for each name. */
 
 import { CHECK_TOPICS, type TopicKind } from '../../keyspace/commands/pubsub.js';
+import { isSentinelPattern } from '../../keyspace/commands/sentinel-channels.js';
 import { ALL_KEYS, NO_KEYS, type Arguments } from '../../keyspace/model/command.js';
 import { isFilteredTopic, mayGetNotifications } from '../../keyspace/model/notifications.js';
 import { errorReply } from '../../keyspace/model/reply.js';
@@ -8,20 +9,31 @@ import { NO_REPLY, type Answer } from '../model/connection.js';
 import { commandUnit } from '../model/units.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 
+/** Each is matched with all of Sentinel's channels, and no Sentinel client sends more in one command. */
+const MAX_SENTINEL_PATTERNS = 16;
+
 async function subscribe(kind: TopicKind, args: Arguments, client: ClientState): Promise<Answer> {
   const { batcher, subscriptions, users } = client.gateway;
   const names = args.slice(1);
   subscriptions.checkCapacity(client, names);
-  const needsPrefix = names.some((name) => mayGetNotifications(kind, name));
-  const prefix = needsPrefix ? await users.readPrefix(client) : undefined;
-  const checked = names.filter(
-    (name) => prefix === undefined || !isFilteredTopic(kind, name, prefix),
+  const sentinelPatterns = new Set(
+    kind === 'pattern'
+      ? names.slice(0, MAX_SENTINEL_PATTERNS).filter((name) => isSentinelPattern(name))
+      : [],
   );
+  const needsPrefix =
+    sentinelPatterns.size > 0 || names.some((name) => mayGetNotifications(kind, name));
+  const prefix = needsPrefix ? await users.readPrefix(client) : undefined;
+  // The leader need not check the topics whose messages this gateway filters by the prefix.
+  const checked =
+    prefix === undefined || prefix === ''
+      ? names
+      : names.filter((name) => !sentinelPatterns.has(name) && !isFilteredTopic(kind, name, prefix));
   const unit = commandUnit([CHECK_TOPICS, kind, ...checked], client);
   users.noteSubscriber(client.user);
   const { result, sinceIdx } = await batcher.readFor(unit, () => client.isEnding);
   if (result.kind === 'discarded') return errorReply(result.error);
-  if (!client.isClosing) await subscriptions.subscribe(client, kind, names, sinceIdx);
+  if (!client.isClosing) await subscriptions.subscribe(client, kind, names, sinceIdx, prefix);
   return NO_REPLY;
 }
 

@@ -53,7 +53,8 @@ export class KnownGateways {
 
   /** Takes note of the gateways that are announced now. */
   update(announced: readonly string[]): void {
-    if (announced.some((address) => !this.#announced.includes(address))) this.#storeAtMs = -Infinity;
+    if (announced.some((address) => !this.#announced.includes(address)))
+      this.#storeAtMs = -Infinity;
     this.#announced = announced;
     for (const address of announced) this.#addresses.add(address);
     for (const address of this.down.slice(0, -MAX_DOWN)) this.#addresses.delete(address);
@@ -70,7 +71,10 @@ export class KnownGateways {
 
   async #sync(): Promise<void> {
     if (!this.#isLoaded) {
-      const stored = await this.#execute(commandUnit([LIST_GATEWAYS, this.#groupName], GATEWAY), true);
+      const stored = await this.#execute(
+        commandUnit([LIST_GATEWAYS, this.#groupName], GATEWAY),
+        true,
+      );
       if (stored === 'unavailable') return;
       this.#isLoaded = true;
       if (stored === 'rejected') return;
@@ -83,7 +87,12 @@ export class KnownGateways {
   }
 
   #store(addresses: readonly string[], ttlMs: number): Promise<Listing> {
-    const commands = addresses.map((each) => [ANNOUNCE_GATEWAY, this.#groupName, each, String(ttlMs)]);
+    const commands = addresses.map((each) => [
+      ANNOUNCE_GATEWAY,
+      this.#groupName,
+      each,
+      String(ttlMs),
+    ]);
     return this.#execute(transactionUnit(commands, GATEWAY), false);
   }
 }

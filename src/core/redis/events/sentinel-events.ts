@@ -41,7 +41,8 @@ export function eventsBetween(
   };
   for (const peer of before.others) if (!includes(after.others, peer)) report('+sdown', peer);
   for (const peer of after.others) {
-    if (!includes(before.others, peer)) report(includes(before.down, peer) ? '-sdown' : '+sentinel', peer);
+    if (!includes(before.others, peer))
+      report(includes(before.down, peer) ? '-sdown' : '+sentinel', peer);
   }
   return events;
 }

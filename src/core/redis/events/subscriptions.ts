@@ -11,6 +11,7 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { OmnikvError } from '../../errors.js';
 import type { Notification, RedisEvent } from '../../keyspace/batch/events.js';
 import { shardChannelOf, type TopicKind } from '../../keyspace/commands/pubsub.js';
+import { isSentinelChannel } from '../../keyspace/commands/sentinel-channels.js';
 import { CommandError } from '../../keyspace/model/errors.js';
 import { Glob } from '../../keyspace/model/glob.js';
 import {
@@ -48,6 +49,8 @@ class Topic {
   readonly subscribers = new Map<Subscriber, number>();
   /** The subscribers that no longer count, and the last entry whose messages each still gets. */
   readonly leaving = new Map<Subscriber, number>();
+  /** The subscribers whose prefix the topic exceeds, and which therefore get only some of its messages. */
+  readonly filtered = new Set<Subscriber>();
   readonly glob: Glob | undefined;
   readonly mayGetNotifications: boolean;
 
@@ -59,8 +62,12 @@ class Topic {
     this.mayGetNotifications = mayGetNotifications(kind, name);
   }
 
+  /** PUBLISH must not count a pattern's subscriber that might not get the message (G18). */
   get count(): number {
-    return this.subscribers.size - this.leaving.size;
+    let count = this.subscribers.size - this.leaving.size;
+    if (this.kind !== 'pattern') return count;
+    for (const subscriber of this.filtered) if (!this.leaving.has(subscriber)) count--;
+    return count;
   }
 
   /** Pushes the items to the subscribers that get this message, and adds those to `receivers`. */
@@ -72,7 +79,7 @@ class Topic {
     const push = new Push(items);
     for (const [subscriber, fromIdx] of this.subscribers) {
       if (index < fromIdx || index > (this.leaving.get(subscriber) ?? index)) continue;
-      if (!isAllowed(subscriber.login)) continue;
+      if (!isAllowed(subscriber.login, this.filtered.has(subscriber))) continue;
       receivers.add(subscriber);
       subscriber.push(push);
     }
@@ -84,7 +91,7 @@ interface Delivery {
   readonly index: number;
   readonly channel: ByteString;
   readonly message: ByteString;
-  readonly isAllowed: (login: ConnectedUser | undefined) => boolean;
+  readonly isAllowed: (login: ConnectedUser | undefined, isFiltered: boolean) => boolean;
 }
 
 /** What a subscription occupies in memory, besides its name. */
@@ -167,18 +174,23 @@ export class Subscriptions {
 
   /**
    * Subscribes, and confirms each name. If the subscriber cannot be counted, it gets the messages
-   * from `readIdx` on, the index of a read that began after its command arrived.
+   * from `readIdx` on, the index of a read that began after its command arrived. `prefix` is the
+   * user's, if a name may exceed it.
    */
   subscribe(
     subscriber: Subscriber,
     kind: TopicKind,
     names: readonly ByteString[],
     readIdx: number,
+    prefix: ByteString = '',
   ): Promise<void> {
     this.checkCapacity(subscriber, names);
     const topics = names.map((name) => this.#join(subscriber, kind, name));
     let count = countOf(subscriber, kind);
-    for (const { name } of topics) subscriber.topics[kind].add(name);
+    for (const { name, glob, filtered } of topics) {
+      subscriber.topics[kind].add(name);
+      if (prefix !== '' && !(glob?.prefix ?? name).startsWith(prefix)) filtered.add(subscriber);
+    }
     return new Promise((resolve) => {
       this.#write((sinceIdx = readIdx) => {
         for (const { name, subscribers } of topics) {
@@ -285,6 +297,7 @@ export class Subscriptions {
     if (!subscriber.topics[kind].delete(name)) return;
     const topic = this.topics[kind].get(name)!;
     topic.subscribers.delete(subscriber);
+    topic.filtered.delete(subscriber);
     this.#account(subscriber, -memoryOf(name));
     if (!topic.leaving.delete(subscriber)) this.#counts.noteChange(topic);
     if (topic.subscribers.size > 0) return;
@@ -366,10 +379,15 @@ export class Subscriptions {
     const receivers = new Set<Subscriber>();
     for (const event of events) {
       if (event.kind === 'notification') this.#notify(event, receivers);
-      else if (event.kind === 'message') {
+      // A leader of 0.3.0 lets clients publish on most of Sentinel's channels (G41).
+      else if (event.kind === 'message' && !isSentinelChannel(event.channel)) {
         const { index, channel, message } = event;
         // A user may subscribe to topics beyond its prefix, such as those of notifications (G34).
-        const isAllowed: Delivery['isAllowed'] = (login) => channel.startsWith(login?.prefix ?? '');
+        // After AUTH as another user, the prefix may be unknown.
+        const isAllowed: Delivery['isAllowed'] = (login, isFiltered) =>
+          !isFiltered ||
+          login === undefined ||
+          (login.prefix !== undefined && channel.startsWith(login.prefix));
         this.#deliver({ index, channel, message, isAllowed }, receivers);
       }
     }

@@ -8,6 +8,7 @@
 
 import type { Unit } from '../../keyspace/batch/batch.js';
 import { CHECK_TOPICS } from '../../keyspace/commands/pubsub.js';
+import { isSentinelChannel } from '../../keyspace/commands/sentinel-channels.js';
 import { findCommand } from '../../keyspace/commands/table.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 
@@ -32,7 +33,7 @@ export function waitsForQuorum({ commands, watches }: Unit): boolean {
 /** Scripts, blocking commands and subscriptions. */
 function isWorkerCommand(args: Arguments): boolean {
   // A Sentinel client whose subscription fails asks the next Sentinel.
-  if (args[0] === CHECK_TOPICS) return args[2]?.startsWith('+') !== true;
+  if (args[0] === CHECK_TOPICS) return !isSentinelChannel(args[2] ?? '');
   const command = findCommand(args[0]!);
   return command?.mayBlock === true || command?.script !== undefined;
 }

@@ -37,7 +37,15 @@ function options(c: Choices, ...more: (string | string[])[]): string[] {
   const count = ['COUNT', c.prng.chance(0.9) ? String(c.prng.int(1, 6)) : c.integer()];
   const details = c.prng.chance(more.length > 0 ? 0.1 : 1) ? 'WITHDIST withhash WITHCOORD' : 'ASC';
   const rare = c.prng.chance(0.05) ? [c.word('ANY STOREDIST STORE COUNT BYBOX FROMLONLAT')] : [];
-  const common = c.options(4, ...details.split(' '), 'ASC', 'desc', count, [...count, 'ANY'], ...more);
+  const common = c.options(
+    4,
+    ...details.split(' '),
+    'ASC',
+    'desc',
+    count,
+    [...count, 'ANY'],
+    ...more,
+  );
   return [...common, ...rare];
 }
 
@@ -47,7 +55,8 @@ function searchOptions(c: Choices, ...more: string[]): string[] {
     ...(c.prng.chance(0.5) ? ['BYRADIUS', length(c)] : ['BYBOX', length(c), length(c)]),
     unit(c),
   ];
-  const usuallyOne = (make: () => string[]) => (c.prng.chance(0.93) ? [make()] : c.some(0, 2, make));
+  const usuallyOne = (make: () => string[]) =>
+    c.prng.chance(0.93) ? [make()] : c.some(0, 2, make);
   return c.prng.shuffle([...usuallyOne(from), ...usuallyOne(by), options(c, ...more)]).flat();
 }
 
@@ -65,7 +74,12 @@ function next(c: Choices): Command[] {
     () => add(c),
     () => add(c),
     () => add(c),
-    () => c.prng.pick([['SET', 'text', 'x'], ['DEL', 'few'], ['ZADD', 'few', c.word('-7 1.5 9e15 1e18'), member(c)]]),
+    () =>
+      c.prng.pick([
+        ['SET', 'text', 'x'],
+        ['DEL', 'few'],
+        ['ZADD', 'few', c.word('-7 1.5 9e15 1e18'), member(c)],
+      ]),
     () => [c.word('GEOPOS GEOHASH'), key(c), ...members()],
     () => ['GEODIST', key(c), member(c), member(c), ...c.some(0, 1, () => unit(c))],
     () => ['GEOSEARCH', key(c), ...searchOptions(c)],
@@ -83,7 +97,10 @@ function next(c: Choices): Command[] {
 /** The last digits of a stored distance depend on the C library's sine. */
 function withRoundedFractions(reply: WireReply): WireReply {
   if (Array.isArray(reply)) return reply.map(withRoundedFractions);
-  return reply.replace(/^([$,])(\d+\.\d.*)$/, (_, type, text) => `${type}${Number(text).toPrecision(6)}`);
+  return reply.replace(
+    /^([$,])(\d+\.\d.*)$/,
+    (_, type, text) => `${type}${Number(text).toPrecision(6)}`,
+  );
 }
 
 export const GEO: Generator = {

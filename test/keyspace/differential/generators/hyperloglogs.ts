@@ -11,7 +11,11 @@ import type { Choices, Command, Generator } from '../choices.js';
 const COUNTERS = ['visitors', 'day:1', 'day:2', '\xff\xfe'];
 const HEADER = 'HYLL\x01\0\0\0\0\0\0\0\0\0\0\x80';
 /** These have the ranks 32, 33 and 51, of which the sparse encoding can hold only the first. */
-const HIGH_RANKS = ['\x76\xf0\x4c\x7b\xfb\x6a\xaa\xee', '\x86\x6d\x36\xb3\x12\x9b\x3c\xe8', '\x22\x95\xe7\x76\xdc\x15\xca\x3f'];
+const HIGH_RANKS = [
+  '\x76\xf0\x4c\x7b\xfb\x6a\xaa\xee',
+  '\x86\x6d\x36\xb3\x12\x9b\x3c\xe8',
+  '\x22\x95\xe7\x76\xdc\x15\xca\x3f',
+];
 
 const BROKEN = [
   'text',
@@ -34,7 +38,9 @@ function elements(c: Choices): string[] {
 
 /** A sparse counter of short runs with few values, in which an addition often splits or joins runs. */
 function crowded(c: Choices): string {
-  const runs = c.some(500, 500, () => c.prng.pick([0x00, 0x01, 0x80, 0x80, 0x81, 0x82, 0x83, 0x84]));
+  const runs = c.some(500, 500, () =>
+    c.prng.pick([0x00, 0x01, 0x80, 0x80, 0x81, 0x82, 0x83, 0x84]),
+  );
   const zeros = 16_384 - runs.reduce((sum, run) => sum + (run & 3) + 1, 0) - 1;
   return HEADER + String.fromCharCode(...runs, 0x40 | (zeros >> 8), zeros & 0xff);
 }

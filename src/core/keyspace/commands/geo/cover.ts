@@ -40,7 +40,8 @@ export function cellsCovering(shape: Shape, centre: Point): Cell[] {
     // In the coarsest grid, opposite neighbours are the same cell.
     if (isNeedless && cell.bits > 1) continue;
     const next = neighbourOf(cell, east, north);
-    if (!cells.some(({ column, row }) => column === next.column && row === next.row)) cells.push(next);
+    if (!cells.some(({ column, row }) => column === next.column && row === next.row))
+      cells.push(next);
   }
   return cells;
 }
@@ -56,7 +57,12 @@ function gridBitsFor(reach: number, latitude: number): number {
 function neighboursReach(cell: Cell, wanted: Bounds): boolean {
   const [southWest, northEast] = [neighbourOf(cell, -1, -1), neighbourOf(cell, 1, 1)];
   const [{ south, west }, { north, east }] = [boundsOf(southWest), boundsOf(northEast)];
-  return !(north < wanted.north || south > wanted.south || east < wanted.east || west > wanted.west);
+  return !(
+    north < wanted.north ||
+    south > wanted.south ||
+    east < wanted.east ||
+    west > wanted.west
+  );
 }
 
 /** The grid wraps around in both directions. */

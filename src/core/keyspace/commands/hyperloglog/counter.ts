@@ -70,7 +70,11 @@ export class Counter {
     this.mergeInto(registers);
     this.#context.charge(PASS_UNITS);
     const header = readByteString(this.#string.bytes, 0, HEADER_BYTES);
-    this.#string = new EditedString(this.#key, header + readByteString(packDense(registers)), false);
+    this.#string = new EditedString(
+      this.#key,
+      header + readByteString(packDense(registers)),
+      false,
+    );
     this.#string.replace(ENCODING_OFFSET, 1, [DENSE]);
     this.#sparse = undefined;
   }

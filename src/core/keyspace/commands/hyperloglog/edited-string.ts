@@ -40,15 +40,21 @@ export class EditedString {
     this.bytes.set(bytes, offset);
     this.length = length;
     if (this.#patches === undefined) return;
-    const count = this.#patches.push({ offset, bytes: String.fromCharCode(...bytes), replacedCount });
+    const count = this.#patches.push({
+      offset,
+      bytes: String.fromCharCode(...bytes),
+      replacedCount,
+    });
     if (count * (this.#key.length + PATCH_BYTES) > length) this.#patches = undefined;
   }
 
   /** Writes the edits, and keeps the key's TTL. Even without edits, WATCH sees a change. */
   save(db: Database): void {
     const key = this.#key;
-    if (this.#patches === undefined) db.set(key, readByteString(this.bytes, 0, this.length), 'keep');
+    if (this.#patches === undefined)
+      db.set(key, readByteString(this.bytes, 0, this.length), 'keep');
     else if (this.#patches.length === 0) db.patch(key, 0, '');
-    else for (const each of this.#patches) db.patch(key, each.offset, each.bytes, each.replacedCount);
+    else
+      for (const each of this.#patches) db.patch(key, each.offset, each.bytes, each.replacedCount);
   }
 }
