@@ -220,7 +220,7 @@ describe('a user', () => {
       await shop.run(
         'SUBSCRIBE __keyspace@0__:bank:a',
         'PSUBSCRIBE __keyspace@0__:bank:*',
-        'PSUBSCRIBE *',
+        'PSUBSCRIBE _*',
         'PSUBSCRIBE __keyspace@0__:sh*',
       ),
     ).toEqual([NOPERM, NOPERM, NOPERM, ['psubscribe', '__keyspace@0__:sh*', 1]]);
