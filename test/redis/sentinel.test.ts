@@ -148,7 +148,8 @@ it('no client can send Sentinel clients elsewhere', async () => {
 it("a user with a prefix hears Sentinel's events and its own channels through patterns, and nothing else", async () => {
   const { cluster, a, c, auth } = await threeGateways('patterns');
   const [nodeRedis, lettuce, owner] = [await c.logIn(auth), await c.logIn(auth), c.connect()];
-  await nodeRedis.run('psubscribe switch-master [-+]sdown +slave +sentinel [-+]odown');
+  const patterns = 'switch-master [-+]sdown +slave +sentinel [-+]odown'.split(' ');
+  await nodeRedis.run(...patterns.map((pattern) => `psubscribe ${pattern}`));
   await lettuce.run('psubscribe *');
   const [count] = await owner.run('publish bank:news secret', 'publish shop:news sale');
   expect(count).toBe(0);
@@ -163,6 +164,15 @@ it("a user with a prefix hears Sentinel's events and its own channels through pa
   expect(lettuce.messages.map((message) => (message as string[])[2])).toEqual(
     'shop:news +sdown +odown +switch-master +sdown'.split(' '),
   );
+});
+
+it('AUTH as another user does not open a pattern to all channels', async () => {
+  const gateway = new SimulatedCluster('second AUTH').startGateway();
+  const listener = await gateway.logIn(await gateway.addUser('shop', { prefix: 'shop:' }));
+  await listener.run('hello 3', 'psubscribe *', await gateway.addUser('blog', { prefix: 'blog:' }));
+  await gateway.connect().run('publish bank:news secret');
+  await listener.run('punsubscribe');
+  expect(listener.messages).toEqual([]);
 });
 
 it('a gateway that is down counts as a Sentinel, also for one that starts later, until a reset', async () => {
