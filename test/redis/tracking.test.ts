@@ -57,13 +57,24 @@ describe('the default mode', () => {
   it('invalidates a key once after each read, and nothing while all is quiet', async () => {
     const client = await tracking();
     await writer.run('SET a 0');
-    await client.run('MGET a b', 'ZUNION 2 z y', 'ZUNION x y', ['EVAL_RO', 'return 1', '1', 's']);
+    await client.run('MGET a b', 'ZUNION 2 z y', 'ZUNION x y', 'SCARD s');
     expect(await invalidated(client, 3 * REDIS_TRACKING_LEASE_MS)).toEqual([]);
     await writer.run('SET a 1', 'SET a 2', 'SET c 1', 'HSET b f v', 'ZADD y 1 m', 'SADD s m');
     expect(await invalidated(client)).toEqual(['a', 'b', 'y', 's']);
     await client.run('GET a');
     await writer.run('EXPIRE a 100');
     expect(await invalidated(client)).toEqual(['a']);
+  });
+
+  it('tracks the keys that a script reads, whether or not it declares them', async () => {
+    const client = await tracking();
+    const script = "redis.call('set', 'w', 1) return redis.call('mget', 'a', ARGV[1])";
+    await client.run(['EVAL', script, '1', 'unread', 'b']);
+    await client.run('MULTI', ['EVAL_RO', "return redis.call('get', 'c')", '0'], 'GET d', 'EXEC');
+    await writer.run('MSET w 1 unread 1 a 1 b 1 c 1 d 1');
+    expect(await invalidated(client)).toEqual(['a', 'b', 'c', 'd']);
+    await client.run(['EVAL', "for n = 1, 2000 do redis.call('get', n) end", '0']);
+    expect(await invalidated(client)).toEqual([ALL]);
   });
 
   it('reports expiries, native writes, flushes and swaps', async () => {
@@ -199,7 +210,7 @@ it('a user learns only of changes of its own keys', async () => {
   const auth = await gateway.addUser('shop', { prefix: 'shop:', db: 0 });
   const listener = await tracking('BCAST', await gateway.logIn(auth));
   const reader = await tracking('', await gateway.logIn(auth));
-  await reader.run(['EVAL', 'return 1', '2', 'bank:a', 'shop:a'], 'GET shop:b');
+  await reader.run('ZRANGE bank:a x y', 'MGET shop:a shop:b');
   await writer.run('MSET bank:a 1 shop:a 1', 'SELECT 1', 'SET shop:b 1', 'FLUSHDB');
   expect([await invalidated(listener), await invalidated(reader)]).toEqual([
     ['shop:a'],

@@ -28,6 +28,11 @@ export interface Unit {
   readonly isUnlisted?: boolean;
   /** The client sent its scripts with EVAL, whatever form they have here. */
   readonly hadBodies?: boolean;
+  /**
+   * The result should name the keys that the unit's scripts read. This is encoded as an empty list of
+   * watches, which older nodes ignore, so a unit with watches cannot ask for it.
+   */
+  readonly wantsScriptReads?: boolean;
   /** Whether the unit's batch has passed `allowHeldReply`. Only the decoder sets this. */
   readonly takesHeldReply?: boolean;
 }
@@ -79,11 +84,12 @@ export function encodeBatch(units: readonly Unit[]): Uint8Array {
 
 function writeUnit(writer: ByteWriter, unit: Unit): void {
   const { commands, watches } = unit;
+  const hasWatches = watches.length > 0 || unit.wantsScriptReads === true;
   writer.u8(
     (unit.isTransaction ? FLAGS.isTransaction : 0) |
       (unit.isRetry ? FLAGS.isRetry : 0) |
       (unit.protocol === 3 ? FLAGS.isResp3 : 0) |
-      (watches.length > 0 ? FLAGS.hasWatches : 0) |
+      (hasWatches ? FLAGS.hasWatches : 0) |
       (unit.isUnlisted === true ? FLAGS.isUnlisted : 0) |
       (unit.hadBodies === true ? FLAGS.hadBodies : 0),
   );
@@ -94,7 +100,7 @@ function writeUnit(writer: ByteWriter, unit: Unit): void {
     writer.uint(args.length);
     for (const argument of args) writer.byteString(argument);
   }
-  if (watches.length === 0) return;
+  if (!hasWatches) return;
   writer.uint(watches.length);
   for (const { db, key, sinceIdx, existed } of watches) {
     writer.u8(db);
@@ -173,6 +179,8 @@ export class BatchReader {
     for (let left = reader.uint(); left > 0; left--) commands.push(this.#command());
     const isTransaction = (flags & FLAGS.isTransaction) !== 0;
     if (!isTransaction && commands.length > 1) throw new DecodeFailure('a unit of many commands');
+    const hasWatches = (flags & FLAGS.hasWatches) !== 0;
+    const watches = hasWatches ? this.#watches() : NO_WATCHES;
     return {
       commands,
       isTransaction,
@@ -180,7 +188,8 @@ export class BatchReader {
       protocol: (flags & FLAGS.isResp3) === 0 ? 2 : 3,
       db,
       user,
-      watches: (flags & FLAGS.hasWatches) === 0 ? NO_WATCHES : this.#watches(),
+      watches,
+      wantsScriptReads: hasWatches && watches.length === 0,
       isUnlisted: (flags & FLAGS.isUnlisted) !== 0,
       hadBodies: (flags & FLAGS.hadBodies) !== 0,
       takesHeldReply: this.#takesHeldReply,

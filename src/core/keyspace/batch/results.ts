@@ -12,15 +12,20 @@ import { ByteWriter } from '../../codec/byte-writer.js';
 import { oneOf } from '../../codec/fields.js';
 import type { Wait } from '../model/command.js';
 
-export type UnitResult =
+export type UnitResult = {
+  /** The keys that scripts have read, if the unit has asked for them and they are not too many. */
+  readonly scriptReads?: readonly ByteString[];
+} &
   /** The reply of one command, or the null of an EXEC whose watched key has changed. */
-  | { readonly kind: 'reply'; readonly reply: ByteString }
-  /** The reply of each command of an EXEC. */
-  | { readonly kind: 'transaction'; readonly replies: readonly ByteString[] }
-  /** A blocking command found nothing. `reply` is for its timeout. */
-  | { readonly kind: 'blocked'; readonly reply: ByteString; readonly wait: Wait }
-  /** The unit changed nothing. `error` is the text of its error reply, which begins with a code. */
-  | { readonly kind: 'discarded'; readonly error: ByteString; readonly cause?: DiscardCause };
+  (
+    | { readonly kind: 'reply'; readonly reply: ByteString }
+    /** The reply of each command of an EXEC. */
+    | { readonly kind: 'transaction'; readonly replies: readonly ByteString[] }
+    /** A blocking command found nothing. `reply` is for its timeout. */
+    | { readonly kind: 'blocked'; readonly reply: ByteString; readonly wait: Wait }
+    /** The unit changed nothing. `error` is the text of its error reply, which begins with a code. */
+    | { readonly kind: 'discarded'; readonly error: ByteString; readonly cause?: DiscardCause }
+  );
 
 /** `tooManyNativeKeys`: a flush fits one entry only after its sender has deleted the native keys. */
 export type DiscardCause = 'tooManyNativeKeys';
@@ -59,6 +64,7 @@ const code = oneOf(
     none: 6,
     needsScripts: 7,
     largeRead: 8,
+    scriptReads: 9,
   },
   'result kind',
 );
@@ -71,6 +77,12 @@ const MAX_INDEX_BYTES = 8;
 /** An answer consists of its index, its results, and a `Stop` or the rest. */
 export function beginResults(writer: ByteWriter, sinceIdx: number): void {
   writer.uint(sinceIdx);
+}
+
+/** Precedes the result of the unit that has asked for these keys. */
+export function writeScriptReads(writer: ByteWriter, keys: readonly ByteString[]): void {
+  code.write(writer, 'scriptReads');
+  writeStrings(writer, keys);
 }
 
 export function writeResult(writer: ByteWriter, result: UnitResult): void {
@@ -106,17 +118,23 @@ export function decodeResults(bytes: Uint8Array): BatchResult {
     Array.from({ length: reader.uintUpTo(reader.remainingBytes, 'count') }, string);
   const sinceIdx = reader.uint();
   const results: UnitResult[] = [];
+  let scriptReads: ByteString[] | undefined;
+  const add = (result: UnitResult): void => {
+    results.push(scriptReads === undefined ? result : { ...result, scriptReads });
+    scriptReads = undefined;
+  };
   for (;;) {
     const kind = code.read(reader);
-    if (kind === 'reply') results.push({ kind, reply: string() });
-    else if (kind === 'transaction') results.push({ kind, replies: strings() });
-    else if (kind === 'discarded') results.push(discardOf(string()));
+    if (kind === 'reply') add({ kind, reply: string() });
+    else if (kind === 'transaction') add({ kind, replies: strings() });
+    else if (kind === 'discarded') add(discardOf(string()));
+    else if (kind === 'scriptReads') scriptReads = strings();
     else if (kind === 'blocked') {
       const [reply, keys, timeoutMs, retry] = [string(), strings(), reader.uint(), strings()];
       const wait = { keys, timeoutMs, retry: retry.length > 0 ? retry : undefined };
-      results.push({ kind, reply, wait });
+      add({ kind, reply, wait });
     } else if (kind === 'rest') {
-      results.push({ kind: 'reply', reply: text.slice(reader.offset) });
+      add({ kind: 'reply', reply: text.slice(reader.offset) });
       return { results, stop: 'none', sinceIdx };
     } else return { results, stop: kind, sinceIdx };
   }

@@ -9,12 +9,18 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { reasonOf } from '../../errors.js';
-import { MAX_REDIS_UNIT_BYTES, MAX_SHARED_READ_BYTES, REDIS_ROUND_BYTES, REDIS_ROUND_WORK } from '../../limits.js';
+import {
+  MAX_REDIS_UNIT_BYTES,
+  MAX_SHARED_READ_BYTES,
+  REDIS_ROUND_BYTES,
+  REDIS_ROUND_WORK,
+} from '../../limits.js';
 import { BatchReader, type Unit } from '../batch/batch.js';
 import {
   beginResults,
   endResults,
   writeResult,
+  writeScriptReads,
   type Stop,
   type UnitResult,
 } from '../batch/results.js';
@@ -29,6 +35,7 @@ import { Budget, NeedsCeiling, OutOfWork, type BudgetLimits } from './budget.js'
 import type { ChangeLog } from './change-log.js';
 import type { DraftMark } from './draft.js';
 import { ALL_RIGHTS, type Rights } from '../model/rights.js';
+import { ScriptReads } from './script-reads.js';
 import { checkSpace, type FreeSpace } from './space-check.js';
 import { Postponed, UnitContext, type Scope } from './unit-context.js';
 
@@ -159,7 +166,9 @@ export class Executor {
       const mayRun = count === 0 || (options.isTrial && !this.isFull);
       const unit = mayRun ? reader.next() : undefined;
       if (unit === undefined) return executed('none');
-      const outcome = this.#runUnit(unit, options);
+      const reads = unit.wantsScriptReads === true ? new ScriptReads() : undefined;
+      const outcome = this.#runUnit(unit, options, reads);
+      const readKeys = reads?.keys;
       switch (outcome.kind) {
         case 'long':
         case 'overdue':
@@ -170,9 +179,11 @@ export class Executor {
         case 'largeRead':
           return executed(outcome.kind);
         case 'rest':
+          if (readKeys !== undefined) writeScriptReads(writer, readKeys);
           return executed('rest', { reply: outcome.reply, protocol: unit.protocol });
         default: {
           const before = writer.sizeBytes;
+          if (readKeys !== undefined) writeScriptReads(writer, readKeys);
           writeResult(writer, outcome);
           this.#resultBytes += writer.sizeBytes - before;
         }
@@ -180,7 +191,11 @@ export class Executor {
     }
   }
 
-  #runUnit(unit: Unit, { rightsOf, limits, isTrial, onWork }: BatchOptions): UnitOutcome {
+  #runUnit(
+    unit: Unit,
+    { rightsOf, limits, isTrial, onWork }: BatchOptions,
+    reads: ScriptReads | undefined,
+  ): UnitOutcome {
     this.#usedUnits += UNIT_UNITS;
     if (unit.commands.length === 0 && !unit.isTransaction) return DROPPED;
     const rights = rightsOf(unit.user);
@@ -192,6 +207,7 @@ export class Executor {
     let isDiscarded = false;
     try {
       const context = new UnitContext(this.#options, unit, rights, budget);
+      context.scriptReads = reads;
       const result = this.#execute(unit, context);
       checkSpace(this.#options, mark, result, context);
       draft.checkDecodable(mark);

@@ -25,6 +25,7 @@ import type { Draft } from './draft.js';
 import type { OverdueKeys } from './overdue-keys.js';
 import type { Overlay, State } from './overlay.js';
 import type { Recorder } from './recorder.js';
+import type { ScriptReads } from './script-reads.js';
 import { AMPLE_CAPACITY, checkLargeUnit, checkValueSize, type Capacity } from './size-limits.js';
 import { ALL_RIGHTS, checkName, checkWriter, type Rights } from '../model/rights.js';
 
@@ -92,6 +93,7 @@ export class UnitContext implements Context, ViewOwner {
   protocol: ProtocolVersion;
   /** Set if the unit is one blocking command that found nothing. */
   wait: Wait | undefined;
+  scriptReads: ScriptReads | undefined;
 
   constructor(scope: Scope, unit: Unit, rights: Rights, budget: Budget) {
     this.#scope = scope;
@@ -173,6 +175,7 @@ export class UnitContext implements Context, ViewOwner {
 
   noteLookup(key: ByteString, isFound: boolean): void {
     this.#scope.recorder?.noteLookup(key, isFound);
+    this.scriptReads?.add(key);
   }
 
   random(): number {
@@ -237,6 +240,10 @@ export class UnitContext implements Context, ViewOwner {
     this.#scope.recorder?.noteCall(command, args, this.#depth > 0);
     this.#budget.charge(COMMAND_UNITS + args.length);
     if (command.access === 'write' && command.isInternal !== true) checkWriter(this.#rights);
+    if (this.scriptReads !== undefined) {
+      const hasKeys = command.keys[0] > 0 || command.movableKeys !== undefined;
+      this.scriptReads.isCounting = this.#depth > 0 && command.access === 'read' && hasKeys;
+    }
     this.#depth += 1;
     try {
       return command.run(new ArgumentCursor(args), this);

@@ -5,7 +5,6 @@ import { ArgumentCursor } from '../../keyspace/model/argument-cursor.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { asCString, CommandError } from '../../keyspace/model/errors.js';
 import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
-import { keysOf } from '../description/key-specs.js';
 import { MAX_REDIS_NAME_BYTES, MAX_REDIS_TRACKED_PREFIXES } from '../../limits.js';
 import { checkCaching, Tracker, type TrackingMode } from '../tracking/tracker.js';
 import type { ClientState } from './client-state.js';
@@ -114,14 +113,7 @@ export async function setTracking(args: Arguments, client: ClientState): Promise
   await tracking.start();
   if (client.isClosing) return OK;
   const { scheduler } = cluster.ports;
-  const tracker =
-    client.tracker ??
-    new Tracker({
-      client,
-      tracking,
-      scheduler,
-      keysOf: (command, all) => keysOf(command, all) ?? [],
-    });
+  const tracker = client.tracker ?? new Tracker({ client, tracking, scheduler });
   tracking.add(tracker, prefixes);
   tracker.mode = mode;
   tracker.isNoLoop = request.options.has('noloop');

@@ -2,6 +2,7 @@
 
 import type { ByteString } from '../../codec/byte-string.js';
 import type { Unit } from '../../keyspace/batch/batch.js';
+import type { UnitResult } from '../../keyspace/batch/results.js';
 import type { Arguments, CommandSignature, KeyPositions } from '../../keyspace/model/command.js';
 import type { ProtocolVersion, Reply } from '../../keyspace/model/reply.js';
 
@@ -16,6 +17,7 @@ export interface Caller {
 /** A unit that the leader has executed. */
 export interface Executed {
   readonly unit: Unit;
+  readonly result: UnitResult;
   readonly isTracked: boolean;
   /** See `BatchResult.sinceIdx`. */
   readonly sinceIdx: number;
@@ -27,7 +29,7 @@ export interface Executed {
 export interface ReadTracker {
   /** Takes the argument of CLIENT CACHING, and returns its reply. */
   choose(word: ByteString, isQueued: boolean): Reply;
-  /** Returns whether the reads of the command count, and forgets the choice unless it is kept. */
+  /** Returns whether the command's reads count, and forgets the choice unless it is kept. */
   tracksNext(keepsChoice: boolean): boolean;
   /** The connection's next reply is that of this unit. */
   beforeReply(executed: Executed): void;

@@ -184,8 +184,9 @@ export class Pipeline<C extends Connection> implements Run {
       if (typeof plan === 'string') this.#connection.reply(plan);
       else if (next < results.length) {
         const { unit, isTracked } = plan;
-        this.#connection.tracker?.beforeReply({ unit, isTracked, sinceIdx, hasOwnEntry });
-        this.#onResult(plan, results[next++]!, sinceIdx);
+        const result = results[next++]!;
+        this.#connection.tracker?.beforeReply({ unit, result, isTracked, sinceIdx, hasOwnEntry });
+        this.#onResult(plan, result, sinceIdx);
       } else {
         this.#planned.push(...plans.slice(at + 1).reverse(), this.#adapt(plan, stop));
         break;

@@ -26,7 +26,7 @@ export class Step {
   isLast = false;
   mayBlock = false;
   /** Whether its reads count, if the connection has client tracking on. */
-  isTracked = true;
+  isTracked = false;
   bodies: Bodies | undefined;
   /** Builds the reply to EXEC from those of the unit's commands. */
   finish: ((replies: readonly ByteString[]) => Outcome) | undefined;

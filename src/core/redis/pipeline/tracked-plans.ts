@@ -1,10 +1,11 @@
 /** Marks the plans of a connection that has client tracking on. */
 
+import type { ByteString } from '../../codec/byte-string.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import type { Connection, ReadTracker } from '../model/connection.js';
 import { encodeReply } from '../model/encode-reply.js';
 import type { Command } from './command-table.js';
-import type { Plan } from './plan.js';
+import type { Plan, Step } from './plan.js';
 
 /**
  * Call this for each command as soon as it has been planned. CLIENT CACHING is answered here, because
@@ -24,7 +25,19 @@ export function withTracking<C>(
     const reply = tracker.choose(args[2]!, isInMulti);
     return isInMulti ? plan : encodeReply(reply, protocol);
   }
-  const isTracked = tracker.tracksNext(isInMulti || role !== undefined);
-  if (typeof plan === 'object' && plan.kind === 'step') plan.isTracked = isTracked;
+  if (!tracker.tracksNext(isInMulti || role !== undefined)) return plan;
+  if (typeof plan === 'string' || plan.kind === 'step') return tracked(plan);
+  // A task that fetches scripts ends with a step.
+  const run: typeof plan.run = () => {
+    const outcome = plan.run();
+    return typeof outcome === 'string' ? outcome : outcome.then(tracked);
+  };
+  return { kind: 'task', run };
+}
+
+function tracked(plan: ByteString | Step): ByteString | Step {
+  if (typeof plan === 'string') return plan;
+  plan.isTracked = true;
+  if (plan.bodies !== undefined) plan.unit = { ...plan.unit, wantsScriptReads: true };
   return plan;
 }

@@ -1,12 +1,11 @@
 /** The tracking state of one connection: which of its reads count, and the messages that it gets. */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import type { Unit } from '../../keyspace/batch/batch.js';
 import { findCommand } from '../../keyspace/commands/table.js';
-import type { Arguments, Command } from '../../keyspace/model/command.js';
-import { CommandError } from '../../keyspace/model/errors.js';
+import type { Arguments } from '../../keyspace/model/command.js';
 import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
 import type { Scheduler } from '../../platform/ports/index.js';
+import { keysOf } from '../description/key-specs.js';
 import type { KeyChange } from '../events/key-changes.js';
 import type { Subscriber } from '../events/subscriptions.js';
 import { mayWatch } from '../events/users.js';
@@ -21,7 +20,6 @@ export interface TrackerOptions {
   readonly client: Pick<Subscriber, 'login' | 'push' | 'flush'> & { readonly inputBytes: number };
   readonly tracking: Tracking;
   readonly scheduler: Scheduler;
-  readonly keysOf: (command: Command, args: Arguments) => Arguments;
 }
 
 const INVALIDATE_ALL = new Push(['invalidate', null]);
@@ -37,7 +35,7 @@ export class Tracker implements ReadTracker, Cache {
   isNoLoop = false;
   /** Whether CLIENT CACHING has reversed the mode's default for the next command or transaction. */
   hasChosen = false;
-  /** Tracking began within the running EXEC, whose reads it has missed. */
+  /** The next reply shows keys that are not known, so all keys must be invalidated after it. */
   hasMissedReads = false;
   readonly #options: TrackerOptions;
   /** The unit whose reply comes next. */
@@ -66,7 +64,7 @@ export class Tracker implements ReadTracker, Cache {
   tracksNext(keepsChoice: boolean): boolean {
     const { mode, hasChosen } = this;
     this.hasChosen &&= keepsChoice;
-    return mode === 'optin' ? hasChosen : !hasChosen;
+    return mode === 'optin' ? hasChosen : mode !== 'bcast' && !hasChosen;
   }
 
   beforeReply(executed: Executed): void {
@@ -127,33 +125,31 @@ export class Tracker implements ReadTracker, Cache {
     this.#options.tracking.remove(this);
   }
 
-  #noteKeys({ unit, isTracked, sinceIdx }: Executed): void {
+  #noteKeys({ unit, result, isTracked, sinceIdx }: Executed): void {
+    if (result.kind === 'discarded') return;
     const { tracking } = this.#options;
-    for (const { access, key } of this.#keysOf(unit, isTracked)) {
-      // A command that fails early, or a script, may name keys for which the user has no right.
-      if (!this.maySee(this.#options.client.login?.db ?? unit.db, key)) continue;
-      if (access !== 'write') tracking.noteRead(this, key, sinceIdx);
-      else {
-        const change = { db: unit.db, key, index: sinceIdx, isLost: false };
-        tracking.noteWrite(change, this.isNoLoop ? this : undefined);
+    for (const args of unit.commands) {
+      const command = findCommand(args[0]!);
+      if (command?.script !== undefined) {
+        this.hasMissedReads ||= isTracked && result.scriptReads === undefined;
+      } else if (command?.access === 'write') {
+        for (const key of this.#permitted(keysOf(command, args))) {
+          const change = { db: unit.db, key, index: sinceIdx, isLost: false };
+          tracking.noteWrite(change, this.isNoLoop ? this : undefined);
+        }
+      } else if (command !== undefined && isTracked) {
+        for (const key of this.#permitted(keysOf(command, args)))
+          tracking.noteRead(this, key, sinceIdx);
       }
     }
+    for (const key of result.scriptReads ?? []) tracking.noteRead(this, key, sinceIdx);
     tracking.send();
   }
 
-  *#keysOf({ commands }: Unit, isTracked: boolean): Generator<{ access: string; key: ByteString }> {
-    const tracksReads = isTracked && this.mode !== 'bcast';
-    for (const args of commands) {
-      const command = findCommand(args[0]!);
-      if (command === undefined || (command.access !== 'write' && !tracksReads)) continue;
-      try {
-        for (const key of this.#options.keysOf(command, args))
-          yield { access: command.access, key };
-      } catch (error) {
-        // A command whose number of keys is invalid has failed without reading any.
-        if (!(error instanceof CommandError)) throw error;
-      }
-    }
+  /** A command that fails early may name keys for which the user has no right. */
+  #permitted(keys: Arguments = []): Arguments {
+    const prefix = this.#options.client.login?.prefix ?? '';
+    return keys.filter((key) => key.startsWith(prefix));
   }
 }
 
