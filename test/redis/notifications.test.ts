@@ -79,7 +79,7 @@ describe('the setting', () => {
     expect(await writer.run(`CONFIG SET ${SETTING} KEA`)).toEqual(['+OK']);
   });
 
-  it('adds nothing to the log and to the feed while it selects no channel', async () => {
+  it('causes no event while it selects no channel', async () => {
     const { cluster, gateway, writer } = await start('off', 'An');
     const subscriber = await subscribed(gateway, '*');
     await writer.run('SET k v PX 1', 'PUBLISH c m');

@@ -17,7 +17,7 @@ import {
 } from '../model/command.js';
 import { asCString, CommandError, DiscardError, syntaxError } from '../model/errors.js';
 import { Glob } from '../model/glob.js';
-import { isFilteredTopic } from '../model/notifications.js';
+import { isFilteredTopic } from '../model/notification-channels.js';
 import type { Reply } from '../model/reply.js';
 import { countPatternSubscribers } from './pattern-count.js';
 import { isSentinelChannel, isSentinelPattern } from './sentinel-channels.js';

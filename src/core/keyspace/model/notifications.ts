@@ -1,8 +1,6 @@
-/** Key-space notifications: their classes, the setting that selects them, and their channels. */
+/** The classes of key-space notifications, and the setting that selects them. */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import { MAX_REDIS_KEY_BYTES } from '../../kv/model/format-constants.js';
-import { Glob } from './glob.js';
 
 /** The name of the stored setting, whose value is a result of `formatEventFlags`. */
 export const NOTIFY_SETTING = 'notify-keyspace-events';
@@ -55,41 +53,4 @@ export function formatEventFlags(flags: number): ByteString {
 export function activeEventFlags(setting: ByteString | undefined): number {
   const flags = parseEventFlags(setting ?? '') ?? 0;
   return (flags & (KEYSPACE_FLAG | KEYEVENT_FLAG)) === 0 ? 0 : flags;
-}
-
-/** Both kinds of channel begin with this. */
-const CHANNEL_START = '__key';
-const KEYSPACE_CHANNEL = /^__keyspace@\d+__:/;
-/** The leader checks a longer name like any other, which includes its length. */
-const MAX_FILTERED_TOPIC_BYTES = MAX_REDIS_KEY_BYTES / 2;
-
-export function keyspaceChannel(db: number, key: ByteString): ByteString {
-  return `__keyspace@${db}__:${key}`;
-}
-
-export function keyeventChannel(db: number, event: string): ByteString {
-  return `__keyevent@${db}__:${event}`;
-}
-
-/** Whether a subscription of this kind (`channel`, `pattern` or `shard`) may receive notifications. */
-export function mayGetNotifications(kind: string, name: ByteString): boolean {
-  if (kind !== 'pattern') return kind === 'channel' && name.startsWith(CHANNEL_START);
-  return areCompatible(new Glob(name).prefix, CHANNEL_START);
-}
-
-/**
- * Whether a user with this prefix may subscribe to a topic outside of it, because its gateway passes
- * on only the events of the user's keys (G34). A topic that names only other keys does not qualify.
- */
-export function isFilteredTopic(kind: string, name: ByteString, prefix: ByteString): boolean {
-  if (kind === 'shard' || name.length > MAX_FILTERED_TOPIC_BYTES) return false;
-  const start = kind === 'pattern' ? new Glob(name).prefix : name;
-  if (!KEYSPACE_CHANNEL.test(start)) return start.startsWith(CHANNEL_START);
-  const key = start.replace(KEYSPACE_CHANNEL, '');
-  return kind === 'pattern' ? areCompatible(key, prefix) : key.startsWith(prefix);
-}
-
-/** Whether a name can begin with both. */
-function areCompatible(a: ByteString, b: ByteString): boolean {
-  return a.startsWith(b) || b.startsWith(a);
 }

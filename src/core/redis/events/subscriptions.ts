@@ -18,7 +18,7 @@ import {
   keyeventChannel,
   keyspaceChannel,
   mayGetNotifications,
-} from '../../keyspace/model/notifications.js';
+} from '../../keyspace/model/notification-channels.js';
 import { MAX_REDIS_SUBSCRIPTION_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import { copyOf } from '../model/units.js';
