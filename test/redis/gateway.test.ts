@@ -41,7 +41,7 @@ describe('connection commands', () => {
     ['CLIENT REPLY OFF\nECHO a\nCLIENT REPLY SKIP\nCLIENT REPLY ON', '+OK\r\n'],
     ['CLIENT KILL ID 1\nCLIENT KILL ID 1 SKIPME no\nPING', ':0\r\n:1\r\n'],
     ['CLIENT TRACKING ON', '-ERR omnikv does not support client tracking\r\n'],
-    ['PFADD a b', "-ERR unknown command 'PFADD': omnikv does not support HyperLogLog\r\n"],
+    ['JSON.GET a', "-ERR unknown command 'JSON.GET': omnikv does not support modules\r\n"],
     [
       'EXEC\nCONFIG RESETSTAT\nHELLO 4\nINFO errorstats',
       /stats\r\nerrorstat_NOPROTO:count=1\r\n\r/,
@@ -70,9 +70,10 @@ describe('connection commands', () => {
 
   it('stop running in a transaction whose reply has become too large', async () => {
     const harness = new GatewayHarness();
-    const queued = 'CLIENT GETNAME\n'.repeat(MAX_GATEWAY_REPLY_BYTES / KiB);
-    const commands = `CLIENT SETNAME ${'n'.repeat(KiB)}\nMULTI\n${queued}EXEC\nPING\n`;
-    const received = await harness.ask(harness.connect(), commands);
+    const echo = encodeCommand('ECHO', 'e'.repeat(MiB));
+    const queued = echo.repeat(MAX_GATEWAY_REPLY_BYTES / MiB + 1);
+    const received = await harness.ask(harness.connect(), `MULTI\n${queued}EXEC\nPING\n`);
+    expect(received.length).toBeGreaterThan(32 * MiB);
     expect(received.slice(-300)).toMatch(/-ERR omnikv did not run this command.*\r\n\+PONG\r\n$/);
   });
 

@@ -1,8 +1,12 @@
 /** The commands on keys, strings, hashes, lists, sets, sorted sets and streams. */
 
 import type { Command } from '../model/command.js';
+import { GEO_MEMBER_COMMANDS } from './geo/members.js';
+import { GEO_SEARCH_COMMANDS } from './geo/search.js';
 import { HASH_COMMANDS } from './hashes.js';
+import { HYPERLOGLOG_COMMANDS } from './hyperloglog/commands.js';
 import { DATABASE_COMMANDS } from './keys/databases.js';
+import { DUMP_COMMANDS } from './keys/dump.js';
 import { EXPIRY_COMMANDS } from './keys/expiry.js';
 import { INTROSPECTION_COMMANDS } from './keys/introspection.js';
 import { KEY_COMMANDS } from './keys/keys.js';
@@ -32,6 +36,7 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...BITFIELD_COMMANDS,
   LCS_COMMAND,
   ...KEY_COMMANDS,
+  ...DUMP_COMMANDS,
   ...EXPIRY_COMMANDS,
   ...LISTING_COMMANDS,
   ...DATABASE_COMMANDS,
@@ -47,4 +52,7 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...SORTED_SET_POP_COMMANDS,
   ...SORTED_SET_ALGEBRA_COMMANDS,
   ...STREAM_COMMANDS,
+  ...HYPERLOGLOG_COMMANDS,
+  ...GEO_MEMBER_COMMANDS,
+  ...GEO_SEARCH_COMMANDS,
 ];

@@ -41,6 +41,8 @@ export interface ViewOwner extends Meter {
   requireLevel(level: number): void;
   /** Adds work to the budget, for a step that is certain to end in a change. */
   earn(units: number): void;
+  /** Counts a hit or a miss, if the running command only reads. */
+  noteLookup(key: ByteString, isFound: boolean): void;
   random(): number;
   /** Reports that a command has fetched the value of a key, for the LRU policies. */
   noteUse(db: number, key: ByteString): void;
@@ -122,13 +124,16 @@ export class DatabaseView implements Database {
     if (newTtl !== undefined) this.expire(key, newTtl);
   }
 
-  patch(key: ByteString, offset: number, bytes: ByteString): number {
-    const length = Math.max(this.string(key)?.length ?? 0, offset + bytes.length);
+  patch(key: ByteString, offset: number, bytes: ByteString, count = bytes.length): number {
+    const restLength = Math.max(0, (this.string(key)?.length ?? 0) - offset - count);
+    const length = offset + bytes.length + restLength;
+    const replacedCount = count === bytes.length ? undefined : count;
+    if (replacedCount !== undefined) this.#owner.requireLevel(LARGE_DATA_LEVEL);
     checkValueSize(length, this.#owner);
     // Every node copies the whole string when it applies the effect.
     this.#owner.earn(length >> 2);
     this.#owner.charge(length >> 3);
-    this.#write({ kind: 'patch', db: this.index, key, offset, bytes });
+    this.#write({ kind: 'patch', db: this.index, key, offset, bytes, replacedCount });
     return length;
   }
 
@@ -237,6 +242,7 @@ export class DatabaseView implements Database {
     const length = typeof entry?.value === 'string' ? entry.value.length : 0;
     const valueLength = length > MAX_VALUE_BYTES ? 0 : length;
     owner.charge(LOOKUP_UNITS + (key.length >> 2) + Math.floor(valueLength / BYTES_PER_UNIT));
+    owner.noteLookup(key, entry !== undefined && !isDue(entry.expiry, owner.logMs));
     if (entry === undefined || !isDue(entry.expiry, owner.logMs)) return entry;
     // Only a clock entry ends a gateway's record, because its renewal may be waiting (V15).
     if (this.index === SUBSCRIPTIONS_DATABASE) return entry;

@@ -5,13 +5,14 @@ import type { Duplex } from 'node:stream';
 
 import type { Client } from '../../client/index.js';
 import type { TcpEndpoint } from '../../endpoint.js';
-import { SWITCH_MASTER } from '../../keyspace/commands/pubsub.js';
 import { CLOSE_TIMEOUT_MS } from '../../limits.js';
 import type { Clock, Logger, Random, Scheduler } from '../../platform/ports/index.js';
 import { LogThrottle } from '../../transport/log-throttle.js';
 import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import type { GatewayState } from '../commands/client-state.js';
 import { GuessThrottle } from '../commands/guess-throttle.js';
+import { Monitors } from '../commands/monitors.js';
+import { NamedClients } from '../commands/named-clients.js';
 import { Settings } from '../commands/settings.js';
 import { GATEWAY_COMMANDS } from '../commands/table.js';
 import { Totals } from '../commands/totals.js';
@@ -47,6 +48,10 @@ export class Gateway implements GatewayState {
   readonly settings = new Settings();
   readonly cluster: GatewayState['cluster'];
   readonly scripts: GatewayState['scripts'];
+  readonly sharedScripts: GatewayState['sharedScripts'];
+  readonly calls: GatewayState['calls'];
+  readonly monitors: Monitors;
+  readonly namedClients: NamedClients;
   readonly subscriptions: GatewayState['subscriptions'];
   readonly users: GatewayState['users'];
   readonly guesses: GuessThrottle;
@@ -74,6 +79,10 @@ export class Gateway implements GatewayState {
     this.#engine = new Engine<RedisConnection>(client, ports, GATEWAY_COMMANDS, this.limits);
     this.cluster = this.#engine.cluster;
     this.scripts = this.#engine.scripts;
+    this.sharedScripts = this.#engine.sharedScripts;
+    this.calls = this.#engine.calls;
+    this.monitors = new Monitors(scheduler);
+    this.namedClients = new NamedClients(ports, this.#engine.batcher);
     this.subscriptions = this.#engine.subscriptions;
     this.users = this.#engine.users;
     this.guesses = new GuessThrottle(ports);
@@ -89,6 +98,8 @@ export class Gateway implements GatewayState {
       warn: (event, fields) => throttle.warn(event, event, fields),
       onClosed: (connection) => {
         this.clients.delete(connection);
+        this.monitors.remove(connection);
+        this.namedClients.remove(connection);
         if (this.clients.size === 0) this.#onEmpty?.();
       },
     };
@@ -106,6 +117,10 @@ export class Gateway implements GatewayState {
     return this.#engine.batcher;
   }
 
+  get tasks(): GatewayState['tasks'] {
+    return this.#engine.tasks;
+  }
+
   get blockedCount(): number {
     return this.#engine.waiters.count;
   }
@@ -119,10 +134,7 @@ export class Gateway implements GatewayState {
       quorum: this.#engine.quorum,
       masterName,
       endpoint,
-      onSwitch: (from, to) => {
-        const words = [masterName, from.host, from.port, to.host, to.port];
-        this.subscriptions.publishLocally(SWITCH_MASTER, words.join(' '));
-      },
+      publish: (channel, message) => this.subscriptions.publishLocally(channel, message),
       onIsolated: () => {
         // A client of the Unix socket has no other gateway to go to.
         for (const connection of this.clients) {
@@ -148,7 +160,7 @@ export class Gateway implements GatewayState {
     await new Promise<void>((resolve) => {
       const timer = this.#context.scheduler.after(graceMs, resolve);
       this.#onEmpty = () => {
-        void Promise.all([this.#engine.close(), withdrawn]).then(() => {
+        void Promise.all([this.#engine.close(), this.namedClients.close(), withdrawn]).then(() => {
           timer.cancel();
           resolve();
         });

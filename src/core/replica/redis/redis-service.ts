@@ -3,14 +3,16 @@
 import { bytesOfText } from '../../codec/byte-string.js';
 import { ChangeLog } from '../../keyspace/execution/change-log.js';
 import type { Capacity } from '../../keyspace/execution/size-limits.js';
+import { statisticsOf } from '../../keyspace/statistics/node-statistics.js';
 import type { StateObserver } from '../../kv/state-observer.js';
 import { refuse, type Read, type Refusal } from '../requests/request.js';
 import { BatchRunner, type BatchRunnerOptions } from './batch-runner.js';
 import { capacityOf, type CapacitySources } from './capacity.js';
 import { ClockHold, type ClockHoldOptions } from './clock-hold.js';
 import { EventFeed } from './event-feed.js';
-import { Notifier } from './notifier.js';
 import { Eviction, type EvictionOptions } from './eviction.js';
+import { ExpiryCounter } from './expiry-counter.js';
+import { Notifier } from './notifier.js';
 import { Reads } from './reads.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
 import { SpaceLimits, type SpaceLimitsOptions } from './space-limits.js';
@@ -43,6 +45,7 @@ export class RedisService {
   readonly eviction: Eviction;
   readonly #options: RedisServiceOptions;
   readonly #uploads: Uploads;
+  readonly #expiries: ExpiryCounter;
   readonly #space: SpaceLimits;
   readonly #notifier: Notifier;
   /** Undefined until this node first meets a Redis command, so that other stores pay nothing. */
@@ -67,6 +70,7 @@ export class RedisService {
       noteUse: eviction.noteUse,
       seed,
     });
+    this.#expiries = new ExpiryCounter(statisticsOf(runner));
     this.rounds = new Rounds({ ...options, runner, space, eviction, uploads, capacity });
     this.reads = new Reads({ ...options, runner, sweeper, clockHold: this.clockHold });
     this.events = new EventFeed({
@@ -100,6 +104,7 @@ export class RedisService {
       },
       onDelete: (index, key, isExpired) => {
         this.#onNativeChange(index, key);
+        if (isExpired) this.#expiries.onNativeExpiry(index, key);
         this.#notifier.onDelete(index, key, isExpired);
         next.onDelete(index, key, isExpired);
       },
@@ -110,6 +115,7 @@ export class RedisService {
       },
       onRedisEntry: (index) => this.#notifier.onRedisEntry(index),
       onEffect: (index, effect) => {
+        this.#expiries.onEffect(index, effect);
         this.#changes().addEffect(index, effect);
         this.#space.onEffect(effect);
         this.eviction.onEffect(effect);
