@@ -109,7 +109,10 @@ groups:
           summary: '{{ $labels.instance }} will soon reject writes for lack of disk space.'
 
       - alert: OmnikvQuotaAlmostUsed
-        expr: max by (job) (omnikv_state_bytes / omnikv_quota_bytes) > 0.8
+        # A cache is meant to be full, so this alert and the next two subtract what can be evicted.
+        expr: >-
+          max by (job) ((omnikv_state_bytes - omnikv_evictable_bytes or omnikv_state_bytes)
+          / omnikv_quota_bytes) > 0.8
         for: 5m
         labels:
           severity: warning
@@ -118,8 +121,9 @@ groups:
 
       - alert: OmnikvMemoryAlmostUsed
         expr: >-
-          max by (job) (omnikv_memory_data_bytes / omnikv_memory_budget_bytes > 0.8
-          or omnikv_heap_data_bytes / omnikv_heap_budget_bytes > 0.8)
+          max by (job) (
+          (omnikv_memory_data_bytes - omnikv_evictable_bytes or omnikv_memory_data_bytes) / omnikv_memory_budget_bytes > 0.8
+          or (omnikv_heap_data_bytes - omnikv_evictable_bytes or omnikv_heap_data_bytes) / omnikv_heap_budget_bytes > 0.8)
         for: 5m
         labels:
           severity: warning
@@ -128,8 +132,9 @@ groups:
 
       - alert: OmnikvMemoryFull
         expr: >-
-          max by (job) (omnikv_memory_data_bytes / omnikv_memory_budget_bytes >= 1
-          or omnikv_heap_data_bytes / omnikv_heap_budget_bytes >= 1)
+          max by (job) (
+          (omnikv_memory_data_bytes - omnikv_evictable_bytes or omnikv_memory_data_bytes) / omnikv_memory_budget_bytes >= 1
+          or (omnikv_heap_data_bytes - omnikv_evictable_bytes or omnikv_heap_data_bytes) / omnikv_heap_budget_bytes >= 1)
         for: 1m
         labels:
           severity: critical
