@@ -72,6 +72,23 @@ it('status shows the quota and warns when it is nearly used up', async () => {
   expect(await cluster.ok('status')).not.toContain('quota');
 });
 
+it('quota --evict lets puts displace older keys, and warns that database 0 has native keys', async () => {
+  const set = await cluster.run(['quota', '2KiB', '--evict', 'allkeys-lru', '--db', '0']);
+  expect(set.stdout).toContain('database 0 evicts by allkeys-lru');
+  expect(set.stderr).toContain('warning: database 0 includes the keys of omnikv put');
+  for (const key of ['x', 'y', 'z']) await cluster.ok('put', key, key.repeat(1_800));
+  expect(await cluster.ok('get', 'z')).toBe('z'.repeat(1_800));
+  const usage = await jsonOf('quota');
+  expect(usage).toMatchObject({ quotaBytes: 2_048, eviction: { 0: 'allkeys-lru' } });
+  expect(usage.evictedKeyCount).toBeGreaterThanOrEqual(2);
+  const { stdout, stderr } = await cluster.run(['status']);
+  expect(stdout).toContain('keys evicted so far');
+  expect(stderr).not.toContain('quota');
+  const unset = await jsonOf('quota', 'none', '--evict', 'noeviction', '--all-dbs');
+  expect([unset.quotaBytes, unset.eviction]).toEqual([null, {}]);
+  await cluster.ok('del', 'z');
+});
+
 it('a restored cluster and an import keep the TTLs, and the restore keeps the quota', async () => {
   await cluster.ok('quota', '1MiB');
   await cluster.ok('put', 'lasting', '1', '--ttl', '1h');

@@ -10,7 +10,8 @@ it('keeps nine tenths of the hit rate of Redis with as many keys, beside a queue
   const { ofRedis, capacity } = await withRealRedis(2, async (redis) => {
     await redis([['CONFIG', 'SET', 'maxmemory', '4mb', 'maxmemory-policy', 'allkeys-lru']]);
     const cache: Cache = {
-      read: async (keys) => (await redis(keys.map((key) => ['GET', key]))).map((r) => r !== 'null $'),
+      read: async (keys) =>
+        (await redis(keys.map((key) => ['GET', key]))).map((r) => r !== 'null $'),
       fill: (keys) => redis(keys.map((key) => ['SET', key, PAGE])),
     };
     const hitRate = await hitRateOf(cache, LOAD);

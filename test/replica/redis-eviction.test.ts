@@ -52,24 +52,34 @@ describe.each([0, 1])('a cache in database %i', (db) => {
     }
   });
 
-  it.each(['allkeys-lru', 'volatile-lru'] as const)('keeps the keys that are read under %s', (policy) => {
-    const world = fullCache(policy, db);
-    const hot = range(10).map((at) => `hot:${at}`);
-    world.run(db, ...hot.map((key) => `SET ${key} 1 EX 1000`));
-    for (let step = 1; step <= 20; step++) {
-      const { appliedIdx } = world.leader.stateMachine;
-      const reply = repliesOf(world.read([inDb(db, `MGET ${hot.join(' ')}`)]))[0];
-      expect(reply).not.toContain('$-1');
-      expect(world.leader.stateMachine.appliedIdx).toBe(appliedIdx);
-      world.run(db, ...pages(20, 1_000 * step));
-    }
-  });
+  it.each(['allkeys-lru', 'volatile-lru'] as const)(
+    'keeps the keys that are read under %s',
+    (policy) => {
+      const world = fullCache(policy, db);
+      const hot = range(10).map((at) => `hot:${at}`);
+      world.run(db, ...hot.map((key) => `SET ${key} 1 EX 1000`));
+      for (let step = 1; step <= 20; step++) {
+        const { appliedIdx } = world.leader.stateMachine;
+        const reply = repliesOf(world.read([inDb(db, `MGET ${hot.join(' ')}`)]))[0];
+        expect(reply).not.toContain('$-1');
+        expect(world.leader.stateMachine.appliedIdx).toBe(appliedIdx);
+        world.run(db, ...pages(20, 1_000 * step));
+      }
+    },
+  );
 
   it('evicts the keys that expire first under volatile-ttl', () => {
     const world = fullCache('volatile-ttl', db);
     world.run(db, ...pages(30, 1_000, ' EX 9000'));
     world.run(db, ...pages(200, 2_000));
-    expect(world.run(db, `EXISTS ${range(30, 1_000).map((at) => `page:${at}`).join(' ')}`)).toEqual([':30']);
+    expect(
+      world.run(
+        db,
+        `EXISTS ${range(30, 1_000)
+          .map((at) => `page:${at}`)
+          .join(' ')}`,
+      ),
+    ).toEqual([':30']);
   });
 
   it.each(EVICTING)('evicts nothing under %s for a write that cannot fit', (policy) => {
@@ -99,7 +109,12 @@ describe.each([0, 1])('a cache in database %i', (db) => {
   it('shrinks to a lowered quota without any write', () => {
     const world = new CacheWorld();
     world.setPolicy('allkeys-lru', db);
-    world.run(db, `MSET ${range(5_000).map((at) => `k${at} v`).join(' ')}`);
+    world.run(
+      db,
+      `MSET ${range(5_000)
+        .map((at) => `k${at} v`)
+        .join(' ')}`,
+    );
     world.writeNatively({ kind: 'setQuota', quotaBytes: 10 * KiB });
     expect(world.writeNatively(put('native'))).toBe('stored');
     world.until(() => world.usedBytes <= 10 * KiB);
@@ -112,7 +127,14 @@ describe.each([0, 1])('a cache in database %i', (db) => {
     const { leader } = world;
     const ids = range(db === 0 ? 300 : 80).map((at) => leader.write(put(`native/${at}`)));
     expect(new Set(ids.map((id) => world.outcomeOf(id)))).toEqual(new Set(['stored']));
-    const lock = { kind: 'acquire', name: 'l'.repeat(900), limit: 1, ttlMs: 60_000, label: '', waits: false } as const;
+    const lock = {
+      kind: 'acquire',
+      name: 'l'.repeat(900),
+      limit: 1,
+      ttlMs: 60_000,
+      label: '',
+      waits: false,
+    } as const;
     expect(world.writeNatively(lock)).toBe('held');
     expect(world.usedBytes).toBeGreaterThan(98 * KiB);
     world.run(db, ...pages(300, 1_000));
@@ -125,7 +147,12 @@ describe.each([0, 1])('a cache in database %i', (db) => {
     const session = world.newSession();
     for (let step = 1; step <= 20; step++) {
       const native = leader.write(put(`native/${step}`));
-      const batch = world.send(leader, session, step, ...pages(5, 1_000 * step).map((line) => inDb(db, line)));
+      const batch = world.send(
+        leader,
+        session,
+        step,
+        ...pages(5, 1_000 * step).map((line) => inDb(db, line)),
+      );
       expect(world.outcomeOf(native)).toBe('stored');
       expect(new Set(repliesOf(world.results(leader, batch)))).toEqual(new Set(['+OK']));
     }
@@ -183,7 +210,10 @@ describe('eviction', () => {
     world.run(1, `SET kept ${'k'.repeat(50 * KiB)}`);
     const { evictedCount } = world;
     world.writeNatively({ kind: 'setQuota', quotaBytes: 40 * KiB });
-    expect([...world.run(1, ...pages(1, 1_000)), world.writeNatively(put('a'))]).toEqual([OOM, 'quotaExceeded']);
+    expect([...world.run(1, ...pages(1, 1_000)), world.writeNatively(put('a'))]).toEqual([
+      OOM,
+      'quotaExceeded',
+    ]);
     world.ticks(5);
     expect(world.evictedCount).toBe(evictedCount);
   });
@@ -191,9 +221,14 @@ describe('eviction', () => {
   it('follows the number of a database through SWAPDB and MOVE, even within one transaction', () => {
     const world = fullCache('allkeys-random');
     const oldCount = world.sizeOf(1);
-    const commands = [['SWAPDB', '1', '2'], ['SET', 'new', PAGE + PAGE]];
+    const commands = [
+      ['SWAPDB', '1', '2'],
+      ['SET', 'new', PAGE + PAGE],
+    ];
     expect(repliesOf(world.write(unitOf(commands)))).toEqual([OOM]);
-    expect(world.run(1, 'MOVE page:149 3', 'SWAPDB 1 2', `SET new ${PAGE}${PAGE}`).at(-1)).toEqual(OOM);
+    expect(world.run(1, 'MOVE page:149 3', 'SWAPDB 1 2', `SET new ${PAGE}${PAGE}`).at(-1)).toEqual(
+      OOM,
+    );
     expect(world.sizeOf(2) + world.sizeOf(3)).toBe(oldCount);
     expect(world.run(1, 'SWAPDB 1 2', `SET new ${PAGE}${PAGE}`)).toEqual(['+OK', '+OK']);
   });
@@ -204,9 +239,19 @@ describe('eviction', () => {
     world.failOver();
     expect(world.writeNatively(put('native'))).toBe('stored');
     expect(new Set(world.run(1, ...pages(40, 2_000)))).toEqual(new Set(['+OK']));
-    expect(world.run(1, `EXISTS ${range(10, 1_000).map((at) => `page:${at}`).join(' ')}`)).toEqual([':10']);
+    expect(
+      world.run(
+        1,
+        `EXISTS ${range(10, 1_000)
+          .map((at) => `page:${at}`)
+          .join(' ')}`,
+      ),
+    ).toEqual([':10']);
     world.setPolicy('noeviction', 1);
-    expect([...world.run(1, ...pages(1, 3_000)), world.writeNatively(put('b'))]).toEqual([OOM, 'quotaExceeded']);
+    expect([...world.run(1, ...pages(1, 3_000)), world.writeNatively(put('b'))]).toEqual([
+      OOM,
+      'quotaExceeded',
+    ]);
   });
 
   it('counts a native read as a use', () => {

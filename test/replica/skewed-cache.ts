@@ -34,10 +34,9 @@ export async function replicaHitRate(shape: CacheShape, load: SkewedLoad): Promi
     const replies = world.run(db, ...keys.map((key) => `SET ${key} ${PAGE}`));
     expect(replies.filter((reply) => reply !== '+OK')).toEqual([]);
     if (++fillCount % 10 !== 0) return;
-    expect(world.run(QUEUE_DB, `RPUSH jobs ${jobOf(QUEUE_LENGTH + jobCount)}`, 'LPOP jobs')).toEqual([
-      `:${QUEUE_LENGTH + 1}`,
-      `$10\r\n${jobOf(jobCount++)}`,
-    ]);
+    expect(
+      world.run(QUEUE_DB, `RPUSH jobs ${jobOf(QUEUE_LENGTH + jobCount)}`, 'LPOP jobs'),
+    ).toEqual([`:${QUEUE_LENGTH + 1}`, `$10\r\n${jobOf(jobCount++)}`]);
   };
   const hitRate = await hitRateOf({ read, fill }, load);
   expect(world.sizeOf(db)).toBeLessThanOrEqual(capacity);

@@ -1,7 +1,16 @@
-import { describeEviction, describeUsage, quotaWarning, type Usage } from '../../core/admin/status/store-usage.js';
+import {
+  describeEviction,
+  describeUsage,
+  quotaWarning,
+  type Usage,
+} from '../../core/admin/status/store-usage.js';
 import type { Client, NodeStatus } from '../../core/client/index.js';
 import { OmnikvError } from '../../core/errors.js';
-import { EVICTION_POLICIES, isEvictionPolicy, type PolicyChange } from '../../core/kv/model/eviction.js';
+import {
+  EVICTION_POLICIES,
+  isEvictionPolicy,
+  type PolicyChange,
+} from '../../core/kv/model/eviction.js';
 import { REDIS_DATABASES } from '../../core/kv/model/format-constants.js';
 import type { SetQuota } from '../../core/kv/operations/set-quota.js';
 import { defineVerb, type Answer, type UsageRequest, type WriteRequest } from '../syntax/verb.js';
@@ -91,7 +100,7 @@ async function changeAnswer(
     throw error;
   });
   if (eviction === undefined) return usageAnswer(usage?.evictableBytes ? usage : written);
-  const answer = usage === undefined ? { json: { usedBytes } } : usageAnswer(usage);
+  const answer = usage === undefined ? { json: { usedBytes } } : usageAnswer(usage, true);
   if (eviction.policy === 'noeviction' || (eviction.db ?? 0) !== 0) return answer;
   return {
     json: { ...answer.json, warning: NATIVE_KEYS_WARNING },
@@ -130,10 +139,10 @@ async function readUsage(
   });
 }
 
-function usageAnswer(usage: Usage): Answer {
+function usageAnswer(usage: Usage, showsEviction = describeEviction(usage).length > 0): Answer {
   const { usedBytes, quotaBytes, eviction, evictedKeyCount } = usage;
   return {
-    json: { usedBytes, quotaBytes, ...(eviction && { eviction, evictedKeyCount }) },
+    json: { usedBytes, quotaBytes, ...(showsEviction && { eviction, evictedKeyCount }) },
     print: (output) => {
       output.line(describeUsage(usage));
       for (const line of describeEviction(usage)) output.line(line);

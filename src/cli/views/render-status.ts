@@ -8,7 +8,12 @@ import { candidatesOf, overviewOf, sickNodesOf } from '../../core/admin/status/c
 import type { ClusterStatus, NodeState } from '../../core/admin/index.js';
 import { lacksDiskSpace } from '../../core/admin/status/cluster-status.js';
 import { describeDifference } from '../../core/admin/status/compare-states.js';
-import { describeEviction, describeUsage, quotaWarning, storeOf } from '../../core/admin/status/store-usage.js';
+import {
+  describeEviction,
+  describeUsage,
+  quotaWarning,
+  storeOf,
+} from '../../core/admin/status/store-usage.js';
 import { cutLinks, linkNames } from '../../core/admin/diagnosis/diagnosis.js';
 import { OmnikvError } from '../../core/errors.js';
 import type { DirectedFault } from '../../core/wire/link-fault.js';

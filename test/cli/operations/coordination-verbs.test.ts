@@ -24,6 +24,7 @@ beforeEach(() => {
 
 function respond(request: Request): unknown {
   if (request.kind === 'get') return { found: state.store.get(request.key) };
+  if (request.kind === 'status') throw new OmnikvError('OMNIKV_TIMEOUT', 'no node answers');
   if (request.kind === 'getMany') {
     if (isOldNode) throw new OmnikvError('OMNIKV_UPGRADE_PENDING', 'node 1 runs an older omnikv');
     const withTtl = (key: string) => {
@@ -225,6 +226,22 @@ describe('omnikv entries', () => {
     ],
     ['renew 3 4', { kind: 'renew', tickets: [3, 4] }],
     ['release 3', { kind: 'release', tickets: [3] }],
+    [
+      'quota --evict volatile-ttl --db 0',
+      {
+        kind: 'setQuota',
+        quotaBytes: undefined,
+        eviction: { policy: 'volatile-ttl', db: 0, keepsQuota: true },
+      },
+    ],
+    [
+      'quota none --evict allkeys-lru --all-dbs',
+      {
+        kind: 'setQuota',
+        quotaBytes: undefined,
+        eviction: { policy: 'allkeys-lru', db: undefined, keepsQuota: false },
+      },
+    ],
     ['quota 512MiB', { kind: 'setQuota', quotaBytes: 2 ** 29 }],
     [
       `transaction 'guard a --not --present --else-skip 1; add a -5; copy a b; prolong b 20ms'`,

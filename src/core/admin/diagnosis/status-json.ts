@@ -40,7 +40,16 @@ function storeToJson(status: ClusterStatus): Json | null {
   if (store === undefined) return null;
   const { level, keyCount, expiringKeyCount, ticketCount, usedBytes, quotaBytes } = store;
   const { eviction = {}, evictedKeyCount = 0 } = store;
-  return { level, keyCount, expiringKeyCount, ticketCount, usedBytes, quotaBytes, eviction, evictedKeyCount };
+  return {
+    level,
+    keyCount,
+    expiringKeyCount,
+    ticketCount,
+    usedBytes,
+    quotaBytes,
+    eviction,
+    evictedKeyCount,
+  };
 }
 
 type Links = Readonly<Record<string, { readonly state: string }>>;

@@ -7,7 +7,10 @@ import type { ClusterStatus } from './cluster-status.js';
 
 const WARNING_SHARE = 0.8;
 
-export type Usage = Pick<StoreStatus, 'usedBytes' | 'quotaBytes' | 'eviction' | 'evictedKeyCount' | 'evictableBytes'>;
+export type Usage = Pick<
+  StoreStatus,
+  'usedBytes' | 'quotaBytes' | 'eviction' | 'evictedKeyCount' | 'evictableBytes'
+>;
 
 /** The figures of the node that has applied the most; undefined if no node reports any. */
 export function storeOf({ nodes }: Pick<ClusterStatus, 'nodes'>): StoreStatus | undefined {
@@ -28,7 +31,8 @@ export function describeEviction({ eviction = {}, evictedKeyCount = 0 }: Usage):
     const dbs = Object.keys(eviction).filter((db) => eviction[db] === policy);
     const how = `by ${policy}${dbs.includes('0') ? ', including native keys' : ''}`;
     if (dbs.length === REDIS_DATABASES) return `all databases evict ${how}`;
-    const subject = dbs.length === 1 ? `database ${dbs[0]} evicts` : `databases ${dbs.join(', ')} evict`;
+    const subject =
+      dbs.length === 1 ? `database ${dbs[0]} evicts` : `databases ${dbs.join(', ')} evict`;
     return `${subject} ${how}`;
   });
   if (lines.length === 0) return lines;

@@ -32,8 +32,7 @@ export class NativeGrowth {
   measure(operation: Operation, overlay: Overlay): number {
     if (operation.kind === 'acquire') return ticketBytes(operation);
     for (const key of keysOf(operation)) this.keys.add(bytesOfText(key));
-    const sizeOf = (key: string): number =>
-      this.#maxSizes.get(key) ?? storedSizeOf(overlay, key);
+    const sizeOf = (key: string): number => this.#maxSizes.get(key) ?? storedSizeOf(overlay, key);
     let growthBytes = 0;
     for (const write of operation.kind === 'transaction' ? operation.statements : [operation]) {
       if (!('key' in write)) continue;

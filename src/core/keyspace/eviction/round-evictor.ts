@@ -73,7 +73,9 @@ export class RoundEvictor implements Evictor {
     const roundGrowthBytes = context.overlay.growthBytes;
     const sources = sourcesOf(context.overlay, this.#policies);
     // This saves the search for a write that is far too large.
-    if (Math.min(growthBytes, roundGrowthBytes + this.#reservedBytes) > this.#attainableFrom(sources))
+    if (
+      Math.min(growthBytes, roundGrowthBytes + this.#reservedBytes) > this.#attainableFrom(sources)
+    )
       return false;
     const { sizeBytes, heapBytes } = this.#headroom;
     const takenBytes = roundGrowthBytes + this.#reservedBytes;
@@ -132,7 +134,10 @@ export class RoundEvictor implements Evictor {
 
   #attainableFrom(sources: readonly Source[]): number {
     const { sizeBytes, heapBytes } = this.#headroom;
-    return Math.min(sizeBytes + sumOf(sources, 'sizeBytes'), heapBytes + sumOf(sources, 'heapBytes'));
+    return Math.min(
+      sizeBytes + sumOf(sources, 'sizeBytes'),
+      heapBytes + sumOf(sources, 'heapBytes'),
+    );
   }
 
   #victimsOf(

@@ -9,7 +9,12 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { reasonOf } from '../../errors.js';
-import { MAX_REDIS_UNIT_BYTES, MAX_SHARED_READ_BYTES, REDIS_ROUND_BYTES, REDIS_ROUND_WORK } from '../../limits.js';
+import {
+  MAX_REDIS_UNIT_BYTES,
+  MAX_SHARED_READ_BYTES,
+  REDIS_ROUND_BYTES,
+  REDIS_ROUND_WORK,
+} from '../../limits.js';
 import { BatchReader, type Unit } from '../batch/batch.js';
 import {
   beginResults,

@@ -351,7 +351,14 @@ export function isNative(db: number, key: ByteString, value: RedisValue | undefi
 }
 
 function emptyLayer(): Layer {
-  return { base: undefined, hasNative: false, changes: new Map(), keyCount: 0, expiringCount: 0, usedBytes: 0 };
+  return {
+    base: undefined,
+    hasNative: false,
+    changes: new Map(),
+    keyCount: 0,
+    expiringCount: 0,
+    usedBytes: 0,
+  };
 }
 
 function hasTtl(entry: RedisEntry | undefined): boolean {

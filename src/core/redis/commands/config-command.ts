@@ -30,7 +30,6 @@ async function fixedSettings(
     databases: REDIS_DATABASES,
     maxclients: gateway.maxConnections,
     ...(usage && { maxmemory: usage.quotaBytes }),
-    'maxmemory-policy': 'noeviction',
     'min-replicas-to-write': 0,
     port: gateway.port,
     'proto-max-bulk-len': gateway.limits.commandBytes,

@@ -4,9 +4,11 @@ import { DecodeFailure } from '../../codec/decode-failure.js';
 import { OmnikvError } from '../../errors.js';
 import { encodeBatch } from '../../keyspace/batch/batch.js';
 import { decodeResults, type UnitResult } from '../../keyspace/batch/results.js';
+import { EVICTION } from '../../keyspace/commands/eviction.js';
 import { KEY_COUNTS, USAGE } from '../../keyspace/commands/figures.js';
+import { EVICTION_POLICIES, type EvictionPolicy } from '../../kv/model/eviction.js';
 import { commandUnit } from '../model/units.js';
-import type { ClientState } from './client-state.js';
+import type { ClientState, GatewayState } from './client-state.js';
 
 /** A figure is missing if the leader does not answer in time, or the user may not see it. */
 export interface Figures {
@@ -14,21 +16,38 @@ export interface Figures {
   readonly usage?: { readonly usedBytes: number; readonly quotaBytes: number } | undefined;
   /** For each database, the number of its keys and of those with a TTL. */
   readonly keyCounts?: readonly number[] | undefined;
+  /** While no leader answers, this is the last answer that the gateway has got. */
+  readonly eviction?: EvictionFigures | undefined;
 }
+
+interface EvictionFigures {
+  readonly evictedKeyCount: number;
+  /** By database. */
+  readonly policies: readonly EvictionPolicy[];
+}
+
+const lastEviction = new WeakMap<GatewayState, EvictionFigures>();
 
 /** Clients send INFO when they connect, so it waits only about as long as an election takes. */
 const DEADLINE_MS = 1_000;
 
 export async function readFigures(client: ClientState): Promise<Figures> {
-  const batch = encodeBatch([commandUnit([USAGE], client), commandUnit([KEY_COUNTS], client)]);
+  const batch = encodeBatch(
+    [USAGE, KEY_COUNTS, EVICTION].map((name) => commandUnit([name], client)),
+  );
   try {
     const options = { deadlineMs: DEADLINE_MS };
     const { bytes } = await client.gateway.cluster.send({ kind: 'redisRead', batch }, options);
-    const [usage, keyCounts] = decodeResults(bytes).results.map(integersOf);
-    return { usage: usage && { usedBytes: usage[0]!, quotaBytes: usage[1]! }, keyCounts };
+    const [usage, keyCounts, numbers] = decodeResults(bytes).results.map(integersOf);
+    const eviction = numbers && {
+      evictedKeyCount: numbers[0]!,
+      policies: numbers.slice(1).map((number) => EVICTION_POLICIES[number] ?? 'noeviction'),
+    };
+    if (eviction !== undefined) lastEviction.set(client.gateway, eviction);
+    return { usage: usage && { usedBytes: usage[0]!, quotaBytes: usage[1]! }, keyCounts, eviction };
   } catch (error) {
-    if (error instanceof OmnikvError || error instanceof DecodeFailure) return {};
-    throw error;
+    if (!(error instanceof OmnikvError || error instanceof DecodeFailure)) throw error;
+    return { eviction: lastEviction.get(client.gateway) };
   }
 }
 

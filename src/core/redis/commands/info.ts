@@ -9,6 +9,7 @@ import type { Reply } from '../../keyspace/model/reply.js';
 import { visibleClients, type ClientState, type GatewayState } from './client-state.js';
 import { readCommandFields, readLookupFields } from './counters.js';
 import { readFigures, type Figures } from './figures.js';
+import { policyOf } from './policy-setting.js';
 
 /** The version whose behaviour the gateway follows. Clients choose their commands by it. */
 export const REDIS_VERSION = '7.2.0';
@@ -17,12 +18,14 @@ type Fields = Readonly<Record<string, string | number>>;
 
 interface View extends Figures {
   readonly isConfined: boolean;
+  /** The eviction policy of the connection's database. */
+  readonly policy: string;
   readonly lookups: Fields;
   readonly commands: Fields;
   readonly clients: () => readonly ClientState[];
 }
 
-const FIGURE_SECTIONS = new Set(['Memory', 'Keyspace']);
+const FIGURE_SECTIONS = new Set(['Memory', 'Stats', 'Keyspace']);
 const SHARED_SECTIONS = new Set(['Stats', 'CPU', 'Commandstats', 'Errorstats']);
 
 const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => Fields>> = {
@@ -46,7 +49,7 @@ const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => F
       tracking_clients: 0,
     };
   },
-  Memory: (gateway, { usage, isConfined }) => {
+  Memory: (gateway, { usage, isConfined, policy }) => {
     if (usage) gateway.peakUsedBytes = Math.max(gateway.peakUsedBytes, usage.usedBytes);
     return {
       ...(usage && size('used_memory', usage.usedBytes)),
@@ -57,7 +60,7 @@ const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => F
         number_of_cached_scripts: gateway.scripts.count,
       }),
       ...(usage && size('maxmemory', usage.quotaBytes)),
-      maxmemory_policy: 'noeviction',
+      maxmemory_policy: policy,
     };
   },
   Persistence: () => ({
@@ -73,7 +76,7 @@ const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => F
     total_net_input_bytes: totals.inputBytes,
     total_net_output_bytes: totals.outputBytes,
     rejected_connections: totals.rejectedConnections,
-    evicted_keys: 0,
+    evicted_keys: view.eviction?.evictedKeyCount ?? 0,
     ...view.lookups,
     pubsub_channels: topics.channel.size,
     pubsub_patterns: topics.pattern.size,
@@ -120,6 +123,7 @@ function titlesFor(args: Arguments): string[] {
 }
 
 export async function info(args: Arguments, client: ClientState): Promise<Reply> {
+  const { db } = client;
   const isConfined = client.login?.isConfined === true;
   const titles = titlesFor(args).filter((title) => !isConfined || !SHARED_SECTIONS.has(title));
   const [figures, lookups, commands] = await Promise.all([
@@ -128,7 +132,8 @@ export async function info(args: Arguments, client: ClientState): Promise<Reply>
     titles.includes('Commandstats') ? readCommandFields(client) : {},
   ]);
   const clients = () => (isConfined ? visibleClients(client) : [...client.gateway.clients]);
-  const view: View = { ...figures, lookups, commands, isConfined, clients };
+  const policy = policyOf(figures, db);
+  const view: View = { ...figures, policy, lookups, commands, isConfined, clients };
   const sections = titles.map((title) => {
     const fields = Object.entries(SECTIONS[title]!(client.gateway, view));
     return `# ${title}\r\n${fields.map(([key, value]) => `${key}:${value}\r\n`).join('')}`;

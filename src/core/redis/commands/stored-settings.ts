@@ -15,6 +15,7 @@ import {
 import { bulkStringOf, commandUnit } from '../model/units.js';
 import { isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
 import type { ClientState } from './client-state.js';
+import { checkPolicy, getPolicy, setPolicy } from './policy-setting.js';
 
 export interface StoredSetting {
   /** Whether a user may set it, and not only a client with the gateway's own rights. */
@@ -70,4 +71,5 @@ export const STORED_SETTINGS: ReadonlyMap<string, StoredSetting> = new Map([
     NOTIFY_SETTING,
     { isForUsers: true, check: checkNotifyFlags, get: getNotifyFlags, set: setNotifyFlags },
   ],
+  ['maxmemory-policy', { isForUsers: false, check: checkPolicy, get: getPolicy, set: setPolicy }],
 ]);

@@ -20,7 +20,12 @@ import {
   REDIS_LEVEL,
   REPLIES_DATABASE,
 } from '../../kv/model/format-constants.js';
-import { ownEffects, type ClientCommand, type CommandReply, type EffectsCommand } from '../../kv/operations/command.js';
+import {
+  ownEffects,
+  type ClientCommand,
+  type CommandReply,
+  type EffectsCommand,
+} from '../../kv/operations/command.js';
 import { encodeCommand } from '../../kv/operations/command-codec.js';
 import { MAX_REDIS_CHANGE_BYTES, MAX_WAITING_REQUESTS } from '../../limits.js';
 import { ballotsEqual, type Ballot } from '../../omnipaxos/model/ballot.js';
@@ -192,7 +197,8 @@ export class Rounds {
         runner.arrange(this.#waiting, 'writes', this.#awaitsRelease) === 'announced'
       )
         return true;
-      if (this.#runRound(isOnlyEvicting ? [] : this.#takeWaiting(), nowMs) === 'large') return this.#appendPart();
+      if (this.#runRound(isOnlyEvicting ? [] : this.#takeWaiting(), nowMs) === 'large')
+        return this.#appendPart();
       // The level entry must follow the round, whose entries name their own indices (G7).
       if (this.#needsLevel) this.#options.levels.admit(LARGE_DATA_LEVEL);
       this.#awaitsApply = !this.#isApplied();

@@ -333,7 +333,8 @@ export class Proposer {
     if (byLevel !== 'admitted') return byLevel;
     const space = eviction?.admit(proposal, command.operation);
     if (space === 'wait') return space;
-    const result = memoryGuard?.admit(proposal, command.operation, space === 'funded') ?? 'admitted';
+    const result =
+      memoryGuard?.admit(proposal, command.operation, space === 'funded') ?? 'admitted';
     if (result === 'admitted') this.#ttlCount += ttlCountOf(command.operation);
     return result;
   }

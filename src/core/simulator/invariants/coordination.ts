@@ -204,7 +204,8 @@ export class CoordinationCheck {
     if (reply.kind === 'quotaExceeded') this.#options.mark('write rejected by the quota');
     switch (operation.kind) {
       case 'setQuota':
-        if (operation.eviction?.keepsQuota !== true) this.#quotaBytes = operation.quotaBytes ?? Infinity;
+        if (operation.eviction?.keepsQuota !== true)
+          this.#quotaBytes = operation.quotaBytes ?? Infinity;
         return;
       case 'acquire': {
         if (reply.kind !== 'held' && reply.kind !== 'waiting') return;

@@ -36,7 +36,9 @@ export class EvictionCheck {
           const what = `evicts ${effect.key} from database ${effect.db}, although ${reason}`;
           throw new InvariantViolation(40, `entry ${index} ${what}`);
         }
-        this.#mark(operation === undefined ? 'key evicted by the leader' : 'key evicted by a command');
+        this.#mark(
+          operation === undefined ? 'key evicted by the leader' : 'key evicted by a command',
+        );
       } else if (effect.kind !== 'drop') hasCause = true;
       this.#followTtls(effect);
     }

@@ -23,7 +23,7 @@ export const KEY_COMMANDS: readonly Command[] = [
   writeCommand('del', -2, del, { keys: ALL_KEYS }),
   writeCommand('unlink', -2, del, { keys: ALL_KEYS }),
   readCommand('exists', -2, exists, { keys: ALL_KEYS }),
-  readCommand('touch', -2, exists, { keys: ALL_KEYS }),
+  readCommand('touch', -2, touch, { keys: ALL_KEYS }),
   // TYPE key
   readCommand('type', 2, (args, { db }) => ({ kind: 'status', text: typeOf(db.get(args.next())) })),
   writeCommand('rename', 3, rename, { keys: TWO_KEYS }),
@@ -48,6 +48,13 @@ function del(args: ArgumentCursor, context: Context): Reply {
 function exists(args: ArgumentCursor, { db }: Context): Reply {
   let count = 0;
   while (args.hasNext()) if (db.has(args.next())) count += 1;
+  return count;
+}
+
+/** Unlike EXISTS, this counts as a use for the LRU policies. */
+function touch(args: ArgumentCursor, { db }: Context): Reply {
+  let count = 0;
+  while (args.hasNext()) if (db.get(args.next()) !== undefined) count += 1;
   return count;
 }
 
