@@ -14,6 +14,7 @@ const REDIS = {
   nativeShare: 0.3,
   hasQuota: true,
   greedyShare: 0.1,
+  hasCache: true,
 };
 
 /** These need faults that the clients' retries cannot hide. The seeds of seeds.test.ts reach them. */

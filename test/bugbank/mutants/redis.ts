@@ -167,7 +167,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${EXECUTION}/executor.ts`,
-        find: 'checkSpace(this.#options, mark, result, budget);',
+        find: 'checkSpace(this.#options, mark, result, context);',
         replace: '',
       },
     ],
