@@ -88,6 +88,11 @@ describe('in a cluster from init --redis', () => {
     expect((await cluster.json('redis')).error?.code).toBe('OMNIKV_GATEWAY_RUNS');
   });
 
+  it('the metrics count the keys of every type and database', async () => {
+    await ask({ path }, `EVAL "redis.call('select', 3) redis.call('sadd', 's', 1) redis.call('expire', 's', 999)" 0`);
+    expect(await cluster.ok('metrics', '1')).toMatch(/^omnikv_keys 2$.*^omnikv_expiring_keys 1$/ms);
+  });
+
   it('commands on nodes leave the gateway alone, and restart replaces it', async () => {
     const { osPid } = await gatewayOf('status');
     await cluster.ok('stop', '1');
