@@ -46,7 +46,7 @@ function modeOf({ options }: TrackingRequest, old: TrackingMode | undefined): Tr
     fail(
       mode === 'bcast'
         ? 'OPTIN and OPTOUT are not compatible with BCAST'
-        : "You can't use both OPTIN and OPTOUT",
+        : "You can't specify both OPTIN mode and OPTOUT mode",
     );
   }
   if (old !== undefined && old !== mode && old !== 'all' && mode !== 'all') {
@@ -60,18 +60,13 @@ function newPrefixesOf({ prefixes }: TrackingRequest, old: readonly ByteString[]
   if (old.length + prefixes.length > MAX_REDIS_TRACKED_PREFIXES) {
     fail(`omnikv allows at most ${MAX_REDIS_TRACKED_PREFIXES} prefixes for one connection`);
   }
-  const wanted = prefixes.length > 0 ? prefixes : [''];
-  for (const [at, prefix] of wanted.entries()) {
+  for (const [at, prefix] of prefixes.entries()) {
     if (prefix.length > MAX_REDIS_NAME_BYTES)
       fail(`a prefix has at most ${MAX_REDIS_NAME_BYTES} bytes`);
-    checkOverlap(
-      prefix,
-      old.filter((other) => other !== prefix),
-      'an existing',
-    );
-    checkOverlap(prefix, wanted.slice(at + 1), 'another provided');
+    checkOverlap(prefix, old, 'an existing');
+    checkOverlap(prefix, prefixes.slice(at + 1), 'another provided');
   }
-  return wanted.filter((prefix) => !old.includes(prefix));
+  return prefixes.length > 0 || old.includes('') ? [...prefixes] : [''];
 }
 
 function checkOverlap(prefix: ByteString, others: readonly ByteString[], which: string): void {
