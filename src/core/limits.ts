@@ -516,7 +516,7 @@ export const REDIS_SUBSCRIBER_BACKLOG_BYTES = 32 * MiB;
 export const MAX_GATEWAY_ARGUMENTS = 1_048_576;
 export const MAX_GATEWAY_COMMAND_BYTES = 6 * MiB;
 /** The replies of the commands that the gateway executes itself in one transaction. */
-export const MAX_GATEWAY_REPLY_BYTES = 8 * MiB;
+export const MAX_GATEWAY_REPLY_BYTES = 32 * MiB;
 /** What a Redis connection may buffer in each direction even when the gateway is short of memory. */
 export const REDIS_RESERVED_BYTES = 64 * KiB;
 /** Above this size of all unanswered commands, connections that use more than their reserve wait. */
@@ -534,6 +534,11 @@ export const MAX_REDIS_SCRIPTS = 10_000;
 export const MAX_REDIS_SCRIPT_CACHE_BYTES = 64 * MiB;
 /** The memory of one gateway's subscriptions. */
 export const MAX_REDIS_SUBSCRIPTION_BYTES = 256 * MiB;
+/** The memory of the keys that one gateway tracks for its clients. Beyond it, old ones are invalidated. */
+export const MAX_REDIS_TRACKING_BYTES = 128 * MiB;
+export const MAX_REDIS_TRACKED_PREFIXES = 256;
+/** A gateway that cannot confirm for this long that it follows the log invalidates all keys (G35). */
+export const REDIS_TRACKING_LEASE_MS = 3_000;
 /** The subscribers of a gateway that has died or lost the cluster still count for this long. */
 export const REDIS_SUBSCRIBERS_TTL_MS = 15_000;
 /** What a Redis connection gets before it has authenticated, and how many may be in that state. */

@@ -31,7 +31,7 @@ describe('connection commands', () => {
       /id=1 addr=test:0 laddr=test:0 name= .* lib-name=x lib-ver=\n/,
     ],
     [`CLIENT SETNAME ${'a'.repeat(1_025)}`, /^-ERR Client names cannot be longer than 1024 bytes/],
-    ['CLIENT HELP', /^\*15\r\n\+CLIENT <subcommand>.*\r\n\+ID\r\n/],
+    ['CLIENT HELP', /^\*17\r\n\+CLIENT <subcommand>.*\r\n\+ID\r\n/],
     ['CLIENT constructor', "-ERR unknown subcommand 'constructor'. Try CLIENT HELP.\r\n"],
     ['HELLO 3\nCLIENT GETNAME', /^%7\r\n.*\$5\r\nproto\r\n:3\r\n.*_\r\n$/s],
     ['HELLO 3 SETNAME a\nMULTI\nRESET\nCLIENT GETNAME', /\+OK\r\n\+RESET\r\n\$-1\r\n$/],
@@ -40,8 +40,8 @@ describe('connection commands', () => {
     ['CLIENT REPLY SKIP\nECHO a\nECHO b', '$1\r\nb\r\n'],
     ['CLIENT REPLY OFF\nECHO a\nCLIENT REPLY SKIP\nCLIENT REPLY ON', '+OK\r\n'],
     ['CLIENT KILL ID 1\nCLIENT KILL ID 1 SKIPME no\nPING', ':0\r\n:1\r\n'],
-    ['CLIENT TRACKING ON', '-ERR omnikv does not support client tracking\r\n'],
-    ['PFADD a b', "-ERR unknown command 'PFADD': omnikv does not support HyperLogLog\r\n"],
+    ['CLIENT TRACKING ON', /^-ERR .* client tracking in RESP2; use RESP3/],
+    ['JSON.GET a', "-ERR unknown command 'JSON.GET': omnikv does not support modules\r\n"],
     [
       'EXEC\nCONFIG RESETSTAT\nHELLO 4\nINFO errorstats',
       /stats\r\nerrorstat_NOPROTO:count=1\r\n\r/,
@@ -58,7 +58,7 @@ describe('connection commands', () => {
     ['CONFIG GET DATA* none', '*2\r\n$9\r\ndatabases\r\n$2\r\n16\r\n'],
     [
       'COMMAND INFO MSET none',
-      /^\*2\r\n\*10\r\n\$4\r\nmset\r\n:-3\r\n\*1\r\n\+write\r\n:1\r\n:-1\r\n:2\r\n.*\$-1\r\n$/s,
+      /^\*2\r\n\*10\r\n\$4\r\nmset\r\n:-3\r\n\*2\r\n\+write\r\n\+denyoom\r\n:1\r\n:-1\r\n:2\r\n.*\$-1\r\n$/s,
     ],
     ['TIME', /^\*2\r\n\$10\r\n\d+\r\n\$\d\r\n\d{1,6}\r\n$/],
   ])('answer case %#', async (commands, expected) => {
@@ -70,9 +70,10 @@ describe('connection commands', () => {
 
   it('stop running in a transaction whose reply has become too large', async () => {
     const harness = new GatewayHarness();
-    const queued = 'CLIENT GETNAME\n'.repeat(MAX_GATEWAY_REPLY_BYTES / KiB);
-    const commands = `CLIENT SETNAME ${'n'.repeat(KiB)}\nMULTI\n${queued}EXEC\nPING\n`;
-    const received = await harness.ask(harness.connect(), commands);
+    const echo = encodeCommand('ECHO', 'e'.repeat(MiB));
+    const queued = echo.repeat(MAX_GATEWAY_REPLY_BYTES / MiB + 1);
+    const received = await harness.ask(harness.connect(), `MULTI\n${queued}EXEC\nPING\n`);
+    expect(received.length).toBeGreaterThan(32 * MiB);
     expect(received.slice(-300)).toMatch(/-ERR omnikv did not run this command.*\r\n\+PONG\r\n$/);
   });
 

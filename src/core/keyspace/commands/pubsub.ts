@@ -17,9 +17,10 @@ import {
 } from '../model/command.js';
 import { asCString, CommandError, DiscardError, syntaxError } from '../model/errors.js';
 import { Glob } from '../model/glob.js';
-import { isFilteredTopic } from '../model/notifications.js';
+import { isFilteredTopic } from '../model/notification-channels.js';
 import type { Reply } from '../model/reply.js';
 import { countPatternSubscribers } from './pattern-count.js';
+import { isSentinelChannel, isSentinelPattern } from './sentinel-channels.js';
 
 const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
 export type TopicKind = (typeof TOPIC_KINDS)[number];
@@ -36,13 +37,6 @@ export const CHECK_TOPICS = 'omnikv.topics';
 const SHARD_SUFFIX = '\0\u00ffshard';
 const MAX_CHANNEL_BYTES = MAX_REDIS_KEY_BYTES - SHARD_SUFFIX.length;
 const PAGE_KEYS = 1_000;
-
-export const SWITCH_MASTER = '+switch-master';
-/**
- * Sentinel clients subscribe to these, and follow what they say. Therefore every user may subscribe
- * to them, and none may publish.
- */
-const SENTINEL_CHANNELS = new Set([SWITCH_MASTER, '+slave-reconf-done', '+replica-reconf-done']);
 
 /** Returns the sharded channel that a channel of the log stands for, if it stands for one. */
 export function shardChannelOf(channel: ByteString): ByteString | undefined {
@@ -99,7 +93,7 @@ function publish(args: ArgumentCursor, context: Context): Reply {
   if (shardChannelOf(channel) !== undefined) {
     throw new DiscardError('ERR omnikv reserves the end of this name for sharded channels');
   }
-  if (SENTINEL_CHANNELS.has(channel)) {
+  if (isSentinelChannel(channel)) {
     throw new DiscardError('NOPERM omnikv reserves this channel for Sentinel discovery');
   }
   const count =
@@ -163,9 +157,21 @@ function describe(args: ArgumentCursor, context: Context): Reply {
   return [...namesOf(context, kind)].filter((name) => glob.matches(name, context));
 }
 
+/**
+ * Whether a gateway may record a topic beyond its prefix. `CHECK_TOPICS` rejects these topics, because
+ * a gateway of 0.3.0 would not filter their messages.
+ */
+function isExempt(context: Context, kind: ByteString, name: ByteString): boolean {
+  const { prefix } = context.rights;
+  if (prefix === '') return false;
+  return (
+    isFilteredTopic(kind, name, prefix) || (kind === 'pattern' && isSentinelPattern(name, context))
+  );
+}
+
 function checkTopic(context: Context, kind: ByteString, name: ByteString): void {
   checkLength(name);
-  if (context.rights.prefix === '' || (kind === 'channel' && SENTINEL_CHANNELS.has(name))) return;
+  if (context.rights.prefix === '' || (kind === 'channel' && isSentinelChannel(name))) return;
   context.charge(name.length);
   context.checkRights(kind === 'pattern' ? new Glob(name).prefix : name);
 }
@@ -192,7 +198,7 @@ function recordSubscribers(args: ArgumentCursor, context: Context): Reply {
     const key = `${kind} ${gateway}`;
     if (!keys.includes(key) || !/^\d{1,9}$/.test(count)) throw new DiscardError('ERR syntax error');
     // The hidden database checks no rights, and every user's PUBLISH examines what is stored there.
-    if (!isFilteredTopic(kind, field, context.rights.prefix)) checkTopic(context, kind, field);
+    if (!isExempt(context, kind, field)) checkTopic(context, kind, field);
     if (count !== '0') db.edit(key, 'hash', { kind: 'hashPut', field, value: count });
     else if (db.has(key)) db.edit(key, 'hash', { kind: 'hashRemove', field });
   }
@@ -201,10 +207,11 @@ function recordSubscribers(args: ArgumentCursor, context: Context): Reply {
 }
 
 export const PUBSUB_COMMANDS: readonly Command[] = [
-  writeCommand('publish', 3, publish, { keys: NO_KEYS }),
-  writeCommand('spublish', 3, publishToShard),
+  writeCommand('publish', 3, publish, { keys: NO_KEYS, countsSubscribers: true }),
+  writeCommand('spublish', 3, publishToShard, { countsSubscribers: true }),
   readCommand('pubsub', -2, describe, {
     keys: NO_KEYS,
+    countsSubscribers: true,
     subcommands: {
       channels: -2,
       numpat: 2,

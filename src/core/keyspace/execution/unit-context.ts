@@ -24,6 +24,8 @@ import { DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
 import type { Draft } from './draft.js';
 import type { OverdueKeys } from './overdue-keys.js';
 import type { Overlay, State } from './overlay.js';
+import type { Recorder } from './recorder.js';
+import type { ScriptReads } from './script-reads.js';
 import { AMPLE_CAPACITY, checkLargeUnit, checkValueSize, type Capacity } from './size-limits.js';
 import { ALL_RIGHTS, checkName, checkWriter, type Rights } from '../model/rights.js';
 
@@ -45,10 +47,13 @@ export interface Scope {
   readonly capacity?: () => Capacity;
   /** See `Context.node`. */
   readonly node: object;
+  /** Without it, the commands appear in no statistics. */
+  readonly recorder?: Recorder;
   /** A `round` may have effects, and removes overdue keys itself. A `read` has none (G14). */
   readonly mode: 'round' | 'read';
   /** A read reports the overdue keys here. Without it, they count as existing. */
   readonly overdueKeys?: OverdueKeys;
+  readonly noteUse?: ViewOwner['noteUse'];
 }
 
 /** Stops a batch before a unit that must run later, or in another kind of batch. */
@@ -88,6 +93,7 @@ export class UnitContext implements Context, ViewOwner {
   protocol: ProtocolVersion;
   /** Set if the unit is one blocking command that found nothing. */
   wait: Wait | undefined;
+  scriptReads: ScriptReads | undefined;
 
   constructor(scope: Scope, unit: Unit, rights: Rights, budget: Budget) {
     this.#scope = scope;
@@ -133,6 +139,10 @@ export class UnitContext implements Context, ViewOwner {
     return (this.#isRead ??= commands.every((args) => findCommand(args[0]!)?.access === 'read'));
   }
 
+  get user(): number {
+    return this.#unit.user;
+  }
+
   get rights(): Rights {
     return this.#rights;
   }
@@ -163,8 +173,17 @@ export class UnitContext implements Context, ViewOwner {
     this.#budget.noteValue(sizeBytes);
   }
 
+  noteLookup(key: ByteString, isFound: boolean): void {
+    this.#scope.recorder?.noteLookup(key, isFound);
+    this.scriptReads?.add(key);
+  }
+
   random(): number {
     return this.#scope.random();
+  }
+
+  noteUse(db: number, key: ByteString): void {
+    this.#scope.noteUse?.(db, key);
   }
 
   database(index: number): DatabaseView {
@@ -218,8 +237,13 @@ export class UnitContext implements Context, ViewOwner {
   }
 
   call(command: Command, args: Arguments): Reply {
+    this.#scope.recorder?.noteCall(command, args, this.#depth > 0);
     this.#budget.charge(COMMAND_UNITS + args.length);
     if (command.access === 'write' && command.isInternal !== true) checkWriter(this.#rights);
+    if (this.scriptReads !== undefined) {
+      const hasKeys = command.keys[0] > 0 || command.movableKeys !== undefined;
+      this.scriptReads.isCounting = this.#depth > 0 && command.access === 'read' && hasKeys;
+    }
     this.#depth += 1;
     try {
       return command.run(new ArgumentCursor(args), this);

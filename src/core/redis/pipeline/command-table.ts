@@ -1,6 +1,7 @@
 /** The commands that a client can send: those of the gateway, and those of the leader. */
 
-import { COMMANDS } from '../../keyspace/commands/table.js';
+import { REDIS_COMMANDS } from '../../keyspace/commands/table.js';
+import { inGroup, type Grouped } from '../../keyspace/model/command-groups.js';
 import {
   ALL_KEYS,
   NO_KEYS,
@@ -18,6 +19,10 @@ export interface TransactionCommand extends CommandSignature {
   readonly kind: 'transaction';
   readonly name: 'multi' | 'exec' | 'discard' | 'watch' | 'unwatch';
   readonly keys: KeyPositions;
+  /** MULTI queues the command. The others run at once. */
+  readonly isQueued?: boolean;
+  /** If the command is rejected, the transaction ends with EXECABORT at once. */
+  readonly failureAborts?: boolean;
 }
 
 export interface DataCommand extends LeaderCommand {
@@ -28,10 +33,10 @@ export type Command<C> = DataCommand | TransactionCommand | ConnectionCommand<C>
 
 const TRANSACTION_COMMANDS: readonly TransactionCommand[] = [
   { kind: 'transaction', name: 'multi', arity: 1, keys: NO_KEYS },
-  { kind: 'transaction', name: 'exec', arity: 1, keys: NO_KEYS },
+  { kind: 'transaction', name: 'exec', arity: 1, keys: NO_KEYS, failureAborts: true },
   { kind: 'transaction', name: 'discard', arity: 1, keys: NO_KEYS },
   { kind: 'transaction', name: 'watch', arity: -2, keys: ALL_KEYS },
-  { kind: 'transaction', name: 'unwatch', arity: 1, keys: NO_KEYS },
+  { kind: 'transaction', name: 'unwatch', arity: 1, keys: NO_KEYS, isQueued: true },
 ];
 
 /** The features of Redis that omnikv lacks, and the names of their commands. */
@@ -39,25 +44,29 @@ const MISSING_FEATURES: Readonly<Record<string, RegExp>> = {
   'Redis Cluster': /^(?:asking|readonly|readwrite)$/,
   modules: /^(?:module|(?:json|ft|ts|bf|cf|cms|topk|tdigest)\..*)$/,
   'functions; use EVAL': /^fcall(?:_ro)?$/,
-  'geospatial indexes': /^geo(?:add|dist|hash|pos|radius|search)/,
-  HyperLogLog: /^pf(?:add|count|merge|debug|selftest)$/,
-  "Redis's serialization; use omnikv export and import": /^(?:dump|restore|migrate)$/,
-  MONITOR: /^monitor$/,
+  "Redis's own tests of HyperLogLog": /^pf(?:debug|selftest)$/,
+  'MIGRATE; use DUMP and RESTORE, or omnikv export': /^migrate$/,
+  'the expiry of hash fields': /^h(?:p?expire(?:at|time)?|p?ttl|persist|[gs]etex)$/,
+  'LATENCY; use SLOWLOG and omnikv metrics': /^latency$/,
   "Redis's replication; it has its own": /^(?:replicaof|slaveof|p?sync|replconf|failover)$/,
   "Redis's files; use omnikv backup": /^(?:bgsave|bgrewriteaof|lastsave)$/,
 };
 
 export class CommandTable<C> {
-  readonly commands: readonly Command<C>[];
+  readonly commands: readonly Grouped<Command<C>>[];
   /** Has each name in lower and in upper case, so that the usual spellings need no conversion. */
-  readonly #byName = new Map<string, Command<C>>();
+  readonly #byName = new Map<string, Grouped<Command<C>>>();
 
   /** A connection command replaces the leader's command of the same name. */
-  constructor(connectionCommands: readonly ConnectionCommand<C>[]) {
-    const data = COMMANDS.filter(({ isInternal }) => isInternal !== true).map(
-      (command): DataCommand => ({ ...command, kind: 'data' }),
+  constructor(connectionCommands: readonly Grouped<ConnectionCommand<C>>[]) {
+    const data = REDIS_COMMANDS.filter(({ isInternal }) => isInternal !== true).map(
+      (command): Grouped<DataCommand> => ({ ...command, kind: 'data' }),
     );
-    for (const command of [...data, ...TRANSACTION_COMMANDS, ...connectionCommands]) {
+    for (const command of [
+      ...data,
+      ...inGroup('transactions', ...TRANSACTION_COMMANDS),
+      ...connectionCommands,
+    ]) {
       this.#byName.set(command.name, command).set(command.name.toUpperCase(), command);
     }
     this.commands = [...new Set(this.#byName.values())];

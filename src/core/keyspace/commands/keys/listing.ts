@@ -24,10 +24,14 @@ const MAX_FEW_PAGES = 5;
 export const LISTING_COMMANDS: readonly Command[] = [
   readCommand('scan', -2, scan, { keys: NO_KEYS }),
   // KEYS pattern
-  readCommand('keys', 2, (args, context) => listKeys(args, context, Infinity), { keys: NO_KEYS }),
+  readCommand('keys', 2, (args, context) => listKeys(args, context, Infinity), {
+    keys: NO_KEYS,
+    listsKeys: true,
+  }),
   readCommand(FEW_KEYS, 2, (args, context) => listKeys(args, context, MAX_FEW_PAGES), {
     keys: NO_KEYS,
     isInternal: true,
+    standsFor: 'keys',
   }),
   // RANDOMKEY
   readCommand('randomkey', 1, (_, { db }) => db.randomKey() ?? null, { keys: NO_KEYS }),
