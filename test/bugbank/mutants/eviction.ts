@@ -46,7 +46,7 @@ export const EVICTION_MUTANTS: readonly Mutant[] = [
         replace: 'if (victim === undefined) break;',
       },
     ],
-    firstSeed: 1001n,
+    unseenBySimulator: 'it cannot tell the growth beyond the quota from a use of the reserve',
     async kill(load) {
       const world = await fullCacheOf(load);
       world.run(1, `APPEND a ${PAGE}${PAGE}`);
