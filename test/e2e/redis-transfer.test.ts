@@ -109,6 +109,18 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     expect(contents(await redis.dumpCluster(second.directory))).toEqual(contents(await loaded.dump()));
   });
 
+  it.each(['jsonl', 'csv', 'rdb'])('keeps a TTL of 500 years in the format %s', async (format) => {
+    const ttlMs = 500 * 365 * 86_400_000;
+    const [key, path] = [`old-${format}`, second.path(`old.${format}`)];
+    const input = JSON.stringify({ key, value: 'v', ttlMs });
+    expect((await second.run(['import', '--format', 'jsonl'], { input })).status).toBe(0);
+    await second.ok('export', '--native-only', '--output', path);
+    await second.ok('del', key);
+    await second.ok('import', path);
+    const copy = (await redis.dumpCluster(second.directory)).find(({ line }) => line.includes(key));
+    expect(Math.abs(copy!.ttlMs - ttlMs)).toBeLessThan(3_600_000);
+  });
+
   it('is not read from an append-only log, and the error says what to do', async () => {
     const manifest = 'aof/appendonly.aof.manifest';
     mkdirSync(second.path('aof'));

@@ -142,6 +142,22 @@ describe('a value of 64 MiB in each type', { timeout: TIMEOUT_MS }, () => {
     await expectSamples(imported);
   });
 
+  it('survives DUMP and RESTORE, and an export and import as RDB', async () => {
+    const [first, imported] = [newCluster(), newCluster()];
+    for (const cluster of [first, imported]) await cluster.ok('init', '--nodes', '1');
+    await start(first);
+    const redis = connect(first);
+    await writeSamples(redis);
+    for (const key of await redis.keysBuffer('*')) {
+      await redis.restore(key, 0, await redis.dumpBuffer(key), 'REPLACE');
+    }
+    await succeed(first, 'export', '--output', 'all.rdb');
+    await first.ok('stop');
+    await start(imported);
+    await succeed(imported, 'import', first.path('all.rdb'));
+    await expectSamples(imported);
+  });
+
   it.skipIf(!HAS_REDIS)('is copied from Redis, and recovered from a stopped node', async () => {
     const [source, copy, recovered] = [new SourceRedis(), newCluster(), newCluster()];
     onTestFinished(() => source.dispose());

@@ -4,7 +4,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import { sweep } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { firstDifference, manyKeys } from '../transfer/sample-data.js';
+import { firstDifference, manyKeys, type DumpedKey } from '../transfer/sample-data.js';
 import { HAS_REDIS, SourceRedis } from '../transfer/source-redis.js';
 
 const KEY_COUNT = sweep({ part: 20_000, whole: 1_000_000 });
@@ -13,13 +13,14 @@ const TIMEOUT_MS = 3_000_000;
 const OPTIONS = { nodeOptions: ['--max-old-space-size=96'], timeoutMs: TIMEOUT_MS };
 
 describe.skipIf(!HAS_REDIS)('a large Redis', () => {
-  const [redis, first, second] = [new SourceRedis(), new TempCluster(), new TempCluster()];
+  const redis = new SourceRedis();
+  const [first, second, third] = [new TempCluster(), new TempCluster(), new TempCluster()];
 
   afterAll(async () => {
-    await Promise.all([redis, first, second].map(async (each) => await each.dispose()));
+    await Promise.all([redis, first, second, third].map(async (each) => await each.dispose()));
   });
 
-  it('equals its copy, and the import of that copy’s export', { timeout: TIMEOUT_MS }, async () => {
+  it('equals its copy, and the imports of that copy’s exports', { timeout: TIMEOUT_MS }, async () => {
     await redis.start();
     await redis.run(manyKeys(KEY_COUNT));
     const expected = await redis.dump();
@@ -35,9 +36,18 @@ describe.skipIf(!HAS_REDIS)('a large Redis', () => {
     await succeed(first, 'import', redis.url);
     await expectCopy(first);
     await succeed(first, 'export', '--output', 'all.jsonl');
+    await succeed(first, 'export', '--output', 'all.rdb');
     await first.ok('stop');
     await second.startWithSteadyLeader(1);
     await succeed(second, 'import', first.path('all.jsonl'));
     await expectCopy(second);
+    await second.ok('stop');
+    await third.startWithSteadyLeader(1);
+    await succeed(third, 'import', first.path('all.rdb'));
+    // The deadlines in an RDB file may be 10 s late, as the TTLs in any export of a cluster may.
+    const contents = (keys: readonly DumpedKey[]) => keys.map(({ line, ttlMs }) => `${line} ${ttlMs > 0}`);
+    const copied = contents(await redis.dumpCluster(third.directory));
+    expect(copied).toHaveLength(KEY_COUNT);
+    expect(contents(expected).find((line, at) => line !== copied[at])).toBeUndefined();
   });
 });

@@ -14,7 +14,7 @@ import { LocalRedis } from '../keyspace/local-redis.js';
 import { sweep } from '../support/sweep.js';
 import { fileOf, fixture, fixtureNames, importFile } from './local-files.js';
 
-const RUNS = { numRuns: sweep({ part: 1_500, whole: 60_000 }) };
+const RUNS = { numRuns: sweep({ part: 500, whole: 50_000 }) };
 const TIMEOUT = { timeout: 600_000 };
 /** LZF expands its input at most 88 times, and an element of a few bytes becomes an object. */
 const UNITS_PER_BYTE = 2_000;

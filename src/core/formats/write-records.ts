@@ -41,7 +41,7 @@ export function writeRecords(
   return chunksOf(records, line, header);
 }
 
-/** Only JSON Lines can hold Redis keys. */
+/** Writes JSON Lines, because CSV cannot hold Redis keys. */
 export function writePieces(pieces: Iterable<KeyPiece>): Generator<string, void> {
   return chunksOf(pieces, lineOfPiece, '');
 }
