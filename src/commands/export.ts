@@ -10,12 +10,7 @@ import { noteAgeing } from '../cli/views/render-ageing.js';
 import { openBackup, openNewSnapshot, sortRecords } from '../core/backup/index.js';
 import { errorIdOf, OmnikvError } from '../core/errors.js';
 import { isStandardOutput, writeOutput } from '../core/files/index.js';
-import {
-  EXPORT_FORMATS,
-  writePieces,
-  writeRdb,
-  writeRecords,
-} from '../core/formats/index.js';
+import { EXPORT_FORMATS, writePieces, writeRdb, writeRecords } from '../core/formats/index.js';
 import { LISTPACK_FORMS, type ListpackForm } from '../core/rdb/index.js';
 import { printable } from '../core/text.js';
 import { describeKey, type KeyPiece } from '../core/transfer/index.js';
@@ -97,10 +92,15 @@ export default class Export extends ClusterCommand {
     this.output.success({ keys: this.#keyCount });
   }
 
-  async #write(path: string, chunks: AsyncIterable<string | Uint8Array>, isBinary: boolean): Promise<void> {
+  async #write(
+    path: string,
+    chunks: AsyncIterable<string | Uint8Array>,
+    isBinary: boolean,
+  ): Promise<void> {
     const { interruption } = this;
     const bytes = async function* () {
-      for await (const chunk of chunks) yield typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
+      for await (const chunk of chunks)
+        yield typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
     };
     interruption.begin();
     try {
@@ -174,6 +174,9 @@ function formatOfName(path: string): Format {
 function cannotHold(redisKeys: string): OmnikvError {
   const message = `the data has ${redisKeys} with a type, database or name that CSV cannot hold`;
   return new OmnikvError('OMNIKV_USAGE', `${message}; nothing was exported`, {
-    suggestions: ['--format jsonl and --format rdb export everything', '--native-only leaves those keys out'],
+    suggestions: [
+      '--format jsonl and --format rdb export everything',
+      '--native-only leaves those keys out',
+    ],
   });
 }

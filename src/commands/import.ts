@@ -24,7 +24,13 @@ import { progressBar } from '../cli/terminal/progress-bar.js';
 import type { Client } from '../core/client/index.js';
 import { bytesOfText } from '../core/codec/byte-string.js';
 import { OmnikvError } from '../core/errors.js';
-import { Input, kindOfInput, nameOfInput, openSeekable, rejectOtherKind } from '../core/files/index.js';
+import {
+  Input,
+  kindOfInput,
+  nameOfInput,
+  openSeekable,
+  rejectOtherKind,
+} from '../core/files/index.js';
 import {
   detectFormat,
   IMPORT_FORMATS,
@@ -52,6 +58,9 @@ const URL_FLAGS = ['password-file', 'redis-ca'] as const;
 interface RedisFlags extends BatchFlags {
   readonly prefix: string | undefined;
   readonly 'dry-run': boolean | undefined;
+  readonly format: string | undefined;
+  readonly 'password-file': string | undefined;
+  readonly 'redis-ca': string | undefined;
   readonly 'skip-unsupported': boolean;
 }
 
@@ -113,14 +122,7 @@ export default class Import extends BatchCommand {
     const { args, flags } = await this.parse(Import);
     const { prefix, encoding, 'dry-run': isDryRun } = flags;
     if (isUrl(args.file ?? '')) {
-      rejectFlags(flags, ['format', ...TEXT_FLAGS], 'a file');
-      if (!isDryRun) this.reachCluster(flags);
-      const source = await openServerSource(args.file!, {
-        passwordFile: flags['password-file'],
-        authorityFile: flags['redis-ca'],
-        signal: this.interruption.signal,
-      });
-      await this.#importRedis(source, 'redis', flags);
+      await this.#importUrl(args.file!, flags);
       return;
     }
     rejectFlags(flags, URL_FLAGS, 'a Redis URL');
@@ -242,7 +244,18 @@ export default class Import extends BatchCommand {
     signal.throwIfAborted();
   }
 
-  async #importRdb(input: Input, flags: RedisFlags & { format: string | undefined }) {
+  async #importUrl(url: string, flags: RedisFlags): Promise<void> {
+    rejectFlags(flags, ['format', ...TEXT_FLAGS], 'a file');
+    if (flags['dry-run'] !== true) this.reachCluster(flags);
+    const source = await openServerSource(url, {
+      passwordFile: flags['password-file'],
+      authorityFile: flags['redis-ca'],
+      signal: this.interruption.signal,
+    });
+    await this.#importRedis(source, 'redis', flags);
+  }
+
+  async #importRdb(input: Input, flags: RedisFlags): Promise<void> {
     rejectFlags(flags, TEXT_FLAGS, 'a text file');
     if (flags.format !== undefined && flags.format !== 'rdb') {
       throw usageError('import', `${nameOfInput(input.path)} is an RDB file: omit --format`);
@@ -346,7 +359,9 @@ export default class Import extends BatchCommand {
 
 /** `owner` is the kind of input that the flags apply to. */
 function rejectFlags(flags: object, names: readonly string[], owner: string): void {
-  const given = Object.entries(flags).find(([name, value]) => names.includes(name) && value !== undefined);
+  const given = Object.entries(flags).find(
+    ([name, value]) => names.includes(name) && value !== undefined,
+  );
   if (given !== undefined) throw usageError('import', `--${given[0]} is only for ${owner}`);
 }
 

@@ -100,13 +100,16 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     onTestFinished(() => loaded.dispose());
     await loaded.start('redis-server', readFileSync(path));
     // An exported TTL may be 10 s too long, so other tests compare the times.
-    const contents = (keys: readonly DumpedKey[]) => keys.map(({ line, ttlMs }) => [line, ttlMs > 0]);
+    const contents = (keys: readonly DumpedKey[]) =>
+      keys.map(({ line, ttlMs }) => [line, ttlMs > 0]);
     expect(contents(await loaded.dump())).toEqual(contents(expected));
 
     await loaded.run([['SET', 'native', 'changed']]);
     writeFileSync(second.path('dump.gz'), gzipSync(await loaded.save()));
     expect(await second.ok('import', 'dump.gz')).toBe(`imported ${SAMPLE_KEY_COUNT} keys (rdb)`);
-    expect(contents(await redis.dumpCluster(second.directory))).toEqual(contents(await loaded.dump()));
+    expect(contents(await redis.dumpCluster(second.directory))).toEqual(
+      contents(await loaded.dump()),
+    );
   });
 
   it.each(['jsonl', 'csv', 'rdb'])('keeps a TTL of 500 years in the format %s', async (format) => {

@@ -20,34 +20,39 @@ describe.skipIf(!HAS_REDIS)('a large Redis', () => {
     await Promise.all([redis, first, second, third].map(async (each) => await each.dispose()));
   });
 
-  it('equals its copy, and the imports of that copy’s exports', { timeout: TIMEOUT_MS }, async () => {
-    await redis.start();
-    await redis.run(manyKeys(KEY_COUNT));
-    const expected = await redis.dump();
-    expect(expected).toHaveLength(KEY_COUNT);
-    const succeed = async (cluster: TempCluster, ...args: string[]) => {
-      const { status, stderr } = await cluster.run([...args, '--timeout', '120s'], OPTIONS);
-      expect(status, stderr).toBe(0);
-    };
-    const expectCopy = async ({ directory }: TempCluster) => {
-      expect(firstDifference(await redis.dumpCluster(directory), expected)).toBeUndefined();
-    };
-    await first.startWithSteadyLeader(1);
-    await succeed(first, 'import', redis.url);
-    await expectCopy(first);
-    await succeed(first, 'export', '--output', 'all.jsonl');
-    await succeed(first, 'export', '--output', 'all.rdb');
-    await first.ok('stop');
-    await second.startWithSteadyLeader(1);
-    await succeed(second, 'import', first.path('all.jsonl'));
-    await expectCopy(second);
-    await second.ok('stop');
-    await third.startWithSteadyLeader(1);
-    await succeed(third, 'import', first.path('all.rdb'));
-    // The deadlines in an RDB file may be 10 s late, as the TTLs in any export of a cluster may.
-    const contents = (keys: readonly DumpedKey[]) => keys.map(({ line, ttlMs }) => `${line} ${ttlMs > 0}`);
-    const copied = contents(await redis.dumpCluster(third.directory));
-    expect(copied).toHaveLength(KEY_COUNT);
-    expect(contents(expected).find((line, at) => line !== copied[at])).toBeUndefined();
-  });
+  it(
+    'equals its copy, and the imports of that copy’s exports',
+    { timeout: TIMEOUT_MS },
+    async () => {
+      await redis.start();
+      await redis.run(manyKeys(KEY_COUNT));
+      const expected = await redis.dump();
+      expect(expected).toHaveLength(KEY_COUNT);
+      const succeed = async (cluster: TempCluster, ...args: string[]) => {
+        const { status, stderr } = await cluster.run([...args, '--timeout', '120s'], OPTIONS);
+        expect(status, stderr).toBe(0);
+      };
+      const expectCopy = async ({ directory }: TempCluster) => {
+        expect(firstDifference(await redis.dumpCluster(directory), expected)).toBeUndefined();
+      };
+      await first.startWithSteadyLeader(1);
+      await succeed(first, 'import', redis.url);
+      await expectCopy(first);
+      await succeed(first, 'export', '--output', 'all.jsonl');
+      await succeed(first, 'export', '--output', 'all.rdb');
+      await first.ok('stop');
+      await second.startWithSteadyLeader(1);
+      await succeed(second, 'import', first.path('all.jsonl'));
+      await expectCopy(second);
+      await second.ok('stop');
+      await third.startWithSteadyLeader(1);
+      await succeed(third, 'import', first.path('all.rdb'));
+      // The deadlines in an RDB file may be 10 s late, as the TTLs in any export of a cluster may.
+      const contents = (keys: readonly DumpedKey[]) =>
+        keys.map(({ line, ttlMs }) => `${line} ${ttlMs > 0}`);
+      const copied = contents(await redis.dumpCluster(third.directory));
+      expect(copied).toHaveLength(KEY_COUNT);
+      expect(contents(expected).find((line, at) => line !== copied[at])).toBeUndefined();
+    },
+  );
 });

@@ -86,7 +86,10 @@ describe('a file', () => {
 
   it('may have hashes that share a template', async () => {
     const template = '\xf2\x07\x02\x01a\x01b';
-    await importFile(redis, fileOf(HEAD, template, `\x1e\x01x${packed(7, 1, 'v')}`, '\x20\x01y\x07\x01p\x01q'));
+    await importFile(
+      redis,
+      fileOf(HEAD, template, `\x1e\x01x${packed(7, 1, 'v')}`, '\x20\x01y\x07\x01p\x01q'),
+    );
     expect([ask('HGETALL x'), ask('HGETALL y')]).toEqual([
       ['a', '1', 'b', 'v'],
       ['a', 'p', 'b', 'q'],

@@ -21,9 +21,9 @@ const INTEGERS = [0, 7, 12, 13, 14, 15, 16, 23, 24, 31, 32, 63].flatMap((bits) =
   return [power - 1n, power, -power, -power - 1n].map(String);
 });
 /** The encodings of a length change near these sizes. */
-const STRINGS = [0, 63, 64, 125, 126, 127, 253, 254, 4_095, 4_096, 16_377, 16_378, 16_379, 16_384].map(
-  (length) => 'abc'.repeat(length).slice(0, length),
-);
+const STRINGS = [
+  0, 63, 64, 125, 126, 127, 253, 254, 4_095, 4_096, 16_377, 16_378, 16_379, 16_384,
+].map((length) => 'abc'.repeat(length).slice(0, length));
 
 const words = (text: string) => text.split(' ');
 const names = (count: number) => Array.from({ length: count }, (_, at) => `e${at}`);
@@ -92,7 +92,10 @@ export const EXTRA_COMMANDS: readonly Arguments[] = [
  * Reads every key with ordinary commands, and returns a digest of each by its name. `nowMs` is the
  * server's time.
  */
-export async function summarize(exchange: Exchange, nowMs: number): Promise<Record<string, string>> {
+export async function summarize(
+  exchange: Exchange,
+  nowMs: number,
+): Promise<Record<string, string>> {
   const contents = new Map<string, unknown[]>();
   const summary: [string, string][] = [];
   const source = new RedisSource(exchange, { db: undefined, name: 'the server' });
@@ -121,6 +124,8 @@ function itemsOf({ content }: KeyPiece): readonly unknown[] {
   }
   if (content.type !== 'stream') return content.value;
   return content.value.map((item) =>
-    item.kind === 'pending' ? { ...item, deliveredMs: Math.floor(item.deliveredMs / HOUR_MS) } : item,
+    item.kind === 'pending'
+      ? { ...item, deliveredMs: Math.floor(item.deliveredMs / HOUR_MS) }
+      : item,
   );
 }

@@ -20,7 +20,9 @@ function scripted(answers: Readonly<Record<string, unknown>>): RedisSource {
     Object.entries(answers).find(([start]) => args.join(' ').startsWith(start))?.[1] ??
     new RejectionError('ERR unknown command');
   const exchange = async (_db: number, commands: readonly (readonly string[])[]) =>
-    await Promise.resolve(commands.map(answerTo).map((each) => (each instanceof Function ? (each() as unknown) : each)));
+    await Promise.resolve(
+      commands.map(answerTo).map((each) => (each instanceof Function ? (each() as unknown) : each)),
+    );
   return new RedisSource(exchange as unknown as Exchange, {
     db: undefined,
     name: 'redis://source:6379',
@@ -158,7 +160,10 @@ describe('a Redis URL', () => {
   });
 
   it('may have the schemes of Valkey', () => {
-    expect(['valkey://h', 'valkeys://h'].map((url) => parseRedisUrl(url).isTls)).toEqual([false, true]);
+    expect(['valkey://h', 'valkeys://h'].map((url) => parseRedisUrl(url).isTls)).toEqual([
+      false,
+      true,
+    ]);
   });
 
   it.each([

@@ -1,7 +1,14 @@
 /** Files that a user names on the command line: paths, `-`, pipes and gzip. */
 
 export { kindOfInput, rejectOtherKind } from './file-kind.js';
-export { adviceForDirectory, APPEND_ONLY_ADVICE, Input, nameOfInput, openRawInput, readError } from './input.js';
+export {
+  adviceForDirectory,
+  APPEND_ONLY_ADVICE,
+  Input,
+  nameOfInput,
+  openRawInput,
+  readError,
+} from './input.js';
 export { isStandardOutput, writeOutput } from './output.js';
 export { openSeekable, type SeekableFile } from './seekable.js';
 export { TemporaryFile } from './temporary-file.js';

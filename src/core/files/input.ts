@@ -2,7 +2,15 @@
  * Reads a file, a pipe or standard input (`-`) once, from front to back.
  */
 
-import { constants, createReadStream, existsSync, fstatSync, openSync, readdirSync, statSync } from 'node:fs';
+import {
+  constants,
+  createReadStream,
+  existsSync,
+  fstatSync,
+  openSync,
+  readdirSync,
+  statSync,
+} from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { pipeline, type Readable } from 'node:stream';
@@ -21,7 +29,7 @@ const READ_FAILURES: Readonly<Record<string, string>> = {
 };
 
 export const APPEND_ONLY_ADVICE = [
-  "Only Redis can replay an append-only log: start redis-server --appendonly yes on a copy of it.",
+  'Only Redis can replay an append-only log: start redis-server --appendonly yes on a copy of it.',
   'Then import that server by its redis:// URL, or the file that redis-cli --rdb dump.rdb writes.',
 ] as const;
 

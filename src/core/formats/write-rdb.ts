@@ -3,7 +3,14 @@
 import { arrayOfBytes, bytesOfText, type ByteString } from '../codec/byte-string.js';
 import { TemporaryFile } from '../files/index.js';
 import { bytesOfValue } from '../kv/redis/native-keys.js';
-import { databaseRecord, expiryRecord, fileHead, sealFile, ValueWriter, type ListpackForm } from '../rdb/index.js';
+import {
+  databaseRecord,
+  expiryRecord,
+  fileHead,
+  sealFile,
+  ValueWriter,
+  type ListpackForm,
+} from '../rdb/index.js';
 import type { KeyPiece } from '../transfer/key-piece.js';
 import { editsOf } from '../transfer/piece-edits.js';
 import type { KeyRecord } from './record.js';
@@ -36,7 +43,10 @@ function pieceOf({ key, value, ttlMs }: KeyRecord): KeyPiece {
   return { db: 0, key: bytesOfText(key), part: 0, isLast: true, ttlMs, content };
 }
 
-function* chunksOf(pieces: Iterable<KeyPiece>, { nowMs, chooseForm }: RdbOptions): Generator<Uint8Array, void> {
+function* chunksOf(
+  pieces: Iterable<KeyPiece>,
+  { nowMs, chooseForm }: RdbOptions,
+): Generator<Uint8Array, void> {
   const body = new Body();
   let chunk = fileHead(nowMs);
   let selected: number | undefined;

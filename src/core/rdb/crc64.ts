@@ -26,7 +26,7 @@ export class Crc64 {
   add(bytes: Uint8Array): this {
     let high = this.#high;
     let low = this.#low;
-    for (let at = 0; at < bytes.length; at++) {
+    for (let at = 0, end = bytes.length; at < end; at++) {
       const index = (low ^ bytes[at]!) & 255;
       low = ((low >>> 8) | (high << 24)) ^ LOW[index]!;
       high = (high >>> 8) ^ HIGH[index]!;

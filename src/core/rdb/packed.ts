@@ -128,7 +128,10 @@ export function nextInteger(elements: Elements): number | bigint {
   return element;
 }
 
-export function encodeListpack(elements: readonly Element[], chooseForm: ChooseForm = () => 'old'): ByteString {
+export function encodeListpack(
+  elements: readonly Element[],
+  chooseForm: ChooseForm = () => 'old',
+): ByteString {
   let body = '';
   for (const element of elements) {
     const encoded = typeof element === 'string' ? packString(element) : packInteger(element);

@@ -37,7 +37,8 @@ export class ValueWriter {
 
   /** A file has the name of the key in the head, and a payload of DUMP has none. */
   head(key?: ByteString): ByteString {
-    const count = this.#type === 'string' ? '' : encodeLength(this.#stream?.nodeCount ?? this.#count);
+    const count =
+      this.#type === 'string' ? '' : encodeLength(this.#stream?.nodeCount ?? this.#count);
     return byte(TYPES[this.#type]) + (key === undefined ? '' : encodeString(key)) + count;
   }
 }

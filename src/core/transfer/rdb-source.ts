@@ -82,7 +82,8 @@ export class RdbSource implements ImportSource {
     let count = 0;
     const { position, checksum } = yield* this.#records(() => (++count % 1_000 ? [] : [undefined]));
     this.#checkTail(position);
-    if (checksum === undefined) yield { note: 'the file has no checksum, so damage may go unnoticed' };
+    if (checksum === undefined)
+      yield { note: 'the file has no checksum, so damage may go unnoticed' };
     else if (!(yield* this.#hasChecksumAt(position))) throw this.#damaged('its checksum is wrong');
   }
 
@@ -123,7 +124,8 @@ export class RdbSource implements ImportSource {
   #checkTail(position: number): void {
     const tail = readByteString(this.#file.read(position, MAX_TAIL_BYTES));
     if (tail === '' || END_MARK.test(tail)) return;
-    if (!COMMAND_START.test(tail)) throw this.#damaged(`more data follows its end at byte ${position}`);
+    if (!COMMAND_START.test(tail))
+      throw this.#damaged(`more data follows its end at byte ${position}`);
     const message = `${this.#name} is an append-only log of Redis; nothing was imported`;
     throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: APPEND_ONLY_ADVICE });
   }
@@ -171,7 +173,9 @@ class Pass {
   *end(): Steps {
     const count = this.#expiredCount;
     if (count === 0) return;
-    yield { note: `left out ${count === 1 ? '1 key that has' : `${count} keys that have`} expired` };
+    yield {
+      note: `left out ${count === 1 ? '1 key that has' : `${count} keys that have`} expired`,
+    };
   }
 
   *#findingsOfKey(record: KeyRecord): Steps {
@@ -205,7 +209,13 @@ class Pass {
 }
 
 /** Yields nothing for an empty collection, and no last piece for a key with an obstacle. */
-function* piecesOf({ db, key, expiresAtMs, parts, findings }: KeyRecord): Generator<KeyPiece, void> {
+function* piecesOf({
+  db,
+  key,
+  expiresAtMs,
+  parts,
+  findings,
+}: KeyRecord): Generator<KeyPiece, void> {
   let part = 0;
   let held: string | Edit[] = [];
   let heldBytes = 0;

@@ -32,7 +32,8 @@ export function parseRedisUrl(text: string): RedisAddress {
   if (!URL.canParse(text)) throw invalid('cannot be parsed');
   const url = new URL(text);
   const isTls = SCHEMES.get(url.protocol);
-  if (isTls === undefined) throw invalid('must begin with redis://, rediss://, valkey:// or valkeys://');
+  if (isTls === undefined)
+    throw invalid('must begin with redis://, rediss://, valkey:// or valkeys://');
   if (url.hostname === '') throw invalid('has no host');
   if (url.search !== '' || url.hash !== '') throw invalid('must not have a query or a fragment');
   const path = /^(?:\/(\d{1,9})?)?$/.exec(url.pathname);

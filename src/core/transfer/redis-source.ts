@@ -106,7 +106,13 @@ export class RedisSource {
     return {
       writes: info.get('rdb_changes_since_last_save'),
       saves: `${info.get('rdb_saves')} ${info.get('rdb_last_save_time')}`,
-      calls: counts.length === 0 ? undefined : mayWrite.map(([count]) => count).sort().join(),
+      calls:
+        counts.length === 0
+          ? undefined
+          : mayWrite
+              .map(([count]) => count)
+              .sort()
+              .join(),
     };
   }
 
