@@ -46,7 +46,7 @@ const MODULES = {
   files:     { imports: ['platform'], node: ANY },
   transfer:  { imports: ['client/(client|large-batches)', 'keyspace/batch', 'keyspace/execution/overlay', 'kv/model'], types: ['client', 'keyspace'], node: ['net'], packages: ['ioredis'] },
   formats:   { imports: ['files', 'kv/model', 'transfer/key-piece'], node: ['buffer', 'stream', 'util', 'v8'], packages: ['@streamparser/json', 'csv-parse', 'zod'] },
-  backup:    { imports: ['client', 'cluster', 'files', 'formats', 'kv', 'platform', 'storage', 'wire', BALLOT], types: ['config', 'transfer'], node: ['path', 'timers'] },
+  backup:    { imports: ['certificates', 'client', 'cluster', 'files', 'formats', 'kv', 'platform', 'storage', 'wire', BALLOT], types: ['config', 'transfer'], node: ['path', 'timers'] },
   redis:     { imports: ['certificates', 'keyspace', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
   dashboard: { imports: ['admin', 'client', 'cluster', 'kv/model', 'platform', 'transfer'], node: ANY, packages: ['execa'] },
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', REAL_TIME], node: ANY },

@@ -10,7 +10,14 @@ import { indexFlag } from '../cli/base/flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
-import { backupSource, nodeSource, restoreCluster } from '../core/backup/index.js';
+import { renderRestoredAccess, type RestoredAccess } from '../cli/views/render-restored-access.js';
+import {
+  backupSource,
+  nodeSource,
+  readSavedAuthority,
+  restoreCluster,
+  usersOf,
+} from '../core/backup/index.js';
 import type { NodeSource, RestoreReport } from '../core/backup/index.js';
 import { DEFAULT_INIT_NODES } from '../core/cluster/index.js';
 import { ClusterLayout } from '../core/config/cluster-layout.js';
@@ -45,6 +52,11 @@ export default class Restore extends BaseCommand {
     }),
     nodes: indexFlag({ description: 'how many nodes the new cluster gets (3)' }),
     'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the data' }),
+    'keep-users': boolean({ description: 'keep the Redis users and their passwords' }),
+    'keep-authority': string({
+      description: 'keep the certificate authority from this copy of tls/; never after a theft',
+      helpValue: 'DIR',
+    }),
     force: boolean({ description: 'move the data of a stopped cluster aside first' }),
     ...networkFlags(),
   };
@@ -66,6 +78,11 @@ export default class Restore extends BaseCommand {
         'a backup is not read from a terminal: name a file, or pipe it in',
       );
     }
+    const saved = flags['keep-authority'];
+    if (saved === '') throw usageError('restore', '--keep-authority is empty');
+    // The directory may be the one that --force moves aside, so it is read first.
+    const authority = saved === undefined ? undefined : readSavedAuthority(pathOf(saved));
+    const keepsUsers = flags['keep-users'];
     const layout = new ClusterLayout({
       directory: pathOf(flags.dir ?? ''),
       fileSystem: nodeFileSystem,
@@ -74,6 +91,7 @@ export default class Restore extends BaseCommand {
     const report = await this.step('restoring', async () => {
       const node = flags.from && (await nodeSource(...flags.from.map(pathOf)));
       const source = node ?? (await backupSource(args.file!));
+      const users = usersOf(source);
       this.interruption.begin();
       const made = await restoreCluster({
         source,
@@ -84,16 +102,24 @@ export default class Restore extends BaseCommand {
         typed: flags.from === undefined ? 'omnikv restore FILE' : 'omnikv restore --from DIR',
         signal: this.interruption.signal,
         keepsDeadlines: flags['keep-deadlines'],
+        users: keepsUsers ? users : undefined,
+        authority,
       }).finally(() => {
         this.interruption.end();
         source.close();
       });
-      return { made, node };
+      return { made, node, users };
     });
-    this.#show(report.made, report.node, isAwaited);
+    const access = { users: report.users, keepsUsers, keepsAuthority: authority !== undefined };
+    this.#show(report.made, report.node, access, isAwaited);
   }
 
-  #show(report: RestoreReport, node: NodeSource | undefined, isAwaited: boolean): void {
+  #show(
+    report: RestoreReport,
+    node: NodeSource | undefined,
+    access: RestoredAccess,
+    isAwaited: boolean,
+  ): void {
     const { movedTo, pids, directory, state } = report;
     const { undecidedCount, path: from, members, seenPids = [] } = node ?? {};
     const seenMembers = members?.filter((pid) => seenPids.includes(pid));
@@ -121,6 +147,7 @@ export default class Restore extends BaseCommand {
         "this machine's clock seems wrong, so another restore of the same data may reuse this cluster's versions",
       );
     }
+    const accessFields = renderRestoredAccess(this.output, access);
     if (movedTo !== undefined) this.output.note(`the old data is in ${movedTo}`);
     const next = isAwaited ? 'omnikv run --members now starts this node' : 'next: omnikv start';
     if (!this.output.isJson) this.output.note(next);
@@ -137,6 +164,7 @@ export default class Restore extends BaseCommand {
       expiringKeyCount: state.expiringKeyCount,
       expiredKeyCount: state.overdueKeyCount,
       droppedTicketCount: state.droppedTicketCount,
+      ...accessFields,
     });
   }
 }

@@ -1,11 +1,12 @@
 /** Backups, restores and the state behind an export. */
 
+export { readSavedAuthority } from '../certificates/index.js';
 export { openNewSnapshot } from './new-snapshot.js';
 export { nodeSource, type NodeSource } from './node-source.js';
 export { openBackup } from './open-backup.js';
 export { readSnapshot } from './read-snapshot.js';
 export { restoreCluster, type RestoreReport } from './restore-cluster.js';
 export { sortRecords } from './sort-records.js';
-export { backupSource } from './state-source.js';
+export { backupSource, memorySource, usersOf, type StateSource } from './state-source.js';
 export { takeBackup } from './take-backup.js';
 export { verifyFiles } from './verify-files.js';

@@ -20,10 +20,9 @@ import { inspectLog, type InspectedItem } from '../storage/inspection.js';
 import { withIo } from '../storage/format/storage-errors.js';
 import { EMPTY_STATE } from '../storage/format/stored-state.js';
 import { decodeCommand } from '../kv/operations/command-codec.js';
-import { FragmentJoiner } from '../kv/redis/snapshot-fragments.js';
 import { nextTurn } from './ended.js';
 import { readSnapshot } from './read-snapshot.js';
-import type { StateSource } from './state-source.js';
+import { memorySource, type StateSource } from './state-source.js';
 
 export interface NodeSource extends StateSource {
   readonly path: string;
@@ -62,27 +61,11 @@ export async function nodeSource(...given: readonly string[]): Promise<NodeSourc
   }
   if (stateMachine.appliedIdx !== state.acceptedIdx) throw damaged(`${path}: entries are missing`);
   return {
+    ...memorySource(stateMachine, { clusterId, loggedBytes: replay.loggedBytes }),
     path,
-    snapshotIdx: state.acceptedIdx,
     undecidedCount: state.acceptedIdx - state.decidedIdx,
     seenPids: [...new Set(nodes.map(({ pid }) => pid))].sort((a, b) => a - b),
     members: changedMembersOf(stateMachine) ?? foundersOf(path),
-    *parts() {
-      const frozen = stateMachine.freeze();
-      const fragments = new FragmentJoiner();
-      try {
-        for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
-          const { loggedBytes } = replay;
-          // A restore writes only whole values, which the decoder of a backup has joined too.
-          if (part.kind === 'fragment') yield fragments.add(part) ?? part;
-          else yield part.kind === 'head' ? { ...part, clusterId, loggedBytes } : part;
-        }
-      } finally {
-        frozen.thaw();
-      }
-    },
-    // The state is in memory, so there is nothing to close.
-    close: () => undefined,
   };
 }
 

@@ -7,9 +7,11 @@
  * every earlier restore of the same backup (D39).
  */
 
+import type { Authority } from '../certificates/index.js';
 import type { Cluster } from '../cluster/directory/find-cluster.js';
 import { initCluster, type InitReport } from '../cluster/init-cluster.js';
 import type { NetworkConfig } from '../config/network-config.js';
+import type { StoredUser } from '../kv/model/access.js';
 import { membershipOf } from '../membership.js';
 import { ZERO_BALLOT } from '../omnipaxos/model/ballot.js';
 import { hostTimeReader } from '../platform/host-time.js';
@@ -51,6 +53,13 @@ export interface RestoreOptions {
   readonly nowMs?: number;
   /** Each key keeps the remaining time that it had in the source, however old that is. */
   readonly keepsDeadlines?: boolean;
+  /**
+   * The Redis users of the new cluster. Default: none. They must come from the latest state that is
+   * known, which may be later than `source`, so that no revoked user returns (D40).
+   */
+  readonly users?: readonly StoredUser[] | undefined;
+  /** The certificate authority of the new cluster. Default: a new one. */
+  readonly authority?: Authority | undefined;
 }
 
 export interface RestoreReport extends InitReport {
@@ -68,17 +77,19 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
   const hasUniqueVersions =
     clockIdx > Math.max(source.snapshotIdx, RESTORED_DISTANCE) && clockIdx <= MAX_CLOCK_IDX;
   const snapshotIdx = hasUniqueVersions ? clockIdx : source.snapshotIdx + RESTORED_DISTANCE;
-  const { keepsDeadlines = false } = options;
+  const { keepsDeadlines = false, users } = options;
   let state!: RestoredState;
   const report = await initCluster({
     directory,
     nodeCount,
     network: options.network,
+    authority: options.authority,
     mode,
     typed,
     fill: async (cluster) => {
+      const { clusterId } = cluster;
       for (const pid of cluster.pids) {
-        state = new RestoredState({ clusterId: cluster.clusterId, wallMs: nowMs, keepsDeadlines });
+        state = new RestoredState({ clusterId, wallMs: nowMs, keepsDeadlines, users });
         await fillNode(cluster, pid, { snapshotIdx, state }, options);
       }
     },

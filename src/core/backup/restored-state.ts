@@ -1,12 +1,14 @@
 /**
  * Converts an old cluster's state for a new cluster: drops locks, credentials, invitations and the
- * subscriptions of Redis gateways (D40), and ages deadlines (D41).
+ * subscriptions of Redis gateways (D40), replaces the Redis users, and ages deadlines (D41).
  *
  * A ticket is a client's place in a lock, as a holder or a waiter. Ageing advances the replicated
  * clock by the age of the state, so that keys with a TTL expire when they would have in the old
  * cluster.
  */
 
+import type { Coordination } from '../kv/frozen-state.js';
+import { levelOfUser, NO_ACCESS, type StoredUser } from '../kv/model/access.js';
 import { isDue, NO_EXPIRY, type Expiry } from '../kv/model/expiry.js';
 import { REDIS_DATABASES } from '../kv/model/format-constants.js';
 import type { CommandReply } from '../kv/operations/replies.js';
@@ -18,6 +20,8 @@ export interface RestoredStateOptions {
   /** The wall clock. */
   readonly wallMs: number;
   readonly keepsDeadlines: boolean;
+  /** The Redis users of the new cluster. Default: none. */
+  readonly users?: readonly StoredUser[] | undefined;
 }
 
 /** One instance converts one state. Its counts are complete after the last part. */
@@ -70,8 +74,8 @@ export class RestoredState {
   }
 
   #convertHead(head: Extract<StatePart, { kind: 'head' }>): StatePart {
-    const { clusterId, wallMs, keepsDeadlines } = this.#options;
-    const { coordination } = head;
+    const { clusterId, wallMs, keepsDeadlines, users = [] } = this.#options;
+    const coordination = withLevelFor(users, head.coordination);
     this.ageing = ageingOf(coordination, keepsDeadlines ? undefined : wallMs);
     return {
       ...head,
@@ -79,7 +83,7 @@ export class RestoredState {
       // The members of the old cluster are not those of the new one.
       configuration: undefined,
       // A credential that was revoked after the backup must not return (D40).
-      access: undefined,
+      access: users.length === 0 ? undefined : { ...NO_ACCESS, users },
       coordination: coordination && {
         ...coordination,
         nowMs: this.ageing.logMs,
@@ -88,6 +92,16 @@ export class RestoredState {
       },
     };
   }
+}
+
+/** The users may come from a later state, whose feature level is higher. */
+function withLevelFor(
+  users: readonly StoredUser[],
+  coordination: Coordination | undefined,
+): Coordination | undefined {
+  if (users.length === 0) return coordination;
+  const level = Math.max(coordination?.level ?? 0, ...users.map(levelOfUser));
+  return { nowMs: 0, wallMs: 0, quotaBytes: undefined, ...coordination, level };
 }
 
 /**

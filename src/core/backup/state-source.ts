@@ -1,5 +1,8 @@
 /** A source of the complete state from which a cluster is restored. */
 
+import type { KvStateMachine } from '../kv/kv-state-machine.js';
+import type { StoredUser } from '../kv/model/access.js';
+import { FragmentJoiner } from '../kv/redis/snapshot-fragments.js';
 import type { SnapshotEnd, SnapshotPart } from '../wire/snapshot-codec.js';
 import { nextTurn } from './ended.js';
 import { openBackup } from './open-backup.js';
@@ -16,6 +19,36 @@ export interface StateSource {
    */
   parts(): Iterable<StatePart>;
   close(): void;
+}
+
+/** The Redis users of a state. Only its first part is read. */
+export function usersOf(source: Pick<StateSource, 'parts'>): readonly StoredUser[] {
+  const [head] = source.parts();
+  return (head?.kind === 'head' ? head.access?.users : undefined) ?? [];
+}
+
+/** A state in memory. No entry may be applied to it while the source is in use. */
+export function memorySource(
+  stateMachine: KvStateMachine,
+  { clusterId, loggedBytes }: { readonly clusterId: string; readonly loggedBytes: number },
+): StateSource {
+  return {
+    snapshotIdx: stateMachine.appliedIdx,
+    *parts() {
+      const frozen = stateMachine.freeze();
+      const fragments = new FragmentJoiner();
+      try {
+        for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
+          // A restore writes only whole values, which the decoder of a backup has joined too.
+          if (part.kind === 'fragment') yield fragments.add(part) ?? part;
+          else yield part.kind === 'head' ? { ...part, clusterId, loggedBytes } : part;
+        }
+      } finally {
+        frozen.thaw();
+      }
+    },
+    close: () => undefined,
+  };
 }
 
 /**

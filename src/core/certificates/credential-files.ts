@@ -11,14 +11,17 @@
 
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync, linkSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 
 import type { ClusterLayout } from '../config/cluster-layout.js';
+import { OmnikvError, reasonOf } from '../errors.js';
 import type { Credentials } from '../identity.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { systemError } from '../system-error.js';
 import { decode, pemBlocks, readCredentials, readPemFile, unusable } from './credentials.js';
 import { createAuthority, createKey, issueCertificates, type Authority } from './issue.js';
+
+type AuthorityPaths = Pick<ClusterLayout, 'authorityFile' | 'authorityKeyFile'>;
 
 /** Throws `OMNIKV_NO_CREDENTIALS`, also if the certificate is not that of this node. */
 export function readNodeCredentials(
@@ -37,7 +40,7 @@ export function readNodeCredentials(
 }
 
 /** Reads `tls/ca.key` and the certificate that matches it. Throws `OMNIKV_NO_CREDENTIALS`. */
-export function readAuthority(layout: ClusterLayout): Authority {
+export function readAuthority(layout: AuthorityPaths): Authority {
   const { authorityFile, authorityKeyFile } = layout;
   const privateKey = readPemFile(authorityKeyFile);
   const key = decode(authorityKeyFile, 'the private key', () => createPrivateKey(privateKey));
@@ -49,6 +52,31 @@ export function readAuthority(layout: ClusterLayout): Authority {
     );
   }
   return { certificate: certificate.toString(), privateKey };
+}
+
+/** Reads a copy of `tls/`, or a directory that contains one. Throws `OMNIKV_NO_CREDENTIALS`. */
+export function readSavedAuthority(directory: string): Authority {
+  const inner = join(directory, 'tls');
+  const path = !existsSync(join(directory, 'ca.key')) && existsSync(inner) ? inner : directory;
+  try {
+    const authorityFile = join(path, 'ca.pem');
+    return readAuthority({ authorityFile, authorityKeyFile: join(path, 'ca.key') });
+  } catch (error) {
+    throw new OmnikvError('OMNIKV_NO_CREDENTIALS', reasonOf(error), {
+      suggestions: ["Name a copy of a node's tls/ directory, with both ca.pem and ca.key."],
+    });
+  }
+}
+
+/** Stores an existing authority. Throws `OMNIKV_NO_CREDENTIALS` if the directory has another. */
+export function installAuthority(layout: ClusterLayout, authority: Authority): void {
+  // The certificate comes first, because it is what marks the key as omnikv's.
+  createKeyFile(layout.authorityFile, authority.certificate);
+  if (readPemFile(layout.authorityFile) !== authority.certificate) {
+    throw unusable(layout.authorityFile, 'it holds another authority');
+  }
+  createKeyFile(layout.authorityKeyFile, authority.privateKey);
+  readAuthority(layout);
 }
 
 /**
@@ -64,7 +92,7 @@ export function authorityFiles(layout: ClusterLayout): readonly string[] {
   return [layout.authorityKeyFile, layout.authorityFile].filter((path) => existsSync(path));
 }
 
-function ownAuthorities({ authorityFile }: ClusterLayout): readonly X509Certificate[] {
+function ownAuthorities({ authorityFile }: AuthorityPaths): readonly X509Certificate[] {
   return pemBlocks(readPemFile(authorityFile), 'CERTIFICATE')
     .map((block) => decode(authorityFile, 'a certificate', () => new X509Certificate(block)))
     .filter(({ subjectAltName }) => subjectAltName?.startsWith('URI:omnikv://'));

@@ -5,8 +5,10 @@ export {
   createKeyFile,
   ensureAuthority,
   ensureNodeCredentials,
+  installAuthority,
   readAuthority,
   readNodeCredentials,
+  readSavedAuthority,
 } from './credential-files.js';
 export { parseCredentials, readCredentials } from './credentials.js';
 export type { InvitationToken } from './invitation.js';

@@ -10,7 +10,13 @@ import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 
-import { authorityFiles, ensureAuthority, ensureNodeCredentials } from '../certificates/index.js';
+import {
+  authorityFiles,
+  ensureAuthority,
+  ensureNodeCredentials,
+  installAuthority,
+  type Authority,
+} from '../certificates/index.js';
 import { CLUSTER_FORMAT } from '../config/cluster-config.js';
 import { ClusterLayout } from '../config/cluster-layout.js';
 import { withPortOffset, type NetworkConfig } from '../config/network-config.js';
@@ -62,6 +68,8 @@ export interface InitClusterOptions {
   readonly storage?: StorageSettings | undefined;
   /** The addresses of node 1. Each further node gets the next port. Default: no port is open. */
   readonly network?: NetworkConfig | undefined;
+  /** The certificate authority of an earlier cluster. Default: a new one, if a port is open. */
+  readonly authority?: Authority | undefined;
   /**
    * Fills the new data directories before the marker file is written. If it fails, the new data
    * directories and configuration files are removed.
@@ -162,7 +170,7 @@ export async function initIfEmpty(directory: string): Promise<InitReport | undef
 
 async function build(
   cluster: Cluster,
-  { storage, fill, network: first, hasRedis }: InitClusterOptions,
+  { storage, fill, network: first, authority, hasRedis }: InitClusterOptions,
 ): Promise<void> {
   const { layout, fileSystem, clusterId, pids } = cluster;
   const { createDataDirectory } = await import('../storage/index.js');
@@ -189,6 +197,7 @@ async function build(
     }
     throw error;
   });
+  if (authority !== undefined) installAuthority(layout, authority);
   if (first !== undefined) {
     await ensureAuthority(layout, clusterId);
     await ensureNodeCredentials(layout, clusterId, pids);

@@ -28,6 +28,8 @@ import {
   MAX_INVITATIONS,
   MAX_USERS,
   REDIS_DATABASES,
+  REDIS_LEVEL,
+  LARGE_DATA_LEVEL,
 } from './format-constants.js';
 import type { Role } from './rights.js';
 import type { Violation } from './validate.js';
@@ -71,8 +73,13 @@ export interface User extends UserOffer {
 }
 
 export interface StoredUser extends User {
-  /** The SHA-256 of the password, in hex. The password is random, so it needs no salt. */
+  /**
+   * In hex. For a random password this is its SHA-256. For a chosen one it is the scrypt of that
+   * SHA-256 with `salt`.
+   */
   readonly passwordHash: string;
+  /** In hex. Only a chosen password has one. */
+  readonly salt?: string | undefined;
 }
 
 export interface Redemption {
@@ -163,6 +170,11 @@ export function isRemoved({ lastPid, nodes }: Roster, node: number): boolean {
 /** The invitation that gave the node its id, while the state still has it. */
 export function invitationOf(state: AccessState, node: number): Invitation | undefined {
   return state.invitations.find(({ redemption }) => redemption?.pid === node);
+}
+
+/** The feature level that a state with this user needs. */
+export function levelOfUser({ salt }: Pick<StoredUser, 'salt'>): number {
+  return salt === undefined ? REDIS_LEVEL : LARGE_DATA_LEVEL;
 }
 
 export function checkName(name: string): Violation | undefined {

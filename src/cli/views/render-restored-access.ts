@@ -1,0 +1,26 @@
+/** Tells which clients a restored cluster still admits, and what the others must do. */
+
+import type { User } from '../../core/kv/model/access.js';
+import type { JsonObject, Output } from '../terminal/output.js';
+
+export interface RestoredAccess {
+  /** The Redis users of the latest state that is known of the old cluster. */
+  readonly users: readonly User[];
+  readonly keepsUsers: boolean;
+  readonly keepsAuthority: boolean;
+}
+
+/** Prints the notes, and returns the fields for the command's JSON result. */
+export function renderRestoredAccess(output: Output, access: RestoredAccess): JsonObject {
+  const { users, keepsUsers, keepsAuthority } = access;
+  const names = users.map(({ name }) => name);
+  if (keepsUsers) output.note(`Redis users kept: ${names.join(', ') || 'there were none'}`);
+  else if (names.length > 0) {
+    output.warn(`Redis users dropped: ${names.join(', ')}; --keep-users keeps them`);
+  }
+  return {
+    keptUsers: keepsUsers ? names : [],
+    droppedUsers: keepsUsers ? [] : names,
+    keptAuthority: keepsAuthority,
+  };
+}
