@@ -40,7 +40,7 @@ const MODULES = {
   compat:    { imports: ['checker/recording', 'client', 'kv/model', 'kv/operations', REAL_TIME], types: ['kv', 'omnipaxos', 'wire', PORTS], node: ['util'] },
   load:      { imports: ['client', PORTS], types: ['kv'] },
   simulator: { imports: ['checker', 'client/(callback-client|coordination)', 'keyspace/batch', 'kv', 'machine', 'omnipaxos', 'replica', 'storage', 'wire', PORTS], types: ['client', 'keyspace/model'] },
-  admin:     { imports: ['client', 'config', 'kv/model', 'platform/node/node-random', BALLOT, LINK_FAULT, DISK_FAULT, REAL_TIME], types: ['kv', 'wire'], node: ['crypto'] },
+  admin:     { imports: ['client', 'config', 'kv/model', 'platform/node/(node-random|scrypt)', BALLOT, LINK_FAULT, DISK_FAULT, REAL_TIME], types: ['kv', 'wire'], node: ['crypto'] },
   cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'keyspace/batch', 'keyspace/commands/feature-level', 'platform', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['proper-lockfile'] },
   api:       { imports: ['client', 'cluster/directory', 'compat'] },
   files:     { imports: ['platform'], node: ANY },

@@ -64,6 +64,6 @@ async function invitationOf(given: string | undefined, file: string | undefined)
     throw usageError('join', 'give either INVITATION or --token-file');
   }
   // The file may hold the whole command that invite printed.
-  const text = new TextDecoder().decode(await readInput(file));
+  const text = new TextDecoder().decode(await readInput(file, '--token-file'));
   return /^\s*omnikv join '?([^\s']+)/.exec(text)?.[1] ?? text;
 }

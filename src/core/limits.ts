@@ -534,6 +534,9 @@ export const MAX_REDIS_SCRIPT_CACHE_BYTES = 64 * MiB;
 export const MAX_REDIS_SUBSCRIPTION_BYTES = 256 * MiB;
 /** The subscribers of a gateway that has died or lost the cluster still count for this long. */
 export const REDIS_SUBSCRIBERS_TTL_MS = 15_000;
+export const MAX_PASSWORD_BYTES = 1_024;
+/** The minimum for a password that a person chooses and that other hosts can guess at. */
+export const MIN_CHOSEN_PASSWORD_LENGTH = 16;
 /** What a Redis connection gets before it has authenticated, and how many may be in that state. */
 export const REDIS_AUTH_TIMEOUT_MS = 10_000;
 export const MAX_REDIS_BYTES_BEFORE_AUTH = 64 * KiB;

@@ -42,6 +42,13 @@ const change: fc.Arbitrary<AccessChange> = fc.oneof(
     abovePid: pid,
   }),
   fc.record({ kind: kind('password'), user: fc.record(user), passwordHash: keyHash, nowMs: uint }),
+  fc.record({
+    kind: kind('chosenPassword'),
+    user: fc.record(user),
+    passwordHash: keyHash,
+    salt: keyHash.map((hash) => hash.slice(32)),
+    nowMs: uint,
+  }),
   fc.record({ kind: kind('revoke'), name }),
   fc.record({ kind: kind('withdraw'), id }),
   fc.record({ kind: kind('address'), pid, address }),

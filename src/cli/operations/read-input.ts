@@ -5,7 +5,7 @@ import { openRawInput, readError } from '../../core/files/index.js';
 import { MAX_VALUE_BYTES } from '../../core/limits.js';
 
 /** `-` is standard input. A gzip file is a value like any other, and is not decompressed. */
-export async function readInput(path: string): Promise<Uint8Array> {
+export async function readInput(path: string, flag = '--file'): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
   let sizeBytes = 0;
   try {
@@ -16,7 +16,7 @@ export async function readInput(path: string): Promise<Uint8Array> {
       if (sizeBytes > MAX_VALUE_BYTES) break;
     }
   } catch (cause) {
-    throw readError(path, cause, '--file PATH names a file, - is standard input');
+    throw readError(path, cause, `${flag} PATH names a file, - is standard input`);
   }
   if (sizeBytes <= MAX_VALUE_BYTES) return Buffer.concat(chunks);
   const message = `the value has more than ${MAX_VALUE_BYTES} bytes`;

@@ -23,6 +23,7 @@ function subjectOf(change: AccessChange): readonly string[] {
     case 'withdraw':
       return [change.id];
     case 'password':
+    case 'chosenPassword':
       return [change.user.role, change.user.name];
     case 'revoke':
       return [change.name];

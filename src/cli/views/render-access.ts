@@ -61,13 +61,18 @@ export function renderJoin(output: Output, report: JoinReport): void {
   });
 }
 
-export function renderPassword(output: Output, user: UserOffer, password: string): void {
-  output.line(password);
+/** `password` is undefined if the user chose it, and is then not repeated. */
+export function renderPassword(output: Output, user: UserOffer, password: string | undefined): void {
+  output.line(password ?? `${user.name} has the chosen password`);
   if (!output.isJson) {
     const url = `rediss://${user.name}:PASSWORD@HOST:PORT/${user.db ?? 0}`;
-    output.note(`this password is not shown again; Redis clients use it as in ${url}`);
+    output.note(
+      password === undefined
+        ? `Redis clients use it as in ${url}, with special characters percent-encoded`
+        : `this password is not shown again; Redis clients use it as in ${url}`,
+    );
   }
-  output.success({ ...userToJson(user), password });
+  output.success({ ...userToJson(user), password: password ?? null });
 }
 
 /** Lists the invitations that can still take effect: open ones, and those of joining nodes. */

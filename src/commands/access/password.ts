@@ -2,14 +2,16 @@ import { string as argument } from '@oclif/core/args';
 import { option, string } from '@oclif/core/flags';
 import { indexFlag, timeoutFlag } from '../../cli/base/flags.js';
 import { usageError } from '../../cli/base/to-omnikv-error.js';
+import { readInput } from '../../cli/operations/read-input.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { renderPassword } from '../../cli/views/render-access.js';
-import { createUser } from '../../core/admin/index.js';
+import { createUser, createUserWithPassword } from '../../core/admin/index.js';
+import { textOfFile } from '../../core/config/file-text.js';
 
 export default class AccessPassword extends StoreCommand {
-  static override summary = 'Create a Redis user with a random password.';
+  static override summary = 'Create a Redis user with a random or a chosen password.';
   static override description =
-    'Prints the password once; the cluster stores only its hash. AUTH NAME PASSWORD works at every ' +
+    'Prints a random password once; the cluster stores only its hash. AUTH NAME PASSWORD works at every ' +
     'Redis gateway, and the user named default needs only AUTH PASSWORD.';
   static override examples = [
     '<%= config.bin %> access password shop --role writer',
@@ -33,6 +35,10 @@ export default class AccessPassword extends StoreCommand {
       helpValue: 'PREFIX',
     }),
     db: indexFlag({ description: 'the only database that the user may use' }),
+    'password-file': string({
+      description: 'use the password in this file or in -, which needs at least 16 characters',
+      helpValue: 'FILE',
+    }),
     timeout: timeoutFlag(),
   };
 
@@ -44,7 +50,21 @@ export default class AccessPassword extends StoreCommand {
       throw usageError('access password', '--prefix is empty; omit it to allow all keys');
     }
     const user = { role, name: args.name, prefix: prefix ?? '', db };
-    const password = await this.withClient(flags, (client) => createUser(client, user));
-    renderPassword(this.output, user, password);
+    const file = flags['password-file'];
+    if (file === undefined) {
+      const password = await this.withClient(flags, (client) => createUser(client, user));
+      renderPassword(this.output, user, password);
+      return;
+    }
+    const chosen = await readPassword(file);
+    await this.withClient(flags, (client) => createUserWithPassword(client, user, chosen));
+    renderPassword(this.output, user, undefined);
   }
+}
+
+async function readPassword(file: string): Promise<string> {
+  if (file === '') throw usageError('access password', '--password-file is empty');
+  const text = textOfFile(await readInput(file, '--password-file'));
+  if (text === undefined) throw usageError('access password', 'the password is not UTF-8');
+  return text.replace(/\r?\n$/, '');
 }

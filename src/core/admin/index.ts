@@ -7,6 +7,7 @@
 export {
   createInvitation,
   createUser,
+  createUserWithPassword,
   listUsers,
   revokeAccess,
   stateOfInvitation,

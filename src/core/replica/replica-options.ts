@@ -7,6 +7,7 @@ import type { DiskRoom } from '../storage/directory/disk-reserve.js';
 import type { SideMessage } from '../wire/relay-codec.js';
 import type { Consensus } from './ports/consensus.js';
 import type { SpareDisk } from './redis/capacity.js';
+import type { Scrypt } from './redis/chosen-passwords.js';
 import type { MemoryBudget } from './requests/memory-guard.js';
 import type { TableLimits } from './requests/proposer.js';
 import type { SnapshotSettings } from './snapshot/snapshots.js';
@@ -79,6 +80,8 @@ export interface ReplicaOptions {
   readonly tickMs?: number;
   /** The work that one Redis command, script or EXEC may do. Default: `DEFAULT_REDIS_WORK_LIMIT`. */
   readonly redisWorkLimit?: number | undefined;
+  /** Computes the hash of a chosen password in another thread. If omitted, none is accepted. */
+  readonly scrypt?: Scrypt;
   /** Default: `REDIS_PART_BYTES`. The simulator uses less, because its commands are small. */
   readonly redisPartBytes?: number;
   /** Default: `REDIS_SLICE_EFFECTS`. The simulator uses less for the same reason. */

@@ -583,6 +583,7 @@ export class Replica {
       memoryBudget,
       wallMs,
       workLimit: redisWorkLimit,
+      scrypt: this.#options.scrypt,
       versionOf: this.#options.versionOf,
       clock: ports.clock,
       logger: ports.logger,

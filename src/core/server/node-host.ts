@@ -20,6 +20,7 @@ import { nodeClock } from '../platform/node/node-clock.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { nodeRandom } from '../platform/node/node-random.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
+import { scrypt } from '../platform/node/scrypt.js';
 import { nodeSocketFiles } from '../platform/node/socket-file.js';
 import type { Logger } from '../platform/ports/index.js';
 import type { ReplicaOptions } from '../replica/replica-options.js';
@@ -192,6 +193,7 @@ export class NodeHost {
       downtime: this.#downtimePorts(),
       tickMs: this.#options.tickMs,
       redisWorkLimit: this.#options.redisWorkLimit,
+      scrypt,
       canRelayTo: (to) => canRelayTo(this.links, to),
       canSendChunkTo: (to) => canSendChunkTo(this.links, to),
       handlers: {

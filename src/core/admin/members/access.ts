@@ -14,6 +14,7 @@ import {
   checkUser,
   INVITATION_ID_BYTES,
   invitationOf,
+  SALT_BYTES,
   type Invitation,
   type Offer,
   type User,
@@ -21,7 +22,9 @@ import {
 } from '../../kv/model/access.js';
 import { denialError } from '../../kv/model/denials.js';
 import type { AccessChange } from '../../kv/operations/access.js';
+import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../limits.js';
 import { nodeRandom } from '../../platform/node/node-random.js';
+import { scrypt } from '../../platform/node/scrypt.js';
 
 export interface CreatedInvitation {
   readonly id: string;
@@ -52,9 +55,34 @@ export async function createUser(client: Client, user: UserOffer): Promise<strin
   const violation = checkUser(user);
   if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
   const password = hexOf(nodeRandom.bytes(PASSWORD_BYTES));
-  const passwordHash = createHash('sha256').update(password).digest('hex');
+  const passwordHash = sha256Of(password);
   await changeAccess(client, { kind: 'password', user, passwordHash, nowMs: Date.now() });
   return password;
+}
+
+/** A chosen password may be in a dictionary, so the cluster gets a hash that is slow to test (N31). */
+export async function createUserWithPassword(
+  client: Client,
+  user: UserOffer,
+  password: string,
+): Promise<void> {
+  const violation = checkUser(user);
+  if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
+  const isLongEnough = Array.from(password).length >= MIN_CHOSEN_PASSWORD_LENGTH;
+  if (!isLongEnough || /[\r\n]/.test(password) || Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
+    const message = `a password is one line of at least ${MIN_CHOSEN_PASSWORD_LENGTH} characters and at most ${MAX_PASSWORD_BYTES} bytes`;
+    throw new OmnikvError('OMNIKV_USAGE', message, {
+      suggestions: ['Omit --password-file to get a random password.'],
+    });
+  }
+  const salt = hexOf(nodeRandom.bytes(SALT_BYTES));
+  const passwordHash = await scrypt(sha256Of(password), salt);
+  const nowMs = Date.now();
+  await changeAccess(client, { kind: 'chosenPassword', user, passwordHash, salt, nowMs });
+}
+
+function sha256Of(password: string): string {
+  return createHash('sha256').update(password).digest('hex');
 }
 
 /** A cluster with a node that is too old for this request cannot have users. */

@@ -6,6 +6,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { textOfFile } from '../../config/file-text.js';
 import { readRedisConfig, type RedisConfig } from '../../config/redis-config.js';
 import { OmnikvError } from '../../errors.js';
+import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../limits.js';
 import { reading } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { gatewayNetwork, isLoopback, type GatewayNetwork } from './gateway-network.js';
@@ -20,9 +21,6 @@ export interface GatewaySettings {
   readonly masterName?: string | undefined;
 }
 
-const MAX_PASSWORD_BYTES = 1_024;
-/** Other hosts can guess in parallel. A loopback port has no minimum, as in release 0.2.0. */
-const MIN_NETWORK_PASSWORD_LENGTH = 16;
 const GOOD_PASSWORD = 'This command prints a good password: openssl rand -hex 16';
 /** Reading this much is enough to notice a file that is too long. */
 const READ_BYTES = 2 * MAX_PASSWORD_BYTES;
@@ -126,8 +124,9 @@ function checked(password: string | undefined, source: string, isExposed: boolea
     const message = `${source} must hold the password: one line of 1 to ${MAX_PASSWORD_BYTES} bytes of UTF-8`;
     throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, { suggestions: [GOOD_PASSWORD] });
   }
-  if (isExposed && Array.from(password).length < MIN_NETWORK_PASSWORD_LENGTH) {
-    const message = `the password in ${source} needs at least ${MIN_NETWORK_PASSWORD_LENGTH} characters, because other hosts can reach the gateway`;
+  // Other hosts can guess in parallel. A loopback port has no minimum, as in release 0.2.0.
+  if (isExposed && Array.from(password).length < MIN_CHOSEN_PASSWORD_LENGTH) {
+    const message = `the password in ${source} needs at least ${MIN_CHOSEN_PASSWORD_LENGTH} characters, because other hosts can reach the gateway`;
     throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, { suggestions: [GOOD_PASSWORD] });
   }
   return password;

@@ -44,6 +44,7 @@ export function executeAccess(
     case 'redeem':
       return redeem(state, change, context);
     case 'password':
+    case 'chosenPassword':
       return addUser(state, change, context);
     case 'revoke':
       return revoke(state, change.name);
@@ -167,13 +168,15 @@ function redeemed(
 
 function addUser(
   state: AccessState,
-  { user, passwordHash, nowMs }: ChangeOf<'password'>,
+  change: ChangeOf<'password' | 'chosenPassword'>,
   { index }: AccessContext,
 ): AccessResult {
+  const { user, passwordHash, nowMs } = change;
   const { users = [] } = state;
   if (hasName(state, user.name)) return denied(state, 'nameTaken');
   if (users.length === MAX_USERS) return denied(state, 'tooManyUsers');
-  const added = { ...user, serial: index, sinceMs: nowMs, passwordHash };
+  const salted = change.kind === 'chosenPassword' && { salt: change.salt };
+  const added = { ...user, serial: index, sinceMs: nowMs, passwordHash, ...salted };
   return changed({ ...state, users: [...users, added] });
 }
 

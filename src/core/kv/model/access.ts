@@ -3,7 +3,7 @@
  * invitations, and the Redis users. The state is small and immutable; a change creates a new one.
  *
  * It holds no secret. The key of an invitation is derived from the cluster's CA key, which is in
- * neither the log nor a snapshot (N20). Of a user's random password it has only a hash.
+ * neither the log nor a snapshot (N20). Of a user's password it has only a hash.
  */
 
 import { bytesOfHex, hexOf } from '../../bytes.js';
@@ -157,6 +157,7 @@ export type Denial = keyof typeof DENIALS;
 export const NO_ACCESS: AccessState = { lastPid: 0, nodes: [], grants: [], invitations: [] };
 
 export const INVITATION_ID_BYTES = 8;
+export const SALT_BYTES = 16;
 const SHA256_BYTES = 32;
 const MAX_NAME_BYTES = 63;
 const NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
@@ -233,6 +234,7 @@ function hex(sizeBytes: number): Field<string> {
 export const invitationIdField = hex(INVITATION_ID_BYTES);
 export const denialField = oneOf<Denial>(DENIALS, 'denial');
 export const sha256Field = hex(SHA256_BYTES);
+export const saltField = hex(SALT_BYTES);
 export const nameField = checked(text(MAX_NAME_BYTES, 'name'), checkName);
 export const addressField = checked(text(MAX_ADDRESS_BYTES, 'address'), checkAddress);
 
@@ -310,22 +312,33 @@ const USER_FIELDS: Fields<User> = { ...USER_OFFER_FIELDS, serial: uint, sinceMs:
 export const usersField = list(record(USER_FIELDS), MAX_USERS);
 
 const storedUsersField = list(
-  record<StoredUser>({ ...USER_FIELDS, passwordHash: sha256Field }),
+  record<Omit<StoredUser, 'salt'>>({ ...USER_FIELDS, passwordHash: sha256Field }),
   MAX_USERS,
 );
 
+const optionalSalt = optional(saltField);
+
 /**
  * The users are omitted if there are none, so that such a state has the bytes and the digest that it
- * has in older versions. This field must therefore be the last of its input.
+ * has in older versions. So are their salts. This field must therefore be the last of its input.
  */
 export const accessStateField: Field<AccessState> = {
   write: (writer, state) => {
     const { users = [] } = state;
     certificateAccessField.write(writer, state);
     if (users.length > 0) storedUsersField.write(writer, users);
+    if (users.every(({ salt }) => salt === undefined)) return;
+    for (const { salt } of users) optionalSalt.write(writer, salt);
   },
   read: (reader) => {
     const state = certificateAccessField.read(reader);
-    return reader.remainingBytes === 0 ? state : { ...state, users: storedUsersField.read(reader) };
+    if (reader.remainingBytes === 0) return state;
+    const users = storedUsersField.read(reader);
+    if (reader.remainingBytes === 0) return { ...state, users };
+    const withSalt = (user: StoredUser): StoredUser => {
+      const salt = optionalSalt.read(reader);
+      return salt === undefined ? user : { ...user, salt };
+    };
+    return { ...state, users: users.map(withSalt) };
   },
 };

@@ -11,6 +11,7 @@ import {
   checkOffer,
   invitationIdField,
   checkUser,
+  saltField,
   sha256Field,
   USER_OFFER_FIELDS,
   type UserOffer,
@@ -19,7 +20,7 @@ import {
   offerField,
   type Offer,
 } from '../model/access.js';
-import { NETWORK_LEVEL, REDIS_LEVEL } from '../model/format-constants.js';
+import { LARGE_DATA_LEVEL, NETWORK_LEVEL, REDIS_LEVEL } from '../model/format-constants.js';
 import { refuse, type Violation } from '../model/validate.js';
 import type { Declaration, Encoding } from './declaration.js';
 
@@ -46,6 +47,14 @@ export type AccessChange =
       readonly kind: 'password';
       readonly user: UserOffer;
       readonly passwordHash: string;
+      readonly nowMs: number;
+    }
+  /** Creates a Redis user whose password a person has chosen. See `StoredUser`. */
+  | {
+      readonly kind: 'chosenPassword';
+      readonly user: UserOffer;
+      readonly passwordHash: string;
+      readonly salt: string;
       readonly nowMs: number;
     }
   /** Ends the credential and the invitations of a client, or a Redis user. */
@@ -81,6 +90,7 @@ const changeKind = oneOf<ChangeKind>(
     remove: 7,
     reserve: 8,
     password: 9,
+    chosenPassword: 10,
   },
   'access change',
 );
@@ -95,6 +105,12 @@ const FIELDS: { readonly [Kind in ChangeKind]: Field<FieldsOf<Kind>> } = {
     abovePid: pid,
   }),
   password: record({ user: record(USER_OFFER_FIELDS), passwordHash: sha256Field, nowMs: uint }),
+  chosenPassword: record({
+    user: record(USER_OFFER_FIELDS),
+    passwordHash: sha256Field,
+    salt: saltField,
+    nowMs: uint,
+  }),
   revoke: record({ name: nameField }),
   withdraw: record({ id: invitationIdField }),
   address: record({ pid, address: addressField }),
@@ -118,10 +134,14 @@ const ofCertificates: Encoding<Access> = {
 };
 
 const ofUsers: Encoding<Access> = { ...ofCertificates, code: 41, level: REDIS_LEVEL };
+const ofChosenPasswords: Encoding<Access> = { ...ofCertificates, code: 42, level: LARGE_DATA_LEVEL };
 
 export const access: Declaration<Access> = {
-  encodings: [ofCertificates, ofUsers],
-  encodingOf: ({ change }) => (change.kind === 'password' ? ofUsers : ofCertificates),
+  encodings: [ofCertificates, ofUsers, ofChosenPasswords],
+  encodingOf: ({ change: { kind } }) => {
+    if (kind === 'chosenPassword') return ofChosenPasswords;
+    return kind === 'password' ? ofUsers : ofCertificates;
+  },
   role: 'admin',
   keysOf: () => [],
   check: ({ change }) => checkChange(change),
@@ -140,6 +160,8 @@ function checkChange(change: AccessChange): Violation | undefined {
     }
     case 'password':
       return checkUser(change.user) ?? checkHash(change.passwordHash);
+    case 'chosenPassword':
+      return checkUser(change.user) ?? checkHash(change.passwordHash) ?? checkSalt(change.salt);
     case 'revoke':
       return checkName(change.name);
     case 'withdraw':
@@ -156,6 +178,11 @@ function checkChange(change: AccessChange): Violation | undefined {
 function checkHash(hash: string): Violation | undefined {
   if (/^[0-9a-f]{64}$/.test(hash)) return undefined;
   return { code: 'OMNIKV_USAGE', message: 'the hash of a password is 64 hex digits' };
+}
+
+function checkSalt(salt: string): Violation | undefined {
+  if (/^[0-9a-f]{32}$/.test(salt)) return undefined;
+  return { code: 'OMNIKV_USAGE', message: 'the salt of a password is 32 hex digits' };
 }
 
 export function checkInvitationId(id: string): Violation | undefined {

@@ -40,6 +40,7 @@ import type { FeatureLevels } from '../requests/feature-levels.js';
 import type { LogClock } from '../requests/log-clock.js';
 import type { MemoryBudget } from '../requests/memory-guard.js';
 import type { Refusal } from '../requests/request.js';
+import type { ChosenPasswords } from './chosen-passwords.js';
 import type { ClockHold } from './clock-hold.js';
 import { UserIndex } from './user-index.js';
 import { accountOfBatch, accountOfUser, UserQueue, type Account } from './user-queue.js';
@@ -49,6 +50,7 @@ export interface BatchRunnerOptions {
   readonly logClock: Pick<LogClock, 'nowMs'>;
   readonly authorizer: Pick<Authorizer, 'grantOf'>;
   readonly levels: Pick<FeatureLevels, 'obstacleTo'>;
+  readonly passwords: ChosenPasswords;
   readonly clockHold: ClockHold;
   readonly clock: Clock;
   readonly connected: ReadonlySet<number>;
@@ -108,7 +110,7 @@ export class BatchRunner {
 
   constructor(options: BatchRunnerOptions) {
     this.#options = options;
-    this.#users = new UserIndex(options.stateMachine);
+    this.#users = new UserIndex(options.stateMachine, options.passwords);
     this.#queue = new UserQueue(() => options.clock.nowMs());
   }
 

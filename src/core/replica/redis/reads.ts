@@ -15,6 +15,7 @@ import { MAX_UNREAD_ANSWER_BYTES } from '../../limits.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { DEADLINE_PASSED, refuse, type Read, type Refusal } from '../requests/request.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
+import type { ChosenPasswords } from './chosen-passwords.js';
 import type { ClockHold } from './clock-hold.js';
 import type { Sweeper } from './sweeper.js';
 
@@ -22,6 +23,7 @@ export interface ReadsOptions {
   readonly stateMachine: StateMachine;
   readonly runner: BatchRunner;
   readonly sweeper: Pick<Sweeper, 'attempt' | 'sweep'>;
+  readonly passwords: Pick<ChosenPasswords, 'deferredCount' | 'hashCount'>;
   readonly clockHold: Pick<ClockHold, 'requestTimeMs'>;
   /** The first id of a part. Other nodes and earlier runs use distant ids. */
   readonly firstId: number;
@@ -31,6 +33,8 @@ interface WaitingRead extends WaitingBatch {
   readonly read: Read;
   /** Whether the batch has a large answer, for which there was no memory. */
   needsMemory: boolean;
+  /** Set once the batch has met a password that is being hashed. It runs again after the next hash. */
+  login?: { readonly hashCount: number; readonly untilMs: number };
 }
 
 interface OpenAnswer {
@@ -51,6 +55,9 @@ const OPEN_ANSWER_MS = 10_000;
 const MEMORY_SHARE = 1 / 4;
 /** An answer that holds no more than this never waits for memory. */
 const SMALL_ANSWER_BYTES = 2 * PART_BYTES;
+
+/** A batch waits this long for its logins. Those that are left then tell their clients to retry. */
+const LOGIN_WAIT_MS = 1_000;
 
 const TOO_MANY_WAITING: Refusal = {
   code: 'OMNIKV_OVERLOADED',
@@ -106,7 +113,7 @@ export class Reads {
   answer(): void {
     this.#hasWork = false;
     if (this.#waiting.length === 0) return;
-    const { runner, stateMachine, sweeper } = this.#options;
+    const { runner, stateMachine, sweeper, passwords } = this.#options;
     const { executor } = runner.begin('read');
     const all = this.#takeWaiting();
     const isFull = all.some(({ needsMemory }) => needsMemory) && this.#isFull();
@@ -119,12 +126,19 @@ export class Reads {
         this.#keep(waiting);
         continue;
       }
+      const { deferredCount, hashCount } = passwords;
+      if (waiting.login?.hashCount === hashCount && this.#awaitsLogin(waiting)) {
+        postponed.push(waiting);
+        continue;
+      }
       const outcome = sweeper.attempt(waiting, () =>
         runner.run(executor, waiting, stateMachine.appliedIdx),
       );
       if ('refusal' in outcome) refuse(waiting.read, outcome.refusal);
       else if (outcome.kind === 'overdue') postponed.push(waiting);
-      else if (outcome.kind !== 'executed' || !this.#sendFirst(waiting.read, outcome)) {
+      else if (passwords.deferredCount > deferredCount && this.#awaitsLogin(waiting)) {
+        postponed.push(waiting);
+      } else if (outcome.kind !== 'executed' || !this.#sendFirst(waiting.read, outcome)) {
         waiting.needsMemory = outcome.kind === 'executed';
         if (this.#wouldWait(waiting)) postponed.push(waiting);
         else this.#sendBusy(waiting);
@@ -149,6 +163,15 @@ export class Reads {
 
   refuseAll(refusal: Refusal): void {
     for (const { read } of this.#takeWaiting()) refuse(read, refusal);
+  }
+
+  /** Lets the batch wait for the next hash, and returns false if it has waited long enough. */
+  #awaitsLogin(waiting: WaitingRead): boolean {
+    const { clockHold, passwords } = this.#options;
+    const nowMs = clockHold.requestTimeMs();
+    const untilMs = waiting.login?.untilMs ?? nowMs + LOGIN_WAIT_MS;
+    waiting.login = { hashCount: passwords.hashCount, untilMs };
+    return nowMs < untilMs;
   }
 
   /** Whether the sender has allowed for the batch's next attempt. */

@@ -7,6 +7,7 @@ import type { StateObserver } from '../../kv/state-observer.js';
 import { refuse, type Read, type Refusal } from '../requests/request.js';
 import { BatchRunner, type BatchRunnerOptions } from './batch-runner.js';
 import { capacityOf, type CapacitySources } from './capacity.js';
+import { ChosenPasswords, type Scrypt } from './chosen-passwords.js';
 import { ClockHold, type ClockHoldOptions } from './clock-hold.js';
 import { EventFeed } from './event-feed.js';
 import { Reads } from './reads.js';
@@ -27,6 +28,7 @@ export interface RedisServiceOptions
   /** A number that is far from those of other nodes, and of this node's earlier runs. */
   readonly firstId: number;
   readonly isReadable: () => boolean;
+  readonly scrypt: Scrypt | undefined;
 }
 
 /** The part of an observer that concerns native keys and locks. */
@@ -51,8 +53,10 @@ export class RedisService {
     const uploads = (this.#uploads = new Uploads(() => capacity().memoryBytes));
     const space = (this.#space = new SpaceLimits({ ...options, capacity }));
     const sweeper = new Sweeper(options);
+    const passwords = new ChosenPasswords(options.scrypt);
     const runner = new BatchRunner({
       ...options,
+      passwords,
       capacity,
       clockHold: this.clockHold,
       changeLog: () => this.#changes(),
@@ -60,7 +64,7 @@ export class RedisService {
       seed: firstId % 2 ** 31,
     });
     this.rounds = new Rounds({ ...options, runner, space, uploads, capacity });
-    this.reads = new Reads({ ...options, runner, sweeper, clockHold: this.clockHold });
+    this.reads = new Reads({ ...options, runner, sweeper, passwords, clockHold: this.clockHold });
     this.events = new EventFeed({
       stateMachine,
       maxLargeBytes: () => capacity().memoryBytes,

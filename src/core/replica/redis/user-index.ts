@@ -2,20 +2,26 @@
 
 import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import type { Login } from '../../keyspace/model/command.js';
+import { DiscardError } from '../../keyspace/model/errors.js';
 import type { Rights } from '../../keyspace/model/rights.js';
 import type { AccessState, StoredUser } from '../../kv/model/access.js';
 import type { StateMachine } from '../ports/state-machine.js';
+import { isSameHash, type ChosenPasswords } from './chosen-passwords.js';
 
 const NO_HASH = '-'.repeat(64);
+/** Clients take this code for a failed connection, and try again. */
+const NOT_VERIFIED = 'LOADING omnikv is still verifying the password';
 
 export class UserIndex {
   readonly #stateMachine: Pick<StateMachine, 'access'>;
+  readonly #passwords: ChosenPasswords;
   #indexed: AccessState['users'];
   #byName = new Map<ByteString, StoredUser>();
   #rights = new Map<number, Rights>();
 
-  constructor(stateMachine: Pick<StateMachine, 'access'>) {
+  constructor(stateMachine: Pick<StateMachine, 'access'>, passwords: ChosenPasswords) {
     this.#stateMachine = stateMachine;
+    this.#passwords = passwords;
   }
 
   rightsOf(serial: number): Rights | undefined {
@@ -23,10 +29,16 @@ export class UserIndex {
     return this.#rights.get(serial);
   }
 
+  /** Throws a `DiscardError` while a chosen password is being verified. */
   logIn(name: ByteString, passwordHash: ByteString): Login | undefined {
     this.#update();
     const user = this.#byName.get(name);
-    if (!isSameHash(user?.passwordHash ?? NO_HASH, passwordHash)) return undefined;
+    const isRight =
+      user?.salt === undefined
+        ? isSameHash(user?.passwordHash ?? NO_HASH, passwordHash)
+        : this.#passwords.check(user, passwordHash);
+    if (isRight === undefined) throw new DiscardError(NOT_VERIFIED);
+    if (!isRight) return undefined;
     return user && { serial: user.serial, rights: this.#rights.get(user.serial)! };
   }
 
@@ -41,13 +53,4 @@ export class UserIndex {
       }),
     );
   }
-}
-
-/** Examines every digit, so that the duration does not reveal where the first difference is. */
-function isSameHash(expected: string, given: ByteString): boolean {
-  let difference = expected.length ^ given.length;
-  for (let at = 0; at < expected.length; at++) {
-    difference |= expected.charCodeAt(at) ^ given.charCodeAt(at);
-  }
-  return difference === 0;
 }
