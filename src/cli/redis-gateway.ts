@@ -133,10 +133,16 @@ export async function prepareLocalPort(cluster: Cluster, port: number): Promise<
   }
   const mustStop = running !== undefined && running.port !== port;
   if (mustStop) await requireRedisLevel(cluster);
-  const file = relative(workingDirectory(), await configureLocalPort(cluster, port));
+  const howToConnect = await setLocalPort(cluster, port);
   // Read the settings first, so that a mistake in them leaves the gateway running.
   await configuredSettings(cluster);
   if (mustStop) await stopGateway(cluster);
+  return howToConnect;
+}
+
+/** Edits the configuration, and returns the line that tells the user how to connect. */
+export async function setLocalPort(cluster: Cluster, port: number): Promise<string> {
+  const file = relative(workingDirectory(), await configureLocalPort(cluster, port));
   const password = process.env.OMNIKV_REDIS_PASSWORD
     ? '$OMNIKV_REDIS_PASSWORD'
     : `$(cat ${shellQuote(file)})`;

@@ -1,15 +1,17 @@
 import { resolve } from 'node:path';
 
 import { string as argument } from '@oclif/core/args';
-import { boolean, string } from '@oclif/core/flags';
+import { boolean, integer, string } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { readInput } from '../cli/operations/read-input.js';
+import { planGateway, setUpGateway } from '../cli/join-gateway.js';
 import { renderJoin } from '../cli/views/render-access.js';
 import { joinCluster, loopbackWarning } from '../core/cluster/index.js';
+import { MAX_PORT } from '../core/endpoint.js';
 import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/limits.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
@@ -17,9 +19,11 @@ export default class Join extends BaseCommand {
   static override summary = 'Redeem an invitation on this host.';
   static override description =
     'Creates a node, or the credentials of a client, in this directory or in --dir. A node needs --listen, ' +
-    'and votes once omnikv start has returned. If the command is interrupted, run it again.';
+    'and votes once omnikv start has returned. If the command is interrupted, run it again. ' +
+    "On an application's host, --redis also starts a gateway, whose URL survives the loss of any node. " +
+    'After a restore, --force --redis joins again and keeps its port and password.';
   static override examples = [
-    '<%= config.bin %> join INVITATION --listen db2:16664 --dir db',
+    '<%= config.bin %> join INVITATION --listen 0.0.0.0:16664 --advertise db2 --dir db',
     '<%= config.bin %> join --token-file invitation.txt --dir shop',
   ];
   static override args = {
@@ -31,6 +35,17 @@ export default class Join extends BaseCommand {
       description: 'read the invitation from this file or from -, so that ps does not show it',
       helpValue: 'FILE',
     }),
+    redis: integer({
+      min: 1_024,
+      max: MAX_PORT,
+      helpValue: '[PORT]',
+      description: 'serve Redis clients at this port of 127.0.0.1 (the previous one, or 6379)',
+    }),
+    start: boolean({
+      description: "start a client's gateway; --no-start leaves that to systemd",
+      default: true,
+      allowNo: true,
+    }),
     force: boolean({ description: 'move the files of a stopped cluster in this directory aside' }),
     timeout: durationFlag({
       description: 'how long to retry while the cluster does not answer',
@@ -39,13 +54,21 @@ export default class Join extends BaseCommand {
   };
 
   async run(): Promise<void> {
-    const { args, flags } = await this.parse(Join);
+    // oclif has no flags whose value is optional.
+    const argv = this.argv.filter((word, at) => {
+      return word !== '--redis' || /^\d+$/.test(this.argv[at + 1] ?? '');
+    });
+    const hasBareRedis = argv.length < this.argv.length;
+    const { args, flags } = await this.parse(Join, argv);
     checkDirectoryFlag(flags);
     const network = networkOf(flags);
     const invitation = await invitationOf(args.invitation, flags['token-file']);
+    const directory = resolve(workingDirectory(), flags.dir ?? '');
+    const hasRedis = hasBareRedis || flags.redis !== undefined;
+    const plan = hasRedis ? await planGateway(directory, flags.redis, flags.start) : undefined;
     const report = await this.step('redeeming the invitation', () => {
       return joinCluster({
-        directory: resolve(workingDirectory(), flags.dir ?? ''),
+        directory,
         invitation,
         network,
         replacesExisting: flags.force,
@@ -54,7 +77,8 @@ export default class Join extends BaseCommand {
     });
     const warning = network && (await loopbackWarning(network));
     if (warning !== undefined) this.output.note(warning);
-    renderJoin(this.output, report);
+    const joined = renderJoin(this.output, report);
+    this.output.success({ ...joined, ...(await setUpGateway(this.output, report, plan)) });
   }
 }
 

@@ -1,8 +1,9 @@
 import { boolean } from '@oclif/core/flags';
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
 import { startTimeoutFlag } from '../cli/base/flags.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
 import { renderStart } from '../cli/views/render-report.js';
-import { restartNodes } from '../core/cluster/index.js';
+import { checkRestart, restartNodes } from '../core/cluster/index.js';
 import { chooseProcesses, renderGatewayStart, restartChosenGateway } from '../cli/redis-gateway.js';
 import { resolveSelectors } from '../core/admin/index.js';
 
@@ -11,31 +12,40 @@ export default class Restart extends ClusterCommand {
   static override description =
     'Without --rolling, all nodes stop and then all start. With it, they restart one at a time and the ' +
     'cluster stays available; the Redis gateway then keeps its connections, unless it is named. ' +
-    'Naming redis completes an upgrade: it raises the feature level if every member supports that.';
+    'Naming redis completes an upgrade: it raises the feature level if every member supports that. ' +
+    'Under systemd, run omnikv restart --check && sudo systemctl restart omnikv.';
   static override examples = ['<%= config.bin %> restart 2', '<%= config.bin %> restart --rolling'];
   static override args = {
     nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)', offersRedis: true }),
   };
   static override flags = {
     rolling: boolean({ description: 'one after the other, the leader last' }),
+    check: boolean({ description: 'restart nothing, but fail if a restart would cost the quorum' }),
     timeout: startTimeoutFlag(),
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Restart);
-    const choice = chooseProcesses(args.nodes);
+    const choice = chooseProcesses(flags.check ? args.nodes : this.namedProcesses(args.nodes, flags));
+    const mode = flags.rolling ? 'rolling' : 'atOnce';
     const restartGateway = async () => {
       if (flags.rolling && choice.gateway !== 'named') return undefined;
       return await restartChosenGateway(this.findGatewayDirectory(flags), choice, flags.timeout);
     };
     if (!choice.hasNodes) {
+      if (flags.check) throw usageError('restart', '--check is for nodes; a gateway has no vote');
       this.output.success(renderGatewayStart(this.output, await restartGateway()));
       return;
     }
     const cluster = this.findCluster(flags);
     const pids = await resolveSelectors(cluster, { selectors: choice.selectors, fallback: 'all' });
+    if (flags.check) {
+      await this.step('asking the nodes', () => checkRestart(cluster, { pids, mode }));
+      this.output.line(`a restart of ${nameNodes(pids)} takes no quorum away`);
+      this.output.success({ checked: pids });
+      return;
+    }
     const report = await this.step(`restarting ${nameNodes(pids)}`, async (onStep) => {
-      const mode = flags.rolling ? 'rolling' : 'atOnce';
       return await restartNodes(cluster, {
         pids,
         mode,

@@ -147,7 +147,7 @@ export default class Restore extends BaseCommand {
         "this machine's clock seems wrong, so another restore of the same data may reuse this cluster's versions",
       );
     }
-    const accessFields = renderRestoredAccess(this.output, access);
+    const accessFields = renderRestoredAccess(this.output, access, state.oldAccess);
     if (movedTo !== undefined) this.output.note(`the old data is in ${movedTo}`);
     const next = isAwaited ? 'omnikv run --members now starts this node' : 'next: omnikv start';
     if (!this.output.isJson) this.output.note(next);

@@ -60,7 +60,8 @@ export default class Start extends ClusterCommand {
     if (flags.foreground && !flags.wait) {
       throw usageError('start', '--foreground and --no-wait exclude each other');
     }
-    const chosen = chooseProcesses(args.nodes);
+    const named = flags.foreground ? args.nodes : this.namedProcesses(args.nodes, flags, flags.redis);
+    const chosen = chooseProcesses(named);
     const choice = flags.redis === undefined ? chosen : ({ ...chosen, gateway: 'named' } as const);
     const startGateway = async () => {
       const directory = this.findGatewayDirectory(flags);

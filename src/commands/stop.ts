@@ -24,7 +24,7 @@ export default class Stop extends ClusterCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Stop);
-    const choice = chooseProcesses(args.nodes);
+    const choice = chooseProcesses(this.namedProcesses(args.nodes, flags));
     const stopGateway = async () => {
       const directory = this.findGatewayDirectory(flags);
       return renderGatewayStop(

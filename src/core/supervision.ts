@@ -51,7 +51,7 @@ function waysOf({ supervisor, name, hasMembers }: Supervision): Ways {
         start: `sudo systemctl start ${name}`,
         stop: `sudo systemctl stop ${name}`,
         restart: `sudo systemctl restart ${name}`,
-        upgrade: `sudo systemctl restart ${name} (on one host after another)`,
+        upgrade: `omnikv restart --check && sudo systemctl restart ${name} (on one host after another)`,
         // The variable replaces that of the unit, on whose young generation the heap budget relies.
         setFlag: (flag) => `NODE_OPTIONS="--max-semi-space-size=8 ${flag}" in /etc/default/omnikv`,
         empty: `move everything out of its cluster directory, and run sudo systemctl restart ${name}`,
@@ -97,7 +97,7 @@ function waysOf({ supervisor, name, hasMembers }: Supervision): Ways {
 
 /** A command that acts on the processes of nodes, and not on the Redis gateway or another directory. */
 const PROCESS_COMMAND =
-  /(?<![\w/-])omnikv (start|recover|stop|restart)\b(?! redis| without| --dir| --foreground| &&)( --rolling)?(?: (?:\d+(?:[, ]\d+)*|NODE)\b)?/g;
+  /(?<![\w/-])omnikv (start|recover|stop|restart)\b(?! redis| without| --dir| --foreground| --check| &&)( --rolling)?(?: (?:\d+(?:[, ]\d+)*|NODE)\b)?/g;
 const V8_FLAG = /OMNIKV_NODE_OPTIONS=(--[\w=-]+)(?: omnikv start)?/g;
 
 /** Replaces the commands and variables in a text that do not work under the supervisor. */

@@ -6,7 +6,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
-import { COMMAND_PLACES } from '../../src/cli/base/command-places.js';
+import { COMMAND_PLACES } from '../../src/core/command-places.js';
 import { connect } from '../../src/core/api/connect.js';
 import type { ActionRecord, ScenesAnswer } from '../../src/core/dashboard/scene.js';
 import { packagePath } from '../../src/core/package-path.js';

@@ -6,9 +6,17 @@
 import { OmnikvError } from '../../core/errors.js';
 import { quoteForMessage } from '../terminal/output.js';
 
+interface FlagSyntax {
+  readonly type: string;
+  readonly char?: string;
+  readonly allowNo?: boolean;
+  /** In brackets if the value is optional. */
+  readonly helpValue?: string | string[] | undefined;
+}
+
 interface Syntax {
   readonly flags: Readonly<
-    Record<string, { readonly type: string; readonly char?: string; readonly allowNo?: boolean }>
+    Record<string, FlagSyntax>
   >;
   readonly args: Readonly<Record<string, { readonly multiple?: boolean }>>;
 }
@@ -33,7 +41,7 @@ export function checkFlags(argv: readonly string[], { flags, args }: Syntax): vo
       if (acceptsMany && hasArgument && /^(?:true|false)$/.test(next)) {
         throw takesNoValue(flag, next, `if ${next} is an argument, write it before ${flag}`);
       }
-    } else if (value === undefined) {
+    } else if (value === undefined && !String(flags[flag.slice(2)]?.helpValue).startsWith('[')) {
       // oclif notices a missing value before `--dir DIR`, but not before `--dir=DIR`.
       if (next.startsWith('--') && next.includes('=') && types.has(next.split('=', 1)[0]!)) {
         throw new OmnikvError(

@@ -9,6 +9,7 @@ import { string as stringFlag } from '@oclif/core/flags';
 import {
   chooseCluster,
   gatewayDirectoryOf,
+  isGatewayConfigured,
   isRemote,
   knownAddresses,
   locateCluster,
@@ -21,7 +22,7 @@ import {
 import { describeFailures, findDeadNodes, whoRuns } from '../../core/admin/index.js';
 import { OmnikvError } from '../../core/errors.js';
 import { givenDirectory } from './arguments.js';
-import { COMMAND_PLACES } from './command-places.js';
+import { COMMAND_PLACES } from '../../core/command-places.js';
 import { withHostAdvice } from './unavailable-error.js';
 import { BaseCommand } from './base-command.js';
 import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.js';
@@ -102,6 +103,27 @@ export abstract class ClusterCommand extends BaseCommand {
   /** Finds the directory of the Redis gateway, which may be a guest directory. */
   protected findGatewayDirectory(flags: DirectoryFlags): Cluster {
     return gatewayDirectoryOf(this.reachCluster(flags)) ?? this.findCluster(flags);
+  }
+
+  /**
+   * The argument NODES. In a guest directory that has a gateway, or that gets one at `newPort`, it
+   * defaults to that gateway, which is the only process there.
+   */
+  protected namedProcesses(
+    nodes: readonly string[] | undefined,
+    flags: DirectoryFlags,
+    newPort?: number,
+  ): readonly string[] | undefined {
+    if (nodes !== undefined) return nodes;
+    let location: ReachedCluster;
+    try {
+      location = this.reachCluster(flags);
+    } catch {
+      // The command reports this when it opens the cluster, or else creates one.
+      return undefined;
+    }
+    const guest = isRemote(location) ? gatewayDirectoryOf(location) : undefined;
+    return guest && (newPort !== undefined || isGatewayConfigured(guest)) ? ['redis'] : undefined;
   }
 
   /** --dir and --url take precedence over both OMNIKV_DIR and OMNIKV_URL. */

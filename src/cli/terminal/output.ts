@@ -12,6 +12,7 @@ import { parseClusterUrl } from '../../core/cluster-url.js';
 import type { OmnikvError } from '../../core/errors.js';
 import { fitSuggestions, fitText, type Supervision } from '../../core/supervision.js';
 import { escapeControls, printable, shellQuote } from '../../core/text.js';
+import { QUOTED, withClusterFlag } from './advice.js';
 import { wrapText } from './wrap-text.js';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -47,13 +48,6 @@ export interface Drawing {
   readonly columns: number;
   readonly rows: number;
 }
-
-/** A quoted word, which is the user's text. An apostrophe within a word does not begin one. */
-const QUOTED = /(?<!\S)(?:\$'(?:\\.|[^'\\])*'|'[^']*'(?:\\''[^']*')*|"(?:\\.|[^"\\])*")/g;
-/** The start of a command that acts on a cluster. */
-const CLUSTER_COMMAND =
-  /(?<![^\s(`])omnikv (?!help|explain|check|clusters|completion|demo|simulate)(?=[a-z])/;
-const QUOTED_OR_COMMAND = new RegExp(`(${QUOTED.source})|${CLUSTER_COMMAND.source}`, 'g');
 
 const MAX_WARNINGS = 20;
 
@@ -221,16 +215,9 @@ export class Output {
     return parts.map((part, at) => (at % 2 === 0 ? fitText(part, supervision) : part)).join('');
   }
 
-  /**
-   * Adds --dir or --url to the commands in `text`. Without it, a copied command could act on
-   * another cluster. Text that already has one of these flags is unchanged.
-   */
   #advise(advice: string): string {
     const text = this.fit(advice);
-    const [flags = ''] = text.replaceAll(QUOTED, "''").split(' -- ', 1);
-    if (this.#clusterFlag === undefined || /(?<!\S)--(?:dir|url)(?![\w-])/.test(flags)) return text;
-    const command = `omnikv ${this.#clusterFlag} `;
-    return text.replaceAll(QUOTED_OR_COMMAND, (_, quoted: string | undefined) => quoted ?? command);
+    return this.#clusterFlag === undefined ? text : withClusterFlag(text, this.#clusterFlag);
   }
 
   /**

@@ -16,7 +16,8 @@ import { keyToWord } from './render-changes.js';
 
 export function renderInvitation(output: Output, offer: Offer, created: CreatedInvitation): void {
   const { id, invitation, expiresAtMs } = created;
-  const listen = offer.role === 'node' ? ` --listen HOST:${DEFAULT_PORT} && omnikv start` : '';
+  // Debian resolves a host's own name to 127.0.1.1, so a node must not listen at that name.
+  const listen = offer.role === 'node' ? ` --listen '[::]:${DEFAULT_PORT}' --advertise HOST && omnikv start` : '';
   const command = `omnikv join ${shellQuote(invitation)}${listen}`;
   output.line(command);
   if (!output.isJson) {
@@ -33,7 +34,8 @@ export function renderInvitation(output: Output, offer: Offer, created: CreatedI
   });
 }
 
-export function renderJoin(output: Output, report: JoinReport): void {
+/** Returns the fields for the command's JSON result. */
+export function renderJoin(output: Output, report: JoinReport): JsonObject {
   const { directory, clusterId, offer, pid, seeds, credentialsFile, movedTo } = report;
   const path = encodeURIComponent(credentialsFile).replaceAll('%2F', '/');
   const url = offer.role === 'node' ? null : `omnikv://${seeds.join(',')}?credentials=${path}`;
@@ -50,7 +52,7 @@ export function renderJoin(output: Output, report: JoinReport): void {
       url === null ? 'next: omnikv start' : `commands work in that directory; programs use ${url}`,
     );
   }
-  output.success({
+  return {
     directory,
     clusterId,
     ...offerToJson(offer),
@@ -58,7 +60,7 @@ export function renderJoin(output: Output, report: JoinReport): void {
     credentialsFile,
     url,
     movedTo: movedTo ?? null,
-  });
+  };
 }
 
 /** `password` is undefined if the user chose it, and is then not repeated. */

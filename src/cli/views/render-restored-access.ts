@@ -1,6 +1,6 @@
 /** Tells which clients a restored cluster still admits, and what the others must do. */
 
-import type { User } from '../../core/kv/model/access.js';
+import type { AccessState, User } from '../../core/kv/model/access.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 
 export interface RestoredAccess {
@@ -11,12 +11,21 @@ export interface RestoredAccess {
 }
 
 /** Prints the notes, and returns the fields for the command's JSON result. */
-export function renderRestoredAccess(output: Output, access: RestoredAccess): JsonObject {
+export function renderRestoredAccess(output: Output, access: RestoredAccess, old: AccessState): JsonObject {
   const { users, keepsUsers, keepsAuthority } = access;
   const names = users.map(({ name }) => name);
   if (keepsUsers) output.note(`Redis users kept: ${names.join(', ') || 'there were none'}`);
   else if (names.length > 0) {
     output.warn(`Redis users dropped: ${names.join(', ')}; --keep-users keeps them`);
+  }
+  if (old.grants.length > 0) {
+    output.note(
+      'old credentials no longer work: invite each client again. For a Redis gateway, ' +
+        'run omnikv join INVITATION --force --redis on its host, which keeps its port and password',
+    );
+  }
+  if (names.length > 0 && old.lastPid > 0 && !keepsAuthority) {
+    output.note('the authority is new, so Redis clients with TLS need the new tls/ca.pem; --keep-authority avoids that');
   }
   return {
     keptUsers: keepsUsers ? names : [],

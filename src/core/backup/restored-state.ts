@@ -32,6 +32,7 @@ export class RestoredState {
   /** The keys that the new cluster removes as soon as it has a leader. */
   overdueKeyCount = 0;
   droppedTicketCount = 0;
+  oldAccess = NO_ACCESS;
   readonly #options: RestoredStateOptions;
 
   constructor(options: RestoredStateOptions) {
@@ -75,6 +76,7 @@ export class RestoredState {
 
   #convertHead(head: Extract<StatePart, { kind: 'head' }>): StatePart {
     const { clusterId, wallMs, keepsDeadlines, users = [] } = this.#options;
+    this.oldAccess = head.access ?? NO_ACCESS;
     const coordination = withLevelFor(users, head.coordination);
     this.ageing = ageingOf(coordination, keepsDeadlines ? undefined : wallMs);
     return {

@@ -31,13 +31,14 @@ export { manage, openCluster, type LocalCluster } from './processes/local-cluste
 export { supervisionOf } from './processes/node-process.js';
 export { pauseNodes, type PauseReport } from './processes/pause-nodes.js';
 export { recoverNodes, type RecoverReport } from './processes/recover-nodes.js';
-export { restartNodes } from './processes/restart-nodes.js';
+export { checkRestart, restartNodes } from './processes/restart-nodes.js';
 export { resumeNodes, type ResumeReport } from './processes/resume-nodes.js';
 export { runHere } from './run-here.js';
 export { startNodes, type StartReport } from './processes/start-nodes.js';
 export { crashNodes, stopNodes, type StopReport } from './processes/stop-nodes.js';
 export {
   configuredSettings,
+  chooseLocalPort,
   configureLocalPort,
   renewSupervisedGateway,
   startGateway,

@@ -30,6 +30,7 @@ export interface RestartOptions extends StartOptions {
   readonly onStopping?: (() => void) | undefined;
 }
 
+const ACCEPT_OUTAGE = 'To accept a short outage, restart without this check.';
 const ASK_MS = 1_000;
 const REMOTE_ASK_MS = 3_000;
 
@@ -64,6 +65,24 @@ export async function restartNodes(
   return { ...report, nodes: nodes.sort((a, b) => a.pid - b.pid) };
 }
 
+/**
+ * Throws `OMNIKV_DEGRADED` unless the cluster would keep a quorum while these nodes are down, all at
+ * once or each in turn. It changes nothing, so a supervisor can then do the restart.
+ */
+export async function checkRestart(
+  cluster: Cluster,
+  { pids, mode }: Pick<RestartOptions, 'pids' | 'mode'>,
+): Promise<void> {
+  await requireValid(cluster, pids);
+  const status = await statusOf(cluster);
+  for (const group of mode === 'rolling' ? pids.map((pid) => [pid]) : [pids]) {
+    const loss = quorumLossOf(status, group);
+    if (loss === undefined) continue;
+    const next = loss.cause === 'tooFewMembers' ? ACCEPT_OUTAGE : 'omnikv status';
+    throw new OmnikvError('OMNIKV_DEGRADED', loss.message, { suggestions: [next] });
+  }
+}
+
 /** A restart would replace a supervisor's process with one that the supervisor does not know. */
 async function requireUnsupervised(cluster: Cluster, pids: readonly number[]): Promise<void> {
   const nodes = await inspectNodes(cluster, pids);
@@ -72,6 +91,7 @@ async function requireUnsupervised(cluster: Cluster, pids: readonly number[]): P
   throw new OmnikvError('OMNIKV_USAGE', `node ${found.pid} was started with omnikv run`, {
     suggestions: [
       'Restart it where it was started, with systemctl restart omnikv, docker restart or kubectl delete pod.',
+      'omnikv restart --check fails if that would take the quorum away',
     ],
   });
 }
@@ -94,26 +114,40 @@ async function rollingOrder(cluster: Cluster, pids: readonly number[]): Promise<
  * not running or have stalled.
  */
 async function requireSpare(cluster: Cluster, pid: number): Promise<void> {
-  const { quorum, nodes } = await statusOf(cluster);
+  const loss = quorumLossOf(await statusOf(cluster), [pid]);
+  if (loss === undefined || loss.cause === 'tooFewMembers') return;
+  const first = 'omnikv restart --rolling starts with the nodes that are not running';
+  const suggestions = [...(loss.cause === 'missing' ? [first] : []), 'omnikv status'];
+  throw new OmnikvError('OMNIKV_DEGRADED', loss.message, { suggestions });
+}
+
+interface QuorumLoss {
+  readonly cause: 'tooFewMembers' | 'stalled' | 'missing';
+  readonly message: string;
+}
+
+/** Says why the other members form no quorum, or returns undefined if these nodes may stop. */
+function quorumLossOf(
+  { quorum, nodes }: ClusterStatus,
+  pids: readonly number[],
+): QuorumLoss | undefined {
   const needed = Math.max(quorum.readQuorumSize, quorum.writeQuorumSize);
   const members = nodes.filter(({ standing }) => standing === 'member');
   // A node that is not a running member contributes to no quorum, so stopping it is harmless.
-  if (members.find((node) => node.pid === pid)?.state !== 'running') return;
-  const others = members.filter((node) => node.pid !== pid);
+  if (!members.some(({ pid, state }) => pids.includes(pid) && state === 'running')) return undefined;
+  const others = members.filter(({ pid }) => !pids.includes(pid));
   const missing = others.filter(({ state }) => state !== 'running').map((node) => node.pid);
   const stalled = others.filter((node) => isStalled(symptomsOf(node, members)));
-  if (others.length < needed || others.length - missing.length - stalled.length >= needed) return;
+  if (others.length - missing.length - stalled.length >= needed) return undefined;
+  const loss = (cause: QuorumLoss['cause'], reason: string): QuorumLoss => {
+    return { cause, message: `without node ${pids.join(', ')} there would be no quorum: ${reason}` };
+  };
+  if (others.length < needed) {
+    return loss('tooFewMembers', `it needs ${needed} of ${members.length} members`);
+  }
   if (stalled.length > 0) {
-    const which = stalled.map((node) => node.pid).join(', ');
-    const message = `without node ${pid} there would be no quorum: node ${which} has stalled`;
-    throw new OmnikvError('OMNIKV_DEGRADED', message, { suggestions: ['omnikv status'] });
+    return loss('stalled', `node ${stalled.map((node) => node.pid).join(', ')} has stalled`);
   }
   const state = others.some((node) => node.state === 'unreachable') ? 'unreachable' : 'not running';
-  const message = `without node ${pid} there would be no quorum: node ${missing.join(', ')} is ${state}`;
-  throw new OmnikvError('OMNIKV_DEGRADED', message, {
-    suggestions: [
-      'omnikv restart --rolling starts with the nodes that are not running',
-      'omnikv status',
-    ],
-  });
+  return loss('missing', `node ${missing.join(', ')} is ${state}`);
 }

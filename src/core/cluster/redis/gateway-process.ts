@@ -158,6 +158,14 @@ export async function configureLocalPort(cluster: Cluster, port: number): Promis
   return await (await import('./local-port.js')).configureLocalPort(cluster, port);
 }
 
+/** See `local-port.ts`. */
+export async function chooseLocalPort(
+  cluster: PlacedCluster,
+  wanted: number | undefined,
+): Promise<number> {
+  return await (await import('./local-port.js')).chooseLocalPort(cluster, wanted);
+}
+
 /** Sends SIGTERM, and SIGKILL if the gateway has not exited after `timeoutMs`. */
 export async function stopGateway(
   cluster: PlacedCluster,

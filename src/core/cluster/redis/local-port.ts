@@ -1,4 +1,4 @@
-/** Gives a directory's Redis gateway a port of 127.0.0.1 and a password, for `start --redis PORT`. */
+/** Gives a directory's Redis gateway a port of 127.0.0.1 and a password, for `start --redis` and `join --redis`. */
 
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -6,14 +6,14 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 
 import { createKeyFile } from '../../certificates/index.js';
-import { readRedisConfig } from '../../config/redis-config.js';
+import { DEFAULT_REDIS_PORT, readRedisConfig } from '../../config/redis-config.js';
 import { readTemplate } from '../../config/templates.js';
 import { tcpEndpoint } from '../../endpoint.js';
 import { requireOwner } from '../../platform/node/ownership.js';
 import { bind } from '../../transport/port/bind.js';
 import { reading, writeFileAtomically } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
-import { findGateway } from './gateway-record.js';
+import { findGateway, type PlacedCluster } from './gateway-record.js';
 
 const PASSWORD_FILE = 'config/gateway.password';
 
@@ -25,7 +25,7 @@ export async function configureLocalPort(cluster: Cluster, port: number): Promis
   const { layout, fileSystem, pids } = cluster;
   requireOwner(layout, pids);
   const config = readRedisConfig(cluster);
-  if ((await findGateway(cluster))?.port !== port) await requireFree(port);
+  await chooseLocalPort(cluster, port);
   const path = layout.redisConfigFile;
   let text =
     config === undefined
@@ -39,6 +39,20 @@ export async function configureLocalPort(cluster: Cluster, port: number): Promis
   }
   writeFileAtomically(fileSystem, path, new TextEncoder().encode(text));
   return passwordFile;
+}
+
+/**
+ * Returns `wanted`, or else the configured port, or else 6379. Throws `OMNIKV_PORT_IN_USE` if any
+ * program but the directory's gateway listens there, or `OMNIKV_INVALID_CONFIG`.
+ */
+export async function chooseLocalPort(
+  cluster: PlacedCluster,
+  wanted: number | undefined,
+): Promise<number> {
+  const configured = readRedisConfig(cluster)?.port;
+  const port = wanted ?? configured ?? DEFAULT_REDIS_PORT;
+  if ((await findGateway(cluster))?.port !== port) await requireFree(port);
+  return port;
 }
 
 async function requireFree(port: number): Promise<void> {
