@@ -27,6 +27,7 @@ export interface ShowOptions {
   readonly opensBrowser: boolean;
   /** Shows the guided tour, and starts two test clients that write continuously. */
   readonly isDemo: boolean;
+  readonly isReadOnly?: boolean;
   /** The end of the note that tells the user what Ctrl-C does. */
   readonly exitNote: string;
   readonly output: Output;
@@ -44,6 +45,7 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
     cluster,
     port: options.port,
     isDemo,
+    isReadOnly: options.isReadOnly === true,
     pageDirectory: join(root, 'dist', 'page'),
     entry: join(root, 'bin', 'run.js'),
     readPast: await openPastEvents(cluster),

@@ -15,6 +15,7 @@ export default class Dashboard extends ClusterCommand {
   ];
   static override flags = {
     port: portFlag({ description: 'port on 127.0.0.1 (default: the previous one, or any)' }),
+    'read-only': boolean({ description: 'show the cluster and its keys, but allow no action' }),
     'no-open': boolean({ description: 'do not open a browser' }),
   };
 
@@ -32,6 +33,7 @@ export default class Dashboard extends ClusterCommand {
         opensBrowser: !flags['no-open'],
         root: this.config.root,
         isDemo: false,
+        isReadOnly: flags['read-only'],
         exitNote: 'the cluster keeps running',
       });
       output.success(answer);

@@ -11,6 +11,7 @@ import { ActionsCard } from './draw/actions-card.js';
 import { GatewaysCard } from './draw/gateways-card.js';
 import { Header } from './draw/header.js';
 import { healthOf, type PageHealth } from './draw/health.js';
+import { NodesCard } from './draw/nodes-card.js';
 import type { Notice } from './draw/notice-line.js';
 import { leaderShown } from './draw/node-view.js';
 import { SelectionCard } from './draw/selection-card.js';
@@ -88,7 +89,7 @@ function Cluster(props: ClusterProps): JSX.Element {
   const { selected, select } = useSelection(overview);
   const [isHelpOpen, setHelpOpen] = useState(false);
   const { ref, size } = useSize<HTMLDivElement>();
-  const canAct = isLive && watched.contact === 'here';
+  const canAct = isLive && watched.contact === 'here' && !watched.isReadOnly;
   const onAct = (words: readonly string[]) => void act(words);
   const help = () => setHelpOpen(true);
   useShortcuts({ overview, selected, canAct, onAct, seek, atMs: scene.atMs, onHelp: help });
@@ -116,17 +117,12 @@ function Cluster(props: ClusterProps): JSX.Element {
           onHelp={help}
         />
         <aside>
+          <NodesCard overview={overview} />
           <SelectionCard overview={overview} selected={selected} canAct={canAct} onAct={onAct}>
             {selected.kind === 'node' && <KeyForm pid={selected.pid} canAct={canAct} act={act} />}
           </SelectionCard>
           <GatewaysCard gateways={overview.gateways ?? []} />
-          <Writers server={server} scene={scene} canAct={canAct} fail={fail} />
-          <ActionHistory
-            server={server}
-            fail={fail}
-            actions={watched.actions}
-            canSave={watched.contact === 'here'}
-          />
+          <Activity {...props} canAct={canAct} />
         </aside>
         <div class="history" ref={ref}>
           <TimeLine
@@ -139,6 +135,19 @@ function Cluster(props: ClusterProps): JSX.Element {
         </div>
       </main>
       <Help isOpen={isHelpOpen} onClose={() => setHelpOpen(false)} />
+    </>
+  );
+}
+
+/** The test writers and the action history. */
+function Activity(props: ClusterProps & { readonly canAct: boolean }): JSX.Element {
+  const { server, watched, scene, canAct, fail } = props;
+  if (watched.isReadOnly) return <p class="card empty">This dashboard is read-only.</p>;
+  const canSave = watched.contact === 'here';
+  return (
+    <>
+      <Writers server={server} scene={scene} canAct={canAct} fail={fail} />
+      <ActionHistory server={server} fail={fail} actions={watched.actions} canSave={canSave} />
     </>
   );
 }

@@ -14,6 +14,7 @@ export interface Watched {
   readonly directory: string;
   /** True under `omnikv demo`, where the page shows a guided tour. */
   readonly isDemo: boolean;
+  readonly isReadOnly: boolean;
   readonly scenes: readonly Scene[];
   readonly actions: readonly ActionRecord[];
 }
@@ -22,6 +23,7 @@ export const NOTHING_YET: Watched = {
   contact: 'none yet',
   directory: '',
   isDemo: false,
+  isReadOnly: false,
   scenes: [],
   actions: [],
 };
@@ -74,11 +76,12 @@ export function watch(server: Server, onChange: (watched: Watched) => void): () 
 }
 
 function withAnswer(watched: Watched, answer: ScenesAnswer): Watched {
-  const { directory, isDemo, scenes, deeds } = answer;
+  const { directory, isDemo, isReadOnly, scenes, deeds } = answer;
   return {
     contact: 'here',
     directory,
     isDemo,
+    isReadOnly,
     actions: deeds,
     scenes: remember(watched.scenes, scenes),
   };

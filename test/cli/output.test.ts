@@ -65,6 +65,25 @@ describe('output', () => {
     ]);
   });
 
+  it.each([
+    'database 20: omnikv has only 16',
+    'another omnikv member command runs',
+    'Run omnikv invite on a node.',
+    'omnikv restart --check && sudo systemctl restart omnikv (on one host after another)',
+  ])('adds no --dir to a sentence, or to a command for another host: %s', (text) => {
+    const memory = memoryOutput({ directory: 'lab' });
+    memory.output.note(text);
+    expect(memory.stderr()).toBe(`${text}\n`);
+  });
+
+  it('adds --dir to the part of the advice that is for this host', () => {
+    const memory = memoryOutput({ directory: 'lab' });
+    memory.output.note('run omnikv invite node --replace 2 on another member, and omnikv join here');
+    expect(memory.stderr()).toBe(
+      'run omnikv invite node --replace 2 on another member, and omnikv --dir lab join here\n',
+    );
+  });
+
   it('puts everything into one envelope under --json (U3)', () => {
     const memory = memoryOutput({ isJson: true });
     memory.output.line('for people');

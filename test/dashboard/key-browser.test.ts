@@ -177,6 +177,20 @@ it('pages through the Redis keys of all databases, and leaves out the native one
   expect(await listAll({ prefix: '', redisDb: 3 })).toHaveLength(21);
 });
 
+it('omits the native keys from another database, and a kind of keys that has ended', async () => {
+  const { browser, redis, values } = new FakeCluster();
+  values.set('native', ONE);
+  redis.run('SADD', 'set', 'm');
+  const counts = async (query: Partial<KeyQuery>) => {
+    const listing = await browser.list({ ...ALL, ...query });
+    return [listing.keys.length, listing.redis?.keys.length];
+  };
+  expect(await counts({ redisDb: 0 })).toEqual([1, 1]);
+  expect(await counts({ redisDb: 1 })).toEqual([0, 0]);
+  expect(await counts({ only: 'native' })).toEqual([1, 0]);
+  expect(await counts({ only: 'redis' })).toEqual([0, 1]);
+});
+
 it('previews the first elements of each Redis type', async () => {
   const { browser, redis } = new FakeCluster();
   redis.db = 1;
@@ -238,6 +252,7 @@ it('stops previewing Redis keys once their elements are too large', async () => 
 
 it.each([
   { redisDb: 16 },
+  { only: 'locks' },
   { redisDb: '1' },
   { redisFrom: null },
   { redisFrom: { db: 0, cursor: -1, skip: 0 } },

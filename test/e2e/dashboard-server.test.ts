@@ -106,6 +106,22 @@ describe('the dashboard', () => {
     expect(await run.do('crash', '9')).toMatchObject({ state: 'failed' });
   });
 
+  it('shows but changes nothing with --read-only, whose token allows no action later', async () => {
+    await cluster.ok('put', 'shown', '1', '--timeout', '60s');
+    const run = new Run(['--no-open', '--read-only']);
+    const { picture } = await run.scene(({ picture }) => (picture.keyCount ?? 0) > 0);
+    expect(picture.nodes.some(({ memoryBytes = 0 }) => memoryBytes > 2 ** 20)).toBe(true);
+    const refusal = { error: { id: 'OMNIKV_FORBIDDEN' } };
+    expect(await run.do('put', 'shown', '2')).toMatchObject(refusal);
+    expect(await run.ask('POST', '/api/writers', { nodes: [1] })).toMatchObject(refusal);
+    expect(await run.scenes()).toMatchObject({ isReadOnly: true, deeds: [] });
+    expect(await cluster.ok('get', 'shown', '--timeout', '60s')).toBe('1');
+    await cluster.ok('del', 'shown', '--timeout', '60s');
+    const url = await run.url();
+    await run.end('SIGINT');
+    expect(await new Run(['--no-open']).url()).not.toContain(url.split('#')[1]);
+  });
+
   it('lists keys with TTLs and locks to its own pages, and says when the cluster cannot', async () => {
     const run = new Run(['--no-open']);
     const list = async () => await run.ask<KeyListing>('POST', '/api/keys', { prefix: 'app/' });

@@ -187,7 +187,8 @@ async function runNetworkExample(line: string) {
   writeFileSync(networked.path('invitation.txt'), String(invitation));
   const filled = line
     .replace('INVITATION', String(invitation))
-    .replace('db2:', `${HOST}:`)
+    .replace('0.0.0.0:', `${HOST}:`)
+    .replace('db2', HOST)
     .replace(/[0-9a-f]{16}$/, String(id));
   return await networked.run(filled.split(' ').slice(1));
 }

@@ -138,6 +138,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     server.done.length = 0;
     server.deeds = [];
     server.isUnavailable = false;
+    server.isReadOnly = false;
   });
 
   async function open(reducedMotion: 'reduce' | 'no-preference' = 'no-preference'): Promise<void> {
@@ -255,6 +256,15 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     },
   );
 
+  it('offers no action if the dashboard is read-only', async () => {
+    server.scenes = [sceneOf(WELL)];
+    server.isReadOnly = true;
+    await open();
+    await page.getByText('This dashboard is read-only.').waitFor();
+    expect(await page.locator('aside button:enabled, .bar .buttons button:enabled').count()).toBe(0);
+    expect(await page.locator('.nodes li').count()).toBe(5);
+  });
+
   it('the key browser shows keys as text, filters, pages, and reports an outage', async () => {
     server.scenes = [sceneOf(WELL)];
     await open();
@@ -272,12 +282,11 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
         await keep(page, `keys-${size}-${theme}`, theme);
     }
     await page.getByRole('button', { name: 'Next', exact: true }).click();
-    await soon(() => server.keyQuery).toEqual({ prefix: '', after: MARKUP });
-    await page.getByRole('button', { name: 'Next Redis keys' }).click();
-    await soon(() => server.keyQuery).toMatchObject({ redisFrom: { db: 2, cursor: 0, skip: 3 } });
-    await page.getByLabel('Redis database').selectOption('0');
-    await soon(() => server.keyQuery).toEqual({ prefix: '', after: MARKUP, redisDb: 0 });
-    await page.getByLabel('Redis database').selectOption('');
+    const redisFrom = { db: 2, cursor: 0, skip: 3 };
+    await soon(() => server.keyQuery).toEqual({ prefix: '', after: MARKUP, redisFrom });
+    await page.getByLabel('Database', { exact: true }).selectOption('0');
+    await soon(() => server.keyQuery).toEqual({ prefix: '', redisDb: 0 });
+    await page.getByLabel('Database', { exact: true }).selectOption('');
     // These letters are shortcuts outside the field.
     await page.getByLabel('Filter by prefix').pressSequentially('xp');
     await soon(() => server.keyQuery).toEqual({ prefix: 'xp' });

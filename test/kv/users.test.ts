@@ -3,11 +3,13 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
-import { bytesOfHex } from '../../src/core/bytes.js';
+import { bytesOfHex, hexOf } from '../../src/core/bytes.js';
+import { ByteReader } from '../../src/core/codec/byte-reader.js';
+import { ByteWriter } from '../../src/core/codec/byte-writer.js';
 import { ALL_RIGHTS, commonRights } from '../../src/core/keyspace/model/rights.js';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import type { ClientOffer, UserOffer } from '../../src/core/kv/model/access.js';
-import { MAX_USERS, REDIS_LEVEL } from '../../src/core/kv/model/format-constants.js';
+import { accessStateField, type ClientOffer, type UserOffer } from '../../src/core/kv/model/access.js';
+import { LARGE_DATA_LEVEL, MAX_USERS, REDIS_LEVEL } from '../../src/core/kv/model/format-constants.js';
 import { decodeCommand } from '../../src/core/kv/operations/command-codec.js';
 import { levelOf } from '../../src/core/kv/operations/index.js';
 import { Authorizer } from '../../src/core/replica/access/authorizer.js';
@@ -46,6 +48,20 @@ describe('a user', () => {
     expect(levelOf({ kind: 'access', change: creationOf(SHOP) })).toBe(REDIS_LEVEL);
     expect(levelOf({ kind: 'access', change: { kind: 'revoke', name: 'shop' } })).toBe(3);
   });
+});
+
+it('a chosen password needs level 5, and its salt follows the users in the recorded bytes', () => {
+  const salt = 'cd'.repeat(16);
+  const chosen = { ...creationOf({ ...SHOP, name: 'b' }), kind: 'chosenPassword', salt } as const;
+  expect(levelOf({ kind: 'access', change: chosen })).toBe(LARGE_DATA_LEVEL);
+  const log = new AccessLog();
+  log.change(creationOf(SHOP));
+  log.change(chosen);
+  const writer = new ByteWriter();
+  accessStateField.write(writer, log.state);
+  const bytes = writer.finish();
+  expect(hexOf(bytes)).toMatch(new RegExp(`(ab){32}0001${salt}$`));
+  expect(accessStateField.read(new ByteReader(bytes))).toEqual(log.state);
 });
 
 it('the recorded log and snapshot with users keep their meaning', () => {

@@ -6,7 +6,6 @@ import { expect, it } from 'vitest';
 import { countdownText } from '../../src/page/draw/format.js';
 import { escapeInvisible, UserText } from '../../src/page/draw/user-text.js';
 import { KeyTable, LockTable } from '../../src/page/keys/key-tables.js';
-import { RedisTable } from '../../src/page/keys/redis-table.js';
 import { LISTING } from '../support/made-up-keys.js';
 import { markupOf, textOf } from '../support/markup.js';
 
@@ -14,15 +13,22 @@ const PROPS = { listing: LISTING, query: { prefix: '' }, elapsedMs: 2_000 };
 
 it('subtracts the age of the listing from every TTL', () => {
   const text = textOf(h(KeyTable, PROPS)).join(' | ');
-  expect(text).toContain('counter | 5 | 12 | never');
-  expect(text).toContain('session/ada | "5" | 1204 | 28 s');
+  expect(text).toContain('counter | 5 | string | version 12 | never');
+  expect(text).toContain('session/ada | "5" | string | version 1204 | 28 s');
 });
 
 it('shows a Redis key with its database, type and first elements', () => {
-  const text = textOf(h(RedisTable, { listing: LISTING.redis!, elapsedMs: 2_000 })).join(' ');
+  const text = textOf(h(KeyTable, PROPS)).join(' ');
   expect(text).toMatch(/scores database 2 "ada" ?: +1.5 +1 element zset 28 s/);
   expect(text).toMatch(/1700000000000-0 ?, +"event" ?: +"added" +… +10,042 entries stream never/);
   expect(text).toContain('\\u202e');
+});
+
+it('sorts the strings and the collections of a database into one table', () => {
+  const keys = LISTING.redis!.keys.map((row) => ({ ...row, db: 0 }));
+  const table = h(KeyTable, { ...PROPS, listing: { ...LISTING, redis: { keys, next: undefined } } });
+  expect(markupOf(table).match(/<table/g)).toHaveLength(1);
+  expect(textOf(table).join(' ')).toMatch(/bull:mail:events.*counter.*scores.*session\/ada/s);
 });
 
 it('shows the holder with its fence, and the waiters in order', () => {

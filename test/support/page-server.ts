@@ -26,6 +26,7 @@ export class PageServer {
   scenes: readonly Scene[] = [];
   deeds: readonly ActionRecord[] = [];
   isDemo = false;
+  isReadOnly = false;
   /** Makes `/api/keys` fail as it does when the cluster has no quorum. */
   isUnavailable = false;
   /** The body of the latest request for keys. */
@@ -86,6 +87,7 @@ export class PageServer {
           run: 'one',
           directory: '~/islands',
           isDemo: this.isDemo,
+          isReadOnly: this.isReadOnly,
           scenes,
           deeds: this.deeds,
         };

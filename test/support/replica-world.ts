@@ -157,6 +157,7 @@ export class ReplicaWorld {
       | 'redisPartBytes'
       | 'redisSliceEffects'
       | 'spareDisk'
+      | 'scrypt'
     > = {},
     readonly optionsOf: (pid: number) => Partial<ReplicaOptions> = () => ({}),
   ) {

@@ -45,7 +45,7 @@ export function parseNetwork(listen: string, advertise: string | undefined): Net
   const result = readNetwork(listen, advertise);
   if (!('reason' in result)) return result;
   throw new OmnikvError('OMNIKV_USAGE', `--${result.key} ${result.reason}`, {
-    suggestions: ["Write --listen db1:16664, or --listen '[::]:16664' --advertise db1."],
+    suggestions: ["Write --listen '[::]:16664' --advertise db1, or --listen 10.0.0.1:16664."],
   });
 }
 

@@ -70,6 +70,8 @@ export interface DashboardOptions {
   readonly readPast: () => Past;
   /** Shows the guided tour, and starts two writers. */
   readonly isDemo: boolean;
+  /** Rejects every request that would run a command or write a key. */
+  readonly isReadOnly: boolean;
 }
 
 export class Dashboard {
@@ -98,8 +100,10 @@ export class Dashboard {
     const server = await listen(options.port, last?.port);
     const port = portOf(server);
     // Keep the token so that open pages can reconnect. If another process took the port, it may
-    // have read the token from a reloaded page, so create a new one.
-    const token = last?.port === port ? last.token : newSecret();
+    // have read the token from a reloaded page, so create a new one. A token that was given out for
+    // reading must not allow actions later, either.
+    const isSameUse = last?.port === port && (last.isReadOnly === true) === options.isReadOnly;
+    const token = isSameUse ? last.token : newSecret();
     return new Dashboard(options, { server, token, left: last?.writers ?? [] });
   }
 
@@ -107,18 +111,18 @@ export class Dashboard {
     options: DashboardOptions,
     { server, token, left }: { server: Server; token: string; left: readonly number[] },
   ) {
-    const { cluster, entry, readPast, isDemo } = options;
+    const { cluster, entry, readPast, isDemo, isReadOnly } = options;
     this.port = portOf(server);
     this.url = urlOf(this.port, token);
     this.#server = server;
     this.#guard = new Guard({ token, run: this.#run });
     const remember = (writers: readonly number[]) => {
-      writeLastRun(cluster, { port: this.port, token, writers });
+      writeLastRun(cluster, { port: this.port, token, writers, isReadOnly });
     };
     remember(left);
     const connect = connector(cluster);
     this.#keyClient = connect(undefined);
-    this.#writers = new Writers({ connect, onKeys: remember, left });
+    this.#writers = new Writers({ connect, onKeys: remember, left: isReadOnly ? [] : left });
     const actions = new ActionRunner({
       run: async (words) => await runOmnikv({ entry, cluster }, words),
       nowMs: Date.now,
@@ -145,6 +149,7 @@ export class Dashboard {
       ...pageRoutes(options.pageDirectory),
       ...keyRoutes(this.#keyClient),
       ...this.#routes(options, { actions, timeline }),
+      ...(isReadOnly && { 'POST /api/deeds': rejectAction, 'POST /api/writers': rejectAction }),
     });
   }
 
@@ -165,7 +170,7 @@ export class Dashboard {
   }
 
   #routes(
-    { cluster, isDemo }: DashboardOptions,
+    { cluster, isDemo, isReadOnly }: DashboardOptions,
     { actions, timeline }: { readonly actions: ActionRunner; readonly timeline: Timeline },
   ): Routes {
     const run = this.#run;
@@ -177,7 +182,8 @@ export class Dashboard {
         const last = isOfThisRun ? Number(query.get('after')) : 0;
         await timeline.waitBeyond(last);
         const scenes = timeline.after(last);
-        const head = JSON.stringify({ run, directory, isDemo, deeds: actions.last }).slice(0, -1);
+        const facts = { run, directory, isDemo, isReadOnly, deeds: actions.last };
+        const head = JSON.stringify(facts).slice(0, -1);
         return await json(`${head},"scenes":[${scenes.join(',')}]}`);
       },
       'GET /api/test': async () => {
@@ -204,6 +210,10 @@ export class Dashboard {
       },
     };
   }
+}
+
+function rejectAction(): Promise<Answer> {
+  return Promise.reject(new HttpError(403, 'OMNIKV_FORBIDDEN', 'this dashboard is read-only'));
 }
 
 function urlOf(port: number, secret: string): string {

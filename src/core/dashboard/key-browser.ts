@@ -56,7 +56,8 @@ export class KeyBrowser {
 
   /** Rejects with the client's error if the cluster cannot answer, or with OMNIKV_OVERLOADED. */
   async list(query: KeyQuery): Promise<KeyListing> {
-    const id = JSON.stringify([query.prefix, query.after, query.redisDb, query.redisFrom]);
+    const { prefix, after, redisDb, redisFrom, only } = query;
+    const id = JSON.stringify([prefix, after, redisDb, redisFrom, only]);
     let listing = this.#pending.get(id);
     if (listing === undefined) {
       if (this.#pending.size >= MAX_PENDING_READS) {
@@ -82,10 +83,10 @@ export class KeyBrowser {
       isReverse: false,
       isKeysOnly: false,
     };
-    const { items, hasMore } = await client.send(
-      { kind: 'scan', range, consistency },
-      SEND_OPTIONS,
-    );
+    const hasNative = query.only !== 'redis' && (query.redisDb ?? 0) === 0;
+    const { items, hasMore } = hasNative
+      ? await client.send({ kind: 'scan', range, consistency }, SEND_OPTIONS)
+      : { items: [], hasMore: false };
     const [keys, tickets, redis] = await Promise.all([
       this.#withTtls(items),
       ifSupported(client.send({ kind: 'locks', prefix, consistency }, SEND_OPTIONS)),
@@ -102,6 +103,7 @@ export class KeyBrowser {
   }
 
   async #redisKeys(query: KeyQuery): Promise<RedisListing | undefined> {
+    if (query.only === 'native') return { keys: [], next: undefined };
     try {
       const exchange = clusterExchange(this.#options.client, SEND_OPTIONS);
       return await ifSupported(listRedisKeys(exchange, query, this.#costlyKeys));

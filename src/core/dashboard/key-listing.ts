@@ -8,9 +8,11 @@ export interface KeyQuery {
   readonly prefix: string;
   /** Lists only the keys that sort after this one. */
   readonly after?: string | undefined;
-  /** Lists the Redis keys of only this database. */
+  /** Lists only this database. The native keys belong to database 0. */
   readonly redisDb?: number | undefined;
   readonly redisFrom?: RedisPosition | undefined;
+  /** Set once the earlier pages have shown all keys of the other kind. */
+  readonly only?: 'native' | 'redis' | undefined;
 }
 
 /** Where a page of Redis keys begins: after the first `skip` keys of one step of SCAN. */

@@ -22,6 +22,8 @@ export interface LastRun {
   readonly token: string;
   /** The nodes whose writers (the dashboard's test load) may have left a key in the cluster. */
   readonly writers: readonly number[];
+  /** Older versions omit this field. */
+  readonly isReadOnly?: boolean;
 }
 
 interface Stored extends LastRun, ProcessIdentity {

@@ -33,11 +33,14 @@ export function readKeyQuery(body: unknown): KeyQuery {
   const hasAfter = fieldOf(body, 'after') !== undefined;
   const hasDb = fieldOf(body, 'redisDb') !== undefined;
   const from = fieldOf(body, 'redisFrom');
+  const only = fieldOf(body, 'only');
+  if (only !== undefined && only !== 'native' && only !== 'redis') reject('only', 'native or redis');
   const lastDb = REDIS_DATABASES - 1;
   return {
     prefix: readKeyText(body, 'prefix'),
     after: hasAfter ? readKeyText(body, 'after') : undefined,
     redisDb: hasDb ? readCount(body, 'redisDb', lastDb) : undefined,
+    only,
     redisFrom:
       from === undefined
         ? undefined

@@ -75,6 +75,8 @@ export interface ScenesAnswer {
   readonly directory: string;
   /** True under `omnikv demo`, where the page shows a guided tour. */
   readonly isDemo: boolean;
+  /** True with `--read-only`, where the server rejects all actions and writers. */
+  readonly isReadOnly: boolean;
   readonly scenes: readonly Scene[];
   /** The last 50 actions, oldest first. */
   readonly deeds: readonly ActionRecord[];

@@ -413,6 +413,7 @@ export class ServerNode {
     const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
     const whyNotListening = this.#network?.whyWaiting;
     const status: NodeStatus = {
+      memoryBytes: process.memoryUsage.rss(),
       ...describeProtocol(this.#replica.status(), this.#host.links, this.#watch.peers),
       osPid: process.pid,
       state: 'running',

@@ -75,6 +75,8 @@ export interface NodeStatus {
    * The last measurement of the data disk. It counts as full when free space is below the reserve.
    */
   readonly disk?: DiskSpace;
+  /** The resident memory of the process. Older nodes omit this field. */
+  readonly memoryBytes?: number;
   /** The fault that is injected into this node's disk. */
   readonly diskFault?: DiskFault | undefined;
   /** The event loop delay during the last minute (R8). */

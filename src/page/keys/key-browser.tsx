@@ -1,14 +1,13 @@
-/** The key browser: a prefix filter, one page of native and of Redis keys, and the locks with the same prefix. */
+/** The key browser: a prefix filter, one page of keys, and the locks with the same prefix. */
 
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 
-import type { RedisPosition } from '../../core/dashboard/key-listing.js';
+import type { KeyListing, KeyQuery } from '../../core/dashboard/key-listing.js';
 import { asSentence, timeText } from '../draw/format.js';
 import { UserText } from '../draw/user-text.js';
 import type { Server } from '../state/server.js';
-import { KeyTable, LockTable, showsRedisKeys } from './key-tables.js';
-import { RedisControls, RedisTable, type RedisControlsProps } from './redis-table.js';
+import { KeyTable, LockTable } from './key-tables.js';
 import { useKeyListing, type PolledListing } from './use-key-listing.js';
 
 export interface KeyBrowserProps {
@@ -20,46 +19,24 @@ export interface KeyBrowserProps {
 }
 
 const COUNTDOWN_MS = 250;
+const DATABASES = Array.from({ length: 16 }, (_, db) => db);
 
 export function KeyBrowser({ server, isLive, children }: KeyBrowserProps): JSX.Element {
-  const [prefix, setPrefix] = useState('');
-  // The last key of each page before the current one.
-  const [cursors, setCursors] = useState<readonly string[]>([]);
-  const after = cursors.at(-1);
-  const redis = useRedisPages();
-  const { last, problem } = useKeyListing(server, { prefix, after, ...redis.query });
-  const isCurrent = last?.query.prefix === prefix && last.query.after === after;
-  const next = isCurrent ? last.listing.next : undefined;
-  const filter = (text: string) => {
-    setPrefix(text);
-    setCursors([]);
-    redis.restart();
-  };
+  // The query of each page, up to the current one.
+  const [pages, setPages] = useState<readonly KeyQuery[]>([{ prefix: '' }]);
+  const query = pages.at(-1)!;
+  const { last, problem } = useKeyListing(server, query);
+  const isCurrent = last !== undefined && isSame(last.query, query);
+  const next = isCurrent ? nextQuery(query, last.listing) : undefined;
   return (
     <>
       <div class="filter">
-        <input
-          type="search"
-          aria-label="Filter by prefix"
-          placeholder="Filter by prefix"
-          value={prefix}
-          spellcheck={false}
-          autocomplete="off"
-          onInput={(event) => filter(event.currentTarget.value)}
-        />
-        <button
-          type="button"
-          disabled={after === undefined}
-          onClick={() => setCursors(cursors.slice(0, -1))}
-        >
+        <Filter query={query} onChange={(first) => setPages([first])} />
+        <button type="button" disabled={pages.length < 2} onClick={() => setPages(pages.slice(0, -1))}>
           Previous
         </button>
-        <span>{`Page ${cursors.length + 1}`}</span>
-        <button
-          type="button"
-          disabled={next === undefined}
-          onClick={() => next !== undefined && setCursors([...cursors, next])}
-        >
+        <span>{`Page ${pages.length}`}</span>
+        <button type="button" disabled={!next} onClick={() => next && setPages([...pages, next])}>
           Next
         </button>
       </div>
@@ -75,42 +52,59 @@ export function KeyBrowser({ server, isLive, children }: KeyBrowserProps): JSX.E
       <Tables
         last={isCurrent || problem === undefined ? last : undefined}
         problem={problem}
-        redis={redis.controls(isCurrent ? last : undefined)}
       />
       {children}
     </>
   );
 }
 
-/** The database and the page of Redis keys that the user has chosen. */
-function useRedisPages() {
-  const [db, setDb] = useState<number | undefined>(undefined);
-  // The beginning of each page after the first, up to the current one.
-  const [starts, setStarts] = useState<readonly RedisPosition[]>([]);
-  const from = starts.at(-1);
-  const restart = () => setStarts([]);
-  const controls = (last: PolledListing['last']): RedisControlsProps => {
-    const isCurrent = last?.query.redisDb === db && last?.query.redisFrom === from;
-    const next = isCurrent ? last?.listing.redis?.next : undefined;
-    return {
-      db,
-      page: starts.length + 1,
-      onDatabase: (chosen) => {
-        setDb(chosen);
-        restart();
-      },
-      onPrevious: from && (() => setStarts(starts.slice(0, -1))),
-      onNext: next && (() => setStarts([...starts, next])),
-    };
-  };
-  return { query: { redisDb: db, redisFrom: from }, restart, controls };
+function isSame(a: KeyQuery, b: KeyQuery): boolean {
+  const names = ['prefix', 'after', 'redisDb', 'redisFrom', 'only'] as const;
+  return names.every((name) => a[name] === b[name]);
 }
 
-interface TablesProps extends PolledListing {
-  readonly redis: RedisControlsProps;
+/** The native keys and the others are read separately, so one kind can end before the other. */
+function nextQuery({ prefix, redisDb }: KeyQuery, listing: KeyListing): KeyQuery | undefined {
+  const [after, redisFrom] = [listing.next, listing.redis?.next];
+  if (after === undefined) return redisFrom && { prefix, redisDb, redisFrom, only: 'redis' };
+  return { prefix, redisDb, after, redisFrom, only: redisFrom ? undefined : 'native' };
 }
 
-function Tables({ last, problem, redis }: TablesProps): JSX.Element {
+interface FilterProps {
+  readonly query: KeyQuery;
+  /** Receives the query of the first page. */
+  readonly onChange: (query: KeyQuery) => void;
+}
+
+function Filter({ query: { prefix, redisDb }, onChange }: FilterProps): JSX.Element {
+  return (
+    <>
+      <input
+        type="search"
+        aria-label="Filter by prefix"
+        placeholder="Filter by prefix"
+        value={prefix}
+        spellcheck={false}
+        autocomplete="off"
+        onInput={(event) => onChange({ prefix: event.currentTarget.value, redisDb })}
+      />
+      <select
+        aria-label="Database"
+        value={redisDb ?? ''}
+        onChange={({ currentTarget: { value } }) => {
+          onChange({ prefix, redisDb: value === '' ? undefined : Number(value) });
+        }}
+      >
+        <option value="">All databases</option>
+        {DATABASES.map((db) => (
+          <option key={db} value={db}>{`Database ${db}`}</option>
+        ))}
+      </select>
+    </>
+  );
+}
+
+function Tables({ last, problem }: PolledListing): JSX.Element {
   const [nowMs, setNowMs] = useState(Date.now());
   const isStale = problem !== undefined;
   useEffect(() => {
@@ -129,14 +123,6 @@ function Tables({ last, problem, redis }: TablesProps): JSX.Element {
       <section class="keys" aria-label="Keys" tabIndex={0}>
         <KeyTable {...props} />
       </section>
-      {showsRedisKeys(last.listing, last.query) && (
-        <>
-          <RedisControls {...redis} />
-          <section class="keys redis" aria-label="Redis keys" tabIndex={0}>
-            <RedisTable listing={last.listing.redis!} elapsedMs={elapsedMs} />
-          </section>
-        </>
-      )}
       <section class="locks" aria-label="Locks" tabIndex={0}>
         <LockTable {...props} />
       </section>

@@ -6,10 +6,11 @@ import type {
   KeyListing,
   KeyQuery,
   LockRow,
-  ValuePreview,
+  RedisRow,
 } from '../../core/dashboard/key-listing.js';
-import { bytesText, countdownText, countText } from '../draw/format.js';
+import { countdownText, countText } from '../draw/format.js';
 import { UserText } from '../draw/user-text.js';
+import { Elements, Preview } from './previews.js';
 
 export interface TableProps {
   readonly listing: KeyListing;
@@ -18,58 +19,61 @@ export interface TableProps {
   readonly elapsedMs: number;
 }
 
-/** A store without Redis keys has no table for them, unless the user is searching within it. */
-export function showsRedisKeys({ redis }: KeyListing, query: KeyQuery): boolean {
-  if (redis === undefined) return false;
-  return redis.keys.length > 0 || (redis.next ?? query.redisDb ?? query.redisFrom) !== undefined;
+interface Row {
+  readonly db: number;
+  readonly name: string;
+  readonly key: JSX.Element;
+  readonly value: JSX.Element;
+  readonly type: RedisRow['type'];
+  /** Only native keys have one. */
+  readonly version?: number;
+  readonly ttlMs: number | undefined;
+}
+
+/** The native keys are the strings of database 0, so they are sorted in with its other keys. */
+function rowsOf({ keys, redis }: KeyListing): readonly Row[] {
+  const native = keys.map(({ key, value, version, ttlMs }): Row => {
+    const cells = { key: <UserText text={key} />, value: <Preview value={value} /> };
+    return { db: 0, name: key, ...cells, type: 'string', version, ttlMs };
+  });
+  const others = (redis?.keys ?? []).map((row): Row => {
+    const { db, key, type, ttlMs } = row;
+    const cells = { key: <Preview value={key} isQuoted={false} />, value: <Elements row={row} /> };
+    return { db, name: key.text, ...cells, type, ttlMs };
+  });
+  return [...native, ...others].sort((a, b) => a.db - b.db || (a.name < b.name ? -1 : 1));
+}
+
+function whyEmpty({ next, redis }: KeyListing, query: KeyQuery): string {
+  if ((next ?? redis?.next) !== undefined) return 'No match so far. Next searches further.';
+  if ((query.after ?? query.redisFrom) !== undefined) return 'This page has no keys left.';
+  if (query.prefix !== '') return 'No key has this prefix.';
+  return query.redisDb === undefined ? 'The store is empty.' : 'This database is empty.';
 }
 
 export function KeyTable({ listing, query, elapsedMs }: TableProps): JSX.Element {
-  if (listing.keys.length === 0) {
-    const whenEmpty = query.prefix === '' ? 'The store is empty.' : 'No key has this prefix.';
-    const onFirstPage = showsRedisKeys(listing, query) ? 'No native key matches.' : whenEmpty;
-    const isOnlyPage = query.after === undefined && listing.next === undefined;
-    return <p class="empty">{isOnlyPage ? onFirstPage : 'This page has no keys left.'}</p>;
-  }
+  const rows = rowsOf(listing);
+  if (rows.length === 0) return <p class="empty">{whyEmpty(listing, query)}</p>;
   return (
     <table>
-      <Head names={['Key', 'Value', 'Version', 'Expires in']} />
+      <Head names={['Key', 'Value', 'Type', 'Expires in']} />
       <tbody>
-        {listing.keys.map(({ key, value, version, ttlMs }) => (
-          <tr key={key}>
+        {rows.map(({ db, key, value, type, version, ttlMs }, index) => (
+          <tr key={index}>
             <th scope="row">
-              <UserText text={key} />
+              {key}
+              {db > 0 && query.redisDb === undefined && <small>{`database ${db}`}</small>}
             </th>
-            <td>
-              <Preview value={value} />
+            <td>{value}</td>
+            <td class="type">
+              {type}
+              {version !== undefined && <small>{`version ${version}`}</small>}
             </td>
-            <td>{version}</td>
             <td>{ttlMs === undefined ? 'never' : countdownText(ttlMs - elapsedMs)}</td>
           </tr>
         ))}
       </tbody>
     </table>
-  );
-}
-
-interface PreviewProps {
-  readonly value: ValuePreview;
-  readonly isQuoted?: boolean;
-}
-
-/** Text is quoted by default, so that the string "5" can be told from the number 5. */
-export function Preview({ value, isQuoted = true }: PreviewProps): JSX.Element {
-  const { kind, text, isTruncated, sizeBytes } = value;
-  const end = isTruncated ? '…' : '';
-  const quote = isQuoted ? '"' : '';
-  const shown = { u64: text, text: `${quote}${text}${end}${quote}`, bytes: `0x${text}${end}` }[
-    kind
-  ];
-  return (
-    <>
-      <UserText text={shown} />
-      {(isTruncated || kind === 'bytes') && <small> {bytesText(sizeBytes)}</small>}
-    </>
   );
 }
 
@@ -138,7 +142,7 @@ function summaryOf({ limit, tickets, holderCount, waiterCount, isPartial }: Lock
   return parts.filter((part) => part !== false).join(', ');
 }
 
-export function Head({ names }: { readonly names: readonly string[] }): JSX.Element {
+function Head({ names }: { readonly names: readonly string[] }): JSX.Element {
   return (
     <thead>
       <tr>

@@ -24,10 +24,10 @@ const POLL_MS = 1_000;
 const DEBOUNCE_MS = 150;
 
 export function useKeyListing(server: Server, wanted: KeyQuery): PolledListing {
-  const { prefix, after, redisDb, redisFrom } = wanted;
+  const { prefix, after, redisDb, redisFrom, only } = wanted;
   const [polled, setPolled] = useState<PolledListing>({ last: undefined, problem: undefined });
   useEffect(() => {
-    const query = { prefix, after, redisDb, redisFrom };
+    const query = { prefix, after, redisDb, redisFrom, only };
     let isCurrent = true;
     const refresh = async () => {
       try {
@@ -46,7 +46,7 @@ export function useKeyListing(server: Server, wanted: KeyQuery): PolledListing {
       isCurrent = false;
       clearTimeout(timer);
     };
-  }, [server, prefix, after, redisDb, redisFrom]);
+  }, [server, prefix, after, redisDb, redisFrom, only]);
   return polled;
 }
 

@@ -19,6 +19,7 @@ import type { NodeState } from '../nodes/managed-cluster.js';
 import type { Difference } from './compare-states.js';
 import { gatewaysOf, type GatewayOverview } from './gateway-overview.js';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
+import { storeOf } from './store-usage.js';
 import { isStalled, symptomsOf, type NodeSymptom, type SickNode } from './symptoms.js';
 import type { NodeDiskFault } from '../../wire/disk-fault.js';
 import type { FlexibleQuorum } from '../../membership.js';
@@ -42,6 +43,8 @@ export interface NodeOverview {
   readonly state: NodeState;
   /** Set if the node runs on another host. */
   readonly isRemote?: boolean | undefined;
+  /** The `HOST:PORT` at which other hosts reach the node, if it has one. */
+  readonly address?: string | undefined;
   /** False if the node's disk is lost or not mounted. */
   readonly hasData: boolean;
   /** The node is running and reported its status. Most of the fields below need that report. */
@@ -69,6 +72,8 @@ export interface NodeOverview {
   readonly lag: number | undefined;
   readonly isDiskFull: boolean;
   readonly disk: DiskSpace | undefined;
+  /** The resident memory of the node's process. */
+  readonly memoryBytes?: number | undefined;
   /** The node reports at least one warning, such as a failed snapshot. */
   readonly hasWarning: boolean;
   /** What is wrong with the node's disk or CPU. Absent if nothing is. */
@@ -101,6 +106,8 @@ export interface ClusterOverview {
   /** Undefined if no node reports a configuration. */
   readonly configurationId: number | undefined;
   readonly decidedIdx: number;
+  /** The keys of all databases. Absent if no node reports them. */
+  readonly keyCount?: number | undefined;
   /** The members only. Joining and removed nodes do not affect the diagnosis. */
   readonly nodes: readonly NodeOverview[];
   /** The joining and removed nodes. */
@@ -128,6 +135,7 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
     ...(gateways.length > 0 && { gateways }),
     ...(diskFaults.length > 0 && { diskFaults }),
     difference,
+    keyCount: storeOf(status)?.keyCount,
     snapshotSteps: status.nodes.flatMap((view) => snapshotStepOf(view.status) ?? []),
   };
   return { leader, quorum, configurationId, decidedIdx, links, nodes, outsiders, ...states };
@@ -220,6 +228,7 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
     pid: view.pid,
     state: view.state,
     isRemote: view.isRemote,
+    address: view.address,
     hasData: view.hasData,
     isAnswering: status !== undefined,
     isLeader,
@@ -248,6 +257,7 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
     lag: status === undefined ? undefined : facts.decidedIdx - status.decidedIdx,
     isDiskFull: lacksDiskSpace(status),
     disk: status?.disk,
+    memoryBytes: status?.memoryBytes,
     hasWarning: (status?.warnings?.length ?? 0) > 0,
     ...(symptoms.length > 0 && { symptoms }),
   };

@@ -1,0 +1,48 @@
+/** The previews of values and of Redis collections. */
+
+import type { JSX } from 'preact';
+
+import type { RedisRow, ValuePreview } from '../../core/dashboard/key-listing.js';
+import { bytesText, countText } from '../draw/format.js';
+import { UserText } from '../draw/user-text.js';
+
+interface PreviewProps {
+  readonly value: ValuePreview;
+  readonly isQuoted?: boolean;
+}
+
+/** Text is quoted by default, so that the string "5" can be told from the number 5. */
+export function Preview({ value, isQuoted = true }: PreviewProps): JSX.Element {
+  const { kind, text, isTruncated, sizeBytes } = value;
+  const end = isTruncated ? '…' : '';
+  const quote = isQuoted ? '"' : '';
+  const shown = { u64: text, text: `${quote}${text}${end}${quote}`, bytes: `0x${text}${end}` }[
+    kind
+  ];
+  return (
+    <>
+      <UserText text={shown} />
+      {(isTruncated || kind === 'bytes') && <small> {bytesText(sizeBytes)}</small>}
+    </>
+  );
+}
+
+export function Elements({ row }: { readonly row: RedisRow }): JSX.Element {
+  const { type, length, elements, hasMore } = row;
+  const isNumeric = (at: number, part: number): boolean =>
+    type === 'zset' ? part === 1 : type === 'stream' && at === 0;
+  const parts = elements.flatMap((element, at) =>
+    element.flatMap((value, part) => [
+      part > 0 ? ': ' : at > 0 && ', ',
+      isNumeric(at, part) ? <UserText text={value.text} /> : <Preview value={value} />,
+    ]),
+  );
+  const noun = type === 'stream' ? ['entry', 'entries'] : ['element', 'elements'];
+  return (
+    <>
+      {parts}
+      {hasMore && ' …'}
+      {type !== 'string' && <small> {`${countText(length)} ${noun[length === 1 ? 0 : 1]}`}</small>}
+    </>
+  );
+}
