@@ -1,12 +1,13 @@
 /** A restore creates a complete cluster from a state, or nothing. */
 
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { backupSource, nodeSource, restoreCluster } from '../../src/core/backup/index.js';
+import { backupSource, nodeSource, readSavedAuthority, restoreCluster } from '../../src/core/backup/index.js';
 import type { StateSource } from '../../src/core/backup/state-source.js';
 import { initCluster } from '../../src/core/cluster/index.js';
+import { ROOT } from '../style/sources.js';
 import { countingEntries, writeBackup } from '../support/state-files.js';
 
 let root: string;
@@ -61,6 +62,37 @@ it.each([
     expect((await nodeSource(join(directory, 'data'))).snapshotIdx).toBe(snapshotIdx + 2 ** 40);
   },
 );
+
+it.each([
+  [undefined, 4],
+  ['cd'.repeat(16), 5],
+])('keeps users from a later state, at the feature level that they need', async (salt, level) => {
+  const offer = { role: 'writer', name: 'shop', prefix: 's:', db: 1 } as const;
+  const users = [{ ...offer, serial: 900, sinceMs: 1, passwordHash: 'ab'.repeat(32), salt }];
+  await restoreCluster({ ...OPTIONS, nodeCount: 1, source, directory, users });
+  const [head] = (await nodeSource(join(directory, 'data'))).parts();
+  expect(head).toEqual(
+    expect.objectContaining({
+      access: { lastPid: 0, nodes: [], grants: [], invitations: [], users },
+      coordination: expect.objectContaining({ level }),
+    }),
+  );
+});
+
+it('keeps the authority that --force moves aside, and never mixes it with another', async () => {
+  const tls = join(directory, 'tls');
+  cpSync(join(ROOT, 'test/compat/releases/18c3494f/hosts/db1/tls'), tls, { recursive: true });
+  const authority = readSavedAuthority(tls);
+  await restoreCluster({ ...OPTIONS, mode: 'replace', source, directory, authority });
+  expect(readSavedAuthority(directory)).toEqual(authority);
+  expect(() => readSavedAuthority(root)).toThrow('ca.key: the file does not exist');
+
+  mkdirSync(join(root, 'project', 'tls'), { recursive: true });
+  writeFileSync(join(root, 'project', 'tls', 'ca.pem'), 'the certificate of another program');
+  await expect(
+    restoreCluster({ ...OPTIONS, source, directory: join(root, 'project'), authority }),
+  ).rejects.toThrow('it holds another authority');
+});
 
 it('leaves nothing that blocks a retry if it is interrupted', async () => {
   const abort = new AbortController();

@@ -216,8 +216,9 @@ describe('deploy/', () => {
     },
   );
 
-  it.skipIf(lacks('systemd-analyze'))('has a unit that systemd accepts without a warning', () => {
-    const output = expectSuccess('systemd-analyze', ['verify', deployed('omnikv.service')]);
+  it.skipIf(lacks('systemd-analyze'))('has units that systemd accepts without a warning', () => {
+    const units = ['omnikv.service', 'omnikv-redis.service'].map(deployed);
+    const output = expectSuccess('systemd-analyze', ['verify', ...units]);
     expect(output.split('\n').filter((line) => line.includes('omnikv'))).toEqual([]);
   });
 });

@@ -57,7 +57,7 @@ it('a chosen password needs level 5, and its salt follows the users in the recor
   const log = new AccessLog();
   log.change(creationOf(SHOP));
   log.change(chosen);
-  const writer = new ByteWriter();
+  const writer = new ByteWriter(new Uint8Array(256));
   accessStateField.write(writer, log.state);
   const bytes = writer.finish();
   expect(hexOf(bytes)).toMatch(new RegExp(`(ab){32}0001${salt}$`));

@@ -18,6 +18,9 @@ export function renderRestoredAccess(output: Output, access: RestoredAccess, old
   else if (names.length > 0) {
     output.warn(`Redis users dropped: ${names.join(', ')}; --keep-users keeps them`);
   }
+  if (keepsUsers && names.length > 0) {
+    output.note('a backup has no settings: the gateway needs the old config/redis.toml, or the old flags');
+  }
   if (old.grants.length > 0) {
     output.note(
       'old credentials no longer work: invite each client again. For a Redis gateway, ' +
