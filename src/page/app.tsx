@@ -84,7 +84,7 @@ interface ClusterProps {
 }
 
 function Cluster(props: ClusterProps): JSX.Element {
-  const { server, watched, scene, isLive, seek, notice, act, fail } = props;
+  const { server, watched, scene, isLive, seek, notice, act } = props;
   const { picture: overview } = scene;
   const { selected, select } = useSelection(overview);
   const [isHelpOpen, setHelpOpen] = useState(false);
