@@ -189,6 +189,7 @@ it('omits the native keys from another database, and a kind of keys that has end
   expect(await counts({ redisDb: 1 })).toEqual([0, 0]);
   expect(await counts({ only: 'native' })).toEqual([1, 0]);
   expect(await counts({ only: 'redis' })).toEqual([0, 1]);
+  expect(() => readKeyQuery({ ...ALL, only: 'locks' })).toThrow('must be native or redis');
 });
 
 it('previews the first elements of each Redis type', async () => {
@@ -252,7 +253,6 @@ it('stops previewing Redis keys once their elements are too large', async () => 
 
 it.each([
   { redisDb: 16 },
-  { only: 'locks' },
   { redisDb: '1' },
   { redisFrom: null },
   { redisFrom: { db: 0, cursor: -1, skip: 0 } },
