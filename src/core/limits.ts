@@ -557,6 +557,11 @@ export const MAX_SNAPSHOT_PIECES_IN_FLIGHT = 8;
 /** A node closes a snapshot file that a client has not read from for this long. */
 export const SNAPSHOT_DOWNLOAD_IDLE_MS = 30_000;
 
+/** Writes that the leader appends within one such interval share a stamp. It divides a second (Y1). */
+export const STAMP_INTERVAL_MS = 10;
+/** An archive reads the log in pages of this size, which a single entry may exceed (R8). */
+export const LOG_PAGE_BYTES = 512 * KiB;
+
 /** The log lines that a server process keeps in memory, for `why` and `top` on other hosts. */
 export const MAX_RECENT_EVENTS = 200;
 /** A node keeps this many compiled scripts, and asks the gateway for the body of any other. */

@@ -1,10 +1,23 @@
 /** A restore creates a complete cluster from a state, or nothing. */
 
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { backupSource, nodeSource, readSavedAuthority, restoreCluster } from '../../src/core/backup/index.js';
+import {
+  backupSource,
+  nodeSource,
+  readSavedAuthority,
+  restoreCluster,
+} from '../../src/core/backup/index.js';
 import type { StateSource } from '../../src/core/backup/state-source.js';
 import { initCluster } from '../../src/core/cluster/index.js';
 import { ROOT } from '../style/sources.js';

@@ -78,7 +78,9 @@ describe('output', () => {
 
   it('adds --dir to the part of the advice that is for this host', () => {
     const memory = memoryOutput({ directory: 'lab' });
-    memory.output.note('run omnikv invite node --replace 2 on another member, and omnikv join here');
+    memory.output.note(
+      'run omnikv invite node --replace 2 on another member, and omnikv join here',
+    );
     expect(memory.stderr()).toBe(
       'run omnikv invite node --replace 2 on another member, and omnikv --dir lab join here\n',
     );

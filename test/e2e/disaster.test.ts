@@ -35,7 +35,11 @@ async function invite(host: TempCluster, ...words: readonly string[]): Promise<s
 }
 
 function connect(url: string, options: { readonly tls?: { readonly ca: Buffer } } = {}): Redis {
-  const client = new Redis(url, { ...options, maxRetriesPerRequest: null, retryStrategy: () => 100 });
+  const client = new Redis(url, {
+    ...options,
+    maxRetriesPerRequest: null,
+    retryStrategy: () => 100,
+  });
   clients.push(client.on('error', () => undefined));
   return client;
 }

@@ -261,7 +261,9 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     server.isReadOnly = true;
     await open();
     await page.getByText('This dashboard is read-only.').waitFor();
-    expect(await page.locator('aside button:enabled, .bar .buttons button:enabled').count()).toBe(0);
+    expect(await page.locator('aside button:enabled, .bar .buttons button:enabled').count()).toBe(
+      0,
+    );
     expect(await page.locator('.nodes li').count()).toBe(5);
   });
 

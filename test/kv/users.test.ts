@@ -8,8 +8,16 @@ import { ByteReader } from '../../src/core/codec/byte-reader.js';
 import { ByteWriter } from '../../src/core/codec/byte-writer.js';
 import { ALL_RIGHTS, commonRights } from '../../src/core/keyspace/model/rights.js';
 import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { accessStateField, type ClientOffer, type UserOffer } from '../../src/core/kv/model/access.js';
-import { LARGE_DATA_LEVEL, MAX_USERS, REDIS_LEVEL } from '../../src/core/kv/model/format-constants.js';
+import {
+  accessStateField,
+  type ClientOffer,
+  type UserOffer,
+} from '../../src/core/kv/model/access.js';
+import {
+  LARGE_DATA_LEVEL,
+  MAX_USERS,
+  REDIS_LEVEL,
+} from '../../src/core/kv/model/format-constants.js';
 import { decodeCommand } from '../../src/core/kv/operations/command-codec.js';
 import { levelOf } from '../../src/core/kv/operations/index.js';
 import { Authorizer } from '../../src/core/replica/access/authorizer.js';

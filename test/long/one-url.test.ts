@@ -32,7 +32,11 @@ class Counter {
   readonly counts: number[] = [];
   longestPauseMs = 0;
 
-  constructor(host: Host, url: string, readonly name: string) {
+  constructor(
+    host: Host,
+    url: string,
+    readonly name: string,
+  ) {
     const { child } = host.spawn([process.execPath, '--eval', COUNTER, url, name]);
     let lastMs: number | undefined;
     createInterface(child.stdout!).on('line', (line) => {

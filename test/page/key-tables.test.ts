@@ -26,7 +26,10 @@ it('shows a Redis key with its database, type and first elements', () => {
 
 it('sorts the strings and the collections of a database into one table', () => {
   const keys = LISTING.redis!.keys.map((row) => ({ ...row, db: 0 }));
-  const table = h(KeyTable, { ...PROPS, listing: { ...LISTING, redis: { keys, next: undefined } } });
+  const table = h(KeyTable, {
+    ...PROPS,
+    listing: { ...LISTING, redis: { keys, next: undefined } },
+  });
   expect(markupOf(table).match(/<table/g)).toHaveLength(1);
   expect(textOf(table).join(' ')).toMatch(/bull:mail:events.*counter.*scores.*session\/ada/s);
 });

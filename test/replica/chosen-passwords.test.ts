@@ -28,7 +28,13 @@ class PasswordWorld extends RedisWorld {
 
   addUser(name: string, passwordHash: string): void {
     const user = { name, role: 'writer', prefix: '', db: undefined } as const;
-    const change = { kind: 'chosenPassword', user, passwordHash, salt: name.repeat(32), nowMs: 0 } as const;
+    const change = {
+      kind: 'chosenPassword',
+      user,
+      passwordHash,
+      salt: name.repeat(32),
+      nowMs: 0,
+    } as const;
     this.answer(this.leader, this.leader.write({ kind: 'access', change }));
   }
 
@@ -74,7 +80,10 @@ it('lets users take turns, and tells a login that waits too long to try again', 
   await world.endHash();
   expect(world.repliesTo(other)).toEqual([ACCEPTED]);
   world.ticks(110);
-  expect(world.repliesTo(typos)?.slice(0, 2)).toEqual([REJECTED, expect.stringMatching(/^LOADING/)]);
+  expect(world.repliesTo(typos)?.slice(0, 2)).toEqual([
+    REJECTED,
+    expect.stringMatching(/^LOADING/),
+  ]);
   for (let count = 0; count < 100; count++) await world.endHash();
   expect(world.hashes.length).toBeLessThan(12);
 });
@@ -92,5 +101,7 @@ it('admits no user that was revoked during the hash, nor its successor of the sa
 
 it('keeps the parameters with which stored passwords were hashed', async () => {
   // Python's hashlib.scrypt computed this, with n=32768, r=8, p=1 and dklen=32.
-  expect(await scrypt('ab'.repeat(32), 'cd'.repeat(16))).toBe('ad89d4665f62774f3b437e0e7a3121a3e4d3312626ef3769f8c5eb24ef1bde79');
+  expect(await scrypt('ab'.repeat(32), 'cd'.repeat(16))).toBe(
+    'ad89d4665f62774f3b437e0e7a3121a3e4d3312626ef3769f8c5eb24ef1bde79',
+  );
 });

@@ -84,6 +84,7 @@ function benchOf(clock = { nowMs: () => 0 }) {
     isLoading: () => false,
     roundTripMs: () => 0,
     makeSnapshot: () => undefined,
+    readLog: () => ({ kind: 'pong' }),
     readRedis: () => undefined,
   });
   const replies = new Map<number, ServerReplyBody>();
@@ -197,6 +198,7 @@ describe('R1: confirmed reads that wait for their index', () => {
       isLoading: () => false,
       roundTripMs: () => 0,
       makeSnapshot: () => undefined,
+      readLog: () => ({ kind: 'pong' }),
       readRedis: () => undefined,
     });
     /** Submits and confirms `count` reads, and returns how many of them the reader holds. */

@@ -196,6 +196,8 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
   reloadFaults: ['admin', 'no data', () => [{ kind: 'reloadFaults' }]],
   snapshot: ['admin', 'data', () => [{ kind: 'snapshot' }]],
   snapshotBytes: ['admin', 'data', () => [{ kind: 'snapshotBytes', snapshotIdx: 1, position: 0 }]],
+  decidedLog: ['admin', 'data', () => [{ kind: 'decidedLog', fromIdx: 0 }]],
+  backupStored: ['admin', 'data', () => [{ kind: 'backupStored', backup: 'file' }]],
   events: ['reader', 'no data', () => [{ kind: 'events' }]],
   digest: ['admin', 'data', () => [{ kind: 'digest', atIdx: 0 }]],
   reconfigure: [

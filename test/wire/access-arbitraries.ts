@@ -6,7 +6,11 @@ import type { Offer } from '../../src/core/kv/model/access.js';
 import type { AccessChange } from '../../src/core/kv/operations/access.js';
 import type { OperationReply } from '../../src/core/kv/operations/replies.js';
 import type { Announcement } from '../../src/core/wire/announcement-codec.js';
-import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/client-messages.js';
+import {
+  BACKUP_KINDS,
+  type ClientRequestBody,
+  type ServerReplyBody,
+} from '../../src/core/wire/client-messages.js';
 
 const uint = fc.maxSafeNat();
 const pid = fc.integer({ min: 1, max: 2 ** 32 - 1 });
@@ -32,6 +36,8 @@ const offer: fc.Arbitrary<Offer> = fc.oneof(
 const user = { ...client, db: maybe(fc.nat(15)) };
 
 const change: fc.Arbitrary<AccessChange> = fc.oneof(
+  fc.record({ kind: kind('decidedLog'), fromIdx: uint }),
+  fc.record({ kind: kind('backupStored'), backup: fc.constantFrom(...BACKUP_KINDS) }),
   fc.record({ kind: kind('invite'), id, offer, nowMs: uint, expiresAtMs: uint }),
   fc.record({
     kind: kind('redeem'),
@@ -92,6 +98,13 @@ export const accessResponse: fc.Arbitrary<ServerReplyBody> = fc.oneof(
     members: few(fc.record({ pid, address: maybe(address), isJoining: fc.boolean() })),
   }),
   fc.record({ kind: kind('events'), json: address }),
+  fc.record({
+    kind: kind('decidedLog'),
+    compactedIdx: uint,
+    decidedIdx: uint,
+    wallMs: uint,
+    entries: fc.uint8Array(),
+  }),
   fc.record({ kind: kind('snapshotBytes'), sizeBytes: uint, bytes: fc.uint8Array() }),
   fc.record({
     kind: kind('users'),

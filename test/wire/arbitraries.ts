@@ -87,7 +87,7 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
 );
 
 const clientCommand: fc.Arbitrary<
-  Exclude<Command, { kind: 'configure' | 'stopSign' | 'clock' | 'level' | 'effects' }>
+  Exclude<Command, { kind: 'configure' | 'stopSign' | 'clock' | 'stamp' | 'level' | 'effects' }>
 > = fc.oneof(
   fc.record({ kind: fc.constant('register' as const), nonce }),
   fc.record({ kind: fc.constant('request' as const), sessionId: uint, sequence: uint, operation }),

@@ -33,7 +33,10 @@ import { bodyOf, join, readAll, valueOf } from './frames.js';
 
 const request = (
   operation: Operation,
-): Exclude<Command, { kind: 'configure' | 'stopSign' | 'clock' | 'level' | 'effects' }> => ({
+): Exclude<
+  Command,
+  { kind: 'configure' | 'stopSign' | 'clock' | 'stamp' | 'level' | 'effects' }
+> => ({
   kind: 'request',
   sessionId: 1,
   sequence: 1,
@@ -151,7 +154,7 @@ describe('frames of clients', () => {
   it('passes on the bytes of a command in the form that the log stores', () => {
     const command = put('key', u64) as Exclude<
       Command,
-      { kind: 'configure' | 'stopSign' | 'clock' | 'level' | 'effects' }
+      { kind: 'configure' | 'stopSign' | 'clock' | 'stamp' | 'level' | 'effects' }
     >;
     const frame = encodeClientRequest({ id: 9, deadlineMs: 1, body: { kind: 'execute', command } });
     const received = valueOf(decodeClientRequest(bodyOf(frame)));

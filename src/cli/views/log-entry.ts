@@ -42,6 +42,8 @@ function describeCommand(command: Command): string {
       return `the members are ${command.next.members.join(', ')} from here on`;
     case 'clock':
       return `clock ${command.logMs} ms`;
+    case 'stamp':
+      return `the time is ${new Date(command.wallMs).toJSON()}`;
     case 'level':
       return `feature level ${command.level}`;
     case 'effects': {

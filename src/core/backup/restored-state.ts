@@ -84,6 +84,8 @@ export class RestoredState {
       clusterId,
       // The members of the old cluster are not those of the new one.
       configuration: undefined,
+      // The new log has no stamps until it is archived, and a wrong time must not be inherited (Y1).
+      stampMs: undefined,
       // A credential that was revoked after the backup must not return (D40).
       access: users.length === 0 ? undefined : { ...NO_ACCESS, users },
       coordination: coordination && {

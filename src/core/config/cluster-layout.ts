@@ -166,6 +166,11 @@ export class ClusterLayout {
     return join(this.runDirectory, `node${pid}.failure.json`);
   }
 
+  /** Says when the node was last told of a backup. */
+  backupTimesFile(pid: number): string {
+    return join(this.nodeDataDirectory(pid), 'backups.json');
+  }
+
   /** Exists if the node's last start was by `omnikv run`, and says what supervised it. */
   supervisorFile(pid: number): string {
     return join(this.runDirectory, `node${pid}.supervisor.json`);

@@ -50,6 +50,7 @@ export class KvStateMachine {
   #nowMs = 0;
   #wallMs = 0;
   #clockEndIdx = 0;
+  #stampMs = 0;
   /** Undefined until entry 0 has set their limits. */
   #tables: Tables | undefined;
   #appliedIdx = 0;
@@ -121,6 +122,11 @@ export class KvStateMachine {
    */
   get lastClockEntry(): { endIdx: number; logMs: number; wallMs: number } {
     return { endIdx: this.#clockEndIdx, logMs: this.#nowMs, wallMs: this.#wallMs };
+  }
+
+  /** The latest Unix time of all stamps, or 0 if the log has none (Y1). */
+  get stampMs(): number {
+    return this.#stampMs;
   }
 
   /** Whether a TTL may be waiting for the clock entry that starts it. */
@@ -206,6 +212,7 @@ export class KvStateMachine {
       this.#application.digestCoordination(digest);
     }
     if (this.#access !== NO_ACCESS) digest.encoded(accessStateField, this.#access);
+    if (this.#stampMs > 0) digest.number(this.#stampMs);
     return digest.hex();
   }
 
@@ -232,6 +239,7 @@ export class KvStateMachine {
         ...(coordination && { coordination }),
         ...(this.#access !== NO_ACCESS && { access: this.#access }),
         ...(machineName !== undefined && { machineName }),
+        ...(this.#stampMs > 0 && { stampMs: this.#stampMs }),
       },
       sessions: Array.from(sessions.sessions(), (session) => ({ ...session })),
       oneShots: [...oneShots.oneShots()],
@@ -260,6 +268,7 @@ export class KvStateMachine {
       this.#level = part.coordination?.level ?? BASE_LEVEL;
       this.#nowMs = part.coordination?.nowMs ?? 0;
       this.#wallMs = part.coordination?.wallMs ?? 0;
+      this.#stampMs = part.stampMs ?? 0;
       this.#application.beginLoading(part);
       this.#tables = {
         sessions: new SessionTable(sessionLimit),
@@ -322,6 +331,9 @@ export class KvStateMachine {
         this.#wallMs = command.wallMs;
         this.#clockEndIdx = index + 1;
         this.#application.advance({ nowMs: this.#nowMs, wallMs: this.#wallMs }, index);
+        return CONFIGURED;
+      case 'stamp':
+        this.#stampMs = Math.max(this.#stampMs, command.wallMs);
         return CONFIGURED;
       case 'register':
         return tables.sessions.register(nonceKey(command.nonce), index);

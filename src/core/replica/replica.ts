@@ -70,6 +70,8 @@ import { RedisService } from './redis/redis-service.js';
 import { isClockMessage } from '../wire/clock-codec.js';
 import { buildLogClock } from './build-log-clock.js';
 import type { LogClock } from './requests/log-clock.js';
+import { readLog } from './requests/log-reads.js';
+import { Stamps } from './time/stamps.js';
 import { SlowDisks } from './requests/slow-disks.js';
 import { LongPolls } from './watch/long-polls.js';
 
@@ -81,6 +83,7 @@ export class Replica {
   readonly #reader: Reader;
   readonly #levels: FeatureLevels;
   readonly #logClock: LogClock;
+  readonly #stamps: Stamps;
   readonly #longPolls: LongPolls;
   readonly #redis: RedisService;
   readonly #applier: Applier;
@@ -130,7 +133,7 @@ export class Replica {
     this.#diskRoom = options.diskRoom ?? ((): DiskRoom => 'enough');
     const budget = options.memoryBudget;
     this.#memoryGuard = budget && new MemoryGuard({ consensus, stateMachine, budget });
-    const { versionOf, historySizes } = options;
+    const { versionOf, historySizes, wallMs = () => 0 } = options;
     this.#levels = new FeatureLevels({
       pid,
       consensus,
@@ -140,21 +143,13 @@ export class Replica {
     });
     const acceptsRenewals = (): boolean => this.#diskRoom() !== 'none' && !this.isLoading;
     this.#logClock = buildLogClock(options, this.#connected, acceptsRenewals);
+    this.#stamps = new Stamps({ consensus, stateMachine, wallMs });
     this.#longPolls = new LongPolls({ stateMachine, historySizes });
     this.#authorizer = new Authorizer(stateMachine, consensus.getDecidedIdx());
     this.#redis = this.#buildRedis();
     stateMachine.store.observe(this.#redis.observerBefore(this.#longPolls));
     this.#proposer = this.#buildProposer();
-    this.#reader = new Reader({
-      consensus,
-      stateMachine,
-      clock: options.ports.clock,
-      logClock: this.#logClock,
-      roundTripMs,
-      isLoading: () => this.isLoading,
-      makeSnapshot: (read) => this.#makeSnapshot(read),
-      readRedis: (read) => this.#redis.read(read),
-    });
+    this.#reader = this.#buildReader(wallMs);
     this.#snapshots = options.snapshots && this.#buildSnapshots(options.snapshots);
     this.#applier = new Applier({
       consensus,
@@ -401,6 +396,7 @@ export class Replica {
       }
       // A forwarded write must not precede the time of an outage. Its sender repeats it (H12).
       if (message.body.kind === 'proposalForward' && this.#logClock.isSettling) return;
+      if (message.body.kind === 'proposalForward') this.#stampWrites();
       if (this.#messageGate.mayTake(message)) this.#consensus.handleIncoming(message);
     });
   }
@@ -573,6 +569,23 @@ export class Replica {
     });
   }
 
+  #buildReader(wallMs: () => number): Reader {
+    const { consensus, stateMachine, ports } = this.#options;
+    const [levels, stamps, diskRoom] = [this.#levels, this.#stamps, this.#diskRoom];
+    return new Reader({
+      consensus,
+      stateMachine,
+      clock: ports.clock,
+      logClock: this.#logClock,
+      roundTripMs: () => this.roundTripMs,
+      isLoading: () => this.isLoading,
+      makeSnapshot: (read) => this.#makeSnapshot(read),
+      readRedis: (read) => this.#redis.read(read),
+      readLog: (fromIdx) =>
+        readLog({ consensus, stateMachine, levels, stamps, diskRoom, wallMs }, fromIdx),
+    });
+  }
+
   #buildRedis(): RedisService {
     const { pid, consensus, stateMachine, ports, handlers, memoryBudget } = this.#options;
     const { wallMs = () => 0, redisWorkLimit = DEFAULT_REDIS_WORK_LIMIT } = this.#options;
@@ -593,6 +606,7 @@ export class Replica {
       connected: this.#connected,
       levels: this.#levels,
       logClock: this.#logClock,
+      stamps: this.#stamps,
       authorizer: this.#authorizer,
       memoryGuard: this.#memoryGuard,
       diskRoom: this.#diskRoom,
@@ -792,7 +806,14 @@ export class Replica {
       this.#proposer.forwardAgain(nowMs, this.roundTripMs);
     }
     const mayPropose = isAdopted(this.#consensus, pid) && !this.#logClock.isSettling;
+    const isServed = mayPropose || disposition.kind === 'serve';
+    if (isServed && this.#proposer.waitingCount > 0) this.#stampWrites();
     this.#proposer.admit(mayPropose ? SERVE : disposition, nowMs);
+  }
+
+  #stampWrites(): void {
+    const isStamped = this.#options.stateMachine.stampMs > 0;
+    if (isStamped && this.#diskRoom() !== 'none') this.#stamps.beforeWrites();
   }
 
   #handleEvents(): boolean {

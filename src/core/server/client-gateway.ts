@@ -15,7 +15,12 @@ import type { Replica } from '../replica/replica.js';
 import type { Refusal, ReplySink } from '../replica/requests/request.js';
 import { fitText, hasAdviceInMessage, type Supervision } from '../supervision.js';
 import type { ClientGatewayConnection } from '../transport/client-gateway-connection.js';
-import type { NewInvitation, Reconfiguration, ServerReplyBody } from '../wire/client-messages.js';
+import type {
+  BackupKind,
+  NewInvitation,
+  Reconfiguration,
+  ServerReplyBody,
+} from '../wire/client-messages.js';
 import { isReplicaRequest, type ReceivedRequest } from '../wire/client-request-codec.js';
 import { isHandledBy, type AnswerTo, type RequestFor } from '../wire/requests.js';
 import type { Operation } from '../kv/operations/index.js';
@@ -48,6 +53,7 @@ export interface ClientGatewayOptions {
   readonly describeEvents: () => string;
   readonly newDownload: () => SnapshotDownload;
   readonly reloadFaults: () => void;
+  readonly onBackupStored?: ((kind: BackupKind) => void) | undefined;
   readonly requestDigest: (atIdx: number) => void;
   /** Proposes new members. Returns why not, or undefined if they were proposed. */
   readonly reconfigure: (change: Reconfiguration) => Refusal | undefined;
@@ -145,13 +151,14 @@ export class ClientGateway {
   }
 
   /**
-   * Watches and lock waiters are not timed, because they wait on purpose. Nor are snapshot
-   * requests.
+   * Watches and lock waiters are not timed, because they wait on purpose. Nor are the requests
+   * of backups.
    */
   #metered(sink: ReplySink, { body }: ReceivedRequest): ReplySink {
     const { meter } = this.#options;
     if (body.kind === 'execute') return meter.writes.begin(sink);
-    const isRead = isHandledBy(body, 'reader') && body.kind !== 'snapshot';
+    const isBackup = body.kind === 'snapshot' || body.kind === 'decidedLog';
+    const isRead = isHandledBy(body, 'reader') && !isBackup;
     return isRead ? meter.reads.begin(sink) : sink;
   }
 
@@ -202,6 +209,10 @@ export class ClientGateway {
       case 'reloadFaults':
         options.reloadFaults();
         reply({ kind: 'faultsReloaded' });
+        return;
+      case 'backupStored':
+        options.onBackupStored?.(body.backup);
+        reply({ kind: 'pong' });
         return;
       case 'digest':
         options.requestDigest(body.atIdx);

@@ -34,6 +34,7 @@ import { FaultLoader } from './fault-loader.js';
 import { FaultyDisk } from './faulty-disk.js';
 import { LowPriorityStart } from './low-priority-start.js';
 import { trackMemoryBudget } from './memory-budget.js';
+import { BackupWatch } from './monitor/backup-watch.js';
 import { DiskWatch } from './monitor/disk-watch.js';
 import { Histogram } from './monitor/exposition.js';
 import { GatewayWatch } from './monitor/gateway-watch.js';
@@ -93,6 +94,7 @@ export class ServerNode {
     },
     () => this.gateway.isExpected,
   );
+  readonly #backups: BackupWatch;
   readonly #loopDelay = new LoopDelay();
   readonly #watch: SymptomWatch;
   readonly #startedAtMs = nodeClock.nowMs();
@@ -135,6 +137,7 @@ export class ServerNode {
     this.#storage = storage;
     this.#disk = disk;
     this.#recovered = describeRecovery(storage);
+    this.#backups = new BackupWatch(options.layout.backupTimesFile(config.omniPaxos.pid));
     this.#host = this.#buildHost();
     this.#replica = this.#host.replica;
     // A node that is alone in its directory has no serving node to yield to.
@@ -254,6 +257,7 @@ export class ServerNode {
         describeEvents: () => logger.describe(),
         newDownload: () => new SnapshotDownload(dataPath, nodeScheduler),
         reloadFaults: () => this.#faults.reload(),
+        onBackupStored: (kind) => void this.#backups.record(kind),
       },
       checkNextMembers: (members) => this.access.checkNextMembers(members),
       handlers: this.#hostHandlers(),
@@ -343,6 +347,7 @@ export class ServerNode {
       network: this.#network,
       founding: this.#founding,
       gateway: this.gateway,
+      backups: this.#backups,
       requests: this.#requests,
       memoryBudget: () => this.#memoryBudget(this.#replica.configuration?.members),
       syncDurations,

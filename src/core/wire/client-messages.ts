@@ -17,6 +17,9 @@ import type { Ticket, TicketState } from '../kv/model/ticket.js';
 
 export type Consistency = 'linearizable' | 'local';
 
+export const BACKUP_KINDS = ['file', 'archive'] as const;
+export type BackupKind = (typeof BACKUP_KINDS)[number];
+
 export type { ClientCommand, ScanRange };
 
 /** The table in requests.ts defines how each kind is encoded and routed. */
@@ -68,6 +71,13 @@ export type ClientRequestBody =
   | { readonly kind: 'digest'; readonly atIdx: number }
   /** Reads a piece of a snapshot file that this node has stored, for a backup on another host. */
   | { readonly kind: 'snapshotBytes'; readonly snapshotIdx: number; readonly position: number }
+  /**
+   * Reads a page of the decided log for an archive. The read is linearizable. The first such request
+   * makes the cluster stamp its writes from then on (Y1).
+   */
+  | { readonly kind: 'decidedLog'; readonly fromIdx: number }
+  /** Tells the node that a backup has just been stored, for the metric of its age. */
+  | { readonly kind: 'backupStored'; readonly backup: BackupKind }
   /** Reads the node's recent log lines about elections, links and members. */
   | { readonly kind: 'events' }
   /** Asks any node which nodes it knows of, and where they are. */
@@ -235,6 +245,17 @@ export type ServerReplyBody =
    * or 0 if the node no longer has it.
    */
   | { readonly kind: 'snapshotBytes'; readonly sizeBytes: number; readonly bytes: Uint8Array }
+  /**
+   * `entries` begin at the request's index, and are empty unless the leader has that entry. See
+   * `unpackEntries`. Every write that was acknowledged before `wallMs` is below `decidedIdx`.
+   */
+  | {
+      readonly kind: 'decidedLog';
+      readonly compactedIdx: number;
+      readonly decidedIdx: number;
+      readonly wallMs: number;
+      readonly entries: Uint8Array;
+    }
   /** `json` is an array of log lines, oldest first. Each has its age as `ageMs`, and no time. */
   | { readonly kind: 'events'; readonly json: string }
   /**

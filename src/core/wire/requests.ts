@@ -29,6 +29,7 @@ import type { FlexibleQuorum } from '../membership.js';
 import { utf8ByteLength } from '../text.js';
 import type {
   AnswerBody,
+  BackupKind,
   ClientCommand,
   ClientRequestBody,
   Consistency,
@@ -178,6 +179,7 @@ const uploadPiece = record<Omit<RequestOf<'redisUpload'>, 'kind'>>({
     read: (reader) => reader.bytes(MAX_REDIS_ENTRY_BYTES, 'piece'),
   },
 });
+const backupKind = oneOf<BackupKind>({ file: 1, archive: 2 }, 'kind of backup');
 const prefix = bound('prefix');
 const rowRange = record<RowRange>({ fromRow: uint, limit, prefix });
 const keys = list(keyField, MAX_KEYS_PER_READ);
@@ -427,6 +429,31 @@ export const REQUESTS = {
       snapshotIdx: reader.uint(),
       position: reader.uint(),
     }),
+  },
+  decidedLog: {
+    code: 40,
+    sinceVersion: LARGE_DATA_VERSION,
+    route: 'leader',
+    isRelayable: false,
+    handler: 'reader',
+    reply: 'decidedLog',
+    role: 'admin',
+    reachOf: () => ALL_DATA,
+    write: (writer, body) => writer.uint(body.fromIdx),
+    read: (reader) => ({ kind: 'decidedLog', fromIdx: reader.uint() }),
+  },
+  backupStored: {
+    code: 41,
+    sinceVersion: LARGE_DATA_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'gateway',
+    reply: 'pong',
+    role: 'admin',
+    // A credential that cannot take a backup must not silence the alert.
+    reachOf: () => ALL_DATA,
+    write: (writer, body) => backupKind.write(writer, body.backup),
+    read: (reader) => ({ kind: 'backupStored', backup: backupKind.read(reader) }),
   },
   events: {
     code: 19,

@@ -187,6 +187,22 @@ export const REPLIES: ReplyTable = {
       };
     },
   },
+  decidedLog: {
+    code: 40,
+    write: (writer, body) => {
+      writer.uint(body.compactedIdx);
+      writer.uint(body.decidedIdx);
+      writer.uint(body.wallMs);
+      writer.bytes(body.entries);
+    },
+    read: (reader) => ({
+      kind: 'decidedLog',
+      compactedIdx: reader.uint(),
+      decidedIdx: reader.uint(),
+      wallMs: reader.uint(),
+      entries: reader.bytes(MAX_REDIS_FRAME_BYTES, 'entries'),
+    }),
+  },
   events: {
     code: 18,
     write: (writer, body) => writer.text(body.json),

@@ -115,6 +115,7 @@ const KIND = {
   redisKeys: 9,
   fragment: 10,
   rowsWithUnixTimes: 11,
+  stampedHead: 12,
   machineHead: 20,
   machineState: 21,
 } as const;
@@ -182,6 +183,7 @@ export class SnapshotEncoder {
 
   #kindOf(part: SnapshotPart): ChunkKind {
     if (part.kind === 'head' && part.machineName !== undefined) return 'machineHead';
+    if (part.kind === 'head' && part.stampMs !== undefined) return 'stampedHead';
     if (part.kind !== 'rows') return part.kind;
     if (part.unixTimes !== undefined) return 'rowsWithUnixTimes';
     if (this.#allowsSparseRows && isSparse(part)) return 'sparseRows';
@@ -314,6 +316,7 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
   switch (part.kind) {
     case 'head':
       if (part.machineName !== undefined) machineNameField.write(writer, part.machineName);
+      else if (part.stampMs !== undefined) writer.uint(part.stampMs);
       writer.fixedBytes(MAGIC);
       writer.uint(versionOf(part));
       writer.fixedBytes(bytesOfHex(part.clusterId));
@@ -375,6 +378,8 @@ function readBody(reader: ByteReader, kind: number): SnapshotPart {
   switch (kind) {
     case KIND.head:
       return readHead(reader);
+    case KIND.stampedHead:
+      return { stampMs: reader.uint(), ...readHead(reader) };
     case KIND.machineHead:
       return { machineName: machineNameField.read(reader), ...readHead(reader) };
     case KIND.machineState:

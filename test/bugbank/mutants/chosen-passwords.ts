@@ -13,7 +13,9 @@ export const CHOSEN_PASSWORD_MUTANTS: readonly Mutant[] = [
     id: 141,
     title: 'after one right login, the leader accepts any password of that user',
     takenFrom: 'rule N31',
-    edits: [{ file: FILE, find: 'return isSameHash(attempts.right, digest);', replace: 'return true;' }],
+    edits: [
+      { file: FILE, find: 'return isSameHash(attempts.right, digest);', replace: 'return true;' },
+    ],
     unseenBySimulator: 'simulated clients do not log in',
     async kill(load) {
       const { ChosenPasswords } = await load<typeof Passwords>(FILE);

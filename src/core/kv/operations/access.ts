@@ -134,7 +134,11 @@ const ofCertificates: Encoding<Access> = {
 };
 
 const ofUsers: Encoding<Access> = { ...ofCertificates, code: 41, level: REDIS_LEVEL };
-const ofChosenPasswords: Encoding<Access> = { ...ofCertificates, code: 42, level: LARGE_DATA_LEVEL };
+const ofChosenPasswords: Encoding<Access> = {
+  ...ofCertificates,
+  code: 42,
+  level: LARGE_DATA_LEVEL,
+};
 
 export const access: Declaration<Access> = {
   encodings: [ofCertificates, ofUsers, ofChosenPasswords],

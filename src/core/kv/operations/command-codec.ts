@@ -14,6 +14,7 @@
  *                8 effects    | its own index | session id | sequence | effects | results
  *                9 part       | its own index | bound on all parts | offset | bytes
  *               10 effects    | its own index | session id | sequence | size of its parts | results
+ *               11 stamp      | Unix time
  *               20 configure  | session limit | oneShot limit | name of a user's machine
  *
  * Each operation's file defines its bytes. The encoding is canonical: equal commands have equal
@@ -51,6 +52,7 @@ const COMMAND_KIND = {
   stopSign: 7,
   effects: 8,
   part: 9,
+  stamp: 11,
 } as const satisfies Record<Command['kind'], number>;
 
 const COMMIT_PARTS = 10;
@@ -114,6 +116,13 @@ export function isClockEntry(entry: Uint8Array): boolean {
   return entry[0] === COMMAND_KIND.clock;
 }
 
+/** The leader's Unix time in a stamp or a clock entry, or 0 for any other entry. */
+export function wallTimeOf(entry: Uint8Array): number {
+  if (entry[0] !== COMMAND_KIND.stamp && !isClockEntry(entry)) return 0;
+  const decoded = decodeCommand(entry);
+  return decoded.ok && 'wallMs' in decoded.value ? decoded.value.wallMs : 0;
+}
+
 export function isEffectsEntry(entry: Uint8Array): boolean {
   return entry[0] === COMMAND_KIND.effects || entry[0] === COMMIT_PARTS;
 }
@@ -138,6 +147,9 @@ export function writeCommand(writer: ByteWriter, command: Command): void {
       return;
     case 'clock':
       writer.uint(command.logMs);
+      writer.uint(command.wallMs);
+      return;
+    case 'stamp':
       writer.uint(command.wallMs);
       return;
     case 'level':
@@ -189,6 +201,8 @@ export function readCommand(reader: ByteReader): Command {
       return { kind: 'stopSign', ends: reader.uint(), next: configuration.read(reader) };
     case COMMAND_KIND.clock:
       return { kind: 'clock', logMs: reader.uint(), wallMs: reader.uint() };
+    case COMMAND_KIND.stamp:
+      return { kind: 'stamp', wallMs: reader.uint() };
     case COMMAND_KIND.level:
       // A node stops at a level that it does not know, instead of diverging after it (O4).
       return { kind: 'level', level: reader.uintUpTo(HIGHEST_LEVEL, 'feature level') };

@@ -54,6 +54,8 @@ export type Command =
    * leader's Unix time, which a restore uses (D41) and a user's machine may read.
    */
   | { readonly kind: 'clock'; readonly logMs: number; readonly wallMs: number }
+  /** The leader's Unix time when it appended the writes that follow. Only an archive uses it (Y1). */
+  | { readonly kind: 'stamp'; readonly wallMs: number }
   | EffectsCommand
   | PartCommand
   /** Raises the feature level, which says which operations all nodes support. */

@@ -38,6 +38,7 @@ import {
   type Refusal,
   type Waiter,
 } from '../requests/request.js';
+import type { Stamps } from '../time/stamps.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
 import { LargeWrite } from './large-write.js';
 import type { SpaceLimits } from './space-limits.js';
@@ -49,6 +50,7 @@ export interface RoundsOptions {
   readonly runner: BatchRunner;
   readonly levels: Pick<FeatureLevels, 'admit' | 'obstacleTo'>;
   readonly logClock: Pick<LogClock, 'nowMs'>;
+  readonly stamps: Pick<Stamps, 'prepare' | 'appended'>;
   readonly space: Pick<SpaceLimits, 'freeSpace' | 'onApplied'>;
   readonly diskRoom: () => DiskRoom;
   readonly uploads: Pick<Uploads, 'resolve'>;
@@ -293,7 +295,8 @@ export class Rounds {
     const { executor, draft } = runner.begin('round', this.#options.space.freeSpace());
     this.#needsLevel = false;
     const round: Batch[] = [];
-    const entries: Uint8Array[] = [];
+    const entries = this.#options.stamps.prepare();
+    const firstIdx = stateMachine.appliedIdx + entries.length;
     const sessions = new Set<number>();
     let { freeReplyBytes } = stateMachine;
     let large: { readonly batch: Batch; readonly outcome: Outcome } | undefined;
@@ -324,14 +327,15 @@ export class Rounds {
         freeReplyBytes -= results.length;
       }
     }
-    if (entries.length === 0 && large === undefined) return 'done';
+    if (round.length === 0 && large === undefined) return 'done';
     if (!consensus.appendNow(entries)) {
       for (const batch of large === undefined ? round : [...round, large.batch]) this.#keep(batch);
       return 'done';
     }
+    this.#options.stamps.appended();
     this.#ballot = consensus.getCurrentLeader()?.ballot;
     this.#hasFilledLinks = !consensus.canReplicateMore;
-    round.forEach((batch, at) => this.#pending.set(stateMachine.appliedIdx + at, batch));
+    round.forEach((batch, at) => this.#pending.set(firstIdx + at, batch));
     for (const { kind } of draft.effects) if (kind === 'expire') this.#ttlCount += 1;
     if (large === undefined) return 'done';
     return this.#beginLarge(large.batch, large.outcome, stateMachine.appliedIdx + entries.length);

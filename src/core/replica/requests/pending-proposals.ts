@@ -53,6 +53,7 @@ export class PendingProposals {
       case 'configure':
       case 'stopSign':
       case 'clock':
+      case 'stamp':
       case 'level':
       case 'effects':
       case 'part':

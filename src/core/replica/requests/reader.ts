@@ -22,6 +22,7 @@ import {
 } from '../../limits.js';
 import type { ReadOutcome } from '../../omnipaxos/omnipaxos.js';
 import type { Clock } from '../../platform/ports/index.js';
+import type { ServerReplyBody } from '../../wire/client-messages.js';
 import { isForLeader } from '../../wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Disposition } from './leadership.js';
@@ -42,6 +43,8 @@ export interface ReaderOptions {
   readonly makeSnapshot: (read: Read) => void;
   /** Answers a confirmed read of a Redis gateway, from the current state or a later one. */
   readonly readRedis: (read: Read) => void;
+  /** Returns the response to an archive that asks for the decided entries from this index on. */
+  readonly readLog: (fromIdx: number) => ServerReplyBody;
 }
 
 interface AskedGroup {
@@ -319,6 +322,9 @@ export class Reader {
       case 'redisMore':
       case 'redisUpload':
         this.#options.readRedis(read);
+        return;
+      case 'decidedLog':
+        sink.reply(requestId, this.#options.readLog(body.fromIdx));
         return;
       case 'snapshot':
         this.#options.makeSnapshot(read);

@@ -15,6 +15,7 @@ import type { PeerLinks } from '../../transport/peer-links.js';
 import type { TlsListenerCounters } from '../../transport/port/tls-listener.js';
 import type { SocketServer } from '../../transport/socket-server.js';
 import type { Symptom } from '../../wire/node-status.js';
+import type { BackupWatch } from './backup-watch.js';
 import { Exposition, Histogram } from './exposition.js';
 import type { GatewayWatch } from './gateway-watch.js';
 import { whyNotReady } from './readiness.js';
@@ -38,6 +39,7 @@ export interface MonitoredNode {
   /** Undefined unless the node was started with `omnikv run --members`. */
   readonly founding: { readonly whyWaiting: string | undefined } | undefined;
   readonly gateway: GatewayWatch;
+  readonly backups: BackupWatch;
   readonly requests: RequestMeter;
   readonly memoryBudget: () => MemoryBudget;
   readonly syncDurations: Histogram;
@@ -83,6 +85,7 @@ export class NodeMonitor implements HealthSource {
     this.#writeMemory(out);
     this.#writeDisk(out);
     this.#writeSymptoms(out);
+    this.#node.backups.writeMetrics(out);
     this.#node.gateway.writeMetrics(out);
     return out.toString();
   }

@@ -307,6 +307,7 @@ function requestKey(command: Command): string | undefined {
     case 'configure':
     case 'stopSign':
     case 'clock':
+    case 'stamp':
     case 'level':
     case 'part':
       return undefined;

@@ -49,6 +49,7 @@ const KNOWN_NAMES: ReadonlySet<string> = new Set([
   IDENTITY_FILE,
   LOCK_FILE,
   CLOCK_FILE,
+  'backups.json',
   MEMBERSHIP_FILE,
   LOG_DIRECTORY,
   SNAPSHOT_DIRECTORY,

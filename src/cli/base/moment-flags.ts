@@ -1,0 +1,99 @@
+/** The flags that select a moment in an archive. */
+
+import { statSync } from 'node:fs';
+
+import { custom } from '@oclif/core/flags';
+import type { Moment } from '../../core/archive/index.js';
+import { OmnikvError } from '../../core/errors.js';
+import { quoteForMessage } from '../terminal/output.js';
+import { indexFlag } from './flags.js';
+import { usageError } from './to-omnikv-error.js';
+
+const ISO_TIME =
+  /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i;
+const AMOUNT = /(\d{1,9}(?:\.\d{1,9})?) ?([a-z]+) ?/gy;
+const UNITS: readonly (readonly [RegExp, number])[] = [
+  [/^ms$/, 1],
+  [/^(?:s|secs?|seconds?)$/, 1_000],
+  [/^(?:m|mins?|minutes?)$/, 60_000],
+  [/^(?:h|hours?)$/, 3_600_000],
+  [/^(?:d|days?)$/, 86_400_000],
+];
+
+/** Returns a Unix time. A time without a zone is local, and a date alone means its local midnight. */
+export function parseTime(text: string, nowMs: number): number {
+  const trimmed = text.trim();
+  const timeMs = trimmed.endsWith(' ago') ? nowMs - spanOf(trimmed.slice(0, -4)) : isoTimeOf(trimmed);
+  if (timeMs >= 0) return Math.floor(timeMs);
+  throw new OmnikvError('OMNIKV_USAGE', `${quoteForMessage(text)} is not a time that exists`, {
+    suggestions: ['Write 2026-03-01T14:05:00 (local), 2026-03-01T13:05:00Z or "10m ago".'],
+  });
+}
+
+/** NaN unless the text is a span such as `10m`, `1h 30m` or `2 days`. */
+function spanOf(text: string): number {
+  const amounts = [...text.matchAll(AMOUNT)];
+  if (amounts.length === 0 || amounts.map(([whole]) => whole).join('') !== text) return Number.NaN;
+  return amounts.reduce((sum, [, amount, unit]) => {
+    return sum + Number(amount) * (UNITS.find(([name]) => name.test(unit!))?.[1] ?? Number.NaN);
+  }, 0);
+}
+
+function isoTimeOf(text: string): number {
+  const [, date, minute = '00:00', second = '00', fraction = '', zone] = ISO_TIME.exec(text) ?? [];
+  const fields = `${date}T${minute}:${second}.${fraction.padEnd(3, '0').slice(0, 3)}`;
+  // `Date` turns 30 February into a day in March.
+  const asUtc = new Date(`${fields}Z`);
+  if (asUtc.toJSON() !== `${fields}Z`) return Number.NaN;
+  if (zone === undefined) {
+    // It also moves a time that daylight saving skips. Of a repeated time it takes the earlier one.
+    const local = new Date(fields);
+    const exists = local.getHours() === asUtc.getUTCHours() && local.getMinutes() === asUtc.getUTCMinutes();
+    return exists ? local.getTime() : Number.NaN;
+  }
+  const [, hours, minutes = '00'] = /^([+-]\d\d):?(\d\d)?$/.exec(zone) ?? [];
+  return hours === undefined ? asUtc.getTime() : Date.parse(`${fields}${hours}:${minutes}`);
+}
+
+const timeFlag = custom<number>({
+  helpValue: 'TIME',
+  parse: async (text) => await Promise.resolve(parseTime(text, Date.now())),
+});
+
+export function momentFlags() {
+  return {
+    at: timeFlag({ description: 'of an archive, the state at this time: ISO 8601, or "10m ago"' }),
+    before: indexFlag({ description: 'of an archive, the state just before the entry at this index' }),
+  };
+}
+
+export interface MomentFlags {
+  readonly at?: number | undefined;
+  readonly before?: number | undefined;
+}
+
+/** Returns undefined unless `path` is a directory, which the caller then reads as an archive. */
+export function momentOf(
+  command: string,
+  path: string | undefined,
+  { at, before }: MomentFlags,
+): Moment | undefined {
+  if (at !== undefined && before !== undefined)
+    throw usageError(command, '--at and --before both select a moment: use one of them');
+  if (path === undefined || !isDirectory(path)) {
+    if (at === undefined && before === undefined) return undefined;
+    const flag = at === undefined ? '--before' : '--at';
+    const found = path === undefined ? '' : `, and ${path} is not a directory`;
+    throw usageError(command, `${flag} needs the directory of an archive${found}`);
+  }
+  if (at !== undefined) return { kind: 'at', timeMs: at };
+  return before === undefined ? { kind: 'latest' } : { kind: 'before', idx: before };
+}
+
+export function isDirectory(path: string): boolean {
+  try {
+    return path !== '-' && statSync(path).isDirectory();
+  } catch {
+    return false;
+  }
+}
