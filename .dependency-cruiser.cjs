@@ -47,12 +47,13 @@ const MODULES = {
   transfer:  { imports: ['client/(client|large-batches)', 'keyspace/batch', 'keyspace/execution/overlay', 'kv/model'], types: ['client', 'keyspace'], node: ['net'], packages: ['ioredis'] },
   formats:   { imports: ['files', 'kv/model', 'transfer/key-piece'], node: ['buffer', 'stream', 'util', 'v8'], packages: ['@streamparser/json', 'csv-parse', 'zod'] },
   backup:    { imports: ['certificates', 'client', 'cluster', 'files', 'formats', 'kv', 'platform', 'storage', 'wire', BALLOT], types: ['config', 'transfer'], node: ['path', 'timers'] },
+  archive:   { imports: ['backup', 'cluster/directory', 'files', 'kv', 'platform', 'storage/format', 'wire'], types: ['client'], node: ['fs', 'path', 'timers'], packages: ['proper-lockfile'] },
   redis:     { imports: ['certificates', 'keyspace', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
   dashboard: { imports: ['admin', 'client', 'cluster', 'kv/model', 'platform', 'transfer'], node: ANY, packages: ['execa'] },
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', REAL_TIME], node: ANY },
 
-  cli:       { imports: ['admin', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'kv', 'load', 'platform', 'simulator', 'storage', 'testing', 'transfer', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
-  commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|backup|checker|client|cluster|dashboard|files|formats|founding|load|redis|simulator|storage|testing|transfer)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
+  cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'kv', 'load', 'platform', 'simulator', 'storage', 'testing', 'transfer', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
+  commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|archive|backup|checker|client|cluster|dashboard|files|formats|founding|load|redis|simulator|storage|testing|transfer)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
   page:      { types: ['admin', 'dashboard'], packages: ['preact'] },
 };
 

@@ -1,19 +1,37 @@
 import { resolve } from 'node:path';
 
 import { string } from '@oclif/core/args';
-import { ClusterCommand } from '../cli/base/cluster-command.js';
+import { boolean, custom } from '@oclif/core/flags';
+import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { snapshotTimeoutFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { takeBackup } from '../core/backup/index.js';
+import { parseRetention } from '../cli/base/units.js';
+import { renderArchiveEvent } from '../cli/views/render-archive.js';
+import { followCluster } from '../core/archive/index.js';
+import { reportBackup, takeBackup } from '../core/backup/index.js';
 import { isStandardOutput } from '../core/files/index.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
+const DEFAULT_KEEP = '7d';
+
+const retentionFlag = custom<number>({
+  helpValue: 'TIME',
+  parse: async (text) => await Promise.resolve(parseRetention(text)),
+});
+
+interface FollowFlags extends DirectoryFlags {
+  readonly keep?: number | undefined;
+  readonly timeout: number;
+}
+
 export default class Backup extends ClusterCommand {
-  static override summary = 'Save all data in one file while the cluster is running.';
+  static override summary = 'Save all data in one file, or keep an archive of every change.';
   static override description =
     'The file holds one consistent state, with every write that was acknowledged before the command ' +
-    'began. It is verified before it gets its final name, and never replaces another file. A name that ends in .gz is compressed.';
+    'began. It is verified before it gets its final name, and never replaces another file. A name that ends in .gz is compressed. ' +
+    'With --follow, the command runs until it is stopped, and keeps snapshots and the log in a directory, ' +
+    'from which restore and export read the state of any second.';
   static override examples = [
     '<%= config.bin %> backup today.omnikv',
     '<%= config.bin %> backup "$(date +%F).omnikv"',
@@ -21,17 +39,26 @@ export default class Backup extends ClusterCommand {
   ];
   static override args = {
     file: string({
-      description: 'the file to write; - is standard output',
+      description: 'the file to write; - is standard output; with --follow, a directory',
       required: true,
       ignoreStdin: true,
     }),
   };
-  static override flags = { timeout: snapshotTimeoutFlag() };
+  static override flags = {
+    follow: boolean({ description: 'keep an archive up to date in a directory' }),
+    keep: retentionFlag({
+      description: `with --follow, how far back it reaches (${DEFAULT_KEEP})`,
+    }),
+    timeout: snapshotTimeoutFlag(),
+  };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Backup);
     if (args.file === '') throw usageError('backup', 'FILE is empty: it names the file to write');
     const isPiped = isStandardOutput(args.file);
+    if (flags.follow && isPiped) throw usageError('backup', '--follow needs a directory');
+    if (flags.follow) return await this.#follow(resolve(workingDirectory(), args.file), flags);
+    if (flags.keep !== undefined) throw usageError('backup', '--keep goes with --follow');
     if (isPiped && this.output.isJson) {
       throw usageError('backup', 'the backup and --json cannot both use standard output');
     }
@@ -47,6 +74,9 @@ export default class Backup extends ClusterCommand {
         note: (text) => this.output.note(text),
       });
     }).finally(() => interruption.end());
+    const client = await cluster.connect();
+    await reportBackup(client, 'file');
+    client.close();
     const { sizeBytes } = report;
     const size =
       sizeBytes < 1e6 ? `${Math.ceil(sizeBytes / 1e3)} kB` : `${(sizeBytes / 1e6).toFixed(1)} MB`;
@@ -57,5 +87,18 @@ export default class Backup extends ClusterCommand {
         `${args.file}: ${summary}${file.endsWith('.gz') ? ' before compression' : ''}`,
       );
     this.output.success({ ...report });
+  }
+
+  async #follow(directory: string, flags: FollowFlags): Promise<void> {
+    const cluster = this.reachCluster(flags);
+    this.interruption.begin();
+    await followCluster(cluster, {
+      directory,
+      keepMs: flags.keep ?? parseRetention(DEFAULT_KEEP),
+      timeoutMs: flags.timeout,
+      signal: this.interruption.signal,
+      onEvent: (event) => renderArchiveEvent(this.output, event),
+    }).finally(() => this.interruption.end());
+    this.output.success({ directory });
   }
 }

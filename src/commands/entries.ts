@@ -1,37 +1,65 @@
+import { boolean, string } from '@oclif/core/flags';
 import { counted } from '../cli/terminal/counted.js';
 import { nodesArgument } from '../cli/base/cluster-command.js';
 import { indexFlag } from '../cli/base/flags.js';
+import { isDirectory } from '../cli/base/moment-flags.js';
 import { LogCommand } from '../cli/log-command.js';
 import type { LogTarget } from '../cli/log-command.js';
 import type { LogContents } from '../cli/views/log-contents.js';
 import { renderTable } from '../cli/terminal/output.js';
 import type { JsonObject } from '../cli/terminal/output.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
+import { renderKeyChanges, renderRanges } from '../cli/views/render-archive.js';
+import { isArchive, openCatalog } from '../core/archive/index.js';
 import { OmnikvError } from '../core/errors.js';
+
+const SELECTOR = /^(?:[\d,]+|all|leader|followers|random|minority|down)$/;
+
+interface ArchiveQuery {
+  readonly key?: string | undefined;
+  readonly check: boolean;
+  readonly fromIdx: number;
+  readonly toIdx: number;
+}
 
 export default class Entries extends LogCommand {
   static override readonly effect = 'reads';
-  static override summary = "Show the entries in the nodes' log files; reads only.";
+  static override summary = "Show the entries in the nodes' log files, or what an archive holds.";
   static override description =
     'Reads the files without asking the node, and never repairs. "accepted" is what the files do not ' +
     'yet know to be decided. A write that was rejected, such as a cas that found another value, is an ' +
-    'entry as well: the nodes evaluate it after it is decided.';
+    'entry as well: the nodes evaluate it after it is decided. For the directory of an archive, it shows the ' +
+    'ranges of time that can be restored, or with --key when that key changed, flushes included.';
   static override examples = [
     '<%= config.bin %> entries 1',
     '<%= config.bin %> entries 1 --from 2 --to 5 --json',
   ];
   static override args = {
-    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)' }),
+    nodes: nodesArgument({
+      isRequired: false,
+      meaning: 'the directory of an archive, or which nodes (all)',
+    }),
   };
   static override flags = {
     from: indexFlag({ description: 'the first index' }),
     to: indexFlag({ description: 'the last index, exclusive' }),
+    key: string({ description: 'of an archive, list the changes of this key', helpValue: 'KEY' }),
+    check: boolean({ description: 'of an archive, verify the checksums of all files' }),
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Entries);
     const range = { fromIdx: flags.from ?? 0, toIdx: flags.to ?? Number.MAX_SAFE_INTEGER };
     if (range.fromIdx > range.toIdx) throw usageError('entries', '--from is greater than --to');
+    const [path, ...others] = args.nodes ?? [];
+    // A selector such as `1` or `all` may also be the name of an unrelated directory.
+    const isPath = path !== undefined && !SELECTOR.test(path);
+    if (path !== undefined && others.length === 0 && (isPath ? isDirectory(path) : isArchive(path)))
+      return await this.#showArchive(path, { ...flags, ...range });
+    if (flags.key !== undefined || flags.check || path?.includes('/') === true) {
+      const found = path === undefined ? 'none is named' : `${args.nodes!.join(' ')} is not one`;
+      throw usageError('entries', `this needs the directory of an archive, and ${found}`);
+    }
     const cluster = this.findCluster(flags);
     const [{ inspectLog }, { gatherLog }] = await Promise.all([
       import('../core/storage/index.js'),
@@ -49,6 +77,16 @@ export default class Entries extends LogCommand {
       }
     }
     this.output.success({ nodes });
+  }
+
+  async #showArchive(path: string, { key, check, fromIdx, toIdx }: ArchiveQuery): Promise<void> {
+    if (key !== undefined && check) throw usageError('entries', 'use either --key or --check');
+    const catalog = openCatalog(path);
+    if (key === undefined) {
+      const { answer, error } = await renderRanges(this.output, catalog, check);
+      this.conclude(answer, error);
+    } else
+      this.output.success(await renderKeyChanges(this.output, catalog, { key, fromIdx, toIdx }));
   }
 
   async #show(target: LogTarget, contents: LogContents): Promise<JsonObject> {

@@ -443,6 +443,11 @@ const registry = {
       'No node has the changes since that index any more, or the index belongs to another cluster.',
     next: 'Start again from the current state, with omnikv watch PREFIX --state.',
   },
+  OMNIKV_NOT_ARCHIVED: {
+    exit: EXIT.notFound,
+    meaning: 'The time or index is outside the archive, or in one of its gaps.',
+    next: 'omnikv entries DIRECTORY shows the ranges that can be restored.',
+  },
   OMNIKV_LOCK_TIMEOUT: {
     exit: EXIT.waitTimedOut,
     meaning: 'The lock was not free in time. The caller has left the queue.',

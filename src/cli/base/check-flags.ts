@@ -15,9 +15,7 @@ interface FlagSyntax {
 }
 
 interface Syntax {
-  readonly flags: Readonly<
-    Record<string, FlagSyntax>
-  >;
+  readonly flags: Readonly<Record<string, FlagSyntax>>;
   readonly args: Readonly<Record<string, { readonly multiple?: boolean }>>;
 }
 

@@ -23,7 +23,9 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
 /** Returns a Unix time. A time without a zone is local, and a date alone means its local midnight. */
 export function parseTime(text: string, nowMs: number): number {
   const trimmed = text.trim();
-  const timeMs = trimmed.endsWith(' ago') ? nowMs - spanOf(trimmed.slice(0, -4)) : isoTimeOf(trimmed);
+  const timeMs = trimmed.endsWith(' ago')
+    ? nowMs - spanOf(trimmed.slice(0, -4))
+    : isoTimeOf(trimmed);
   if (timeMs >= 0) return Math.floor(timeMs);
   throw new OmnikvError('OMNIKV_USAGE', `${quoteForMessage(text)} is not a time that exists`, {
     suggestions: ['Write 2026-03-01T14:05:00 (local), 2026-03-01T13:05:00Z or "10m ago".'],
@@ -48,7 +50,8 @@ function isoTimeOf(text: string): number {
   if (zone === undefined) {
     // It also moves a time that daylight saving skips. Of a repeated time it takes the earlier one.
     const local = new Date(fields);
-    const exists = local.getHours() === asUtc.getUTCHours() && local.getMinutes() === asUtc.getUTCMinutes();
+    const exists =
+      local.getHours() === asUtc.getUTCHours() && local.getMinutes() === asUtc.getUTCMinutes();
     return exists ? local.getTime() : Number.NaN;
   }
   const [, hours, minutes = '00'] = /^([+-]\d\d):?(\d\d)?$/.exec(zone) ?? [];
@@ -63,7 +66,9 @@ const timeFlag = custom<number>({
 export function momentFlags() {
   return {
     at: timeFlag({ description: 'of an archive, the state at this time: ISO 8601, or "10m ago"' }),
-    before: indexFlag({ description: 'of an archive, the state just before the entry at this index' }),
+    before: indexFlag({
+      description: 'of an archive, the state just before the entry at this index',
+    }),
   };
 }
 

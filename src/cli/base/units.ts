@@ -40,6 +40,14 @@ export function parseDuration(text: string): number {
   return durationMs;
 }
 
+/** Parses how long data is kept. */
+export function parseRetention(text: string): number {
+  const keepMs = quantityOf(text, UNIT_MS);
+  if (keepMs >= UNIT_MS.s && keepMs <= MAX_TTL_MS) return keepMs;
+  const message = `${quoteForMessage(text)} is not a time from 1s to ${formatTtl(MAX_TTL_MS)}`;
+  throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['write 12h, 7d or 90d'] });
+}
+
 /** Whether the text has the form of a TTL. It may still be out of range. */
 export function looksLikeTtl(text: string): boolean {
   return text === 'never' || !Number.isNaN(quantityOf(text, UNIT_MS));

@@ -25,5 +25,8 @@ const KEPT_OR_COMMAND = new RegExp(
 export function withClusterFlag(text: string, flag: string): string {
   const [flags = ''] = text.replaceAll(QUOTED, "''").split(' -- ', 1);
   if (/(?<!\S)--(?:dir|url)(?![\w-])|\(on one host after another\)/.test(flags)) return text;
-  return text.replaceAll(KEPT_OR_COMMAND, (_, kept: string | undefined) => kept ?? `omnikv ${flag} `);
+  return text.replaceAll(
+    KEPT_OR_COMMAND,
+    (_, kept: string | undefined) => kept ?? `omnikv ${flag} `,
+  );
 }

@@ -17,7 +17,10 @@ import { keyToWord } from './render-changes.js';
 export function renderInvitation(output: Output, offer: Offer, created: CreatedInvitation): void {
   const { id, invitation, expiresAtMs } = created;
   // Debian resolves a host's own name to 127.0.1.1, so a node must not listen at that name.
-  const listen = offer.role === 'node' ? ` --listen '[::]:${DEFAULT_PORT}' --advertise HOST && omnikv start` : '';
+  const listen =
+    offer.role === 'node'
+      ? ` --listen '[::]:${DEFAULT_PORT}' --advertise HOST && omnikv start`
+      : '';
   const command = `omnikv join ${shellQuote(invitation)}${listen}`;
   output.line(command);
   if (!output.isJson) {
@@ -64,7 +67,11 @@ export function renderJoin(output: Output, report: JoinReport): JsonObject {
 }
 
 /** `password` is undefined if the user chose it, and is then not repeated. */
-export function renderPassword(output: Output, user: UserOffer, password: string | undefined): void {
+export function renderPassword(
+  output: Output,
+  user: UserOffer,
+  password: string | undefined,
+): void {
   output.line(password ?? `${user.name} has the chosen password`);
   if (!output.isJson) {
     const url = `rediss://${user.name}:PASSWORD@HOST:PORT/${user.db ?? 0}`;

@@ -54,7 +54,10 @@ export function noteMoment(output: Output, source: ArchiveSource): JsonObject {
 /** The error is undefined unless a file is missing, or `readsAll` has found a damaged one. */
 export async function renderRanges(output: Output, catalog: Catalog, readsAll: boolean) {
   const { directory, clusterId = null, snapshots, segments, ranges, warnings } = catalog;
-  const sizeBytes = [...snapshots, ...segments].reduce((sum, file) => sum + (file.sizeBytes ?? 0), 0);
+  const sizeBytes = [...snapshots, ...segments].reduce(
+    (sum, file) => sum + (file.sizeBytes ?? 0),
+    0,
+  );
   const files = `${counted(snapshots.length, 'snapshot')}, ${counted(segments.length, 'log file')}`;
   output.line(`the archive of cluster ${clusterId}: ${files}, ${formatBytes(sizeBytes)}`);
   for (const [at, range] of ranges.entries()) {
@@ -69,7 +72,9 @@ export async function renderRanges(output: Output, catalog: Catalog, readsAll: b
     problems.length === 0
       ? undefined
       : new OmnikvError('OMNIKV_CORRUPT_DATA', problems.join('; '), {
-          suggestions: ['Fetch those files from another copy. A restore that needs one of them fails.'],
+          suggestions: [
+            'Fetch those files from another copy. A restore that needs one of them fails.',
+          ],
         });
   const listed = ranges.map(({ fromIdx, toIdx, fromMs, toMs }) => {
     return { from: formatTime(fromMs), to: formatTime(toMs), fromIdx, toIdx };

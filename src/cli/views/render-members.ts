@@ -40,7 +40,8 @@ export function renderMembers(output: Output, report: MemberReport): void {
   const { members, configurationId, sinceIdx, readQuorumSize, writeQuorumSize } = configuration;
   if (added.length > 0) output.line(`${nodeList(added)} ${added.length === 1 ? 'is' : 'are'} in`);
   for (const { pid, movedTo } of removed) {
-    const data = movedTo === null ? 'stays until you run omnikv destroy on its host' : `is in ${movedTo}`;
+    const data =
+      movedTo === null ? 'stays until you run omnikv destroy on its host' : `is in ${movedTo}`;
     output.line(`node ${pid} is out; its data ${data}`);
   }
   output.line(`the members are ${members.join(', ')}`);

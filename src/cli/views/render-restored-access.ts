@@ -11,7 +11,11 @@ export interface RestoredAccess {
 }
 
 /** Prints the notes, and returns the fields for the command's JSON result. */
-export function renderRestoredAccess(output: Output, access: RestoredAccess, old: AccessState): JsonObject {
+export function renderRestoredAccess(
+  output: Output,
+  access: RestoredAccess,
+  old: AccessState,
+): JsonObject {
   const { users, keepsUsers, keepsAuthority } = access;
   const names = users.map(({ name }) => name);
   if (keepsUsers) output.note(`Redis users kept: ${names.join(', ') || 'there were none'}`);
@@ -19,7 +23,9 @@ export function renderRestoredAccess(output: Output, access: RestoredAccess, old
     output.warn(`Redis users dropped: ${names.join(', ')}; --keep-users keeps them`);
   }
   if (keepsUsers && names.length > 0) {
-    output.note('a backup has no settings: the gateway needs the old config/redis.toml, or the old flags');
+    output.note(
+      'a backup has no settings: the gateway needs the old config/redis.toml, or the old flags',
+    );
   }
   if (old.grants.length > 0) {
     output.note(
@@ -28,7 +34,9 @@ export function renderRestoredAccess(output: Output, access: RestoredAccess, old
     );
   }
   if (names.length > 0 && old.lastPid > 0 && !keepsAuthority) {
-    output.note('the authority is new, so Redis clients with TLS need the new tls/ca.pem; --keep-authority avoids that');
+    output.note(
+      'the authority is new, so Redis clients with TLS need the new tls/ca.pem; --keep-authority avoids that',
+    );
   }
   return {
     keptUsers: keepsUsers ? names : [],

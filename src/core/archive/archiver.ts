@@ -43,7 +43,12 @@ export type ArchiveEvent =
   | { readonly kind: 'current'; readonly idx: number }
   | { readonly kind: 'snapshot'; readonly idx: number; readonly sizeBytes: number }
   /** The cluster no longer had the entries from `fromIdx`, which followed `sinceMs`. */
-  | { readonly kind: 'gap'; readonly fromIdx: number; readonly toIdx: number; readonly sinceMs: number }
+  | {
+      readonly kind: 'gap';
+      readonly fromIdx: number;
+      readonly toIdx: number;
+      readonly sinceMs: number;
+    }
   | { readonly kind: 'problem'; readonly message: string };
 
 export interface ArchiverOptions {
@@ -75,7 +80,10 @@ const FATAL: ReadonlySet<ErrorId | undefined> = new Set([
 ] as const);
 
 /** Runs until the signal aborts. It outlasts an outage of the cluster, but no error of its log files. */
-export async function runArchiver(cluster: ArchivedCluster, options: ArchiverOptions): Promise<void> {
+export async function runArchiver(
+  cluster: ArchivedCluster,
+  options: ArchiverOptions,
+): Promise<void> {
   const failed = new AbortController();
   const signal = AbortSignal.any([options.signal, failed.signal]);
   const onLost = (error: unknown): void => failed.abort(error);
@@ -102,7 +110,9 @@ class Archiver {
   /** A snapshot below this index does not lead to the entries that are being written. */
   #runIdx = 0;
   /** The newest snapshot that leads to them. */
-  #snapshot: { readonly idx: number; readonly sizeBytes: number; readonly atMs: number } | undefined;
+  #snapshot:
+    | { readonly idx: number; readonly sizeBytes: number; readonly atMs: number }
+    | undefined;
   #bytesSinceSnapshot = 0;
   #isReachable = false;
   #isCurrent = false;
@@ -140,7 +150,7 @@ class Archiver {
 
   async followLog(): Promise<void> {
     const { signal } = this.#options;
-    for (let copiedBytes = 0; !signal.aborted; ) {
+    for (let copiedBytes = 0; !signal.aborted;) {
       const page = await this.#fetch();
       copiedBytes += page?.entries.length ?? 0;
       if (page !== undefined && !this.#store(page)) continue;
@@ -175,7 +185,10 @@ class Archiver {
   /** Returns undefined if the cluster does not answer. */
   async #fetch(signal = this.#options.signal): Promise<Page | undefined> {
     try {
-      const page = await this.#cluster.readLog(this.#writer?.endIdx ?? Number.MAX_SAFE_INTEGER, signal);
+      const page = await this.#cluster.readLog(
+        this.#writer?.endIdx ?? Number.MAX_SAFE_INTEGER,
+        signal,
+      );
       this.#isReachable = true;
       this.#problems.delete('log');
       return page;
@@ -301,6 +314,8 @@ class Archiver {
 function rolledBack(endIdx: number, decidedIdx: number): OmnikvError {
   const message = `the archive reaches index ${endIdx}, but the cluster's log ends at ${decidedIdx}`;
   return new OmnikvError('OMNIKV_IDENTITY_MISMATCH', message, {
-    suggestions: ['The cluster runs on an older copy of its data. Keep this archive, and name a new directory.'],
+    suggestions: [
+      'The cluster runs on an older copy of its data. Keep this archive, and name a new directory.',
+    ],
   });
 }

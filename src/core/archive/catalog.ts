@@ -68,7 +68,14 @@ export function readCatalog(directory: string): Catalog {
     return reader.segment(idx, at === firstIndices.size - 1);
   });
   const { clusterId, warnings } = reader;
-  return { directory, clusterId, snapshots, segments, ranges: rangesOf(snapshots, segments), warnings };
+  return {
+    directory,
+    clusterId,
+    snapshots,
+    segments,
+    ranges: rangesOf(snapshots, segments),
+    warnings,
+  };
 }
 
 class CatalogReader {
@@ -109,7 +116,8 @@ class CatalogReader {
       return { ...found, snapshotIdx: 0 };
     }
     const { snapshotIdx } = end;
-    if (endIdx >= end.endIdx) return { ...found, snapshotIdx, untilMs: Math.max(untilMs, end.untilMs) };
+    if (endIdx >= end.endIdx)
+      return { ...found, snapshotIdx, untilMs: Math.max(untilMs, end.untilMs) };
     // Only the newest file can have grown between the moments at which a copy read the two files.
     if (!isLast || stop.kind !== 'short') return { ...end, sizeBytes };
     this.warnings.push(
@@ -149,9 +157,13 @@ class CatalogReader {
   #checkCluster(clusterId: string, path: string): void {
     const first = (this.#first ??= { clusterId, path });
     if (first.clusterId === clusterId) return;
-    throw new OmnikvError('OMNIKV_CORRUPT_DATA', `${first.path} and ${path} are of different clusters`, {
-      suggestions: ['Copy each archive into a directory of its own.'],
-    });
+    throw new OmnikvError(
+      'OMNIKV_CORRUPT_DATA',
+      `${first.path} and ${path} are of different clusters`,
+      {
+        suggestions: ['Copy each archive into a directory of its own.'],
+      },
+    );
   }
 }
 

@@ -44,7 +44,9 @@ export async function claimDirectory(claim: Claim): Promise<() => Promise<void>>
   if (owner !== clusterId) {
     const message = `${directory} is the archive of another cluster: ${owner}, not ${clusterId}`;
     throw new OmnikvError('OMNIKV_IDENTITY_MISMATCH', message, {
-      suggestions: ['Name a new directory. A restored cluster has a new id, and needs a new archive.'],
+      suggestions: [
+        'Name a new directory. A restored cluster has a new id, and needs a new archive.',
+      ],
     });
   }
   const release = await lock(claim);
@@ -72,7 +74,8 @@ async function lock({ directory, onLost }: Claim): Promise<() => Promise<void>> 
       const release = await lockfile.lock(directory, options);
       return () => release().catch(() => undefined);
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ELOCKED') throw ioError(directory, 'locking', error);
+      if ((error as NodeJS.ErrnoException).code !== 'ELOCKED')
+        throw ioError(directory, 'locking', error);
     }
     const renewedMs = statSync(lockfilePath, { throwIfNoEntry: false })?.mtimeMs;
     firstMs ??= renewedMs;

@@ -12,7 +12,10 @@ export interface FollowOptions extends ArchiverOptions {
   readonly timeoutMs: number;
 }
 
-export async function followCluster(location: ClusterLocation, options: FollowOptions): Promise<void> {
+export async function followCluster(
+  location: ClusterLocation,
+  options: FollowOptions,
+): Promise<void> {
   // Only the leader serves the log, and no node relays the request.
   addressBookOf(location).allowGateways('anyNode');
   let client = await connectToCluster(location);
@@ -30,7 +33,8 @@ export async function followCluster(location: ClusterLocation, options: FollowOp
         throw error;
       }
     },
-    saveSnapshot: (file, signal) => takeBackup(location, { file, signal, timeoutMs: options.timeoutMs }),
+    saveSnapshot: (file, signal) =>
+      takeBackup(location, { file, signal, timeoutMs: options.timeoutMs }),
     report: () => reportBackup(client, 'archive'),
   };
   try {

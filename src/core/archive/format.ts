@@ -108,7 +108,9 @@ export function readRecord(bytes: Uint8Array, at: number): RecordRead {
   const next = bodyAt + readU32(bytes, at);
   if (next > bytes.length) return { kind: 'short' };
   const body = bytes.subarray(bodyAt, next);
-  return crc32(body) === readU32(bytes, at + 4) ? { kind: 'record', body, next } : { kind: 'damaged' };
+  return crc32(body) === readU32(bytes, at + 4)
+    ? { kind: 'record', body, next }
+    : { kind: 'damaged' };
 }
 
 function encodeRecord(sizeBytes: number, write: (writer: ByteWriter) => void): Uint8Array {

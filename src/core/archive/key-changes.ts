@@ -56,7 +56,8 @@ function observe(replay: Replay, { key, onChange }: KeySearch): void {
     onTouch: (name) => name === key && add(0, 'ttl'),
     onEffect: (_, effect) => {
       if (effect.kind === 'clear') add(effect.db, 'flush');
-      else if (effect.kind === 'swap') for (const db of [effect.db, effect.otherDb]) add(db, 'swap');
+      else if (effect.kind === 'swap')
+        for (const db of [effect.db, effect.otherDb]) add(db, 'swap');
       else if ('db' in effect && effect.key === bytes) add(effect.db, causeOf(effect));
     },
   });

@@ -87,7 +87,8 @@ export class LogWriter {
   nextFile(snapshotIdx = this.#end.snapshotIdx): void {
     const { firstIdx, endIdx } = this.#end;
     // The first entries of a run become usable only with the snapshot that follows them.
-    if (endIdx === firstIdx || this.#end.snapshotIdx === 0) this.#end = { ...this.#end, snapshotIdx };
+    if (endIdx === firstIdx || this.#end.snapshotIdx === 0)
+      this.#end = { ...this.#end, snapshotIdx };
     if (endIdx === firstIdx) {
       this.#commit();
       return;

@@ -44,7 +44,9 @@ export async function archiveSource(catalog: Catalog, moment: Moment): Promise<A
   const warnings = [...catalog.warnings];
   const { toIdx, toMs } = catalog.ranges.at(-1)!;
   if (moment.kind === 'latest' && (catalog.segments.at(-1)?.endIdx ?? 0) > toIdx) {
-    warnings.push(`the writes after ${formatTime(toMs)} are left out: no snapshot follows the gap there`);
+    warnings.push(
+      `the writes after ${formatTime(toMs)} are left out: no snapshot follows the gap there`,
+    );
   }
   const source = memorySource(stateMachine, { clusterId: catalog.clusterId!, loggedBytes });
   return { ...source, timeMs, warnings };
@@ -116,7 +118,8 @@ function describeOutside({ directory, ranges }: Catalog, moment: Moment): string
     moment.kind === 'at'
       ? [formatTime(moment.timeMs), moment.timeMs < first.fromMs, moment.timeMs > last.toMs]
       : [`index ${moment.idx}`, moment.idx < first.fromIdx, moment.idx > last.toIdx];
-  if (isLate) return `${name} is after the end of the archive; without --at or --before, its latest state is used`;
+  if (isLate)
+    return `${name} is after the end of the archive; without --at or --before, its latest state is used`;
   return `${name} is ${isEarly ? 'before the start' : 'in a gap'} of the archive`;
 }
 

@@ -39,7 +39,7 @@ export function* readLog({
   const head = decodeLogHead(first.body, path);
   if (head?.firstIdx !== firstIdx) return { kind: 'damaged', offset: 0 };
   if (head.clusterId !== (clusterId ?? head.clusterId)) return { kind: 'foreign', offset: 0 };
-  for (let offset = first.next, idx = firstIdx; ; ) {
+  for (let offset = first.next, idx = firstIdx; ;) {
     const read = readRecord(bytes, offset);
     if (read.kind !== 'record') return { kind: read.kind, offset };
     const block = decodeBlock(read.body);
@@ -59,7 +59,7 @@ export interface LogScan {
 
 export function scanLog(name: LogName): LogScan {
   const blocks = readLog(name);
-  for (let endIdx = name.firstIdx, untilMs = 0; ; ) {
+  for (let endIdx = name.firstIdx, untilMs = 0; ;) {
     const next = blocks.next();
     if (next.done === true) return { endIdx, untilMs, stop: next.value };
     endIdx += next.value.entries.length;

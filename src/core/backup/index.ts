@@ -5,6 +5,7 @@ export { openNewSnapshot } from './new-snapshot.js';
 export { nodeSource, type NodeSource } from './node-source.js';
 export { openBackup } from './open-backup.js';
 export { readSnapshot } from './read-snapshot.js';
+export { reportBackup } from './report-backup.js';
 export { restoreCluster, type RestoreReport } from './restore-cluster.js';
 export { sortRecords } from './sort-records.js';
 export { backupSource, memorySource, usersOf, type StateSource } from './state-source.js';

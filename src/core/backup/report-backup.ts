@@ -6,7 +6,10 @@ import type { BackupKind } from '../wire/client-messages.js';
 const REPORT_TIMEOUT_MS = 1_000;
 
 /** Never rejects: a node that is down or too old only shows an older backup, or none. */
-export async function reportBackup(client: Pick<Client, 'send'>, backup: BackupKind): Promise<void> {
+export async function reportBackup(
+  client: Pick<Client, 'send'>,
+  backup: BackupKind,
+): Promise<void> {
   const options = { deadlineMs: REPORT_TIMEOUT_MS };
   const known = await client.send({ kind: 'members' }, options).catch(() => undefined);
   await Promise.allSettled(

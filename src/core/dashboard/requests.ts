@@ -34,7 +34,8 @@ export function readKeyQuery(body: unknown): KeyQuery {
   const hasDb = fieldOf(body, 'redisDb') !== undefined;
   const from = fieldOf(body, 'redisFrom');
   const only = fieldOf(body, 'only');
-  if (only !== undefined && only !== 'native' && only !== 'redis') reject('only', 'native or redis');
+  if (only !== undefined && only !== 'native' && only !== 'redis')
+    reject('only', 'native or redis');
   const lastDb = REDIS_DATABASES - 1;
   return {
     prefix: readKeyText(body, 'prefix'),

@@ -69,7 +69,11 @@ export async function createUserWithPassword(
   const violation = checkUser(user);
   if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
   const isLongEnough = Array.from(password).length >= MIN_CHOSEN_PASSWORD_LENGTH;
-  if (!isLongEnough || /[\r\n]/.test(password) || Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
+  if (
+    !isLongEnough ||
+    /[\r\n]/.test(password) ||
+    Buffer.byteLength(password) > MAX_PASSWORD_BYTES
+  ) {
     const message = `a password is one line of at least ${MIN_CHOSEN_PASSWORD_LENGTH} characters and at most ${MAX_PASSWORD_BYTES} bytes`;
     throw new OmnikvError('OMNIKV_USAGE', message, {
       suggestions: ['Omit --password-file to get a random password.'],

@@ -134,13 +134,17 @@ function quorumLossOf(
   const needed = Math.max(quorum.readQuorumSize, quorum.writeQuorumSize);
   const members = nodes.filter(({ standing }) => standing === 'member');
   // A node that is not a running member contributes to no quorum, so stopping it is harmless.
-  if (!members.some(({ pid, state }) => pids.includes(pid) && state === 'running')) return undefined;
+  if (!members.some(({ pid, state }) => pids.includes(pid) && state === 'running'))
+    return undefined;
   const others = members.filter(({ pid }) => !pids.includes(pid));
   const missing = others.filter(({ state }) => state !== 'running').map((node) => node.pid);
   const stalled = others.filter((node) => isStalled(symptomsOf(node, members)));
   if (others.length - missing.length - stalled.length >= needed) return undefined;
   const loss = (cause: QuorumLoss['cause'], reason: string): QuorumLoss => {
-    return { cause, message: `without node ${pids.join(', ')} there would be no quorum: ${reason}` };
+    return {
+      cause,
+      message: `without node ${pids.join(', ')} there would be no quorum: ${reason}`,
+    };
   };
   if (others.length < needed) {
     return loss('tooFewMembers', `it needs ${needed} of ${members.length} members`);
