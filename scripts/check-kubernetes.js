@@ -178,7 +178,10 @@ try {
   await startServers();
   kubectl('label namespace default pod-security.kubernetes.io/enforce=restricted');
   process.stdout.write(kubectl('apply --validate=strict --filename=-', manifest));
-  const sidecar = readFileSync(join(import.meta.dirname, '../deploy/kubernetes-sidecar.yaml'), 'utf8');
+  const sidecar = readFileSync(
+    join(import.meta.dirname, '../deploy/kubernetes-sidecar.yaml'),
+    'utf8',
+  );
   process.stdout.write(kubectl('apply --validate=strict --filename=-', sidecar));
   process.stdout.write(await createPods());
   process.stdout.write(await checkUpdate());

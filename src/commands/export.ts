@@ -4,9 +4,12 @@ import { string as stringArgument } from '@oclif/core/args';
 import { boolean, option, string } from '@oclif/core/flags';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { snapshotTimeoutFlag } from '../cli/base/flags.js';
+import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { counted } from '../cli/terminal/counted.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
+import { noteMoment } from '../cli/views/render-archive.js';
+import { archiveSource, backupOf, openCatalog } from '../core/archive/index.js';
 import { openBackup, openNewSnapshot, sortRecords } from '../core/backup/index.js';
 import { errorIdOf, OmnikvError } from '../core/errors.js';
 import { isStandardOutput, writeOutput } from '../core/files/index.js';
@@ -18,7 +21,7 @@ import {
 } from '../core/formats/index.js';
 import { printable } from '../core/text.js';
 
-interface ExportFlags extends DirectoryFlags {
+interface ExportFlags extends DirectoryFlags, MomentFlags {
   readonly timeout: number;
   readonly 'keep-deadlines': boolean;
   readonly 'native-only': boolean;
@@ -39,7 +42,7 @@ export default class Export extends ClusterCommand {
   ];
   static override args = {
     file: stringArgument({
-      description: 'a backup to read instead of the cluster; - is standard input',
+      description: 'a backup or an archive to read instead of the cluster; - is standard input',
       ignoreStdin: true,
     }),
   };
@@ -53,6 +56,7 @@ export default class Export extends ClusterCommand {
     }),
     'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the backup' }),
     'native-only': boolean({ description: 'leave out the keys that only Redis clients see' }),
+    ...momentFlags(),
     timeout: snapshotTimeoutFlag(),
   };
 
@@ -133,6 +137,12 @@ export default class Export extends ClusterCommand {
   }
 
   async #open(backup: string | undefined, flags: ExportFlags): ReturnType<typeof openBackup> {
+    const moment = momentOf('export', backup, flags);
+    if (backup !== undefined && moment !== undefined) {
+      const source = await archiveSource(openCatalog(backup), moment);
+      noteMoment(this.output, source);
+      return await backupOf(source, backup);
+    }
     if (backup !== undefined) return await openBackup(backup);
     const options = { deadlineMs: flags.timeout, signal: this.interruption.signal };
     return await openNewSnapshot(this.reachCluster(flags), options);

@@ -26,7 +26,9 @@ export default class Restart extends ClusterCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Restart);
-    const choice = chooseProcesses(flags.check ? args.nodes : this.namedProcesses(args.nodes, flags));
+    const choice = chooseProcesses(
+      flags.check ? args.nodes : this.namedProcesses(args.nodes, flags),
+    );
     const mode = flags.rolling ? 'rolling' : 'atOnce';
     const restartGateway = async () => {
       if (flags.rolling && choice.gateway !== 'named') return undefined;

@@ -7,10 +7,14 @@ import { BaseCommand } from '../cli/base/base-command.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
+import { momentFlags, momentOf } from '../cli/base/moment-flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
+import { noteMoment } from '../cli/views/render-archive.js';
 import { renderRestoredAccess, type RestoredAccess } from '../cli/views/render-restored-access.js';
+import type { JsonObject } from '../cli/terminal/output.js';
+import { archiveSource, latestUsers, openCatalog, type Moment } from '../core/archive/index.js';
 import {
   backupSource,
   nodeSource,
@@ -25,7 +29,7 @@ import { nodeFileSystem } from '../core/platform/node/node-file-system.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
 export default class Restore extends BaseCommand {
-  static override summary = 'Create a new cluster from a backup.';
+  static override summary = 'Create a new cluster from a backup, or from any second of an archive.';
   static override description =
     'The cluster is created in this directory, or in --dir, and has an id of its own: the old one can ' +
     'keep running. --from takes the data directory of a stopped cluster, or of one of its nodes, ' +
@@ -39,7 +43,7 @@ export default class Restore extends BaseCommand {
   ];
   static override args = {
     file: stringArgument({
-      description: 'a backup, plain or gzip; - is standard input',
+      description: 'a backup, plain or gzip, or the directory of an archive; - is standard input',
       ignoreStdin: true,
     }),
   };
@@ -50,6 +54,7 @@ export default class Restore extends BaseCommand {
       multiple: true,
       multipleNonGreedy: true,
     }),
+    ...momentFlags(),
     nodes: indexFlag({ description: 'how many nodes the new cluster gets (3)' }),
     'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the data' }),
     'keep-users': boolean({ description: 'keep the Redis users and their passwords' }),
@@ -83,6 +88,7 @@ export default class Restore extends BaseCommand {
     // The directory may be the one that --force moves aside, so it is read first.
     const authority = saved === undefined ? undefined : readSavedAuthority(pathOf(saved));
     const keepsUsers = flags['keep-users'];
+    const moment = momentOf('restore', args.file, flags);
     const layout = new ClusterLayout({
       directory: pathOf(flags.dir ?? ''),
       fileSystem: nodeFileSystem,
@@ -90,8 +96,9 @@ export default class Restore extends BaseCommand {
     const isAwaited = existsSync(layout.foundingFile);
     const report = await this.step('restoring', async () => {
       const node = flags.from && (await nodeSource(...flags.from.map(pathOf)));
-      const source = node ?? (await backupSource(args.file!));
-      const users = usersOf(source);
+      const archived = moment && (await readArchive(args.file!, moment, keepsUsers));
+      const source = node ?? archived?.source ?? (await backupSource(args.file!));
+      const users = archived?.users ?? usersOf(source);
       this.interruption.begin();
       const made = await restoreCluster({
         source,
@@ -108,10 +115,11 @@ export default class Restore extends BaseCommand {
         this.interruption.end();
         source.close();
       });
-      return { made, node, users };
+      return { made, node, users, archived };
     });
     const access = { users: report.users, keepsUsers, keepsAuthority: authority !== undefined };
-    this.#show(report.made, report.node, access, isAwaited);
+    const fields = report.archived && noteMoment(this.output, report.archived.source);
+    this.output.success({ ...this.#show(report.made, report.node, access, isAwaited), ...fields });
   }
 
   #show(
@@ -119,7 +127,7 @@ export default class Restore extends BaseCommand {
     node: NodeSource | undefined,
     access: RestoredAccess,
     isAwaited: boolean,
-  ): void {
+  ): JsonObject {
     const { movedTo, pids, directory, state } = report;
     const { undecidedCount, path: from, members, seenPids = [] } = node ?? {};
     const seenMembers = members?.filter((pid) => seenPids.includes(pid));
@@ -151,7 +159,7 @@ export default class Restore extends BaseCommand {
     if (movedTo !== undefined) this.output.note(`the old data is in ${movedTo}`);
     const next = isAwaited ? 'omnikv run --members now starts this node' : 'next: omnikv start';
     if (!this.output.isJson) this.output.note(next);
-    this.output.success({
+    return {
       directory,
       clusterId: report.clusterId,
       pids,
@@ -165,6 +173,14 @@ export default class Restore extends BaseCommand {
       expiredKeyCount: state.overdueKeyCount,
       droppedTicketCount: state.droppedTicketCount,
       ...accessFields,
-    });
+    };
   }
+}
+
+/** `users` is undefined if the users of the selected state are the ones to name or keep. */
+async function readArchive(path: string, moment: Moment, keepsUsers: boolean) {
+  const catalog = openCatalog(path);
+  // The latest state is read first, so that only one state is in memory at a time.
+  const users = keepsUsers && moment.kind !== 'latest' ? await latestUsers(catalog) : undefined;
+  return { source: await archiveSource(catalog, moment), users };
 }

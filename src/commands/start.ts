@@ -60,7 +60,9 @@ export default class Start extends ClusterCommand {
     if (flags.foreground && !flags.wait) {
       throw usageError('start', '--foreground and --no-wait exclude each other');
     }
-    const named = flags.foreground ? args.nodes : this.namedProcesses(args.nodes, flags, flags.redis);
+    const named = flags.foreground
+      ? args.nodes
+      : this.namedProcesses(args.nodes, flags, flags.redis);
     const chosen = chooseProcesses(named);
     const choice = flags.redis === undefined ? chosen : ({ ...chosen, gateway: 'named' } as const);
     const startGateway = async () => {

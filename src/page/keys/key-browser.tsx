@@ -32,7 +32,11 @@ export function KeyBrowser({ server, isLive, children }: KeyBrowserProps): JSX.E
     <>
       <div class="filter">
         <Filter query={query} onChange={(first) => setPages([first])} />
-        <button type="button" disabled={pages.length < 2} onClick={() => setPages(pages.slice(0, -1))}>
+        <button
+          type="button"
+          disabled={pages.length < 2}
+          onClick={() => setPages(pages.slice(0, -1))}
+        >
           Previous
         </button>
         <span>{`Page ${pages.length}`}</span>
@@ -49,10 +53,7 @@ export function KeyBrowser({ server, isLive, children }: KeyBrowserProps): JSX.E
       {!isLive && (
         <p class="hint">The timeline does not apply to keys. These are the current ones.</p>
       )}
-      <Tables
-        last={isCurrent || problem === undefined ? last : undefined}
-        problem={problem}
-      />
+      <Tables last={isCurrent || problem === undefined ? last : undefined} problem={problem} />
       {children}
     </>
   );
