@@ -123,6 +123,10 @@ export function wallTimeOf(entry: Uint8Array): number {
   return decoded.ok && 'wallMs' in decoded.value ? decoded.value.wallMs : 0;
 }
 
+export function isPartEntry(entry: Uint8Array): boolean {
+  return entry[0] === COMMAND_KIND.part;
+}
+
 export function isEffectsEntry(entry: Uint8Array): boolean {
   return entry[0] === COMMAND_KIND.effects || entry[0] === COMMIT_PARTS;
 }
