@@ -12,7 +12,8 @@ function adviceFor(code: ErrorId, way: Supervision, text = describeError(code).n
 
 describe('advice for a node under omnikv run', () => {
   it.each(SUPERVISORS)('never starts a process beside the supervisor: %s', (supervisor) => {
-    const harmful = /omnikv (?:start|recover|restart|member replace)\b(?! --check)|OMNIKV_NODE_OPTIONS/;
+    const harmful =
+      /omnikv (?:start|recover|restart|member replace)\b(?! --check)|OMNIKV_NODE_OPTIONS/;
     for (const hasMembers of [false, true]) {
       const texts = ERROR_IDS.map((id) => adviceFor(id, { ...SYSTEMD, supervisor, hasMembers }));
       expect(texts.filter((text) => harmful.test(text))).toEqual([]);

@@ -32,7 +32,7 @@ export default class Restore extends BaseCommand {
   static override summary = 'Create a new cluster from a backup, or from any second of an archive.';
   static override description =
     'The cluster is created in this directory, or in --dir, and has an id of its own: the old one can ' +
-    'keep running. --from takes the data directory of a stopped cluster, or of one of its nodes, ' +
+    'keep running, unless you keep its users, whose clients could then reach both. --from takes the data directory of a stopped cluster, or of one of its nodes, ' +
     'for when half of the nodes or more are lost for good. Repeat it for copies from several hosts. Of these nodes it uses the most ' +
     'up-to-date one; writes that only lost nodes had are lost with them. The quota is kept ' +
     'and all locks are free. Other hosts must be invited again. TTLs are shortened by the age of the data, so keys that have expired ' +

@@ -4,11 +4,14 @@
  * other.
  */
 
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
@@ -86,28 +89,62 @@ it('restart --check fails only if the quorum needs the node', async () => {
   await db3.ok('restart', '--check');
 });
 
+interface Change {
+  readonly index: number;
+  readonly change: string;
+}
+
+/** Archives a FLUSHALL and then a revocation, and returns the index of the flush. */
+async function archiveMistake(): Promise<number> {
+  const archiver = spawn(process.execPath, [RUN_JS, 'backup', 'archive', '--follow'], {
+    cwd: safe.directory,
+    env: cliEnvironment(),
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
+  onTestFinished(() => void archiver.kill('SIGKILL'));
+  const changesOf = async (key: string) => {
+    const { changes = [] } = await safe.json('entries', 'archive', '--key', key);
+    return changes as readonly Change[];
+  };
+  await once(archiver.stdout, 'data');
+  await clients[0]!.incr('visits');
+  await clients[0]!.flushall();
+  await db1.ok('access', 'revoke', 'intern', ...PATIENT);
+  await db1.ok('put', 'last', '1', ...PATIENT);
+  const isWritten = ({ change }: Change) => !change.includes('flush');
+  await until(async () => (await changesOf('last')).some(isWritten), 'the last write');
+  return (await changesOf('visits')).at(-1)!.index;
+}
+
 it('both clients go on after a restore, and the old credentials and revoked users do not', async () => {
   cpSync(db1.path('tls'), safe.path('saved-tls'), { recursive: true });
   cpSync(db1.path('config', 'redis.toml'), safe.path('redis.toml'));
-  await db1.ok('access', 'revoke', 'intern', ...PATIENT);
-  await safe.ok('backup', 'state.omnikv', ...PATIENT);
+  const flushIdx = await archiveMistake();
   for (const host of [db1, db2, db3]) await host.ok('destroy', '--yes');
 
-  const restore = ['restore', safe.path('state.omnikv'), '--nodes', '1', '--listen', addressOf(1)];
+  const restore = ['restore', safe.path('archive'), '--nodes', '1', '--listen', addressOf(1)];
   const plain = await newDb1.run([...restore, '--dir', 'trial']);
   expect(plain.stderr).toContain('Redis users dropped: shop;');
-  const keep = ['--keep-users', '--keep-authority', safe.path('saved-tls')];
+  const keep = [
+    '--before',
+    String(flushIdx),
+    '--keep-users',
+    '--keep-authority',
+    safe.path('saved-tls'),
+  ];
   const restored = await newDb1.json(...restore, ...keep);
   expect(restored).toMatchObject({ keptUsers: ['shop'], droppedUsers: [], keptAuthority: true });
   expect(JSON.stringify(restored.notes)).toContain('join INVITATION --force --redis');
   cpSync(safe.path('redis.toml'), newDb1.path('config', 'redis.toml'));
   await newDb1.ok('start', ...PATIENT);
+  await db2.ok('join', await invite(newDb1, 'node'), '--listen', addressOf(2), ...PATIENT);
+  await db2.ok('start', ...PATIENT);
 
   const [local, direct] = clients as [Redis, Redis];
-  expect(await direct.incr('visits')).toBe(3);
+  expect(await direct.incr('visits')).toBe(4);
   await expect(direct.auth('intern', revokedPassword)).rejects.toThrow('WRONGPASS');
   expect((await safe.run(['get', 'visits', '--timeout', '1s'])).status).not.toBe(0);
   await app.ok('join', '--force', '--redis', await invite(newDb1, 'writer', 'web'), ...PATIENT);
-  expect(await local.incr('visits')).toBe(4);
+  expect(await local.incr('visits')).toBe(5);
   expect(await app.ok('stop')).toBe('Redis gateway stopped');
 });
