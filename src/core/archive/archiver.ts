@@ -73,7 +73,6 @@ const MAX_CLOCK_DIFFERENCE_MS = 5_000;
 const FATAL: ReadonlySet<ErrorId | undefined> = new Set([
   undefined,
   'OMNIKV_NOT_ALLOWED',
-  'OMNIKV_CERTIFICATE',
   'OMNIKV_NO_CREDENTIALS',
   'OMNIKV_WRONG_CLUSTER',
   'OMNIKV_WRONG_MACHINE',
@@ -194,7 +193,9 @@ class Archiver {
       return page;
     } catch (error) {
       if (signal.aborted) return undefined;
-      if (FATAL.has(errorIdOf(error))) throw error;
+      // Nodes that have lost their disks know no certificate, and the archive is needed most then.
+      const isRejected = errorIdOf(error) === 'OMNIKV_CERTIFICATE' && this.#writer === undefined;
+      if (isRejected || FATAL.has(errorIdOf(error))) throw error;
       this.#isReachable = this.#isCurrent = false;
       this.#problem('log', `waiting for the cluster: ${reasonOf(error)}`, errorIdOf(error));
       return undefined;

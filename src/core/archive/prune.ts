@@ -23,8 +23,11 @@ export async function prune(
   if (range === undefined) return undefined;
   const base = snapshots.findLast(({ idx, timeMs }) => idx <= range.toIdx && timeMs < sinceMs);
   const baseIdx = Math.max(range.fromIdx, base?.idx ?? 0);
-  // The writer holds the last log file open.
-  const logs = segments.slice(0, -1).filter(({ endIdx }) => endIdx <= baseIdx);
+  const logs = segments.filter(({ endIdx }, at) => {
+    const next = segments[at + 1];
+    // The writer holds the last file open, and the one before a gap says where its range ends.
+    return next !== undefined && (endIdx < baseIdx || next.firstIdx === baseIdx);
+  });
   const paths = [
     // An end file without its log file would report a loss.
     ...logs.flatMap(({ firstIdx }) => [
