@@ -136,6 +136,25 @@ groups:
         annotations:
           summary: '{{ $labels.job }} rejects writes for lack of memory. Run omnikv status.'
 
+      - alert: OmnikvBackupOld
+        # A cluster that was never backed up has no such series. Daily backups get two hours of slack.
+        expr: >-
+          min by (job) (omnikv_backup_age_seconds) > 26 * 3600
+          or (max by (job) (omnikv_uptime_seconds) > 26 * 3600 unless on (job) omnikv_backup_age_seconds)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} has had no backup for more than 26 hours. Run omnikv backup.'
+
+      - alert: OmnikvArchiveBehind
+        # An archive that has been silent for a week counts as given up.
+        expr: min by (job) (omnikv_backup_age_seconds{kind="archive"}) > 120 < 7 * 24 * 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind. Check omnikv backup --follow.
+
       - alert: OmnikvRedisUnavailable
         expr: max by (job) (omnikv_redis_is_ready) == 0
         for: 30s

@@ -178,11 +178,10 @@ try {
   await startServers();
   kubectl('label namespace default pod-security.kubernetes.io/enforce=restricted');
   process.stdout.write(kubectl('apply --validate=strict --filename=-', manifest));
-  const sidecar = readFileSync(
-    join(import.meta.dirname, '../deploy/kubernetes-sidecar.yaml'),
-    'utf8',
-  );
-  process.stdout.write(kubectl('apply --validate=strict --filename=-', sidecar));
+  for (const name of ['kubernetes-sidecar.yaml', 'kubernetes-backup.yaml']) {
+    const text = readFileSync(join(import.meta.dirname, '../deploy', name), 'utf8');
+    process.stdout.write(kubectl('apply --validate=strict --filename=-', text));
+  }
   process.stdout.write(await createPods());
   process.stdout.write(await checkUpdate());
   process.stdout.write(checkThatMistakesAreFound());

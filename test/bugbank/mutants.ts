@@ -6,6 +6,7 @@
 
 import type { Mutant, NotApplicable } from './mutant.js';
 import { ACCESS_MUTANTS } from './mutants/access.js';
+import { ARCHIVE_MUTANTS } from './mutants/archive.js';
 import { CHOSEN_PASSWORD_MUTANTS } from './mutants/chosen-passwords.js';
 import { CLIENT_MUTANTS } from './mutants/client.js';
 import { COORDINATION_MUTANTS } from './mutants/coordination.js';
@@ -42,6 +43,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...COORDINATION_MUTANTS,
   ...ACCESS_MUTANTS,
   ...CHOSEN_PASSWORD_MUTANTS,
+  ...ARCHIVE_MUTANTS,
   ...USER_MACHINE_MUTANTS,
   ...REDIS_MUTANTS,
   ...LONG_COMMAND_MUTANTS,

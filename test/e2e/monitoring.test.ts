@@ -64,6 +64,7 @@ beforeAll(async () => {
   await cluster.ok('put', 'secret-key', 'secret-value');
   await cluster.ok('get', 'secret-key');
   await cluster.ok('wait', '--for', 'synced');
+  await cluster.ok('backup', 'once.omnikv');
 });
 afterAll(async () => await cluster.dispose());
 
@@ -217,7 +218,7 @@ describe('deploy/', () => {
   );
 
   it.skipIf(lacks('systemd-analyze'))('has units that systemd accepts without a warning', () => {
-    const units = ['omnikv.service', 'omnikv-redis.service'].map(deployed);
+    const units = ['omnikv.service', 'omnikv-redis.service', 'omnikv-backup.service'].map(deployed);
     const output = expectSuccess('systemd-analyze', ['verify', ...units]);
     expect(output.split('\n').filter((line) => line.includes('omnikv'))).toEqual([]);
   });

@@ -58,3 +58,8 @@ export async function during(durationMs: number, step: () => Promise<void>): Pro
   const endMs = performance.now() + durationMs;
   while (performance.now() < endMs) await step();
 }
+
+/** The Unix time, for tests of features that take a time of day. It must not be used to judge speed. */
+export function wallClockMs(): number {
+  return Date.now();
+}

@@ -1,0 +1,43 @@
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+
+import { readCatalog } from '../../src/core/archive/catalog.js';
+import { pathOf } from '../../src/core/archive/format.js';
+import { checkFiles } from '../../src/core/archive/index.js';
+import { crc32 } from '../../src/core/codec/checksum.js';
+import { restored, START_MS } from './archived-world.js';
+
+const FIXTURE = join(import.meta.dirname, '../fixtures/archive-1');
+
+it('reads an archive of version 1, with its gap', async () => {
+  const catalog = readCatalog(FIXTURE);
+  expect([...catalog.warnings, ...(await checkFiles(catalog))]).toEqual([]);
+  expect(catalog.ranges.map(({ fromMs, toMs }) => [fromMs - START_MS, toMs - START_MS])).toEqual([
+    [1, 5_000],
+    [10_001, 12_000],
+  ]);
+  const contentAt = async (seconds: number) => {
+    const { store } = await restored(FIXTURE, { kind: 'at', timeMs: START_MS + seconds * 1_000 });
+    return [store.get('note')?.value.value, store.redis.keyCount];
+  };
+  expect(await contentAt(1)).toEqual([undefined, 0]);
+  expect(await contentAt(2)).toEqual(['first', 0]);
+  expect(await contentAt(3)).toEqual(['first', 2]);
+  expect(await contentAt(5)).toEqual([undefined, 0]);
+  expect(await contentAt(12)).toEqual(['last', 0]);
+});
+
+it('rejects a later version instead of calling it damaged', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  cpSync(FIXTURE, directory, { recursive: true });
+  const path = pathOf(directory, 'end', readCatalog(directory).segments[0]!.firstIdx);
+  const bytes = readFileSync(path);
+  bytes[20] = 2;
+  bytes.writeUInt32LE(crc32(bytes.subarray(12)), 4);
+  bytes.writeUInt32LE(crc32(bytes.subarray(0, 8)), 8);
+  writeFileSync(path, bytes);
+  expect(() => readCatalog(directory)).toThrow('version 2 of archives is not known');
+});

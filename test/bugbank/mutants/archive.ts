@@ -1,0 +1,66 @@
+/** Mutants of the stamps in the log (Y1), and of an archive's replay (Y4). */
+
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+
+import type * as CatalogModule from '../../../src/core/archive/catalog.js';
+import type * as FormatModule from '../../../src/core/archive/format.js';
+import type * as WorldModule from '../../archive/archived-world.js';
+import type { Mutant } from '../mutant.js';
+
+const WORLD = 'test/archive/archived-world.ts';
+const NO_ARCHIVE = 'no simulated client keeps an archive';
+
+export const ARCHIVE_MUTANTS: readonly Mutant[] = [
+  {
+    id: 139,
+    title: 'a leader whose clock is behind stamps a write with an earlier time',
+    takenFrom: 'rule Y1',
+    edits: [
+      {
+        file: 'src/core/replica/time/stamps.ts',
+        find: 'Math.max(readMs, this.#last.stampMs, stateMachine.stampMs)',
+        replace: 'Math.max(readMs, this.#last.stampMs)',
+      },
+    ],
+    unseenBySimulator: NO_ARCHIVE,
+    async kill(load) {
+      const { StampedWorld, START_MS } = await load<typeof WorldModule>(WORLD);
+      const cluster = new StampedWorld();
+      cluster.ask({ kind: 'decidedLog', fromIdx: 0 });
+      cluster.world.crash(cluster.world.leader.pid);
+      cluster.world.elect();
+      cluster.world.ticks(2);
+      cluster.wallMs -= 5_000;
+      cluster.put('a', '1');
+      assert.deepEqual(cluster.stamps, [START_MS, START_MS]);
+    },
+  },
+  {
+    id: 140,
+    title: 'a restore ends quietly at a missing log file, and so gives an older state',
+    takenFrom: 'rule Y4',
+    edits: [
+      {
+        file: 'src/core/archive/replay.ts',
+        find: 'throw this.#lacking(describeStop(name, next.value));',
+        replace: 'return;',
+      },
+    ],
+    unseenBySimulator: NO_ARCHIVE,
+    async kill(load) {
+      const { ArchivedWorld, restored } = await load<typeof WorldModule>(WORLD);
+      const { readCatalog } = await load<typeof CatalogModule>('src/core/archive/catalog.ts');
+      const { pathOf } = await load<typeof FormatModule>('src/core/archive/format.ts');
+      const cluster = new ArchivedWorld();
+      try {
+        await cluster.follow(() => cluster.put('a', '1'));
+        const { firstIdx } = readCatalog(cluster.directory).segments.at(-1)!;
+        rmSync(pathOf(cluster.directory, 'log', firstIdx));
+        await assert.rejects(restored(cluster.directory), /\.log is missing/);
+      } finally {
+        cluster.dispose();
+      }
+    },
+  },
+];

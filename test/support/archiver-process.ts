@@ -1,0 +1,48 @@
+/** An `omnikv backup --follow` process of a test. */
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+
+import { readCatalog } from '../../src/core/archive/catalog.js';
+import { cliEnvironment, RUN_JS } from './cli.js';
+import { until } from './until.js';
+
+export class ArchiverProcess {
+  output = '';
+  readonly #directory: string;
+  readonly #child;
+  readonly #ended: Promise<unknown[]>;
+
+  constructor(directory: string, flags: readonly string[]) {
+    this.#directory = directory;
+    const words = [RUN_JS, 'backup', directory, '--follow', ...flags];
+    this.#child = spawn(process.execPath, words, { env: cliEnvironment() });
+    for (const stream of [this.#child.stdout, this.#child.stderr]) {
+      stream.on('data', (chunk: Buffer) => (this.output += chunk.toString()));
+    }
+    this.#ended = once(this.#child, 'close');
+  }
+
+  async upToDate(): Promise<void> {
+    await until(
+      () => this.output.includes('is up to date'),
+      () => `the archiver to be up to date:\n${this.output}`,
+    );
+  }
+
+  /** Waits until the archive reaches beyond the time, and returns its end. */
+  async passed(timeMs: number): Promise<number> {
+    const endMs = (): number => readCatalog(this.#directory).ranges.at(-1)?.toMs ?? 0;
+    await until(
+      () => endMs() > timeMs,
+      () => `the archive to pass ${timeMs}:\n${this.output}`,
+    );
+    return endMs();
+  }
+
+  /** Returns the exit status, or null after a signal. */
+  async stop(signal: NodeJS.Signals = 'SIGKILL'): Promise<unknown> {
+    this.#child.kill(signal);
+    return (await this.#ended)[0];
+  }
+}
