@@ -87,7 +87,7 @@ function lookupCounts(_args: ArgumentCursor, context: Context): Reply {
 }
 
 function callCounts(_args: ArgumentCursor, context: Context): Reply {
-  const counts = [...countersOf(context).commands.byName];
+  const counts = countersOf(context).commands.used();
   context.charge(LISTED_ENTRY_UNITS * counts.length);
   return counts
     .map(([name, { calls, durationMs, failedCalls }]) => {

@@ -2,7 +2,7 @@
  * Measures the units that a node executes, for SLOWLOG, INFO and the log of discarded commands.
  *
  * A unit may be attempted several times, so its figures are added only when it has a result. The
- * clock is read for each command of a client, but not for those that a script calls.
+ * clock is read once for each command of a client, and not for those that a script calls.
  */
 
 import type { ByteString } from '../../codec/byte-string.js';
@@ -13,6 +13,7 @@ import type { Arguments, Command } from '../model/command.js';
 import type { Rights } from '../model/rights.js';
 import { fullNameOf } from '../model/signature.js';
 import { excerptOfScript } from '../scripting/commands.js';
+import type { CommandCount } from '../statistics/command-counts.js';
 import { statisticsOf, type NodeStatistics } from '../statistics/node-statistics.js';
 import { MAX_LOGGED_ARGUMENTS, shortenCommand } from '../statistics/slow-log.js';
 
@@ -37,6 +38,7 @@ export interface RecorderOptions {
 /** The calls of one command in the unit that is running. */
 interface Pending {
   readonly name: string;
+  readonly total: CommandCount;
   calls: number;
   durationMs: number;
   failedCalls: number;
@@ -54,6 +56,7 @@ type Outcome = UnitResult | { readonly kind: 'rest' };
 
 /** With a threshold of 0, every command of a huge transaction is slow. */
 const MAX_SLOW_COMMANDS_OF_UNIT = 1_024;
+const SHORT_UNIT_MS = 0.1;
 const SHA1 = /^[\da-f]{40}$/i;
 
 export class Recorder {
@@ -70,6 +73,8 @@ export class Recorder {
   #call: Call | undefined;
   #unitStartMs = 0;
   #callStartMs = 0;
+  /** When the previous unit of the batch ended, if that is as good as the start of the next. */
+  #lastEndMs: number | undefined;
   #hitCount = 0;
   #missCount = 0;
   #countsLookups = false;
@@ -79,6 +84,10 @@ export class Recorder {
   constructor(options: RecorderOptions) {
     this.#options = options;
     this.#statistics = statisticsOf(options.node);
+  }
+
+  beginBatch(): void {
+    this.#lastEndMs = undefined;
   }
 
   /** Each call must be followed by one of `finish` and `abandon`. */
@@ -96,7 +105,8 @@ export class Recorder {
       command.access === 'read' && command.script === undefined && hasKeys(command);
     this.#lastKey = undefined;
     if (isInScript) return;
-    const nowMs = this.#options.clock.nowMs();
+    const nowMs = this.#lastEndMs ?? this.#options.clock.nowMs();
+    this.#lastEndMs = undefined;
     if (this.#call === undefined) this.#unitStartMs = nowMs;
     else this.#endCall(this.#call, nowMs);
     this.#call = { command, args, pending };
@@ -111,19 +121,23 @@ export class Recorder {
   }
 
   finish(outcome: Outcome, rights: Rights): void {
-    const [unit, call] = [this.#unit, this.#call];
-    if (unit !== undefined && call !== undefined) {
-      const nowMs = this.#options.clock.nowMs();
-      const durationMs = nowMs - this.#unitStartMs;
-      this.#endCall(call, nowMs);
-      if (outcome.kind === 'transaction') this.#noteFailures(unit, outcome.replies);
-      else if (outcome.kind === 'discarded')
-        this.#noteDiscard(unit, call, outcome.error, durationMs);
-      else if (outcome.kind === 'reply' && isError(outcome.reply)) call.pending.failedCalls++;
-      this.#addCounts(unit);
-      if (durationMs >= this.slowerThanMs) this.#logSlow(unit, rights, durationMs);
+    const unit = this.#unit;
+    const call = this.#call;
+    if (unit === undefined || call === undefined) {
+      this.abandon();
+      return;
     }
+    const nowMs = this.#options.clock.nowMs();
+    const durationMs = nowMs - this.#unitStartMs;
+    this.#endCall(call, nowMs);
+    if (outcome.kind === 'transaction') this.#noteFailures(unit, outcome.replies);
+    else if (outcome.kind === 'discarded') this.#noteDiscard(unit, call, outcome.error, durationMs);
+    else if (outcome.kind === 'reply' && isError(outcome.reply)) call.pending.failedCalls++;
+    this.#addCounts(unit);
+    if (durationMs >= this.slowerThanMs) this.#logSlow(unit, rights, durationMs);
     this.abandon();
+    // After a long unit, copying its large result could take long too.
+    if (durationMs < SHORT_UNIT_MS) this.#lastEndMs = nowMs;
   }
 
   /** Forgets the unit, which will run again. */
@@ -132,7 +146,7 @@ export class Recorder {
       pending.calls = pending.durationMs = pending.failedCalls = 0;
     }
     if (this.#slow.length > 0) this.#slow = [];
-    this.#unit = this.#call = this.#lastKey = undefined;
+    this.#unit = this.#call = this.#lastKey = this.#lastEndMs = undefined;
     this.#hitCount = this.#missCount = 0;
     this.#countsLookups = false;
   }
@@ -140,7 +154,7 @@ export class Recorder {
   #pendingOf(name: string): Pending {
     let pending = this.#pending.get(name);
     if (pending === undefined) {
-      pending = { name, calls: 0, durationMs: 0, failedCalls: 0 };
+      pending = { name, total: this.#statistics.commands.of(name), calls: 0, durationMs: 0, failedCalls: 0 };
       this.#pending.set(name, pending);
     }
     if (pending.calls === 0) this.#touched.push(pending);
@@ -181,11 +195,10 @@ export class Recorder {
   /** The later attempts of a blocked command add only their time. */
   #addCounts({ isRetry }: Unit): void {
     const statistics = this.#statistics;
-    for (const { name, calls, durationMs, failedCalls } of this.#touched) {
-      const count = statistics.commands.of(name);
-      if (!isRetry) count.calls += calls;
-      count.durationMs += durationMs;
-      count.failedCalls += failedCalls;
+    for (const { total, calls, durationMs, failedCalls } of this.#touched) {
+      if (!isRetry) total.calls += calls;
+      total.durationMs += durationMs;
+      total.failedCalls += failedCalls;
     }
     if (isRetry) return;
     statistics.hitCount += this.#hitCount;

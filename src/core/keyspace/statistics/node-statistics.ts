@@ -12,7 +12,7 @@ export class NodeStatistics {
 
   /** CONFIG RESETSTAT leaves the slow log alone, as in Redis. */
   reset(): void {
-    this.commands.byName.clear();
+    this.commands.reset();
     this.hitCount = this.missCount = this.expiredCount = 0;
   }
 }

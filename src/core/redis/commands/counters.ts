@@ -35,9 +35,9 @@ export async function readCommandFields(client: ClientState): Promise<Fields> {
       failedCalls: Number(failures),
     });
   }
-  for (const [name, count] of client.gateway.calls.byName) counts.add(name, count);
+  for (const [name, count] of client.gateway.calls.used()) counts.add(name, count);
   return Object.fromEntries(
-    [...counts.byName].map(([name, { calls, durationMs, rejectedCalls, failedCalls }]) => {
+    counts.used().map(([name, { calls, durationMs, rejectedCalls, failedCalls }]) => {
       const micros = Math.round(durationMs * 1_000);
       const time = `usec=${micros},usec_per_call=${(calls === 0 ? 0 : micros / calls).toFixed(2)}`;
       const errors = `rejected_calls=${rejectedCalls},failed_calls=${failedCalls}`;
@@ -49,6 +49,6 @@ export async function readCommandFields(client: ClientState): Promise<Fields> {
 /** Resets the counters of this gateway, and those of the leader if it answers. */
 export async function resetCounters(client: ClientState): Promise<void> {
   client.gateway.totals.reset();
-  client.gateway.calls.byName.clear();
+  client.gateway.calls.reset();
   await ask(RESET_COUNTS, client);
 }

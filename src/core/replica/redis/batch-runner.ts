@@ -327,6 +327,7 @@ export class BatchRunner {
       const wasFarBeyond = ceiling?.kind === 'fixed' && units > 2 * workLimit;
       if (isDiscarded && wasFarBeyond) this.#queue.lowerCeiling(account);
     };
+    this.#recorder.beginBatch();
     try {
       return executor.run(batch, { sinceIdx, rightsOf, limits, isTrial, onWork });
     } catch (error) {
