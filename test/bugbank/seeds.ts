@@ -90,4 +90,5 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [121, 2146n],
   [122, 2044n],
   [124, 2002n],
+  [137, 1005n],
 ]);
