@@ -4,18 +4,16 @@ import { string as stringArgument } from '@oclif/core/args';
 import { boolean, option, string } from '@oclif/core/flags';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { snapshotTimeoutFlag } from '../cli/base/flags.js';
+import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { counted } from '../cli/terminal/counted.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
+import { noteMoment } from '../cli/views/render-archive.js';
+import { archiveSource, backupOf, openCatalog } from '../core/archive/index.js';
 import { openBackup, openNewSnapshot, sortRecords } from '../core/backup/index.js';
 import { errorIdOf, OmnikvError } from '../core/errors.js';
 import { isStandardOutput, writeOutput } from '../core/files/index.js';
-import {
-  EXPORT_FORMATS,
-  writePieces,
-  writeRdb,
-  writeRecords,
-} from '../core/formats/index.js';
+import { EXPORT_FORMATS, writePieces, writeRdb, writeRecords } from '../core/formats/index.js';
 import { LISTPACK_FORMS, type ListpackForm } from '../core/rdb/index.js';
 import { printable } from '../core/text.js';
 import { describeKey, type KeyPiece } from '../core/transfer/index.js';
@@ -24,7 +22,7 @@ const FORMATS = [...EXPORT_FORMATS, 'rdb'] as const;
 
 type Format = (typeof FORMATS)[number];
 
-interface ExportFlags extends DirectoryFlags {
+interface ExportFlags extends DirectoryFlags, MomentFlags {
   readonly timeout: number;
   readonly 'keep-deadlines': boolean;
   readonly 'native-only': boolean;
@@ -47,7 +45,7 @@ export default class Export extends ClusterCommand {
   ];
   static override args = {
     file: stringArgument({
-      description: 'a backup to read instead of the cluster; - is standard input',
+      description: 'a backup or an archive to read instead of the cluster; - is standard input',
       ignoreStdin: true,
     }),
   };
@@ -64,6 +62,7 @@ export default class Export extends ClusterCommand {
     listpacks: option({ options: LISTPACK_FORMS })({
       description: 'whether RDB is for an old or a new server, if a warning asks (old)',
     }),
+    ...momentFlags(),
     timeout: snapshotTimeoutFlag(),
   };
 
@@ -97,10 +96,15 @@ export default class Export extends ClusterCommand {
     this.output.success({ keys: this.#keyCount });
   }
 
-  async #write(path: string, chunks: AsyncIterable<string | Uint8Array>, isBinary: boolean): Promise<void> {
+  async #write(
+    path: string,
+    chunks: AsyncIterable<string | Uint8Array>,
+    isBinary: boolean,
+  ): Promise<void> {
     const { interruption } = this;
     const bytes = async function* () {
-      for await (const chunk of chunks) yield typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
+      for await (const chunk of chunks)
+        yield typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
     };
     interruption.begin();
     try {
@@ -161,6 +165,12 @@ export default class Export extends ClusterCommand {
   }
 
   async #open(backup: string | undefined, flags: ExportFlags): ReturnType<typeof openBackup> {
+    const moment = momentOf('export', backup, flags);
+    if (backup !== undefined && moment !== undefined) {
+      const source = await archiveSource(openCatalog(backup), moment);
+      noteMoment(this.output, source);
+      return await backupOf(source, backup);
+    }
     if (backup !== undefined) return await openBackup(backup);
     const options = { deadlineMs: flags.timeout, signal: this.interruption.signal };
     return await openNewSnapshot(this.reachCluster(flags), options);
@@ -174,6 +184,9 @@ function formatOfName(path: string): Format {
 function cannotHold(redisKeys: string): OmnikvError {
   const message = `the data has ${redisKeys} with a type, database or name that CSV cannot hold`;
   return new OmnikvError('OMNIKV_USAGE', `${message}; nothing was exported`, {
-    suggestions: ['--format jsonl and --format rdb export everything', '--native-only leaves those keys out'],
+    suggestions: [
+      '--format jsonl and --format rdb export everything',
+      '--native-only leaves those keys out',
+    ],
   });
 }
