@@ -30,6 +30,14 @@ it('DUMP of a number has the bytes that Redis 7.0 gives, and a missing key has n
 });
 
 describe('RESTORE', () => {
+  it('keeps a consumer that has never got an entry', () => {
+    const redis = new LocalRedis();
+    redis.run('XGROUP', 'CREATE', 's', 'g', '$', 'MKSTREAM');
+    redis.run('XGROUP', 'CREATECONSUMER', 's', 'g', 'ann');
+    expect(redis.run('RESTORE', 'copy', '0', dump(redis, 's'))).toBe(OK);
+    expect(redis.run('XINFO', 'CONSUMERS', 'copy', 'g')).toContain('ann');
+  });
+
   it('replaces a key of any type and its TTL, but only if asked to', () => {
     const redis = new LocalRedis();
     redis.run('RPUSH', 'list', 'a', 'b');
