@@ -91,7 +91,10 @@ describe('in a cluster from init --redis', () => {
   });
 
   it('the metrics count the keys of every type and database', async () => {
-    await ask({ path }, `EVAL "redis.call('select', 3) redis.call('sadd', 's', 1) redis.call('expire', 's', 999)" 0`);
+    await ask(
+      { path },
+      `EVAL "redis.call('select', 3) redis.call('sadd', 's', 1) redis.call('expire', 's', 999)" 0`,
+    );
     expect(await cluster.ok('metrics', '1')).toMatch(/^omnikv_keys 2$.*^omnikv_expiring_keys 1$/ms);
   });
 

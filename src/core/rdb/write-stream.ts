@@ -17,7 +17,7 @@ export interface WriteOptions {
 interface GroupRecords {
   readonly group: Group;
   readonly deliveries: ByteString[];
-  readonly consumers: Map<ByteString, Consumer & { readonly ids: StreamId[] }>;
+  readonly consumers: Map<ByteString, Omit<Consumer, 'activeMs'> & { readonly ids: StreamId[] }>;
 }
 
 /** These are Redis's own defaults. */
@@ -54,6 +54,7 @@ export class StreamWriter {
         this.#groups.set(edit.group, { group: edit, deliveries: [], consumers: new Map() });
         return;
       case 'consumerPut':
+      case 'consumerSeen':
         this.#groups.get(edit.group)!.consumers.set(edit.consumer, { ...edit, ids: [] });
         return;
       case 'pendingPut': {

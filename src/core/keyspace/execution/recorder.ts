@@ -154,7 +154,13 @@ export class Recorder {
   #pendingOf(name: string): Pending {
     let pending = this.#pending.get(name);
     if (pending === undefined) {
-      pending = { name, total: this.#statistics.commands.of(name), calls: 0, durationMs: 0, failedCalls: 0 };
+      pending = {
+        name,
+        total: this.#statistics.commands.of(name),
+        calls: 0,
+        durationMs: 0,
+        failedCalls: 0,
+      };
       this.#pending.set(name, pending);
     }
     if (pending.calls === 0) this.#touched.push(pending);

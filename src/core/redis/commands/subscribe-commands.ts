@@ -3,7 +3,10 @@
 import { CHECK_TOPICS, type TopicKind } from '../../keyspace/commands/pubsub.js';
 import { isSentinelPattern } from '../../keyspace/commands/sentinel-channels.js';
 import { ALL_KEYS, NO_KEYS, type Arguments } from '../../keyspace/model/command.js';
-import { isFilteredTopic, mayGetNotifications } from '../../keyspace/model/notification-channels.js';
+import {
+  isFilteredTopic,
+  mayGetNotifications,
+} from '../../keyspace/model/notification-channels.js';
 import { errorReply } from '../../keyspace/model/reply.js';
 import { NO_REPLY, type Answer } from '../model/connection.js';
 import { commandUnit } from '../model/units.js';

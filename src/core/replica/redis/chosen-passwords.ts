@@ -47,7 +47,8 @@ export class ChosenPasswords {
     if (attempts.right !== undefined) return isSameHash(attempts.right, digest);
     if (attempts.wrong.has(digest)) return false;
     // The digest is copied, because a slice would keep its whole batch in memory.
-    if (attempts.waiting.size < MAX_WAITING_PER_USER) attempts.waiting.add(digest.split('').join(''));
+    if (attempts.waiting.size < MAX_WAITING_PER_USER)
+      attempts.waiting.add(digest.split('').join(''));
     const isIdle = this.#turns.size === 0;
     this.#turns.add(attempts);
     if (isIdle) void this.#hashAll(this.#scrypt);
