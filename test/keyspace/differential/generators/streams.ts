@@ -72,10 +72,6 @@ function read(c: Choices): Command[] {
 
 function entryCommand(c: Choices, key: string): Command[] {
   const newId = c.prng.chance(0.6) ? `${c.prng.int(0, 14)}-*` : id(c).replace(/^\*$/, 'x');
-  const counters = [
-    ['ENTRIESADDED', c.word('0 5 20 20 -1 x')],
-    ['MAXDELETEDID', id(c)],
-  ];
   return c.oneOf(
     () => ['XADD', key, ...c.options(1, 'NOMKSTREAM'), newId, ...fields(c)],
     () => ['XADD', key, ...trimming(c), newId, ...fields(c)],
@@ -84,9 +80,21 @@ function entryCommand(c: Choices, key: string): Command[] {
     () => ['XRANGE', key, bound(c, '-'), bound(c, '+'), ...c.options(1, ['COUNT', count(c)])],
     () => ['XREVRANGE', key, bound(c, '+'), bound(c, '-'), ...c.options(1, ['COUNT', count(c)])],
     () => ['XDEL', key, ...ids(c)],
-    () => ['XSETID', key, id(c), ...c.options(2, ...counters)],
     () => ['XINFO', 'STREAM', key, ...c.options(1, 'FULL', ['full', 'COUNT', count(c)])],
   );
+}
+
+/** The stream is new, because only omnikv accepts an id below the highest deleted one. */
+function setId(c: Choices, key: string): Command[] {
+  const counters = [
+    ['ENTRIESADDED', c.word('0 5 20 20 -1 x')],
+    ['MAXDELETEDID', id(c)],
+  ];
+  const command = c.spoil(['XSETID', key, id(c), ...c.options(2, ...counters)]);
+  return [
+    ...(c.prng.chance(0.9) ? freshStream(c, key, c.prng.int(0, 6)) : [['DEL', key]]),
+    command,
+  ];
 }
 
 function groupCommand(c: Choices, key: string): Command[] {
@@ -136,6 +144,7 @@ export const STREAMS: Generator = {
     const key = c.key('stream');
     if (prng.chance(0.002)) return approximateTrims(c, key);
     if (prng.chance(0.04)) return freshStream(c, key, prng.int(0, 10));
+    if (prng.chance(0.03)) return setId(c, key);
     if (prng.chance(0.25)) return read(c);
     return prng.chance(0.4) ? entryCommand(c, key) : groupCommand(c, key);
   },

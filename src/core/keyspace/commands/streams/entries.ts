@@ -171,11 +171,8 @@ function xsetid(args: ArgumentCursor, context: Context): Reply {
   }
   const stream = db.collection(key, 'stream');
   if (stream === undefined) throw noSuchKey();
-  if (lastId < stream.maxDeletedId) {
-    throw new CommandError(
-      'ERR The ID specified in XSETID is smaller than current max_deleted_entry_id',
-    );
-  }
+  // Unlike Redis 7.2, this accepts an id below the highest deleted one. An import needs that to
+  // rebuild a stream that Redis 7.0 has rewound.
   if (lastId < stream.idAt(stream.size - 1)) throw tooSmall('ID', 'target stream top item');
   addedCount ??= stream.addedCount;
   if (addedCount < stream.size) throw tooSmall('entries_added', 'target stream length');
