@@ -166,12 +166,12 @@ describe('events', () => {
       { kind: 'put', key: 'k', value, ttlMs: 60_000 },
       { kind: 'touch', key: 'k', ttlMs: undefined },
       { kind: 'touch', key: 'k', ttlMs: undefined },
-      { kind: 'put', key: 'k', value },
+      { kind: 'put', key: 'k', value, ttlMs: undefined },
       { kind: 'delete', keys: ['list', 'k', 'none'] },
       { kind: 'increment', key: 'ü', by: 1n },
       { kind: 'touch', key: 'ü', ttlMs: 10 },
     ] as const) {
-      await cluster.until(gateway.client.send(operation));
+      await cluster.until(gateway.client.send({ condition: undefined, ...operation }));
     }
     await cluster.pass(500);
     expect(events(subscriber).join(', ')).toBe(

@@ -14,8 +14,8 @@ const firstSeed = 1_001n;
 /** Returns the responses to a poll from index 0, on a node that has applied one entry. */
 async function responsesAfter(load: Load, entry: Effect | 'in a snapshot') {
   const { EventFeed } = await load<typeof FeedModule>(FEED);
-  const stateMachine = { appliedIdx: 0 };
-  const feed = new EventFeed({ stateMachine, prefixOf: () => '' });
+  const stateMachine = { appliedIdx: 0, isReadable: true };
+  const feed = new EventFeed({ stateMachine, maxLargeBytes: () => 0, prefixOf: () => '' });
   stateMachine.appliedIdx = 1;
   if (entry === 'in a snapshot') feed.restartAt(1);
   else feed.record(0, entry);

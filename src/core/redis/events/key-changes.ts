@@ -93,7 +93,7 @@ export class KeyChanges {
       if (event.kind === 'database') this.#databaseIdxs[event.db] = event.index;
       else this.#remember(`${event.db} ${event.key}`, event.index);
       const { db, index } = event;
-      const { key = undefined, isLost = false } = event.kind === 'key' ? event : {};
+      const { key, isLost = false } = event.kind === 'key' ? event : {};
       this.#listener.onChange({ db, key, index, isLost });
     }
     this.#listener.onProgress?.(nextIdx);
