@@ -177,6 +177,21 @@ it('pages through the Redis keys of all databases, and leaves out the native one
   expect(await listAll({ prefix: '', redisDb: 3 })).toHaveLength(21);
 });
 
+it('omits the native keys from another database, and a kind of keys that has ended', async () => {
+  const { browser, redis, values } = new FakeCluster();
+  values.set('native', ONE);
+  redis.run('SADD', 'set', 'm');
+  const counts = async (query: Partial<KeyQuery>) => {
+    const listing = await browser.list({ ...ALL, ...query });
+    return [listing.keys.length, listing.redis?.keys.length];
+  };
+  expect(await counts({ redisDb: 0 })).toEqual([1, 1]);
+  expect(await counts({ redisDb: 1 })).toEqual([0, 0]);
+  expect(await counts({ only: 'native' })).toEqual([1, 0]);
+  expect(await counts({ only: 'redis' })).toEqual([0, 1]);
+  expect(() => readKeyQuery({ ...ALL, only: 'locks' })).toThrow('must be native or redis');
+});
+
 it('previews the first elements of each Redis type', async () => {
   const { browser, redis } = new FakeCluster();
   redis.db = 1;

@@ -84,7 +84,7 @@ export const COMMAND_RIGHTS = {
   runsScript: lines('eval, evalsha, eval_ro, evalsha_ro'),
   /** These reveal and change nothing that belongs to another user, or always fail. */
   needsNothing: lines(`
-    ping, echo, time, quit, role, wait, multi, exec, discard, unwatch, save, shutdown, cluster, function flush
+    ping, echo, time, quit, role, wait, waitaof, multi, exec, discard, unwatch, save, shutdown, cluster, function flush
     unsubscribe, punsubscribe, sunsubscribe, script kill, script debug, config get
     object freq, object idletime
     command count, command list, command info, command getkeys, command getkeysandflags, command docs

@@ -1,33 +1,17 @@
 /** The commands that describe the server. */
 
-import { integerOf } from '../../keyspace/model/arguments.js';
 import type { Arguments } from '../../keyspace/model/command.js';
-import { CommandError } from '../../keyspace/model/errors.js';
 import { errorReply, type Reply } from '../../keyspace/model/reply.js';
 import { epochMs } from '../../platform/node/real-time.js';
-import type { NodeStatus } from '../../wire/node-status.js';
 import { NO_REPLY, type Answer } from '../model/connection.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { info } from './info.js';
 import { unsupported } from './subcommands.js';
+import { WAIT_COMMANDS } from './wait-commands.js';
 
 function time(): Reply {
   const nowMs = epochMs();
   return [String(Math.floor(nowMs / 1_000)), String((nowMs % 1_000) * 1_000)];
-}
-
-/**
- * Every acknowledged write is already on a write quorum of nodes, so there is nothing to wait for.
- * Returns that quorum without the leader.
- */
-async function countReplicas(args: Arguments, { gateway }: ClientState): Promise<number> {
-  integerOf(args[1]!);
-  if (integerOf(args[2]!, 'ERR timeout is not an integer or out of range') < 0) {
-    throw new CommandError('ERR timeout is negative');
-  }
-  const { json } = await gateway.cluster.send({ kind: 'status' });
-  const { configuration } = JSON.parse(json) as NodeStatus;
-  return (configuration?.writeQuorumSize ?? 1) - 1;
 }
 
 function monitor(_args: Arguments, client: ClientState): Answer {
@@ -47,7 +31,7 @@ export const SERVER_COMMANDS: readonly GatewayCommand[] = [
   { kind, name: 'time', arity: 1, inMulti: 'atLeader', run: time },
   { kind, name: 'monitor', arity: 1, inMulti: 'rejected', redact: () => undefined, run: monitor },
   { kind, name: 'role', arity: 1, run: () => ['master', 0, []] },
-  { kind, name: 'wait', arity: 3, run: countReplicas },
+  ...WAIT_COMMANDS,
 ];
 
 export const UNSUPPORTED_COMMANDS: readonly GatewayCommand[] = [

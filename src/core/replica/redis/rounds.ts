@@ -43,6 +43,7 @@ import {
   type Refusal,
   type Waiter,
 } from '../requests/request.js';
+import type { Stamps } from '../time/stamps.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
 import type { Eviction } from './eviction.js';
 import { LargeWrite } from './large-write.js';
@@ -55,6 +56,7 @@ export interface RoundsOptions {
   readonly runner: BatchRunner;
   readonly levels: Pick<FeatureLevels, 'admit' | 'obstacleTo'>;
   readonly logClock: Pick<LogClock, 'nowMs'>;
+  readonly stamps: Pick<Stamps, 'prepare' | 'appended'>;
   readonly space: Pick<SpaceLimits, 'freeSpace' | 'onApplied'>;
   readonly eviction: Eviction;
   readonly diskRoom: () => DiskRoom;
@@ -311,7 +313,8 @@ export class Rounds {
     const { executor, draft } = runner.begin('round', space.freeSpace(eviction.beginRound()));
     this.#needsLevel = false;
     const round: Batch[] = [];
-    const entries: Uint8Array[] = [];
+    const entries = this.#options.stamps.prepare();
+    const firstIdx = stateMachine.appliedIdx + entries.length;
     const sessions = new Set<number>();
     let { freeReplyBytes } = stateMachine;
     let large: { readonly batch: Batch; readonly outcome: Outcome } | undefined;
@@ -346,15 +349,16 @@ export class Rounds {
     const evictions = large === undefined ? eviction.endRound(executor, draft, nowMs) : undefined;
     if (evictions !== undefined)
       entries.push(encodeCommand(ownEffects(stateMachine.appliedIdx + entries.length, evictions)));
-    if (entries.length === 0 && large === undefined) return 'done';
+    if (round.length === 0 && evictions === undefined && large === undefined) return 'done';
     if (!consensus.appendNow(entries)) {
       eviction.cancelRound();
       for (const batch of large === undefined ? round : [...round, large.batch]) this.#keep(batch);
       return 'done';
     }
+    this.#options.stamps.appended();
     this.#ballot = consensus.getCurrentLeader()?.ballot;
     this.#hasFilledLinks = !consensus.canReplicateMore;
-    round.forEach((batch, at) => this.#pending.set(stateMachine.appliedIdx + at, batch));
+    round.forEach((batch, at) => this.#pending.set(firstIdx + at, batch));
     for (const { kind } of draft.effects) if (kind === 'expire') this.#ttlCount += 1;
     if (large === undefined) return 'done';
     return this.#beginLarge(large.batch, large.outcome, stateMachine.appliedIdx + entries.length);
