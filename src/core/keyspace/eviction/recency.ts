@@ -55,8 +55,7 @@ export class Recency {
   }
 
   #halve(): void {
-    const stamps = this.#stamps;
-    for (let at = 0; at < stamps.length; at++) stamps[at]! >>= 1;
+    this.#stamps = this.#stamps.map((stamp) => stamp >> 1);
     this.#now >>= 1;
   }
 }
