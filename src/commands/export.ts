@@ -4,28 +4,29 @@ import { string as stringArgument } from '@oclif/core/args';
 import { boolean, option, string } from '@oclif/core/flags';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { snapshotTimeoutFlag } from '../cli/base/flags.js';
+import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { counted } from '../cli/terminal/counted.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
+import { noteMoment } from '../cli/views/render-archive.js';
+import { archiveSource, backupOf, openCatalog } from '../core/archive/index.js';
 import { openBackup, openNewSnapshot, sortRecords } from '../core/backup/index.js';
 import { errorIdOf, OmnikvError } from '../core/errors.js';
 import { isStandardOutput, writeOutput } from '../core/files/index.js';
-import {
-  EXPORT_FORMATS,
-  writePieces,
-  writeRdb,
-  writeRecords,
-} from '../core/formats/index.js';
+import { EXPORT_FORMATS, writePieces, writeRdb, writeRecords } from '../core/formats/index.js';
+import { LISTPACK_FORMS, type ListpackForm } from '../core/rdb/index.js';
 import { printable } from '../core/text.js';
+import { describeKey, type KeyPiece } from '../core/transfer/index.js';
 
 const FORMATS = [...EXPORT_FORMATS, 'rdb'] as const;
 
 type Format = (typeof FORMATS)[number];
 
-interface ExportFlags extends DirectoryFlags {
+interface ExportFlags extends DirectoryFlags, MomentFlags {
   readonly timeout: number;
   readonly 'keep-deadlines': boolean;
   readonly 'native-only': boolean;
+  readonly listpacks: ListpackForm | undefined;
 }
 
 export default class Export extends ClusterCommand {
@@ -44,7 +45,7 @@ export default class Export extends ClusterCommand {
   ];
   static override args = {
     file: stringArgument({
-      description: 'a backup to read instead of the cluster; - is standard input',
+      description: 'a backup or an archive to read instead of the cluster; - is standard input',
       ignoreStdin: true,
     }),
   };
@@ -58,10 +59,15 @@ export default class Export extends ClusterCommand {
     }),
     'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the backup' }),
     'native-only': boolean({ description: 'leave out the keys that only Redis clients see' }),
+    listpacks: option({ options: LISTPACK_FORMS })({
+      description: 'whether RDB is for an old or a new server, if a warning asks (old)',
+    }),
+    ...momentFlags(),
     timeout: snapshotTimeoutFlag(),
   };
 
   #keyCount = 0;
+  #listpackForm: ListpackForm | undefined;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Export);
@@ -90,10 +96,15 @@ export default class Export extends ClusterCommand {
     this.output.success({ keys: this.#keyCount });
   }
 
-  async #write(path: string, chunks: AsyncIterable<string | Uint8Array>, isBinary: boolean): Promise<void> {
+  async #write(
+    path: string,
+    chunks: AsyncIterable<string | Uint8Array>,
+    isBinary: boolean,
+  ): Promise<void> {
     const { interruption } = this;
     const bytes = async function* () {
-      for await (const chunk of chunks) yield typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
+      for await (const chunk of chunks)
+        yield typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
     };
     interruption.begin();
     try {
@@ -128,7 +139,10 @@ export default class Export extends ClusterCommand {
       if (hasPieces) this.#keyCount += redisKeyCount;
       else if (redisKeyCount > 0) this.output.note(`left out ${redisKeys}`);
       if (format === 'rdb') {
-        yield* writeRdb(sorter.sorted(), hasPieces ? pieces.sorted() : [], nowMs);
+        yield* writeRdb(sorter.sorted(), hasPieces ? pieces.sorted() : [], {
+          nowMs,
+          chooseForm: (key) => (this.#listpackForm ??= flags.listpacks ?? this.#assumeOldForm(key)),
+        });
         return;
       }
       if (hasPieces && format === 'csv') throw cannotHold(redisKeys);
@@ -141,7 +155,22 @@ export default class Export extends ClusterCommand {
     }
   }
 
+  #assumeOldForm(key: Pick<KeyPiece, 'db' | 'key'>): ListpackForm {
+    this.output.warn(
+      `${printable(describeKey(key))} has a string of a length that servers store in two ways. ` +
+        'This file suits Redis 7.0 and 7.2, but Redis 8.8 and Valkey 9.1 would crash when they ' +
+        'read that stream: for them, export again with --listpacks new',
+    );
+    return 'old';
+  }
+
   async #open(backup: string | undefined, flags: ExportFlags): ReturnType<typeof openBackup> {
+    const moment = momentOf('export', backup, flags);
+    if (backup !== undefined && moment !== undefined) {
+      const source = await archiveSource(openCatalog(backup), moment);
+      noteMoment(this.output, source);
+      return await backupOf(source, backup);
+    }
     if (backup !== undefined) return await openBackup(backup);
     const options = { deadlineMs: flags.timeout, signal: this.interruption.signal };
     return await openNewSnapshot(this.reachCluster(flags), options);
@@ -155,6 +184,9 @@ function formatOfName(path: string): Format {
 function cannotHold(redisKeys: string): OmnikvError {
   const message = `the data has ${redisKeys} with a type, database or name that CSV cannot hold`;
   return new OmnikvError('OMNIKV_USAGE', `${message}; nothing was exported`, {
-    suggestions: ['--format jsonl and --format rdb export everything', '--native-only leaves those keys out'],
+    suggestions: [
+      '--format jsonl and --format rdb export everything',
+      '--native-only leaves those keys out',
+    ],
   });
 }

@@ -534,8 +534,16 @@ export const MAX_REDIS_SCRIPTS = 10_000;
 export const MAX_REDIS_SCRIPT_CACHE_BYTES = 64 * MiB;
 /** The memory of one gateway's subscriptions. */
 export const MAX_REDIS_SUBSCRIPTION_BYTES = 256 * MiB;
+/** The memory of the keys that one gateway tracks for its clients. Beyond it, old ones are invalidated. */
+export const MAX_REDIS_TRACKING_BYTES = 128 * MiB;
+export const MAX_REDIS_TRACKED_PREFIXES = 256;
+/** A gateway that cannot confirm for this long that it follows the log invalidates all keys (G35). */
+export const REDIS_TRACKING_LEASE_MS = 3_000;
 /** The subscribers of a gateway that has died or lost the cluster still count for this long. */
 export const REDIS_SUBSCRIBERS_TTL_MS = 15_000;
+export const MAX_PASSWORD_BYTES = 1_024;
+/** The minimum for a password that a person chooses and that other hosts can guess at. */
+export const MIN_CHOSEN_PASSWORD_LENGTH = 16;
 /** What a Redis connection gets before it has authenticated, and how many may be in that state. */
 export const REDIS_AUTH_TIMEOUT_MS = 10_000;
 export const MAX_REDIS_BYTES_BEFORE_AUTH = 64 * KiB;
@@ -555,6 +563,11 @@ export const MAX_SNAPSHOT_PIECES_IN_FLIGHT = 8;
 
 /** A node closes a snapshot file that a client has not read from for this long. */
 export const SNAPSHOT_DOWNLOAD_IDLE_MS = 30_000;
+
+/** Writes that the leader appends within one such interval share a stamp. It divides a second (Y1). */
+export const STAMP_INTERVAL_MS = 10;
+/** An archive reads the log in pages of this size, which a single entry may exceed (R8). */
+export const LOG_PAGE_BYTES = 512 * KiB;
 
 /** The log lines that a server process keeps in memory, for `why` and `top` on other hosts. */
 export const MAX_RECENT_EVENTS = 200;

@@ -6,6 +6,8 @@
 
 import type { Mutant, NotApplicable } from './mutant.js';
 import { ACCESS_MUTANTS } from './mutants/access.js';
+import { ARCHIVE_MUTANTS } from './mutants/archive.js';
+import { CHOSEN_PASSWORD_MUTANTS } from './mutants/chosen-passwords.js';
 import { CLIENT_MUTANTS } from './mutants/client.js';
 import { COORDINATION_MUTANTS } from './mutants/coordination.js';
 import { DISK_MUTANTS } from './mutants/disk.js';
@@ -14,6 +16,7 @@ import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
 import { EVICTION_MUTANTS } from './mutants/eviction.js';
 import { GATEWAY_MUTANTS } from './mutants/gateway.js';
+import { KEY_EVENT_MUTANTS } from './mutants/key-events.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
 import { FULL_STORE_MUTANTS } from './mutants/full-store.js';
 import { MACHINE_MUTANTS } from './mutants/machine.js';
@@ -41,10 +44,13 @@ export const MUTANTS: readonly Mutant[] = [
   ...MACHINE_MUTANTS,
   ...COORDINATION_MUTANTS,
   ...ACCESS_MUTANTS,
+  ...CHOSEN_PASSWORD_MUTANTS,
+  ...ARCHIVE_MUTANTS,
   ...USER_MACHINE_MUTANTS,
   ...REDIS_MUTANTS,
   ...LONG_COMMAND_MUTANTS,
   ...GATEWAY_MUTANTS,
+  ...KEY_EVENT_MUTANTS,
   ...REDIS_QUEUE_MUTANTS,
   ...SLOW_DISK_MUTANTS,
   ...FULL_STORE_MUTANTS,

@@ -80,12 +80,22 @@ describe('in a cluster from init --redis', () => {
     expect(await ask({ path }, 'SET greeting hello')).toBe('+OK\r\n');
     expect(await cluster.ok('get', 'greeting')).toBe('hello');
     expect(await ask({ path }, 'WAIT 1 0')).toBe(':0\r\n');
+    expect(await ask({ path }, 'WAITAOF 1 0 0')).toBe('*2\r\n:1\r\n:0\r\n');
+    expect(await ask({ path }, 'WAITAOF 2 0 0')).toMatch(/^-ERR value is out of range/);
     const { osPid } = started;
     expect(await gatewayOf('start')).toMatchObject({ outcome: 'alreadyRunning', osPid });
     expect(await gatewayOf('status')).toMatchObject({ state: 'running', osPid });
     await until(async () => /redis info +listening/.test(await cluster.ok('logs')), 'the log');
     expect(await cluster.ok('logs', 'redis')).not.toContain('node1');
     expect((await cluster.json('redis')).error?.code).toBe('OMNIKV_GATEWAY_RUNS');
+  });
+
+  it('the metrics count the keys of every type and database', async () => {
+    await ask(
+      { path },
+      `EVAL "redis.call('select', 3) redis.call('sadd', 's', 1) redis.call('expire', 's', 999)" 0`,
+    );
+    expect(await cluster.ok('metrics', '1')).toMatch(/^omnikv_keys 2$.*^omnikv_expiring_keys 1$/ms);
   });
 
   it('commands on nodes leave the gateway alone, and restart replaces it', async () => {

@@ -78,18 +78,18 @@ export const COMMAND_RIGHTS = {
   /** What these show or change is limited to the user. users.test.ts has a test for each. */
   isPerUser: lines(`
     client list, client kill, client unblock, script load, script exists, script flush, info
-    pubsub numpat, select, auth, hello, reset
+    client tracking, pubsub numpat, select, auth, hello, reset
     slowlog get, slowlog len, slowlog reset, monitor, acl whoami`),
   /** The leader checks each command that a script calls. */
   runsScript: lines('eval, evalsha, eval_ro, evalsha_ro'),
   /** These reveal and change nothing that belongs to another user, or always fail. */
   needsNothing: lines(`
-    ping, echo, time, quit, role, wait, multi, exec, discard, unwatch, save, shutdown, cluster, function
+    ping, echo, time, quit, role, wait, waitaof, multi, exec, discard, unwatch, save, shutdown, cluster, function flush
     unsubscribe, punsubscribe, sunsubscribe, script kill, script debug, config get
     object freq, object idletime
-    command count, command list, command info, command getkeys, command docs
+    command count, command list, command info, command getkeys, command getkeysandflags, command docs
     client id, client getname, client setname, client setinfo, client info, client reply
-    client no-evict, client no-touch, client tracking, client getredir
+    client no-evict, client no-touch, client getredir, client caching, client trackinginfo
     sentinel get-master-addr-by-name, sentinel masters, sentinel master, sentinel sentinels
     sentinel replicas, sentinel slaves`),
 } as const;

@@ -31,7 +31,7 @@ describe('connection commands', () => {
       /id=1 addr=test:0 laddr=test:0 name= .* lib-name=x lib-ver=\n/,
     ],
     [`CLIENT SETNAME ${'a'.repeat(1_025)}`, /^-ERR Client names cannot be longer than 1024 bytes/],
-    ['CLIENT HELP', /^\*15\r\n\+CLIENT <subcommand>.*\r\n\+ID\r\n/],
+    ['CLIENT HELP', /^\*17\r\n\+CLIENT <subcommand>.*\r\n\+ID\r\n/],
     ['CLIENT constructor', "-ERR unknown subcommand 'constructor'. Try CLIENT HELP.\r\n"],
     ['HELLO 3\nCLIENT GETNAME', /^%7\r\n.*\$5\r\nproto\r\n:3\r\n.*_\r\n$/s],
     ['HELLO 3 SETNAME a\nMULTI\nRESET\nCLIENT GETNAME', /\+OK\r\n\+RESET\r\n\$-1\r\n$/],
@@ -40,7 +40,7 @@ describe('connection commands', () => {
     ['CLIENT REPLY SKIP\nECHO a\nECHO b', '$1\r\nb\r\n'],
     ['CLIENT REPLY OFF\nECHO a\nCLIENT REPLY SKIP\nCLIENT REPLY ON', '+OK\r\n'],
     ['CLIENT KILL ID 1\nCLIENT KILL ID 1 SKIPME no\nPING', ':0\r\n:1\r\n'],
-    ['CLIENT TRACKING ON', '-ERR omnikv does not support client tracking\r\n'],
+    ['CLIENT TRACKING ON', /^-ERR .* client tracking in RESP2; use RESP3/],
     ['JSON.GET a', "-ERR unknown command 'JSON.GET': omnikv does not support modules\r\n"],
     [
       'EXEC\nCONFIG RESETSTAT\nHELLO 4\nINFO errorstats',
@@ -58,7 +58,7 @@ describe('connection commands', () => {
     ['CONFIG GET DATA* none', '*2\r\n$9\r\ndatabases\r\n$2\r\n16\r\n'],
     [
       'COMMAND INFO MSET none',
-      /^\*2\r\n\*10\r\n\$4\r\nmset\r\n:-3\r\n\*1\r\n\+write\r\n:1\r\n:-1\r\n:2\r\n.*\$-1\r\n$/s,
+      /^\*2\r\n\*10\r\n\$4\r\nmset\r\n:-3\r\n\*2\r\n\+write\r\n\+denyoom\r\n:1\r\n:-1\r\n:2\r\n.*\$-1\r\n$/s,
     ],
     ['TIME', /^\*2\r\n\$10\r\n\d+\r\n\$\d\r\n\d{1,6}\r\n$/],
   ])('answer case %#', async (commands, expected) => {

@@ -16,7 +16,11 @@ import { keyToWord } from './render-changes.js';
 
 export function renderInvitation(output: Output, offer: Offer, created: CreatedInvitation): void {
   const { id, invitation, expiresAtMs } = created;
-  const listen = offer.role === 'node' ? ` --listen HOST:${DEFAULT_PORT} && omnikv start` : '';
+  // Debian resolves a host's own name to 127.0.1.1, so a node must not listen at that name.
+  const listen =
+    offer.role === 'node'
+      ? ` --listen '[::]:${DEFAULT_PORT}' --advertise HOST && omnikv start`
+      : '';
   const command = `omnikv join ${shellQuote(invitation)}${listen}`;
   output.line(command);
   if (!output.isJson) {
@@ -33,7 +37,8 @@ export function renderInvitation(output: Output, offer: Offer, created: CreatedI
   });
 }
 
-export function renderJoin(output: Output, report: JoinReport): void {
+/** Returns the fields for the command's JSON result. */
+export function renderJoin(output: Output, report: JoinReport): JsonObject {
   const { directory, clusterId, offer, pid, seeds, credentialsFile, movedTo } = report;
   const path = encodeURIComponent(credentialsFile).replaceAll('%2F', '/');
   const url = offer.role === 'node' ? null : `omnikv://${seeds.join(',')}?credentials=${path}`;
@@ -50,7 +55,7 @@ export function renderJoin(output: Output, report: JoinReport): void {
       url === null ? 'next: omnikv start' : `commands work in that directory; programs use ${url}`,
     );
   }
-  output.success({
+  return {
     directory,
     clusterId,
     ...offerToJson(offer),
@@ -58,16 +63,25 @@ export function renderJoin(output: Output, report: JoinReport): void {
     credentialsFile,
     url,
     movedTo: movedTo ?? null,
-  });
+  };
 }
 
-export function renderPassword(output: Output, user: UserOffer, password: string): void {
-  output.line(password);
+/** `password` is undefined if the user chose it, and is then not repeated. */
+export function renderPassword(
+  output: Output,
+  user: UserOffer,
+  password: string | undefined,
+): void {
+  output.line(password ?? `${user.name} has the chosen password`);
   if (!output.isJson) {
     const url = `rediss://${user.name}:PASSWORD@HOST:PORT/${user.db ?? 0}`;
-    output.note(`this password is not shown again; Redis clients use it as in ${url}`);
+    output.note(
+      password === undefined
+        ? `Redis clients use it as in ${url}, with special characters percent-encoded`
+        : `this password is not shown again; Redis clients use it as in ${url}`,
+    );
   }
-  output.success({ ...userToJson(user), password });
+  output.success({ ...userToJson(user), password: password ?? null });
 }
 
 /** Lists the invitations that can still take effect: open ones, and those of joining nodes. */

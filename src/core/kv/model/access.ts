@@ -3,7 +3,7 @@
  * invitations, and the Redis users. The state is small and immutable; a change creates a new one.
  *
  * It holds no secret. The key of an invitation is derived from the cluster's CA key, which is in
- * neither the log nor a snapshot (N20). Of a user's random password it has only a hash.
+ * neither the log nor a snapshot (N20). Of a user's password it has only a hash.
  */
 
 import { bytesOfHex, hexOf } from '../../bytes.js';
@@ -28,6 +28,8 @@ import {
   MAX_INVITATIONS,
   MAX_USERS,
   REDIS_DATABASES,
+  REDIS_LEVEL,
+  LARGE_DATA_LEVEL,
 } from './format-constants.js';
 import type { Role } from './rights.js';
 import type { Violation } from './validate.js';
@@ -71,8 +73,13 @@ export interface User extends UserOffer {
 }
 
 export interface StoredUser extends User {
-  /** The SHA-256 of the password, in hex. The password is random, so it needs no salt. */
+  /**
+   * In hex. For a random password this is its SHA-256. For a chosen one it is the scrypt of that
+   * SHA-256 with `salt`.
+   */
   readonly passwordHash: string;
+  /** In hex. Only a chosen password has one. */
+  readonly salt?: string | undefined;
 }
 
 export interface Redemption {
@@ -150,6 +157,7 @@ export type Denial = keyof typeof DENIALS;
 export const NO_ACCESS: AccessState = { lastPid: 0, nodes: [], grants: [], invitations: [] };
 
 export const INVITATION_ID_BYTES = 8;
+export const SALT_BYTES = 16;
 const SHA256_BYTES = 32;
 const MAX_NAME_BYTES = 63;
 const NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
@@ -163,6 +171,11 @@ export function isRemoved({ lastPid, nodes }: Roster, node: number): boolean {
 /** The invitation that gave the node its id, while the state still has it. */
 export function invitationOf(state: AccessState, node: number): Invitation | undefined {
   return state.invitations.find(({ redemption }) => redemption?.pid === node);
+}
+
+/** The feature level that a state with this user needs. */
+export function levelOfUser({ salt }: Pick<StoredUser, 'salt'>): number {
+  return salt === undefined ? REDIS_LEVEL : LARGE_DATA_LEVEL;
 }
 
 export function checkName(name: string): Violation | undefined {
@@ -221,6 +234,7 @@ function hex(sizeBytes: number): Field<string> {
 export const invitationIdField = hex(INVITATION_ID_BYTES);
 export const denialField = oneOf<Denial>(DENIALS, 'denial');
 export const sha256Field = hex(SHA256_BYTES);
+export const saltField = hex(SALT_BYTES);
 export const nameField = checked(text(MAX_NAME_BYTES, 'name'), checkName);
 export const addressField = checked(text(MAX_ADDRESS_BYTES, 'address'), checkAddress);
 
@@ -298,22 +312,33 @@ const USER_FIELDS: Fields<User> = { ...USER_OFFER_FIELDS, serial: uint, sinceMs:
 export const usersField = list(record(USER_FIELDS), MAX_USERS);
 
 const storedUsersField = list(
-  record<StoredUser>({ ...USER_FIELDS, passwordHash: sha256Field }),
+  record<Omit<StoredUser, 'salt'>>({ ...USER_FIELDS, passwordHash: sha256Field }),
   MAX_USERS,
 );
 
+const optionalSalt = optional(saltField);
+
 /**
  * The users are omitted if there are none, so that such a state has the bytes and the digest that it
- * has in older versions. This field must therefore be the last of its input.
+ * has in older versions. So are their salts. This field must therefore be the last of its input.
  */
 export const accessStateField: Field<AccessState> = {
   write: (writer, state) => {
     const { users = [] } = state;
     certificateAccessField.write(writer, state);
     if (users.length > 0) storedUsersField.write(writer, users);
+    if (users.every(({ salt }) => salt === undefined)) return;
+    for (const { salt } of users) optionalSalt.write(writer, salt);
   },
   read: (reader) => {
     const state = certificateAccessField.read(reader);
-    return reader.remainingBytes === 0 ? state : { ...state, users: storedUsersField.read(reader) };
+    if (reader.remainingBytes === 0) return state;
+    const users = storedUsersField.read(reader);
+    if (reader.remainingBytes === 0) return { ...state, users };
+    const withSalt = (user: StoredUser): StoredUser => {
+      const salt = optionalSalt.read(reader);
+      return salt === undefined ? user : { ...user, salt };
+    };
+    return { ...state, users: users.map(withSalt) };
   },
 };

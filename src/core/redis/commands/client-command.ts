@@ -20,7 +20,8 @@ import {
   type GatewayCommand,
   type ListedClient,
 } from './client-state.js';
-import { unsupported, withSubcommands } from './subcommands.js';
+import { withSubcommands } from './subcommands.js';
+import { describeTracking, redirectOf, setCaching, setTracking } from './tracking-commands.js';
 
 /** A line of CLIENT LIST without the names that the client has chosen. */
 const LINE_BYTES = 256;
@@ -195,17 +196,13 @@ function setNoTouch([, , word = '']: Arguments): Reply {
   return OK;
 }
 
-function setTracking(args: Arguments): Reply {
-  return isFirstOf(args[2]!, 'on', 'off') ? unsupported('client tracking') : OK;
-}
-
 function isFirstOf(word: ByteString, first: string, second: string): boolean {
   const lower = word.toLowerCase();
   if (lower !== first && lower !== second) throw syntaxError();
   return lower === first;
 }
 
-export const CLIENT_COMMAND: GatewayCommand = withSubcommands('client', {
+const SUBCOMMANDS = withSubcommands('client', {
   id: { arity: 2, run: (_args, client) => client.id },
   getname: { arity: 2, run: (_args, { name }) => (name === '' ? null : name) },
   setname: { arity: 3, usage: '<name>', run: setName },
@@ -217,6 +214,17 @@ export const CLIENT_COMMAND: GatewayCommand = withSubcommands('client', {
   reply: { arity: 3, usage: '(ON|OFF|SKIP)', run: setReplyMode },
   'no-evict': { arity: 3, usage: '(ON|OFF)', run: setNoEvict },
   'no-touch': { arity: 3, usage: '(ON|OFF)', run: setNoTouch },
-  tracking: { arity: -3, usage: 'OFF', run: setTracking },
-  getredir: { arity: 2, run: () => -1 },
+  tracking: {
+    arity: -3,
+    usage: '(ON|OFF) [BCAST [PREFIX <prefix>] ...|OPTIN|OPTOUT] [NOLOOP]',
+    run: setTracking,
+  },
+  caching: { arity: 3, usage: '(YES|NO)', run: setCaching },
+  trackinginfo: { arity: 2, run: describeTracking },
+  getredir: { arity: 2, run: redirectOf },
 });
+
+export const CLIENT_COMMAND: GatewayCommand = {
+  ...SUBCOMMANDS,
+  trackingRole: ([, word]) => (word?.toLowerCase() === 'caching' ? 'chooses' : 'keepsChoice'),
+};

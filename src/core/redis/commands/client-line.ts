@@ -9,6 +9,8 @@ function flagsOf(client: ClientState): string {
     client.isSubscribed ? 'P' : '',
     client.queuedCount === undefined ? '' : 'x',
     client.waiter === undefined ? '' : 'b',
+    client.tracker === undefined ? '' : 't',
+    client.tracker?.mode === 'bcast' ? 'B' : '',
     client.isNoEvict ? 'e' : '',
   ];
   return flags.join('') || 'N';

@@ -1,6 +1,7 @@
 /** What the connection commands see of a connection and of the gateway that serves it. */
 
 import type { ByteString } from '../../codec/byte-string.js';
+import type { Grouped } from '../../keyspace/model/command-groups.js';
 import type { ProtocolVersion } from '../../keyspace/model/reply.js';
 import type { CommandCounts } from '../../keyspace/statistics/command-counts.js';
 import type { Discovery } from '../events/discovery.js';
@@ -15,6 +16,8 @@ import type { SharedScripts } from '../pipeline/shared-scripts.js';
 import type { TaskTurns } from '../pipeline/task-turns.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
+import type { Tracker } from '../tracking/tracker.js';
+import type { Tracking } from '../tracking/tracking.js';
 import type { GuessThrottle } from './guess-throttle.js';
 import type { Monitor, Monitors } from './monitors.js';
 import type { Settings } from './settings.js';
@@ -58,8 +61,9 @@ export interface GatewayState {
     others(caller: ClientState): Promise<ListedClient[]>;
   };
   readonly subscriptions: Subscriptions;
+  readonly tracking: Tracking;
   readonly settings: Settings;
-  readonly commands: readonly Command<never>[];
+  readonly commands: readonly Grouped<Command<never>>[];
   readonly users: Users;
   readonly guesses: GuessThrottle;
   /** The name by which Sentinel clients ask for the master. */
@@ -104,6 +108,8 @@ export interface ClientState extends Caller, Subscriber, Monitor {
   db: number;
   replyMode: ReplyMode;
   isNoEvict: boolean;
+  /** Undefined while client tracking is off. */
+  tracker: Tracker | undefined;
   name: ByteString;
   libraryName: ByteString;
   libraryVersion: ByteString;

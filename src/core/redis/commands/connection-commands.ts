@@ -10,6 +10,7 @@ import { copyOf } from '../model/units.js';
 import { checkName } from './client-command.js';
 import { userNameOf, type ClientState, type GatewayCommand } from './client-state.js';
 import { REDIS_VERSION } from './info.js';
+import { stopTracking } from './tracking-commands.js';
 import { withSubcommands } from './subcommands.js';
 
 const SYNTAX_ERROR = errorReply('ERR syntax error');
@@ -91,6 +92,9 @@ async function authenticate(
   if (client.isSubscribed && (login?.serial ?? 0) !== client.user) {
     return errorReply('ERR a connection with subscriptions cannot change its user');
   }
+  if (client.tracker !== undefined && (login?.serial ?? 0) !== client.user) {
+    return errorReply('ERR a connection cannot change its user before CLIENT TRACKING OFF');
+  }
   client.authenticate(login);
   return undefined;
 }
@@ -117,6 +121,8 @@ async function hello(args: Arguments, client: ClientState): Promise<Reply> {
   client.name = copyOf(name);
   client.gateway.namedClients.add(client);
   client.protocol = version === 3n ? 3 : 2;
+  // RESP2 would take an invalidation for the next reply.
+  if (client.protocol === 2) stopTracking(client);
   const fields = {
     server: 'redis',
     version: REDIS_VERSION,

@@ -1,7 +1,9 @@
 /** What the command pipeline needs from a client connection, and the commands that act on one. */
 
 import type { ByteString } from '../../codec/byte-string.js';
-import type { Arguments, CommandSignature } from '../../keyspace/model/command.js';
+import type { Unit } from '../../keyspace/batch/batch.js';
+import type { UnitResult } from '../../keyspace/batch/results.js';
+import type { Arguments, CommandSignature, KeyPositions } from '../../keyspace/model/command.js';
 import type { ProtocolVersion, Reply } from '../../keyspace/model/reply.js';
 
 /** The state of a connection that decides how the leader executes its commands. */
@@ -12,6 +14,27 @@ export interface Caller {
   readonly user: number;
 }
 
+/** A unit that the leader has executed. */
+export interface Executed {
+  readonly unit: Unit;
+  readonly result: UnitResult;
+  readonly isTracked: boolean;
+  /** See `BatchResult.sinceIdx`. */
+  readonly sinceIdx: number;
+  /** Whether the entry at that index holds the writes of this connection and of no other. */
+  readonly hasOwnEntry: boolean;
+}
+
+/** What the pipeline reports of a connection that has client tracking on. */
+export interface ReadTracker {
+  /** Takes the argument of CLIENT CACHING, and returns its reply. */
+  choose(word: ByteString, isQueued: boolean): Reply;
+  /** Returns whether the command's reads count, and forgets the choice unless it is kept. */
+  tracksNext(keepsChoice: boolean): boolean;
+  /** The connection's next reply is that of this unit. */
+  beforeReply(executed: Executed): void;
+}
+
 export interface Shown extends CommandSignature {
   /** Returns what MONITOR may show of a command with secrets, or undefined for nothing at all. */
   readonly redact?: (args: Arguments) => Arguments | undefined;
@@ -19,6 +42,7 @@ export interface Shown extends CommandSignature {
 
 export interface Connection extends Caller {
   db: number;
+  readonly tracker: ReadTracker | undefined;
   /** While this is false, only commands with `isAllowedBeforeAuth` run. */
   readonly isAuthenticated: boolean;
   /** While this is true, only commands with `isAllowedWhileSubscribed` run. */
@@ -59,6 +83,8 @@ export type Answer = Reply | Encoded | typeof NO_REPLY;
  */
 export interface ConnectionCommand<C> extends Shown {
   readonly kind: 'connection';
+  /** Sharded channels take the place of keys in COMMAND INFO. */
+  readonly keys?: KeyPositions;
   readonly isAllowedBeforeAuth?: boolean;
   /** The command only copies its arguments, so they may be as large as those of a data command. */
   readonly takesLargeArguments?: boolean;
@@ -68,6 +94,8 @@ export interface ConnectionCommand<C> extends Shown {
    * queues the leader's command of the same name instead.
    */
   readonly inMulti?: 'atOnce' | 'atLeader' | 'rejected';
+  /** Whether the command is CLIENT CACHING, or leaves its choice for the next command. */
+  trackingRole?(args: Arguments): 'chooses' | 'keepsChoice';
   /** Called at EXEC, before the transaction's commands go to the leader. */
   beforeExec?(args: Arguments, connection: C): void;
   /** Called with the leader's reply, if the leader has executed the command of a transaction. */
