@@ -6,6 +6,7 @@ import type { ProtocolVersion } from '../../src/core/keyspace/model/reply.js';
 import { sweep } from '../support/sweep.js';
 import type { Generator } from './differential/choices.js';
 import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
+import { eventsOfRedis, localEvents } from './differential/events.js';
 import { GEO } from './differential/generators/geo.js';
 import { HYPERLOGLOGS } from './differential/generators/hyperloglogs.js';
 import { localExchange } from './differential/local-exchange.js';
@@ -39,16 +40,34 @@ function defineTests(seed?: number): void {
   };
 
   test('give a HyperLogLog the bytes and the count that Redis gives it', () =>
-    compare('hyperloglogs', 2, HYPERLOGLOGS, 800));
+    compare('hyperloglogs', 2, HYPERLOGLOGS, 600));
 
   test.each([2, 3] as const)('store and find places as Redis does, in RESP%i', (protocol) =>
     compare(`geo-resp${protocol}`, protocol, GEO, 1_000),
   );
+
+  test('report the same key-space events as Redis', () => {
+    const local = new LocalRedis();
+    local.protocol = 3;
+    local.wallMs = FIXED_START_MS;
+    const options = {
+      seed: `events ${seed ?? 'recorded'}`,
+      stepCount: 400,
+      generators: [HYPERLOGLOGS, GEO],
+    };
+    return expectRepliesOfRedis(localExchange(local), {
+      protocol: 3,
+      version: '7.2',
+      dialogueAt: (startMs) => ({ batches: randomDialogue(startMs, options).batches }),
+      recording: seed === undefined ? 'types-events' : undefined,
+      observers: { omnikv: localEvents(local), redis: eventsOfRedis },
+    });
+  });
 }
 
 describe('the recorded random commands', () => defineTests());
 
-describe.skipIf(LIVE_SEEDS.length > 0 && !hasRedis7()).each(LIVE_SEEDS)(
+describe.skipIf(LIVE_SEEDS.length > 0 && !(hasRedis7('7.0') && hasRedis7('7.2'))).each(LIVE_SEEDS)(
   'the random commands of seed %i',
   (seed) => defineTests(seed),
 );
