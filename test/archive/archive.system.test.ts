@@ -139,7 +139,10 @@ describe('an archive of three writers', () => {
       for (let offset = bytes.length - 1; offset >= 0; offset -= step) {
         writeFileSync(path, bytes.subarray(0, offset));
         await expectNamedOrRight(directory, name);
-        writeFileSync(path, bytes.map((byte, n) => (n === offset ? byte ^ 0x10 : byte)));
+        writeFileSync(
+          path,
+          bytes.map((byte, n) => (n === offset ? byte ^ 0x10 : byte)),
+        );
         await expectNamedOrRight(directory, name);
         const catalog = readCatalog(directory);
         expect([...catalog.warnings, ...(await checkFiles(catalog))].join()).toContain(name);
@@ -178,7 +181,10 @@ describe('the archiver', () => {
     });
     const { firstIdx } = readCatalog(late).segments.at(-1)!;
     const [log, end] = [pathOf(late, 'log', firstIdx), pathOf(late, 'end', firstIdx)];
-    const [lateEnd, earlyBytes] = [readFileSync(end), statSync(pathOf(early, 'log', firstIdx)).size];
+    const [lateEnd, earlyBytes] = [
+      readFileSync(end),
+      statSync(pathOf(early, 'log', firstIdx)).size,
+    ];
     cpSync(pathOf(early, 'end', firstIdx), end);
     expect(await restored(late)).toMatchObject({ state: cluster.state, warnings: [] });
     writeFileSync(end, lateEnd);
@@ -214,14 +220,18 @@ describe('the archiver', () => {
 
   it('does not grow while the cluster is idle, but extends its range', async () => {
     const cluster = newWorld();
-    const sizes = () => Object.entries(filesOf(cluster.directory)).map(([name, { length }]) => [name, length]);
+    const sizes = () =>
+      Object.entries(filesOf(cluster.directory)).map(([name, { length }]) => [name, length]);
     await cluster.follow();
     const first = sizes();
     for (let start = 0; start < 2; start++) {
-      await cluster.follow(async () => {
-        cluster.wallMs += 86_400_000;
-        await cluster.caughtUp();
-      }, { keepMs: 1_000 });
+      await cluster.follow(
+        async () => {
+          cluster.wallMs += 86_400_000;
+          await cluster.caughtUp();
+        },
+        { keepMs: 1_000 },
+      );
     }
     expect(sizes()).toEqual(first);
     expect((await restored(cluster.directory, at(cluster.wallMs))).state).toEqual(cluster.state);
@@ -238,7 +248,12 @@ describe('the archiver', () => {
       cluster.world.ticks(5);
     }
     await cluster.follow();
-    const gap = { kind: 'gap', fromIdx: early.idx, toIdx: cluster.state.idx, sinceMs: START_MS + 1_000 };
+    const gap = {
+      kind: 'gap',
+      fromIdx: early.idx,
+      toIdx: cluster.state.idx,
+      sinceMs: START_MS + 1_000,
+    };
     expect(cluster.events).toContainEqual(gap);
     expect((await restored(cluster.directory)).state).toEqual(cluster.state);
     expect((await restored(cluster.directory, at(START_MS + 1_000))).state).toEqual(early);
@@ -256,7 +271,10 @@ describe('the archiver', () => {
     const path = pathOf(cluster.directory, 'snapshot', cluster.state.idx);
     truncateSync(path, statSync(path).size - 8);
     await cluster.follow();
-    expect(cluster.events).toContainEqual({ kind: 'problem', message: expect.stringContaining(path) });
+    expect(cluster.events).toContainEqual({
+      kind: 'problem',
+      message: expect.stringContaining(path),
+    });
     expect((await restored(cluster.directory)).state).toEqual(cluster.state);
   });
 
@@ -264,8 +282,7 @@ describe('the archiver', () => {
     const cluster = newWorld();
     let failedCount = 0;
     let failure: OmnikvError | undefined;
-    const readLog: typeof cluster.cluster.readLog = (...args) =>
-    {
+    const readLog: typeof cluster.cluster.readLog = (...args) => {
       if (failure === undefined) return cluster.cluster.readLog(...args);
       failedCount += 1;
       return Promise.reject(failure);
@@ -308,7 +325,10 @@ describe('the archiver', () => {
     await cluster.follow(() => {
       for (const name of ['old', 'new']) {
         const user = { role: 'writer', name, prefix: '', db: undefined } as const;
-        change({ kind: 'access', change: { kind: 'password', user, passwordHash: '0'.repeat(64), nowMs: 0 } });
+        change({
+          kind: 'access',
+          change: { kind: 'password', user, passwordHash: '0'.repeat(64), nowMs: 0 },
+        });
       }
       change({ kind: 'access', change: { kind: 'revoke', name: 'old' } });
     });

@@ -96,7 +96,8 @@ export class ArchivedWorld extends StampedWorld {
     const running = runArchiver(cluster, options).finally(() => (hasEnded = true));
     running.catch(() => undefined);
     try {
-      const isCurrent = () => this.events.slice(earlierCount).some(({ kind }) => kind === 'current');
+      const isCurrent = () =>
+        this.events.slice(earlierCount).some(({ kind }) => kind === 'current');
       await until(() => hasEnded || isCurrent(), 'the archiver to be up to date');
       if (isCurrent()) await work();
     } finally {

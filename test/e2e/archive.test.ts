@@ -86,7 +86,10 @@ it('explains each misuse', async () => {
     [['backup', cluster.directory, '--follow'], 64, 'not empty'],
   ] as const) {
     const { error } = await cluster.json(...words);
-    expect(error, words.join(' ')).toMatchObject({ exit: status, message: expect.stringContaining(text) });
+    expect(error, words.join(' ')).toMatchObject({
+      exit: status,
+      message: expect.stringContaining(text),
+    });
   }
 });
 
@@ -98,13 +101,24 @@ it('goes on after a restart of the cluster, and has the last write when it is st
   await cluster.ok('put', 'last', '1');
   expect(await archiver.stop('SIGTERM')).toBe(0);
   expect(await cluster.ok('export', archive)).toContain('"last"');
-  expect(await cluster.json('entries', archive, '--check')).toMatchObject({ ok: true, ranges: [{}] });
+  expect(await cluster.json('entries', archive, '--check')).toMatchObject({
+    ok: true,
+    ranges: [{}],
+  });
 });
 
 it('names a lost file instead of restoring an older state', async () => {
-  const path = join(archive, readdirSync(archive).sort().findLast((name) => name.endsWith('.log'))!);
+  const path = join(
+    archive,
+    readdirSync(archive)
+      .sort()
+      .findLast((name) => name.endsWith('.log'))!,
+  );
   rmSync(path);
-  for (const words of [['export', archive], ['entries', archive]]) {
+  for (const words of [
+    ['export', archive],
+    ['entries', archive],
+  ]) {
     const { error } = await cluster.json(...words);
     expect(error).toMatchObject({ exit: 65, message: `${path} is missing` });
   }

@@ -76,7 +76,12 @@ async function nextMoment(): Promise<number> {
 }
 
 async function contentOf(redis: Redis) {
-  const [native, counter, large, jobs] = await redis.mget('native', 'counter', 'large', 'bull:mail:id');
+  const [native, counter, large, jobs] = await redis.mget(
+    'native',
+    'counter',
+    'large',
+    'bull:mail:id',
+  );
   const waiting = await redis.lrange('bull:mail:wait', 0, -1);
   const active = await redis.lrange('bull:mail:active', 0, -1);
   const completed = await redis.zrange('bull:mail:completed', '0', '-1');
@@ -93,7 +98,9 @@ beforeAll(async () => {
   const connection = { url: cluster.redisUrl };
   const [redis, bulk] = [new Redis(cluster.redisUrl!), new Redis(cluster.redisUrl!)];
   const queue = new Queue('mail', { connection });
-  const worker = new Worker('mail', async () => await work.calledAtMs.push(wallClockMs()), { connection });
+  const worker = new Worker('mail', async () => await work.calledAtMs.push(wallClockMs()), {
+    connection,
+  });
   worker.on('completed', () => work.toldAtMs.push(wallClockMs()));
   const writeLarge = (n: number) =>
     bulk.multi().incr('large').set('value', String(n).padEnd(LARGE_BYTES, '.')).exec();
@@ -184,6 +191,8 @@ it('restores the state just before the flush, which a search for any key finds',
 it('restores a copy that was taken while the archive was being written', async () => {
   const content = await restore(copy);
   expectConsistent(content);
-  expect(Number(content.counter)).toBeGreaterThanOrEqual(countBefore(sequences.redis.toldAtMs, copiedAtMs));
+  expect(Number(content.counter)).toBeGreaterThanOrEqual(
+    countBefore(sequences.redis.toldAtMs, copiedAtMs),
+  );
   expectMoment(await restore(copy, '--at', new Date(copiedAtMs).toJSON()), copiedAtMs);
 });
