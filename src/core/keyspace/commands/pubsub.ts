@@ -7,19 +7,20 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Hash } from '../../kv/redis/collections/collection.js';
-import { integerOf } from '../model/arguments.js';
+import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {
   NO_KEYS,
   readCommand,
   writeCommand,
-  type Arguments,
   type Command,
   type Context,
 } from '../model/command.js';
 import { asCString, CommandError, DiscardError, syntaxError } from '../model/errors.js';
 import { Glob } from '../model/glob.js';
-import { OK, type Reply } from '../model/reply.js';
+import { isFilteredTopic } from '../model/notification-channels.js';
+import type { Reply } from '../model/reply.js';
 import { countPatternSubscribers } from './pattern-count.js';
+import { isSentinelChannel, isSentinelPattern } from './sentinel-channels.js';
 
 const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
 export type TopicKind = (typeof TOPIC_KINDS)[number];
@@ -29,20 +30,13 @@ export type TopicKind = (typeof TOPIC_KINDS)[number];
  * the gateway's number of topics before and after.
  */
 export const RECORD_SUBSCRIBERS = 'omnikv.subscribers';
-/** `KIND NAME...` fails unless the user may subscribe to all names. */
+/** `KIND NAME...` fails unless the user may subscribe to all names. It returns the user's prefix. */
 export const CHECK_TOPICS = 'omnikv.topics';
 
 /** Sharded channels are a name space of their own. In the log, their names end with this. */
 const SHARD_SUFFIX = '\0\u00ffshard';
 const MAX_CHANNEL_BYTES = MAX_REDIS_KEY_BYTES - SHARD_SUFFIX.length;
 const PAGE_KEYS = 1_000;
-
-export const SWITCH_MASTER = '+switch-master';
-/**
- * Sentinel clients subscribe to these, and follow what they say. Therefore every user may subscribe
- * to them, and none may publish.
- */
-const SENTINEL_CHANNELS = new Set([SWITCH_MASTER, '+slave-reconf-done', '+replica-reconf-done']);
 
 /** Returns the sharded channel that a channel of the log stands for, if it stands for one. */
 export function shardChannelOf(channel: ByteString): ByteString | undefined {
@@ -91,12 +85,15 @@ function checkLength(name: ByteString): void {
   throw new DiscardError(`ERR a channel or pattern has at most ${MAX_CHANNEL_BYTES} bytes`);
 }
 
-function publish([, channel = '', message = '']: Arguments, context: Context): Reply {
+/** PUBLISH channel message */
+function publish(args: ArgumentCursor, context: Context): Reply {
+  const channel = args.next();
+  const message = args.next();
   checkChannel(context, channel);
   if (shardChannelOf(channel) !== undefined) {
     throw new DiscardError('ERR omnikv reserves the end of this name for sharded channels');
   }
-  if (SENTINEL_CHANNELS.has(channel)) {
+  if (isSentinelChannel(channel)) {
     throw new DiscardError('NOPERM omnikv reserves this channel for Sentinel discovery');
   }
   const count =
@@ -107,7 +104,10 @@ function publish([, channel = '', message = '']: Arguments, context: Context): R
   return count;
 }
 
-function publishToShard([, channel = '', message = '']: Arguments, context: Context): Reply {
+/** SPUBLISH shardchannel message */
+function publishToShard(args: ArgumentCursor, context: Context): Reply {
+  const channel = args.next();
+  const message = args.next();
   checkChannel(context, channel);
   context.publish(channel + SHARD_SUFFIX, message);
   return countOf(recordsOf(context, 'shard'), channel);
@@ -123,8 +123,10 @@ const HELP = [
   'HELP',
 ];
 
-function describe(args: Arguments, context: Context): Reply {
-  const subcommand = args[1]!.toLowerCase();
+/** PUBSUB subcommand [argument ...] */
+function describe(args: ArgumentCursor, context: Context): Reply {
+  const word = args.next();
+  const subcommand = word.toLowerCase();
   if (subcommand === 'help') return HELP.map((text) => ({ kind: 'status', text }));
   if (subcommand === 'numpat') {
     const { prefix } = context.rights;
@@ -138,50 +140,65 @@ function describe(args: Arguments, context: Context): Reply {
   const kind = subcommand.startsWith('shard') ? 'shard' : 'channel';
   if (subcommand.endsWith('numsub')) {
     const records = recordsOf(context, kind);
-    return args.slice(2).flatMap((channel) => {
+    return args.rest().flatMap((channel) => {
       context.checkRights(channel);
       context.charge(10 * (1 + records.length));
       return [channel, countOf(records, channel)];
     });
   }
-  if (args.length > 3) {
-    const name = asCString(args[1]!);
+  if (args.left > 1) {
+    const name = asCString(word);
     throw new CommandError(
       `ERR unknown subcommand or wrong number of arguments for '${name}'. Try PUBSUB HELP.`,
     );
   }
-  const glob = new Glob(args[2] ?? '*');
+  const glob = new Glob(args.optional() ?? '*');
   context.checkRights(glob.prefix);
   return [...namesOf(context, kind)].filter((name) => glob.matches(name, context));
 }
 
+/**
+ * Whether a gateway may record a topic beyond its prefix. `CHECK_TOPICS` rejects these topics, because
+ * a gateway of 0.3.0 would not filter their messages.
+ */
+function isExempt(context: Context, kind: ByteString, name: ByteString): boolean {
+  const { prefix } = context.rights;
+  if (prefix === '') return false;
+  return (
+    isFilteredTopic(kind, name, prefix) || (kind === 'pattern' && isSentinelPattern(name, context))
+  );
+}
+
 function checkTopic(context: Context, kind: ByteString, name: ByteString): void {
   checkLength(name);
-  if (context.rights.prefix === '' || (kind === 'channel' && SENTINEL_CHANNELS.has(name))) return;
+  if (context.rights.prefix === '' || (kind === 'channel' && isSentinelChannel(name))) return;
   context.charge(name.length);
   context.checkRights(kind === 'pattern' ? new Glob(name).prefix : name);
 }
 
-function checkTopics([, kind = '', ...names]: Arguments, context: Context): Reply {
-  for (const name of names) checkTopic(context, kind, name);
-  return OK;
+function checkTopics(args: ArgumentCursor, context: Context): Reply {
+  const kind = args.next();
+  while (args.hasNext()) checkTopic(context, kind, args.next());
+  return context.rights.prefix;
 }
 
-function recordSubscribers(args: Arguments, context: Context): Reply {
-  const [, gateway = '', ttl = '', mode] = args;
-  const ttlMs = integerOf(ttl);
-  if (ttlMs < 1 || args.length % 3 !== 1) throw syntaxError();
+function recordSubscribers(args: ArgumentCursor, context: Context): Reply {
+  const gateway = args.next();
+  const ttlMs = args.integer();
+  const mode = args.next();
+  if (ttlMs < 1 || args.left % 3 !== 0) throw syntaxError();
   const db = context.database(SUBSCRIPTIONS_DATABASE);
   const keys = TOPIC_KINDS.map((kind) => `${kind} ${gateway}`);
   const topicCount = (): number =>
     keys.reduce((sum, key) => sum + (db.collection(key, 'hash')?.size ?? 0), 0);
   const before = topicCount();
   if (mode === 'replace') for (const key of keys) db.delete(key);
-  for (let at = 4; at < args.length; at += 3) {
-    const [key, field, count] = [`${args[at]!} ${gateway}`, args[at + 1]!, args[at + 2]!];
+  while (args.hasNext()) {
+    const [kind, field, count] = [args.next(), args.next(), args.next()];
+    const key = `${kind} ${gateway}`;
     if (!keys.includes(key) || !/^\d{1,9}$/.test(count)) throw new DiscardError('ERR syntax error');
     // The hidden database checks no rights, and every user's PUBLISH examines what is stored there.
-    checkTopic(context, args[at]!, field);
+    if (!isExempt(context, kind, field)) checkTopic(context, kind, field);
     if (count !== '0') db.edit(key, 'hash', { kind: 'hashPut', field, value: count });
     else if (db.has(key)) db.edit(key, 'hash', { kind: 'hashRemove', field });
   }
@@ -190,10 +207,11 @@ function recordSubscribers(args: Arguments, context: Context): Reply {
 }
 
 export const PUBSUB_COMMANDS: readonly Command[] = [
-  writeCommand('publish', 3, publish, { keys: NO_KEYS }),
-  writeCommand('spublish', 3, publishToShard),
+  writeCommand('publish', 3, publish, { keys: NO_KEYS, countsSubscribers: true }),
+  writeCommand('spublish', 3, publishToShard, { countsSubscribers: true }),
   readCommand('pubsub', -2, describe, {
     keys: NO_KEYS,
+    countsSubscribers: true,
     subcommands: {
       channels: -2,
       numpat: 2,

@@ -4,22 +4,28 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { Expiry } from '../../kv/model/expiry.js';
 import {
   LARGE_DATA_LEVEL,
+  MAX_EVENT_NAME_BYTES,
   MAX_REDIS_KEY_BYTES,
   REDIS_DATABASES,
   REPLIES_DATABASE,
+  SETTINGS_DATABASE,
 } from '../../kv/model/format-constants.js';
 import type { Collection, Effect } from '../../kv/redis/effect.js';
 import { MAX_REDIS_UNIT_BYTES } from '../../limits.js';
 import type { Unit } from '../batch/batch.js';
 import { findCommand } from '../commands/table.js';
+import { ArgumentCursor } from '../model/argument-cursor.js';
 import type { Arguments, Command, Context, Database, Login, Wait } from '../model/command.js';
 import { CommandError, DiscardError } from '../model/errors.js';
+import { EVENT_CLASSES, type EventClass } from '../model/notifications.js';
 import type { Aggregate, ProtocolVersion, Reply } from '../model/reply.js';
 import type { Budget } from './budget.js';
 import { DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
 import type { Draft } from './draft.js';
 import type { OverdueKeys } from './overdue-keys.js';
 import type { Overlay, State } from './overlay.js';
+import type { Recorder } from './recorder.js';
+import type { ScriptReads } from './script-reads.js';
 import { AMPLE_CAPACITY, checkLargeUnit, checkValueSize, type Capacity } from './size-limits.js';
 import { ALL_RIGHTS, checkName, checkWriter, type Rights } from '../model/rights.js';
 
@@ -41,10 +47,13 @@ export interface Scope {
   readonly capacity?: () => Capacity;
   /** See `Context.node`. */
   readonly node: object;
+  /** Without it, the commands appear in no statistics. */
+  readonly recorder?: Recorder;
   /** A `round` may have effects, and removes overdue keys itself. A `read` has none (G14). */
   readonly mode: 'round' | 'read';
   /** A read reports the overdue keys here. Without it, they count as existing. */
   readonly overdueKeys?: OverdueKeys;
+  readonly noteUse?: ViewOwner['noteUse'];
 }
 
 /** Stops a batch before a unit that must run later, or in another kind of batch. */
@@ -58,11 +67,13 @@ const COMMAND_UNITS = 30;
 /** The work of creating an `Error` with its stack trace, and of throwing it. */
 const EXCEPTION_UNITS = 400;
 const EFFECT_UNITS = 70;
+const EVENT_UNITS = 20;
 const ITEM_UNITS = 8;
 /** The memory of one item of a reply besides its bytes. */
 const ITEM_BYTES = 32;
 /** A lone read with more items is sent in parts. */
 const MAX_EAGER_ITEMS = 2_048;
+const CREATING_EFFECTS: ReadonlySet<Effect['kind']> = new Set(['set', 'patch', 'copy', 'edit']);
 
 export class UnitContext implements Context, ViewOwner {
   readonly #scope: Scope;
@@ -75,10 +86,14 @@ export class UnitContext implements Context, ViewOwner {
   #hasAskedForLevel = false;
   #depth = 0;
   #isRead: boolean | undefined;
+  /** The running command's latest effect. It is kept only while the class `new` is on. */
+  #lastEffect: Effect | undefined;
+  #isSwapping = false;
   db: Database;
   protocol: ProtocolVersion;
   /** Set if the unit is one blocking command that found nothing. */
   wait: Wait | undefined;
+  scriptReads: ScriptReads | undefined;
 
   constructor(scope: Scope, unit: Unit, rights: Rights, budget: Budget) {
     this.#scope = scope;
@@ -124,6 +139,10 @@ export class UnitContext implements Context, ViewOwner {
     return (this.#isRead ??= commands.every((args) => findCommand(args[0]!)?.access === 'read'));
   }
 
+  get user(): number {
+    return this.#unit.user;
+  }
+
   get rights(): Rights {
     return this.#rights;
   }
@@ -154,8 +173,17 @@ export class UnitContext implements Context, ViewOwner {
     this.#budget.noteValue(sizeBytes);
   }
 
+  noteLookup(key: ByteString, isFound: boolean): void {
+    this.#scope.recorder?.noteLookup(key, isFound);
+    this.scriptReads?.add(key);
+  }
+
   random(): number {
     return this.#scope.random();
+  }
+
+  noteUse(db: number, key: ByteString): void {
+    this.#scope.noteUse?.(db, key);
   }
 
   database(index: number): DatabaseView {
@@ -165,6 +193,7 @@ export class UnitContext implements Context, ViewOwner {
   }
 
   swapDatabases(a: number, b: number): void {
+    this.#isSwapping = true;
     this.database(a).swap(this.database(b));
   }
 
@@ -184,23 +213,48 @@ export class UnitContext implements Context, ViewOwner {
     this.emit({ kind: 'publish', channel, message });
   }
 
+  notify(eventClass: EventClass, event: string, key: ByteString, db = this.db): void {
+    const { eventFlags } = this.overlay;
+    if (eventFlags === 0 || (eventFlags & EVENT_CLASSES[eventClass]) === 0) return;
+    this.#addEvent(event, db.index, key);
+  }
+
+  setting(name: string): ByteString | undefined {
+    return this.overlay.setting(name);
+  }
+
+  setSetting(name: string, value: ByteString | undefined): void {
+    if (value === this.setting(name)) return;
+    this.requireLevel(LARGE_DATA_LEVEL);
+    const db = SETTINGS_DATABASE;
+    if (value === undefined) this.emit({ kind: 'drop', db, key: name, isExpired: false });
+    else this.emit({ kind: 'set', db, key: name, value, keepsTtl: false });
+  }
+
   find(name: ByteString): Command | undefined {
     const command = findCommand(name);
     return command?.isInternal === true ? undefined : command;
   }
 
   call(command: Command, args: Arguments): Reply {
+    this.#scope.recorder?.noteCall(command, args, this.#depth > 0);
     this.#budget.charge(COMMAND_UNITS + args.length);
     if (command.access === 'write' && command.isInternal !== true) checkWriter(this.#rights);
+    if (this.scriptReads !== undefined) {
+      const hasKeys = command.keys[0] > 0 || command.movableKeys !== undefined;
+      this.scriptReads.isCounting = this.#depth > 0 && command.access === 'read' && hasKeys;
+    }
     this.#depth += 1;
     try {
-      return command.run(args, this);
+      return command.run(new ArgumentCursor(args), this);
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
       this.#budget.charge(EXCEPTION_UNITS);
       return error.reply;
     } finally {
       this.#depth -= 1;
+      this.#lastEffect = undefined;
+      this.#isSwapping = false;
     }
   }
 
@@ -223,6 +277,7 @@ export class UnitContext implements Context, ViewOwner {
   emit(effect: Effect): Collection | undefined {
     const { draft, mode } = this.#scope;
     if (mode !== 'round') throw new DiscardError('ERR a command that only reads tried to write');
+    if ((draft.overlay.eventFlags & EVENT_CLASSES.new) !== 0) this.#reportIfNew(effect);
     const before = draft.sizeBytes;
     const collection = draft.add(effect);
     this.#checkEntrySize();
@@ -254,6 +309,29 @@ export class UnitContext implements Context, ViewOwner {
     this.#budget.allocate(sizeBytes);
     this.#budget.charge(sizeBytes >> 4);
     return this.#replyBytes;
+  }
+
+  /** An event earns no work, because a command may report one although it has changed nothing. */
+  #addEvent(event: string, db: number, key: ByteString): void {
+    const { draft, mode } = this.#scope;
+    if (mode !== 'round' || db >= REDIS_DATABASES) return;
+    // The decoder of every node would reject a longer name (G11).
+    if (event.length > MAX_EVENT_NAME_BYTES) throw new RangeError(`the event ${event}`);
+    if (key.length > MAX_REDIS_KEY_BYTES) throw keyTooLong(key);
+    draft.addEvent({ kind: 'notify', db, key, event });
+    this.#checkEntrySize();
+    this.#budget.allocate(key.length + event.length);
+    this.#budget.charge(EVENT_UNITS + (key.length >> 4));
+  }
+
+  /** A key is not new if its command has just dropped it to replace it, or moves it with a swap. */
+  #reportIfNew(effect: Effect): void {
+    const last = this.#lastEffect;
+    this.#lastEffect = effect.kind === 'drop' && effect.isExpired ? undefined : effect;
+    if (!('key' in effect) || !CREATING_EFFECTS.has(effect.kind) || this.#isSwapping) return;
+    const { db, key } = effect;
+    if (last !== undefined && 'key' in last && last.key === key && last.db === db) return;
+    if (this.overlay.find(db, key) === undefined) this.#addEvent('new', db, key);
   }
 
   /**

@@ -5,19 +5,21 @@ import type { Duplex } from 'node:stream';
 
 import type { Client } from '../../client/index.js';
 import type { TcpEndpoint } from '../../endpoint.js';
-import { SWITCH_MASTER } from '../../keyspace/commands/pubsub.js';
 import { CLOSE_TIMEOUT_MS } from '../../limits.js';
 import type { Clock, Logger, Random, Scheduler } from '../../platform/ports/index.js';
 import { LogThrottle } from '../../transport/log-throttle.js';
 import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import type { GatewayState } from '../commands/client-state.js';
 import { GuessThrottle } from '../commands/guess-throttle.js';
+import { Monitors } from '../commands/monitors.js';
+import { NamedClients } from '../commands/named-clients.js';
 import { Settings } from '../commands/settings.js';
 import { GATEWAY_COMMANDS } from '../commands/table.js';
 import { Totals } from '../commands/totals.js';
 import { Discovery } from '../events/discovery.js';
 import { DEFAULT_MEMORY_LIMITS, type MemoryLimits } from '../model/memory-limits.js';
 import { Engine } from '../pipeline/engine.js';
+import { Tracking } from '../tracking/tracking.js';
 import { MemoryBudget } from './memory-budget.js';
 import { RedisConnection, type ConnectionContext, type Peer } from './redis-connection.js';
 import { Unauthenticated } from './unauthenticated.js';
@@ -47,8 +49,13 @@ export class Gateway implements GatewayState {
   readonly settings = new Settings();
   readonly cluster: GatewayState['cluster'];
   readonly scripts: GatewayState['scripts'];
+  readonly sharedScripts: GatewayState['sharedScripts'];
+  readonly calls: GatewayState['calls'];
+  readonly monitors: Monitors;
+  readonly namedClients: NamedClients;
   readonly subscriptions: GatewayState['subscriptions'];
   readonly users: GatewayState['users'];
+  readonly tracking: Tracking;
   readonly guesses: GuessThrottle;
   readonly masterName: string;
   discovery: Discovery | undefined;
@@ -74,8 +81,13 @@ export class Gateway implements GatewayState {
     this.#engine = new Engine<RedisConnection>(client, ports, GATEWAY_COMMANDS, this.limits);
     this.cluster = this.#engine.cluster;
     this.scripts = this.#engine.scripts;
+    this.sharedScripts = this.#engine.sharedScripts;
+    this.calls = this.#engine.calls;
+    this.monitors = new Monitors(scheduler);
+    this.namedClients = new NamedClients(ports, this.#engine.batcher);
     this.subscriptions = this.#engine.subscriptions;
     this.users = this.#engine.users;
+    this.tracking = new Tracking(this.cluster, this.batcher, this.users, this.limits.trackingBytes);
     this.guesses = new GuessThrottle(ports);
     this.masterName = options.masterName ?? 'mymaster';
     const throttle = new LogThrottle(logger, clock);
@@ -89,6 +101,8 @@ export class Gateway implements GatewayState {
       warn: (event, fields) => throttle.warn(event, event, fields),
       onClosed: (connection) => {
         this.clients.delete(connection);
+        this.monitors.remove(connection);
+        this.namedClients.remove(connection);
         if (this.clients.size === 0) this.#onEmpty?.();
       },
     };
@@ -106,6 +120,10 @@ export class Gateway implements GatewayState {
     return this.#engine.batcher;
   }
 
+  get tasks(): GatewayState['tasks'] {
+    return this.#engine.tasks;
+  }
+
   get blockedCount(): number {
     return this.#engine.waiters.count;
   }
@@ -119,10 +137,7 @@ export class Gateway implements GatewayState {
       quorum: this.#engine.quorum,
       masterName,
       endpoint,
-      onSwitch: (from, to) => {
-        const words = [masterName, from.host, from.port, to.host, to.port];
-        this.subscriptions.publishLocally(SWITCH_MASTER, words.join(' '));
-      },
+      publish: (channel, message) => this.subscriptions.publishLocally(channel, message),
       onIsolated: () => {
         // A client of the Unix socket has no other gateway to go to.
         for (const connection of this.clients) {
@@ -148,7 +163,8 @@ export class Gateway implements GatewayState {
     await new Promise<void>((resolve) => {
       const timer = this.#context.scheduler.after(graceMs, resolve);
       this.#onEmpty = () => {
-        void Promise.all([this.#engine.close(), withdrawn]).then(() => {
+        this.tracking.close();
+        void Promise.all([this.#engine.close(), this.namedClients.close(), withdrawn]).then(() => {
           timer.cancel();
           resolve();
         });

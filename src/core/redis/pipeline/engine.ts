@@ -1,6 +1,8 @@
 /** Executes Redis commands on an omnikv cluster, for all connections of one gateway. */
 
 import type { Client } from '../../client/index.js';
+import type { Grouped } from '../../keyspace/model/command-groups.js';
+import { CommandCounts } from '../../keyspace/statistics/command-counts.js';
 import { Subscriptions } from '../events/subscriptions.js';
 import { Users } from '../events/users.js';
 import { Waiters } from '../events/waiters.js';
@@ -13,6 +15,7 @@ import { Quorum } from '../requests/quorum.js';
 import { CommandTable } from './command-table.js';
 import { Pipeline, type PipelineContext } from './pipeline.js';
 import { ScriptCache } from './script-cache.js';
+import { SharedScripts } from './shared-scripts.js';
 import { TaskTurns } from './task-turns.js';
 
 export class Engine<C extends Connection> implements PipelineContext<C> {
@@ -26,11 +29,13 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
   readonly users: Users;
   readonly tasks: TaskTurns;
   readonly scripts: ScriptCache;
+  readonly sharedScripts: SharedScripts;
+  readonly calls = new CommandCounts();
 
   constructor(
     client: Client,
     ports: ClusterPorts,
-    connectionCommands: readonly ConnectionCommand<C>[],
+    connectionCommands: readonly Grouped<ConnectionCommand<C>>[],
     readonly limits: MemoryLimits,
   ) {
     this.scripts = new ScriptCache(limits.scriptBytes);
@@ -38,6 +43,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
     this.cluster = new Cluster(client, ports);
     this.quorum = new Quorum(client);
     this.batcher = new Batcher(this.cluster, this.quorum, limits.replyBytes);
+    this.sharedScripts = new SharedScripts(ports.scheduler, this.batcher, this.scripts);
     this.tasks = new TaskTurns(ports);
     this.keyListing = new KeyListing(this.batcher, limits.replyBytes);
     this.waiters = new Waiters(this.cluster, this.batcher);
@@ -53,6 +59,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
   close(): Promise<void> {
     this.waiters.close();
     this.users.close();
+    this.sharedScripts.close();
     return this.subscriptions.close();
   }
 }

@@ -8,6 +8,7 @@
 
 import type { Unit } from '../../keyspace/batch/batch.js';
 import { CHECK_TOPICS } from '../../keyspace/commands/pubsub.js';
+import { isSentinelChannel } from '../../keyspace/commands/sentinel-channels.js';
 import { findCommand } from '../../keyspace/commands/table.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 
@@ -22,7 +23,7 @@ const EXAMINED_BYTES = 256;
 export function waitsForQuorum({ commands, watches }: Unit): boolean {
   if (commands.some(isWorkerCommand)) return true;
   // A push comes from a producer, whose caller can handle an error.
-  if (commands.some(([name = '']) => /^[lr]push$/i.test(name))) return false;
+  if (commands.some(([name = '']) => findCommand(name)?.isProducer === true)) return false;
   return (
     commands.some(([, key = '']) => isWorkerName(key)) ||
     watches.some(({ key }) => isWorkerName(key))
@@ -32,9 +33,9 @@ export function waitsForQuorum({ commands, watches }: Unit): boolean {
 /** Scripts, blocking commands and subscriptions. */
 function isWorkerCommand(args: Arguments): boolean {
   // A Sentinel client whose subscription fails asks the next Sentinel.
-  if (args[0] === CHECK_TOPICS) return !args[2]!.startsWith('+');
+  if (args[0] === CHECK_TOPICS) return !isSentinelChannel(args[2] ?? '');
   const command = findCommand(args[0]!);
-  return command?.mayBlock === true || command?.name.startsWith('eval') === true;
+  return command?.mayBlock === true || command?.script !== undefined;
 }
 
 function isWorkerName(name: string): boolean {
