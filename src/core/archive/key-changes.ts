@@ -11,10 +11,10 @@ export interface KeyChange {
   readonly index: number;
   readonly timeMs: number;
   readonly db: number;
-  readonly change: 'created' | 'changed' | 'ttl' | 'deleted' | 'expired' | 'flushed' | 'swapped';
+  readonly change: 'created' | 'changed' | 'ttl' | 'deleted' | 'expired' | 'evicted' | 'flushed' | 'swapped';
 }
 
-type Cause = 'write' | 'ttl' | 'drop' | 'expiry' | 'flush' | 'swap';
+type Cause = 'write' | 'ttl' | 'drop' | 'expiry' | 'eviction' | 'flush' | 'swap';
 
 export interface KeySearch {
   readonly key: string;
@@ -58,7 +58,7 @@ function observe(replay: Replay, { key, onChange }: KeySearch): void {
       if (effect.kind === 'clear') add(effect.db, 'flush');
       else if (effect.kind === 'swap')
         for (const db of [effect.db, effect.otherDb]) add(db, 'swap');
-      else if ('db' in effect && effect.key === bytes) add(effect.db, causeOf(effect));
+      else if (effect.kind !== 'publish' && effect.kind !== 'notify' && effect.key === bytes) add(effect.db, causeOf(effect));
     },
   });
   replay.onApplied = (index) => {
@@ -71,6 +71,7 @@ function observe(replay: Replay, { key, onChange }: KeySearch): void {
 }
 
 function causeOf(effect: Effect): Cause {
+  if (effect.kind === 'drop' && effect.isEvicted === true) return 'eviction';
   if (effect.kind === 'drop') return effect.isExpired ? 'expiry' : 'drop';
   return effect.kind === 'expire' ? 'ttl' : 'write';
 }
@@ -83,6 +84,7 @@ function changeOf(
   if (!before && !after && !causes.has('write')) return undefined;
   if (causes.has('flush') && (before || !after)) return 'flushed';
   if (causes.has('swap')) return 'swapped';
+  if (!after && causes.has('eviction')) return 'evicted';
   if (!after) return causes.has('expiry') ? 'expired' : 'deleted';
   if (!before) return 'created';
   return causes.has('write') ? 'changed' : 'ttl';
