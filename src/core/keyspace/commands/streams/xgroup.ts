@@ -3,12 +3,7 @@
 import type { Stream } from '../../../kv/redis/stream/stream.js';
 import { MIN_ID } from '../../../kv/redis/stream/id.js';
 import { integerOf, optionOf } from '../../model/arguments.js';
-import {
-  writeCommand,
-  type Arguments,
-  type Command,
-  type Context,
-} from '../../model/positional.js';
+import { writeCommand, type Arguments, type Command, type Context } from '../../model/positional.js';
 import { CommandError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 import { boundArgument, idArgument, storedCounter, storedName } from './arguments.js';
