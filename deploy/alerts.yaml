@@ -109,7 +109,10 @@ groups:
           summary: '{{ $labels.instance }} will soon reject writes for lack of disk space.'
 
       - alert: OmnikvQuotaAlmostUsed
-        expr: max by (job) (omnikv_state_bytes / omnikv_quota_bytes) > 0.8
+        # A cache is meant to be full, so this alert and the next two subtract what can be evicted.
+        expr: >-
+          max by (job) ((omnikv_state_bytes - omnikv_evictable_bytes or omnikv_state_bytes)
+          / omnikv_quota_bytes) > 0.8
         for: 5m
         labels:
           severity: warning
@@ -118,8 +121,9 @@ groups:
 
       - alert: OmnikvMemoryAlmostUsed
         expr: >-
-          max by (job) (omnikv_memory_data_bytes / omnikv_memory_budget_bytes > 0.8
-          or omnikv_heap_data_bytes / omnikv_heap_budget_bytes > 0.8)
+          max by (job) (
+          (omnikv_memory_data_bytes - omnikv_evictable_bytes or omnikv_memory_data_bytes) / omnikv_memory_budget_bytes > 0.8
+          or (omnikv_heap_data_bytes - omnikv_evictable_bytes or omnikv_heap_data_bytes) / omnikv_heap_budget_bytes > 0.8)
         for: 5m
         labels:
           severity: warning
@@ -128,13 +132,33 @@ groups:
 
       - alert: OmnikvMemoryFull
         expr: >-
-          max by (job) (omnikv_memory_data_bytes / omnikv_memory_budget_bytes >= 1
-          or omnikv_heap_data_bytes / omnikv_heap_budget_bytes >= 1)
+          max by (job) (
+          (omnikv_memory_data_bytes - omnikv_evictable_bytes or omnikv_memory_data_bytes) / omnikv_memory_budget_bytes >= 1
+          or (omnikv_heap_data_bytes - omnikv_evictable_bytes or omnikv_heap_data_bytes) / omnikv_heap_budget_bytes >= 1)
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: '{{ $labels.job }} rejects writes for lack of memory. Run omnikv status.'
+
+      - alert: OmnikvBackupOld
+        # A cluster that was never backed up has no such series. Daily backups get two hours of slack.
+        expr: >-
+          min by (job) (omnikv_backup_age_seconds) > 26 * 3600
+          or (max by (job) (omnikv_uptime_seconds) > 26 * 3600 unless on (job) omnikv_backup_age_seconds)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} has had no backup for more than 26 hours. Run omnikv backup.'
+
+      - alert: OmnikvArchiveBehind
+        # An archive that has been silent for a week counts as given up.
+        expr: min by (job) (omnikv_backup_age_seconds{kind="archive"}) > 120 < 7 * 24 * 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind. Check omnikv backup --follow.
 
       - alert: OmnikvRedisUnavailable
         expr: max by (job) (omnikv_redis_is_ready) == 0

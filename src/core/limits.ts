@@ -490,6 +490,8 @@ export const REDIS_CHANGE_RECORDS = 512 * 1024;
 /** How much a node remembers of published messages, and of changes for blocked clients (G16). */
 export const REDIS_MESSAGE_HISTORY_BYTES = 32 * MiB;
 export const REDIS_KEY_HISTORY_BYTES = 2 * MiB;
+/** How much a node remembers of all changes, while a gateway has clients that cache (G35). */
+export const REDIS_WRITE_HISTORY_BYTES = 8 * MiB;
 
 /**
  * The limits on one Redis command or transaction. The bytes are those of all arguments: four of the
@@ -514,7 +516,7 @@ export const REDIS_SUBSCRIBER_BACKLOG_BYTES = 32 * MiB;
 export const MAX_GATEWAY_ARGUMENTS = 1_048_576;
 export const MAX_GATEWAY_COMMAND_BYTES = 6 * MiB;
 /** The replies of the commands that the gateway executes itself in one transaction. */
-export const MAX_GATEWAY_REPLY_BYTES = 8 * MiB;
+export const MAX_GATEWAY_REPLY_BYTES = 32 * MiB;
 /** What a Redis connection may buffer in each direction even when the gateway is short of memory. */
 export const REDIS_RESERVED_BYTES = 64 * KiB;
 /** Above this size of all unanswered commands, connections that use more than their reserve wait. */
@@ -532,8 +534,16 @@ export const MAX_REDIS_SCRIPTS = 10_000;
 export const MAX_REDIS_SCRIPT_CACHE_BYTES = 64 * MiB;
 /** The memory of one gateway's subscriptions. */
 export const MAX_REDIS_SUBSCRIPTION_BYTES = 256 * MiB;
+/** The memory of the keys that one gateway tracks for its clients. Beyond it, old ones are invalidated. */
+export const MAX_REDIS_TRACKING_BYTES = 128 * MiB;
+export const MAX_REDIS_TRACKED_PREFIXES = 256;
+/** A gateway that cannot confirm for this long that it follows the log invalidates all keys (G35). */
+export const REDIS_TRACKING_LEASE_MS = 3_000;
 /** The subscribers of a gateway that has died or lost the cluster still count for this long. */
 export const REDIS_SUBSCRIBERS_TTL_MS = 15_000;
+export const MAX_PASSWORD_BYTES = 1_024;
+/** The minimum for a password that a person chooses and that other hosts can guess at. */
+export const MIN_CHOSEN_PASSWORD_LENGTH = 16;
 /** What a Redis connection gets before it has authenticated, and how many may be in that state. */
 export const REDIS_AUTH_TIMEOUT_MS = 10_000;
 export const MAX_REDIS_BYTES_BEFORE_AUTH = 64 * KiB;
@@ -553,6 +563,11 @@ export const MAX_SNAPSHOT_PIECES_IN_FLIGHT = 8;
 
 /** A node closes a snapshot file that a client has not read from for this long. */
 export const SNAPSHOT_DOWNLOAD_IDLE_MS = 30_000;
+
+/** Writes that the leader appends within one such interval share a stamp. It divides a second (Y1). */
+export const STAMP_INTERVAL_MS = 10;
+/** An archive reads the log in pages of this size, which a single entry may exceed (R8). */
+export const LOG_PAGE_BYTES = 512 * KiB;
 
 /** The log lines that a server process keeps in memory, for `why` and `top` on other hosts. */
 export const MAX_RECENT_EVENTS = 200;

@@ -14,11 +14,12 @@
 
 import { assert, unreachable } from '../assert.js';
 import type { Configuration } from '../membership.js';
-import type {
-  Command,
-  CommandReply,
-  EffectsCommand,
-  OperationReply,
+import {
+  isOwnEffects,
+  type Command,
+  type CommandReply,
+  type EffectsCommand,
+  type OperationReply,
 } from './operations/command.js';
 import { wrongMachine, type Application } from './application.js';
 import type { EffectApplier } from './apply-effects.js';
@@ -50,6 +51,7 @@ export class KvStateMachine {
   #nowMs = 0;
   #wallMs = 0;
   #clockEndIdx = 0;
+  #stampMs = 0;
   /** Undefined until entry 0 has set their limits. */
   #tables: Tables | undefined;
   #appliedIdx = 0;
@@ -123,6 +125,11 @@ export class KvStateMachine {
     return { endIdx: this.#clockEndIdx, logMs: this.#nowMs, wallMs: this.#wallMs };
   }
 
+  /** The latest Unix time of all stamps, or 0 if the log has none (Y1). */
+  get stampMs(): number {
+    return this.#stampMs;
+  }
+
   /** Whether a TTL may be waiting for the clock entry that starts it. */
   get hasUnstartedTtls(): boolean {
     return this.#application.hasUnstartedTtls;
@@ -150,8 +157,9 @@ export class KvStateMachine {
   applyAhead(index: number, command: EffectsCommand, stepCount: number): boolean {
     if (this.#effects === undefined) {
       const effects = this.#effectsOf(index, command);
-      if (effects === undefined || !this.isNextOfSession(command.sessionId, command.sequence))
-        return true;
+      const counts =
+        isOwnEffects(command) || this.isNextOfSession(command.sessionId, command.sequence);
+      if (effects === undefined || !counts) return true;
       this.#effects = this.store.beginEffects(effects, index);
     }
     return this.#effects.run(stepCount);
@@ -206,6 +214,7 @@ export class KvStateMachine {
       this.#application.digestCoordination(digest);
     }
     if (this.#access !== NO_ACCESS) digest.encoded(accessStateField, this.#access);
+    if (this.#stampMs > 0) digest.number(this.#stampMs);
     return digest.hex();
   }
 
@@ -232,6 +241,7 @@ export class KvStateMachine {
         ...(coordination && { coordination }),
         ...(this.#access !== NO_ACCESS && { access: this.#access }),
         ...(machineName !== undefined && { machineName }),
+        ...(this.#stampMs > 0 && { stampMs: this.#stampMs }),
       },
       sessions: Array.from(sessions.sessions(), (session) => ({ ...session })),
       oneShots: [...oneShots.oneShots()],
@@ -260,6 +270,7 @@ export class KvStateMachine {
       this.#level = part.coordination?.level ?? BASE_LEVEL;
       this.#nowMs = part.coordination?.nowMs ?? 0;
       this.#wallMs = part.coordination?.wallMs ?? 0;
+      this.#stampMs = part.stampMs ?? 0;
       this.#application.beginLoading(part);
       this.#tables = {
         sessions: new SessionTable(sessionLimit),
@@ -323,6 +334,9 @@ export class KvStateMachine {
         this.#clockEndIdx = index + 1;
         this.#application.advance({ nowMs: this.#nowMs, wallMs: this.#wallMs }, index);
         return CONFIGURED;
+      case 'stamp':
+        this.#stampMs = Math.max(this.#stampMs, command.wallMs);
+        return CONFIGURED;
       case 'register':
         return tables.sessions.register(nonceKey(command.nonce), index);
       case 'request': {
@@ -362,10 +376,13 @@ export class KvStateMachine {
   #applyEffects(index: number, command: EffectsCommand, sessions: SessionTable): CommandReply {
     const effects = this.#effectsOf(index, command);
     if (effects === undefined) return CONFIGURED;
-    const verdict = sessions.classify(command.sessionId, command.sequence);
-    if (verdict.kind === 'answered') return verdict.reply;
+    const verdict = isOwnEffects(command)
+      ? undefined
+      : sessions.classify(command.sessionId, command.sequence);
+    if (verdict?.kind === 'answered') return verdict.reply;
     (this.#effects ?? this.store.beginEffects(effects, index)).run(Infinity);
     this.#effects = undefined;
+    if (verdict === undefined) return CONFIGURED;
     // A view would keep the whole entry in memory.
     const results = new Uint8Array(command.results);
     const answer: CommandReply = { kind: 'executed', reply: { kind: 'redisResults', results } };

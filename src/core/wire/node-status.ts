@@ -75,6 +75,8 @@ export interface NodeStatus {
    * The last measurement of the data disk. It counts as full when free space is below the reserve.
    */
   readonly disk?: DiskSpace;
+  /** The resident memory of the process. Older nodes omit this field. */
+  readonly memoryBytes?: number;
   /** The fault that is injected into this node's disk. */
   readonly diskFault?: DiskFault | undefined;
   /** The event loop delay during the last minute (R8). */
@@ -180,6 +182,11 @@ export interface StoreStatus {
   readonly longPollCount: number;
   readonly usedBytes: number;
   readonly quotaBytes: number | null;
+  /** The policy of each database that evicts, by its number. Absent before version 0.4.0. */
+  readonly eviction?: Readonly<Record<string, string>> | undefined;
+  /** The part of `usedBytes` that these policies may evict. */
+  readonly evictableBytes?: number | undefined;
+  readonly evictedKeyCount?: number | undefined;
 }
 
 /** What a running Redis gateway reports about itself. The counters begin at its start. */

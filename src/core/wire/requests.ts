@@ -29,6 +29,7 @@ import type { FlexibleQuorum } from '../membership.js';
 import { utf8ByteLength } from '../text.js';
 import type {
   AnswerBody,
+  BackupKind,
   ClientCommand,
   ClientRequestBody,
   Consistency,
@@ -158,12 +159,8 @@ const invitation = record<NewInvitation>({
   validForMs: uint,
 });
 const selector = record<KeySelector>({ key: bound('key'), isPrefix: bool });
-const eventsPoll = record<Omit<RequestOf<'redisEvents'>, 'kind'>>({
-  since: uint,
-  waitMs: uint,
-  wantsKeys: bool,
-  wantsMessages: bool,
-});
+/** Is added to the byte of `wantsMessages`. */
+const EXTENDED_POLL = 2;
 const messagesPiece = record<Omit<RequestOf<'redisMessages'>, 'kind'>>({
   index: uint,
   number: uint,
@@ -178,6 +175,7 @@ const uploadPiece = record<Omit<RequestOf<'redisUpload'>, 'kind'>>({
     read: (reader) => reader.bytes(MAX_REDIS_ENTRY_BYTES, 'piece'),
   },
 });
+const backupKind = oneOf<BackupKind>({ file: 1, archive: 2 }, 'kind of backup');
 const prefix = bound('prefix');
 const rowRange = record<RowRange>({ fromRow: uint, limit, prefix });
 const keys = list(keyField, MAX_KEYS_PER_READ);
@@ -428,6 +426,31 @@ export const REQUESTS = {
       position: reader.uint(),
     }),
   },
+  decidedLog: {
+    code: 40,
+    sinceVersion: LARGE_DATA_VERSION,
+    route: 'leader',
+    isRelayable: false,
+    handler: 'reader',
+    reply: 'decidedLog',
+    role: 'admin',
+    reachOf: () => ALL_DATA,
+    write: (writer, body) => writer.uint(body.fromIdx),
+    read: (reader) => ({ kind: 'decidedLog', fromIdx: reader.uint() }),
+  },
+  backupStored: {
+    code: 41,
+    sinceVersion: LARGE_DATA_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'gateway',
+    reply: 'pong',
+    role: 'admin',
+    // A credential that cannot take a backup must not silence the alert.
+    reachOf: () => ALL_DATA,
+    write: (writer, body) => backupKind.write(writer, body.backup),
+    read: (reader) => ({ kind: 'backupStored', backup: backupKind.read(reader) }),
+  },
   events: {
     code: 19,
     sinceVersion: NETWORK_VERSION,
@@ -545,8 +568,18 @@ export const REQUESTS = {
     role: 'reader',
     // The node leaves out the events outside the credential's prefix.
     reachOf: () => NO_DATA,
-    write: (writer, body) => eventsPoll.write(writer, body),
-    read: (reader) => ({ kind: 'redisEvents', ...eventsPoll.read(reader) }),
+    write: (writer, body) => {
+      writer.uint(body.since);
+      writer.uint(body.waitMs);
+      writer.bool(body.wantsKeys);
+      writer.u8(Number(body.wantsMessages) + (body.isExtended ? EXTENDED_POLL : 0));
+    },
+    read: (reader) => {
+      const poll = { since: reader.uint(), waitMs: reader.uint(), wantsKeys: reader.bool() };
+      const flags = reader.uintUpTo(EXTENDED_POLL + 1, 'flags of a poll');
+      const body = { kind: 'redisEvents', ...poll, wantsMessages: flags % 2 === 1 } as const;
+      return flags < EXTENDED_POLL ? body : { ...body, isExtended: true };
+    },
   },
   redisMessages: {
     code: 34,
@@ -601,9 +634,20 @@ export function isHandledBy<H extends Handler>(
  * connection.
  */
 export function versionOfRequest(body: ClientRequestBody): number {
+  if (body.kind === 'redisEvents' && body.isExtended) return LARGE_DATA_VERSION;
   if (body.kind !== 'execute' || body.command.kind === 'register')
     return REQUESTS[body.kind].sinceVersion;
   return versionOfLevel(levelOf(body.command.operation));
+}
+
+/**
+ * Returns a request that means the same to a node of this protocol version. An older node has no
+ * key-space notifications, so a poll need not ask it for them.
+ */
+export function bodyForVersion(body: ClientRequestBody, version: number): ClientRequestBody {
+  if (version >= LARGE_DATA_VERSION || body.kind !== 'redisEvents' || body.wantsKeys) return body;
+  const { kind, since, waitMs, wantsKeys, wantsMessages } = body;
+  return { kind, since, waitMs, wantsKeys, wantsMessages };
 }
 
 /** The least role that may send the request. */

@@ -23,8 +23,8 @@ function observed(): { state: RedisState; events: string[] } {
 }
 
 const drop = (key: string, isExpired = false): Effect => ({ kind: 'drop', db: 0, key, isExpired });
-const patch = (key: string, offset: number, bytes: string): Effect => ({
-  kind: 'patch',
+const patch = (key: string, offset: number, bytes: string) => ({
+  kind: 'patch' as const,
   db: 0,
   key,
   offset,
@@ -39,7 +39,7 @@ describe('the encoding of effects', () => {
   });
 
   it.each<[string, Effect]>([
-    ['database 18 is above 17', set('k', 'v', 18)],
+    ['database 19 is above 18', set('k', 'v', 19)],
     ['key length', set('k'.repeat(65_537), 'v')],
     ['value length', add('k', 'v'.repeat(MAX_REDIS_VALUE_BYTES + 1))],
     ['a patch is too long', patch('k', MAX_REDIS_VALUE_BYTES, 'v')],
@@ -53,6 +53,15 @@ describe('the encoding of effects', () => {
     expect(read).toThrow(DecodeFailure);
     expect(read).toThrow(reason);
   });
+});
+
+it.each([0, 1])('a patch can lengthen and shorten a string of database %i', (db) => {
+  const state = new RedisState();
+  const content = () => state.store.get('k')?.value.value ?? state.contentOf('k', db);
+  state.run([set('k', 'abcdef', db), { ...patch('k', 1, 'XYZ'), db, replacedCount: 1 }]);
+  expect(content()).toBe('aXYZcdef');
+  state.run([{ ...patch('k', 4, '-'), db, replacedCount: 3 }]);
+  expect(content()).toBe('aXYZ-f');
 });
 
 describe('strings of database 0', () => {

@@ -19,6 +19,7 @@ import type {
 } from '../../kv/redis/effect.js';
 import type { RedisEntry } from '../../kv/redis/redis-data.js';
 import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../limits.js';
+import { TOO_MANY_NATIVE_KEYS } from '../batch/results.js';
 import { conversionUnits, maxFlatSizeOf } from '../commands/common/costs.js';
 import type { Database, Meter, Ttl } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';
@@ -41,7 +42,11 @@ export interface ViewOwner extends Meter {
   requireLevel(level: number): void;
   /** Adds work to the budget, for a step that is certain to end in a change. */
   earn(units: number): void;
+  /** Counts a hit or a miss, if the running command only reads. */
+  noteLookup(key: ByteString, isFound: boolean): void;
   random(): number;
+  /** Reports that a command has fetched the value of a key, for the LRU policies. */
+  noteUse(db: number, key: ByteString): void;
   emit(effect: Effect): Collection | undefined;
   /** Removes a key whose deadline has passed. Returns false if the key must count as existing. */
   removeOverdue(db: number, key: ByteString, expiry: Expiry): boolean;
@@ -80,7 +85,9 @@ export class DatabaseView implements Database {
   }
 
   get(key: ByteString): RedisValue | undefined {
-    return this.#find(key)?.value;
+    const value = this.#find(key)?.value;
+    if (value !== undefined) this.#owner.noteUse(this.index, key);
+    return value;
   }
 
   has(key: ByteString): boolean {
@@ -118,13 +125,16 @@ export class DatabaseView implements Database {
     if (newTtl !== undefined) this.expire(key, newTtl);
   }
 
-  patch(key: ByteString, offset: number, bytes: ByteString): number {
-    const length = Math.max(this.string(key)?.length ?? 0, offset + bytes.length);
+  patch(key: ByteString, offset: number, bytes: ByteString, count = bytes.length): number {
+    const restLength = Math.max(0, (this.string(key)?.length ?? 0) - offset - count);
+    const length = offset + bytes.length + restLength;
+    const replacedCount = count === bytes.length ? undefined : count;
+    if (replacedCount !== undefined) this.#owner.requireLevel(LARGE_DATA_LEVEL);
     checkValueSize(length, this.#owner);
     // Every node copies the whole string when it applies the effect.
     this.#owner.earn(length >> 2);
     this.#owner.charge(length >> 3);
-    this.#write({ kind: 'patch', db: this.index, key, offset, bytes });
+    this.#write({ kind: 'patch', db: this.index, key, offset, bytes, replacedCount });
     return length;
   }
 
@@ -233,6 +243,7 @@ export class DatabaseView implements Database {
     const length = typeof entry?.value === 'string' ? entry.value.length : 0;
     const valueLength = length > MAX_VALUE_BYTES ? 0 : length;
     owner.charge(LOOKUP_UNITS + (key.length >> 2) + Math.floor(valueLength / BYTES_PER_UNIT));
+    owner.noteLookup(key, entry !== undefined && !isDue(entry.expiry, owner.logMs));
     if (entry === undefined || !isDue(entry.expiry, owner.logMs)) return entry;
     // Only a clock entry ends a gateway's record, because its renewal may be waiting (V15).
     if (this.index === SUBSCRIPTIONS_DATABASE) return entry;
@@ -275,9 +286,8 @@ export class DatabaseView implements Database {
       this.#owner.requireLevel(LARGE_DATA_LEVEL);
     } catch (error) {
       if (!(error instanceof DiscardError)) throw error;
-      // Gateways recognise the beginning of this text, and then delete the keys in parts.
       throw new DiscardError(
-        'ERR too many native keys for one atomic step until every node is upgraded: flush database 0 outside MULTI and scripts',
+        `${TOO_MANY_NATIVE_KEYS} for one atomic step until every node is upgraded: flush database 0 outside MULTI and scripts`,
       );
     }
     this.#write({ kind: 'clear', db: 0, hasNative: true });

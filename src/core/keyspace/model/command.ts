@@ -18,6 +18,8 @@ export interface CommandSignature {
   readonly arity: number;
   /** The arity of each subcommand, by its name in lower case. Other subcommands are rejected. */
   readonly subcommands?: Readonly<Record<string, number>>;
+  /** The feature of Redis that the other subcommands belong to, for their error. */
+  readonly lacks?: string;
 }
 
 /** Where COMMAND INFO says that the keys are. A negative `last` counts from the end. */
@@ -28,6 +30,22 @@ export const ONE_KEY: KeyPositions = [1, 1, 1];
 export const TWO_KEYS: KeyPositions = [1, 2, 1];
 export const ALL_KEYS: KeyPositions = [1, -1, 1];
 
+/** Keys whose positions depend on the arguments. */
+export type MovableKeys =
+  /** The argument at this position is the number of the keys that follow it. */
+  | { readonly kind: 'counted'; readonly at: number }
+  /** The first half of the arguments after STREAMS, whose earliest position is `from`. */
+  | { readonly kind: 'streams'; readonly from: number }
+  /** A destination follows the last of these keywords among the options, which begin at `from`. */
+  | { readonly kind: 'store'; readonly from: number; readonly keywords: readonly string[] }
+  /** The keys that the patterns of SORT name, which depend on the data, and the key after its STORE. */
+  | { readonly kind: 'sort' };
+
+/** For a command whose argument at this position is the number of the keys that follow it. */
+export function countedKeys(at: number, keys = NO_KEYS): Pick<Command, 'keys' | 'movableKeys'> {
+  return { keys, movableKeys: { kind: 'counted', at } };
+}
+
 export interface Command extends CommandSignature {
   /**
    * A `read` has no effects, so it needs no log entry. A `write` needs the role of a writer. A
@@ -35,12 +53,27 @@ export interface Command extends CommandSignature {
    */
   readonly access: 'read' | 'write' | 'script';
   readonly keys: KeyPositions;
+  readonly movableKeys?: MovableKeys;
+  /** The command runs the script in its first argument. `twin` is the command for the other form. */
+  readonly script?: { readonly takes: 'body' | 'sha1'; readonly twin: string };
   /** The command may call `Context.block`, so the later commands of its connection must wait. */
   readonly mayBlock?: boolean;
+  /** Without this keyword, in lower case, the command never blocks, and can be pipelined. */
+  readonly blocksOnlyWith?: string;
+  /** The command enqueues a job. Its caller can handle an error, so it waits for no quorum (G31). */
+  readonly isProducer?: boolean;
+  /** The reply may depend on the numbers of subscribers, so the gateway's must be current (G18). */
+  readonly countsSubscribers?: boolean;
+  /** The command empties databases. Below feature level 5, the gateway may have to do that in parts. */
+  readonly isFlush?: boolean;
+  /** Outside MULTI, the gateway collects the reply page by page, so that the leader is not held up. */
+  readonly listsKeys?: boolean;
   /** Scripts may not call the command. */
   readonly isBannedInScripts?: boolean;
   /** Only a gateway sends the command. Clients and scripts find it unknown. */
   readonly isInternal?: boolean;
+  /** The client's command for which a gateway sends this internal one, as statistics name it. */
+  readonly standsFor?: string;
   /**
    * Executes the command, whose arity has been checked. It may throw a `CommandError`, which keeps
    * its earlier effects, so it checks its arguments and the types of its keys first.
@@ -92,8 +125,12 @@ export interface Context extends Meter {
   readonly isRetry: boolean;
   /** Whether a script has called the command. */
   readonly isInScript: boolean;
+  /** The serial number of the user's credential, or 0 for the gateway's own. */
+  readonly user: number;
   /** For commands that omit what the user may not see. Each access is checked in any case. */
   readonly rights: Rights;
+  /** The feature level of the state, for a command that does without what an older node lacks. */
+  readonly level: number;
   /** What the store uses and may use under the quota. */
   readonly usage: { readonly usedBytes: number; readonly quotaBytes: number | undefined };
 
@@ -162,8 +199,11 @@ export interface Database {
 
   /** Replaces whatever the key holds. `ttl` is at least 1 ms, or `keep`, or undefined for none. */
   set(key: ByteString, value: ByteString, ttl?: number | Ttl | 'keep'): void;
-  /** Overwrites part of a string, which is created or padded with zeros. Returns the new length. */
-  patch(key: ByteString, offset: number, bytes: ByteString): number;
+  /**
+   * Overwrites part of a string, which is created or padded with zeros. If `replacedCount` differs from
+   * the number of `bytes`, the rest of the string moves. Returns the new length.
+   */
+  patch(key: ByteString, offset: number, bytes: ByteString, replacedCount?: number): number;
   /** Sets or (undefined) removes the TTL of a key that exists. */
   expire(key: ByteString, ttl: number | Ttl | undefined): void;
   /** Returns whether the key existed. */

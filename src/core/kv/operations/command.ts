@@ -54,6 +54,8 @@ export type Command =
    * leader's Unix time, which a restore uses (D41) and a user's machine may read.
    */
   | { readonly kind: 'clock'; readonly logMs: number; readonly wallMs: number }
+  /** The leader's Unix time when it appended the writes that follow. Only an archive uses it (Y1). */
+  | { readonly kind: 'stamp'; readonly wallMs: number }
   | EffectsCommand
   | PartCommand
   /** Raises the feature level, which says which operations all nodes support. */
@@ -85,6 +87,16 @@ export interface PartCommand {
   /** The size of the preceding parts. */
   readonly offset: number;
   readonly bytes: Uint8Array;
+}
+
+/** The entry of effects that the leader has created for no client, from feature level 5 on (G38). */
+export function ownEffects(index: number, effects: Uint8Array): EffectsCommand {
+  return { kind: 'effects', index, sessionId: 0, sequence: 0, effects, results: new Uint8Array(0) };
+}
+
+/** No session has the id 0, and the entry of a client that names it has results. */
+export function isOwnEffects({ sessionId, results }: EffectsCommand): boolean {
+  return sessionId === 0 && results.length === 0;
 }
 
 export function isClientCommand(command: Command): command is ClientCommand {

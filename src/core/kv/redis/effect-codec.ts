@@ -10,6 +10,7 @@ import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
 import { readTtl, writeTtl } from '../model/expiry.js';
 import {
+  MAX_EVENT_NAME_BYTES,
   MAX_LONG_TTL_MS,
   MAX_REDIS_KEY_BYTES,
   MAX_REDIS_VALUE_BYTES,
@@ -28,11 +29,16 @@ const TAGS = {
   clear: 6,
   swap: 7,
   publish: 8,
+  notify: 11,
 } as const satisfies Record<Exclude<Effect['kind'], 'edit'>, number>;
 /** This tag is a whole effect: it clears database 0 together with the native keys. */
 const CLEAR_WITH_NATIVE = 9;
 /** An `expire` that ends with its Unix time, from feature level 5 on. */
 const EXPIRE_AT_TAG = 10;
+/** A `drop` ends with 0 for a deleted key, 1 for an expired one, or this. */
+const EVICTED = 2;
+/** A `patch` that ends with the number of bytes that it replaces, from feature level 5 on. */
+const SPLICE_TAG = 15;
 
 export function writeEffect(writer: ByteWriter, effect: Effect): void {
   if (effect.kind === 'clear' && effect.hasNative === true) {
@@ -40,6 +46,7 @@ export function writeEffect(writer: ByteWriter, effect: Effect): void {
     return;
   }
   if (effect.kind === 'expire' && effect.unixMs !== undefined) writer.u8(EXPIRE_AT_TAG);
+  else if (effect.kind === 'patch' && effect.replacedCount !== undefined) writer.u8(SPLICE_TAG);
   else writer.u8(effect.kind === 'edit' ? formatOfEdit(effect.edit).tag : TAGS[effect.kind]);
   if (effect.kind === 'publish') {
     writer.byteString(effect.channel);
@@ -48,7 +55,10 @@ export function writeEffect(writer: ByteWriter, effect: Effect): void {
   }
   writer.uint(effect.db);
   if (effect.kind === 'swap') writer.uint(effect.otherDb);
-  else if (effect.kind !== 'clear') writeKeyEffect(writer, effect);
+  else if (effect.kind === 'notify') {
+    writer.byteString(effect.key);
+    writer.byteString(effect.event);
+  } else if (effect.kind !== 'clear') writeKeyEffect(writer, effect);
 }
 
 /** Yields the effects of an entry. Throws `DecodeFailure` when it reaches malformed bytes. */
@@ -70,15 +80,20 @@ export function readEffect(reader: ByteReader): Effect {
   switch (tag) {
     case TAGS.set:
       return { kind: 'set', db, key, value: readElement(reader), keepsTtl: reader.bool() };
-    case TAGS.patch: {
+    case TAGS.patch:
+    case SPLICE_TAG: {
       const offset = reader.uint();
       const bytes = readElement(reader);
       if (offset + bytes.length > MAX_REDIS_VALUE_BYTES)
         throw new DecodeFailure('a patch is too long');
-      return { kind: 'patch', db, key, offset, bytes };
+      if (tag === TAGS.patch) return { kind: 'patch', db, key, offset, bytes };
+      return { kind: 'patch', db, key, offset, bytes, replacedCount: reader.uint() };
     }
-    case TAGS.drop:
-      return { kind: 'drop', db, key, isExpired: reader.bool() };
+    case TAGS.drop: {
+      const cause = reader.uintUpTo(EVICTED, 'cause of a drop');
+      if (cause === EVICTED) return { kind: 'drop', db, key, isExpired: false, isEvicted: true };
+      return { kind: 'drop', db, key, isExpired: cause === 1 };
+    }
     case TAGS.copy:
       return { kind: 'copy', db, key, fromDb: readDatabase(reader), fromKey: readRedisKey(reader) };
     case TAGS.expire:
@@ -88,6 +103,8 @@ export function readEffect(reader: ByteReader): Effect {
       if (ttlMs === undefined || unixMs === 0) throw new DecodeFailure('an expiry time of 0');
       return { kind: 'expire', db, key, ttlMs, unixMs };
     }
+    case TAGS.notify:
+      return { kind: 'notify', db, key, event: readEventName(reader) };
     default:
       return { kind: 'edit', db, key, edit: formatOfTag(tag).read(reader) };
   }
@@ -101,6 +118,10 @@ export function readRedisKey(reader: ByteReader): ByteString {
   return reader.recurringByteString(MAX_REDIS_KEY_BYTES, 'key length');
 }
 
+function readEventName(reader: ByteReader): string {
+  return reader.recurringByteString(MAX_EVENT_NAME_BYTES, 'event length');
+}
+
 function writeKeyEffect(writer: ByteWriter, effect: KeyEffect): void {
   writer.byteString(effect.key);
   switch (effect.kind) {
@@ -111,9 +132,10 @@ function writeKeyEffect(writer: ByteWriter, effect: KeyEffect): void {
     case 'patch':
       writer.uint(effect.offset);
       writer.byteString(effect.bytes);
+      if (effect.replacedCount !== undefined) writer.uint(effect.replacedCount);
       return;
     case 'drop':
-      writer.bool(effect.isExpired);
+      writer.uint(effect.isEvicted === true ? EVICTED : Number(effect.isExpired));
       return;
     case 'copy':
       writer.uint(effect.fromDb);

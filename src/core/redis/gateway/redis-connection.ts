@@ -20,14 +20,18 @@ import {
 } from '../../limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import type { ByteString } from '../../codec/byte-string.js';
+import type { Arguments } from '../../keyspace/model/command.js';
 import type { ProtocolVersion } from '../../keyspace/model/reply.js';
+import { fullNameOf } from '../../keyspace/model/signature.js';
 import type { ClientState, GatewayState, ReplyMode } from '../commands/client-state.js';
+import { stopTracking } from '../commands/tracking-commands.js';
 import type { ConnectedUser } from '../events/users.js';
-import type { Connection } from '../model/connection.js';
+import type { Connection, Shown } from '../model/connection.js';
 import type { Push, SharedBytes } from '../model/push.js';
 import { memoryOf } from '../model/units.js';
 import type { Pipeline } from '../pipeline/pipeline.js';
 import { RequestParser, type Request, type RequestError } from '../resp/request-parser.js';
+import type { Tracker } from '../tracking/tracker.js';
 import type { MemoryBudget, MemoryUser } from './memory-budget.js';
 import { ReplyQueue } from './reply-queue.js';
 import type { Unauthenticated } from './unauthenticated.js';
@@ -78,6 +82,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   activeAtMs: number;
   isAuthenticated = false;
   login: ConnectedUser | undefined;
+  tracker: Tracker | undefined;
   user = 0;
   protocol: ProtocolVersion = 2;
   db = 0;
@@ -180,20 +185,30 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     return this.unreadBytes > this.#context.budget.unreadLimit(this, this.isAuthenticated);
   }
 
+  noteCommand(command: Shown, args: Arguments): void {
+    this.lastCommand = fullNameOf(command, args);
+    this.gateway.monitors.show(this, command, args);
+  }
+
   reply(bytes: ByteString): void {
     if (this.isClosing) return;
     this.gateway.totals.countReply(bytes);
     this.#unansweredBytes -= this.#commandSizes[this.#answeredCount++] ?? 0;
     if (this.replyMode === 'on') this.#write(bytes);
     else if (this.replyMode !== 'off') this.replyMode = this.replyMode === 'skip' ? 'on' : 'skip';
+    this.tracker?.afterReply();
     if (this.#isQuitting) this.#stopExecuting();
   }
 
-  /** Messages cannot wait as commands do, so a subscriber that reads too slowly is disconnected. */
   push(message: Push): void {
+    this.pushBytes(message.encodedFor(this.protocol));
+  }
+
+  /** Messages cannot wait as commands do, so a client that reads them too slowly is disconnected. */
+  pushBytes(bytes: ByteString | SharedBytes): void {
     if (this.isClosing) return;
     if (this.unreadBytes > this.gateway.limits.unreadBytes) this.evict();
-    else this.#write(message.encodedFor(this.protocol));
+    else this.#write(bytes);
   }
 
   flush(): void {
@@ -215,6 +230,8 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   reset(): void {
     this.#pipeline.reset();
+    stopTracking(this);
+    this.gateway.monitors.remove(this);
     this.protocol = 2;
     this.db = 0;
     this.replyMode = 'on';
@@ -257,6 +274,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
     this.#phase = 'closed';
     this.#pipeline.close();
     void this.gateway.subscriptions.remove(this);
+    stopTracking(this);
     this.#cancelTimer();
     this.#probeTimer?.cancel();
     this.#queue.clear();
@@ -276,6 +294,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   #setLogin(login: ConnectedUser | undefined): void {
     if (login?.serial === this.login?.serial) return;
+    this.gateway.monitors.remove(this);
     this.gateway.users.remove(this.user, this);
     this.login = login;
     this.user = login?.serial ?? 0;
@@ -283,6 +302,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   }
 
   #onData(chunk: Buffer): void {
+    this.gateway.totals.inputBytes += chunk.length;
     if (!this.isAuthenticated) this.#beforeAuth.sizeBytes += chunk.length;
     // A closing connection reads and discards its input. Unread input would reset a TCP connection,
     // and the client could lose the last replies.
@@ -334,6 +354,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   #send(bytes: ByteString | SharedBytes): void {
     if (this.#phase === 'closed') return;
+    this.gateway.totals.outputBytes += (typeof bytes === 'string' ? bytes : bytes.buffer).length;
     this.#queue.push(bytes);
     this.#context.budget.setUnread(this, this.unreadBytes);
   }
@@ -434,7 +455,8 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
 
   #waitsForReader(): boolean {
     if (this.#phase === 'flushing' || this.isCongested) return true;
-    return this.unreadBytes > REDIS_SUBSCRIBER_BACKLOG_BYTES && this.isSubscribed;
+    if (this.unreadBytes <= REDIS_SUBSCRIBER_BACKLOG_BYTES) return false;
+    return this.isSubscribed || this.gateway.monitors.has(this);
   }
 
   /** The client has read nothing for a long time. Its limit may have risen meanwhile. */

@@ -11,26 +11,26 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { OmnikvError } from '../../errors.js';
 import { unitBytes, type Unit } from '../../keyspace/batch/batch.js';
 import type { BatchResult, UnitResult } from '../../keyspace/batch/results.js';
+import { findCommand } from '../../keyspace/commands/table.js';
 import { MAX_REDIS_WAITING_BYTES, REDIS_BATCH_BYTES } from '../../limits.js';
 import type { Subscriptions } from '../events/subscriptions.js';
 import type { Waiter } from '../events/waiter.js';
 import type { Waiters } from '../events/waiters.js';
 import type { Connection } from '../model/connection.js';
-import { encodeError } from '../model/encode-reply.js';
+import { encodeError, isError } from '../model/encode-reply.js';
 import { MAX_UNIT_BYTES } from '../model/units.js';
 import { isNoOp, RESUBMIT_MS, type Run } from '../requests/batcher.js';
-import type { Cluster } from '../requests/cluster.js';
 import { isUnavailable, isUnknownOutcome } from '../requests/failures.js';
 import { deleteNativeKeys } from '../requests/native-flush.js';
 import { waitsForQuorum } from '../requests/outage-policy.js';
 import { Inbox, type Incoming } from './inbox.js';
-import { encodeDiscarded, encodeFailure, type Outcome, type Plan, type Step } from './plan.js';
+import { encodeDiscarded, encodeFailure, type Plan, type Step, type Task } from './plan.js';
 import { Planner, type PlannerContext } from './planner.js';
 import { withBodies } from './script-cache.js';
+import { withTracking } from './tracked-plans.js';
 
 /** What the pipelines of one gateway share. */
 export interface PipelineContext<C> extends PlannerContext<C> {
-  readonly cluster: Cluster;
   readonly waiters: Waiters;
   readonly subscriptions: Subscriptions;
 }
@@ -175,14 +175,19 @@ export class Pipeline<C extends Connection> implements Run {
     return this.#hasGivenUp && (delayMs > RESEND_MS || this.#awaitsQuorum);
   }
 
-  answered({ results, stop, sinceIdx }: BatchResult): void {
+  answered({ results, stop, sinceIdx }: BatchResult, isAlone = false): void {
+    const hasOwnEntry = isAlone && !this.isRead;
     const plans = this.#endRun();
     let next = 0;
     for (let at = 0; at < plans.length && !this.#isClosed; at++) {
       const plan = plans[at]!;
       if (typeof plan === 'string') this.#connection.reply(plan);
-      else if (next < results.length) this.#onResult(plan, results[next++]!, sinceIdx);
-      else {
+      else if (next < results.length) {
+        const { unit, isTracked } = plan;
+        const result = results[next++]!;
+        this.#connection.tracker?.beforeReply({ unit, result, isTracked, sinceIdx, hasOwnEntry });
+        this.#onResult(plan, result, sinceIdx);
+      } else {
         this.#planned.push(...plans.slice(at + 1).reverse(), this.#adapt(plan, stop));
         break;
       }
@@ -234,7 +239,12 @@ export class Pipeline<C extends Connection> implements Run {
     if (this.#planned.length > 0) return this.#planned.pop();
     const item = this.#inbox.shift();
     if (item === undefined) return undefined;
-    return typeof item === 'string' ? this.#planner.reject(item) : this.#planner.plan(item);
+    if (typeof item === 'string') return this.#planner.reject(item);
+    const plan = this.#planner.plan(item);
+    const { tracker } = this.#connection;
+    if (tracker === undefined) return plan;
+    const sent = { command: this.#context.table.find(item[0]!), args: item };
+    return withTracking(plan, sent, tracker, this.#connection, this.queuedCount !== undefined);
   }
 
   #startNext(): void {
@@ -322,9 +332,12 @@ export class Pipeline<C extends Connection> implements Run {
 
   /** Only the last step of a run can make the pipeline busy again. */
   #onResult(step: Step, result: UnitResult, sinceIdx: number): void {
-    const { waiters, scripts } = this.#context;
+    const { waiters, sharedScripts } = this.#context;
+    if (step.bodies !== undefined) {
+      sharedScripts.noteRun(step.unit.user, step.bodies, !hasSucceeded(result, step.unit));
+    }
     if (result.kind === 'blocked') this.#block(step, result, sinceIdx);
-    else if (result.kind === 'discarded') this.#onDiscarded(step, result.error);
+    else if (result.kind === 'discarded') this.#onDiscarded(step, result);
     else if (isNoOp(result)) this.#abort();
     else {
       if (waiters.hasWaiters && !step.isRead) waiters.noteWrite(step.unit, sinceIdx);
@@ -333,15 +346,12 @@ export class Pipeline<C extends Connection> implements Run {
         this.#settle(step.finish?.(replies) ?? `*${replies.length}\r\n${replies.join('')}`);
         return;
       }
-      if (step.bodies !== undefined && result.reply.startsWith('-ERR Error compiling script')) {
-        for (const sha1 of step.bodies.keys()) scripts.delete(step.unit.user, sha1);
-      }
       this.#connection.reply(result.reply);
     }
   }
 
-  #onDiscarded(step: Step, error: ByteString): void {
-    if (!error.startsWith('ERR too many native keys') || step.nativeFlushesLeft-- <= 0) {
+  #onDiscarded(step: Step, { error, cause }: Extract<UnitResult, { kind: 'discarded' }>): void {
+    if (cause !== 'tooManyNativeKeys' || step.nativeFlushesLeft-- <= 0) {
       this.#connection.reply(encodeDiscarded(step.unit, error));
       return;
     }
@@ -370,7 +380,7 @@ export class Pipeline<C extends Connection> implements Run {
     this.#waiter = this.#context.waiters.add({ unit, isRead, result, sinceIdx, onEnd });
   }
 
-  #settle(outcome: Outcome): void {
+  #settle(outcome: ReturnType<Task['run']>): void {
     if (typeof outcome === 'string') {
       this.#connection.reply(outcome);
       return;
@@ -397,6 +407,12 @@ export class Pipeline<C extends Connection> implements Run {
   }
 }
 
+/** An EXEC that a watched key has aborted, like a dropped unit, has run none of its commands. */
+function hasSucceeded(result: UnitResult, { isTransaction }: Unit): boolean {
+  if (result.kind === 'transaction') return !result.replies.some(isError);
+  return result.kind === 'reply' && !isTransaction && !isNoOp(result) && !isError(result.reply);
+}
+
 function countsSubscribers({ commands }: Unit): boolean {
-  return commands.some(([name = '']) => /^(?:s?publish|pubsub|eval)/i.test(name));
+  return commands.some(([name = '']) => findCommand(name)?.countsSubscribers === true);
 }

@@ -2,20 +2,27 @@
 
 import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
 import type { Login } from '../../keyspace/model/command.js';
+import { DiscardError } from '../../keyspace/model/errors.js';
 import type { Rights } from '../../keyspace/model/rights.js';
 import type { AccessState, StoredUser } from '../../kv/model/access.js';
 import type { StateMachine } from '../ports/state-machine.js';
+import { isSameHash, type ChosenPasswords } from './chosen-passwords.js';
 
 const NO_HASH = '-'.repeat(64);
+/** Clients take this code for a failed connection, and try again. */
+const NOT_VERIFIED = 'LOADING omnikv is still verifying the password';
 
 export class UserIndex {
   readonly #stateMachine: Pick<StateMachine, 'access'>;
+  readonly #passwords: ChosenPasswords;
   #indexed: AccessState['users'];
   #byName = new Map<ByteString, StoredUser>();
+  #names = new Map<number, ByteString>();
   #rights = new Map<number, Rights>();
 
-  constructor(stateMachine: Pick<StateMachine, 'access'>) {
+  constructor(stateMachine: Pick<StateMachine, 'access'>, passwords: ChosenPasswords) {
     this.#stateMachine = stateMachine;
+    this.#passwords = passwords;
   }
 
   rightsOf(serial: number): Rights | undefined {
@@ -23,10 +30,22 @@ export class UserIndex {
     return this.#rights.get(serial);
   }
 
+  /** A client with the rights of its gateway has the serial number 0, and is `default` in Redis. */
+  nameOf(serial: number): ByteString {
+    this.#update();
+    return this.#names.get(serial) ?? 'default';
+  }
+
+  /** Throws a `DiscardError` while a chosen password is being verified. */
   logIn(name: ByteString, passwordHash: ByteString): Login | undefined {
     this.#update();
     const user = this.#byName.get(name);
-    if (!isSameHash(user?.passwordHash ?? NO_HASH, passwordHash)) return undefined;
+    const isRight =
+      user?.salt === undefined
+        ? isSameHash(user?.passwordHash ?? NO_HASH, passwordHash)
+        : this.#passwords.check(user, passwordHash);
+    if (isRight === undefined) throw new DiscardError(NOT_VERIFIED);
+    if (!isRight) return undefined;
     return user && { serial: user.serial, rights: this.#rights.get(user.serial)! };
   }
 
@@ -35,19 +54,11 @@ export class UserIndex {
     if (users === this.#indexed) return;
     this.#indexed = users;
     this.#byName = new Map(users?.map((user) => [user.name, user]));
+    this.#names = new Map(users?.map(({ serial, name }) => [serial, name]));
     this.#rights = new Map(
       users?.map(({ serial, role, prefix, db }) => {
         return [serial, { mayWrite: role === 'writer', prefix: bytesOfText(prefix), db }];
       }),
     );
   }
-}
-
-/** Examines every digit, so that the duration does not reveal where the first difference is. */
-function isSameHash(expected: string, given: ByteString): boolean {
-  let difference = expected.length ^ given.length;
-  for (let at = 0; at < expected.length; at++) {
-    difference |= expected.charCodeAt(at) ^ given.charCodeAt(at);
-  }
-  return difference === 0;
 }

@@ -45,6 +45,7 @@ function decrementBy(args: ArgumentCursor, context: Context): Reply {
 function increment(context: Context, key: ByteString, by: Integer): Reply {
   const sum = addIntegers(exactIntegerOf(context.db.string(key) ?? '0'), by);
   context.db.set(key, String(sum), 'keep');
+  context.notify('string', 'incrby', key);
   return sum;
 }
 
@@ -54,5 +55,6 @@ function incrementByFloat(args: ArgumentCursor, context: Context): Reply {
   const old = longDoubleOf(context, context.db.string(key) ?? '0');
   const sum = addFloats(old, longDoubleOf(context, args.next()));
   context.db.set(key, sum, 'keep');
+  context.notify('string', 'incrbyfloat', key);
   return sum;
 }
