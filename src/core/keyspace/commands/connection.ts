@@ -1,12 +1,7 @@
 /** The commands without data that a transaction or a script can contain. */
 
 import type { ArgumentCursor } from '../model/argument-cursor.js';
-import {
-  NO_KEYS,
-  readCommand,
-  type Command,
-  type Context,
-} from '../model/command.js';
+import { NO_KEYS, readCommand, type Command, type Context } from '../model/command.js';
 import { CommandError, wrongArity } from '../model/errors.js';
 import type { Reply } from '../model/reply.js';
 

@@ -3,11 +3,7 @@
 import type { ByteString } from '../../../codec/byte-string.js';
 import { MIN_I64 } from '../../../kv/model/signed.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import {
-  writeCommand,
-  type Command,
-  type Context,
-} from '../../model/command.js';
+import { writeCommand, type Command, type Context } from '../../model/command.js';
 import { CommandError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import {
