@@ -36,7 +36,7 @@ export function* sampleCommands(size: number): Generator<Arguments> {
     words('XDEL stream 3-7 6-7'),
     words('XTRIM stream MINID 2'),
     words('XADD rewound 18446744073709551615-18446744073709551615 f v'),
-    words('XDEL rewound 18446744073709551615-18446744073709551615'),
+    words('XTRIM rewound MAXLEN 0'),
     words('XSETID rewound 5'),
     words('SELECT 15'),
     words('SET native other'),

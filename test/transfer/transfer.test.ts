@@ -138,6 +138,16 @@ describe('a writer', () => {
     expect(writer.keyCount).toBe(0);
   });
 
+  it('keeps the last id of a stream, even if a higher one was deleted', async () => {
+    const redis = new LocalRedis();
+    const writer = new KeyWriter(localClient(redis), {});
+    const counters = { lastId: '5-0', entriesAdded: 1, maxDeletedId: '9-0' };
+    const value = [{ kind: 'counters', ...counters }] as const;
+    await writer.write({ ...piece, content: { type: 'stream', value } });
+    await writer.flush();
+    expect(redis.run('XADD', 'k', '5-*', 'f', 'v')).toBe('$3\r\n5-1\r\n');
+  });
+
   it('completes a key whose last page is empty, and removes one that is abandoned', async () => {
     const redis = new LocalRedis();
     const writer = new KeyWriter(localClient(redis), {});

@@ -60,14 +60,12 @@ function streamCommands(key: ByteString, items: readonly StreamItem[]): Argument
       case 'entry':
         return [['XADD', key, item.id, ...item.fields]];
       case 'counters': {
-        // XSETID can leave the last id below the highest deleted one, but not in a single call.
+        // Redis 7.0 lets the last id fall below the highest deleted one, which XSETID here rejects.
+        // Lowering the latter changes no lag, because no entry is above the last id.
         const { lastId, entriesAdded, maxDeletedId } = item;
-        const highest = rankOfId(maxDeletedId) > rankOfId(lastId) ? maxDeletedId : lastId;
-        const counters = ['ENTRIESADDED', String(entriesAdded), 'MAXDELETEDID', maxDeletedId];
-        return [
-          ['XSETID', key, highest, ...counters],
-          ['XSETID', key, lastId],
-        ];
+        const deletedId = rankOfId(maxDeletedId) > rankOfId(lastId) ? lastId : maxDeletedId;
+        const counters = ['ENTRIESADDED', String(entriesAdded), 'MAXDELETEDID', deletedId];
+        return [['XSETID', key, lastId, ...counters]];
       }
     }
   });
