@@ -35,8 +35,8 @@ export class CostlyWorld extends RedisWorld {
   constructor(...args: ConstructorParameters<typeof RedisWorld>) {
     super(...args);
     for (const command of ['strlen', 'persist']) {
-      const spy = vi.spyOn(findCommand(command)!, 'run').mockImplementation(([, text], context) => {
-        const { name, units, ms = 0, makesProgress } = JSON.parse(text!) as Cost & { name: string };
+      const spy = vi.spyOn(findCommand(command)!, 'run').mockImplementation((args, context) => {
+        const { name, units, ms = 0, makesProgress } = JSON.parse(args.next()) as Cost & { name: string };
         for (let done = 0; done < units; done += STEP_UNITS) {
           if (makesProgress === true)
             for (let at = 0; at < 25; at++) context.db.set('progress', '');

@@ -36,8 +36,6 @@ const offer: fc.Arbitrary<Offer> = fc.oneof(
 const user = { ...client, db: maybe(fc.nat(15)) };
 
 const change: fc.Arbitrary<AccessChange> = fc.oneof(
-  fc.record({ kind: kind('decidedLog'), fromIdx: uint }),
-  fc.record({ kind: kind('backupStored'), backup: fc.constantFrom(...BACKUP_KINDS) }),
   fc.record({ kind: kind('invite'), id, offer, nowMs: uint, expiresAtMs: uint }),
   fc.record({
     kind: kind('redeem'),
@@ -67,6 +65,8 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
   fc.record({ kind: fc.constantFrom('members' as const, 'accessState' as const) }),
   fc.record({ kind: kind('events') }),
   fc.record({ kind: kind('users') }),
+  fc.record({ kind: kind('decidedLog'), fromIdx: uint }),
+  fc.record({ kind: kind('backupStored'), backup: fc.constantFrom(...BACKUP_KINDS) }),
   fc.record({ kind: kind('snapshotBytes'), snapshotIdx: uint, position: uint }),
   fc.record({ kind: kind('invite'), id, offer, validForMs: uint }),
   fc.record({
