@@ -490,6 +490,8 @@ export const REDIS_CHANGE_RECORDS = 512 * 1024;
 /** How much a node remembers of published messages, and of changes for blocked clients (G16). */
 export const REDIS_MESSAGE_HISTORY_BYTES = 32 * MiB;
 export const REDIS_KEY_HISTORY_BYTES = 2 * MiB;
+/** How much a node remembers of all changes, while a gateway has clients that cache (G35). */
+export const REDIS_WRITE_HISTORY_BYTES = 8 * MiB;
 
 /**
  * The limits on one Redis command or transaction. The bytes are those of all arguments: four of the
@@ -514,7 +516,7 @@ export const REDIS_SUBSCRIBER_BACKLOG_BYTES = 32 * MiB;
 export const MAX_GATEWAY_ARGUMENTS = 1_048_576;
 export const MAX_GATEWAY_COMMAND_BYTES = 6 * MiB;
 /** The replies of the commands that the gateway executes itself in one transaction. */
-export const MAX_GATEWAY_REPLY_BYTES = 8 * MiB;
+export const MAX_GATEWAY_REPLY_BYTES = 32 * MiB;
 /** What a Redis connection may buffer in each direction even when the gateway is short of memory. */
 export const REDIS_RESERVED_BYTES = 64 * KiB;
 /** Above this size of all unanswered commands, connections that use more than their reserve wait. */
@@ -532,6 +534,11 @@ export const MAX_REDIS_SCRIPTS = 10_000;
 export const MAX_REDIS_SCRIPT_CACHE_BYTES = 64 * MiB;
 /** The memory of one gateway's subscriptions. */
 export const MAX_REDIS_SUBSCRIPTION_BYTES = 256 * MiB;
+/** The memory of the keys that one gateway tracks for its clients. Beyond it, old ones are invalidated. */
+export const MAX_REDIS_TRACKING_BYTES = 128 * MiB;
+export const MAX_REDIS_TRACKED_PREFIXES = 256;
+/** A gateway that cannot confirm for this long that it follows the log invalidates all keys (G35). */
+export const REDIS_TRACKING_LEASE_MS = 3_000;
 /** The subscribers of a gateway that has died or lost the cluster still count for this long. */
 export const REDIS_SUBSCRIBERS_TTL_MS = 15_000;
 export const MAX_PASSWORD_BYTES = 1_024;

@@ -12,6 +12,7 @@ import { ENDLESS, type Lifetime } from './model/expiry.js';
 import type { Store } from './store.js';
 import { readEffect } from './redis/effect-codec.js';
 import type { Edit, Effect, KeyEffect } from './redis/effect.js';
+import { countEviction } from './redis/eviction.js';
 import { bytesOfValue, fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
 import type { RedisData } from './redis/redis-data.js';
 import { lifetimeOfEffect, patched } from './redis/values.js';
@@ -81,7 +82,7 @@ export class EffectApplier {
     } else if (effect.kind === 'swap') this.#redis.swap(effect.db, effect.otherDb);
     else if (effect.kind === 'edit' && isLongRange(effect.edit)) {
       this.#unfinished = this.#removeRange(effect, effect.edit);
-    } else if (effect.kind !== 'publish') this.#applyToKey(effect);
+    } else if (effect.kind !== 'publish' && effect.kind !== 'notify') this.#applyToKey(effect);
   }
 
   *#removeRange({ db, key }: KeyEffect, edit: RangeEdit): Generator<number, void> {
@@ -114,6 +115,7 @@ export class EffectApplier {
 
   #applyToKey(effect: KeyEffect): void {
     const { db, key } = effect;
+    if (effect.kind === 'drop' && effect.isEvicted === true) countEviction(this.#redis);
     const database = this.#redis.writable(db);
     // A key that the database has is not a native key as well, so the table is not searched for it.
     if (effect.kind === 'edit' && database.edit(key, effect.edit)) return;
@@ -128,7 +130,7 @@ export class EffectApplier {
       }
       case 'patch': {
         const old = database.get(key)?.value ?? this.#nativeValue(native);
-        const value = patched(typeof old === 'string' ? old : '', effect.offset, effect.bytes);
+        const value = patched(typeof old === 'string' ? old : '', effect);
         this.#setString(effect, native, value, this.#lifetimeOf(effect, native));
         return;
       }

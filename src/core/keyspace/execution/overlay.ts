@@ -8,8 +8,13 @@
 
 import { bytesOfText, textOfBytes, type ByteString } from '../../codec/byte-string.js';
 import type { KvApplication } from '../../kv/kv-application.js';
+import type { KeyPool } from '../../kv/model/eviction.js';
 import { ENDLESS, NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
-import { KEY_OVERHEAD_BYTES, REDIS_DATABASES } from '../../kv/model/format-constants.js';
+import {
+  KEY_OVERHEAD_BYTES,
+  REDIS_DATABASES,
+  SETTINGS_DATABASE,
+} from '../../kv/model/format-constants.js';
 import { parseU64 } from '../../kv/model/value.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
 import type { Collection, Effect, KeyEffect, RedisValue } from '../../kv/redis/effect.js';
@@ -25,6 +30,7 @@ import {
   usageOf,
 } from '../../kv/redis/values.js';
 import { MAX_KEY_BYTES } from '../../limits.js';
+import { activeEventFlags, NOTIFY_SETTING } from '../model/notifications.js';
 
 /** The part of the state that commands read. */
 export type State = Pick<
@@ -35,9 +41,11 @@ export type State = Pick<
   | 'unixTimeOf'
   | 'nextDeadlineMs'
   | 'listRows'
+  | 'poolOf'
   | 'keyCount'
   | 'expiringKeyCount'
   | 'usedBytes'
+  | 'nativeBytes'
   | 'quotaBytes'
 >;
 
@@ -55,6 +63,8 @@ interface Layer {
   readonly changes: Map<ByteString, Slot | null>;
   keyCount: number;
   expiringCount: number;
+  /** What the keys count under the quota. */
+  usedBytes: number;
 }
 
 /**
@@ -74,11 +84,21 @@ export class Overlay {
   #lastLayer: Layer | undefined;
   #lastKey = '';
   #lastSlot: Slot | undefined;
-  /** By how much the effects change the usage under the quota. A flush counts as nothing. */
+  #eventFlags: number | undefined;
+  /** By how much the effects change the usage under the quota. */
   growthBytes = 0;
 
   constructor(state: State) {
     this.#state = state;
+  }
+
+  /** The flags of the key-space notifications, or 0 if they are off. Every write reads this. */
+  get eventFlags(): number {
+    return (this.#eventFlags ??= activeEventFlags(this.setting(NOTIFY_SETTING)));
+  }
+
+  setting(name: string): ByteString | undefined {
+    return this.find(SETTINGS_DATABASE, name)?.value as ByteString | undefined;
   }
 
   /** Returns the key, even if it is overdue. */
@@ -107,8 +127,10 @@ export class Overlay {
   apply(effect: Effect): Collection | undefined {
     switch (effect.kind) {
       case 'publish':
+      case 'notify':
         return undefined;
       case 'clear':
+        if (effect.db < REDIS_DATABASES) this.growthBytes -= this.#layerOf(effect.db).usedBytes;
         this.#layers[effect.db] = emptyLayer();
         return undefined;
       case 'swap': {
@@ -150,6 +172,18 @@ export class Overlay {
     const fromRow = Math.floor((rank / nativeCount) * this.#rowCount());
     const [key] = this.#state.listRows({ fromRow, limit: 1, prefix: '' }).keys;
     return key && bytesOfText(key);
+  }
+
+  /** The keys of the applied state that the database still shows, or those with a TTL. */
+  poolsOf(db: number, isExpiringOnly: boolean): Record<'redis' | 'native', KeyPool | undefined> {
+    const { base, hasNative } = this.#layerOf(db);
+    const native = hasNative ? this.#state.poolOf(isExpiringOnly) : undefined;
+    return { redis: base?.poolOf(isExpiringOnly), native };
+  }
+
+  /** The keys that the effects have written or deleted. */
+  changedKeys(db: number): Iterable<ByteString> {
+    return this.#layerOf(db).changes.keys();
   }
 
   /** Yields the keys of database 0 that are, or will be, stored in the native table. */
@@ -203,7 +237,13 @@ export class Overlay {
     if (slot !== old) this.#put(layer, key, slot);
     layer.keyCount += Number(slot !== undefined) - Number(old !== undefined);
     layer.expiringCount += Number(hasTtl(slot)) - Number(hasTtl(old));
+    if (db === SETTINGS_DATABASE) {
+      this.#eventFlags = undefined;
+      // Settings count as no growth, because one of them may be the remedy for a full store.
+      return undefined;
+    }
     const growthBytes = (slot === undefined ? 0 : usageIn(db, key, slot.value)) - oldBytes;
+    layer.usedBytes += growthBytes;
     // Hidden keys take memory but are outside the quota, so dropping one frees none of it.
     if (growthBytes > 0 || db < REDIS_DATABASES) this.growthBytes += growthBytes;
     return edited;
@@ -218,7 +258,7 @@ export class Overlay {
           : { value: effect.value, expiry: NO_EXPIRY };
       case 'patch':
         return {
-          value: patched((old?.value ?? '') as ByteString, effect.offset, effect.bytes),
+          value: patched((old?.value ?? '') as ByteString, effect),
           expiry,
           unixMs,
         };
@@ -289,6 +329,7 @@ export class Overlay {
       changes: new Map(),
       keyCount: base.size + (native?.keyCount ?? 0),
       expiringCount: base.expiringCount + (native?.expiringKeyCount ?? 0),
+      usedBytes: base.usedBytes + (native?.nativeBytes ?? 0),
     });
   }
 }
@@ -310,7 +351,14 @@ export function isNative(db: number, key: ByteString, value: RedisValue | undefi
 }
 
 function emptyLayer(): Layer {
-  return { base: undefined, hasNative: false, changes: new Map(), keyCount: 0, expiringCount: 0 };
+  return {
+    base: undefined,
+    hasNative: false,
+    changes: new Map(),
+    keyCount: 0,
+    expiringCount: 0,
+    usedBytes: 0,
+  };
 }
 
 function hasTtl(entry: RedisEntry | undefined): boolean {
@@ -318,7 +366,7 @@ function hasTtl(entry: RedisEntry | undefined): boolean {
 }
 
 /** The native table stores a number in its key's record, so a counter never grows. */
-function usageIn(db: number, key: ByteString, value: RedisValue): number {
+export function usageIn(db: number, key: ByteString, value: RedisValue): number {
   const mayBeNumber =
     typeof value === 'string' && value.length <= MAX_U64_DIGITS && value.charCodeAt(0) <= DIGIT_9;
   const isNumber = mayBeNumber && parseU64(value) !== undefined && isNative(db, key, value);

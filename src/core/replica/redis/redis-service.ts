@@ -3,6 +3,7 @@
 import { bytesOfText } from '../../codec/byte-string.js';
 import { ChangeLog } from '../../keyspace/execution/change-log.js';
 import type { Capacity } from '../../keyspace/execution/size-limits.js';
+import { statisticsOf } from '../../keyspace/statistics/node-statistics.js';
 import type { StateObserver } from '../../kv/state-observer.js';
 import { refuse, type Read, type Refusal } from '../requests/request.js';
 import { BatchRunner, type BatchRunnerOptions } from './batch-runner.js';
@@ -10,6 +11,9 @@ import { capacityOf, type CapacitySources } from './capacity.js';
 import { ChosenPasswords, type Scrypt } from './chosen-passwords.js';
 import { ClockHold, type ClockHoldOptions } from './clock-hold.js';
 import { EventFeed } from './event-feed.js';
+import { Eviction, type EvictionOptions } from './eviction.js';
+import { ExpiryCounter } from './expiry-counter.js';
+import { Notifier } from './notifier.js';
 import { Reads } from './reads.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
 import { SpaceLimits, type SpaceLimitsOptions } from './space-limits.js';
@@ -18,7 +22,8 @@ import { UPLOAD_GONE, Uploads } from './uploads.js';
 
 export interface RedisServiceOptions
   extends
-    Omit<RoundsOptions, 'runner' | 'uploads' | 'capacity' | 'space'>,
+    Omit<RoundsOptions, 'runner' | 'uploads' | 'capacity' | 'space' | 'eviction'>,
+    Pick<EvictionOptions, 'waitingWrites'>,
     Pick<CapacitySources, 'spareDisk'>,
     Pick<SpaceLimitsOptions, 'memoryGuard' | 'freeLogBytes'>,
     Pick<BatchRunnerOptions, 'authorizer' | 'memoryBudget' | 'wallMs' | 'workLimit' | 'logger'>,
@@ -39,9 +44,12 @@ export class RedisService {
   readonly reads: Reads;
   readonly events: EventFeed;
   readonly clockHold: ClockHold;
+  readonly eviction: Eviction;
   readonly #options: RedisServiceOptions;
   readonly #uploads: Uploads;
+  readonly #expiries: ExpiryCounter;
   readonly #space: SpaceLimits;
+  readonly #notifier: Notifier;
   /** Undefined until this node first meets a Redis command, so that other stores pay nothing. */
   #changeLog: ChangeLog | undefined;
 
@@ -52,6 +60,8 @@ export class RedisService {
     const capacity = (): Capacity => capacityOf(options);
     const uploads = (this.#uploads = new Uploads(() => capacity().memoryBytes));
     const space = (this.#space = new SpaceLimits({ ...options, capacity }));
+    const seed = firstId % 2 ** 31;
+    const eviction = (this.eviction = new Eviction({ ...options, seed }));
     const sweeper = new Sweeper(options);
     const passwords = new ChosenPasswords(options.scrypt);
     const runner = new BatchRunner({
@@ -61,15 +71,20 @@ export class RedisService {
       clockHold: this.clockHold,
       changeLog: () => this.#changes(),
       overdueKeys: sweeper.found,
-      seed: firstId % 2 ** 31,
+      noteUse: eviction.noteUse,
+      seed,
     });
-    this.rounds = new Rounds({ ...options, runner, space, uploads, capacity });
+    this.#expiries = new ExpiryCounter(statisticsOf(runner));
+    this.rounds = new Rounds({ ...options, runner, space, eviction, uploads, capacity });
     this.reads = new Reads({ ...options, runner, sweeper, passwords, clockHold: this.clockHold });
     this.events = new EventFeed({
       stateMachine,
       maxLargeBytes: () => capacity().memoryBytes,
       prefixOf: (serial) => runner.rightsOf(serial, 0)?.prefix,
     });
+    this.#notifier = new Notifier(stateMachine.store, (each) =>
+      this.events.recordNotification(each),
+    );
   }
 
   /** Whether something waits for a deadline or a tick. */
@@ -85,24 +100,38 @@ export class RedisService {
   /** Returns the observer of the state, which passes the native changes on to `next`. */
   observerBefore(next: NativeObserver): StateObserver {
     return {
-      onPut: (index, key, value) => {
+      onPut: (index, key, value, isNew = false, setsTtl = false) => {
         this.#onNativeChange(index, key);
+        this.#notifier.onPut(index, key, isNew, setsTtl);
+        this.eviction.noteNativeUse(key);
         next.onPut(index, key, value);
       },
       onDelete: (index, key, isExpired) => {
         this.#onNativeChange(index, key);
+        if (isExpired) this.#expiries.onNativeExpiry(index, key);
+        this.#notifier.onDelete(index, key, isExpired);
         next.onDelete(index, key, isExpired);
       },
-      onTouch: (key) => this.#onNativeChange(this.#options.stateMachine.appliedIdx, key),
+      onTouch: (key, oldExpiry, expiry) => {
+        const index = this.#options.stateMachine.appliedIdx;
+        this.#onNativeChange(index, key);
+        this.#notifier.onTouch(index, key, oldExpiry, expiry);
+      },
+      onRedisEntry: (index) => this.#notifier.onRedisEntry(index),
       onEffect: (index, effect) => {
+        this.#expiries.onEffect(index, effect);
         this.#changes().addEffect(index, effect);
         this.#space.onEffect(effect);
+        this.eviction.onEffect(effect);
         this.events.record(index, effect);
+        this.#notifier.onEffect(index, effect);
       },
       onTicket: (ticket) => next.onTicket(ticket),
       onLoaded: (appliedIdx) => {
         this.#changeLog &&= new ChangeLog(appliedIdx);
         this.events.restartAt(appliedIdx);
+        this.#notifier.readSetting();
+        this.eviction.readPolicies();
         next.onLoaded(appliedIdx);
       },
     };
@@ -150,5 +179,6 @@ export class RedisService {
 
   #onNativeChange(index: number, key: string): void {
     this.#changeLog?.addKey(index, 0, bytesOfText(key));
+    this.events.recordNativeWrite(index, key);
   }
 }

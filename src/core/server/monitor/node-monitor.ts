@@ -6,6 +6,7 @@
  */
 
 import type { KvStateMachine } from '../../kv/index.js';
+import { evictedKeyCountOf } from '../../kv/redis/eviction.js';
 import { ballotsEqual, ZERO_BALLOT, type Ballot } from '../../omnipaxos/model/ballot.js';
 import type { Replica } from '../../replica/replica.js';
 import type { MemoryBudget } from '../../replica/requests/memory-guard.js';
@@ -199,14 +200,29 @@ export class NodeMonitor implements HealthSource {
     const { replica, stateMachine } = this.#node;
     // A partly loaded state would look like a loss of data.
     const state = replica.isLoading ? undefined : stateMachine;
-    out.gauge('omnikv_keys', 'Keys in the store.', state?.store.keyCount);
-    out.gauge('omnikv_expiring_keys', 'Keys that have a TTL.', state?.store.expiringKeyCount);
+    const store = state?.store;
+    out.gauge('omnikv_keys', 'Keys in the store.', store && store.keyCount + store.redis.keyCount);
+    out.gauge(
+      'omnikv_expiring_keys',
+      'Keys that have a TTL.',
+      store && store.expiringKeyCount + store.redis.expiringCount,
+    );
     out.gauge(
       'omnikv_state_bytes',
       'The size that counts towards the quota.',
       state?.store.usedBytes,
     );
     out.gauge('omnikv_quota_bytes', 'The quota, if one is set.', state?.store.quotaBytes);
+    out.gauge(
+      'omnikv_evictable_bytes',
+      'The part of omnikv_state_bytes that the eviction policies may free.',
+      state?.store.evictable.sizeBytes,
+    );
+    out.counter(
+      'omnikv_evicted_keys_total',
+      'Keys that the cluster has evicted.',
+      state && evictedKeyCountOf(state.store.redis),
+    );
     out.gauge('omnikv_sessions', 'Client sessions that the store remembers.', state?.sessionCount);
     out.gauge('omnikv_lock_tickets', 'Holders and waiters of all locks.', state?.store.ticketCount);
     out.gauge('omnikv_long_polls', 'Watches and lock waiters on this node.', replica.longPollCount);
