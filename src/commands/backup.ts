@@ -57,7 +57,10 @@ export default class Backup extends ClusterCommand {
     if (args.file === '') throw usageError('backup', 'FILE is empty: it names the file to write');
     const isPiped = isStandardOutput(args.file);
     if (flags.follow && isPiped) throw usageError('backup', '--follow needs a directory');
-    if (flags.follow) return await this.#follow(resolve(workingDirectory(), args.file), flags);
+    if (flags.follow) {
+      await this.#follow(resolve(workingDirectory(), args.file), flags);
+      return;
+    }
     if (flags.keep !== undefined) throw usageError('backup', '--keep goes with --follow');
     if (isPiped && this.output.isJson) {
       throw usageError('backup', 'the backup and --json cannot both use standard output');

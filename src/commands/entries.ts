@@ -54,8 +54,10 @@ export default class Entries extends LogCommand {
     const [path, ...others] = args.nodes ?? [];
     // A selector such as `1` or `all` may also be the name of an unrelated directory.
     const isPath = path !== undefined && !SELECTOR.test(path);
-    if (path !== undefined && others.length === 0 && (isPath ? isDirectory(path) : isArchive(path)))
-      return await this.#showArchive(path, { ...flags, ...range });
+    if (path !== undefined && others.length === 0 && (isPath ? isDirectory(path) : isArchive(path))) {
+      await this.#showArchive(path, { ...flags, ...range });
+      return;
+    }
     if (flags.key !== undefined || flags.check || path?.includes('/') === true) {
       const found = path === undefined ? 'none is named' : `${args.nodes!.join(' ')} is not one`;
       throw usageError('entries', `this needs the directory of an archive, and ${found}`);

@@ -60,7 +60,9 @@ export class Replay {
       const toIdx = Math.min(endIdx, limit.idx);
       if (toIdx <= stateMachine.appliedIdx) continue;
       const name = { directory, clusterId, firstIdx };
-      for (const blocks = readLog(name); stateMachine.appliedIdx < toIdx; await nextTurn()) {
+      const blocks = readLog(name);
+      while (stateMachine.appliedIdx < toIdx) {
+        await nextTurn();
         const next = blocks.next();
         if (next.done === true) throw this.#lacking(describeStop(name, next.value));
         const { entries, firstIdx: blockIdx } = next.value;

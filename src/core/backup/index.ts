@@ -8,6 +8,6 @@ export { readSnapshot } from './read-snapshot.js';
 export { reportBackup } from './report-backup.js';
 export { restoreCluster, type RestoreReport } from './restore-cluster.js';
 export { sortRecords } from './sort-records.js';
-export { backupSource, memorySource, usersOf, type StateSource } from './state-source.js';
+export { backupSource, usersOf, type StateSource } from './state-source.js';
 export { takeBackup } from './take-backup.js';
 export { verifyFiles } from './verify-files.js';

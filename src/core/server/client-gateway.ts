@@ -22,7 +22,7 @@ import type {
   ServerReplyBody,
 } from '../wire/client-messages.js';
 import { isReplicaRequest, type ReceivedRequest } from '../wire/client-request-codec.js';
-import { isHandledBy, type AnswerTo, type RequestFor } from '../wire/requests.js';
+import { isHandledBy, type AnswerTo, type RequestFor, type RequestOf } from '../wire/requests.js';
 import type { Operation } from '../kv/operations/index.js';
 import { COORDINATION_VERSION } from '../wire/handshake-codec.js';
 import type { Invited } from './access/invitations.js';
@@ -218,16 +218,9 @@ export class ClientGateway {
         options.requestDigest(body.atIdx);
         reply({ kind: 'pong' });
         return;
-      case 'handOver': {
-        const timeoutMs = Math.min(deadlineMs, HAND_OVER_TIMEOUT_MS);
-        options.replica.handOver({ to: body.to, timeoutMs }, (outcome) => {
-          sink.reply(
-            id,
-            outcome.kind === 'handedOver' ? outcome : { kind: 'refused', ...outcome.refusal },
-          );
-        });
+      case 'handOver':
+        this.#handOver(sink, { id, body, deadlineMs });
         return;
-      }
       case 'reconfigure': {
         const refusal = options.reconfigure(body);
         reply(refusal === undefined ? { kind: 'reconfiguring' } : { kind: 'refused', ...refusal });
@@ -236,6 +229,19 @@ export class ClientGateway {
       default:
         unreachable(body);
     }
+  }
+
+  #handOver(
+    sink: ReplySink,
+    { id, body, deadlineMs }: { id: number; body: RequestOf<'handOver'>; deadlineMs: number },
+  ): void {
+    const timeoutMs = Math.min(deadlineMs, HAND_OVER_TIMEOUT_MS);
+    this.#options.replica.handOver({ to: body.to, timeoutMs }, (outcome) => {
+      sink.reply(
+        id,
+        outcome.kind === 'handedOver' ? outcome : { kind: 'refused', ...outcome.refusal },
+      );
+    });
   }
 
   #downloadOf(connection: ClientGatewayConnection): SnapshotDownload {
