@@ -24,7 +24,7 @@ interface ArchiveQuery {
 
 export default class Entries extends LogCommand {
   static override readonly effect = 'reads';
-  static override summary = "Show the entries in the nodes' log files, or what an archive holds.";
+  static override summary = "Show the entries in the nodes' logs, or search an archive.";
   static override description =
     'Reads the files without asking the node, and never repairs. "accepted" is what the files do not ' +
     'yet know to be decided. A write that was rejected, such as a cas that found another value, is an ' +

@@ -29,7 +29,7 @@ import { nodeFileSystem } from '../core/platform/node/node-file-system.js';
 import { workingDirectory } from '../core/platform/surroundings.js';
 
 export default class Restore extends BaseCommand {
-  static override summary = 'Create a new cluster from a backup, or from any second of an archive.';
+  static override summary = 'Create a new cluster from a backup or an archive.';
   static override description =
     'The cluster is created in this directory, or in --dir, and has an id of its own: the old one can ' +
     'keep running, unless you keep its users, whose clients could then reach both. --from takes the data directory of a stopped cluster, or of one of its nodes, ' +
