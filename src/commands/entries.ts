@@ -54,7 +54,11 @@ export default class Entries extends LogCommand {
     const [path, ...others] = args.nodes ?? [];
     // A selector such as `1` or `all` may also be the name of an unrelated directory.
     const isPath = path !== undefined && !SELECTOR.test(path);
-    if (path !== undefined && others.length === 0 && (isPath ? isDirectory(path) : isArchive(path))) {
+    if (
+      path !== undefined &&
+      others.length === 0 &&
+      (isPath ? isDirectory(path) : isArchive(path))
+    ) {
       await this.#showArchive(path, { ...flags, ...range });
       return;
     }

@@ -11,7 +11,15 @@ export interface KeyChange {
   readonly index: number;
   readonly timeMs: number;
   readonly db: number;
-  readonly change: 'created' | 'changed' | 'ttl' | 'deleted' | 'expired' | 'evicted' | 'flushed' | 'swapped';
+  readonly change:
+    | 'created'
+    | 'changed'
+    | 'ttl'
+    | 'deleted'
+    | 'expired'
+    | 'evicted'
+    | 'flushed'
+    | 'swapped';
 }
 
 type Cause = 'write' | 'ttl' | 'drop' | 'expiry' | 'eviction' | 'flush' | 'swap';
@@ -58,7 +66,8 @@ function observe(replay: Replay, { key, onChange }: KeySearch): void {
       if (effect.kind === 'clear') add(effect.db, 'flush');
       else if (effect.kind === 'swap')
         for (const db of [effect.db, effect.otherDb]) add(db, 'swap');
-      else if (effect.kind !== 'publish' && effect.kind !== 'notify' && effect.key === bytes) add(effect.db, causeOf(effect));
+      else if (effect.kind !== 'publish' && effect.kind !== 'notify' && effect.key === bytes)
+        add(effect.db, causeOf(effect));
     },
   });
   replay.onApplied = (index) => {
