@@ -26,7 +26,7 @@ interface FollowFlags extends DirectoryFlags {
 }
 
 export default class Backup extends ClusterCommand {
-  static override summary = 'Save all data in one file, or keep an archive of every change.';
+  static override summary = 'Save all data in one file, or keep an archive of changes.';
   static override description =
     'The file holds one consistent state, with every write that was acknowledged before the command ' +
     'began. It is verified before it gets its final name, and never replaces another file. A name that ends in .gz is compressed. ' +
