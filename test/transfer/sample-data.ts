@@ -169,8 +169,11 @@ function comparable(type: string, value: unknown, deliveries: number[]): unknown
 
 /** Moves the times of deliveries to `deliveries`, and drops the figures that no command can set. */
 function withoutClocks(value: unknown, deliveries: number[], label?: unknown): unknown {
-  if (Array.isArray(value))
-    return value.map((each, at) => withoutClocks(each, deliveries, value[at - 1]));
+  if (Array.isArray(value)) {
+    // Redis 7.0 does not report this time.
+    const items = value.filter((each, at) => ![each, value[at - 1]].includes('active-time'));
+    return items.map((each, at) => withoutClocks(each, deliveries, items[at - 1]));
+  }
   if (typeof value !== 'number') return value;
   if (typeof label === 'string' && /^(radix-tree|seen-time)/.test(label)) return 0;
   if (value < 1e12) return value;
