@@ -2,7 +2,7 @@ import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js'
 import { QUOTA } from '../cli/verbs/quota.js';
 
 export default class Quota extends VerbCommand {
-  static override summary = 'Show how much data is stored, limit it, or let a database evict.';
+  static override summary = 'Show the data size, limit it, or let a database evict.';
   static override description =
     'There is no quota until you set one. A key counts 96 bytes, plus its name and its text or bytes. ' +
     'A Redis collection counts about the memory that it takes. ' +

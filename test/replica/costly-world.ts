@@ -36,7 +36,12 @@ export class CostlyWorld extends RedisWorld {
     super(...args);
     for (const command of ['strlen', 'persist']) {
       const spy = vi.spyOn(findCommand(command)!, 'run').mockImplementation((args, context) => {
-        const { name, units, ms = 0, makesProgress } = JSON.parse(args.next()) as Cost & { name: string };
+        const {
+          name,
+          units,
+          ms = 0,
+          makesProgress,
+        } = JSON.parse(args.next()) as Cost & { name: string };
         for (let done = 0; done < units; done += STEP_UNITS) {
           if (makesProgress === true)
             for (let at = 0; at < 25; at++) context.db.set('progress', '');
