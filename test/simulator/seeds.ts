@@ -8,12 +8,14 @@
 import { afterAll, describe, expect, it } from 'vitest';
 
 import {
+  ARCHIVE_MARKS,
   OUTAGE_MARKS,
   PART_MARKS,
   REDIS_MARKS,
   SLOW_DISK_MARKS,
 } from '../../src/core/simulator/base/marks.js';
 import {
+  FIRST_ARCHIVE_SEED,
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
@@ -43,6 +45,7 @@ const RARE: ReadonlySet<string> = new Set([
 
 /** The marks of the features that the range of seeds from `first` adds. */
 function marksFrom(first: number): readonly string[] {
+  if (first >= FIRST_ARCHIVE_SEED) return ARCHIVE_MARKS;
   if (first >= FIRST_PARTS_SEED) return PART_MARKS;
   if (first >= FIRST_OUTAGE_SEED) return OUTAGE_MARKS;
   if (first >= FIRST_SLOW_DISK_SEED) return SLOW_DISK_MARKS;
@@ -52,6 +55,7 @@ function marksFrom(first: number): readonly string[] {
     ...SLOW_DISK_MARKS,
     ...OUTAGE_MARKS,
     ...PART_MARKS,
+    ...ARCHIVE_MARKS,
   ]);
   return MARKS.filter((mark) => !later.has(mark));
 }

@@ -9,6 +9,7 @@
 import { checkHistory } from '../checker/index.js';
 import {
   drawPlan,
+  FIRST_ARCHIVE_SEED,
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
@@ -25,6 +26,7 @@ import {
   requireProgress,
   requireSettledMembers,
 } from './liveness.js';
+import { followLog } from './log-follower.js';
 import { Nemesis } from './nemesis.js';
 import { Outages } from './outages.js';
 import { requireSlowProgress } from './slow-disks.js';
@@ -116,6 +118,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
   for (const client of world.clients.values()) client.start();
   nemesis.start();
   startRedisClients(world, plan);
+  if (isFrom(FIRST_ARCHIVE_SEED)) followLog(world, prng.split('archive'), safetyMs * 1_000);
   const { coordination } = plan;
   if (coordination !== undefined && workload === undefined) {
     world.run(Math.min(coordination.startMs, safetyMs / 2) * 1_000);

@@ -9,7 +9,7 @@ import type * as WorldModule from '../../archive/archived-world.js';
 import type { Mutant } from '../mutant.js';
 
 const WORLD = 'test/archive/archived-world.ts';
-const NO_ARCHIVE = 'no simulated client keeps an archive';
+const NO_ARCHIVE = 'the simulated archive checks the pages of the log, but neither times nor files';
 
 export const ARCHIVE_MUTANTS: readonly Mutant[] = [
   {

@@ -29,6 +29,9 @@ export const REDIS_MARKS = [
 /** Only the runs with small limits on an entry of Redis effects reach these marks. */
 export const PART_MARKS = ['parts committed', 'parts discarded'] as const;
 
+/** The marks of runs with an archive. */
+export const ARCHIVE_MARKS = ['log read for an archive'] as const;
+
 /** Only the runs with slow disks on all nodes reach these marks. */
 export const SLOW_DISK_MARKS = ['all disks slow', 'leader replaced on slow disks'] as const;
 
@@ -124,6 +127,7 @@ export const MARKS = [
   ...SLOW_DISK_MARKS,
   ...OUTAGE_MARKS,
   ...PART_MARKS,
+  ...ARCHIVE_MARKS,
 ] as const;
 
 export type Mark = (typeof MARKS)[number];

@@ -51,6 +51,9 @@ export const FIRST_OUTAGE_SEED = 2_001n;
 /** From this seed on, most Redis commands span several entries, and are applied in several turns. */
 export const FIRST_PARTS_SEED = 2_501n;
 
+/** From this seed on, an archive reads the log, so the leaders stamp their writes. */
+export const FIRST_ARCHIVE_SEED = 3_001n;
+
 export interface DrawOptions {
   readonly nodeCount: number | undefined;
   readonly safetyMs: number;

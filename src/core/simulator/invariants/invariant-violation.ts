@@ -47,6 +47,7 @@ export const INVARIANTS = {
   38: 'the first read after an outage finds no key whose time passed in it',
   39: 'the parts of a Redis command count only if their commit follows them directly',
   40: 'a key is evicted only under the policy of its database, and never for a rejected command',
+  41: 'an archive reads exactly the decided log',
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;

@@ -1,0 +1,58 @@
+/**
+ * Reads the decided log as an archive does, which also makes the leaders stamp their writes (Y1).
+ *
+ * Invariant 41: a page holds the decided entries from the requested index on, and its end is never
+ * below an entry that was decided before the request. An archive would take that for a rollback.
+ */
+
+import type { ServerReplyBody } from '../wire/client-messages.js';
+import { unpackEntries } from '../wire/packed-entries.js';
+import type { Prng } from './base/prng.js';
+import { areBytesEqual } from './invariants/entry-bytes.js';
+import { InvariantViolation } from './invariants/invariant-violation.js';
+import type { World } from './world.js';
+
+const POLL_US = 20_000;
+const DEADLINE_MS = 1_000;
+
+type Page = Extract<ServerReplyBody, { kind: 'decidedLog' }>;
+
+/** Asks a random node again and again, until `untilUs`. Only a leader answers with a page. */
+export function followLog(world: World, prng: Prng, untilUs: number): void {
+  let nextIdx = 0;
+  const poll = (id: number): void => {
+    const node = world.node(prng.pick(world.pids));
+    const [fromIdx, floorIdx] = [nextIdx, world.invariants.decided.length];
+    const reply = (_id: number, answer: ServerReplyBody): void => {
+      if (answer.kind !== 'decidedLog') return;
+      const endIdx = checkPage(world, answer, { fromIdx, floorIdx });
+      nextIdx = Math.max(nextIdx, endIdx, answer.compactedIdx);
+    };
+    const body = { kind: 'decidedLog', fromIdx } as const;
+    const request = { id, deadlineMs: DEADLINE_MS, body, commandBytes: undefined };
+    if (node.state === 'running') node.handle((replica) => replica.submit({ reply }, request));
+    if (world.queue.nowUs < untilUs) world.queue.after(POLL_US, () => poll(id + 1));
+  };
+  world.queue.after(Math.round(prng.fraction() * untilUs * 0.5), () => poll(1));
+}
+
+/** Returns the index after the page's last entry. */
+function checkPage(
+  { invariants, marks }: World,
+  page: Page,
+  { fromIdx, floorIdx }: { readonly fromIdx: number; readonly floorIdx: number },
+): number {
+  const fail = (what: string): never => {
+    throw new InvariantViolation(41, `the page from index ${fromIdx} ${what}`);
+  };
+  const unpacked = unpackEntries(page.entries);
+  const entries = unpacked.ok ? unpacked.value : fail('cannot be decoded');
+  if (page.decidedIdx < floorIdx) fail(`ends the log at ${page.decidedIdx}, below ${floorIdx}`);
+  const isAvailable = page.compactedIdx <= fromIdx && fromIdx < page.decidedIdx;
+  if (isAvailable !== entries.length > 0) fail(`has ${entries.length} entries`);
+  entries.forEach((entry, at) => {
+    if (!areBytesEqual(entry, invariants.decided[fromIdx + at])) fail(`differs at entry ${at}`);
+  });
+  if (isAvailable) marks.hit('log read for an archive');
+  return fromIdx + entries.length;
+}
