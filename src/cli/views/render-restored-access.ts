@@ -24,7 +24,7 @@ export function renderRestoredAccess(
   }
   if (keepsUsers && names.length > 0) {
     output.note(
-      'a backup has no settings: the gateway needs the old config/redis.toml, or the old flags',
+      'a backup has no configuration files: the gateway needs the old config/redis.toml, or the old flags',
     );
   }
   if (old.grants.length > 0) {

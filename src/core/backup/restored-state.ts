@@ -1,6 +1,7 @@
 /**
- * Converts an old cluster's state for a new cluster: drops locks, credentials, invitations and the
- * subscriptions of Redis gateways (D40), replaces the Redis users, and ages deadlines (D41).
+ * Converts an old cluster's state for a new cluster: drops locks, credentials, invitations, and the
+ * subscriptions and held replies of Redis gateways (D40), replaces the Redis users, and ages
+ * deadlines (D41). The stored settings, such as eviction policies, stay.
  *
  * A ticket is a client's place in a lock, as a holder or a waiter. Ageing advances the replicated
  * clock by the age of the state, so that keys with a TTL expire when they would have in the old
@@ -10,7 +11,7 @@
 import type { Coordination } from '../kv/frozen-state.js';
 import { levelOfUser, NO_ACCESS, type StoredUser } from '../kv/model/access.js';
 import { isDue, NO_EXPIRY, type Expiry } from '../kv/model/expiry.js';
-import { REDIS_DATABASES } from '../kv/model/format-constants.js';
+import { REDIS_DATABASES, SETTINGS_DATABASE } from '../kv/model/format-constants.js';
 import type { CommandReply } from '../kv/operations/replies.js';
 import { ageingOf, NO_AGEING, type Ageing } from './ageing.js';
 import type { StatePart } from './state-source.js';
@@ -59,7 +60,7 @@ export class RestoredState {
         for (const expiry of part.expiries ?? []) this.#countExpiry(expiry);
         return part;
       case 'redisKeys':
-        if (part.db >= REDIS_DATABASES) return undefined;
+        if (part.db >= REDIS_DATABASES && part.db !== SETTINGS_DATABASE) return undefined;
         for (const { expiry } of part.pieces) this.#countExpiry(expiry);
         return part;
       case 'fragment':

@@ -1,8 +1,14 @@
 import { expect, it } from 'vitest';
 
 import { RestoredState } from '../../../src/core/backup/restored-state.js';
-import { MAX_REDIS_ENTRY_BYTES } from '../../../src/core/kv/model/format-constants.js';
+import {
+  MAX_REDIS_ENTRY_BYTES,
+  REPLIES_DATABASE,
+  SETTINGS_DATABASE,
+} from '../../../src/core/kv/model/format-constants.js';
 import type { Effect } from '../../../src/core/kv/redis/effect.js';
+import { POLICIES_SETTING, policiesOf } from '../../../src/core/kv/redis/eviction.js';
+import { storedSetting } from '../../../src/core/kv/redis/settings.js';
 import { MAX_VALUE_BYTES, SNAPSHOT_CHUNK_BYTES } from '../../../src/core/limits.js';
 import { Prng } from '../../../src/core/simulator/base/prng.js';
 import {
@@ -159,4 +165,27 @@ it('D40, D41: a restore drops the subscriptions, and ages the deadlines of Redis
   expect([restored.expiringKeyCount, restored.overdueKeyCount]).toEqual([2, 1]);
   machine.apply(100, { kind: 'clock', logMs: machine.nowMs, wallMs: 0 });
   expect([0, 1, 16].map((db) => machine.store.redis.database(db).size)).toEqual([1, 0, 0]);
+});
+
+it('a restore keeps the eviction policies and other stored settings, but no held reply', () => {
+  const state = new RedisState();
+  state.run([
+    set(POLICIES_SETTING, '01', SETTINGS_DATABASE),
+    set('notify-keyspace-events', 'Ex', SETTINGS_DATABASE),
+    set('reply', 'held', REPLIES_DATABASE),
+  ]);
+  const options = { clusterId: 'cd'.repeat(16), wallMs: 1_000_100, keepsDeadlines: false };
+  const restored = new RestoredState(options);
+  const { machine } = new RedisState();
+  for (const chunk of chunksOf(state.machine.freeze())) {
+    const decoded = decodeChunk(chunk);
+    const part =
+      decoded.ok && decoded.value.kind !== 'end' ? restored.convert(decoded.value) : undefined;
+    if (part !== undefined) machine.load(part);
+  }
+  machine.endLoading(100);
+  const { redis } = machine.store;
+  expect([...policiesOf(redis).keys()]).toEqual([1]);
+  expect(storedSetting(redis, 'notify-keyspace-events')).toBe('Ex');
+  expect(redis.database(REPLIES_DATABASE).size).toBe(0);
 });
