@@ -68,6 +68,9 @@ describe('output', () => {
   it.each([
     'database 20: omnikv has only 16',
     'another omnikv member command runs',
+    'Name a file that omnikv backup has written.',
+    'Import it as omnikv export wrote it.',
+    'the file was read as the output of omnikv scan',
     'Run omnikv invite on a node.',
     'omnikv restart --check && sudo systemctl restart omnikv (on one host after another)',
   ])('adds no --dir to a sentence, or to a command for another host: %s', (text) => {

@@ -8,8 +8,12 @@ export const QUOTED = /(?<!\S)(?:\$'(?:\\.|[^'\\])*'|'[^']*'(?:\\''[^']*')*|"(?:
 const { anyHost, nodeHost, oneHost } = COMMAND_PLACES;
 const NAMES = [...anyHost, ...nodeHost, ...oneHost, 'init', 'join', 'restore'];
 
+/** After these words a sentence only mentions a command, as in "a file that omnikv backup wrote". */
+const NOT_MENTIONED = '(?<!\\b(?:that|of|as|if) )';
 /** The start of a command that acts on a cluster. Before any other word, omnikv is the product. */
-const COMMAND = new RegExp(`(?<![^\\s(\`])omnikv (?=(?:${NAMES.join('|')})(?![\\w-]))`);
+const COMMAND = new RegExp(
+  `${NOT_MENTIONED}(?<![^\\s(\`])omnikv (?=(?:${NAMES.join('|')})(?![\\w-]))`,
+);
 /** Advice names another host as in "run omnikv invite on a node", where the paths differ. */
 const COMMAND_FOR_ANOTHER_HOST =
   /\b[Rr]un omnikv (?:(?!omnikv |\. )[^,;'"])*? on (?:a|another|each|its|that) (?:member|node|host)/;
