@@ -186,6 +186,8 @@ describe('the dashboard', () => {
     const second = await cluster.json('dashboard', '--no-open');
     expect(second.error).toMatchObject({ code: 'OMNIKV_DASHBOARD_RUNS', exit: 73 });
     expect(second.error?.message).toContain(url);
+    const reader = await cluster.json('dashboard', '--no-open', '--read-only');
+    expect(JSON.stringify(reader.error)).toContain('allows actions');
   });
 
   it('uses another port if its default is in use, but never if a port was requested', async () => {

@@ -95,7 +95,11 @@ export class Dashboard {
     const last = await readLastRun(options.cluster);
     if (last?.isRunning === true) {
       const message = `process ${last.osPid} already serves this cluster's dashboard at ${urlOf(last.port, last.token)}`;
-      throw new OmnikvError('OMNIKV_DASHBOARD_RUNS', message);
+      const isWider = options.isReadOnly && last.isReadOnly !== true;
+      const suggestions = [
+        'That address allows actions. Stop that process to get a read-only one.',
+      ];
+      throw new OmnikvError('OMNIKV_DASHBOARD_RUNS', message, isWider ? { suggestions } : {});
     }
     const server = await listen(options.port, last?.port);
     const port = portOf(server);
