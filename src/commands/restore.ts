@@ -181,6 +181,8 @@ export default class Restore extends BaseCommand {
 async function readArchive(path: string, moment: Moment, keepsUsers: boolean) {
   const catalog = openCatalog(path);
   // The latest state is read first, so that only one state is in memory at a time.
-  const users = keepsUsers && moment.kind !== 'latest' ? await latestUsers(catalog) : undefined;
-  return { source: await archiveSource(catalog, moment), users };
+  const latest = keepsUsers && moment.kind !== 'latest' ? await latestUsers(catalog) : undefined;
+  const source = await archiveSource(catalog, moment);
+  const warnings = [...source.warnings, ...(latest?.warnings ?? [])];
+  return { source: { ...source, warnings }, users: latest?.users };
 }

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import {
   appendFileSync,
   cpSync,
@@ -14,7 +15,8 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 
 import { readCatalog } from '../../src/core/archive/catalog.js';
 import { pathOf } from '../../src/core/archive/format.js';
-import { checkFiles, findKeyChanges, latestUsers } from '../../src/core/archive/index.js';
+import { checkArchive, findKeyChanges, latestUsers } from '../../src/core/archive/index.js';
+import { LogWriter } from '../../src/core/archive/log-writer.js';
 import { prune } from '../../src/core/archive/prune.js';
 import { OmnikvError } from '../../src/core/errors.js';
 import { sweep } from '../support/sweep.js';
@@ -144,8 +146,7 @@ describe('an archive of three writers', () => {
           bytes.map((byte, n) => (n === offset ? byte ^ 0x10 : byte)),
         );
         await expectNamedOrRight(directory, name);
-        const catalog = readCatalog(directory);
-        expect([...catalog.warnings, ...(await checkFiles(catalog))].join()).toContain(name);
+        expect((await checkArchive(readCatalog(directory))).join()).toContain(name);
       }
       writeFileSync(path, bytes);
     }
@@ -332,8 +333,66 @@ describe('the archiver', () => {
       }
       change({ kind: 'access', change: { kind: 'revoke', name: 'old' } });
     });
-    const users = await latestUsers(readCatalog(cluster.directory));
-    expect(users.map(({ name }) => name)).toEqual(['new']);
+    const latest = await latestUsers(readCatalog(cluster.directory));
+    expect(latest).toMatchObject({ users: [{ name: 'new' }], warnings: [] });
+  });
+
+  it('says how to go on if the users of the latest state cannot be read', async () => {
+    const cluster = newWorld();
+    await cluster.follow(() => cluster.put('k', '1'));
+    const { firstIdx } = readCatalog(cluster.directory).segments.at(-1)!;
+    rmSync(pathOf(cluster.directory, 'log', firstIdx));
+    await expect(latestUsers(readCatalog(cluster.directory))).rejects.toMatchObject({
+      message: expect.stringMatching(/^--keep-users needs the latest state: .*\.log is missing$/),
+      suggestions: expect.arrayContaining([expect.stringContaining('Omit --keep-users')]),
+    });
+  });
+
+  it('warns that the users are older than the log if no snapshot follows a gap', async () => {
+    const cluster = newWorld();
+    await cluster.follow();
+    const { directory } = cluster;
+    const start = { directory, clusterId: cluster.cluster.clusterId, untilMs: 0, snapshotIdx: 0 };
+    new LogWriter({ ...start, idx: 1_000 }).close();
+    const { warnings } = await latestUsers(readCatalog(directory));
+    expect(warnings).toEqual([expect.stringContaining('revoked since then')]);
+  });
+
+  it('knows when a gap began, although a full disk has left empty files', async () => {
+    const cluster = newWorld(SMALL_LOG);
+    await cluster.follow(() => cluster.put('k', '1'));
+    for (const kind of ['log', 'end'] as const)
+      writeFileSync(pathOf(cluster.directory, kind, cluster.state.idx), '');
+    for (let n = 0; n < 20; n++) {
+      cluster.put('k', 'v'.repeat(1_000));
+      cluster.world.ticks(5);
+    }
+    await cluster.follow();
+    expect(cluster.events.find(({ kind }) => kind === 'gap')).toMatchObject({ sinceMs: START_MS });
+    expect(await restored(cluster.directory)).toMatchObject({ state: cluster.state, warnings: [] });
+  });
+
+  it('fetches no further entries once it has lost its lock', async () => {
+    const cluster = newWorld();
+    let stage: 'following' | 'suspended' | 'woken' = 'following';
+    let lateCount = 0;
+    const readLog: typeof cluster.cluster.readLog = async (fromIdx, signal) => {
+      if (stage === 'woken') lateCount += 1;
+      if (stage === 'suspended') {
+        rmSync(join(cluster.directory, 'writer.lock'), { recursive: true });
+        await once(signal, 'abort');
+        stage = 'woken';
+        signal.throwIfAborted();
+      }
+      return await cluster.cluster.readLog(fromIdx, signal);
+    };
+    const suspend = async () => {
+      stage = 'suspended';
+      await until(() => stage === 'woken', 'the loss of the lock');
+    };
+    const following = cluster.follow(suspend, { cluster: { ...cluster.cluster, readLog } });
+    await expect(following).rejects.toThrow('lost its lock');
+    expect(lateCount).toBe(0);
   });
 });
 

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { readCatalog } from '../../src/core/archive/catalog.js';
 import { pathOf } from '../../src/core/archive/format.js';
-import { checkFiles } from '../../src/core/archive/index.js';
+import { checkArchive } from '../../src/core/archive/index.js';
 import { crc32 } from '../../src/core/codec/checksum.js';
 import { restored, START_MS } from './archived-world.js';
 
@@ -13,7 +13,7 @@ const FIXTURE = join(import.meta.dirname, '../fixtures/archive-1');
 
 it('reads an archive of version 1, with its gap', async () => {
   const catalog = readCatalog(FIXTURE);
-  expect([...catalog.warnings, ...(await checkFiles(catalog))]).toEqual([]);
+  expect([...catalog.warnings, ...(await checkArchive(catalog))]).toEqual([]);
   expect(catalog.ranges.map(({ fromMs, toMs }) => [fromMs - START_MS, toMs - START_MS])).toEqual([
     [1, 5_000],
     [10_001, 12_000],

@@ -1,7 +1,7 @@
 /** What `backup --follow`, `entries`, `restore` and `export` say about an archive. */
 
 import {
-  checkFiles,
+  checkArchive,
   describeRange,
   findKeyChanges,
   formatTime,
@@ -65,8 +65,8 @@ export async function renderRanges(output: Output, catalog: Catalog, readsAll: b
     output.line(`  ${describeRange(range)}`);
   }
   if (ranges.length === 0) output.line('  no state can be restored');
-  for (const warning of warnings) output.warn(warning);
-  const problems = readsAll ? await checkFiles(catalog) : missingFiles(catalog);
+  const problems = readsAll ? await checkArchive(catalog) : missingFiles(catalog);
+  for (const warning of warnings) if (!problems.includes(warning)) output.warn(warning);
   if (readsAll && problems.length + warnings.length === 0) output.line('every file is intact');
   const error =
     problems.length === 0

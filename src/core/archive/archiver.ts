@@ -69,7 +69,7 @@ const SNAPSHOT_DISTANCE_BYTES = 256 * 2 ** 20;
 const MAX_SNAPSHOT_AGE_MS = 86_400_000;
 const MAX_CLOCK_DIFFERENCE_MS = 5_000;
 
-/** Waiting does not cure these. */
+/** The errors that a retry cannot resolve. Undefined stands for an error that has no id. */
 const FATAL: ReadonlySet<ErrorId | undefined> = new Set([
   undefined,
   'OMNIKV_NOT_ALLOWED',
@@ -78,7 +78,7 @@ const FATAL: ReadonlySet<ErrorId | undefined> = new Set([
   'OMNIKV_WRONG_MACHINE',
 ] as const);
 
-/** Runs until the signal aborts. It outlasts an outage of the cluster, but no error of its log files. */
+/** Runs until the signal aborts. Waits out an outage of the cluster, but throws if a write fails. */
 export async function runArchiver(
   cluster: ArchivedCluster,
   options: ArchiverOptions,
@@ -91,7 +91,8 @@ export async function runArchiver(
   try {
     const archiver = new Archiver(cluster, { ...options, signal });
     await archiver.resume();
-    await Promise.all([archiver.followLog().catch(onLost), archiver.maintain().catch(onLost)]);
+    const loops = [archiver.followLog(failed.signal), archiver.maintain()];
+    await Promise.all(loops.map((loop) => loop.catch(onLost)));
     failed.signal.throwIfAborted();
     archiver.close();
   } finally {
@@ -108,7 +109,7 @@ class Archiver {
   #found: Catalog | undefined;
   /** A snapshot below this index does not lead to the entries that are being written. */
   #runIdx = 0;
-  /** The newest snapshot that leads to them. */
+  /** The newest snapshot from which the current log file can be replayed. */
   #snapshot:
     | { readonly idx: number; readonly sizeBytes: number; readonly atMs: number }
     | undefined;
@@ -140,14 +141,16 @@ class Archiver {
         if (endIdx > snapshot.idx) this.#bytesSinceSnapshot += sizeBytes;
       }
     }
-    this.#beginLog(last.endIdx, last.untilMs);
+    // A full disk leaves the last files empty, without a time.
+    this.#beginLog(last.endIdx, Math.max(last.untilMs, catalog.segments.at(-2)?.untilMs ?? 0));
   }
 
   close(): void {
     this.#writer?.close();
   }
 
-  async followLog(): Promise<void> {
+  /** Once `failed` has aborted, the directory may belong to another writer. */
+  async followLog(failed: AbortSignal): Promise<void> {
     const { signal } = this.#options;
     for (let copiedBytes = 0; !signal.aborted;) {
       const page = await this.#fetch();
@@ -159,7 +162,7 @@ class Archiver {
     }
     // An orderly stop leaves no acknowledged write behind, if the leader answers at once.
     const deadline = AbortSignal.timeout(10 * POLL_MS);
-    while (this.#isReachable && !deadline.aborted) {
+    while (this.#isReachable && !deadline.aborted && !failed.aborted) {
       const page = await this.#fetch(deadline);
       if (page === undefined || this.#store(page)) return;
     }

@@ -35,7 +35,7 @@ export interface Range {
 
 export interface Catalog {
   readonly directory: string;
-  /** Undefined if no file says it. */
+  /** Undefined if no readable file names the cluster. */
   readonly clusterId: string | undefined;
   /** These three lists are in ascending order. */
   readonly snapshots: readonly ArchivedSnapshot[];
@@ -43,6 +43,8 @@ export interface Catalog {
   readonly ranges: readonly Range[];
   /** A sentence about each file that is unusable or cut short, which need not prevent a restore. */
   readonly warnings: readonly string[];
+  /** The warnings that a copy made in the middle of a write cannot explain. */
+  readonly damage: readonly string[];
 }
 
 /** Whether the path is a directory with a file of an archive. */
@@ -67,7 +69,7 @@ export function readCatalog(directory: string): Catalog {
   const segments = [...firstIndices].map((idx, at) => {
     return reader.segment(idx, at === firstIndices.size - 1);
   });
-  const { clusterId, warnings } = reader;
+  const { clusterId, warnings, damage } = reader;
   return {
     directory,
     clusterId,
@@ -75,11 +77,13 @@ export function readCatalog(directory: string): Catalog {
     segments,
     ranges: rangesOf(snapshots, segments),
     warnings,
+    damage,
   };
 }
 
 class CatalogReader {
   readonly warnings: string[] = [];
+  readonly damage: string[] = [];
   readonly #directory: string;
   #first: { readonly clusterId: string; readonly path: string } | undefined;
 
@@ -99,20 +103,20 @@ class CatalogReader {
     this.#checkCluster(clusterId, path);
     const timeMs = Math.max(stampMs, coordination?.wallMs ?? 0);
     if (read.snapshotIdx === idx) return { idx, timeMs, sizeBytes: sizeOf(path) ?? 0 };
-    this.warnings.push(`${path} holds the state at another index`);
+    this.#noteDamage(`${path} holds the state at another index`);
     return undefined;
   }
 
   segment(firstIdx: number, isLast: boolean): Segment {
     const directory = this.#directory;
-    const end = this.#readEnd(firstIdx);
+    const end = this.#readEnd(firstIdx, isLast);
     const sizeBytes = sizeOf(pathOf(directory, 'log', firstIdx));
     if (end?.isComplete === true) return { ...end, sizeBytes };
     const name = { directory, firstIdx, clusterId: this.clusterId };
     const { endIdx, untilMs, stop } = scanLog(name);
     const found = { firstIdx, endIdx, untilMs, sizeBytes, isComplete: false };
     if (end === undefined) {
-      if (stop.kind !== 'short') this.warnings.push(describeStop(name, stop));
+      if (stop.kind !== 'short') this.#noteDamage(describeStop(name, stop));
       return { ...found, snapshotIdx: 0 };
     }
     const { snapshotIdx } = end;
@@ -135,12 +139,12 @@ class CatalogReader {
       // The writer may have removed the file since the directory was listed.
       if (sizeOf(path) === undefined) return undefined;
       if (errorIdOf(error) !== 'OMNIKV_CORRUPT_DATA') throw error;
-      this.warnings.push(reasonOf(error));
+      this.#noteDamage(reasonOf(error));
       return undefined;
     }
   }
 
-  #readEnd(firstIdx: number): LogEnd | undefined {
+  #readEnd(firstIdx: number, isLast: boolean): LogEnd | undefined {
     const path = pathOf(this.#directory, 'end', firstIdx);
     const bytes = readIfThere(path);
     const read = bytes && readRecord(bytes, 0);
@@ -150,8 +154,16 @@ class CatalogReader {
       return end;
     }
     const what = bytes === undefined ? 'missing' : 'damaged';
-    this.warnings.push(`${path} is ${what}, so it is unknown whether its log file is complete`);
+    const warning = `${path} is ${what}, so it is unknown whether its log file is complete`;
+    // The writer creates the newest end file after its log file, and fills it after that.
+    if (isLast && (bytes?.length ?? 0) === 0) this.warnings.push(warning);
+    else this.#noteDamage(warning);
     return undefined;
+  }
+
+  #noteDamage(warning: string): void {
+    this.warnings.push(warning);
+    this.damage.push(warning);
   }
 
   #checkCluster(clusterId: string, path: string): void {

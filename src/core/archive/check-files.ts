@@ -16,8 +16,13 @@ export function missingFiles(catalog: Catalog): string[] {
   return [...absent, ...lostFiles(catalog)];
 }
 
+/** Returns a sentence about each missing or damaged file, including those that no restore needs. */
+export async function checkArchive(catalog: Catalog): Promise<string[]> {
+  return [...new Set([...catalog.damage, ...(await checkFiles(catalog, 0))])];
+}
+
 /** Returns a sentence about each missing or damaged file from the snapshot at `fromIdx` on. */
-export async function checkFiles(catalog: Catalog, fromIdx = 0): Promise<string[]> {
+export async function checkFiles(catalog: Catalog, fromIdx: number): Promise<string[]> {
   const { directory, clusterId, snapshots, segments } = catalog;
   const problems = lostFiles(catalog, fromIdx);
   for (const { idx } of snapshots) {

@@ -2,7 +2,7 @@
 
 export type { ArchiveEvent } from './archiver.js';
 export { formatTime, isArchive, type Catalog } from './catalog.js';
-export { checkFiles, missingFiles } from './check-files.js';
+export { checkArchive, missingFiles } from './check-files.js';
 export { followCluster } from './follow-cluster.js';
 export { findKeyChanges } from './key-changes.js';
 export {

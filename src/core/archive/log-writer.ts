@@ -3,7 +3,15 @@
  * that a killed predecessor left half written.
  */
 
-import { closeSync, fdatasyncSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  fdatasyncSync,
+  openSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
 
 import { OmnikvError } from '../errors.js';
 import { wallTimeOf } from '../kv/operations/command-codec.js';
@@ -51,7 +59,11 @@ export class LogWriter {
         closeSync(log);
       }
       const bytes = encodeLogEnd({ ...segment, clusterId, isComplete: true });
-      writeFileSync(path, bytes, { mode: 0o600, flush: true });
+      // Truncating the file first could leave it empty on a full disk.
+      const end = openSync(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
+      writeFileSync(end, bytes);
+      fdatasyncSync(end);
+      closeSync(end);
     });
   }
 

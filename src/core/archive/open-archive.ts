@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { nextTurn } from '../backup/ended.js';
 import type { OpenBackup } from '../backup/open-backup.js';
 import { memorySource, type StateSource } from '../backup/state-source.js';
-import { OmnikvError } from '../errors.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../errors.js';
 import { adviceForDirectory, TemporaryFile } from '../files/index.js';
 import type { StoredUser } from '../kv/model/access.js';
 import { fragmentsOf } from '../kv/redis/snapshot-fragments.js';
@@ -42,20 +42,39 @@ export function openCatalog(path: string): Catalog {
 export async function archiveSource(catalog: Catalog, moment: Moment): Promise<ArchiveSource> {
   const { stateMachine, loggedBytes, timeMs } = await replayTo(catalog, moment);
   const warnings = [...catalog.warnings];
-  const { toIdx, toMs } = catalog.ranges.at(-1)!;
-  if (moment.kind === 'latest' && (catalog.segments.at(-1)?.endIdx ?? 0) > toIdx) {
-    warnings.push(
-      `the writes after ${formatTime(toMs)} are left out: no snapshot follows the gap there`,
-    );
-  }
+  const gapTime = timeOfOpenGap(catalog);
+  if (moment.kind === 'latest' && gapTime !== undefined)
+    warnings.push(`the writes after ${gapTime} are left out: no snapshot follows the gap there`);
   const source = memorySource(stateMachine, { clusterId: catalog.clusterId!, loggedBytes });
   return { ...source, timeMs, warnings };
 }
 
+export interface LatestUsers {
+  readonly users: readonly StoredUser[];
+  /** Says if the archive shows that the cluster went on after that state. */
+  readonly warnings: readonly string[];
+}
+
 /** The Redis users of the archive's latest state, so that going back revives none (D40). */
-export async function latestUsers(catalog: Catalog): Promise<readonly StoredUser[]> {
-  const { stateMachine } = await replayTo(catalog, { kind: 'latest' });
-  return stateMachine.access.users ?? [];
+export async function latestUsers(catalog: Catalog): Promise<LatestUsers> {
+  const { stateMachine } = await replayTo(catalog, { kind: 'latest' }).catch((error: unknown) => {
+    if (errorIdOf(error) !== 'OMNIKV_CORRUPT_DATA') throw error;
+    // The usual advice is to select an earlier state, which the user has already done.
+    throw damaged(`--keep-users needs the latest state: ${reasonOf(error)}`, [
+      'Omit --keep-users, and create the users again with access password --password-file.',
+    ]);
+  });
+  const users = stateMachine.access.users ?? [];
+  const gapTime = timeOfOpenGap(catalog);
+  if (gapTime === undefined) return { users, warnings: [] };
+  const reason = `the users are those of ${gapTime}, because no snapshot follows the gap there`;
+  return { users, warnings: [`${reason}; any that were revoked since then must be revoked again`] };
+}
+
+/** When the last range ends, if the log continues after a gap without a snapshot. */
+function timeOfOpenGap({ ranges, segments }: Catalog): string | undefined {
+  const { toIdx, toMs } = ranges.at(-1)!;
+  return (segments.at(-1)?.endIdx ?? 0) > toIdx ? formatTime(toMs) : undefined;
 }
 
 /** Writes the state to a temporary backup file. */
