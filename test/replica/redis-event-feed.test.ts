@@ -32,13 +32,17 @@ class Node {
   }
 
   /** Returns the events from `since` on, or the code of the rejection. */
-  read(wants: 'wantsKeys' | 'wantsMessages', since: number): RedisEvent[] | string {
+  read(
+    wants: 'wantsKeys' | 'wantsMessages',
+    since: number,
+    isExtended = true,
+  ): RedisEvent[] | string {
     const events: RedisEvent[] = [];
     const waiter = { sink: this.#sink, requestId: 1, arrivedAtMs: 0, deadlineAtMs: 1 };
     let cursor = since;
     do {
-      const body = { ...POLL, [wants]: true, since: cursor, isExtended: true } as const;
-      this.feed.submit(waiter, body, undefined);
+      const body = { ...POLL, [wants]: true, since: cursor };
+      this.feed.submit(waiter, isExtended ? { ...body, isExtended } : body, undefined);
       this.feed.answer(0, 0);
       const reply = this.#reply!;
       if (reply.kind !== 'changes') return reply.kind === 'refused' ? reply.code : reply.kind;
@@ -65,6 +69,17 @@ describe('a burst of notifications', () => {
       node.expire(LONG_KEY, BURST_COUNT);
       expect(node.read('wantsMessages', 0)).toBe('OMNIKV_HISTORY_GONE');
     }
+  });
+
+  it('fails a gateway that reads only messages only if it has displaced one', () => {
+    const node = new Node();
+    const publish = (message: string): void =>
+      node.feed.record(node.state.appliedIdx++, { kind: 'publish', channel: 'c', message });
+    publish('displaced');
+    node.expire(LONG_KEY, BURST_COUNT);
+    publish('kept');
+    expect(node.read('wantsMessages', 1, false)).toMatchObject([{ message: 'kept' }]);
+    expect(node.read('wantsMessages', 0, false)).toBe('OMNIKV_HISTORY_GONE');
   });
 });
 

@@ -50,7 +50,7 @@ export const REDIS_QUEUE_MUTANTS: readonly Mutant[] = [
     id: 119,
     title: 'a node skips the messages in a snapshot without telling the subscriber',
     takenFrom: 'rule G16',
-    edits: [{ file: FEED, find: 'poll.since < this.#messages.firstIdx', replace: 'false' }],
+    edits: [{ file: FEED, find: 'poll.since < firstIdx', replace: 'false' }],
     firstSeed,
     async kill(load) {
       assert.deepEqual(await responsesAfter(load, 'in a snapshot'), ['refused']);

@@ -227,8 +227,10 @@ export class EventFeed {
     const prefix = this.#options.prefixOf(poll.serial);
     const { body } = poll;
     const wantsMessages = body.kind === 'redisMessages' || body.wantsMessages;
+    const skipsNotifications = body.kind === 'redisEvents' && !body.isExtended;
+    const firstIdx = skipsNotifications ? this.#messages.firstMessageIdx : this.#messages.firstIdx;
     if (prefix === undefined) refuse(poll, REVOKED);
-    else if (wantsMessages && poll.since < this.#messages.firstIdx) {
+    else if (wantsMessages && poll.since < firstIdx) {
       const message = `this node no longer has the messages since index ${poll.since}`;
       refuse(poll, { code: 'OMNIKV_HISTORY_GONE', message, leader: 0 });
     } else if (body.kind === 'redisMessages') {

@@ -7,13 +7,15 @@ const EVENT_BYTES = 96;
 export class EventLog<Event extends RedisEvent> {
   /** The log is complete for all entries from this index on. */
   firstIdx: number;
+  /** The log has all published messages from this index on, but may lack other events. */
+  firstMessageIdx: number;
   #maxBytes: number;
   #events: (Event | undefined)[] = [];
   #head = 0;
   #sizeBytes = 0;
 
   constructor(firstIdx: number, maxBytes: number) {
-    this.firstIdx = firstIdx;
+    this.firstIdx = this.firstMessageIdx = firstIdx;
     this.#maxBytes = maxBytes;
   }
 
@@ -37,13 +39,16 @@ export class EventLog<Event extends RedisEvent> {
     this.resize(this.#maxBytes);
   }
 
+  /** Drops whole entries, because a cursor counts the events from the start of its entry. */
   resize(maxBytes: number): void {
     this.#maxBytes = maxBytes;
-    while (this.#sizeBytes > this.#maxBytes) {
+    while (this.#head < this.#events.length) {
       const oldest = this.#events[this.#head]!;
+      if (this.#sizeBytes <= maxBytes && oldest.index >= this.firstIdx) break;
       this.#events[this.#head++] = undefined;
       this.#sizeBytes -= sizeOf(oldest);
       this.firstIdx = oldest.index + 1;
+      if (oldest.kind === 'message') this.firstMessageIdx = this.firstIdx;
     }
     if (2 * this.#head <= this.#events.length) return;
     this.#events = this.#events.slice(this.#head);
