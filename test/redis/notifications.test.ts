@@ -213,6 +213,17 @@ describe('a user', () => {
     expect(heard(one).slice(0, -1)).toEqual(['__keyspace@1__:b set', '__keyevent@1__:set b']);
   });
 
+  it('with a database finds no key of another database among the channels', async () => {
+    const { gateway, writer } = await start('channel names', 'KEA');
+    const own = ['__keyspace@1__:b', '__keyevent@0__:set', 'news'];
+    const all = ['__keyspace@0__:session:7', ...own];
+    await gateway.connect().run(...all.map((channel) => `SUBSCRIBE ${channel}`));
+    const one = await gateway.logIn(await gateway.addUser('one', { db: 1 }));
+    const [channels] = (await one.run('PUBSUB CHANNELS')) as [string[]];
+    expect(channels.toSorted()).toEqual(own.toSorted());
+    expect((await writer.run('PUBSUB CHANNELS'))[0]).toHaveLength(4);
+  });
+
   it('cannot subscribe to the channels of keys outside its prefix', async () => {
     const { gateway } = await start('foreign', 'KEA');
     const shop = await gateway.logIn(await gateway.addUser('shop', { prefix: 'shop:' }));

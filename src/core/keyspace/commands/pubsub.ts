@@ -17,7 +17,7 @@ import {
 } from '../model/command.js';
 import { asCString, CommandError, DiscardError, syntaxError } from '../model/errors.js';
 import { Glob } from '../model/glob.js';
-import { isFilteredTopic } from '../model/notification-channels.js';
+import { isFilteredTopic, namesKeyOutside } from '../model/notification-channels.js';
 import type { Reply } from '../model/reply.js';
 import { countPatternSubscribers } from './pattern-count.js';
 import { isSentinelChannel, isSentinelPattern } from './sentinel-channels.js';
@@ -154,7 +154,11 @@ function describe(args: ArgumentCursor, context: Context): Reply {
   }
   const glob = new Glob(args.optional() ?? '*');
   context.checkRights(glob.prefix);
-  return [...namesOf(context, kind)].filter((name) => glob.matches(name, context));
+  const { db } = context.rights;
+  // A user with a database must not learn the keys of another from their channels (G34).
+  return [...namesOf(context, kind)].filter(
+    (name) => glob.matches(name, context) && (db === undefined || !namesKeyOutside(db, name)),
+  );
 }
 
 /**

@@ -6,7 +6,7 @@ import { Glob } from './glob.js';
 
 /** Both kinds of channel begin with this. */
 const CHANNEL_START = '__key';
-const KEYSPACE_CHANNEL = /^__keyspace@\d+__:/;
+const KEYSPACE_CHANNEL = /^__keyspace@(\d+)__:/;
 /** The leader checks a longer name like any other, which includes its length. */
 const MAX_FILTERED_TOPIC_BYTES = MAX_REDIS_KEY_BYTES / 2;
 
@@ -16,6 +16,11 @@ export function keyspaceChannel(db: number, key: ByteString): ByteString {
 
 export function keyeventChannel(db: number, event: string): ByteString {
   return `__keyevent@${db}__:${event}`;
+}
+
+/** Whether the channel is named after a key of another database than this one. */
+export function namesKeyOutside(db: number, channel: ByteString): boolean {
+  return Number(KEYSPACE_CHANNEL.exec(channel)?.[1] ?? db) !== db;
 }
 
 /** Whether a subscription of this kind (`channel`, `pattern` or `shard`) may receive notifications. */
