@@ -100,6 +100,28 @@ describe('a script', () => {
   });
 });
 
+test("an application's start raises no feature level, and leaves the log idle after its end", async () => {
+  const replies = await here.run(
+    'HELLO 3 SETNAME worker',
+    'CLIENT TRACKING ON OPTIN',
+    ['CONFIG', 'SET', 'notify-keyspace-events', '', 'maxmemory-policy', 'noeviction'],
+    'CONFIG SET slowlog-max-len 128',
+    'CONFIG GET *',
+    'INFO all',
+    'SCRIPT FLUSH',
+    load('return 1'),
+    'PSUBSCRIBE __keyevent@0__:*',
+  );
+  expect(replies.filter((reply) => typeof reply === 'string' && reply[0] === '-')).toEqual([]);
+  await cluster.pass(1_000);
+  await here.run('QUIT');
+  await cluster.pass(1_000);
+  const { stateMachine } = cluster.world.node(cluster.leader!);
+  const { appliedIdx } = stateMachine;
+  await cluster.pass(6_000);
+  expect([stateMachine.level, stateMachine.appliedIdx]).toEqual([4, appliedIdx]);
+});
+
 describe('CLIENT LIST', () => {
   async function namesAt(connection: TestConnection, filter = ''): Promise<string[]> {
     const [text] = (await connection.run(`CLIENT LIST${filter}`)) as [string];

@@ -89,6 +89,28 @@ describe('the default mode', () => {
     }
   });
 
+  it('reports evictions, even those that a write of a NOLOOP client has caused', async () => {
+    const page = 'x'.repeat(900);
+    const setQuota = (quotaBytes: number | undefined): Promise<unknown> =>
+      cluster.until(gateway.client.send({ kind: 'setQuota', quotaBytes }));
+    await writer.run('CONFIG SET maxmemory-policy allkeys-lru', `RPUSH list ${page}`);
+    await setQuota(1_500);
+    const client = await tracking('NOLOOP');
+    await client.run('EXISTS list string', `SET string ${page}`);
+    expect(await invalidated(client)).toEqual(['list']);
+    await setQuota(100);
+    expect(await invalidated(client)).toEqual(['string']);
+    await setQuota(undefined);
+    await writer.run('CONFIG SET maxmemory-policy noeviction');
+  });
+
+  it('is counted in INFO', async () => {
+    await tracking();
+    expect(await gateway.connect().run('INFO clients')).toEqual([
+      expect.stringContaining('tracking_clients:1\r\n'),
+    ]);
+  });
+
   it("invalidates a client's own write before the feed reports it", async () => {
     delay('redisEvents', () => 400);
     const client = await tracking();

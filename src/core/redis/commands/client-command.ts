@@ -190,7 +190,7 @@ function setNoEvict([, , word = '']: Arguments, client: ClientState): Reply {
   return OK;
 }
 
-/** omnikv records no access times, so no command touches a key. */
+/** The leader does not know a command's connection, so its reads still count for the LRU policies. */
 function setNoTouch([, , word = '']: Arguments): Reply {
   isFirstOf(word, 'on', 'off');
   return OK;

@@ -46,7 +46,7 @@ const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => F
       maxclients: maxConnections,
       blocked_clients: clients.filter(({ waiter }) => waiter !== undefined).length,
       pubsub_clients: clients.filter(({ isSubscribed }) => isSubscribed).length,
-      tracking_clients: 0,
+      tracking_clients: clients.filter(({ tracker }) => tracker !== undefined).length,
     };
   },
   Memory: (gateway, { usage, isConfined, policy }) => {

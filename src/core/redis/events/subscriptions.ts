@@ -383,7 +383,6 @@ export class Subscriptions {
       else if (event.kind === 'message' && !isSentinelChannel(event.channel)) {
         const { index, channel, message } = event;
         // A user may subscribe to topics beyond its prefix, such as those of notifications (G34).
-        // After AUTH as another user, the prefix may be unknown.
         const isAllowed: Delivery['isAllowed'] = (login, isFiltered) =>
           !isFiltered ||
           login === undefined ||
