@@ -205,6 +205,16 @@ describe('eviction', () => {
     expect(world.evictedCount).toBe(evictedCount);
   });
 
+  it('holds back no decrement at the disk guard, and so no delete that follows it', () => {
+    const world = fullCache('allkeys-lru');
+    world.writeNatively({ kind: 'increment', key: 'stock', by: 5n });
+    world.writeNatively({ kind: 'setQuota', quotaBytes: world.usedBytes });
+    world.leader.diskRoom = 'forDeletes';
+    const decrement = world.leader.write({ kind: 'decrement', key: 'stock', by: 1n });
+    const removal = world.leader.write({ kind: 'delete', keys: ['stock'] });
+    expect([world.outcomeOf(decrement), world.outcomeOf(removal)]).toEqual(['number', 'deleted']);
+  });
+
   it('leaves the cache alone if the other data exceeds the quota by itself', () => {
     const world = fullCache('volatile-lru');
     world.run(1, `SET kept ${'k'.repeat(50 * KiB)}`);

@@ -12,7 +12,10 @@ import { usageIn, type Overlay } from '../execution/overlay.js';
 /** A counter that is spelled as text has at most this many bytes. */
 const MAX_COUNTER_BYTES = 20;
 
-/** A bound that holds for any state. */
+/**
+ * A bound that holds for any state. It must be 0 unless `mayGrow` is true: the disk guard lets the other
+ * writes pass but stops eviction, so they would wait for victims until their deadline.
+ */
 export function maxGrowthOf(operation: Operation): number {
   if (operation.kind === 'acquire') return ticketBytes(operation);
   if (operation.kind !== 'transaction') return sizeAfter(operation, largestValue);
@@ -53,8 +56,10 @@ function sizeAfter(write: Operation | Statement, sizeOf: (key: string) => number
     case 'compareAndSet':
       return keyBytesOf(write.key) + contentBytesOf(write.replacement);
     case 'increment':
-    case 'decrement':
       return keyBytesOf(write.key);
+    // A decrement creates a missing key only if it subtracts 0.
+    case 'decrement':
+      return write.by === 0n ? keyBytesOf(write.key) : 0;
     case 'add':
       return keyBytesOf(write.key) + MAX_COUNTER_BYTES;
     case 'copy':
