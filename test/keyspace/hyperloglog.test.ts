@@ -50,11 +50,26 @@ test('a command that meets the damage in a counter half-way changes nothing', ()
   expect(redis.effectBytes).toBe(0);
 });
 
-test('an insertion into a sparse counter waits for the level at which every node can apply it', () => {
+test('a counter gets the same bytes while a node is too old for insertions, and raises no level', () => {
+  const [older, newer] = [new LocalRedis(), new LocalRedis()];
+  older.level = REDIS_LEVEL;
+  for (const redis of [older, newer]) {
+    redis.run('pfadd', 'visitors', ...elements(0, 200));
+    redis.run('expire', 'visitors', '100');
+    for (const element of elements(200, 20)) redis.run('pfadd', 'visitors', element);
+    redis.run('pfadd', 'guests', 'ada');
+    redis.run('pfmerge', 'visitors', 'guests');
+  }
+  expect(older.run('get', 'visitors')).toBe(newer.run('get', 'visitors'));
+  expect(older.run('ttl', 'visitors')).toBe(':100\r\n');
+});
+
+test('a string that is too long for a sparse counter is not edited', () => {
   const redis = new LocalRedis();
-  redis.level = REDIS_LEVEL;
-  redis.run('pfadd', 'visitors', ...elements(0, 200));
-  expect(() => redis.run('pfadd', 'visitors', 'new')).toThrow('needsLevel');
+  // Each addition would shorten one of these runs, and so move all the bytes that follow.
+  const runs = '\x40\x00'.repeat(2 ** 14);
+  redis.run('set', 'visitors', `HYLL\x01${'\0'.repeat(11)}${runs}${'\0'.repeat(1_000)}`);
+  expect(redis.run('pfadd', 'visitors', 'ada')).toMatch(/^-INVALIDOBJ /);
 });
 
 test('counting and merging are charged', () => {

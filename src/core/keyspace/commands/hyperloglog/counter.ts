@@ -84,6 +84,6 @@ export class Counter {
     const string = this.#string;
     const flags = string.bytes[STALE_OFFSET]!;
     if (!(flags & STALE_BIT)) string.replace(STALE_OFFSET, 1, [flags | STALE_BIT]);
-    string.save(this.#context.db);
+    string.save(this.#context);
   }
 }

@@ -21,6 +21,8 @@ const MAX_VALUE_RUN = 4;
 const MAX_SHORT_ZEROS = 64;
 /** Redis's default for `hll-sparse-max-bytes`. A counter that would exceed it becomes dense. */
 const MAX_SPARSE_BYTES = 3_000;
+/** A longer string has more runs than there are registers. */
+const MAX_VALID_BYTES = HEADER_BYTES + 2 * REGISTER_COUNT;
 /** After a change, Redis looks for runs to join in this many steps, beginning one run before it. */
 const JOIN_STEPS = 5;
 const RUNS_PER_UNIT = 4;
@@ -85,6 +87,8 @@ export class SparseEditor {
   raise(index: number, rank: number): boolean | 'full' {
     if (rank > MAX_VALUE) return 'full';
     const string = this.#string;
+    // An edit moves all the bytes that follow it, and is not charged for them.
+    if (string.length > MAX_VALID_BYTES) throw corrupted();
     const { run, previous } = this.#find(index);
     // An edit leaves the start of the previous run in place.
     this.#resume = previous;
