@@ -38,6 +38,13 @@ describe('RESTORE', () => {
     expect(redis.run('XINFO', 'CONSUMERS', 'copy', 'g')).toContain('ann');
   });
 
+  it('stores a score of -0 as 0, like ZADD', () => {
+    const redis = new LocalRedis();
+    const payload = sealed(`\x05\x01${encodeString('a')}${'\0'.repeat(7)}\x80`);
+    expect(redis.run('RESTORE', 'z', '0', payload)).toBe(OK);
+    expect(redis.run('ZSCORE', 'z', 'a')).toBe('$1\r\n0\r\n');
+  });
+
   it('replaces a key of any type and its TTL, but only if asked to', () => {
     const redis = new LocalRedis();
     redis.run('RPUSH', 'list', 'a', 'b');
