@@ -71,6 +71,17 @@ describe.each(LIMITS)('a store at %s (G25)', (_, fill) => {
     expect(write(world, 'DBSIZE')).toBe(':0');
   });
 
+  it.each([
+    ['SADD batch', 'SPOP batch 2000', ''],
+    ['ZADD batch', 'ZPOPMIN batch 2000', '1 '],
+  ])('accepts the record of a pop that empties a large key after %s', (add, take, score) => {
+    const members = Array.from({ length: 1_100 }, (_, at) => `${score}job${at}`);
+    const world = full(`${add} ${members.join(' ')}`);
+    expect(write(world, take)).toContain('job1099');
+    expect(write(world, 'EXISTS batch')).toBe(':0');
+    expect(write(world, `HSET results all ${'y'.repeat(200_000)}`)).toBe(':1');
+  });
+
   it('keeps its reserve closed before a pop, and again 30 s after it', () => {
     const world = full('RPUSH done a');
     const record = `HSET results a ${'y'.repeat(2_000)}`;

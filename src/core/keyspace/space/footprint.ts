@@ -24,8 +24,8 @@ export interface Footprint {
 }
 
 /**
- * A command that takes all members of a set or sorted set drops the key only above this size, where
- * that saves work. The effects of a pop thus show a take, and not a DEL.
+ * A command that takes all members of a set or sorted set removes up to this many one by one, and drops
+ * the rest with the key, which saves work. Every node thus sees a take in its effects, and not a DEL.
  */
 export const MAX_TAKEN_ONE_BY_ONE = 1_024;
 const MAX_SIGNAL_BYTES = 4_096;
@@ -59,15 +59,21 @@ export function footprintOf(effects: readonly Effect[], keys: KeyFacts): Footpri
   const kinds = new Set<Edit['kind'] | Effect['kind']>();
   /** How many elements each list gains. */
   const gains = new Map<ByteString, number>();
+  /** How many elements each key has lost before it is dropped. */
+  const losses = new Map<ByteString, number>();
   let takenCount = 0;
   let createsHash = false;
   for (const effect of effects) {
     kinds.add(effect.kind === 'edit' ? effect.edit.kind : effect.kind);
-    if (effect.kind === 'drop' && !effect.isExpired)
-      takenCount += emptiedCountOf(keys.collectionOf(effect.db, effect.key));
+    if (effect.kind === 'drop' && !effect.isExpired) {
+      const emptiedCount = emptiedCountOf(keys.collectionOf(effect.db, effect.key));
+      takenCount += Math.max(0, emptiedCount - (losses.get(effect.key) ?? 0));
+    }
     if (effect.kind !== 'edit') continue;
     const { db, key, edit } = effect;
-    takenCount += takenCountOf(edit);
+    const lostCount = takenCountOf(edit);
+    takenCount += lostCount;
+    if (lostCount > 0) losses.set(key, (losses.get(key) ?? 0) + lostCount);
     if (edit.kind === 'listInsert') gains.set(key, (gains.get(key) ?? 0) + 1);
     else if (edit.kind === 'hashPut') createsHash ||= keys.collectionOf(db, key) === undefined;
   }

@@ -109,8 +109,10 @@ function pop(args: ArgumentCursor, context: Context): Reply {
   if (set === undefined) return count === undefined ? null : EMPTY_SET;
   const members = count === undefined ? [pickOne(context, set)] : pickDistinct(context, set, count);
   const sizeLeft = set.size - members.length;
-  if (sizeLeft === 0 && set.size > MAX_TAKEN_ONE_BY_ONE) db.delete(key);
-  else for (const member of members) db.edit(key, 'set', { kind: 'setRemove', member });
+  const dropsRest = sizeLeft === 0 && members.length > MAX_TAKEN_ONE_BY_ONE;
+  const removed = dropsRest ? members.slice(0, MAX_TAKEN_ONE_BY_ONE) : members;
+  for (const member of removed) db.edit(key, 'set', { kind: 'setRemove', member });
+  if (dropsRest) db.delete(key);
   if (members.length > 0) notifyRemoval(context, 'set', 'spop', key, sizeLeft);
   return count === undefined ? members[0]! : { kind: 'set', items: members };
 }

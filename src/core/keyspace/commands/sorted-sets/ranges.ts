@@ -100,7 +100,8 @@ function removeCommand(name: string, order: Order): Command {
     const zset = context.db.collection(key, 'zset');
     if (zset === undefined) return 0;
     const ranks = interval(zset);
-    removeRanks(context, name, key, zset, ranks);
+    // The reply lists no members, so emptying a large key must not take work for each.
+    removeRanks(context, name, key, zset, ranks, 1);
     return ranks.to - ranks.from;
   });
 }

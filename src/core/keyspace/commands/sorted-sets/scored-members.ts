@@ -55,22 +55,26 @@ export function storeMembers(
   );
 }
 
-/** Each member leaves the index by a lookup of its own, unless the whole sorted set is deleted. */
+/**
+ * Each member leaves the index by a lookup of its own. If a large sorted set is emptied, only
+ * `visibleCount` members do, and the rest is dropped with the key. See `MAX_TAKEN_ONE_BY_ONE`.
+ */
 export function removeRanks(
   context: Context,
   event: string,
   key: ByteString,
   zset: SortedSet,
   { from, to }: Span,
+  visibleCount = MAX_TAKEN_ONE_BY_ONE,
 ): void {
   const { size } = zset;
   const count = to - from;
   if (count === 0) return;
-  if (count === size && size > MAX_TAKEN_ONE_BY_ONE) context.db.delete(key);
-  else {
-    context.charge(count * seekUnits(size));
-    for (const { member } of zset.range(from, to)) context.charge(hashUnits(member));
-    context.db.edit(key, 'zset', { kind: 'zsetRemoveRange', rank: from, count });
-  }
+  const dropsRest = count === size && size > MAX_TAKEN_ONE_BY_ONE;
+  const removedCount = dropsRest ? visibleCount : count;
+  context.charge(removedCount * seekUnits(size));
+  for (const { member } of zset.range(from, from + removedCount)) context.charge(hashUnits(member));
+  context.db.edit(key, 'zset', { kind: 'zsetRemoveRange', rank: from, count: removedCount });
+  if (dropsRest) context.db.delete(key);
   notifyRemoval(context, 'zset', event, key, size - count);
 }
