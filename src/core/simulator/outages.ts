@@ -163,11 +163,13 @@ export class Outages {
     return undefined;
   }
 
+  /** A node with a damaged file can lead, as long as it does not need that file. */
   #leader(): number | undefined {
-    const leads = (pid: number): boolean => {
-      return this.#world.node(pid).consensus.getCurrentLeader()?.pid === pid;
-    };
-    return this.#running().findLast(leads);
+    const world = this.#world;
+    return world.inForce.members.findLast((pid) => {
+      if (world.stateOf(pid) !== 'running') return false;
+      return world.node(pid).consensus.getCurrentLeader()?.pid === pid;
+    });
   }
 
   /** The members that run, and whose data is intact. */
