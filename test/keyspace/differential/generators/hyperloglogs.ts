@@ -86,5 +86,7 @@ export const HYPERLOGLOGS: Generator = {
   dump: () => [],
   normalizers: {
     getrange: (reply) => createHash('sha1').update(String(reply)).digest('hex').slice(0, 8),
+    // A spoiled SET can have the option GET, and then returns the whole counter.
+    set: (reply) => (typeof reply === 'string' ? reply.replace(/^(\$HYLL.{4}).{8}/s, '$1') : reply),
   },
 };
