@@ -13,6 +13,8 @@ import { until } from '../support/until.js';
 const APPS = packagePath('test/redis-clients/sentinel');
 const PYTHON = packagePath('test/redis-clients/node_modules/.venv/bin/python');
 const PROGRESS_JOBS = 10;
+/** If the first Sentinel in its list is silent, Celery waits for it again on each new connection. */
+const RECOVERY_MS = 300_000;
 
 function lacksLibraries(): boolean {
   if (existsSync(PYTHON)) return false;
@@ -42,7 +44,7 @@ class Application {
     const wanted = Math.max(0, ...this.#jobs.added) + PROGRESS_JOBS;
     const describeState = () => `job ${wanted}: ${this.#log.slice(-3_000)}`;
     await until(() => Math.max(...this.#jobs.added) >= wanted, describeState);
-    await until(() => Math.max(...this.#jobs.ran) >= wanted, describeState);
+    await until(() => Math.max(...this.#jobs.ran) >= wanted, describeState, RECOVERY_MS);
     expect(this.#processes.map(({ child }) => child.exitCode)).not.toContainEqual(
       expect.any(Number),
     );

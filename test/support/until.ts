@@ -17,8 +17,9 @@ const INTERVAL_MS = 5;
 export async function until<A>(
   ask: () => A | Promise<A>,
   what: string | (() => string),
+  timeoutMs = DEADLINE_MS,
 ): Promise<Exclude<A, false | undefined>> {
-  const deadlineMs = performance.now() + DEADLINE_MS;
+  const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
     const answer = await ask();
     if (answer !== false && answer !== undefined) return answer as Exclude<A, false | undefined>;
