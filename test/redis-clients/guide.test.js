@@ -60,6 +60,7 @@ describe.skipIf(!HAS_REDIS_CLI || !PYTHON)(`${PAGE} (needs redis-tools and pytho
     const listed = [...section.matchAll(/`([A-Z_]+)`/g)].map(([, name]) => name.toLowerCase());
     const redis = new Redis({ path: cluster.path('run', 'redis.sock') });
     const names = await redis.command('LIST').finally(() => redis.disconnect());
-    expect(listed.sort()).toEqual(names.sort());
+    // As in Redis, the reply also has subcommands, such as `config|get`.
+    expect(listed.sort()).toEqual(names.filter((name) => !name.includes('|')).sort());
   });
 });
