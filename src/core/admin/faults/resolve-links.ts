@@ -48,7 +48,11 @@ async function resolveSpec(
   // In `1-random`, the random node must not be node 1 itself.
   const isRandom = spec.right === 'random' && rest.length > 0;
   const others = isRandom ? { ...cluster, pids: rest } : cluster;
-  return linksOfSpec(spec, left, await resolveSide(others, spec.right));
+  const right = await resolveSide(others, spec.right);
+  // The leader is among the followers only if an election fell between the two lookups.
+  const areRoles = [spec.left, spec.right].sort().join() === 'followers,leader';
+  if (areRoles && left.some((pid) => right.includes(pid))) return await resolveSpec(cluster, spec);
+  return linksOfSpec(spec, left, right);
 }
 
 function without({ pids }: ManagedCluster, named: readonly number[]): readonly number[] {
