@@ -113,7 +113,7 @@ it.each([
   ['check saved.ndjson', /omnikv import saved.ndjson/],
   ['export saved.ndjson', /omnikv import saved.ndjson/],
   ['restore data/node1/IDENTITY --dir none', /restore --from/],
-  ['restore data --dir none', /restore --from data/],
+  ['restore data --dir none', /restore --from \S*data /],
   ['restore --from saved.omnikv --dir none', /without --from/],
   ['import archive', /Unpack it first/],
 ])('names the right command for %s', async (line, advice) => {
