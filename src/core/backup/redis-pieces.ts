@@ -2,7 +2,7 @@
 
 import type { Expiry } from '../kv/model/expiry.js';
 import { REDIS_DATABASES } from '../kv/model/format-constants.js';
-import type { RedisKeysPart } from '../kv/redis/snapshot-parts.js';
+import { piecesOf, type RedisKeysPart } from '../kv/redis/snapshot-parts.js';
 import type { KeyPiece } from '../transfer/key-piece.js';
 import { contentOf } from '../transfer/piece-edits.js';
 
@@ -18,10 +18,11 @@ export class SnapshotPieces {
     this.#onPiece = onPiece;
   }
 
-  add({ db, pieces }: RedisKeysPart): void {
+  add(part: RedisKeysPart): void {
+    const { db } = part;
     // The further database has the subscriptions of gateways, which are no user's data.
     if (db >= REDIS_DATABASES) return;
-    for (const { key, isContinued, expiry, content } of pieces) {
+    for (const { key, isContinued, expiry, content } of piecesOf(part)) {
       const held = this.#held;
       if (held !== undefined) this.#onPiece({ ...held, isLast: !isContinued });
       const place = isContinued

@@ -13,6 +13,7 @@ import { levelOfUser, NO_ACCESS, type StoredUser } from '../kv/model/access.js';
 import { isDue, NO_EXPIRY, type Expiry } from '../kv/model/expiry.js';
 import { REDIS_DATABASES, SETTINGS_DATABASE } from '../kv/model/format-constants.js';
 import type { CommandReply } from '../kv/operations/replies.js';
+import { expiriesOf } from '../kv/redis/snapshot-parts.js';
 import { ageingOf, NO_AGEING, type Ageing } from './ageing.js';
 import type { StatePart } from './state-source.js';
 
@@ -61,7 +62,7 @@ export class RestoredState {
         return part;
       case 'redisKeys':
         if (part.db >= REDIS_DATABASES && part.db !== SETTINGS_DATABASE) return undefined;
-        for (const { expiry } of part.pieces) this.#countExpiry(expiry);
+        for (const expiry of expiriesOf(part)) this.#countExpiry(expiry);
         return part;
       case 'fragment':
         return undefined;

@@ -12,6 +12,7 @@ import { errorIdOf } from '../errors.js';
 import { writeOutput } from '../files/index.js';
 import { REDIS_DATABASES } from '../kv/model/format-constants.js';
 import { countKeys } from '../kv/model/record.js';
+import { expiriesOf } from '../kv/redis/snapshot-parts.js';
 import type { SnapshotPart } from '../wire/snapshot-codec.js';
 import { stopIfAborted } from './ended.js';
 import { openNewSnapshot } from './new-snapshot.js';
@@ -67,5 +68,5 @@ export async function takeBackup(
 function keyCountOf(part: SnapshotPart): number {
   if (part.kind === 'rows') return countKeys(part.records);
   if (part.kind !== 'redisKeys' || part.db >= REDIS_DATABASES) return 0;
-  return part.pieces.filter(({ isContinued }) => !isContinued).length;
+  return expiriesOf(part).length;
 }

@@ -10,6 +10,7 @@
 import { assert } from '../assert.js';
 import { utf8ByteLength } from '../text.js';
 import { writeByteString, type ByteString } from './byte-string.js';
+import { copyBytes } from './copy-bytes.js';
 import { writeUtf8 } from './utf8.js';
 import { writeU64 } from './fixed-width.js';
 
@@ -102,6 +103,13 @@ export class ByteWriter {
     this.#reserve(bytes.length);
     this.#buffer.set(bytes, this.#size);
     this.#size += bytes.length;
+  }
+
+  /** Like `fixedBytes`, for `bytes[from, to)`. */
+  range(bytes: Uint8Array, from: number, to: number): void {
+    this.#reserve(to - from);
+    copyBytes(bytes, from, to, this.#buffer, this.#size);
+    this.#size += to - from;
   }
 
   /** Writes the length, followed by the bytes. */

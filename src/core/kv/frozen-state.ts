@@ -139,7 +139,10 @@ export function frozenKeys(
     ...head,
     parts: parts(),
     keptBytes: () => rows.keptBytes + redis.keptBytes(),
-    thaw: () => rows.thaw(),
+    thaw: () => {
+      rows.thaw();
+      redis.thaw();
+    },
   };
 }
 

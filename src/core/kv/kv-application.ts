@@ -17,7 +17,7 @@ import {
 } from './frozen-state.js';
 import { Locks } from './locks.js';
 import { estimateMemory, type MemoryUse } from './memory-use.js';
-import { isVolatile, type KeyPool } from './model/eviction.js';
+import { isVolatile, type Footprint, type KeyPool } from './model/eviction.js';
 import type { Expiry } from './model/expiry.js';
 import { BASE_LEVEL } from './model/format-constants.js';
 import { RECORD_BYTES } from './model/record.js';
@@ -91,13 +91,14 @@ export class KvApplication implements Application {
     return this.#store.usedBytes;
   }
 
-  /** What the keys that the policies may evict count under the quota, and at most take on the heap. */
-  get evictable(): Pick<KeyPool, 'sizeBytes' | 'heapBytes'> {
-    const sum = { sizeBytes: 0, heapBytes: 0 };
+  /** What the keys that the policies may evict count under the quota, and take in memory. */
+  get evictable(): Footprint {
+    const sum = { sizeBytes: 0, memoryBytes: 0, heapBytes: 0 };
     for (const [db, policy] of policiesOf(this.#redis)) {
       for (const table of [this.#redis.database(db), ...(db === 0 ? [this.#store] : [])]) {
         const pool = table.poolOf(isVolatile(policy));
         sum.sizeBytes += pool?.sizeBytes ?? 0;
+        sum.memoryBytes += pool?.memoryBytes ?? 0;
         sum.heapBytes += pool?.heapBytes ?? 0;
       }
     }
@@ -308,7 +309,7 @@ export class KvApplication implements Application {
       if (unixMs !== undefined) digest.text('at').number(unixMs);
     }
     // A state without Redis keys has no such parts, so it keeps its digest (O5).
-    for (const part of redisParts(this.#redis.entries())) {
+    for (const part of redisParts(this.#redis.storedKeys())) {
       digest.encoded({ write: writeRedisPart }, part);
     }
   }

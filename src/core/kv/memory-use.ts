@@ -20,7 +20,7 @@ const EXPIRY_MEMORY_BYTES = 40;
 const SLOT_OVERHEAD = 1.125;
 
 export interface MemoryUse {
-  /** The part on the JavaScript heap: long keys, large strings, locks, Redis keys and replies. */
+  /** The part on the JavaScript heap: long keys, large strings, locks, large Redis keys and replies. */
   readonly heapBytes: number;
   readonly totalBytes: number;
   /** The part of `heapBytes` and of `totalBytes` that the stored replies of sessions take. */
@@ -44,7 +44,7 @@ export function estimateMemory(
   const rowBytes = ((rowCount + keyCount) / 2) * ROW_MEMORY_BYTES;
   const valueBytes = Math.max(values.sizeBytes * SLOT_OVERHEAD, values.heapBytes);
   return {
-    heapBytes: keyHeapBytes + values.heapBytes + lockBytes + redis.memoryBytes + replyBytes,
+    heapBytes: keyHeapBytes + values.heapBytes + lockBytes + redis.heapBytes + replyBytes,
     totalBytes: Math.ceil(
       rowBytes +
         keyHeapBytes +

@@ -13,7 +13,7 @@ import { DIGEST_VALUE_LENGTH, MAX_DIGEST_KEYS, MAX_DIGEST_KEYS_AT_WORK } from '.
 
 type State = Pick<KvStateMachine, 'appliedIdx' | 'digest' | 'isReadable'> & {
   readonly store: Pick<KvStateMachine['store'], 'keyCount' | 'valueLength'> & {
-    readonly redis: Pick<KvStateMachine['store']['redis'], 'memoryBytes'>;
+    readonly redis: Pick<KvStateMachine['store']['redis'], 'usedBytes' | 'memoryBytes'>;
   };
 };
 
@@ -41,7 +41,9 @@ export class CurrentDigest {
     if (!this.#stateMachine.isReadable) return undefined;
     const { appliedIdx, store } = this.#stateMachine;
     const { valueLength } = store;
-    const keyCount = store.keyCount + store.redis.memoryBytes / REDIS_BYTES_PER_KEY;
+    // The quota counts each element fully, but leaves out the hidden databases.
+    const redisBytes = Math.max(store.redis.usedBytes, store.redis.memoryBytes);
+    const keyCount = store.keyCount + redisBytes / REDIS_BYTES_PER_KEY;
     if (this.#last.appliedIdx === appliedIdx) return this.#last.text;
     const maxKeys = isAtRest ? MAX_DIGEST_KEYS : MAX_DIGEST_KEYS_AT_WORK;
     if (keyCount > maxKeys || valueLength >= maxKeys * DIGEST_VALUE_LENGTH) return undefined;

@@ -1,21 +1,23 @@
-import { expect, test } from 'vitest';
+import { expect, it } from 'vitest';
 
-import { hashOfName, NameIndex } from '../../../src/core/kv/redis/collections/name-index.js';
+import {
+  hashOfBytes,
+  hashOfName,
+  nameOf,
+  pageOf,
+} from '../../../src/core/kv/redis/collections/name-index.js';
 
-const itemOf = (name: string) => ({ name, hash: hashOfName(name) });
+const NAMES = ['', 'a', 'bull:queue:1', '\xff\0'];
 
-test('an index finds every name while its filter of missing names is built, and after edits', () => {
-  const names = Array.from({ length: 500 }, (_, at) => `job:${at}`);
-  const index = NameIndex.of(names.map(itemOf));
-  const lost = () => names.filter((name) => index.get(name) === undefined);
-  for (let at = 0; at < 4_300; at++) {
-    if (index.get(`missing:${at}`) !== undefined) throw new Error(`found missing:${at}`);
-    if (at > 4_090 && at % 4 === 0) expect(lost()).toEqual([]);
-  }
-  for (let at = 0; at < 100; at++) {
-    index.put(itemOf(`missing:${at}`));
-    names.push(`missing:${at}`);
-  }
-  index.remove('job:7');
-  expect(lost()).toEqual(['job:7']);
+it('the hash of names never changes, because scan cursors and snapshots depend on it', () => {
+  const hashes = [393056812, 367345432, 58785479, 475958951];
+  expect(NAMES.map(hashOfName)).toEqual(hashes);
+  const buffers = NAMES.map((name) => Buffer.from(`..${name}.`, 'latin1'));
+  expect(buffers.map((bytes) => hashOfBytes(bytes, 2, bytes.length - 1))).toEqual(hashes);
+});
+
+it('a page never ends between names with the same hash', () => {
+  const items = ['a', 'b', 'c', 'd', 'e'].map((name, at) => ({ name, hash: at < 3 ? 0 : 9 }));
+  expect(pageOf(items, 1, nameOf)).toEqual({ items: ['a', 'b', 'c'], cursor: 9 });
+  expect(pageOf(items.slice(3), 1, nameOf)).toEqual({ items: ['d', 'e'], cursor: 0 });
 });

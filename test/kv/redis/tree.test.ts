@@ -1,11 +1,6 @@
 import { expect, it } from 'vitest';
 
-import {
-  hashOfName,
-  NameIndex,
-  type Named,
-} from '../../../src/core/kv/redis/collections/name-index.js';
-import { Tree } from '../../../src/core/kv/redis/collections/tree.js';
+import { Tree } from '../../../src/core/kv/redis/stream/tree.js';
 import { Prng } from '../../../src/core/simulator/base/prng.js';
 import { sweep } from '../../support/sweep.js';
 
@@ -84,25 +79,4 @@ it('removing a range visits only the items at its two ends', () => {
   tree.remove(10, 49_980);
   expect(weighedCount).toBeLessThan(300);
   expect([tree.size, tree.weight, tree.at(9), tree.at(10)]).toEqual([20, 20, 9, 49_990]);
-});
-
-it('the hash of names never changes, because scan cursors and snapshots depend on it', () => {
-  expect(['', 'a', 'bull:queue:1', '\xff\0'].map(hashOfName)).toMatchInlineSnapshot(`
-    [
-      393056812,
-      367345432,
-      58785479,
-      475958951,
-    ]
-  `);
-});
-
-it('a page never ends between names with the same hash', () => {
-  const items = ['a', 'b', 'c', 'd', 'e'].map((name, at): Named => ({
-    name,
-    hash: at < 3 ? 0 : 9,
-  }));
-  const page = (cursor: number) => NameIndex.of(items).page(cursor, 1, ({ name }) => name);
-  expect(page(0)).toEqual({ items: ['a', 'b', 'c'], cursor: 9 });
-  expect(page(9)).toEqual({ items: ['d', 'e'], cursor: 0 });
 });

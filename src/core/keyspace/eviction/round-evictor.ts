@@ -7,6 +7,7 @@
  */
 
 import type { ByteString } from '../../codec/byte-string.js';
+import type { Footprint } from '../../kv/model/eviction.js';
 import { isDue } from '../../kv/model/expiry.js';
 import type { Policies } from '../../kv/redis/eviction.js';
 import { countOf } from '../execution/overdue-keys.js';
@@ -17,12 +18,11 @@ import type { Recency } from './recency.js';
 import { sourcesOf, Victims, type Source, type Victim } from './victims.js';
 
 /** How far the applied state may grow. A number is negative if the state exceeds that limit. */
-export interface Headroom {
-  /** Under the tightest limit. */
-  readonly sizeBytes: number;
-  readonly quotaBytes: number;
-  readonly heapBytes: number;
-}
+export type Headroom = Footprint;
+
+/** Growth counts under every limit as it does under the quota. A victim frees what it really takes. */
+const LIMITS = ['sizeBytes', 'memoryBytes', 'heapBytes'] as const;
+type Limit = (typeof LIMITS)[number];
 
 /**
  * A write to a store that is already beyond a limit frees twice its growth and this much. The excess
@@ -39,9 +39,7 @@ export class RoundEvictor implements Evictor {
   readonly #policies: Policies;
   readonly #recency: Recency | undefined;
   readonly #headroom: Headroom;
-  #evictedBytes = 0;
-  /** The part of `#evictedBytes` that was not on the heap. */
-  #offHeapBytes = 0;
+  readonly #evicted = { sizeBytes: 0, memoryBytes: 0, heapBytes: 0 };
   #reservedBytes = 0;
   #isSpent = false;
 
@@ -52,8 +50,7 @@ export class RoundEvictor implements Evictor {
   }
 
   get freeBytes(): number {
-    const { sizeBytes, heapBytes } = this.#headroom;
-    return Math.min(sizeBytes, heapBytes - this.#offHeapBytes) - this.#reservedBytes;
+    return Math.min(...LIMITS.map((limit) => this.#freeUnder(limit)));
   }
 
   get isSpent(): boolean {
@@ -66,7 +63,7 @@ export class RoundEvictor implements Evictor {
   }
 
   attainableBytes(overlay: Overlay): number {
-    return this.#attainableFrom(sourcesOf(overlay, this.#policies)) - this.#evictedBytes;
+    return this.#attainableFrom(sourcesOf(overlay, this.#policies)) - this.#evicted.sizeBytes;
   }
 
   evictFor(context: UnitContext, growthBytes: number, keptKeys: ReadonlySet<ByteString>): boolean {
@@ -77,22 +74,23 @@ export class RoundEvictor implements Evictor {
       Math.min(growthBytes, roundGrowthBytes + this.#reservedBytes) > this.#attainableFrom(sources)
     )
       return false;
-    const { sizeBytes, heapBytes } = this.#headroom;
-    const takenBytes = roundGrowthBytes + this.#reservedBytes;
-    const maxBytes = 2 * growthBytes + CATCH_UP_BYTES;
-    let missingBytes = Math.min(takenBytes - sizeBytes, maxBytes);
-    let missingHeapBytes = Math.min(takenBytes + this.#offHeapBytes - heapBytes, maxBytes);
+    const missingUnder = (limit: Limit): number =>
+      Math.min(roundGrowthBytes - this.#freeUnder(limit), 2 * growthBytes + CATCH_UP_BYTES);
+    const missing = {
+      sizeBytes: missingUnder('sizeBytes'),
+      memoryBytes: missingUnder('memoryBytes'),
+      heapBytes: missingUnder('heapBytes'),
+    };
     const candidates = this.#victimsOf(context, sources, keptKeys);
     const victims: Victim[] = [];
-    while (missingBytes > 0 || missingHeapBytes > 0) {
-      const victim = candidates.next(missingHeapBytes > 0);
+    while (LIMITS.some((limit) => missing[limit] > 0)) {
+      const victim = candidates.next(missing.heapBytes > 0);
       if (victim === undefined) return false;
       victims.push(victim);
-      missingBytes -= victim.sizeBytes;
-      missingHeapBytes -= victim.heapBytes;
+      for (const limit of LIMITS) missing[limit] -= victim[limit];
     }
     this.#evict(context, victims);
-    this.#isSpent = this.#evictedBytes > MAX_EVICTED_SHARE * sumOf(sources, 'sizeBytes');
+    this.#isSpent = this.#evicted.sizeBytes > MAX_EVICTED_SHARE * sumOf(sources, 'sizeBytes');
     return true;
   }
 
@@ -110,10 +108,10 @@ export class RoundEvictor implements Evictor {
 
   /** Whether the state exceeds the quota after the round, and whether eviction can end that. */
   excessOf(overlay: Overlay): 'none' | 'evictable' | 'permanent' {
-    const excessBytes = overlay.growthBytes - this.#headroom.quotaBytes;
+    const excessBytes = overlay.growthBytes - this.#headroom.sizeBytes;
     if (excessBytes <= 0) return 'none';
     const evictableBytes = sumOf(sourcesOf(overlay, this.#policies), 'sizeBytes');
-    return excessBytes + this.#evictedBytes <= evictableBytes ? 'evictable' : 'permanent';
+    return excessBytes + this.#evicted.sizeBytes <= evictableBytes ? 'evictable' : 'permanent';
   }
 
   /** Evicts a part of the excess over the quota. */
@@ -121,7 +119,7 @@ export class RoundEvictor implements Evictor {
     const { overlay } = context;
     const candidates = this.#victimsOf(context, sourcesOf(overlay, this.#policies), new Set());
     const victims: Victim[] = [];
-    let missingBytes = Math.min(overlay.growthBytes - this.#headroom.quotaBytes, MAX_SHRINK_BYTES);
+    let missingBytes = Math.min(overlay.growthBytes - this.#headroom.sizeBytes, MAX_SHRINK_BYTES);
     for (let count = 0; missingBytes > 0 && count < MAX_SHRINK_KEYS;) {
       const victim = candidates.next(false);
       if (victim === undefined) break;
@@ -133,11 +131,13 @@ export class RoundEvictor implements Evictor {
   }
 
   #attainableFrom(sources: readonly Source[]): number {
-    const { sizeBytes, heapBytes } = this.#headroom;
-    return Math.min(
-      sizeBytes + sumOf(sources, 'sizeBytes'),
-      heapBytes + sumOf(sources, 'heapBytes'),
-    );
+    return Math.min(...LIMITS.map((limit) => this.#headroom[limit] + sumOf(sources, limit)));
+  }
+
+  /** The overlay's growth has each victim's size under the quota subtracted, which this corrects. */
+  #freeUnder(limit: Limit): number {
+    const unfreedBytes = this.#evicted.sizeBytes - this.#evicted[limit];
+    return this.#headroom[limit] - unfreedBytes - this.#reservedBytes;
   }
 
   #victimsOf(
@@ -158,13 +158,10 @@ export class RoundEvictor implements Evictor {
         context.notify('evicted', 'evicted', key, context.database(db));
       }
     }
-    for (const { sizeBytes, heapBytes } of victims) {
-      this.#evictedBytes += sizeBytes;
-      this.#offHeapBytes += sizeBytes - heapBytes;
-    }
+    for (const victim of victims) for (const limit of LIMITS) this.#evicted[limit] += victim[limit];
   }
 }
 
-function sumOf(sources: readonly Source[], field: 'sizeBytes' | 'heapBytes'): number {
-  return sources.reduce((sum, { pool }) => sum + pool[field], 0);
+function sumOf(sources: readonly Source[], limit: Limit): number {
+  return sources.reduce((sum, { pool }) => sum + pool[limit], 0);
 }

@@ -4,8 +4,14 @@
  */
 
 import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
-import { isVolatile, type EvictionPolicy, type KeyPool } from '../../kv/model/eviction.js';
+import {
+  isVolatile,
+  type EvictionPolicy,
+  type Footprint,
+  type KeyPool,
+} from '../../kv/model/eviction.js';
 import { NO_EXPIRY, timeLeftMs, type Expiry } from '../../kv/model/expiry.js';
+import { sizesOfKey } from '../../kv/redis/directory/key-sizes.js';
 import type { RedisValue } from '../../kv/redis/effect.js';
 import type { Policies } from '../../kv/redis/eviction.js';
 import { valueOfBytes } from '../../kv/redis/native-keys.js';
@@ -15,14 +21,10 @@ import { isNative, usageIn, type Overlay } from '../execution/overlay.js';
 import type { UnitContext } from '../execution/unit-context.js';
 import type { Recency } from './recency.js';
 
-export interface Victim {
+export interface Victim extends Footprint {
   readonly db: number;
   readonly key: ByteString;
   readonly expiry: Expiry;
-  /** What the key counts under the quota. */
-  readonly sizeBytes: number;
-  /** About what it takes on the JavaScript heap. */
-  readonly heapBytes: number;
 }
 
 /** The keys of the applied state that one table offers under its database's policy. */
@@ -152,11 +154,15 @@ export class Victims {
     if (entry === undefined) return undefined;
     const { value, expiry } = entry;
     if (expiry === NO_EXPIRY && isVolatile(policies.get(db)!)) return undefined;
+    if (!isNative(db, key, value)) {
+      const { sizeBytes, memoryBytes, heapBytes } = sizesOfKey(key, value, expiry);
+      return { db, key, expiry, sizeBytes, memoryBytes, heapBytes };
+    }
     const sizeBytes = usageIn(db, key, value);
-    if (!isNative(db, key, value)) return { db, key, expiry, sizeBytes, heapBytes: sizeBytes };
     // Reading a native value converts it.
     this.#chargeForVictim(Math.floor(sizeBytes / BYTES_PER_UNIT));
-    return { db, key, expiry, sizeBytes, heapBytes: nativeHeapBytesOf(key, value) };
+    const heapBytes = nativeHeapBytesOf(key, value);
+    return { db, key, expiry, sizeBytes, memoryBytes: sizeBytes, heapBytes };
   }
 
   /** The search is bounded by the size of the write, so it must not use up the command's budget. */

@@ -95,10 +95,11 @@ export class Budget implements Meter {
     if ((this.#usedBytes += bytes) > this.#checkAtBytes) this.#checkMemory();
   }
 
-  /** Reports an effect, whose encoding has this size. */
-  noteChange(sizeBytes: number): void {
-    this.#earnedUnits += UNITS_PER_CHANGE + UNITS_PER_CHANGED_BYTE * sizeBytes;
-    this.allocate(CHANGE_BYTES + sizeBytes);
+  /** Reports an effect, whose encoding has this size, and for which the overlay has copied data. */
+  noteChange(sizeBytes: number, copiedBytes = 0): void {
+    const unitsForCopy = Math.ceil(copiedBytes / BYTES_PER_EARNED_UNIT);
+    this.#earnedUnits += UNITS_PER_CHANGE + UNITS_PER_CHANGED_BYTE * sizeBytes + unitsForCopy;
+    this.allocate(CHANGE_BYTES + sizeBytes + copiedBytes);
   }
 
   /** Adds work for a step that is certain to end in a change. */

@@ -87,6 +87,8 @@ export class Overlay {
   #eventFlags: number | undefined;
   /** By how much the effects change the usage under the quota. */
   growthBytes = 0;
+  /** The memory of the small collections that edits have copied from the state. */
+  copiedBytes = 0;
 
   constructor(state: State) {
     this.#state = state;
@@ -168,7 +170,9 @@ export class Overlay {
     const { base, hasNative } = this.#layerOf(db);
     const nativeCount = hasNative ? this.#state.keyCount : 0;
     const rank = Math.floor(random * (nativeCount + (base?.size ?? 0)));
-    if (rank >= nativeCount) return base?.size ? base.keyAt(rank - nativeCount) : undefined;
+    if (rank >= nativeCount) {
+      return base?.size ? base.sample((rank - nativeCount + 0.5) / base.size) : undefined;
+    }
     const fromRow = Math.floor((rank / nativeCount) * this.#rowCount());
     const [key] = this.#state.listRows({ fromRow, limit: 1, prefix: '' }).keys;
     return key && bytesOfText(key);
@@ -275,6 +279,9 @@ export class Overlay {
       }
       case 'edit': {
         const shared = old?.value as Collection | undefined;
+        if (shared !== undefined && shared.type !== 'stream' && old?.isOwn !== true) {
+          this.copiedBytes += shared.small?.leaf.length ?? 0;
+        }
         const slot =
           old?.isOwn === true
             ? old

@@ -279,10 +279,12 @@ export class UnitContext implements Context, ViewOwner {
     if (mode !== 'round') throw new DiscardError('ERR a command that only reads tried to write');
     if ((draft.overlay.eventFlags & EVENT_CLASSES.new) !== 0) this.#reportIfNew(effect);
     const before = draft.sizeBytes;
+    const { overlay } = draft;
+    const { copiedBytes } = overlay;
     const collection = draft.add(effect);
     this.#checkEntrySize();
     if (this.#budget.isBeyondFixedBudget) this.#raiseLevelEarly();
-    this.#budget.noteChange(draft.sizeBytes - before);
+    this.#budget.noteChange(draft.sizeBytes - before, overlay.copiedBytes - copiedBytes);
     this.#budget.charge(EFFECT_UNITS + ((draft.sizeBytes - before) >> 4));
     return collection;
   }

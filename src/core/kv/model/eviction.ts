@@ -27,13 +27,21 @@ export function isVolatile(policy: EvictionPolicy): boolean {
   return policy.startsWith('volatile');
 }
 
-/** All keys of a table, or those with a TTL. A pool is valid until the next entry is applied. */
-export interface KeyPool {
-  readonly count: number;
-  /** What the keys count under the quota. */
+/** An amount for each of the three limits on the state. */
+export interface Footprint {
+  /** What counts under the quota. */
   readonly sizeBytes: number;
-  /** An upper bound for the part of that which is on the JavaScript heap. */
+  readonly memoryBytes: number;
+  /** The part of `memoryBytes` that is on the JavaScript heap. */
   readonly heapBytes: number;
+}
+
+/**
+ * All keys of a table, or those with a TTL. Its `heapBytes` may be too high. A pool is valid until the
+ * next entry is applied.
+ */
+export interface KeyPool extends Footprint {
+  readonly count: number;
   /** Returns the key for a number from 0 up to 1, or undefined if the attempt has found none. */
   sample(random: number): string | undefined;
   /** This and `sample` may return a key that has just lost its TTL. */

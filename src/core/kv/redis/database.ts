@@ -4,14 +4,22 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { KeyPool } from '../model/eviction.js';
 import { ENDLESS, NO_EXPIRY, type Expiry, type Lifetime } from '../model/expiry.js';
 import type { Page } from './collections/collection.js';
-import type { Collection, Edit, RedisValue } from './effect.js';
-import { hashOfName, NameIndex, type Named } from './collections/name-index.js';
-import { Tree } from './collections/tree.js';
-import { applyEdit, createCollection, isDroppedWhenEmpty, typeOfEdit, usageOf } from './values.js';
-
-export interface RedisEntry extends Lifetime {
-  readonly value: RedisValue;
-}
+import { itemOf, LeafFormat, type Item } from './collections/leaf.js';
+import { hashOfBytes, hashOfName, nameOf, pageOf } from './collections/name-index.js';
+import { PackedTree } from './collections/packed-tree.js';
+import { FrozenKeys } from './directory/frozen-keys.js';
+import { KeyDirectory, type StoredKey } from './directory/key-directory.js';
+import { SizeSum, sizesOfKey, sizesOfRecord, type KeySizes } from './directory/key-sizes.js';
+import {
+  entryOfRecord,
+  KEY_AT,
+  keyOfRecord,
+  type RecordHead,
+  type RedisEntry,
+  type StoredEntry,
+} from './directory/record.js';
+import type { Collection, CollectionType, Edit, RedisValue } from './effect.js';
+import { applyEdit, createCollection, isDroppedWhenEmpty, typeOfEdit } from './values.js';
 
 export interface RedisDatabase {
   readonly size: number;
@@ -20,17 +28,14 @@ export interface RedisDatabase {
   readonly usedBytes: number;
   /** Later effects may edit a collection in place, unless `RedisData.pin` is called first. */
   get(key: ByteString): RedisEntry | undefined;
-  /** `rank` must be below `size`. */
-  keyAt(rank: number): ByteString;
+  /** Returns the key for a number from 0 up to 1. The database must have one. */
+  sample(random: number): ByteString;
   /** The keys, or those with a TTL, for eviction. Undefined if there are none. */
   poolOf(isExpiringOnly: boolean): KeyPool | undefined;
   /** Returns about `count` keys, in the order of a fixed hash. A cursor is below 2^30. */
   page(cursor: number, count: number): Page<ByteString>;
-}
-
-export interface StoredEntry extends RedisEntry, Named {
-  /** The collection may be edited in place only while this is the database's current epoch. */
-  readonly epoch: number;
+  /** The expiries of the keys that have one. */
+  expiries(): Iterable<Expiring>;
 }
 
 export interface Expiring {
@@ -40,24 +45,29 @@ export interface Expiring {
 
 /** The epoch of a value that others may refer to. */
 const SHARED = 0;
-/** About what a snapshot stores for a key besides its name and value. */
-const STORED_KEY_BYTES = 6;
+/** The score of an item is its expiry, and the name is its key. */
+const EXPIRIES = new LeafFormat({ hasScore: true });
 
 export class Database implements RedisDatabase {
-  #entries = new NameIndex<StoredEntry>();
-  /** Ordered by expiry and key. TTLs that have not started are negative, and so come first. */
-  readonly #expiring = new Tree<Expiring>();
-  #usedBytes = 0;
-  /** The part of `#usedBytes` that belongs to keys with a TTL. */
-  #expiringBytes = 0;
-  #storedBytes = 0;
+  readonly #keys = new KeyDirectory();
+  /** TTLs that have not started are negative, and so come first. */
+  readonly #expiring = new PackedTree(EXPIRIES);
+  /** What the start of `#expiring` shows, which is read after every entry. */
+  #front: { readonly unstartedCount: number; readonly first: Expiring | undefined } | undefined;
+  readonly #sum = new SizeSum();
+  readonly #expiringSum = new SizeSum();
+  #size = 0;
   #queueCount = 0;
   #epoch = SHARED + 1;
-  /** The entry that was found or stored last. A command often edits one key several times. */
-  #last: StoredEntry | undefined;
+  /**
+   * The entry that was found or stored last. A command often edits one key several times, so the
+   * directory gets the result only when another key is used, or when the directory is read.
+   */
+  #open: StoredEntry | undefined;
+  #isOpenChanged = false;
 
   get size(): number {
-    return this.#entries.size;
+    return this.#size;
   }
 
   get expiringCount(): number {
@@ -65,12 +75,12 @@ export class Database implements RedisDatabase {
   }
 
   get usedBytes(): number {
-    return this.#usedBytes;
+    return this.#sum.sizeBytes;
   }
 
-  /** About what the keys take in a snapshot. */
-  get storedBytes(): number {
-    return this.#storedBytes;
+  /** The sums over all keys. */
+  get sizes(): KeySizes {
+    return this.#sum;
   }
 
   /** Whether a key is of a type in which jobs can wait: a list, a sorted set or a stream. */
@@ -79,47 +89,55 @@ export class Database implements RedisDatabase {
   }
 
   get hasUnstartedTtls(): boolean {
-    return (this.#expiring.at(0)?.expiry ?? NO_EXPIRY) < 0;
+    return this.#frontOfExpiries().unstartedCount > 0;
   }
 
   /** The key with the earliest deadline. */
   get firstDeadline(): Expiring | undefined {
-    return this.#expiring.size === 0 ? undefined : this.#expiring.firstFrom(isUnstarted);
+    return this.#frontOfExpiries().first;
   }
 
   get(key: ByteString): StoredEntry | undefined {
-    if (this.#last?.name === key) return this.#last;
-    return (this.#last = this.#entries.get(key));
+    if (this.#open?.name === key) return this.#open;
+    if (this.#size === 0) return undefined;
+    const entry = this.#keys.get({ hash: hashOfName(key), name: key }, this.#epoch);
+    if (entry === undefined) return undefined;
+    this.#flush();
+    return (this.#open = entry);
   }
 
-  keyAt(rank: number): ByteString {
-    return this.#entries.at(rank).name;
+  sample(random: number): ByteString {
+    const keys = this.#flush();
+    return keys.namedAt(keys.order.sample(random)).name;
   }
 
   poolOf(isExpiringOnly: boolean): KeyPool | undefined {
     const count = isExpiringOnly ? this.expiringCount : this.size;
     if (count === 0) return undefined;
-    const sizeBytes = isExpiringOnly ? this.#expiringBytes : this.#usedBytes;
-    const keyAt = (rank: number): ByteString =>
-      isExpiringOnly ? this.#expiring.at(rank)!.key : this.keyAt(rank);
+    const { sizeBytes, memoryBytes, heapBytes } = isExpiringOnly ? this.#expiringSum : this.#sum;
+    const expiring = this.#expiring;
     return {
       count,
       sizeBytes,
-      heapBytes: sizeBytes,
-      sample: (random) => keyAt(Math.floor(random * count)),
-      *keys() {
-        for (let rank = 0; rank < count; rank++) yield keyAt(rank);
-      },
+      memoryBytes,
+      heapBytes,
+      sample: (random) =>
+        isExpiringOnly ? expiring.at(Math.floor(random * count))!.name : this.sample(random),
+      keys: () => (isExpiringOnly ? expiring.range(nameOf) : this.#names()),
     };
   }
 
   page(cursor: number, count: number): Page<ByteString> {
-    return this.#entries.page(cursor, count, ({ name }) => name);
+    return pageOf(this.#flush().names(cursor), count, nameOf);
   }
 
-  /** The entries in the order of a scan. The database must not change meanwhile. */
-  entries(): Iterable<StoredEntry> {
-    return this.#entries.items();
+  expiries(): Iterable<Expiring> {
+    return this.#expiring.range(expiringOf);
+  }
+
+  /** The keys in the order of a scan. The database must not change meanwhile. */
+  storedKeys(): Iterable<StoredKey> {
+    return this.#flush().storedKeys();
   }
 
   /** From now on, each existing collection is forked before its next edit. */
@@ -127,32 +145,45 @@ export class Database implements RedisDatabase {
     this.#epoch += 1;
   }
 
-  /** Returns the current entries in constant time. Later changes do not show in them. */
-  freeze(): Iterable<StoredEntry> {
-    const frozen = this.#entries;
-    this.#entries = frozen.fork();
+  /** Returns the current keys in constant time. Later changes do not show in them. */
+  freeze(): FrozenKeys {
     this.pin();
-    return frozen.items();
+    return new FrozenKeys(this.#flush());
   }
 
   /** Stores a value. A collection is forked before its next edit, so keys can share one. */
   put(key: ByteString, value: RedisValue, lifetime: Lifetime): void {
-    this.#put(key, value, lifetime, SHARED);
+    this.#put(key, this.get(key), value, lifetime, SHARED);
+  }
+
+  /** Stores a key of a snapshot. The record is copied. */
+  load(head: RecordHead, record: Uint8Array): void {
+    const hash = hashOfBytes(record, KEY_AT, KEY_AT + head.keyLength);
+    const { type, expiry } = head;
+    if (this.#flush().append(hash, record)) {
+      this.#count(type, sizesOfRecord(head), expiry, 1);
+      if (expiry !== NO_EXPIRY) this.#moveExpiry(keyOfRecord(record, 0), NO_EXPIRY, expiry);
+      return;
+    }
+    const name = keyOfRecord(record, 0);
+    this.put(name, entryOfRecord(record, 0, record.length, { hash, name }, SHARED).value, head);
   }
 
   /** Returns false if the key does not exist. */
   setLifetime(key: ByteString, lifetime: Lifetime): boolean {
     const entry = this.get(key);
-    if (entry !== undefined) this.#put(entry.name, entry.value, lifetime, entry.epoch);
+    if (entry !== undefined) this.#put(key, entry, entry.value, lifetime, entry.epoch);
     return entry !== undefined;
   }
 
   /** Returns false if the key does not exist. */
   remove(key: ByteString): boolean {
-    const old = this.#entries.remove(key);
+    const old = this.get(key);
     if (old === undefined) return false;
-    this.#last = undefined;
-    this.#count(key, old.value, old.expiry, -1);
+    this.#keys.remove(old);
+    this.#open = undefined;
+    this.#isOpenChanged = false;
+    this.#countEntry(old, -1);
     this.#moveExpiry(key, old.expiry, NO_EXPIRY);
     return true;
   }
@@ -162,76 +193,86 @@ export class Database implements RedisDatabase {
    * creates such an edit.
    */
   edit(key: ByteString, edit: Edit): boolean {
-    const entry = this.get(key);
-    const collection = this.#editable(key, entry, edit);
-    // A collection that has replaced another value has no TTL.
-    const { expiry } = this.get(key)!;
-    this.#count(key, collection, expiry, -1);
+    const old = this.get(key);
+    const type = typeOfEdit(edit);
+    if (old === undefined || typeof old.value === 'string' || old.value.type !== type) {
+      this.#put(key, old, createCollection(type), ENDLESS, this.#epoch);
+    } else if (old.epoch !== this.#epoch) this.#put(key, old, old.value.fork(), old, this.#epoch);
+    const entry = this.#open!;
+    const collection = entry.value as Collection;
+    this.#countEntry(entry, -1);
     applyEdit(collection, edit);
-    this.#count(key, collection, expiry, 1);
+    this.#countEntry(entry, 1);
+    this.#isOpenChanged = true;
     if (isDroppedWhenEmpty(collection)) this.remove(key);
-    return entry !== undefined;
+    return old !== undefined;
   }
 
   /** Turns every waiting TTL into a deadline. */
   startTtls(nowMs: number): void {
-    if (!this.hasUnstartedTtls) return;
-    const waiting = [...this.#expiring.range(0, this.#expiring.countBefore(isUnstarted))];
-    for (const { key, expiry } of waiting) {
+    const { unstartedCount } = this.#frontOfExpiries();
+    if (unstartedCount === 0) return;
+    for (const { key, expiry } of [...this.#expiring.range(expiringOf, 0, unstartedCount)]) {
       this.setLifetime(key, { expiry: nowMs - expiry, unixMs: this.get(key)!.unixMs });
     }
   }
 
-  #editable(key: ByteString, entry: StoredEntry | undefined, edit: Edit): Collection {
-    const type = typeOfEdit(edit);
-    if (entry === undefined || typeof entry.value === 'string' || entry.value.type !== type) {
-      const created = createCollection(type);
-      this.#put(key, created, ENDLESS, this.#epoch);
-      return created;
-    }
-    if (entry.epoch === this.#epoch) return entry.value;
-    const fork = entry.value.fork();
-    this.#put(entry.name, fork, entry, this.#epoch);
-    return fork;
+  /** Returns the directory, with the changes of the open entry. */
+  #flush(): KeyDirectory {
+    if (this.#isOpenChanged) this.#keys.put(this.#open!);
+    this.#isOpenChanged = false;
+    return this.#keys;
   }
 
-  #put(name: ByteString, value: RedisValue, { expiry, unixMs }: Lifetime, epoch: number): void {
-    const hash = hashOfName(name);
-    // Only an entry that has a Unix time spends memory on the field.
-    this.#last =
-      unixMs === undefined
-        ? { hash, name, value, expiry, epoch }
-        : { hash, name, value, expiry, epoch, unixMs };
-    const old = this.#entries.put(this.#last);
-    if (old !== undefined) this.#count(name, old.value, old.expiry, -1);
-    this.#count(name, value, expiry, 1);
-    this.#moveExpiry(name, old?.expiry ?? NO_EXPIRY, expiry);
+  *#names(): Generator<ByteString, void> {
+    for (const { name } of this.#flush().names()) yield name;
+  }
+
+  /** `old` is what `get` has just returned for the key. */
+  #put(
+    key: ByteString,
+    old: StoredEntry | undefined,
+    value: RedisValue,
+    { expiry, unixMs }: Lifetime,
+    epoch: number,
+  ): void {
+    if (old === undefined) this.#flush();
+    else this.#countEntry(old, -1);
+    this.#open = { hash: old?.hash ?? hashOfName(key), name: key, value, expiry, unixMs, epoch };
+    this.#isOpenChanged = true;
+    this.#countEntry(this.#open, 1);
+    this.#moveExpiry(key, old?.expiry ?? NO_EXPIRY, expiry);
+  }
+
+  #countEntry({ name, value, expiry }: StoredEntry, sign: 1 | -1): void {
+    const type = typeof value === 'string' ? 'string' : value.type;
+    this.#count(type, sizesOfKey(name, value, expiry), expiry, sign);
   }
 
   /** Adds a key to the sums, or subtracts it. */
-  #count(key: ByteString, value: RedisValue, expiry: Expiry, sign: 1 | -1): void {
-    const valueBytes = typeof value === 'string' ? value.length : value.storedBytes;
-    const usedBytes = sign * usageOf(key, value);
-    this.#usedBytes += usedBytes;
-    if (expiry !== NO_EXPIRY) this.#expiringBytes += usedBytes;
-    this.#storedBytes += sign * (STORED_KEY_BYTES + key.length + valueBytes);
-    if (typeof value === 'string' || value.type === 'hash' || value.type === 'set') return;
-    this.#queueCount += sign;
+  #count(type: CollectionType | 'string', sizes: KeySizes, expiry: Expiry, sign: 1 | -1): void {
+    this.#size += sign;
+    this.#sum.add(sizes, sign);
+    if (expiry !== NO_EXPIRY) this.#expiringSum.add(sizes, sign);
+    if (type === 'list' || type === 'zset' || type === 'stream') this.#queueCount += sign;
   }
 
   #moveExpiry(key: ByteString, from: Expiry, to: Expiry): void {
     if (from === to) return;
-    if (from !== NO_EXPIRY) this.#expiring.remove(this.#rankOf(from, key));
-    if (to !== NO_EXPIRY) this.#expiring.insert(this.#rankOf(to, key), { expiry: to, key });
+    const expiring = this.#expiring;
+    this.#front = undefined;
+    if (from !== NO_EXPIRY) expiring.remove(expiring.rankOf(from, key));
+    if (to !== NO_EXPIRY) expiring.insert(~expiring.rankOf(to, key), itemOf(key, '', to));
   }
 
-  #rankOf(expiry: Expiry, key: ByteString): number {
-    return this.#expiring.countBefore(
-      (other) => other.expiry < expiry || (other.expiry === expiry && other.key < key),
-    );
+  #frontOfExpiries(): { unstartedCount: number; first: Expiring | undefined } {
+    if (this.#front !== undefined) return this.#front;
+    const unstartedCount = ~this.#expiring.rankOf(NO_EXPIRY, '');
+    const first = this.#expiring.at(unstartedCount);
+    return (this.#front = { unstartedCount, first: first && expiringOf(first) });
   }
 }
 
-function isUnstarted({ expiry }: Expiring): boolean {
-  return expiry < 0;
+function expiringOf({ name, score }: Item): Expiring {
+  return { key: name, expiry: score };
 }

@@ -138,7 +138,7 @@ function writeListValue(writer: ByteWriter, edit: { at: number; value: ByteStrin
 const scoreBytes = new Uint8Array(8);
 const scoreView = new DataView(scoreBytes.buffer);
 
-function readScore(reader: ByteReader): number {
+export function readScore(reader: ByteReader): number {
   for (let at = 0; at < scoreBytes.length; at++) scoreBytes[at] = reader.u8();
   const score = scoreView.getFloat64(0, true);
   if (Number.isNaN(score)) throw new DecodeFailure('a score that is not a number');

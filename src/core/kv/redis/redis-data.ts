@@ -10,22 +10,21 @@ import {
   REDIS_DATABASES,
   SETTINGS_DATABASE,
 } from '../model/format-constants.js';
-import { Database, type RedisDatabase, type StoredEntry } from './database.js';
+import { Database, type RedisDatabase } from './database.js';
+import type { StoredKey } from './directory/key-directory.js';
 
-export type { RedisDatabase, RedisEntry } from './database.js';
+export type { RedisDatabase } from './database.js';
+export type { RedisEntry } from './directory/record.js';
 
 /** About what a change copies of the trees that a frozen view shares. */
 const COPIED_BYTES_PER_CHANGE = 512;
-/** A key's item in the index of expiries, and its deadline. */
-const EXPIRY_MEMORY_BYTES = 88;
-/** What a key takes in the directory beyond its cost under the quota. */
-const KEY_MEMORY_BYTES = 16;
 
 export interface FrozenRedisData {
-  /** The entries of each database. They can be iterated once. */
-  readonly databases: readonly Iterable<StoredEntry>[];
+  /** The keys of each database. They can be iterated once. */
+  readonly databases: readonly Iterable<StoredKey>[];
   /** Estimates the memory that is held only for this view. */
   keptBytes(): number;
+  thaw(): void;
 }
 
 export class RedisData {
@@ -53,9 +52,14 @@ export class RedisData {
     return this.#sums().usedBytes;
   }
 
-  /** Estimates the memory, all of which is on the heap. */
+  /** Estimates the memory. */
   get memoryBytes(): number {
     return this.#sums().memoryBytes;
+  }
+
+  /** The part of `memoryBytes` that is on the JavaScript heap. */
+  get heapBytes(): number {
+    return this.#sums().heapBytes;
   }
 
   /** About what the keys take in a snapshot. */
@@ -82,21 +86,26 @@ export class RedisData {
     for (const database of this.#databases) database.pin();
   }
 
-  /** The entries of each database, which must not change meanwhile. */
-  entries(): readonly Iterable<StoredEntry>[] {
-    return this.#databases.map((database) => database.entries());
+  /** The keys of each database, which must not change meanwhile. */
+  storedKeys(): readonly Iterable<StoredKey>[] {
+    return this.#databases.map((database) => database.storedKeys());
   }
 
   /** Returns a view that later changes do not affect, in constant time. */
   freeze(): FrozenRedisData {
     const { memoryBytes } = this;
     const changeCount = this.#changeCount;
+    const views = this.#databases.map((each) => (each.size === 0 ? undefined : each.freeze()));
     return {
-      databases: this.#databases.map((database) => database.freeze()),
+      databases: views.map((view) => view ?? []),
       keptBytes: () => {
         const droppedBytes = Math.max(0, memoryBytes - this.memoryBytes);
         const copiedBytes = (this.#changeCount - changeCount) * COPIED_BYTES_PER_CHANGE;
-        return Math.min(memoryBytes, droppedBytes + copiedBytes);
+        const savedBytes = views.reduce((sum, view) => sum + (view?.keptBytes ?? 0), 0);
+        return Math.min(memoryBytes, Math.max(savedBytes, droppedBytes + copiedBytes));
+      },
+      thaw: () => {
+        for (const view of views) view?.thaw();
       },
     };
   }
@@ -146,6 +155,7 @@ interface Totals {
   expiringCount: number;
   usedBytes: number;
   memoryBytes: number;
+  heapBytes: number;
   storedBytes: number;
   hasUnstartedTtls: boolean;
   nextDeadlineMs: number;
@@ -157,6 +167,7 @@ function totalsOf(databases: readonly Database[]): Totals {
     expiringCount: 0,
     usedBytes: 0,
     memoryBytes: 0,
+    heapBytes: 0,
     storedBytes: 0,
     hasUnstartedTtls: false,
     nextDeadlineMs: Infinity,
@@ -167,9 +178,10 @@ function totalsOf(databases: readonly Database[]): Totals {
     const deadlineMs = database.firstDeadline?.expiry ?? Infinity;
     totals.nextDeadlineMs = Math.min(totals.nextDeadlineMs, deadlineMs);
     totals.hasUnstartedTtls ||= database.hasUnstartedTtls;
-    totals.memoryBytes += database.usedBytes + database.size * KEY_MEMORY_BYTES;
-    totals.memoryBytes += database.expiringCount * EXPIRY_MEMORY_BYTES;
-    totals.storedBytes += database.storedBytes;
+    const { memoryBytes, heapBytes, storedBytes } = database.sizes;
+    totals.memoryBytes += memoryBytes;
+    totals.heapBytes += heapBytes;
+    totals.storedBytes += storedBytes;
     if (db >= REDIS_DATABASES) continue;
     totals.keyCount += database.size;
     totals.expiringCount += database.expiringCount;

@@ -22,7 +22,8 @@ const MAX_WHOLE_BYTES = 3 * 1_024 * 1_024;
 
 /** Yields the part itself, or its fragments. A large string or edit is always alone in its part. */
 export function* fragmentsOf(part: RedisKeysPart): Generator<RedisKeysPart | FragmentPart> {
-  const content = part.pieces[0]?.content ?? '';
+  const [first] = part.pieces;
+  const content = first !== undefined && 'content' in first ? first.content : '';
   const fields: unknown[] =
     typeof content === 'string' ? [content] : Object.values(content[0] ?? {});
   let sizeBytes = 0;

@@ -1,46 +1,56 @@
 /**
  * The Redis keys in a snapshot. A collection is stored as the edits that rebuild it, and a large
  * one continues over several parts. The parts depend only on the content, so all nodes write the
- * same bytes.
+ * same bytes (D38).
  */
 
-import type { ByteReader } from '../../codec/byte-reader.js';
+import { ByteReader } from '../../codec/byte-reader.js';
 import type { ByteString } from '../../codec/byte-string.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
 import { MAX_SNAPSHOT_REDIS_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../../limits.js';
-import { NO_EXPIRY, readExpiry, writeExpiry, type Lifetime } from '../model/expiry.js';
-import type { StoredEntry } from './database.js';
-import { formatOfEdit, formatOfTag, readElement } from './edit-codec.js';
-import { readDatabase, readRedisKey } from './effect-codec.js';
+import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
+import type { StoredKey } from './directory/key-directory.js';
+import { entryOfRecord, keyOfRecord, readHead, type StoredEntry } from './directory/record.js';
+import { readDatabase } from './effect-codec.js';
 import type { Edit } from './effect.js';
+import { readPiece, writeEdit, writePiece, type KeyPiece } from './key-piece.js';
+import {
+  contentBytesInPiece,
+  forEachRecord,
+  skipSmallPiece,
+  writePieceOfRecord,
+} from './packed-keys.js';
 import type { RedisData } from './redis-data.js';
 
 export interface RedisKeysPart {
   readonly kind: 'redisKeys';
   readonly db: number;
-  readonly pieces: readonly KeyPiece[];
+  readonly pieces: readonly (KeyPiece | PackedPieces)[];
 }
 
-/** A key with its string, or with some edits of its collection. */
-export interface KeyPiece extends Lifetime {
-  readonly key: ByteString;
-  /** Whether the edits continue those of the preceding piece, which alone has the expiry. */
-  readonly isContinued: boolean;
-  readonly content: ByteString | readonly Edit[];
+/** Consecutive small keys, which remain encoded. */
+export interface PackedPieces {
+  readonly bytes: Uint8Array;
+  /** The expiry of each key. */
+  readonly expiries: readonly Expiry[];
 }
 
-const PIECE_KIND = { string: 1, collection: 2, continued: 3 } as const;
-/** Is added to the kind of a piece whose expiry is followed by a Unix time, from feature level 5 on. */
-const WITH_UNIX_TIME = 128;
 /** About what the kind, the lengths and the expiry of a piece take. */
 const PIECE_BYTES = 6;
+/** Loading this many small keys is a short step. */
+const MAX_PACKED_KEYS = 128;
 
-/** Yields the parts for the entries of each database. */
-export function* redisParts(databases: readonly Iterable<StoredEntry>[]): Generator<RedisKeysPart> {
-  for (const [db, entries] of databases.entries()) {
+/** Yields the parts for the keys of each database. */
+export function* redisParts(databases: readonly Iterable<StoredKey>[]): Generator<RedisKeysPart> {
+  for (const [db, keys] of databases.entries()) {
     const builder = new PartBuilder(db);
-    for (const entry of entries) yield* builder.add(entry);
+    for (const key of keys) {
+      if (!(key instanceof Uint8Array)) yield* builder.add(key);
+      else if (!builder.addWhole(key)) {
+        const named = { hash: 0, name: keyOfRecord(key, 0) };
+        yield* builder.add(entryOfRecord(key, 0, key.length, named, 0));
+      }
+    }
     if (!builder.isEmpty) yield builder.take();
   }
 }
@@ -49,7 +59,10 @@ export function* redisParts(databases: readonly Iterable<StoredEntry>[]): Genera
 class PartBuilder {
   readonly #db: number;
   readonly #scratch = new ByteWriter(new Uint8Array(0));
-  #pieces: KeyPiece[] = [];
+  /** The small keys since the last of `#pieces`. */
+  readonly #packed = new ByteWriter(new Uint8Array(0));
+  #expiries: Expiry[] = [];
+  #pieces: (KeyPiece | PackedPieces)[] = [];
   #itemCount = 0;
   #sizeBytes = 0;
 
@@ -61,9 +74,24 @@ class PartBuilder {
     return this.#itemCount === 0;
   }
 
+  /** Adds a record as `add` would add its key, unless the part would have to end first or in it. */
+  addWhole(record: Uint8Array): boolean {
+    const head = readHead(record, 0);
+    const itemCount = this.#itemCount + Math.max(1, head.size);
+    const sizeBytes =
+      this.#sizeBytes + PIECE_BYTES + head.keyLength + contentBytesInPiece(head, record);
+    if (itemCount > MAX_SNAPSHOT_REDIS_ITEMS || sizeBytes > SNAPSHOT_CHUNK_BYTES) return false;
+    writePieceOfRecord(this.#packed, record);
+    this.#expiries.push(head.expiry);
+    this.#itemCount = itemCount;
+    this.#sizeBytes = sizeBytes;
+    return true;
+  }
+
   /** Yields the parts that the entry completes. */
   *add({ name: key, value, expiry, unixMs }: StoredEntry): Generator<RedisKeysPart> {
     const keyBytes = PIECE_BYTES + key.length;
+    this.#endPacked();
     if (typeof value === 'string') {
       if (!this.#fits(keyBytes + value.length)) yield this.take();
       this.#pieces.push({ key, isContinued: false, expiry, unixMs, content: value });
@@ -92,10 +120,18 @@ class PartBuilder {
   }
 
   take(): RedisKeysPart {
+    this.#endPacked();
     const pieces = this.#pieces;
     this.#pieces = [];
     this.#itemCount = this.#sizeBytes = 0;
     return { kind: 'redisKeys', db: this.#db, pieces };
+  }
+
+  #endPacked(): void {
+    if (this.#expiries.length === 0) return;
+    this.#pieces.push({ bytes: this.#packed.copy(), expiries: this.#expiries });
+    this.#packed.rewind(0);
+    this.#expiries = [];
   }
 
   #fits(sizeBytes: number): boolean {
@@ -115,12 +151,32 @@ class PartBuilder {
   }
 }
 
-/** Splits a part into equivalent ones, each with at most `count` strings and edits. */
+/** Decodes all keys of the part. */
+export function* piecesOf({ pieces }: RedisKeysPart): Generator<KeyPiece, void> {
+  for (const piece of pieces) {
+    if (!('bytes' in piece)) yield piece;
+    else
+      for (const reader = new ByteReader(piece.bytes); reader.remainingBytes > 0;)
+        yield readPiece(reader);
+  }
+}
+
+/** The expiry of each key that begins in the part. */
+export function expiriesOf({ pieces }: RedisKeysPart): readonly Expiry[] {
+  const expiries: Expiry[] = [];
+  for (const piece of pieces) {
+    if ('bytes' in piece) expiries.push(...piece.expiries);
+    else if (!piece.isContinued) expiries.push(piece.expiry);
+  }
+  return expiries;
+}
+
+/** Splits a part into equivalent ones, each with about `count` small keys, strings and edits at most. */
 export function* splitRedisPart(part: RedisKeysPart, count: number): Generator<RedisKeysPart> {
-  let pieces: KeyPiece[] = [];
+  let pieces: (KeyPiece | PackedPieces)[] = [];
   let itemCount = 0;
   for (const piece of part.pieces.flatMap((each) => splitPiece(each, count))) {
-    const size = typeof piece.content === 'string' ? 1 : piece.content.length;
+    const size = 'bytes' in piece ? piece.expiries.length : sizeOf(piece.content);
     if (itemCount + size > count) {
       yield { ...part, pieces };
       pieces = [];
@@ -132,7 +188,12 @@ export function* splitRedisPart(part: RedisKeysPart, count: number): Generator<R
   yield { ...part, pieces };
 }
 
-function splitPiece(piece: KeyPiece, count: number): readonly KeyPiece[] {
+function sizeOf(content: ByteString | readonly Edit[]): number {
+  return typeof content === 'string' ? 1 : content.length;
+}
+
+function splitPiece(piece: KeyPiece | PackedPieces, count: number): (KeyPiece | PackedPieces)[] {
+  if ('bytes' in piece) return [piece];
   const { key, content } = piece;
   if (typeof content === 'string' || content.length <= count) return [piece];
   const pieces = [{ ...piece, content: content.slice(0, count) }];
@@ -151,6 +212,10 @@ function splitPiece(piece: KeyPiece, count: number): readonly KeyPiece[] {
 export function loadRedisPart(redis: RedisData, { db, pieces }: RedisKeysPart): void {
   const database = redis.writable(db);
   for (const piece of pieces) {
+    if ('bytes' in piece) {
+      forEachRecord(piece.bytes, (head, record) => database.load(head, record));
+      continue;
+    }
     const { key, content } = piece;
     if (typeof content === 'string') database.put(key, content, piece);
     else {
@@ -162,49 +227,30 @@ export function loadRedisPart(redis: RedisData, { db, pieces }: RedisKeysPart): 
 
 export function writeRedisPart(writer: ByteWriter, { db, pieces }: RedisKeysPart): void {
   writer.uint(db);
-  for (const { key, isContinued, expiry, unixMs, content } of pieces) {
-    const flag = unixMs === undefined ? 0 : WITH_UNIX_TIME;
-    if (typeof content === 'string') writer.u8(PIECE_KIND.string + flag);
-    else writer.u8(isContinued ? PIECE_KIND.continued : PIECE_KIND.collection + flag);
-    writer.byteString(key);
-    if (!isContinued) writeExpiry(writer, expiry);
-    if (unixMs !== undefined) writer.uint(unixMs);
-    if (typeof content === 'string') writer.byteString(content);
-    else {
-      writer.uint(content.length);
-      for (const edit of content) writeEdit(writer, edit);
-    }
+  for (const piece of pieces) {
+    if ('bytes' in piece) writer.fixedBytes(piece.bytes);
+    else writePiece(writer, piece);
   }
 }
 
-/** Reads to the end of the reader. */
+/** Reads to the end of the reader. The small keys are views of its source. */
 export function readRedisPart(reader: ByteReader): RedisKeysPart {
   const db = readDatabase(reader);
-  const pieces: KeyPiece[] = [];
-  while (reader.remainingBytes > 0) pieces.push(readPiece(reader));
-  return { kind: 'redisKeys', db, pieces };
-}
-
-function readPiece(reader: ByteReader): KeyPiece {
-  const byte = reader.u8();
-  const kind = byte % WITH_UNIX_TIME;
-  if (kind < PIECE_KIND.string || kind > PIECE_KIND.continued) {
-    throw new DecodeFailure(`kind ${kind} of a Redis key is not known`);
+  const pieces: (KeyPiece | PackedPieces)[] = [];
+  while (reader.remainingBytes > 0) {
+    const from = reader.offset;
+    const expiries: Expiry[] = [];
+    while (reader.remainingBytes > 0 && expiries.length < MAX_PACKED_KEYS) {
+      const at = reader.offset;
+      const head = skipSmallPiece(reader);
+      if (head === undefined) {
+        reader.rewind(at);
+        break;
+      }
+      expiries.push(head.expiry);
+    }
+    if (expiries.length === 0) pieces.push(readPiece(reader));
+    else pieces.push({ bytes: reader.source.subarray(from, reader.offset), expiries });
   }
-  const key = readRedisKey(reader);
-  const isContinued = kind === PIECE_KIND.continued;
-  const expiry = isContinued ? NO_EXPIRY : readExpiry(reader);
-  const unixMs = byte >= WITH_UNIX_TIME ? reader.uint() : undefined;
-  if (kind === PIECE_KIND.string)
-    return { key, isContinued, expiry, unixMs, content: readElement(reader) };
-  const content: Edit[] = [];
-  const count = reader.uintUpTo(reader.remainingBytes, 'edit count');
-  while (content.length < count) content.push(formatOfTag(reader.u8()).read(reader));
-  return { key, isContinued, expiry, unixMs, content };
-}
-
-function writeEdit(writer: ByteWriter, edit: Edit): void {
-  const format = formatOfEdit(edit);
-  writer.u8(format.tag);
-  format.write(writer, edit);
+  return { kind: 'redisKeys', db, pieces };
 }

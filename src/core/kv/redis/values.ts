@@ -13,10 +13,12 @@ import type {
   Effect,
   RedisValue,
 } from './effect.js';
-import { StoredHash } from './collections/hash.js';
-import { StoredList } from './collections/list.js';
-import { StoredSet } from './collections/member-set.js';
-import { StoredSortedSet } from './collections/sorted-set.js';
+import { FLAT_HASH, StoredHash } from './collections/hash.js';
+import type { LeafFormat, SmallContent } from './collections/leaf.js';
+import { LIST, StoredList } from './collections/list.js';
+import { FLAT_SET, StoredSet } from './collections/member-set.js';
+import { PackedTree } from './collections/packed-tree.js';
+import { BY_RANK, StoredSortedSet } from './collections/sorted-set.js';
 import { Stream } from './stream/stream.js';
 
 interface TypeRules<Type extends CollectionType> {
@@ -35,6 +37,21 @@ const COLLECTION_TYPES: { readonly [Type in CollectionType]: TypeRules<Type> } =
 
 export function createCollection<Type extends CollectionType>(type: Type): CollectionOf<Type> {
   return COLLECTION_TYPES[type].create();
+}
+
+type SmallType = Exclude<CollectionType, 'stream'>;
+
+/** The format of a small collection's leaf. */
+export function smallFormatOf(type: SmallType): LeafFormat {
+  if (type === 'hash') return FLAT_HASH;
+  return type === 'list' ? LIST : type === 'set' ? FLAT_SET : BY_RANK;
+}
+
+export function collectionOfContent(type: SmallType, content: SmallContent): Collection {
+  const tree = new PackedTree(smallFormatOf(type), content);
+  if (type === 'hash') return new StoredHash(tree);
+  if (type === 'list') return new StoredList(tree);
+  return type === 'set' ? new StoredSet(tree) : new StoredSortedSet(tree);
 }
 
 export function typeOfEdit(edit: Edit): CollectionType {

@@ -13,6 +13,7 @@ export function poolOfAllRows(rows: Rows, count: number, sizeBytes: number): Key
   return {
     count,
     sizeBytes,
+    memoryBytes: sizeBytes,
     heapBytes: heapBytesOf(rows),
     sample: (random) => {
       for (let probe = 0; probe < MAX_PROBES; probe++) {
@@ -32,6 +33,7 @@ export function poolOfExpiringRows(rows: Rows, expiries: ExpiryQueue, sizeBytes:
   return {
     count: expiries.size,
     sizeBytes,
+    memoryBytes: sizeBytes,
     heapBytes: Math.min(heapBytesOf(rows), sizeBytes),
     sample: (random) => rows.keyOf(expiries.itemAt(Math.floor(random * placeCount))),
     *keys() {

@@ -12,6 +12,7 @@
  * not replicated state, and differs between nodes.
  */
 
+import { fastViewOf } from '../../codec/byte-string.js';
 import type { SlabCopies } from '../../codec/slab-copies.js';
 import { readUtf8, writeUtf8 } from '../../codec/utf8.js';
 import { stringHeapBytes } from '../model/heap-size.js';
@@ -115,6 +116,24 @@ export class RowValues {
     else this.#bytesOf(row, form).set(value.bytes);
   }
 
+  /**
+   * Gives the row a binary value of at most `MAX_SLOT_VALUE_BYTES`, which the caller then writes at
+   * `offsetOf(row)` in `slabOf(row)`. Those two are valid until any row changes.
+   */
+  resize(row: number, sizeBytes: number): void {
+    this.#allocate(row, formOf('bytes', sizeBytes));
+  }
+
+  slabOf(row: number): Uint8Array {
+    const page = this.#pages[row >> PAGE_BITS]!;
+    return this.#slotsFor(page[formAt(row)]!).slabOf(page[formAt(row) + 1]!);
+  }
+
+  offsetOf(row: number): number {
+    const page = this.#pages[row >> PAGE_BITS]!;
+    return this.#slotsFor(page[formAt(row)]!).offsetOf(page[formAt(row) + 1]!);
+  }
+
   /** Copies the row's value from `other`, if it has one there. */
   copyFrom(other: RowValues, row: number): void {
     const form = other.#formOf(row);
@@ -179,11 +198,17 @@ export class RowValues {
   }
 }
 
+interface Slab {
+  readonly buffer: ArrayBuffer;
+  readonly words: Uint32Array;
+  readonly bytes: Uint8Array;
+}
+
 /** A pool of equally sized slots, of which the first `#count` are in use. */
 class Slots {
   readonly #slotBytes: number;
   readonly #perSlab: number;
-  readonly #slabs: { readonly buffer: ArrayBuffer; readonly words: Uint32Array }[] = [];
+  readonly #slabs: Slab[] = [];
   #count = 0;
 
   constructor(slotBytes: number) {
@@ -204,7 +229,7 @@ class Slots {
       const buffer = new ArrayBuffer(Math.min(2 * this.#count, this.#perSlab) * this.#slotBytes);
       const words = new Uint32Array(buffer);
       if (old !== undefined) words.set(old.words);
-      this.#slabs[at] = { buffer, words };
+      this.#slabs[at] = { buffer, words, bytes: fastViewOf(new Uint8Array(buffer)) };
     }
     this.#slabOf(slot).words[this.#wordOf(slot)] = row;
     return slot;
@@ -222,11 +247,18 @@ class Slots {
   }
 
   bytesOf(slot: number, sizeBytes: number): Uint8Array {
-    const from = (this.#wordOf(slot) + 1) * OWNER_BYTES;
-    return new Uint8Array(this.#slabOf(slot).buffer, from, sizeBytes);
+    return new Uint8Array(this.#slabOf(slot).buffer, this.offsetOf(slot), sizeBytes);
   }
 
-  #slabOf(slot: number) {
+  slabOf(slot: number): Uint8Array {
+    return this.#slabOf(slot).bytes;
+  }
+
+  offsetOf(slot: number): number {
+    return (this.#wordOf(slot) + 1) * OWNER_BYTES;
+  }
+
+  #slabOf(slot: number): Slab {
     return this.#slabs[Math.floor(slot / this.#perSlab)]!;
   }
 

@@ -94,7 +94,8 @@ export class Eviction {
       this.#cleared.clear();
       this.#unappliedBytes = 0;
     }
-    this.#freeBytes = this.#headroom().sizeBytes;
+    const { sizeBytes, memoryBytes, heapBytes } = this.#headroom();
+    this.#freeBytes = Math.min(sizeBytes, memoryBytes, heapBytes);
   }
 
   readPolicies(): void {
@@ -210,10 +211,11 @@ export class Eviction {
     const { stateMachine, memoryBudget } = this.#options;
     const { store, memoryUse } = stateMachine;
     const budget = memoryBudget?.() ?? { heapBytes: Infinity, totalBytes: Infinity };
-    const quotaBytes = (store.quotaBytes ?? Infinity) - store.usedBytes;
-    const heapBytes = budget.heapBytes - memoryUse.heapBytes;
-    const sizeBytes = Math.min(quotaBytes, heapBytes, budget.totalBytes - memoryUse.totalBytes);
-    return { sizeBytes, quotaBytes, heapBytes };
+    return {
+      sizeBytes: (store.quotaBytes ?? Infinity) - store.usedBytes,
+      memoryBytes: budget.totalBytes - memoryUse.totalBytes,
+      heapBytes: budget.heapBytes - memoryUse.heapBytes,
+    };
   }
 
   #lruKeyCount(): number {

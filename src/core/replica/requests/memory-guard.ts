@@ -70,8 +70,8 @@ export class MemoryGuard {
     const limit = this.#nearestLimit();
     if (limit.usedBytes < WARNING_SHARE * limit.budgetBytes) return undefined;
     // A cache is meant to be full.
-    const { sizeBytes, heapBytes } = this.#options.stateMachine.store.evictable;
-    const evictableBytes = limit.name === 'heap' ? heapBytes : sizeBytes;
+    const { memoryBytes, heapBytes } = this.#options.stateMachine.store.evictable;
+    const evictableBytes = limit.name === 'heap' ? heapBytes : memoryBytes;
     if (limit.usedBytes - evictableBytes < WARNING_SHARE * limit.budgetBytes) return undefined;
     const isFull = limit.usedBytes >= limit.budgetBytes;
     return `${isFull ? 'writes are rejected' : 'writes will soon be rejected'}: ${describe(limit)}`;

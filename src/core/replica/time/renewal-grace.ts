@@ -70,7 +70,7 @@ export class RenewalGrace {
     if (last === undefined || this.#store.nextDeadlineMs >= logMs) return false;
     const fromMs = Math.max(1, logMs - this.#stalls.reduce((sum, { lostMs }) => sum + lostMs, 0));
     const isAtRisk = (expiry: number): boolean => expiry >= fromMs && expiry < logMs;
-    for (const { expiry } of this.#store.redis.entries()[SUBSCRIPTIONS_DATABASE]!) {
+    for (const { expiry } of this.#store.redis.database(SUBSCRIPTIONS_DATABASE).expiries()) {
       if (isAtRisk(expiry)) return true;
     }
     return this.#store.hasDueTicket(logMs, ({ expiry, ttlMs }) => {

@@ -2,10 +2,10 @@
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { Hash, MemberSet, SortedSet } from '../../../kv/redis/collections/collection.js';
-import { MAX_FLAT_MEMBERS, MAX_FLAT_SIZE } from '../../../kv/redis/collections/flat-arrays.js';
+import { MAX_FLAT_MEMBERS, MAX_FLAT_SIZE } from '../../../kv/redis/collections/name-index.js';
 import type { Meter } from '../../model/command.js';
 
-/** A collection that is a flat array while it is small, and has an index of its names otherwise. */
+/** A collection that is flat while it is small, and has an index of its names otherwise. */
 export type Indexable = Hash | MemberSet | SortedSet;
 
 /** One step of an iterator over a collection. */

@@ -7,11 +7,12 @@
  */
 
 import type { ByteString } from '../../../codec/byte-string.js';
+import type { SmallContent } from './leaf.js';
 
 export interface Editable<Self, Edit> {
   /** The number of elements. */
   readonly size: number;
-  /** What the collection counts under the quota, which approximates its memory. */
+  /** What the collection counts under the quota. */
   readonly sizeBytes: number;
   /** About what the collection takes in a snapshot. */
   readonly storedBytes: number;
@@ -24,6 +25,11 @@ export interface Editable<Self, Edit> {
   apply(edit: Edit): void;
   /** Yields small edits that turn an empty collection into an equal one. */
   rebuild(): Iterable<Edit>;
+}
+
+export interface Packable {
+  /** The packed content of a small collection, or else undefined. */
+  readonly small: SmallContent | undefined;
 }
 
 /** A page of a scan. `cursor` continues the scan on any node, and is 0 at its end. */
@@ -39,7 +45,7 @@ export type HashEdit =
 export type HashField = readonly [field: ByteString, value: ByteString];
 
 /** A small hash keeps the order of insertion, as in Redis. */
-export interface Hash extends Editable<Hash, HashEdit> {
+export interface Hash extends Editable<Hash, HashEdit>, Packable {
   readonly type: 'hash';
   get(field: ByteString): ByteString | undefined;
   /** `rank` must be below `size`. */
@@ -55,7 +61,7 @@ export type ListEdit =
   | { readonly kind: 'listReplace'; readonly at: number; readonly value: ByteString }
   | { readonly kind: 'listRemove'; readonly at: number; readonly count: number };
 
-export interface List extends Editable<List, ListEdit> {
+export interface List extends Editable<List, ListEdit>, Packable {
   readonly type: 'list';
   /** `position` must be below `size`. */
   at(position: number): ByteString;
@@ -68,7 +74,7 @@ export type SetEdit =
   | { readonly kind: 'setRemove'; readonly member: ByteString };
 
 /** A small set of integers is in numeric order, as in Redis. */
-export interface MemberSet extends Editable<MemberSet, SetEdit> {
+export interface MemberSet extends Editable<MemberSet, SetEdit>, Packable {
   readonly type: 'set';
   has(member: ByteString): boolean;
   /** `rank` must be below `size`. */
@@ -90,7 +96,7 @@ export interface ScoredMember {
 }
 
 /** The members are ordered by score, and then by their bytes. Ranks count from 0. */
-export interface SortedSet extends Editable<SortedSet, SortedSetEdit> {
+export interface SortedSet extends Editable<SortedSet, SortedSetEdit>, Packable {
   readonly type: 'zset';
   scoreOf(member: ByteString): number | undefined;
   rankOf(member: ByteString): number | undefined;

@@ -1,15 +1,17 @@
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { List, ListEdit } from './collection.js';
-import { Tree } from './tree.js';
-import { ELEMENT_BYTES, LIST_BYTES } from './usage.js';
+import { itemOf, LeafFormat, type SmallContent } from './leaf.js';
+import { nameOf } from './name-index.js';
+import { PackedTree } from './packed-tree.js';
+import { sizeBytesOf, storedBytesOf } from './usage.js';
 
-const weigh = (value: ByteString): number => ELEMENT_BYTES + value.length;
+export const LIST = new LeafFormat({});
 
 export class StoredList implements List {
   readonly type = 'list';
-  readonly #values: Tree<ByteString>;
+  readonly #values: PackedTree;
 
-  constructor(values = new Tree(weigh)) {
+  constructor(values = new PackedTree(LIST)) {
     this.#values = values;
   }
 
@@ -18,11 +20,15 @@ export class StoredList implements List {
   }
 
   get sizeBytes(): number {
-    return LIST_BYTES + this.#values.weight;
+    return sizeBytesOf('list', this.size, this.#values.contentBytes);
   }
 
   get storedBytes(): number {
-    return this.#values.weight - (ELEMENT_BYTES - 4) * this.size;
+    return storedBytesOf('list', this.size, this.#values.contentBytes);
+  }
+
+  get small(): SmallContent | undefined {
+    return this.#values.small;
   }
 
   fork(): List {
@@ -30,21 +36,21 @@ export class StoredList implements List {
   }
 
   at(position: number): ByteString {
-    return this.#values.at(position)!;
+    return this.#values.at(position)!.name;
   }
 
   range(from: number, to: number, isReversed?: boolean): Iterable<ByteString> {
-    return this.#values.range(from, to, isReversed);
+    return this.#values.range(nameOf, from, to, isReversed);
   }
 
   apply(edit: ListEdit): void {
-    if (edit.kind === 'listInsert') this.#values.insert(edit.at, edit.value);
-    else if (edit.kind === 'listReplace') this.#values.replace(edit.at, edit.value);
+    if (edit.kind === 'listInsert') this.#values.insert(edit.at, itemOf(edit.value));
+    else if (edit.kind === 'listReplace') this.#values.replace(edit.at, itemOf(edit.value));
     else this.#values.remove(edit.at, edit.count);
   }
 
-  *rebuild(): Iterable<ListEdit> {
+  rebuild(): Iterable<ListEdit> {
     let at = 0;
-    for (const value of this.#values.range()) yield { kind: 'listInsert', at: at++, value };
+    return this.#values.range(({ name }) => ({ kind: 'listInsert', at: at++, value: name }));
   }
 }

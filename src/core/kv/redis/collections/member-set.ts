@@ -1,84 +1,90 @@
-/** A set is a sorted flat array while it is small, and an index otherwise. */
+/** A set is flat, with integers in numeric order, while it has few members, and an index otherwise. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
 import type { MemberSet, Page, SetEdit } from './collection.js';
-import { MAX_FLAT_MEMBERS, NO_ITEMS } from './flat-arrays.js';
-import { hashOfName, NameIndex, type Named } from './name-index.js';
-import { bisect } from './tree.js';
-import { COLLECTION_BYTES, ELEMENT_BYTES, INDEXED_BYTES } from './usage.js';
+import { itemOf, LeafFormat, type SmallContent } from './leaf.js';
+import { hashOfName, indexOfItems, MAX_FLAT_MEMBERS, nameOf, pageOfIndex } from './name-index.js';
+import { PackedTree } from './packed-tree.js';
+import { sizeBytesOf, storedBytesOf } from './usage.js';
 
+export const FLAT_SET = new LeafFormat({});
+const INDEXED = new LeafFormat({ hasHash: true });
 const MINUS = 0x2d;
 
 export class StoredSet implements MemberSet {
   readonly type = 'set';
-  #members: readonly ByteString[] | NameIndex<Named> = NO_ITEMS;
-  #contentBytes = 0;
+  #members: PackedTree;
+
+  constructor(members = new PackedTree(FLAT_SET)) {
+    this.#members = members;
+  }
 
   get size(): number {
-    return this.#members instanceof NameIndex ? this.#members.size : this.#members.length;
+    return this.#members.size;
   }
 
   get sizeBytes(): number {
-    const { size } = this;
-    const memberBytes = ELEMENT_BYTES + (size > MAX_FLAT_MEMBERS ? INDEXED_BYTES : 0);
-    return COLLECTION_BYTES + size * memberBytes + this.#contentBytes;
+    return sizeBytesOf('set', this.size, this.#members.contentBytes);
   }
 
   get storedBytes(): number {
-    return 2 * this.size + this.#contentBytes;
+    return storedBytesOf('set', this.size, this.#members.contentBytes);
+  }
+
+  get small(): SmallContent | undefined {
+    return this.#members.small;
   }
 
   fork(): MemberSet {
-    const fork = new StoredSet();
-    fork.#members = this.#members instanceof NameIndex ? this.#members.fork() : this.#members;
-    fork.#contentBytes = this.#contentBytes;
-    return fork;
+    return new StoredSet(this.#members.fork());
   }
 
   has(member: ByteString): boolean {
-    const members = this.#members;
-    if (members instanceof NameIndex) return members.get(member) !== undefined;
-    return members[positionOf(members, member)] === member;
+    return this.#rankOf(member, this.#hashOf(member)) >= 0;
   }
 
   at(rank: number): ByteString {
-    return this.#members instanceof NameIndex ? this.#members.at(rank).name : this.#members[rank]!;
+    return this.#members.at(rank)!.name;
   }
 
-  *members(): Iterable<ByteString> {
-    const members = this.#members;
-    if (members instanceof NameIndex) for (const { name } of members.items()) yield name;
-    else yield* members;
+  members(): Iterable<ByteString> {
+    return this.#members.range(nameOf);
   }
 
   page(cursor: number, count: number): Page<ByteString> {
     const members = this.#members;
-    if (members instanceof NameIndex) return members.page(cursor, count, nameOf);
-    if (cursor === 0 && count >= members.length) return { items: members, cursor: 0 };
-    return NameIndex.of(members.map(named)).page(cursor, count, nameOf);
+    if (members.format === INDEXED) return pageOfIndex(members, cursor, count, nameOf);
+    if (cursor === 0 && count >= this.size) return { items: [...this.members()], cursor: 0 };
+    return pageOfIndex(indexOfItems(INDEXED, members.items()), cursor, count, nameOf);
   }
 
   apply({ kind, member }: SetEdit): void {
     const members = this.#members;
-    const oldSize = this.size;
-    if (members instanceof NameIndex) {
-      if (kind === 'setAdd') members.put(named(member));
-      else members.remove(member);
-      if (members.size <= MAX_FLAT_MEMBERS) this.#members = [...this.members()].toSorted(compare);
-    } else {
-      const at = positionOf(members, member);
-      if (members[at] === member) {
-        if (kind === 'setRemove') this.#members = members.toSpliced(at, 1);
-      } else if (kind === 'setAdd') {
-        const grown = members.toSpliced(at, 0, member);
-        this.#members = grown.length > MAX_FLAT_MEMBERS ? NameIndex.of(grown.map(named)) : grown;
-      }
-    }
-    this.#contentBytes += (this.size - oldSize) * member.length;
+    const hash = this.#hashOf(member);
+    const rank = this.#rankOf(member, hash);
+    if (kind === 'setAdd' && rank < 0) members.insert(~rank, itemOf(member, '', 0, hash));
+    else if (kind === 'setRemove' && rank >= 0) members.remove(rank);
+    const isIndexed = members.format === INDEXED;
+    if (members.size > MAX_FLAT_MEMBERS === isIndexed) return;
+    const items = members.items();
+    if (isIndexed) items.sort((a, b) => compare(a.name, b.name));
+    this.#members = isIndexed ? PackedTree.of(FLAT_SET, items) : indexOfItems(INDEXED, items);
   }
 
-  *rebuild(): Iterable<SetEdit> {
-    for (const member of this.members()) yield { kind: 'setAdd', member };
+  rebuild(): Iterable<SetEdit> {
+    return this.#members.range(({ name }) => ({ kind: 'setAdd', member: name }));
+  }
+
+  #hashOf(member: ByteString): number {
+    return this.#members.format === INDEXED ? hashOfName(member) : 0;
+  }
+
+  /** Returns the member's rank, or the complement (~) of where it belongs. */
+  #rankOf(member: ByteString, hash: number): number {
+    const members = this.#members;
+    if (members.format === INDEXED) return members.rankOf(hash, member);
+    const rank = members.countBefore(({ name }) => compare(name, member) < 0);
+    return members.at(rank)?.name === member ? rank : ~rank;
   }
 }
 
@@ -86,18 +92,6 @@ export class StoredSet implements MemberSet {
 function compare(a: ByteString, b: ByteString): number {
   const isNegative = a.charCodeAt(0) === MINUS;
   if (isNegative !== (b.charCodeAt(0) === MINUS)) return isNegative ? -1 : 1;
-  const order = a.length - b.length || (a < b ? -1 : Number(a > b));
+  const order = a.length - b.length || compareBytes(a, b);
   return isNegative ? -order : order;
-}
-
-function positionOf(members: readonly ByteString[], member: ByteString): number {
-  return bisect(members, (other) => compare(other, member) < 0);
-}
-
-function named(name: ByteString): Named {
-  return { hash: hashOfName(name), name };
-}
-
-function nameOf({ name }: Named): ByteString {
-  return name;
 }

@@ -1,19 +1,18 @@
 /**
- * What collections count under the quota, besides the bytes of their elements. The figures
- * approximate the memory in V8. The reply to `setQuota` contains their sum, so they belong to the
- * format (O3).
+ * What collections count under the quota. The reply to `setQuota` contains the sum, so these figures
+ * belong to the format (O3). Small elements take much less memory than they count.
  */
 
-export const COLLECTION_BYTES = 112;
-/** A list always has a tree, whose first leaf has spare capacity. */
-export const LIST_BYTES = 320;
-/** A string's header and padding, and its slot in an array. */
+import { MAX_FLAT_MEMBERS, MAX_FLAT_SIZE } from './name-index.js';
+
+type PackedType = 'hash' | 'list' | 'set' | 'zset';
+
+const COLLECTION_BYTES = 112;
+const LIST_BYTES = 320;
 export const ELEMENT_BYTES = 32;
-/** A score in a flat array. */
-export const SCORE_BYTES = 8;
-/** The further cost of an element of a large hash, set or sorted set: an object in a tree. */
-export const INDEXED_BYTES = 56;
-/** A stream has a tree and two ids. */
+const SCORE_BYTES = 8;
+/** The further cost of an element of a hash, set or sorted set that is not flat. */
+const INDEXED_BYTES = 56;
 export const STREAM_BYTES = 448;
 /** The four trees of a stream that has consumer groups. */
 export const GROUPS_BYTES = 1024;
@@ -21,3 +20,28 @@ export const GROUPS_BYTES = 1024;
 export const GROUP_RECORD_BYTES = 128;
 /** A pending entry, with its id and its slots in two trees. */
 export const PENDING_BYTES = 128;
+
+/** `contentBytes` are the bytes of the collection's elements. */
+export function sizeBytesOf(type: PackedType, size: number, contentBytes: number): number {
+  const bytes = size * ELEMENT_BYTES + contentBytes;
+  switch (type) {
+    case 'hash': {
+      const fieldBytes = size > MAX_FLAT_SIZE ? ELEMENT_BYTES + INDEXED_BYTES : ELEMENT_BYTES / 2;
+      return COLLECTION_BYTES + size * fieldBytes + bytes;
+    }
+    case 'list':
+      return LIST_BYTES + bytes;
+    case 'set':
+      return COLLECTION_BYTES + (size > MAX_FLAT_MEMBERS ? size * INDEXED_BYTES : 0) + bytes;
+    case 'zset': {
+      const scoreBytes = size > MAX_FLAT_SIZE ? INDEXED_BYTES + 3 * SCORE_BYTES : SCORE_BYTES;
+      return 2 * COLLECTION_BYTES + size * scoreBytes + bytes;
+    }
+  }
+}
+
+/** About what a collection takes in a snapshot. */
+export function storedBytesOf(type: PackedType, size: number, contentBytes: number): number {
+  const editBytes = type === 'hash' ? 3 : type === 'list' ? 4 : 2;
+  return size * (type === 'zset' ? editBytes + SCORE_BYTES : editBytes) + contentBytes;
+}

@@ -4,7 +4,7 @@
  */
 
 import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
-import { Tree } from '../collections/tree.js';
+import { Tree } from './tree.js';
 import { GROUPS_BYTES, GROUP_RECORD_BYTES, PENDING_BYTES } from '../collections/usage.js';
 import { consumerEdit, type Consumer, type Group, type GroupEdit, type Pending } from './edit.js';
 import { MAX_ID, MIN_ID, type StreamId } from './id.js';

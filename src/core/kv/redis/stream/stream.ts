@@ -1,27 +1,29 @@
 /** A Redis stream: its entries in the order of their ids, its counters and its consumer groups. */
 
 import type { Editable } from '../collections/collection.js';
-import { Tree } from '../collections/tree.js';
+import { itemOf, LeafFormat } from '../collections/leaf.js';
+import { nameOf } from '../collections/name-index.js';
+import { PackedTree } from '../collections/packed-tree.js';
 import { ELEMENT_BYTES, STREAM_BYTES } from '../collections/usage.js';
 import type { StreamCounters, StreamEdit } from './edit.js';
 import { idOfEntry, type StreamEntry } from './entry.js';
 import { Groups, type ReadonlyGroups } from './groups.js';
 import { ID_BYTES, MIN_ID, type StreamId } from './id.js';
 
-const weigh = (entry: StreamEntry): number => ELEMENT_BYTES + entry.length;
-
+/** The name of an item is the whole entry, so the items are sorted by their ids. */
+const ENTRIES = new LeafFormat({});
 const NO_GROUPS: ReadonlyGroups = new Groups();
 
 export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
   readonly type = 'stream';
-  readonly #entries: Tree<StreamEntry>;
+  readonly #entries: PackedTree;
   /** Is created by the first edit of a group, because most streams have none. */
   #groups: Groups | undefined;
   #lastId = MIN_ID;
   #addedCount = 0;
   #maxDeletedId = MIN_ID;
 
-  constructor(entries = new Tree(weigh)) {
+  constructor(entries = new PackedTree(ENTRIES)) {
     this.#entries = entries;
   }
 
@@ -30,7 +32,8 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
   }
 
   get sizeBytes(): number {
-    return STREAM_BYTES + this.#entries.weight + (this.#groups?.sizeBytes ?? 0);
+    const entryBytes = ELEMENT_BYTES * this.size + this.#entries.contentBytes;
+    return STREAM_BYTES + entryBytes + (this.#groups?.sizeBytes ?? 0);
   }
 
   get storedBytes(): number {
@@ -39,7 +42,7 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
 
   /** The bytes of all fields and values, with their lengths. */
   get contentBytes(): number {
-    return this.#entries.weight - (ELEMENT_BYTES + ID_BYTES) * this.size;
+    return this.#entries.contentBytes - ID_BYTES * this.size;
   }
 
   get lastId(): StreamId {
@@ -67,28 +70,30 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
 
   /** Returns the id of the entry at `rank`, or 0-0 if there is none. */
   idAt(rank: number): StreamId {
-    const entry = this.#entries.at(rank);
+    const entry = this.#entries.at(rank)?.name;
     return entry === undefined ? MIN_ID : idOfEntry(entry);
   }
 
   get(id: StreamId): StreamEntry | undefined {
-    const entry = this.#entries.firstFrom((each) => each < id);
+    const entry = this.#entries.at(this.countBelow(id))?.name;
     return entry?.startsWith(id) ? entry : undefined;
   }
 
   /** Counts the entries whose id is below `id`. */
   countBelow(id: StreamId): number {
-    return this.#entries.countBefore((entry) => entry < id);
+    const rank = this.#entries.rankOf(0, id);
+    return rank < 0 ? ~rank : rank;
   }
 
   /** Counts the entries whose id is at most `id`. */
   countUpTo(id: StreamId): number {
-    return this.#entries.countBefore((entry) => entry < id || entry.startsWith(id));
+    const count = this.countBelow(id);
+    return count + Number(this.#entries.at(count)?.name.startsWith(id) === true);
   }
 
   /** Yields the ranks from `from` up to, but not including, `to`; the last first if reversed. */
   range(from: number, to: number, isReversed?: boolean): Iterable<StreamEntry> {
-    return this.#entries.range(from, to, isReversed);
+    return this.#entries.range(nameOf, from, to, isReversed);
   }
 
   apply(edit: StreamEdit): void {
@@ -115,7 +120,7 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
   /** An export relies on this order: the groups, the entries, and then the counters. */
   *rebuild(): Iterable<StreamEdit> {
     if (this.#groups !== undefined) yield* this.#groups.rebuild();
-    for (const entry of this.#entries.range()) yield { kind: 'streamAdd', entry };
+    for (const entry of this.#entries.range(nameOf)) yield { kind: 'streamAdd', entry };
     const { lastId, addedCount, maxDeletedId } = this;
     yield { kind: 'streamCounters', lastId, addedCount, maxDeletedId };
   }
@@ -123,7 +128,7 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
   #add(entry: StreamEntry): void {
     const id = idOfEntry(entry);
     if (id <= this.#lastId) return;
-    this.#entries.insert(this.size, entry);
+    this.#entries.insert(this.size, itemOf(entry));
     this.#lastId = id;
     this.#addedCount = incremented(this.#addedCount);
   }

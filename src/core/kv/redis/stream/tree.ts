@@ -1,5 +1,6 @@
 /**
- * A sequence of items in a counted, copy-on-write B+tree. Access, insertion and the removal of a
+ * Holds the objects of a stream's consumer groups in a counted, copy-on-write B+tree.
+ * Access, insertion and the removal of a
  * range by position (rank) take logarithmic time. A caller that keeps the items sorted finds them
  * by bisection.
  *
@@ -258,7 +259,7 @@ export class Tree<Item> {
 }
 
 /** Counts the items of an array for which `isBefore` holds. They must precede all others. */
-export function bisect<Item>(
+function bisect<Item>(
   items: readonly Item[],
   isBefore: (item: Item, at: number) => boolean,
 ): number {

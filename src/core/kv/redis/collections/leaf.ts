@@ -1,0 +1,239 @@
+/**
+ * A leaf packs consecutive items of a collection into one string. The garbage collector sees a single
+ * object and never reads its bytes. A leaf is immutable, so forks and snapshots can share it.
+ *
+ * An item is its name, followed by whichever of a value, a score (f64) and a hash (u32) its format
+ * has. Names and values begin with their length in LEB128, and numbers are little-endian. These are
+ * the bytes of the edit that adds the item, so a snapshot can copy them.
+ */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+
+export interface Item {
+  readonly name: ByteString;
+  readonly value: ByteString;
+  readonly score: number;
+  readonly hash: number;
+}
+
+export function itemOf(name: ByteString, value = '', score = 0, hash = 0): Item {
+  return { name, value, score, hash };
+}
+
+/** A collection with at most this many items, and this many bytes in them, is a single leaf. */
+export const MAX_SMALL_SIZE = 128;
+export const MAX_SMALL_CONTENT_BYTES = 12 * 1_024;
+
+export function isSmall(size: number, contentBytes: number): boolean {
+  return size <= MAX_SMALL_SIZE && contentBytes <= MAX_SMALL_CONTENT_BYTES;
+}
+
+/** The whole content of a small collection. */
+export interface SmallContent {
+  readonly leaf: ByteString;
+  readonly size: number;
+  /** The bytes of all names and values. */
+  readonly contentBytes: number;
+}
+
+export interface LeafFields {
+  readonly hasValue?: true;
+  readonly hasScore?: true;
+  readonly hasHash?: true;
+  readonly maxPackedBytes?: number;
+}
+
+const SCORE_BYTES = 8;
+const HASH_BYTES = 4;
+/** V8 copies a shorter slice of a string. A longer one refers to the original. */
+const MIN_SLICE_LENGTH = 13;
+
+const { fromCharCode } = String;
+const scoreView = new DataView(new ArrayBuffer(SCORE_BYTES));
+/** Where each item of the leaf that is being searched begins, and where the last one ends. */
+const offsets = new Int32Array(MAX_SMALL_SIZE + 1);
+
+/** Sorted items are ordered by their hash, or else by their score, and then by their name. */
+export class LeafFormat {
+  readonly hasValue: boolean;
+  /** The bytes of the numbers that end an item. */
+  readonly tailBytes: number;
+  /** A tree keeps a larger item as an object, so that no edit of a neighbour copies it. */
+  readonly maxPackedBytes: number;
+  readonly #hasScore: boolean;
+  readonly #hasHash: boolean;
+
+  constructor({ hasValue, hasScore, hasHash, maxPackedBytes = 1_024 }: LeafFields) {
+    this.hasValue = hasValue === true;
+    this.#hasScore = hasScore === true;
+    this.#hasHash = hasHash === true;
+    this.tailBytes = (hasScore ? SCORE_BYTES : 0) + (hasHash ? HASH_BYTES : 0);
+    this.maxPackedBytes = maxPackedBytes;
+  }
+
+  encode({ name, value, score, hash }: Item): ByteString {
+    let bytes = lengthOf(name) + name;
+    if (this.hasValue) bytes += lengthOf(value) + value;
+    if (this.#hasScore) {
+      scoreView.setFloat64(0, score, true);
+      bytes += wordOf(scoreView.getInt32(0, true)) + wordOf(scoreView.getInt32(4, true));
+    }
+    return this.#hasHash ? bytes + wordOf(hash) : bytes;
+  }
+
+  /** Decodes the item at an offset. The result does not keep the leaf alive. */
+  read(leaf: ByteString, offset: number): Item {
+    let at = endOfString(leaf, offset);
+    const name = copyOf(leaf, startOfString(leaf, offset), at);
+    let value = '';
+    if (this.hasValue) value = copyOf(leaf, startOfString(leaf, at), (at = endOfString(leaf, at)));
+    const score = this.#hasScore ? scoreAt(leaf, at) : 0;
+    const hash = this.#hasHash ? wordAt(leaf, at + this.tailBytes - HASH_BYTES) : 0;
+    return { name, value, score, hash };
+  }
+
+  /** Returns the offset after the item at `offset`. */
+  next(leaf: ByteString, offset: number): number {
+    const at = endOfString(leaf, offset);
+    return (this.hasValue ? endOfString(leaf, at) : at) + this.tailBytes;
+  }
+
+  /** Returns the offset after `count` items. */
+  skip(leaf: ByteString, offset: number, count: number): number {
+    let at = offset;
+    for (let left = count; left > 0; left--) at = this.next(leaf, at);
+    return at;
+  }
+
+  /** Sums up the lengths of the names and values between two offsets. */
+  contentBytesOf(leaf: ByteString, from: number, to: number): number {
+    let sum = 0;
+    for (let at = from; at < to; at += this.tailBytes) {
+      for (let count = this.hasValue ? 2 : 1; count > 0; count--) {
+        const start = startOfString(leaf, at);
+        at = endOfString(leaf, at);
+        sum += at - start;
+      }
+    }
+    return sum;
+  }
+
+  orderOf(item: Item): number {
+    return this.#hasHash ? item.hash : item.score;
+  }
+
+  /** Like `orderOf`, for the item that ends at this offset. */
+  orderBefore(leaf: ByteString, end: number): number {
+    if (this.#hasHash) return wordAt(leaf, end - HASH_BYTES);
+    return this.#hasScore ? scoreAt(leaf, end - SCORE_BYTES) : 0;
+  }
+
+  /** Returns the index of the item with this name, or -1. The leaf need not be sorted. */
+  indexOf(leaf: ByteString, name: ByteString): number {
+    const { length } = name;
+    for (let at = 0, index = 0; at < leaf.length; index++) {
+      const start = startOfString(leaf, at);
+      at = endOfString(leaf, at);
+      if (at - start === length) {
+        // Names often share a prefix.
+        let left = length;
+        while (left > 0 && leaf.charCodeAt(start + left - 1) === name.charCodeAt(left - 1)) left--;
+        if (left === 0) return index;
+      }
+      at = (this.hasValue ? endOfString(leaf, at) : at) + this.tailBytes;
+    }
+    return -1;
+  }
+
+  /** Returns the index of an item in a sorted leaf, or the complement (~) of where it belongs. */
+  search(leaf: ByteString, order: number, name: ByteString): number {
+    let low = 0;
+    let high = this.#fillOffsets(leaf);
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const other = this.orderBefore(leaf, offsets[middle + 1]!);
+      const sign = other === order ? compareName(leaf, offsets[middle]!, name) : other - order;
+      if (sign === 0) return middle;
+      if (sign < 0) low = middle + 1;
+      else high = middle;
+    }
+    return ~low;
+  }
+
+  /** `isBefore` must not search a leaf itself. */
+  countBefore(leaf: ByteString, isBefore: (item: Item) => boolean): number {
+    let low = 0;
+    let high = this.#fillOffsets(leaf);
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (isBefore(this.read(leaf, offsets[middle]!))) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** Returns the number of items. */
+  #fillOffsets(leaf: ByteString): number {
+    let count = 0;
+    for (let at = 0; at < leaf.length;) offsets[++count] = at = this.next(leaf, at);
+    return count;
+  }
+}
+
+/** Replaces the bytes between two offsets. Joining gives a flat string, which is fastest to read. */
+export function spliced(leaf: ByteString, from: number, to: number, bytes: ByteString): ByteString {
+  return [leaf.slice(0, from), bytes, leaf.slice(to)].join('');
+}
+
+/** Is negative if the name of the item at this offset precedes `name`, and 0 if they are equal. */
+export function compareName(leaf: ByteString, offset: number, name: ByteString): number {
+  const start = startOfString(leaf, offset);
+  const length = endOfString(leaf, offset) - start;
+  const common = Math.min(length, name.length);
+  for (let at = 0; at < common; at++) {
+    const difference = leaf.charCodeAt(start + at) - name.charCodeAt(at);
+    if (difference !== 0) return difference;
+  }
+  return length - name.length;
+}
+
+/** No string in a leaf needs more than two bytes for its length. */
+function lengthOf({ length }: ByteString): ByteString {
+  return length < 0x80 ? fromCharCode(length) : fromCharCode((length & 0x7f) | 0x80, length >>> 7);
+}
+
+function startOfString(leaf: ByteString, offset: number): number {
+  return offset + 1 + (leaf.charCodeAt(offset) >>> 7);
+}
+
+function endOfString(leaf: ByteString, offset: number): number {
+  const first = leaf.charCodeAt(offset);
+  if (first < 0x80) return offset + 1 + first;
+  return offset + 2 + (first & 0x7f) + (leaf.charCodeAt(offset + 1) << 7);
+}
+
+/**
+ * A plain slice would keep its whole leaf alive. A script that collects one field each from many hashes
+ * would then hold all of those hashes. Slicing a concatenation makes V8 copy it first.
+ */
+function copyOf(leaf: ByteString, from: number, to: number): ByteString {
+  const slice = leaf.slice(from, to);
+  return to - from < MIN_SLICE_LENGTH || 2 * (to - from) > leaf.length
+    ? slice
+    : ` ${slice}`.slice(1);
+}
+
+function wordOf(word: number): ByteString {
+  return fromCharCode(word & 0xff, (word >>> 8) & 0xff, (word >>> 16) & 0xff, word >>> 24);
+}
+
+function wordAt(leaf: ByteString, at: number): number {
+  const low = leaf.charCodeAt(at) | (leaf.charCodeAt(at + 1) << 8);
+  return low | (leaf.charCodeAt(at + 2) << 16) | (leaf.charCodeAt(at + 3) << 24);
+}
+
+function scoreAt(leaf: ByteString, at: number): number {
+  scoreView.setInt32(0, wordAt(leaf, at), true);
+  scoreView.setInt32(4, wordAt(leaf, at + 4), true);
+  return scoreView.getFloat64(0, true);
+}

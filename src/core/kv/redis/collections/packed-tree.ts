@@ -1,0 +1,256 @@
+/**
+ * A sequence of items in a counted, copy-on-write B+tree with packed leaves. Access, insertion and
+ * the removal of a range by position (rank) take logarithmic time. A caller that keeps the items
+ * sorted finds them by bisection. A small sequence is a single leaf, without a branch.
+ *
+ * The shape depends on the history of edits, and differs between nodes. No result depends on it.
+ */
+
+import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
+import {
+  compareName,
+  isSmall,
+  spliced,
+  type Item,
+  type LeafFormat,
+  type SmallContent,
+} from './leaf.js';
+import { Branch, NodeEditor, weightOf, type TreeNode } from './tree-nodes.js';
+
+let lastOwner = 0;
+
+export class PackedTree {
+  readonly format: LeafFormat;
+  #root: ByteString | Branch;
+  #size: number;
+  #contentBytes: number;
+  /** Is created by the first edit that needs a branch. */
+  #editor: NodeEditor | undefined;
+
+  constructor(format: LeafFormat, content?: SmallContent) {
+    this.format = format;
+    this.#root = content?.leaf ?? '';
+    this.#size = content?.size ?? 0;
+    this.#contentBytes = content?.contentBytes ?? 0;
+  }
+
+  static of(format: LeafFormat, items: readonly Item[]): PackedTree {
+    const tree = new PackedTree(format);
+    tree.#build(items);
+    return tree;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** The bytes of all names and values. */
+  get contentBytes(): number {
+    return this.#contentBytes;
+  }
+
+  /** Undefined unless the sequence is small. */
+  get small(): SmallContent | undefined {
+    const leaf = this.#root;
+    if (typeof leaf !== 'string') return undefined;
+    return { leaf, size: this.#size, contentBytes: this.#contentBytes };
+  }
+
+  /** Takes constant time. This tree must not be edited while the fork is in use. */
+  fork(): PackedTree {
+    const fork = new PackedTree(this.format);
+    fork.#root = this.#root;
+    fork.#size = this.#size;
+    fork.#contentBytes = this.#contentBytes;
+    return fork;
+  }
+
+  /** Returns undefined if there is no such rank. */
+  at(rank: number): Item | undefined {
+    if (rank < 0 || rank >= this.#size) return undefined;
+    const { leaf, index } = this.#leafOf(rank);
+    return typeof leaf === 'string'
+      ? this.format.read(leaf, this.format.skip(leaf, 0, index))
+      : leaf;
+  }
+
+  /** Returns the rank of an item in a sorted tree, or the complement (~) of where it belongs. */
+  rankOf(order: number, name: ByteString): number {
+    let rank = 0;
+    let node: TreeNode = this.#root;
+    while (node instanceof Branch) {
+      const { children, sizes, orders }: Branch = node;
+      let low = 1;
+      for (let high = orders.length; low < high;) {
+        const middle = (low + high) >>> 1;
+        const other = orders[middle]!;
+        if (other < order || (other === order && compareFirst(children[middle]!, name) <= 0))
+          low = middle + 1;
+        else high = middle;
+      }
+      for (let at = 0; at < low - 1; at++) rank += sizes[at]!;
+      node = children[low - 1]!;
+    }
+    if (typeof node === 'string') {
+      const index = this.format.search(node, order, name);
+      return index >= 0 ? rank + index : ~(rank + ~index);
+    }
+    const other = this.format.orderOf(node);
+    const sign = other === order ? compareBytes(node.name, name) : other - order;
+    return sign === 0 ? rank : ~(rank + Number(sign < 0));
+  }
+
+  /** Returns the rank of the item with this name, or -1. This visits every item before it. */
+  indexOf(name: ByteString): number {
+    return this.#indexIn(this.#root, name);
+  }
+
+  /** Counts the items for which `isBefore` holds. They must precede all others. */
+  countBefore(isBefore: (item: Item) => boolean): number {
+    let count = 0;
+    let node: TreeNode = this.#root;
+    while (node instanceof Branch) {
+      const { children, sizes }: Branch = node;
+      let low = 1;
+      for (let high = children.length; low < high;) {
+        const middle = (low + high) >>> 1;
+        const first = firstLeafOf(children[middle]!);
+        if (isBefore(typeof first === 'string' ? this.format.read(first, 0) : first))
+          low = middle + 1;
+        else high = middle;
+      }
+      for (let at = 0; at < low - 1; at++) count += sizes[at]!;
+      node = children[low - 1]!;
+    }
+    if (typeof node === 'string') return count + this.format.countBefore(node, isBefore);
+    return count + Number(isBefore(node));
+  }
+
+  /**
+   * Shows the ranks from `from` up to, but not including, `to`; the last first if reversed. The tree
+   * must not be edited meanwhile.
+   */
+  *range<Shown>(
+    show: (item: Item) => Shown,
+    from = 0,
+    to = this.#size,
+    isReversed = false,
+  ): Generator<Shown, void> {
+    const { format } = this;
+    let low = Math.max(0, from);
+    let high = Math.min(to, this.#size);
+    while (low < high) {
+      const { leaf, index } = this.#leafOf(isReversed ? high - 1 : low);
+      if (typeof leaf !== 'string') {
+        yield show(leaf);
+        if (isReversed) high--;
+        else low++;
+      } else if (isReversed) {
+        const offsets = [0];
+        while (offsets.length <= index) offsets.push(format.next(leaf, offsets.at(-1)!));
+        for (; offsets.length > 0 && low < high; high--)
+          yield show(format.read(leaf, offsets.pop()!));
+      } else {
+        for (let at = format.skip(leaf, 0, index); at < leaf.length && low < high; low++) {
+          yield show(format.read(leaf, at));
+          at = format.next(leaf, at);
+        }
+      }
+    }
+  }
+
+  items(): Item[] {
+    return [...this.range((item) => item)];
+  }
+
+  /** An insertion at `size` appends. A rank beyond that is ignored. */
+  insert(rank: number, item: Item): void {
+    if (rank >= 0 && rank <= this.#size) this.#edit(rank, 0, item);
+  }
+
+  /** A rank that does not exist is ignored. */
+  replace(rank: number, item: Item): void {
+    if (rank >= 0 && rank < this.#size) this.#edit(rank, 1, item);
+  }
+
+  /** Removes `count` items from `rank` on, as far as they exist. */
+  remove(rank: number, count = 1): void {
+    const from = Math.max(0, rank);
+    const to = Math.min(rank + count, this.#size);
+    if (to - from === this.#size) this.#build([]);
+    else if (from < to) this.#edit(from, to - from, undefined);
+  }
+
+  #edit(rank: number, count: number, item: Item | undefined): void {
+    const { format } = this;
+    let root = this.#root;
+    const size = this.#size - count + Number(item !== undefined);
+    if (typeof root === 'string') {
+      const from = rank === this.#size ? root.length : format.skip(root, 0, rank);
+      const to = format.skip(root, from, count);
+      const addedBytes = item === undefined ? 0 : weightOf(item);
+      const contentBytes = this.#contentBytes + addedBytes - format.contentBytesOf(root, from, to);
+      if (!isSmall(size, contentBytes)) {
+        this.#build(this.items().toSpliced(rank, count, item!));
+        return;
+      }
+      this.#root = spliced(root, from, to, item === undefined ? '' : format.encode(item));
+      this.#size = size;
+      this.#contentBytes = contentBytes;
+      return;
+    }
+    const editor = this.#ownEditor();
+    root = editor.own(root);
+    this.#contentBytes += editor.edit(root, rank, count, item);
+    this.#size = size;
+    while (root.children.length === 1 && root.children[0] instanceof Branch)
+      root = root.children[0];
+    this.#root = editor.isTooWide(root) ? editor.parentOf(root) : root;
+    if (isSmall(size, this.#contentBytes)) this.#build(this.items());
+  }
+
+  #build(items: readonly Item[]): void {
+    this.#size = items.length;
+    this.#contentBytes = items.reduce((sum, item) => sum + weightOf(item), 0);
+    this.#root = isSmall(this.#size, this.#contentBytes)
+      ? items.map((item) => this.format.encode(item)).join('')
+      : this.#ownEditor().build(items);
+  }
+
+  #ownEditor(): NodeEditor {
+    return (this.#editor ??= new NodeEditor(this.format, ++lastOwner));
+  }
+
+  #leafOf(rank: number): { leaf: ByteString | Item; index: number } {
+    let node: TreeNode = this.#root;
+    let index = rank;
+    while (node instanceof Branch) {
+      const { children, sizes }: Branch = node;
+      let at = 0;
+      while (index >= sizes[at]!) index -= sizes[at++]!;
+      node = children[at]!;
+    }
+    return { leaf: node, index };
+  }
+
+  #indexIn(node: TreeNode, name: ByteString): number {
+    if (typeof node === 'string') return this.format.indexOf(node, name);
+    if (!(node instanceof Branch)) return node.name === name ? 0 : -1;
+    for (let at = 0, rank = 0; at < node.children.length; rank += node.sizes[at++]!) {
+      const index = this.#indexIn(node.children[at]!, name);
+      if (index >= 0) return rank + index;
+    }
+    return -1;
+  }
+}
+
+function firstLeafOf(node: TreeNode): ByteString | Item {
+  let first = node;
+  while (first instanceof Branch) first = first.children[0]!;
+  return first;
+}
+
+function compareFirst(node: TreeNode, name: ByteString): number {
+  const first = firstLeafOf(node);
+  return typeof first === 'string' ? compareName(first, 0, name) : compareBytes(first.name, name);
+}

@@ -1,0 +1,183 @@
+/**
+ * Holds the keys of one database in the order of a scan. A small key is a record in a slab, and any
+ * other an object on the heap. Both are stored under a row: a number that is local to this node.
+ */
+
+import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
+import { RowBlock } from '../../table/row-block.js';
+import { RowValues } from '../../table/row-values.js';
+import type { Named } from '../collections/name-index.js';
+import { END, HashOrder } from './hash-order.js';
+import {
+  bodyOffsetOf,
+  compareKey,
+  entryOfRecord,
+  headOfEntry,
+  keyOfRecord,
+  smallContentOf,
+  writeRecord,
+  type StoredEntry,
+} from './record.js';
+
+/** A key's object, or a view of its record, which is valid until the directory changes. */
+export type StoredKey = StoredEntry | Uint8Array;
+
+export interface DirectoryWatcher {
+  /** `position` is negative if the key is new. */
+  beforeChange(key: Named, position: number): void;
+}
+
+const PAGE_BITS = 8;
+const PAGE_MASK = (1 << PAGE_BITS) - 1;
+
+export class KeyDirectory {
+  readonly order = new HashOrder((row, name) => this.#compare(row, name));
+  readonly #records = new RowValues();
+  /** The keys that have no record, in pages by row. A `Map` would be too small, and pause to grow. */
+  readonly #objects: ((StoredEntry | undefined)[] | undefined)[] = [];
+  readonly #freeRows: RowBlock[] = [];
+  #rowCount = 0;
+  #watchers: readonly DirectoryWatcher[] = [];
+  /** Every key that is stored gets this stamp. */
+  #stamp = 0;
+
+  get recordBytes(): number {
+    return this.#records.sizeBytes;
+  }
+
+  /** Returns the lowest stamp of the keys that are stored from now on. */
+  watch(watcher: DirectoryWatcher): number {
+    this.#watchers = [...this.#watchers, watcher];
+    return (this.#stamp += 1);
+  }
+
+  unwatch(watcher: DirectoryWatcher): void {
+    this.#watchers = this.#watchers.filter((other) => other !== watcher);
+  }
+
+  /** An entry that is copied from a record gets this epoch. */
+  get(key: Named, epoch: number): StoredEntry | undefined {
+    const position = this.order.find(key.hash, key.name);
+    if (position < 0) return undefined;
+    const row = this.order.rowAt(position);
+    const records = this.#records;
+    const sizeBytes = records.sizeOf(row);
+    if (sizeBytes === 0) return this.#objectOf(row);
+    const at = records.offsetOf(row);
+    return entryOfRecord(records.slabOf(row), at, at + sizeBytes, key, epoch);
+  }
+
+  namedAt(position: number): Named {
+    const row = this.order.rowAt(position);
+    const records = this.#records;
+    if (records.sizeOf(row) === 0) return this.#objectOf(row);
+    const name = keyOfRecord(records.slabOf(row), records.offsetOf(row));
+    return { hash: this.order.hashAt(position), name };
+  }
+
+  storedAt(position: number): StoredKey {
+    const row = this.order.rowAt(position);
+    return this.#records.encodedOf(row)?.bytes ?? this.#objectOf(row);
+  }
+
+  /** Yields the keys from a hash on. The directory must not change meanwhile. */
+  *names(fromHash = 0): Generator<Named, void> {
+    const { order } = this;
+    const found = order.find(fromHash, '');
+    for (let at = found < 0 ? order.atOrAfter(~found) : found; at !== END; at = order.after(at)) {
+      yield this.namedAt(at);
+    }
+  }
+
+  /** The directory must not change meanwhile. */
+  *storedKeys(): Generator<StoredKey, void> {
+    for (let at = this.order.first; at !== END; at = this.order.after(at)) yield this.storedAt(at);
+  }
+
+  put(entry: StoredEntry): void {
+    const row = this.#rowFor(entry);
+    const content = smallContentOf(entry.name, entry.value);
+    const records = this.#records;
+    if (content === undefined) {
+      records.remove(row);
+      this.#setObject(row, entry);
+      return;
+    }
+    const head = headOfEntry(entry, content);
+    if (records.sizeOf(row) === 0) this.#setObject(row, undefined);
+    records.resize(row, bodyOffsetOf(head) + content.leaf.length);
+    writeRecord(records.slabOf(row), records.offsetOf(row), head, entry.name, content.leaf);
+  }
+
+  /** Copies a key from another directory. This one must not have the key. */
+  add(key: Named, stored: StoredKey): void {
+    if (stored instanceof Uint8Array) this.#setRecord(this.#rowFor(key), stored);
+    else this.put(stored);
+  }
+
+  /** Adds a record, unless its hash is not above all others. No watcher may exist. */
+  append(hash: number, record: Uint8Array): boolean {
+    if (hash <= this.order.lastHash) return false;
+    const row = this.#takeRow();
+    this.order.append(hash, row, this.#stamp);
+    this.#setRecord(row, record);
+    return true;
+  }
+
+  remove(key: Named): void {
+    const position = this.order.find(key.hash, key.name);
+    if (position < 0) return;
+    for (const watcher of this.#watchers) watcher.beforeChange(key, position);
+    const row = this.order.rowAt(position);
+    this.order.remove(position);
+    if (this.#records.sizeOf(row) === 0) this.#setObject(row, undefined);
+    else this.#records.remove(row);
+    if (this.#freeRows.at(-1)?.isFull !== false) this.#freeRows.push(new RowBlock());
+    this.#freeRows.at(-1)!.push(row);
+  }
+
+  /** Returns the row of a key that is about to be stored. */
+  #rowFor(key: Named): number {
+    const { order } = this;
+    const position = order.find(key.hash, key.name);
+    for (const watcher of this.#watchers) watcher.beforeChange(key, position);
+    if (position >= 0) {
+      order.setStamp(position, this.#stamp);
+      return order.rowAt(position);
+    }
+    const row = this.#takeRow();
+    order.insert(~position, key.hash, row, this.#stamp);
+    return row;
+  }
+
+  #takeRow(): number {
+    const free = this.#freeRows;
+    // An empty block stays until it is in the way, so that a key that comes and goes allocates nothing.
+    if (free.length > 1 && free.at(-1)!.count === 0) free.pop();
+    return free.at(-1)?.count ? free.at(-1)!.pop() : this.#rowCount++;
+  }
+
+  #setRecord(row: number, bytes: Uint8Array): void {
+    const records = this.#records;
+    records.resize(row, bytes.length);
+    records.slabOf(row).set(bytes, records.offsetOf(row));
+  }
+
+  #objectOf(row: number): StoredEntry {
+    return this.#objects[row >> PAGE_BITS]![row & PAGE_MASK]!;
+  }
+
+  #setObject(row: number, entry: StoredEntry | undefined): void {
+    const pages = this.#objects;
+    const at = row >> PAGE_BITS;
+    if (entry === undefined && (at >= pages.length || pages[at] === undefined)) return;
+    while (at >= pages.length) pages.push(undefined);
+    (pages[at] ??= new Array<StoredEntry | undefined>(PAGE_MASK + 1))[row & PAGE_MASK] = entry;
+  }
+
+  #compare(row: number, name: ByteString): number {
+    const records = this.#records;
+    if (records.sizeOf(row) === 0) return compareBytes(this.#objectOf(row).name, name);
+    return compareKey(records.slabOf(row), records.offsetOf(row), name);
+  }
+}

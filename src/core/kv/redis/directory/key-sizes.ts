@@ -1,0 +1,84 @@
+/** What Redis keys count under the quota, and take in memory. All figures depend only on the content. */
+
+import type { ByteString } from '../../../codec/byte-string.js';
+import type { Footprint } from '../../model/eviction.js';
+import { NO_EXPIRY, type Expiry } from '../../model/expiry.js';
+import { KEY_OVERHEAD_BYTES } from '../../model/format-constants.js';
+import { sizeBytesOf, storedBytesOf } from '../collections/usage.js';
+import type { RedisValue } from '../effect.js';
+import { usageOf } from '../values.js';
+import { smallContentOf, type RecordHead } from './record.js';
+
+export interface KeySizes extends Footprint {
+  /** About what the key takes in a snapshot. */
+  readonly storedBytes: number;
+}
+
+/** About what a snapshot stores for a key besides its name and value. */
+const STORED_KEY_BYTES = 6;
+/** A record's head, its row, and its place in the order of keys. */
+const RECORD_BYTES = 48;
+/** The objects of a key without a record, and the first branch of its tree. */
+const OBJECT_BYTES = 768;
+/** An item's share of its leaf and of the branches, and its hash. */
+const ITEM_BYTES = 8;
+/** A leaf counts twice, because a snapshot in progress or a long script may hold its old version. */
+const LEAF_COPIES = 2;
+/** An item in the index of expiries, besides its key. */
+const EXPIRY_BYTES = 16;
+
+export function sizesOfKey(key: ByteString, value: RedisValue, expiry: Expiry): KeySizes {
+  const sizeBytes = usageOf(key, value);
+  const valueBytes = typeof value === 'string' ? value.length : value.storedBytes;
+  if (smallContentOf(key, value) !== undefined)
+    return sizesOfSmall(key.length, sizeBytes, valueBytes, expiry);
+  let heapBytes = sizeBytes;
+  if (typeof value !== 'string') {
+    const leafBytes = (value.type === 'zset' ? 2 : 1) * (valueBytes + ITEM_BYTES * value.size);
+    // Large items are never copied, and their size under the quota is close to their memory.
+    heapBytes = Math.min(sizeBytes, OBJECT_BYTES + key.length + LEAF_COPIES * leafBytes);
+  }
+  heapBytes += expiryBytesOf(key.length, expiry);
+  const storedBytes = STORED_KEY_BYTES + key.length + valueBytes;
+  return { sizeBytes, storedBytes, memoryBytes: RECORD_BYTES + heapBytes, heapBytes };
+}
+
+/** Equals `sizesOfKey` for the record's key. */
+export function sizesOfRecord(head: RecordHead): KeySizes {
+  const { type, size, contentBytes, keyLength, expiry } = head;
+  const isString = type === 'string';
+  const usedBytes = isString ? contentBytes : sizeBytesOf(type, size, contentBytes);
+  const valueBytes = isString ? contentBytes : storedBytesOf(type, size, contentBytes);
+  return sizesOfSmall(keyLength, KEY_OVERHEAD_BYTES + keyLength + usedBytes, valueBytes, expiry);
+}
+
+function sizesOfSmall(
+  keyLength: number,
+  sizeBytes: number,
+  valueBytes: number,
+  expiry: Expiry,
+): KeySizes {
+  const ownBytes = keyLength + valueBytes;
+  const heapBytes = expiryBytesOf(keyLength, expiry);
+  // A slot can be an eighth larger than its record.
+  const memoryBytes = RECORD_BYTES + ownBytes + (ownBytes >> 3) + heapBytes;
+  return { sizeBytes, storedBytes: STORED_KEY_BYTES + ownBytes, memoryBytes, heapBytes };
+}
+
+function expiryBytesOf(keyLength: number, expiry: Expiry): number {
+  return expiry === NO_EXPIRY ? 0 : EXPIRY_BYTES + keyLength;
+}
+
+export class SizeSum implements KeySizes {
+  sizeBytes = 0;
+  storedBytes = 0;
+  memoryBytes = 0;
+  heapBytes = 0;
+
+  add(sizes: KeySizes, sign: 1 | -1): void {
+    this.sizeBytes += sign * sizes.sizeBytes;
+    this.storedBytes += sign * sizes.storedBytes;
+    this.memoryBytes += sign * sizes.memoryBytes;
+    this.heapBytes += sign * sizes.heapBytes;
+  }
+}

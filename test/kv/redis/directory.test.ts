@@ -1,0 +1,120 @@
+import { expect, it } from 'vitest';
+
+import { compareNamed } from '../../../src/core/kv/redis/collections/name-index.js';
+import { FrozenKeys } from '../../../src/core/kv/redis/directory/frozen-keys.js';
+import {
+  KeyDirectory,
+  type StoredKey,
+} from '../../../src/core/kv/redis/directory/key-directory.js';
+import {
+  entryOfRecord,
+  keyOfRecord,
+  type StoredEntry,
+} from '../../../src/core/kv/redis/directory/record.js';
+import { Prng } from '../../../src/core/simulator/base/prng.js';
+import { sweep } from '../../support/sweep.js';
+
+const SEEDS = Array.from({ length: sweep({ part: 3, whole: 40 }) }, (_, seed) => seed);
+
+function textOf(stored: StoredKey): string {
+  const { name, value, expiry, unixMs } =
+    stored instanceof Uint8Array
+      ? entryOfRecord(stored, 0, stored.length, { hash: 0, name: keyOfRecord(stored, 0) }, 0)
+      : stored;
+  const text = value as string;
+  return `${name.slice(0, 8)} ${text.length} ${text.at(-1)} ${expiry} ${unixMs}`;
+}
+
+/** A directory and its model. With few distinct hashes, equal ones span several blocks. */
+class Subject {
+  readonly directory = new KeyDirectory();
+  readonly model = new Map<string, StoredEntry>();
+  readonly #hashCount: number;
+
+  constructor(
+    readonly prng: Prng,
+    seed: number,
+  ) {
+    this.#hashCount = [3, 500, 2 ** 30][seed % 3]!;
+  }
+
+  change(putChance: number): void {
+    const { prng, directory, model } = this;
+    const id = prng.int(0, 3_000);
+    const name = `key ${id}`.padEnd(id % 100 === 0 ? 1_024 + (id % 3) : 0, '.');
+    const hash = (id * 2_654_435_761) % this.#hashCount;
+    const found = directory.get({ hash, name }, 0);
+    const expected = model.get(name);
+    if ((found && textOf(found)) !== (expected && textOf(expected))) expect.fail(`${name} differs`);
+    if (!prng.chance(putChance)) {
+      directory.remove({ hash, name });
+      model.delete(name);
+      return;
+    }
+    const length = prng.chance(0.03) ? prng.pick([12_288, 12_289]) : prng.int(0, 90);
+    const value = String.fromCharCode(prng.int(0, 255)).repeat(length);
+    const expiry = prng.pick([0, -7, 2 ** 45]);
+    const unixMs = expiry !== 0 && prng.chance(0.5) ? 1_800_000_000_000 : undefined;
+    const entry = { hash, name, value, expiry, unixMs, epoch: 0 };
+    directory.put(entry);
+    model.set(name, entry);
+  }
+
+  get expected(): string[] {
+    return [...this.model.values()].sort(compareNamed).map(textOf);
+  }
+}
+
+it.each(SEEDS)(
+  'a directory keeps its keys in order while it grows and empties (seed %i)',
+  (seed) => {
+    const subject = new Subject(new Prng(seed), seed);
+    for (const putChance of [1, 0.9, 0.3, 0, 0, 0, 0.8]) {
+      for (let step = 0; step < 3_000; step++) subject.change(putChance);
+      expect(Array.from(subject.directory.storedKeys(), textOf)).toEqual(subject.expected);
+    }
+  },
+);
+
+it.each(SEEDS)(
+  'D38: frozen views show their moment, whatever changes meanwhile (seed %i)',
+  (seed) => {
+    const prng = new Prng(seed);
+    const subject = new Subject(prng, seed);
+    const freeze = () => {
+      for (let step = 0; step < 2_000; step++) subject.change(0.8);
+      const view = new FrozenKeys(subject.directory);
+      return {
+        view,
+        keys: view[Symbol.iterator](),
+        expected: subject.expected,
+        seen: [] as string[],
+      };
+    };
+    const readers = [freeze(), freeze()];
+    for (let open = readers; open.length > 0;) {
+      const reader = prng.pick(open);
+      const next = reader.keys.next();
+      if (next.done === true) open = open.filter((other) => other !== reader);
+      else reader.seen.push(textOf(next.value));
+      for (let count = prng.pick([0, 0, 1, 5]); count > 0; count--) subject.change(0.5);
+    }
+    for (const { view, seen, expected } of readers) {
+      expect(seen).toEqual(expected);
+      expect(view.keptBytes).toBe(0);
+    }
+  },
+);
+
+it('a view saves a key once, and nothing after it is thawed', () => {
+  const directory = new KeyDirectory();
+  const put = (name: string) =>
+    directory.put({ hash: 1, name, value: 'v'.repeat(93), expiry: 0, epoch: 0 });
+  put('a');
+  put('b');
+  const view = new FrozenKeys(directory);
+  for (const name of ['a', 'a', 'c']) put(name);
+  view.thaw();
+  put('b');
+  expect(view.keptBytes).toBe(100);
+});
