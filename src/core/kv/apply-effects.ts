@@ -118,7 +118,7 @@ export class EffectApplier {
     if (effect.kind === 'drop' && effect.isEvicted === true) countEviction(this.#redis);
     const database = this.#redis.writable(db);
     // A key that the database has is not a native key as well, so the table is not searched for it.
-    if (effect.kind === 'edit' && database.edit(key, effect.edit)) return;
+    if (effect.kind === 'edit' && database.edit(key, [effect.edit])) return;
     if (effect.kind === 'drop' && database.remove(key)) return;
     if (effect.kind === 'expire' && database.setLifetime(key, lifetimeOfEffect(effect))) return;
     const native = nativeKeyOf(db, key);

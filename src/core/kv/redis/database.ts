@@ -19,7 +19,7 @@ import {
   type StoredEntry,
 } from './directory/record.js';
 import type { Collection, CollectionType, Edit, RedisValue } from './effect.js';
-import { applyEdit, createCollection, isDroppedWhenEmpty, typeOfEdit } from './values.js';
+import { applyEdits, createCollection, isDroppedWhenEmpty, typeOfEdit } from './values.js';
 
 export interface RedisDatabase {
   readonly size: number;
@@ -190,18 +190,18 @@ export class Database implements RedisDatabase {
 
   /**
    * Returns false if the key did not exist. A value of another type is replaced, although no leader
-   * creates such an edit.
+   * creates such an edit. The edits must be of one type, and there must be at least one.
    */
-  edit(key: ByteString, edit: Edit): boolean {
+  edit(key: ByteString, edits: readonly Edit[]): boolean {
     const old = this.get(key);
-    const type = typeOfEdit(edit);
+    const type = typeOfEdit(edits[0]!);
     if (old === undefined || typeof old.value === 'string' || old.value.type !== type) {
       this.#put(key, old, createCollection(type), ENDLESS, this.#epoch);
     } else if (old.epoch !== this.#epoch) this.#put(key, old, old.value.fork(), old, this.#epoch);
     const entry = this.#open!;
     const collection = entry.value as Collection;
     this.#countEntry(entry, -1);
-    applyEdit(collection, edit);
+    applyEdits(collection, edits);
     this.#countEntry(entry, 1);
     this.#isOpenChanged = true;
     if (isDroppedWhenEmpty(collection)) this.remove(key);

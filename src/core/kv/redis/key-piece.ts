@@ -8,6 +8,7 @@ import { NO_EXPIRY, readExpiry, writeExpiry, type Lifetime } from '../model/expi
 import { formatOfEdit, formatOfTag, readElement } from './edit-codec.js';
 import { readRedisKey } from './effect-codec.js';
 import type { Edit } from './effect.js';
+import { typeOfEdit } from './values.js';
 
 /** A key with its string, or with some edits of its collection. */
 export interface KeyPiece extends Lifetime {
@@ -47,6 +48,9 @@ export function readPiece(reader: ByteReader): KeyPiece {
   const content: Edit[] = [];
   const count = reader.uintUpTo(reader.remainingBytes, 'edit count');
   while (content.length < count) content.push(formatOfTag(reader.u8()).read(reader));
+  if (content.some((edit) => typeOfEdit(edit) !== typeOfEdit(content[0]!))) {
+    throw new DecodeFailure('a Redis key has edits of several types');
+  }
   return { key, isContinued, expiry, unixMs, content };
 }
 

@@ -219,7 +219,7 @@ export function loadRedisPart(redis: RedisData, { db, pieces }: RedisKeysPart): 
     const { key, content } = piece;
     if (typeof content === 'string') database.put(key, content, piece);
     else {
-      for (const edit of content) database.edit(key, edit);
+      if (content.length > 0) database.edit(key, content);
       if (piece.expiry !== NO_EXPIRY) database.setLifetime(key, piece);
     }
   }

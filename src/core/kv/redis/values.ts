@@ -3,7 +3,7 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import { expiryOfTtl, type Lifetime } from '../model/expiry.js';
 import { KEY_OVERHEAD_BYTES } from '../model/format-constants.js';
-import type { Editable } from './collections/collection.js';
+import type { Editable, Packable } from './collections/collection.js';
 import { EDIT_FORMATS } from './edit-codec.js';
 import type {
   Collection,
@@ -61,6 +61,12 @@ export function typeOfEdit(edit: Edit): CollectionType {
 /** The collection must be of the edit's type. */
 export function applyEdit(collection: Collection, edit: Edit): void {
   (collection as Editable<Collection, Edit>).apply(edit);
+}
+
+/** Like `applyEdit` for each edit, but faster for the edits of a snapshot. */
+export function applyEdits(collection: Collection, edits: readonly Edit[]): void {
+  if (edits.length > 1 && collection.type !== 'stream' && (collection as Packable<Edit>).extend(edits)) return;
+  for (const edit of edits) applyEdit(collection, edit);
 }
 
 export function isDroppedWhenEmpty(collection: Collection): boolean {

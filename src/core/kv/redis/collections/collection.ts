@@ -27,9 +27,14 @@ export interface Editable<Self, Edit> {
   rebuild(): Iterable<Edit>;
 }
 
-export interface Packable {
+export interface Packable<Edit> {
   /** The packed content of a small collection, or else undefined. */
   readonly small: SmallContent | undefined;
+  /**
+   * Applies edits that continue `rebuild` in one step, which packs whole leaves. Returns false, and
+   * changes nothing, if they must be applied one by one.
+   */
+  extend(edits: readonly Edit[]): boolean;
 }
 
 /** A page of a scan. `cursor` continues the scan on any node, and is 0 at its end. */
@@ -45,7 +50,7 @@ export type HashEdit =
 export type HashField = readonly [field: ByteString, value: ByteString];
 
 /** A small hash keeps the order of insertion, as in Redis. */
-export interface Hash extends Editable<Hash, HashEdit>, Packable {
+export interface Hash extends Editable<Hash, HashEdit>, Packable<HashEdit> {
   readonly type: 'hash';
   get(field: ByteString): ByteString | undefined;
   /** `rank` must be below `size`. */
@@ -61,7 +66,7 @@ export type ListEdit =
   | { readonly kind: 'listReplace'; readonly at: number; readonly value: ByteString }
   | { readonly kind: 'listRemove'; readonly at: number; readonly count: number };
 
-export interface List extends Editable<List, ListEdit>, Packable {
+export interface List extends Editable<List, ListEdit>, Packable<ListEdit> {
   readonly type: 'list';
   /** `position` must be below `size`. */
   at(position: number): ByteString;
@@ -74,7 +79,7 @@ export type SetEdit =
   | { readonly kind: 'setRemove'; readonly member: ByteString };
 
 /** A small set of integers is in numeric order, as in Redis. */
-export interface MemberSet extends Editable<MemberSet, SetEdit>, Packable {
+export interface MemberSet extends Editable<MemberSet, SetEdit>, Packable<SetEdit> {
   readonly type: 'set';
   has(member: ByteString): boolean;
   /** `rank` must be below `size`. */
@@ -96,7 +101,7 @@ export interface ScoredMember {
 }
 
 /** The members are ordered by score, and then by their bytes. Ranks count from 0. */
-export interface SortedSet extends Editable<SortedSet, SortedSetEdit>, Packable {
+export interface SortedSet extends Editable<SortedSet, SortedSetEdit>, Packable<SortedSetEdit> {
   readonly type: 'zset';
   scoreOf(member: ByteString): number | undefined;
   rankOf(member: ByteString): number | undefined;

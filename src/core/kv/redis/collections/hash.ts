@@ -79,6 +79,11 @@ export class StoredHash implements Hash {
     this.#fields = isIndexed ? PackedTree.of(FLAT_HASH, items) : indexOfItems(INDEXED, items);
   }
 
+  extend(edits: readonly HashEdit[]): boolean {
+    if (this.#fields.format !== INDEXED || !edits.every((edit) => edit.kind === 'hashPut')) return false;
+    return this.#fields.appendSorted(edits.map(({ field, value }) => itemOf(field, value, 0, hashOfName(field))));
+  }
+
   rebuild(): Iterable<HashEdit> {
     return this.#fields.range(({ name, value }) => ({ kind: 'hashPut', field: name, value }));
   }

@@ -60,6 +60,8 @@ export class LeafFormat {
   readonly tailBytes: number;
   /** A tree keeps a larger item as an object, so that no edit of a neighbour copies it. */
   readonly maxPackedBytes: number;
+  /** Where the item begins whose index the last search of a leaf has returned. */
+  foundOffset = 0;
   readonly #hasScore: boolean;
   readonly #hasHash: boolean;
 
@@ -74,11 +76,8 @@ export class LeafFormat {
   encode({ name, value, score, hash }: Item): ByteString {
     let bytes = lengthOf(name) + name;
     if (this.hasValue) bytes += lengthOf(value) + value;
-    if (this.#hasScore) {
-      scoreView.setFloat64(0, score, true);
-      bytes += wordOf(scoreView.getInt32(0, true)) + wordOf(scoreView.getInt32(4, true));
-    }
-    return this.#hasHash ? bytes + wordOf(hash) : bytes;
+    if (this.#hasScore) bytes += bytesOfScore(score);
+    return this.#hasHash ? bytes + bytesOfWord(hash) : bytes;
   }
 
   /** Decodes the item at an offset. The result does not keep the leaf alive. */
@@ -132,7 +131,7 @@ export class LeafFormat {
   indexOf(leaf: ByteString, name: ByteString): number {
     const { length } = name;
     for (let at = 0, index = 0; at < leaf.length; index++) {
-      const start = startOfString(leaf, at);
+      const start = startOfString(leaf, (this.foundOffset = at));
       at = endOfString(leaf, at);
       if (at - start === length) {
         // Names often share a prefix.
@@ -153,10 +152,14 @@ export class LeafFormat {
       const middle = (low + high) >>> 1;
       const other = this.orderBefore(leaf, offsets[middle + 1]!);
       const sign = other === order ? compareName(leaf, offsets[middle]!, name) : other - order;
-      if (sign === 0) return middle;
+      if (sign === 0) {
+        this.foundOffset = offsets[middle]!;
+        return middle;
+      }
       if (sign < 0) low = middle + 1;
       else high = middle;
     }
+    this.foundOffset = offsets[low]!;
     return ~low;
   }
 
@@ -169,6 +172,7 @@ export class LeafFormat {
       if (isBefore(this.read(leaf, offsets[middle]!))) low = middle + 1;
       else high = middle;
     }
+    this.foundOffset = offsets[low]!;
     return low;
   }
 
@@ -180,8 +184,13 @@ export class LeafFormat {
   }
 }
 
-/** Replaces the bytes between two offsets. Joining gives a flat string, which is fastest to read. */
+/**
+ * Replaces the bytes between two offsets. V8 postpones a concatenation until the result is read, so a
+ * series of pushes copies the leaf once. Slices are joined at once, or they would keep the old leaf alive.
+ */
 export function spliced(leaf: ByteString, from: number, to: number, bytes: ByteString): ByteString {
+  if (to === 0) return bytes + leaf;
+  if (from === leaf.length) return leaf + bytes;
   return [leaf.slice(0, from), bytes, leaf.slice(to)].join('');
 }
 
@@ -223,7 +232,13 @@ function copyOf(leaf: ByteString, from: number, to: number): ByteString {
     : ` ${slice}`.slice(1);
 }
 
-function wordOf(word: number): ByteString {
+function bytesOfScore(score: number): ByteString {
+  scoreView.setFloat64(0, score, true);
+  const byte = (at: number): number => scoreView.getUint8(at);
+  return fromCharCode(byte(0), byte(1), byte(2), byte(3), byte(4), byte(5), byte(6), byte(7));
+}
+
+function bytesOfWord(word: number): ByteString {
   return fromCharCode(word & 0xff, (word >>> 8) & 0xff, (word >>> 16) & 0xff, word >>> 24);
 }
 

@@ -49,6 +49,13 @@ export class StoredList implements List {
     else this.#values.remove(edit.at, edit.count);
   }
 
+  extend(edits: readonly ListEdit[]): boolean {
+    if (!edits.every((edit) => edit.kind === 'listInsert')) return false;
+    if (edits.some(({ at }, index) => at !== this.size + index)) return false;
+    this.#values.append(edits.map(({ value }) => itemOf(value)));
+    return true;
+  }
+
   rebuild(): Iterable<ListEdit> {
     let at = 0;
     return this.#values.range(({ name }) => ({ kind: 'listInsert', at: at++, value: name }));

@@ -71,6 +71,11 @@ export class StoredSet implements MemberSet {
     this.#members = isIndexed ? PackedTree.of(FLAT_SET, items) : indexOfItems(INDEXED, items);
   }
 
+  extend(edits: readonly SetEdit[]): boolean {
+    if (this.#members.format !== INDEXED || edits.some(({ kind }) => kind !== 'setAdd')) return false;
+    return this.#members.appendSorted(edits.map(({ member }) => itemOf(member, '', 0, hashOfName(member))));
+  }
+
   rebuild(): Iterable<SetEdit> {
     return this.#members.range(({ name }) => ({ kind: 'setAdd', member: name }));
   }

@@ -26,6 +26,10 @@ export class PackedTree {
   #contentBytes: number;
   /** Is created by the first edit that needs a branch. */
   #editor: NodeEditor | undefined;
+  /** Where the last search has ended, or a rank of -1. Most callers go on to read or edit that item. */
+  #foundRank = -1;
+  #foundLeaf: ByteString = '';
+  #foundOffset = 0;
 
   constructor(format: LeafFormat, content?: SmallContent) {
     this.format = format;
@@ -68,6 +72,9 @@ export class PackedTree {
   /** Returns undefined if there is no such rank. */
   at(rank: number): Item | undefined {
     if (rank < 0 || rank >= this.#size) return undefined;
+    if (rank === this.#foundRank && this.#foundOffset < this.#foundLeaf.length) {
+      return this.format.read(this.#foundLeaf, this.#foundOffset);
+    }
     const { leaf, index } = this.#leafOf(rank);
     return typeof leaf === 'string'
       ? this.format.read(leaf, this.format.skip(leaf, 0, index))
@@ -93,7 +100,7 @@ export class PackedTree {
     }
     if (typeof node === 'string') {
       const index = this.format.search(node, order, name);
-      return index >= 0 ? rank + index : ~(rank + ~index);
+      return index >= 0 ? this.#found(node, rank + index) : ~this.#found(node, rank + ~index);
     }
     const other = this.format.orderOf(node);
     const sign = other === order ? compareBytes(node.name, name) : other - order;
@@ -102,7 +109,9 @@ export class PackedTree {
 
   /** Returns the rank of the item with this name, or -1. This visits every item before it. */
   indexOf(name: ByteString): number {
-    return this.#indexIn(this.#root, name);
+    const root = this.#root;
+    const rank = this.#indexIn(root, name);
+    return rank >= 0 && typeof root === 'string' ? this.#found(root, rank) : rank;
   }
 
   /** Counts the items for which `isBefore` holds. They must precede all others. */
@@ -122,8 +131,8 @@ export class PackedTree {
       for (let at = 0; at < low - 1; at++) count += sizes[at]!;
       node = children[low - 1]!;
     }
-    if (typeof node === 'string') return count + this.format.countBefore(node, isBefore);
-    return count + Number(isBefore(node));
+    if (typeof node !== 'string') return count + Number(isBefore(node));
+    return this.#found(node, count + this.format.countBefore(node, isBefore));
   }
 
   /**
@@ -168,6 +177,33 @@ export class PackedTree {
     if (rank >= 0 && rank <= this.#size) this.#edit(rank, 0, item);
   }
 
+  /** Equals an insertion of each item at the end. */
+  append(items: readonly Item[]): void {
+    const root = this.#root;
+    if (typeof root === 'string') {
+      this.#build([...this.items(), ...items]);
+      return;
+    }
+    const editor = this.#ownEditor();
+    this.#root = editor.append(editor.own(root), items);
+    this.#foundRank = -1;
+    this.#size += items.length;
+    for (const item of items) this.#contentBytes += weightOf(item);
+  }
+
+  /** Appends the items if that keeps a sorted tree sorted. Otherwise it returns false. */
+  appendSorted(items: readonly Item[]): boolean {
+    const { format } = this;
+    let last = this.at(this.#size - 1);
+    for (const item of items) {
+      const [order, lastOrder] = [format.orderOf(item), last && format.orderOf(last)];
+      if (last && (order < lastOrder! || (order === lastOrder && item.name <= last.name))) return false;
+      last = item;
+    }
+    this.append(items);
+    return true;
+  }
+
   /** A rank that does not exist is ignored. */
   replace(rank: number, item: Item): void {
     if (rank >= 0 && rank < this.#size) this.#edit(rank, 1, item);
@@ -183,10 +219,13 @@ export class PackedTree {
 
   #edit(rank: number, count: number, item: Item | undefined): void {
     const { format } = this;
+    const knownOffset = rank === this.#foundRank ? this.#foundOffset : -1;
+    this.#foundRank = -1;
     let root = this.#root;
     const size = this.#size - count + Number(item !== undefined);
     if (typeof root === 'string') {
-      const from = rank === this.#size ? root.length : format.skip(root, 0, rank);
+      let from = knownOffset >= 0 ? knownOffset : root.length;
+      if (knownOffset < 0 && rank < this.#size) from = format.skip(root, 0, rank);
       const to = format.skip(root, from, count);
       const addedBytes = item === undefined ? 0 : weightOf(item);
       const contentBytes = this.#contentBytes + addedBytes - format.contentBytesOf(root, from, to);
@@ -200,6 +239,7 @@ export class PackedTree {
       return;
     }
     const editor = this.#ownEditor();
+    editor.knownOffset = knownOffset;
     root = editor.own(root);
     this.#contentBytes += editor.edit(root, rank, count, item);
     this.#size = size;
@@ -210,11 +250,20 @@ export class PackedTree {
   }
 
   #build(items: readonly Item[]): void {
+    this.#foundRank = -1;
+    this.#foundLeaf = '';
     this.#size = items.length;
     this.#contentBytes = items.reduce((sum, item) => sum + weightOf(item), 0);
     this.#root = isSmall(this.#size, this.#contentBytes)
       ? items.map((item) => this.format.encode(item)).join('')
-      : this.#ownEditor().build(items);
+      : this.#ownEditor().append(new Branch(this.#ownEditor().owner), items);
+  }
+
+  /** Notes the result of the search of a leaf, and returns the rank. */
+  #found(leaf: ByteString, rank: number): number {
+    this.#foundLeaf = leaf;
+    this.#foundOffset = this.format.foundOffset;
+    return (this.#foundRank = rank);
   }
 
   #ownEditor(): NodeEditor {

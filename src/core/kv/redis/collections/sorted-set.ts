@@ -79,6 +79,11 @@ export class StoredSortedSet implements SortedSet {
     else this.#byName ??= this.#createIndex();
   }
 
+  /** A snapshot has the members in the order of their ranks, so each needs its own place in the index. */
+  extend(): boolean {
+    return false;
+  }
+
   rebuild(): Iterable<SortedSetEdit> {
     return this.#byRank.range(({ name, score }) => ({ kind: 'zsetPut', member: name, score }));
   }

@@ -48,30 +48,36 @@ export function weightOf({ name, value }: Item): number {
 
 /** Edits the nodes of one tree, and copies each branch of another tree before it changes it. */
 export class NodeEditor {
+  /** Where the next edit begins in its leaf, if a search has just found that out, or else -1. */
+  knownOffset = -1;
+
   constructor(
     readonly format: LeafFormat,
     readonly owner: number,
   ) {}
 
-  /** Returns the root of a new tree. */
-  build(items: readonly Item[]): Branch {
-    let root = new Branch(this.owner);
+  /** Appends items to a root of this tree, and returns the new root. This is faster than single edits. */
+  append(oldRoot: Branch, items: readonly Item[]): Branch {
+    let root = oldRoot;
     let run: ByteString[] = [];
     let runBytes = 0;
-    const append = (node: TreeNode): void => this.#insertChild(root, root.children.length, node);
-    const endRun = (): void => {
-      append(run.join(''));
-      [run, runBytes] = [[], 0];
+    const add = (node: TreeNode): void => {
+      this.#appendNode(root, node);
+      if (this.isTooWide(root)) root = this.parentOf(root);
     };
     for (const item of items) {
       const node = this.#nodeOf(item);
-      const isFull = runBytes + weightOf(item) > MAX_LEAF_BYTES || run.length === MAX_LEAF_SIZE;
-      if (isFull || typeof node !== 'string') endRun();
-      if (typeof node !== 'string') append(node);
-      else runBytes += run[run.push(node) - 1]!.length;
+      if (typeof node !== 'string' || !fits(run.length + 1, runBytes + node.length)) {
+        add(run.join(''));
+        [run, runBytes] = [[], 0];
+      }
+      if (typeof node !== 'string') add(node);
+      else {
+        run.push(node);
+        runBytes += node.length;
+      }
     }
-    endRun();
-    while (root.children.length > MAX_WIDTH) root = this.parentOf(root);
+    add(run.join(''));
     return root;
   }
 
@@ -86,7 +92,7 @@ export class NodeEditor {
   /** Splits a root that is too wide, and returns the new root. */
   parentOf(root: Branch): Branch {
     const parent = new Branch(this.owner);
-    this.#insertParts(parent, 0, root);
+    this.#insertHalves(parent, 0, root);
     return parent;
   }
 
@@ -122,7 +128,9 @@ export class NodeEditor {
     let growth: number;
     if (typeof child === 'string') {
       const { format } = this;
-      const from = rank === sizes[at] ? child.length : format.skip(child, 0, rank);
+      const isKnown = rank > 0 && this.knownOffset >= 0;
+      let from = isKnown ? this.knownOffset : child.length;
+      if (!isKnown && rank < sizes[at]!) from = format.skip(child, 0, rank);
       const to = format.skip(child, from, count);
       growth = (item === undefined ? 0 : weightOf(item)) - format.contentBytesOf(child, from, to);
       const added = item === undefined ? '' : this.#nodeOf(item);
@@ -132,13 +140,15 @@ export class NodeEditor {
         return growth;
       }
       const leaf = (children[at] = spliced(child, from, to, added));
-      if (rank === 0) orders[at] = format.orderBefore(leaf, format.next(leaf, 0));
+      if (rank === 0) {
+        orders[at] = item ? format.orderOf(item) : format.orderBefore(leaf, format.next(leaf, 0));
+      }
     } else if (child instanceof Branch) {
       const own = (children[at] = this.own(child));
       growth = this.edit(own, rank, count, item);
       if (this.isTooWide(own)) {
         branch.removeChild(at);
-        this.#insertParts(branch, at, own);
+        this.#insertHalves(branch, at, own);
         return growth;
       }
       orders[at] = own.orders[0]!;
@@ -162,12 +172,24 @@ export class NodeEditor {
     this.#mergeAround(branch, at, endAt);
   }
 
-  #insertParts(branch: Branch, at: number, wide: Branch): void {
-    const width = wide.children.length;
-    const step = Math.ceil(width / Math.ceil(width / MAX_WIDTH));
-    for (let from = 0; from < width; from += step) {
-      this.#insertChild(branch, at + from / step, wide.slice(this.owner, from, from + step));
+  #appendNode(branch: Branch, node: TreeNode): void {
+    const at = branch.children.length - 1;
+    const last = branch.children[at];
+    if (!(last instanceof Branch)) {
+      this.#insertChild(branch, at + 1, node);
+      return;
     }
+    const own = this.own(last);
+    this.#appendNode(own, node);
+    branch.removeChild(at);
+    if (this.isTooWide(own)) this.#insertHalves(branch, at, own);
+    else this.#insertChild(branch, at, own);
+  }
+
+  #insertHalves(branch: Branch, at: number, wide: Branch): void {
+    const half = wide.children.length >> 1;
+    this.#insertChild(branch, at, wide.slice(this.owner, half));
+    this.#insertChild(branch, at, wide.slice(this.owner, 0, half));
   }
 
   /** Ignores an empty leaf. */
