@@ -36,6 +36,8 @@ export interface Comparison {
   readonly own: number;
   readonly other: number;
   readonly goal: Goal | undefined;
+  /** Whether the rounds of the two sides overlap, so that neither side is shown to be ahead. */
+  readonly isWithinNoise?: boolean;
 }
 
 /** Starts three nodes of each system and warms them up. One system is idle while the other is measured. */
@@ -69,11 +71,10 @@ export async function compare(
     );
     if (round > 0) pairs.push(pair);
   }
-  const [own, other] = [
-    median(pairs.map(({ own }) => own)),
-    median(pairs.map(({ other }) => other)),
-  ];
-  return { what, unit, against, own, other, goal };
+  const [owns, others] = [pairs.map(({ own }) => own), pairs.map(({ other }) => other)];
+  const isWithinNoise =
+    Math.max(...owns) >= Math.min(...others) && Math.max(...others) >= Math.min(...owns);
+  return { what, unit, against, own: median(owns), other: median(others), goal, isWithinNoise };
 }
 
 export function format(value: number, unit: Comparison['unit']): string {

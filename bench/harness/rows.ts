@@ -19,7 +19,7 @@ export function rowOf(comparison: Comparison): Row {
       title,
       format(own, unit),
       `${against}: ${format(other, unit)}`,
-      formatRatio(own, other),
+      comparison.isWithinNoise === true ? 'within the noise' : formatRatio(own, other),
     ],
     target: goal && targetOf(comparison),
   };

@@ -31,7 +31,7 @@ export async function compareJobMemory(jobCount: number, restMs: number): Promis
         against: 'Redis',
         own: Math.max(...nodes),
         other,
-        goal: { atMost: 2.5 },
+        goal: { atMost: 1.5 },
       };
     }),
   );

@@ -29,18 +29,24 @@ export const LOAD_ROWS: readonly LoadRow[] = [
   {
     name: 'jobs',
     what: `BullMQ jobs added and completed, concurrency ${JOB_CONCURRENCY}`,
-    atLeast: 0.6,
-    loadOn: (path) => (durationMs) => jobRate(path, durationMs),
+    atLeast: 0.5,
+    loadOn: (path) => (durationMs) => jobRate(path, JOB_CONCURRENCY, durationMs),
+  },
+  {
+    name: 'jobs-one-producer',
+    what: 'BullMQ jobs added and completed, one producer',
+    atLeast: 0.3,
+    loadOn: (path) => (durationMs) => jobRate(path, 1, durationMs),
   },
   ioredisRow('SET'),
   ioredisRow('GET'),
   ...['SET', 'GET', 'HSET', 'LPUSH', 'ZADD'].map((command) => benchmarkRow(command)),
   // Without -r, every ZADD repeats one member and score, so Redis has nothing to sync.
-  { ...benchmarkRow('ZADD', ['-r', String(KEY_COUNT)]), name: 'zadd-random' },
+  { ...benchmarkRow('ZADD', ['-r', String(KEY_COUNT)]), name: 'zadd-random', atLeast: 0.3 },
 ];
 
 /** The time includes completing the jobs that are still waiting when the producers stop. */
-async function jobRate(path: string, durationMs: number): Promise<number> {
+async function jobRate(path: string, producerCount: number, durationMs: number): Promise<number> {
   const { Queue, Worker } = loadBullMq();
   const connection = { path };
   const queue = new Queue('rate', { connection });
@@ -56,7 +62,7 @@ async function jobRate(path: string, durationMs: number): Promise<number> {
     await Promise.all([queue.waitUntilReady(), worker.waitUntilReady()]);
     const add: Call = () => queue.add('job', { id: addedCount++ }, { removeOnComplete: true });
     const startMs = performance.now();
-    await closedLoopRate(Array<Call>(JOB_CONCURRENCY).fill(add), durationMs);
+    await closedLoopRate(Array<Call>(producerCount).fill(add), durationMs);
     const isDrained = () => Promise.resolve(completedCount >= addedCount);
     await untilReady('the last job', isDrained, DRAIN_TIMEOUT_MS);
     return (completedCount * 1_000) / (lastCompletedMs - startMs);

@@ -4,12 +4,14 @@
  *
  * npm run bench -- redis --only jobs,set,memory --repetitions 3 --duration 2 --warm-up 2
  *
- * `--warm-up` counts rounds. `--jobs` and `--rest` (seconds) apply to the row `memory`.
+ * `--warm-up` counts rounds. `--jobs` and `--rest` (seconds) apply to the row `memory`. `--delay` delays
+ * every link between omnikv's nodes by this many milliseconds in each direction.
  */
 
 import { readArguments } from '../harness/arguments.js';
 import { runScript, withStarted } from '../harness/script.js';
 import { compare, targetOf, type Comparison, type Rounds } from '../harness/comparison.js';
+import { runOmnikv } from '../omnikv/omnikv-system.js';
 import { missingFor } from '../peers/missing.js';
 import { startRedis } from '../peers/redis-system.js';
 import { median } from '../harness/figures.js';
@@ -87,8 +89,9 @@ await runScript('redis', async () => {
     repetitions: '3',
     duration: '2',
     'warm-up': '2',
-    jobs: '100000',
+    jobs: '500000',
     rest: '12',
+    delay: '0',
   });
   const names = given.subset('only');
   const rounds = {
@@ -104,15 +107,17 @@ await runScript('redis', async () => {
   const costs: Target[] = [];
   const rows = LOAD_ROWS.filter(({ name }) => names.includes(name));
   if (rows.length > 0) {
-    await withStarted(omnikvWithGateway.start, (omnikv) =>
+    await withStarted(omnikvWithGateway.start, (omnikv, directory) =>
       withStarted(startRedis, async (redis) => {
+        const delayMs = given.count('delay');
+        if (delayMs > 0) await runOmnikv(directory, 'link', 'all', '--delay', `${delayMs}ms`);
         const paths = [socketOf(omnikv), redis.socketPath] as const;
         for (const row of rows) {
           const warmUpRounds = rounds.warmUpRounds + (row === rows[0] ? COLD_START_ROUNDS : 0);
           const { comparison, cost } = await compareLoad(row, paths, { ...rounds, warmUpRounds });
           figures.push(comparison);
           // Redis also counts the commands inside a script, so its figure for jobs would mislead.
-          if (row.name !== 'jobs') costs.push(cost);
+          if (!row.name.startsWith('jobs')) costs.push(cost);
         }
       }),
     );

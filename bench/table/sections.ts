@@ -86,7 +86,10 @@ export const SECTIONS: readonly Section[] = [
   {
     name: 'sizing',
     title: 'Memory, restarts and snapshots',
-    measure: ({ repetitions }) => figuresOf('sizing/main.js', `--repetitions ${repetitions}`),
+    measure: async ({ repetitions }) => [
+      ...(await figuresOf<Row[]>('sizing/main.js', `--repetitions ${repetitions}`)),
+      ...(await figuresOf<Row[]>('large-store/main.js', '--keys 3000000')),
+    ],
   },
   { name: 'machine', title: 'Your own state machine', measure: comparisonsOf('machine/main.js') },
   { name: 'core', title: 'The log library', measure: coreRows },

@@ -23,6 +23,7 @@ import { MACHINE_MUTANTS } from './mutants/machine.js';
 import { MEMBER_MUTANTS } from './mutants/members.js';
 import { LONG_COMMAND_MUTANTS } from './mutants/long-commands.js';
 import { REDIS_MUTANTS } from './mutants/redis.js';
+import { OVERLAP_MUTANTS } from './mutants/overlap.js';
 import { REDIS_QUEUE_MUTANTS } from './mutants/redis-queues.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
@@ -30,7 +31,7 @@ import { SLOW_DISK_MUTANTS } from './mutants/slow-disks.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
 import { USER_MACHINE_MUTANTS } from './mutants/user-machine.js';
 
-export const INCIDENT_COUNT = 141;
+export const INCIDENT_COUNT = 145;
 
 export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,
@@ -57,6 +58,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...EVICTION_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
   ...DOWNTIME_MUTANTS,
+  ...OVERLAP_MUTANTS,
 ].sort((a, b) => a.id - b.id);
 
 export const NOT_APPLICABLE: readonly NotApplicable[] = [

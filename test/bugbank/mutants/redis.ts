@@ -273,7 +273,11 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     title: 'a round runs before the leader has applied its log',
     takenFrom: 'rule G9',
     edits: [
-      { file: ROUNDS, find: 'if (this.#isApplied()) {', replace: 'if (!this.#pending.size) {' },
+      {
+        file: ROUNDS,
+        find: 'if (this.#isApplied() || earlier !== undefined) {',
+        replace: 'if (!this.#pending.size) {',
+      },
     ],
     firstSeed,
     async kill(load) {

@@ -53,7 +53,9 @@ it.each(SEEDS)('a tree behaves like an array, and its forks never change it (see
         model.splice(rank, count);
       }
     }
-    const appended = model.slice(0, isGrowing ? prng.pick([0, 3, 200]) : 0).map((item) => ({ ...item, name: `${item.name}+${round}` }));
+    const appended = model
+      .slice(0, isGrowing ? prng.pick([0, 3, 200]) : 0)
+      .map((item) => ({ ...item, name: `${item.name}+${round}` }));
     tree.append(appended);
     model.push(...appended);
     expectEqual(tree, model);

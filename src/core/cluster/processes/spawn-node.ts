@@ -15,6 +15,7 @@ import { encodeRunDirectoryFile, type SpawnRecord } from '../../config/run-file.
 import { OmnikvError } from '../../errors.js';
 import { packagePath } from '../../package-path.js';
 import { machine } from '../../platform/machine.js';
+import { readProcessMemory } from '../../platform/node/memory-limits.js';
 import type { ProcessIdentity } from '../../platform/ports/processes.js';
 import {
   ensureDirectory,
@@ -154,8 +155,21 @@ export function serverEntryOf({ environment }: Cluster): string {
   return environment.serverEntry ?? packagePath('dist/core/server/main.bundle.cjs');
 }
 
+/** Node limits the heap to 4 GB or less on any machine, but large collections and values are stored there. */
+export function heapArguments(
+  nodeCount: number,
+  { heapBytes, machineBytes } = readProcessMemory(),
+  nodeOptions = process.env.OMNIKV_NODE_OPTIONS ?? '',
+): string[] {
+  const shareBytes = machineBytes / Math.max(1, nodeCount);
+  // An argument would override the user's option.
+  if (shareBytes <= heapBytes || /--max[-_](old[-_]space|heap)[-_]size/.test(nodeOptions))
+    return [];
+  return [`--max-old-space-size=${Math.floor(shareBytes / 2 ** 20)}`];
+}
+
 function argumentsOf(cluster: Cluster, options: SpawnNodeOptions): string[] {
-  const words = [...NODE_ARGUMENTS, serverEntryOf(cluster)];
+  const words = [...NODE_ARGUMENTS, ...heapArguments(cluster.pids.length), serverEntryOf(cluster)];
   words.push('--dir', cluster.layout.directory, '--node', String(options.pid));
   // This identifies the directory even after a move. Not every platform reveals the working
   // directory of a process.

@@ -13,21 +13,38 @@ export interface DraftMark {
   readonly growthBytes: number;
 }
 
+/** The effects of a round that precedes the draft in the log, and is not applied yet. */
+export interface EarlierEffects {
+  readonly effects: readonly Effect[];
+  /** The log time of the clock entry that follows them, if there is one. */
+  readonly ttlsStartMs?: number;
+}
+
+const NO_EFFECTS: EarlierEffects = { effects: [] };
+
 export class Draft {
   readonly #state: State;
   readonly #writer: ByteWriter;
-  readonly #effects: Effect[] = [];
+  readonly #earlier: EarlierEffects;
+  readonly #effects: Effect[];
   overlay: Overlay;
 
   /** The draft encodes its effects into `buffer` until they outgrow it. */
-  constructor(state: State, buffer: Uint8Array = new Uint8Array(64)) {
+  constructor(state: State, buffer: Uint8Array = new Uint8Array(64), earlier = NO_EFFECTS) {
     this.#writer = new ByteWriter(buffer);
     this.#state = state;
-    this.overlay = new Overlay(state);
+    this.#earlier = earlier;
+    this.#effects = earlier.effects.slice();
+    this.overlay = this.#replay();
   }
 
+  /** Everything that the overlay shows, including the effects of the earlier round. */
   get effects(): readonly Effect[] {
     return this.#effects;
+  }
+
+  get ownEffects(): readonly Effect[] {
+    return this.#effects.slice(this.#earlier.effects.length);
   }
 
   get sizeBytes(): number {
@@ -80,8 +97,17 @@ export class Draft {
     this.#writer.rewind(mark.sizeBytes);
     if (this.#effects.length === mark.effectCount) return 0;
     this.#effects.length = mark.effectCount;
-    this.overlay = new Overlay(this.#state);
-    for (const effect of this.#effects) this.overlay.apply(effect);
+    this.overlay = this.#replay();
     return mark.effectCount;
+  }
+
+  #replay(): Overlay {
+    const overlay = new Overlay(this.#state);
+    const { effects: earlier, ttlsStartMs } = this.#earlier;
+    for (const effect of earlier) overlay.apply(effect);
+    if (ttlsStartMs !== undefined) overlay.startTtls(ttlsStartMs);
+    for (let at = earlier.length; at < this.#effects.length; at++)
+      overlay.apply(this.#effects[at]!);
+    return overlay;
   }
 }

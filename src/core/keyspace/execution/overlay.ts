@@ -149,6 +149,16 @@ export class Overlay {
     }
   }
 
+  /** Turns the TTLs that the effects have set into deadlines, as a clock entry will. */
+  startTtls(nowMs: number): void {
+    for (const layer of this.#layers) {
+      for (const [key, slot] of layer?.changes ?? []) {
+        if (slot === null || slot.expiry >= 0) continue;
+        this.#put(layer!, key, { ...slot, expiry: nowMs - slot.expiry });
+      }
+    }
+  }
+
   /** `examined` is about how many keys the page has passed. */
   page(db: number, cursor: number, count: number, prefix: ByteString): ExaminedPage {
     const layer = this.#layerOf(db);

@@ -65,7 +65,12 @@ export function applyEdit(collection: Collection, edit: Edit): void {
 
 /** Like `applyEdit` for each edit, but faster for the edits of a snapshot. */
 export function applyEdits(collection: Collection, edits: readonly Edit[]): void {
-  if (edits.length > 1 && collection.type !== 'stream' && (collection as Packable<Edit>).extend(edits)) return;
+  if (
+    edits.length > 1 &&
+    collection.type !== 'stream' &&
+    (collection as Packable<Edit>).extend(edits)
+  )
+    return;
   for (const edit of edits) applyEdit(collection, edit);
 }
 

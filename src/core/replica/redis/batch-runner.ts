@@ -13,7 +13,7 @@ import { DecodeFailure } from '../../codec/decode-failure.js';
 import { reasonOf } from '../../errors.js';
 import type { BudgetLimits, Ceiling } from '../../keyspace/execution/budget.js';
 import type { ChangeLog } from '../../keyspace/execution/change-log.js';
-import { Draft } from '../../keyspace/execution/draft.js';
+import { Draft, type EarlierEffects } from '../../keyspace/execution/draft.js';
 import { Executor, type BatchOutcome } from '../../keyspace/execution/executor.js';
 import type { OverdueKeys } from '../../keyspace/execution/overdue-keys.js';
 import { Recorder } from '../../keyspace/execution/recorder.js';
@@ -189,14 +189,19 @@ export class BatchRunner {
     return ceiling?.kind === 'fixed' ? ceiling.timeMs + longMs : longMs;
   }
 
-  /** Returns an executor for the applied state. */
-  begin(mode: Scope['mode'], freeSpace?: FreeSpace): { executor: Executor; draft: Draft } {
+  /** Returns an executor for the applied state, with any earlier effects on top. */
+  begin(
+    mode: Scope['mode'],
+    freeSpace?: FreeSpace,
+    earlier?: EarlierEffects,
+  ): { executor: Executor; draft: Draft } {
     const { stateMachine, logClock, changeLog, wallMs, logger } = this.#options;
     this.#spareBytesOfExecutor = this.spareBytes;
     this.#configureRecorder();
     const draft = new Draft(
       stateMachine.store,
       mode === 'round' ? (this.#buffer ??= new Uint8Array(REDIS_ROUND_BYTES)) : undefined,
+      earlier,
     );
     const executor = new Executor({
       state: stateMachine.store,

@@ -1,8 +1,8 @@
 /**
  * Executes the batches of Redis commands that may write, and appends their effects.
  *
- * A round runs only when the leader has applied its whole log, so its commands see exactly the state
- * that their entries will be applied to (G9). It is one synchronous step: the waiting batches run in
+ * A round runs only when the leader has applied its whole log, or all but the previous round (see
+ * overlap.ts). Its commands thus see exactly the state that their entries will be applied to (G9). It is one synchronous step: the waiting batches run in
  * order on an overlay, and their entries are appended in one call or not at all. An entry is never
  * buffered, forwarded or proposed again. If its outcome becomes unknown, the gateway resends the
  * commands under the same session and sequence number (G8).
@@ -27,7 +27,11 @@ import {
   type EffectsCommand,
 } from '../../kv/operations/command.js';
 import { encodeCommand } from '../../kv/operations/command-codec.js';
-import { MAX_REDIS_CHANGE_BYTES, MAX_WAITING_REQUESTS } from '../../limits.js';
+import {
+  MAX_REDIS_CHANGE_BYTES,
+  MAX_REDIS_FRAME_BYTES,
+  MAX_WAITING_REQUESTS,
+} from '../../limits.js';
 import { ballotsEqual, type Ballot } from '../../omnipaxos/model/ballot.js';
 import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
 import type { Consensus } from '../ports/consensus.js';
@@ -47,6 +51,7 @@ import type { Stamps } from '../time/stamps.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
 import type { Eviction } from './eviction.js';
 import { LargeWrite } from './large-write.js';
+import { Overlap, type EarlierRound } from './overlap.js';
 import type { SpaceLimits } from './space-limits.js';
 import type { Uploads } from './uploads.js';
 
@@ -98,9 +103,10 @@ const TOO_MANY_WAITING: Refusal = {
 
 export class Rounds {
   readonly #options: RoundsOptions;
+  readonly #overlap: Overlap;
   #waiting: Batch[] = [];
   #waitingBytes = 0;
-  /** The batches of the last round that are not applied yet, by the index of their entry. */
+  /** The batches of the last two rounds that are not applied yet, by the index of their entry. */
   readonly #pending = new Map<number, Batch>();
   /** The last batch of the round, while its parts are being appended. */
   #large: { readonly batch: Batch; readonly write: LargeWrite } | undefined;
@@ -117,6 +123,7 @@ export class Rounds {
 
   constructor(options: RoundsOptions) {
     this.#options = options;
+    this.#overlap = new Overlap(options);
   }
 
   get pendingCount(): number {
@@ -130,7 +137,8 @@ export class Rounds {
   /** Whether the log takes another part, or is applied now that batches were waiting for that. */
   get isDue(): boolean {
     if (this.#large !== undefined) return this.#large.write.isDue;
-    return this.#awaitsApply && this.#isApplied() && this.#needsRound();
+    if (!this.#awaitsApply || !this.#needsRound()) return false;
+    return this.#isApplied() || this.#findEarlier() !== undefined;
   }
 
   submit(waiter: Waiter, command: ClientCommand, serial: number | undefined): void {
@@ -190,7 +198,8 @@ export class Rounds {
     }
     // This also appends the proposals that the protocol has buffered, which would precede the round.
     if (!this.#needsRound() || !this.#options.consensus.appendNow([])) return false;
-    if (this.#isApplied()) {
+    const earlier = this.#isApplied() ? undefined : this.#findEarlier();
+    if (this.#isApplied() || earlier !== undefined) {
       // Another entry would make a long command wait for the log again, and its notice lapse.
       const { runner, eviction } = this.#options;
       const isOnlyEvicting = this.#owesEvictions && eviction.wantsRound;
@@ -199,7 +208,7 @@ export class Rounds {
         runner.arrange(this.#waiting, 'writes', this.#awaitsRelease) === 'announced'
       )
         return true;
-      if (this.#runRound(isOnlyEvicting ? [] : this.#takeWaiting(), nowMs) === 'large')
+      if (this.#runRound(isOnlyEvicting ? [] : this.#takeWaiting(), nowMs, earlier) === 'large')
         return this.#appendPart();
       // The level entry must follow the round, whose entries name their own indices (G7).
       if (this.#needsLevel) this.#options.levels.admit(LARGE_DATA_LEVEL);
@@ -245,6 +254,7 @@ export class Rounds {
   endPending(message: string): void {
     for (const batch of this.#pending.values()) answerUnknown(batch, message);
     this.#pending.clear();
+    this.#overlap.clear();
     this.#abandon(message);
   }
 
@@ -290,6 +300,14 @@ export class Rounds {
     return !stateMachine.isLoading && stateMachine.appliedIdx === consensus.getAcceptedIdx();
   }
 
+  /** A long command or an eviction always waits for the applied log. */
+  #findEarlier(): EarlierRound | undefined {
+    if (!this.#leadsIn(this.#ballot) || this.#options.eviction.wantsRound) return undefined;
+    const isShort = ({ attempt, batch }: Batch): boolean =>
+      attempt === undefined && batch.length <= MAX_REDIS_FRAME_BYTES;
+    return this.#waiting.every(isShort) ? this.#overlap.find() : undefined;
+  }
+
   #leadsIn(ballot: Ballot | undefined): boolean {
     const leader = this.#options.consensus.getCurrentLeader();
     return ballot !== undefined && leader !== undefined && ballotsEqual(leader.ballot, ballot);
@@ -307,16 +325,20 @@ export class Rounds {
     return levels.admit(REDIS_LEVEL);
   }
 
-  #runRound(batches: readonly Batch[], nowMs: number): 'large' | 'done' {
+  #runRound(batches: readonly Batch[], nowMs: number, earlier?: EarlierRound): 'large' | 'done' {
     const { consensus, stateMachine, runner, space, eviction } = this.#options;
-    this.endPending('another entry took the place of the request');
-    const { executor, draft } = runner.begin('round', space.freeSpace(eviction.beginRound()));
+    if (earlier === undefined) this.endPending('another entry took the place of the request');
+    this.#overlap.clear();
+    const freeSpace = space.freeSpace(eviction.beginRound());
+    const { executor, draft } = runner.begin('round', freeSpace, earlier);
+    const startIdx = earlier?.nextIdx ?? stateMachine.appliedIdx;
     this.#needsLevel = false;
     const round: Batch[] = [];
     const entries = this.#options.stamps.prepare();
-    const firstIdx = stateMachine.appliedIdx + entries.length;
+    const firstIdx = startIdx + entries.length;
     const sessions = new Set<number>();
-    let { freeReplyBytes } = stateMachine;
+    const freeReplyBytes = stateMachine.freeReplyBytes - (earlier?.replyBytes ?? 0);
+    let replyBytes = 0;
     let large: { readonly batch: Batch; readonly outcome: Outcome } | undefined;
     for (const batch of batches) {
       const { sessionId, sequence } = batch.command;
@@ -327,10 +349,12 @@ export class Rounds {
       }
       // The state does not show yet what the earlier entries do to this session. They may use it or
       // evict it, and later batches would then build on effects that are never applied (G10).
-      const isUncertain = sessions.has(sessionId) || (round.length > 0 && freeReplyBytes < 0);
+      const isUsed = sessions.has(sessionId) || earlier?.sessions.has(sessionId) === true;
+      const isFirst = round.length === 0 && earlier === undefined;
+      const isUncertain = isUsed || (!isFirst && replyBytes > freeReplyBytes);
       const isOver = large !== undefined || executor.isFull || round.length === MAX_ROUND_BATCHES;
       const mustWait = isUncertain || isOver || this.#awaitsRelease(batch);
-      const index = stateMachine.appliedIdx + entries.length;
+      const index = startIdx + entries.length;
       const executed = mustWait ? 'wait' : this.#execute(executor, batch, index);
       if (executed === 'wait') this.#keep(batch);
       else if ('code' in executed) refuse(batch, executed);
@@ -342,13 +366,13 @@ export class Rounds {
         );
         round.push(batch);
         sessions.add(sessionId);
-        freeReplyBytes -= results.length;
+        replyBytes += results.length;
       }
     }
     this.#owesEvictions = large !== undefined;
     const evictions = large === undefined ? eviction.endRound(executor, draft, nowMs) : undefined;
     if (evictions !== undefined)
-      entries.push(encodeCommand(ownEffects(stateMachine.appliedIdx + entries.length, evictions)));
+      entries.push(encodeCommand(ownEffects(startIdx + entries.length, evictions)));
     if (round.length === 0 && evictions === undefined && large === undefined) return 'done';
     if (!consensus.appendNow(entries)) {
       eviction.cancelRound();
@@ -359,9 +383,12 @@ export class Rounds {
     this.#ballot = consensus.getCurrentLeader()?.ballot;
     this.#hasFilledLinks = !consensus.canReplicateMore;
     round.forEach((batch, at) => this.#pending.set(firstIdx + at, batch));
-    for (const { kind } of draft.effects) if (kind === 'expire') this.#ttlCount += 1;
-    if (large === undefined) return 'done';
-    return this.#beginLarge(large.batch, large.outcome, stateMachine.appliedIdx + entries.length);
+    for (const { kind } of draft.ownEffects) if (kind === 'expire') this.#ttlCount += 1;
+    const endIdx = startIdx + entries.length;
+    if (large !== undefined) return this.#beginLarge(large.batch, large.outcome, endIdx);
+    if (process.env.OMNIKV_NO_OVERLAP === undefined)
+      this.#overlap.onAppended({ firstIdx, endIdx, sessions, replyBytes, draft, freeSpace });
+    return 'done';
   }
 
   #isLarge(batch: Batch, { effects, results }: Outcome): boolean {

@@ -80,8 +80,11 @@ export class StoredHash implements Hash {
   }
 
   extend(edits: readonly HashEdit[]): boolean {
-    if (this.#fields.format !== INDEXED || !edits.every((edit) => edit.kind === 'hashPut')) return false;
-    return this.#fields.appendSorted(edits.map(({ field, value }) => itemOf(field, value, 0, hashOfName(field))));
+    if (this.#fields.format !== INDEXED || !edits.every((edit) => edit.kind === 'hashPut'))
+      return false;
+    return this.#fields.appendSorted(
+      edits.map(({ field, value }) => itemOf(field, value, 0, hashOfName(field))),
+    );
   }
 
   rebuild(): Iterable<HashEdit> {

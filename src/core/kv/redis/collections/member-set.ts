@@ -72,8 +72,11 @@ export class StoredSet implements MemberSet {
   }
 
   extend(edits: readonly SetEdit[]): boolean {
-    if (this.#members.format !== INDEXED || edits.some(({ kind }) => kind !== 'setAdd')) return false;
-    return this.#members.appendSorted(edits.map(({ member }) => itemOf(member, '', 0, hashOfName(member))));
+    if (this.#members.format !== INDEXED || edits.some(({ kind }) => kind !== 'setAdd'))
+      return false;
+    return this.#members.appendSorted(
+      edits.map(({ member }) => itemOf(member, '', 0, hashOfName(member))),
+    );
   }
 
   rebuild(): Iterable<SetEdit> {

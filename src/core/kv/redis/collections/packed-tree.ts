@@ -197,7 +197,8 @@ export class PackedTree {
     let last = this.at(this.#size - 1);
     for (const item of items) {
       const [order, lastOrder] = [format.orderOf(item), last && format.orderOf(last)];
-      if (last && (order < lastOrder! || (order === lastOrder && item.name <= last.name))) return false;
+      if (last && (order < lastOrder! || (order === lastOrder && item.name <= last.name)))
+        return false;
       last = item;
     }
     this.append(items);

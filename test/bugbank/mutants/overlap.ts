@@ -1,0 +1,82 @@
+/** Mutants of rounds that overlap (G9, G10), and of the packed data in a snapshot (D38). */
+
+import assert from 'node:assert/strict';
+
+import type * as RedisStateModule from '../../kv/redis/redis-state.js';
+import type * as Scenarios from '../../replica/overlap-scenarios.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const OVERLAP = 'src/core/replica/redis/overlap.ts';
+/** `FIRST_REDIS_SEED`, repeated because the hunt loads this file without the simulator. */
+const firstSeed = 1_001n;
+
+const scenariosOf = (load: Load) => load<typeof Scenarios>('test/replica/overlap-scenarios.ts');
+
+export const OVERLAP_MUTANTS: readonly Mutant[] = [
+  {
+    id: 142,
+    title: 'a round does not see the effects of the round in flight',
+    takenFrom: 'rule G9',
+    edits: [
+      { file: OVERLAP, find: 'const effects = draft.ownEffects;', replace: 'const effects = [];' },
+    ],
+    firstSeed,
+    kill: async (load) => (await scenariosOf(load)).seesThePreviousRound(),
+  },
+  {
+    id: 143,
+    title: 'rounds overlap although a native write is between them',
+    takenFrom: 'rule G9',
+    edits: [
+      {
+        file: OVERLAP,
+        find: 'if (entry.length > MAX_TIME_ENTRY_BYTES) return undefined;',
+        replace: '',
+      },
+      {
+        file: OVERLAP,
+        find: "decoded.value.kind !== 'stamp'",
+        replace: "decoded.value.kind === 'effects'",
+      },
+    ],
+    firstSeed,
+    kill: async (load) => (await scenariosOf(load)).waitsForANativeWrite(),
+  },
+  {
+    id: 144,
+    title: 'a round executes a copy of a batch that is in flight',
+    takenFrom: 'rule G10',
+    edits: [
+      {
+        file: 'src/core/replica/redis/rounds.ts',
+        find: ' || earlier?.sessions.has(sessionId) === true',
+        replace: '',
+      },
+    ],
+    firstSeed,
+    kill: async (load) => (await scenariosOf(load)).executesACopyOnce(),
+  },
+  {
+    id: 145,
+    title: 'a snapshot misses a Redis key that changes before it is written',
+    takenFrom: 'rule D38',
+    edits: [
+      {
+        file: 'src/core/kv/redis/directory/frozen-keys.ts',
+        find: 'this.#saved.add(key, live.storedAt(position));',
+        replace: '',
+      },
+    ],
+    firstSeed,
+    async kill(load) {
+      const { add, chunksOf, loadChunks, RedisState } = await load<typeof RedisStateModule>(
+        'test/kv/redis/redis-state.ts',
+      );
+      const state = new RedisState();
+      state.run([add('a', 'old')]);
+      const digest = state.machine.digest();
+      const change = () => state.run([add('a', 'new'), add('b', 'new')]);
+      assert.equal(loadChunks(chunksOf(state.machine.freeze(), change)).digest(), digest);
+    },
+  },
+];

@@ -1,0 +1,23 @@
+import { describe, expect, it } from 'vitest';
+
+import * as scenarios from './overlap-scenarios.js';
+
+describe('G9: a round that arrives while another is in flight', () => {
+  it.each([
+    ['runs at once and sees its effects, but a third one waits', scenarios.seesThePreviousRound],
+    ['waits for a native write between them', scenarios.waitsForANativeWrite],
+    ['waits if a key is due', scenarios.waitsForAKeyThatIsDue],
+    ["counts the other's TTLs from their clock entry", scenarios.countsATtlFromItsClockEntry],
+    ["does not execute a copy of the other's batch (G10)", scenarios.executesACopyOnce],
+    [
+      'aborts a transaction whose watched key the other changes',
+      scenarios.abortsAWatchedTransaction,
+    ],
+    [
+      "still sees the other's effects after a discard",
+      scenarios.keepsThePreviousRoundAfterADiscard,
+    ],
+  ])('%s', (_, scenario) => {
+    expect(scenario).not.toThrow();
+  });
+});
