@@ -11,20 +11,24 @@ import { SNAPSHOT_CHUNK_BYTES } from '../../src/core/limits.js';
 import { chunksOf, expire, loadChunks, RedisState, set } from '../kv/redis/redis-state.js';
 
 const MILLION = 1_000_000;
+/** For compiled code, and slabs that are not full yet. */
+const SLACK_BYTES = MILLION;
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
-function heapBytes(): number {
+function memoryNow(): { heapBytes: number; totalBytes: number } {
+  // The second collection waits until the buffers that the first has found are freed.
   collectGarbage();
-  return process.memoryUsage().heapUsed;
+  collectGarbage();
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return { heapBytes: heapUsed, totalBytes: heapUsed + arrayBuffers };
 }
 
 let valueCount = 0;
 
 /** For each type, the edit that adds element `n` to a collection of `n` elements. */
 const ADDITIONS = {
-  // Hashes share equal values, but the estimate must hold if all values differ.
   hash: (n: number): Edit => ({
     kind: 'hashPut',
     field: `field:${n}`,
@@ -44,17 +48,20 @@ const ADDITIONS = {
 };
 const TYPES = Object.keys(ADDITIONS) as (keyof typeof ADDITIONS)[];
 
-/** Applies `count` effects, and checks the estimate against the growth of the heap. */
+/** Applies `count` effects, and checks the estimate against the growth of the memory. */
 function filled(count: number, effectOf: (n: number) => Effect): RedisState {
   const state = new RedisState();
-  const before = heapBytes();
+  const before = memoryNow();
   for (let from = 0; from < count; from += 1_000) {
     state.run(Array.from({ length: 1_000 }, (_, at) => effectOf(from + at)));
     state.advance(0);
   }
-  const ratio = state.machine.memoryUse.heapBytes / (heapBytes() - before);
-  expect(ratio).toBeGreaterThan(0.9);
-  expect(ratio).toBeLessThan(1.6);
+  const [after, estimate] = [memoryNow(), state.machine.memoryUse];
+  const grownBytes = after.totalBytes - before.totalBytes;
+  expect(grownBytes).toBeLessThan(1.1 * estimate.totalBytes + SLACK_BYTES);
+  expect(after.heapBytes - before.heapBytes).toBeLessThan(1.1 * estimate.heapBytes + SLACK_BYTES);
+  // The leaves of a large collection count twice.
+  expect(estimate.totalBytes / grownBytes).toBeLessThan(estimate.heapBytes === 0 ? 1.6 : 3);
   return state;
 }
 
@@ -91,4 +98,22 @@ it('the memory estimate holds for strings with a TTL', () => {
     const key = `some:key:${n >> 1}`;
     return n % 2 === 0 ? set(key, `value:${n}`, 1) : expire(key, 3_000_000_000 + n, 1);
   });
+});
+
+it('small keys take no heap, and their memory is released when they are deleted', () => {
+  const keyOf = (n: number): string => `job:${n}`;
+  const before = memoryNow();
+  const state = filled(400_000, (n) => {
+    const edit = { kind: 'hashPut', field: 'data', value: 'x'.repeat(300) } as const;
+    return { kind: 'edit', db: 0, key: keyOf(n), edit };
+  });
+  const fullBytes = memoryNow().totalBytes - before.totalBytes;
+  expect(state.machine.memoryUse.heapBytes).toBe(0);
+  const drop = (n: number): Effect => ({ kind: 'drop', db: 0, key: keyOf(n), isExpired: false });
+  for (let from = 0; from < 400_000; from += 1_000) {
+    // The few keys that remain are spread over all slabs.
+    state.run(Array.from({ length: 990 }, (_, at) => drop(from + at)));
+  }
+  expect(memoryNow().totalBytes - before.totalBytes).toBeLessThan(0.15 * fullBytes);
+  expect(state.store.redis.keyCount).toBe(4_000);
 });

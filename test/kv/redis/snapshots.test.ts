@@ -6,7 +6,7 @@ import {
   REPLIES_DATABASE,
   SETTINGS_DATABASE,
 } from '../../../src/core/kv/model/format-constants.js';
-import type { Effect } from '../../../src/core/kv/redis/effect.js';
+import type { Edit, Effect } from '../../../src/core/kv/redis/effect.js';
 import { POLICIES_SETTING, policiesOf } from '../../../src/core/kv/redis/eviction.js';
 import { storedSetting } from '../../../src/core/kv/redis/settings.js';
 import { MAX_VALUE_BYTES, SNAPSHOT_CHUNK_BYTES } from '../../../src/core/limits.js';
@@ -71,6 +71,52 @@ it('a node that has loaded a snapshot continues like one that applied the log', 
     state.advance(logMs);
     state.run(someEffects());
     expect(loaded.digest()).toBe(state.machine.digest());
+  }
+});
+
+it.each(SEEDS)('D38: the bytes of a snapshot do not depend on restarts (seed %i)', (seed) => {
+  const prng = new Prng(seed);
+  const state = new RedisState();
+  /** Collections keep crossing the sizes at which their form changes, and chunks end in them. */
+  const effectOf = (isAdding: boolean): Effect => {
+    const number = prng.int(0, 59);
+    const name = `${prng.int(0, [5, 140, 600][number % 3]!)}`;
+    const value = 'v'.repeat(prng.chance(0.002) ? 7_000 : prng.int(0, 130));
+    const pairs: readonly (readonly [Edit, Edit])[] = [
+      [
+        { kind: 'hashPut', field: name, value },
+        { kind: 'hashRemove', field: name },
+      ],
+      [
+        { kind: 'setAdd', member: name },
+        { kind: 'setRemove', member: name },
+      ],
+      [
+        { kind: 'zsetPut', member: name, score: prng.int(0, 9) },
+        { kind: 'zsetRemove', member: name },
+      ],
+      [
+        { kind: 'listInsert', at: 0, value },
+        { kind: 'listRemove', at: prng.int(0, 9), count: 2 },
+      ],
+    ];
+    if (prng.chance(0.01)) return expire(`k${number}`, 1_000_000);
+    return { kind: 'edit', db: 0, key: `k${number}`, edit: pairs[number % 4]![isAdding ? 0 : 1] };
+  };
+  let restarted = loadChunks(chunksOf(state.machine.freeze()));
+  const apply = state.apply.bind(state);
+  state.apply = (command) => {
+    restarted.apply(restarted.appliedIdx, command);
+    return apply(command);
+  };
+  state.run(Array.from({ length: 5_000 }, (_, at) => add('large', `${at}`)));
+  for (const addChance of [1, 1, 0.9, 0.2]) {
+    state.run(Array.from({ length: 10_000 }, () => effectOf(prng.chance(addChance))));
+    const chunks = chunksOf(restarted.freeze());
+    const replayed = Buffer.concat(chunksOf(state.machine.freeze()));
+    expect(Buffer.concat(chunks).equals(replayed)).toBe(true);
+    restarted = loadChunks(chunks);
+    expect(restarted.memoryUse).toEqual(state.machine.memoryUse);
   }
 });
 

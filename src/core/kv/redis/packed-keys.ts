@@ -1,6 +1,9 @@
 /**
  * Converts small keys between their records in memory and their pieces in a snapshot. Both hold the
  * same bytes for each item, so neither direction creates a string or an edit.
+ *
+ * The first piece of a large collection may look like a small key. Its order may then be wrong for a
+ * small one, but the pieces that follow only add new items, and the collection sorts them when it grows.
  */
 
 import { ByteReader } from '../../codec/byte-reader.js';

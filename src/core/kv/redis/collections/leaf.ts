@@ -184,13 +184,8 @@ export class LeafFormat {
   }
 }
 
-/**
- * Replaces the bytes between two offsets. V8 postpones a concatenation until the result is read, so a
- * series of pushes copies the leaf once. Slices are joined at once, or they would keep the old leaf alive.
- */
+/** Replaces the bytes between two offsets. Joining gives a flat string, which keeps no other alive. */
 export function spliced(leaf: ByteString, from: number, to: number, bytes: ByteString): ByteString {
-  if (to === 0) return bytes + leaf;
-  if (from === leaf.length) return leaf + bytes;
   return [leaf.slice(0, from), bytes, leaf.slice(to)].join('');
 }
 

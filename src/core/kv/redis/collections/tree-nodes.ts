@@ -139,7 +139,11 @@ export class NodeEditor {
         this.#replaceChild(branch, at, [child.slice(0, from), added, child.slice(to)]);
         return growth;
       }
-      const leaf = (children[at] = spliced(child, from, to, added));
+      let leaf: ByteString;
+      // V8 postpones a concatenation until its result is read, so a series of pushes copies a leaf once.
+      if (to === 0) leaf = added + child;
+      else leaf = from === child.length ? child + added : spliced(child, from, to, added);
+      children[at] = leaf;
       if (rank === 0) {
         orders[at] = item ? format.orderOf(item) : format.orderBefore(leaf, format.next(leaf, 0));
       }
