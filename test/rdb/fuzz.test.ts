@@ -10,6 +10,7 @@ import { OmnikvError } from '../../src/core/errors.js';
 import { UNMETERED } from '../../src/core/rdb/format.js';
 import { FileReader, sealPayload } from '../../src/core/rdb/index.js';
 import { parseAnswer } from '../../src/core/transfer/exchange.js';
+import { RdbSource } from '../../src/core/transfer/index.js';
 import { LocalRedis } from '../keyspace/local-redis.js';
 import { sweep } from '../support/sweep.js';
 import { fileOf, fixture, fixtureNames, importFile } from './local-files.js';
@@ -19,6 +20,8 @@ const TIMEOUT = { timeout: 600_000 };
 /** LZF expands its input at most 88 times, and an element of a few bytes becomes an object. */
 const UNITS_PER_BYTE = 2_000;
 const MEMORY_PER_BYTE = 5_000;
+/** A few passes over a small file, with buffers of a fixed size. */
+const READ_BYTES = 2 ** 20;
 
 /** The small keys of the fixtures: one record of each type, with and without its name. */
 const SEEDS = fixtureNames().flatMap((name) => {
@@ -73,6 +76,29 @@ it('RESTORE of any value stays within its caps, and stores what DUMP can write',
   });
   fc.assert(property, RUNS);
   expect(outcomes.size).toBe(3);
+});
+
+it('reading any file takes work and memory in proportion to its size', TIMEOUT, async () => {
+  const property = fc.asyncProperty(mutated, async ({ signature, bytes }) => {
+    const file = fileOf(signature, bytes.slice(0, 1), '\x01k', bytes.slice(1));
+    // A real file allocates what is asked for, so a damaged length must never reach it.
+    let [requestedBytes, runCount, foundBytes] = [0, 0, 0];
+    const read = (position: number, length: number) => {
+      expect((requestedBytes += length)).toBeLessThan(READ_BYTES);
+      return file.subarray(position, position + length);
+    };
+    const source = new RdbSource({ sizeBytes: file.length, read, close: () => undefined }, 'f');
+    try {
+      for await (const run of source.read()) {
+        expect((runCount += 1)).toBeLessThan(file.length);
+        foundBytes += JSON.stringify(run).length;
+        expect(foundBytes).toBeLessThan(MEMORY_PER_BYTE * file.length);
+      }
+    } catch (error) {
+      if (!(error instanceof OmnikvError)) throw error;
+    }
+  });
+  await fc.assert(property, RUNS);
 });
 
 it('any file is either imported, or rejected before the first write', TIMEOUT, async () => {
