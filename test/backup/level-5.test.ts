@@ -123,6 +123,7 @@ describe.each([
   ['the snapshot of a node', () => backupSource(join(root, SNAPSHOT)), AT_SNAPSHOT],
   ['the snapshot and log of a node', () => nodeSource(join(root, 'node1')), AT_END],
   ['a backup', () => backupSource(join(root, BACKUP)), AT_END],
+  ['a compressed backup', () => backupSource(join(FIXTURE, `${BACKUP}.gz`)), AT_END],
 ])('the state from %s', (_name, open, recorded) => {
   const { prefix, nowMs } = recorded;
   let state: KvStateMachine;

@@ -19,7 +19,8 @@ const HEAD_BYTES = 512;
 /** The kinds are tried in this order, and the first whose signature matches is used. */
 const KINDS = {
   backup: {
-    signature: /^[^]{4}\x01\0\0\0[^]{24}OMNIKVSN/,
+    // The head of an archived cluster has a stamp before the magic, and that of a machine its name.
+    signature: /^[^]{4}[\x01\x0c\x14]\0\0\0[^]{24,288}OMNIKVSN/,
     what: 'a backup',
     advice: (file) => [
       `omnikv restore ${file} creates a new cluster from it`,
