@@ -56,7 +56,7 @@ it('N10: mutated keys of a snapshot are rejected, or can be loaded', () => {
   const state = new RedisState();
   state.run(someEffects(200));
   const { redis } = state.store;
-  const samples = Array.from(redisParts(redis.entries()), (part) => {
+  const samples = Array.from(redisParts(redis.storedKeys()), (part) => {
     const writer = new ByteWriter(new Uint8Array(0));
     writeRedisPart(writer, part);
     return writer.finish();

@@ -86,3 +86,17 @@ test('SWAPDB with database 0 moves more strings than fit one entry', () => {
   redis.db = 1;
   expect(redis.run('DBSIZE')).toBe(':12000\r\n');
 });
+
+test.each([
+  ['SINTER', (keys: string[]) => [['SINTER', ...keys]]],
+  ['ZINTER', (keys: string[]) => [['ZINTER', `${keys.length}`, ...keys]]],
+  ['EXPIRE', (keys: string[]) => keys.map((key) => ['EXPIRE', key, '100'])],
+  ['SADD', (keys: string[]) => keys.map((key) => ['SADD', key, 'm'])],
+  ['RENAME', (keys: string[]) => keys.map((key) => ['RENAME', key, `${key}!`])],
+])('the copies of small keys that %s keeps count as its memory', (_, commandsOf) => {
+  const redis = new LocalRedis();
+  for (const key of names(100)) redis.run('SADD', key, ...names(10, 1_000));
+  redis.limits = { ...redis.limits, spareBytes: 500_000 };
+  expect(redis.exec(...commandsOf(names(100)))).toMatch(/^-ERR .*all that the leader's heap/);
+  expect(redis.exec(...commandsOf(names(10)))).toMatch(/^\*/);
+});

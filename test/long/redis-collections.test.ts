@@ -117,3 +117,19 @@ it('small keys take no heap, and their memory is released when they are deleted'
   expect(memoryNow().totalBytes - before.totalBytes).toBeLessThan(0.15 * fullBytes);
   expect(state.store.redis.keyCount).toBe(4_000);
 });
+
+it('a stream that is read and trimmed keeps none of its old leaves', () => {
+  const before = memoryNow();
+  const state = new RedisState();
+  for (let number = 0; number < 3_000; number++) {
+    const edit = (each: Edit): Effect => ({ kind: 'edit', db: 0, key: `s${number}`, edit: each });
+    const entryOf = (at: number) => packEntry(idOf(at + 1, 0), ['f', 'v'.repeat(500)]);
+    state.run(
+      Array.from({ length: 20 }, (_, at) => edit({ kind: 'streamAdd', entry: entryOf(at) })),
+    );
+    state.run([edit({ kind: 'streamRemove', id: idOf(20, 0) })]);
+    state.run(Array.from({ length: 18 }, () => edit({ kind: 'streamTrim', count: 1 })));
+  }
+  const grownBytes = memoryNow().heapBytes - before.heapBytes;
+  expect(grownBytes).toBeLessThan(1.1 * state.machine.memoryUse.heapBytes + SLACK_BYTES);
+});

@@ -192,9 +192,15 @@ describe('eviction', () => {
     const world = new CacheWorld();
     world.setPolicy('allkeys-lru', undefined);
     world.run(0, ...pages(100));
-    world.limitMemory({ heapBytes: 50 * KiB, totalBytes: Infinity });
-    expect(new Set(world.run(1, ...pages(200)))).toEqual(new Set(['+OK']));
+    for (let at = 0; at < 5_000; at += 1_000)
+      world.run(2, ...Array.from({ length: 1_000 }, (_, n) => `SET s${at + n} v`));
+    world.limitMemory({ heapBytes: 200 * KiB, totalBytes: Infinity });
+    for (let at = 0; at < 30; at++) {
+      expect(world.run(2, `SET large:${at} ${'x'.repeat(20 * KiB)}`)).toEqual(['+OK']);
+    }
     expect(world.sizeOf(0)).toBe(100);
+    expect(world.sizeOf(2)).toBeGreaterThan(5_000);
+    expect(world.sizeOf(2)).toBeLessThan(5_011);
   });
 
   it('does not happen at the disk guard, where it would free nothing', () => {

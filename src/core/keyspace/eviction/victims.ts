@@ -94,7 +94,8 @@ export class Victims {
     this.#chargeForVictim(SAMPLE_COUNT * SAMPLE_UNITS);
     for (let count = 0; count < SAMPLE_COUNT; count++) {
       const source = rivals.length === 1 ? rivals[0]! : pick(rivals, context.random());
-      const name = source.pool.sample(context.random());
+      const [{ pool }, random] = [source, context.random()];
+      const name = (mustFreeHeap ? pool.sampleOnHeap?.(random) : undefined) ?? pool.sample(random);
       if (name === undefined) continue;
       const key = source.isNative ? bytesOfText(name) : name;
       samples.push({ source, key, rank: this.#rankOf(source, key) });

@@ -17,6 +17,7 @@ import type {
   Effect,
   RedisValue,
 } from '../../kv/redis/effect.js';
+import { copiedBytesOf } from '../../kv/redis/directory/record.js';
 import type { RedisEntry } from '../../kv/redis/redis-data.js';
 import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../limits.js';
 import { TOO_MANY_NATIVE_KEYS } from '../batch/results.js';
@@ -242,7 +243,9 @@ export class DatabaseView implements Database {
     // Reading a native value converts it. A larger string is never native, and is not copied.
     const length = typeof entry?.value === 'string' ? entry.value.length : 0;
     const valueLength = length > MAX_VALUE_BYTES ? 0 : length;
-    owner.charge(LOOKUP_UNITS + (key.length >> 2) + Math.floor(valueLength / BYTES_PER_UNIT));
+    const copiedUnits =
+      length > 0 ? Math.floor(valueLength / BYTES_PER_UNIT) : copiedBytesOf(entry?.value) >> 7;
+    owner.charge(LOOKUP_UNITS + (key.length >> 2) + copiedUnits);
     owner.noteLookup(key, entry !== undefined && !isDue(entry.expiry, owner.logMs));
     if (entry === undefined || !isDue(entry.expiry, owner.logMs)) return entry;
     // Only a clock entry ends a gateway's record, because its renewal may be waiting (V15).

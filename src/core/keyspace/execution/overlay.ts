@@ -17,6 +17,7 @@ import {
 } from '../../kv/model/format-constants.js';
 import { parseU64 } from '../../kv/model/value.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
+import { copiedBytesOf } from '../../kv/redis/directory/record.js';
 import type { Collection, Effect, KeyEffect, RedisValue } from '../../kv/redis/effect.js';
 import { bytesOfValue, fitsNativeValue, nativeKeyOf } from '../../kv/redis/native-keys.js';
 import type { RedisDatabase, RedisEntry } from '../../kv/redis/redis-data.js';
@@ -87,7 +88,7 @@ export class Overlay {
   #eventFlags: number | undefined;
   /** By how much the effects change the usage under the quota. */
   growthBytes = 0;
-  /** The memory of the small collections that edits have copied from the state. */
+  /** The memory of the values that the effects have copied from the state, and that the overlay keeps. */
   copiedBytes = 0;
 
   constructor(state: State) {
@@ -245,6 +246,14 @@ export class Overlay {
     const layer = this.#layerOf(db);
     const old = this.#find(layer, key);
     const oldBytes = old === undefined ? 0 : usageIn(db, key, old.value);
+    if (
+      old !== undefined &&
+      effect.kind !== 'set' &&
+      effect.kind !== 'drop' &&
+      !layer.changes.has(key)
+    ) {
+      this.copiedBytes += isNative(db, key, old.value) ? oldBytes : copiedBytesOf(old.value);
+    }
     const changed = this.#changed(old, effect);
     const edited = effect.kind === 'edit' ? (changed!.value as Collection) : undefined;
     const slot = edited !== undefined && isDroppedWhenEmpty(edited) ? undefined : changed;
@@ -285,13 +294,11 @@ export class Overlay {
         const from = this.#layerOf(effect.fromDb);
         const source = this.#find(from, effect.fromKey)!;
         if (source.isOwn === true) this.#put(from, effect.fromKey, { ...source, isOwn: false });
+        this.copiedBytes += copiedBytesOf(source.value);
         return { value: source.value, expiry: NO_EXPIRY };
       }
       case 'edit': {
         const shared = old?.value as Collection | undefined;
-        if (shared !== undefined && shared.type !== 'stream' && old?.isOwn !== true) {
-          this.copiedBytes += shared.small?.leaf.length ?? 0;
-        }
         const slot =
           old?.isOwn === true
             ? old

@@ -44,6 +44,8 @@ export interface KeyPool extends Footprint {
   readonly count: number;
   /** Returns the key for a number from 0 up to 1, or undefined if the attempt has found none. */
   sample(random: number): string | undefined;
+  /** Like `sample`, among the keys that take most of the heap. They may have no TTL. */
+  sampleOnHeap?(random: number): string | undefined;
   /** This and `sample` may return a key that has just lost its TTL. */
   keys(): Iterable<string>;
 }

@@ -9,7 +9,13 @@ import { hashOfBytes, hashOfName, nameOf, pageOf } from './collections/name-inde
 import { PackedTree } from './collections/packed-tree.js';
 import { FrozenKeys } from './directory/frozen-keys.js';
 import { KeyDirectory, type StoredKey } from './directory/key-directory.js';
-import { SizeSum, sizesOfKey, sizesOfRecord, type KeySizes } from './directory/key-sizes.js';
+import {
+  expiryBytesOf,
+  SizeSum,
+  sizesOfKey,
+  sizesOfRecord,
+  type KeySizes,
+} from './directory/key-sizes.js';
 import {
   entryOfRecord,
   KEY_AT,
@@ -123,6 +129,13 @@ export class Database implements RedisDatabase {
       heapBytes,
       sample: (random) =>
         isExpiringOnly ? expiring.at(Math.floor(random * count))!.name : this.sample(random),
+      sampleOnHeap: (random) => {
+        const isMostlyExpiries =
+          heapBytes <= 2 * expiryBytesOf(expiring.size, expiring.contentBytes);
+        return isMostlyExpiries
+          ? expiring.at(Math.floor(random * expiring.size))?.name
+          : this.#flush().sampleObject(random)?.name;
+      },
       keys: () => (isExpiringOnly ? expiring.range(nameOf) : this.#names()),
     };
   }

@@ -9,6 +9,7 @@
 
 import type { Draft, EarlierEffects } from '../../keyspace/execution/draft.js';
 import type { FreeSpace } from '../../keyspace/execution/space-check.js';
+import { SETTINGS_DATABASE } from '../../kv/model/format-constants.js';
 import { decodeCommand } from '../../kv/operations/command-codec.js';
 import { REDIS_ROUND_BYTES } from '../../limits.js';
 import type { Consensus } from '../ports/consensus.js';
@@ -74,6 +75,8 @@ export class Overlap {
     if (isNearLimit || effects.length > MAX_EFFECTS || draft.sizeBytes > REDIS_ROUND_BYTES) return;
     let minTtlMs = Infinity;
     for (const effect of effects) {
+      // A stored setting, such as an eviction policy, takes effect when it is applied.
+      if ('db' in effect && effect.db === SETTINGS_DATABASE) return;
       if (effect.kind === 'expire') minTtlMs = Math.min(minTtlMs, effect.ttlMs ?? Infinity);
     }
     this.#last = { firstIdx, endIdx, effects, sessions, replyBytes, minTtlMs };

@@ -3,6 +3,8 @@
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { Hash, MemberSet, SortedSet } from '../../../kv/redis/collections/collection.js';
 import { MAX_FLAT_MEMBERS, MAX_FLAT_SIZE } from '../../../kv/redis/collections/name-index.js';
+import { copiedBytesOf } from '../../../kv/redis/directory/record.js';
+import type { RedisValue } from '../../../kv/redis/effect.js';
 import type { Meter } from '../../model/command.js';
 
 /** A collection that is flat while it is small, and has an index of its names otherwise. */
@@ -55,6 +57,12 @@ export function copyUnits(length: number): number {
 export function reserveItems(meter: Meter, count: number, unitsEach = STEP_UNITS): void {
   meter.allocate(count * ITEM_BYTES);
   meter.charge(count * unitsEach);
+}
+
+/** Counts the copy that a lookup has created, for a command that keeps the values of many keys at once. */
+export function held<Value extends RedisValue | undefined>(meter: Meter, value: Value): Value {
+  meter.allocate(copiedBytesOf(value));
+  return value;
 }
 
 /** Charges for sorting `count` strings, or items that hold strings, with `totalBytes` in all. */

@@ -16,7 +16,7 @@ import {
 import { CommandError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { keyCountOf } from '../common/blocking.js';
-import { ITEM_BYTES, reserveItems, STEP_UNITS } from '../common/costs.js';
+import { held, ITEM_BYTES, reserveItems, STEP_UNITS } from '../common/costs.js';
 import { storeResult } from '../common/events.js';
 import { MemberMap } from '../common/member-map.js';
 import { contains } from './members.js';
@@ -55,8 +55,8 @@ function commandsOf(name: string, operation: Operation): Command[] {
   ];
 }
 
-function operandsOf({ db }: Context, keys: readonly ByteString[]): Operands {
-  return keys.map((key) => db.collection(key, 'set'));
+function operandsOf(context: Context, keys: readonly ByteString[]): Operands {
+  return keys.map((key) => held(context, context.db.collection(key, 'set')));
 }
 
 /** SINTERCARD numkeys key [key ...] [LIMIT limit] */

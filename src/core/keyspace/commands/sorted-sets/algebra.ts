@@ -24,6 +24,7 @@ import { doubleOf } from '../../model/double.js';
 import { CommandError, syntaxError, wrongType } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import {
+  held,
   chargeForSort,
   ITEM_BYTES,
   lookupUnits,
@@ -125,8 +126,8 @@ function queryOf(
   return query;
 }
 
-function operandOf({ db }: Context, key: ByteString): Operand {
-  const source = db.get(key);
+function operandOf(context: Context, key: ByteString): Operand {
+  const source = held(context, context.db.get(key));
   if (typeof source === 'string') throw wrongType();
   if (source === undefined || source.type === 'zset' || source.type === 'set') {
     return { source, weight: 1 };

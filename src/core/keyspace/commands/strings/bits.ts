@@ -7,6 +7,7 @@ import { readCommand, writeCommand, type Command, type Context } from '../../mod
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import type { Span } from '../common/elements.js';
+import { held } from '../common/costs.js';
 import { deleteKey } from '../common/events.js';
 import { indexesOf, MAX_REDIS_STRING_BYTES, stringSpanOf } from './substrings.js';
 
@@ -131,7 +132,7 @@ function combine(args: ArgumentCursor, context: Context): Reply {
     throw new CommandError('ERR BITOP NOT must be called with a single source key.');
   }
   const sources = args.rest().map((key) => {
-    const source = context.db.string(key) ?? '';
+    const source = held(context, context.db.string(key) ?? '');
     context.charge(Math.ceil(source.length / BYTES_PER_UNIT));
     return source;
   });

@@ -83,9 +83,10 @@ export class LeafFormat {
   /** Decodes the item at an offset. The result does not keep the leaf alive. */
   read(leaf: ByteString, offset: number): Item {
     let at = endOfString(leaf, offset);
-    const name = copyOf(leaf, startOfString(leaf, offset), at);
+    const name = stringOf(leaf, startOfString(leaf, offset), at);
     let value = '';
-    if (this.hasValue) value = copyOf(leaf, startOfString(leaf, at), (at = endOfString(leaf, at)));
+    if (this.hasValue)
+      value = stringOf(leaf, startOfString(leaf, at), (at = endOfString(leaf, at)));
     const score = this.#hasScore ? scoreAt(leaf, at) : 0;
     const hash = this.#hasHash ? wordAt(leaf, at + this.tailBytes - HASH_BYTES) : 0;
     return { name, value, score, hash };
@@ -130,14 +131,19 @@ export class LeafFormat {
   /** Returns the index of the item with this name, or -1. The leaf need not be sorted. */
   indexOf(leaf: ByteString, name: ByteString): number {
     const { length } = name;
+    const lastByte = length === 0 ? 0 : name.charCodeAt(length - 1);
     for (let at = 0, index = 0; at < leaf.length; index++) {
       const start = startOfString(leaf, (this.foundOffset = at));
       at = endOfString(leaf, at);
-      if (at - start === length) {
-        // Names often share a prefix.
-        let left = length;
-        while (left > 0 && leaf.charCodeAt(start + left - 1) === name.charCodeAt(left - 1)) left--;
-        if (left === 0) return index;
+      // Most names differ at their end, and the others soon after their start.
+      if (at - start === length && (length === 0 || leaf.charCodeAt(at - 1) === lastByte)) {
+        let equalCount = 0;
+        while (
+          equalCount < length &&
+          leaf.charCodeAt(start + equalCount) === name.charCodeAt(equalCount)
+        )
+          equalCount++;
+        if (equalCount === length) return index;
       }
       at = (this.hasValue ? endOfString(leaf, at) : at) + this.tailBytes;
     }
@@ -184,8 +190,11 @@ export class LeafFormat {
   }
 }
 
-/** Replaces the bytes between two offsets. Joining gives a flat string, which keeps no other alive. */
+/** Replaces the bytes between two offsets. The result is flat, and keeps no other string alive. */
 export function spliced(leaf: ByteString, from: number, to: number, bytes: ByteString): ByteString {
+  // Joining a single part would return that part.
+  if (bytes === '' && from === 0) return copyOf(leaf, to, leaf.length);
+  if (bytes === '' && to === leaf.length) return copyOf(leaf, 0, from);
   return [leaf.slice(0, from), bytes, leaf.slice(to)].join('');
 }
 
@@ -220,11 +229,15 @@ function endOfString(leaf: ByteString, offset: number): number {
  * A plain slice would keep its whole leaf alive. A script that collects one field each from many hashes
  * would then hold all of those hashes. Slicing a concatenation makes V8 copy it first.
  */
-function copyOf(leaf: ByteString, from: number, to: number): ByteString {
+export function copyOf(leaf: ByteString, from: number, to: number): ByteString {
   const slice = leaf.slice(from, to);
-  return to - from < MIN_SLICE_LENGTH || 2 * (to - from) > leaf.length
-    ? slice
-    : ` ${slice}`.slice(1);
+  const isCopied = to - from < MIN_SLICE_LENGTH || to - from === leaf.length;
+  return isCopied ? slice : ` ${slice}`.slice(1);
+}
+
+/** Like `copyOf`. A string that is most of its leaf may keep the leaf alive. */
+function stringOf(leaf: ByteString, from: number, to: number): ByteString {
+  return 2 * (to - from) > leaf.length ? leaf.slice(from, to) : copyOf(leaf, from, to);
 }
 
 function bytesOfScore(score: number): ByteString {

@@ -186,7 +186,7 @@ export class PackedTree {
     }
     const editor = this.#ownEditor();
     this.#root = editor.append(editor.own(root), items);
-    this.#foundRank = -1;
+    this.#forgetSearch();
     this.#size += items.length;
     for (const item of items) this.#contentBytes += weightOf(item);
   }
@@ -221,7 +221,7 @@ export class PackedTree {
   #edit(rank: number, count: number, item: Item | undefined): void {
     const { format } = this;
     const knownOffset = rank === this.#foundRank ? this.#foundOffset : -1;
-    this.#foundRank = -1;
+    this.#forgetSearch();
     let root = this.#root;
     const size = this.#size - count + Number(item !== undefined);
     if (typeof root === 'string') {
@@ -230,14 +230,17 @@ export class PackedTree {
       const to = format.skip(root, from, count);
       const addedBytes = item === undefined ? 0 : weightOf(item);
       const contentBytes = this.#contentBytes + addedBytes - format.contentBytesOf(root, from, to);
-      if (!isSmall(size, contentBytes)) {
-        this.#build(this.items().toSpliced(rank, count, item!));
+      if (isSmall(size, contentBytes)) {
+        this.#root = spliced(root, from, to, item === undefined ? '' : format.encode(item));
+        this.#size = size;
+        this.#contentBytes = contentBytes;
         return;
       }
-      this.#root = spliced(root, from, to, item === undefined ? '' : format.encode(item));
-      this.#size = size;
-      this.#contentBytes = contentBytes;
-      return;
+      if (root === '') {
+        this.#build([item!]);
+        return;
+      }
+      root = this.#ownEditor().rootOf(root);
     }
     const editor = this.#ownEditor();
     editor.knownOffset = knownOffset;
@@ -247,17 +250,16 @@ export class PackedTree {
     while (root.children.length === 1 && root.children[0] instanceof Branch)
       root = root.children[0];
     this.#root = editor.isTooWide(root) ? editor.parentOf(root) : root;
-    if (isSmall(size, this.#contentBytes)) this.#build(this.items());
+    if (isSmall(size, this.#contentBytes)) this.#root = editor.leafOf(root);
   }
 
   #build(items: readonly Item[]): void {
-    this.#foundRank = -1;
-    this.#foundLeaf = '';
+    this.#forgetSearch();
     this.#size = items.length;
     this.#contentBytes = items.reduce((sum, item) => sum + weightOf(item), 0);
     this.#root = isSmall(this.#size, this.#contentBytes)
       ? items.map((item) => this.format.encode(item)).join('')
-      : this.#ownEditor().append(new Branch(this.#ownEditor().owner), items);
+      : this.#ownEditor().append(this.#ownEditor().rootOf(''), items);
   }
 
   /** Notes the result of the search of a leaf, and returns the rank. */
@@ -265,6 +267,11 @@ export class PackedTree {
     this.#foundLeaf = leaf;
     this.#foundOffset = this.format.foundOffset;
     return (this.#foundRank = rank);
+  }
+
+  #forgetSearch(): void {
+    this.#foundRank = -1;
+    this.#foundLeaf = '';
   }
 
   #ownEditor(): NodeEditor {

@@ -1,9 +1,12 @@
 /** The nodes of a `PackedTree`, and how they are edited, split and merged. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
-import { spliced, type Item, type LeafFormat } from './leaf.js';
+import { copyOf, spliced, type Item, type LeafFormat } from './leaf.js';
 
-/** Every edit copies its leaf, and a search walks it. */
+/**
+ * Every edit copies its leaf, and a search walks it. The leaf of a collection that was small until now is
+ * larger, and is split by the edits that reach it.
+ */
 const MAX_LEAF_SIZE = 32;
 const MAX_LEAF_BYTES = 2_048;
 const MAX_WIDTH = 32;
@@ -81,6 +84,19 @@ export class NodeEditor {
     return root;
   }
 
+  /** Returns a root whose only child is the leaf, or that has none if the leaf is empty. */
+  rootOf(leaf: ByteString): Branch {
+    const root = new Branch(this.owner);
+    this.#insertChild(root, 0, leaf);
+    return root;
+  }
+
+  /** Joins all items below a node into one leaf. */
+  leafOf(node: TreeNode): ByteString {
+    if (node instanceof Branch) return node.children.map((child) => this.leafOf(child)).join('');
+    return typeof node === 'string' ? node : this.format.encode(node);
+  }
+
   own(branch: Branch): Branch {
     return branch.owner === this.owner ? branch : branch.slice(this.owner);
   }
@@ -136,7 +152,11 @@ export class NodeEditor {
       const added = item === undefined ? '' : this.#nodeOf(item);
       const keptBytes = child.length - (to - from);
       if (typeof added !== 'string' || !fits(size, keptBytes + added.length)) {
-        this.#replaceChild(branch, at, [child.slice(0, from), added, child.slice(to)]);
+        this.#replaceChild(branch, at, [
+          copyOf(child, 0, from),
+          added,
+          copyOf(child, to, child.length),
+        ]);
         return growth;
       }
       let leaf: ByteString;

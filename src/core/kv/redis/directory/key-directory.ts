@@ -35,6 +35,8 @@ export class KeyDirectory {
   readonly #records = new RowValues();
   /** The keys that have no record, in pages by row. A `Map` would be too small, and pause to grow. */
   readonly #objects: ((StoredEntry | undefined)[] | undefined)[] = [];
+  /** How many objects each page has. */
+  readonly #objectCounts: number[] = [];
   readonly #freeRows: RowBlock[] = [];
   #rowCount = 0;
   #watchers: readonly DirectoryWatcher[] = [];
@@ -78,6 +80,14 @@ export class KeyDirectory {
   storedAt(position: number): StoredKey {
     const row = this.order.rowAt(position);
     return this.#records.encodedOf(row)?.bytes ?? this.#objectOf(row);
+  }
+
+  /** Returns a key that has no record, for a number from 0 up to 1. Undefined if there is none. */
+  sampleObject(random: number): StoredEntry | undefined {
+    const counts = this.#objectCounts;
+    let rank = Math.floor(random * counts.reduce((sum, count) => sum + count, 0));
+    const at = counts.findIndex((count) => (rank -= count) < 0);
+    return this.#objects[at]?.filter((entry) => entry !== undefined).at(rank);
   }
 
   /** Yields the keys from a hash on. The directory must not change meanwhile. */
@@ -171,7 +181,9 @@ export class KeyDirectory {
     const pages = this.#objects;
     const at = row >> PAGE_BITS;
     if (entry === undefined && (at >= pages.length || pages[at] === undefined)) return;
-    while (at >= pages.length) pages.push(undefined);
+    while (at >= pages.length) this.#objectCounts[pages.push(undefined) - 1] = 0;
+    const old = pages[at]?.[row & PAGE_MASK];
+    this.#objectCounts[at]! += Number(entry !== undefined) - Number(old !== undefined);
     (pages[at] ??= new Array<StoredEntry | undefined>(PAGE_MASK + 1))[row & PAGE_MASK] = entry;
   }
 

@@ -38,7 +38,7 @@ export function sizesOfKey(key: ByteString, value: RedisValue, expiry: Expiry): 
     // Large items are never copied, and their size under the quota is close to their memory.
     heapBytes = Math.min(sizeBytes, OBJECT_BYTES + key.length + LEAF_COPIES * leafBytes);
   }
-  heapBytes += expiryBytesOf(key.length, expiry);
+  heapBytes += expiry === NO_EXPIRY ? 0 : expiryBytesOf(1, key.length);
   const storedBytes = STORED_KEY_BYTES + key.length + valueBytes;
   return { sizeBytes, storedBytes, memoryBytes: RECORD_BYTES + heapBytes, heapBytes };
 }
@@ -59,14 +59,15 @@ function sizesOfSmall(
   expiry: Expiry,
 ): KeySizes {
   const ownBytes = keyLength + valueBytes;
-  const heapBytes = expiryBytesOf(keyLength, expiry);
+  const heapBytes = expiry === NO_EXPIRY ? 0 : expiryBytesOf(1, keyLength);
   // A slot can be an eighth larger than its record.
   const memoryBytes = RECORD_BYTES + ownBytes + (ownBytes >> 3) + heapBytes;
   return { sizeBytes, storedBytes: STORED_KEY_BYTES + ownBytes, memoryBytes, heapBytes };
 }
 
-function expiryBytesOf(keyLength: number, expiry: Expiry): number {
-  return expiry === NO_EXPIRY ? 0 : EXPIRY_BYTES + keyLength;
+/** What the index of expiries takes for keys with this many bytes in all. */
+export function expiryBytesOf(keyCount: number, keyBytes: number): number {
+  return keyCount * EXPIRY_BYTES + keyBytes;
 }
 
 export class SizeSum implements KeySizes {

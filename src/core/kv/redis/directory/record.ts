@@ -55,6 +55,11 @@ export function smallContentOf(key: ByteString, value: RedisValue): SmallContent
   return { leaf: value, size: 0, contentBytes: value.length };
 }
 
+/** How much a lookup has copied to the heap for a value, unless its key is too long for a record. */
+export function copiedBytesOf(value: RedisValue | undefined): number {
+  return value === undefined ? 0 : (smallContentOf('', value)?.leaf.length ?? 0);
+}
+
 export function headOfEntry(entry: StoredEntry, { size, contentBytes }: SmallContent): RecordHead {
   const { name, value, expiry, unixMs } = entry;
   const type = typeof value === 'string' ? 'string' : (value.type as RecordType);
