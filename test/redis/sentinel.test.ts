@@ -130,6 +130,20 @@ it('gateways on loopback write nothing until one is asked, and are never named t
   ]);
 });
 
+it('a gateway on loopback that joins others is counted from its first answer on', async () => {
+  const cluster = new SimulatedCluster('join');
+  await masterAt(await announced(cluster, '127.0.0.1', 1));
+  let last: SimulatedGateway | undefined;
+  for (const port of [2, 3]) {
+    last = cluster.startGateway();
+    last.gateway.announce(tcpEndpoint('127.0.0.1', port));
+    await cluster.pass(100);
+    expect(await masterAt(last)).toEqual(['127.0.0.1', '1']);
+  }
+  const [master] = await last!.connect().run('sentinel master mymaster');
+  expect(String(master)).toMatch(/num-other-sentinels,2/);
+});
+
 it('no client can send Sentinel clients elsewhere', async () => {
   const client = new SimulatedCluster('forge').startGateway().connect();
   for (const channel of '+switch-master +reboot +sentinel +slave -sdown switch-master'.split(' ')) {

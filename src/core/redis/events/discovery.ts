@@ -147,9 +147,12 @@ export class Discovery {
 
   /** A gateway that may not write, or finds the store full, can still name the others. */
   async #fetch(): Promise<readonly string[] | undefined> {
-    let answer = this.#isAnnouncing ? await this.#announce(REDIS_ANNOUNCEMENT_TTL_MS) : 'rejected';
-    if (answer === 'rejected')
-      answer = await this.#execute(commandUnit([LIST_GATEWAYS, this.#groupName], GATEWAY), true);
+    let answer = this.#isAnnouncing ? 'rejected' : await this.#list();
+    // A gateway that finds others joins them before it answers a client.
+    if (typeof answer !== 'string') this.#isAnnouncing ||= this.#peersAmong(answer).length > 0;
+    if (this.#isAnnouncing && !this.#isClosed)
+      answer = await this.#announce(REDIS_ANNOUNCEMENT_TTL_MS);
+    if (answer === 'rejected') answer = await this.#list();
     if (typeof answer === 'string') return undefined;
     const isLate = this.#options.clock.nowMs() - this.#answeredAtMs >= LATE_MS;
     if (!this.hasQuorum) this.#promptCount = Infinity;
@@ -178,6 +181,10 @@ export class Discovery {
     const answer = await this.#execute(transactionUnit(commands, GATEWAY), false);
     if (answer === 'unavailable') return undefined;
     return answer === 'rejected' ? addresses : answer;
+  }
+
+  #list(): Promise<Listing> {
+    return this.#execute(commandUnit([LIST_GATEWAYS, this.#groupName], GATEWAY), true);
   }
 
   #announce(ttlMs: number) {
@@ -212,7 +219,6 @@ export class Discovery {
     this.#known.update(addresses);
     this.#answeredAtMs = clock.nowMs();
     this.#isolatedAtMs = others.length > 0 ? this.#answeredAtMs + ISOLATED_MS : Infinity;
-    this.#isAnnouncing ||= others.length > 0;
     if (before === undefined) return;
     for (const event of eventsBetween(before, this.#wholeGroup!, masterName)) publish(...event);
   }
