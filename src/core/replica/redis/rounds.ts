@@ -2,10 +2,11 @@
  * Executes the batches of Redis commands that may write, and appends their effects.
  *
  * A round runs only when the leader has applied its whole log, or all but the previous round (see
- * overlap.ts). Its commands thus see exactly the state that their entries will be applied to (G9). It is one synchronous step: the waiting batches run in
- * order on an overlay, and their entries are appended in one call or not at all. An entry is never
- * buffered, forwarded or proposed again. If its outcome becomes unknown, the gateway resends the
- * commands under the same session and sequence number (G8).
+ * overlap.ts). Its commands thus see exactly the state that their entries will be applied to (G9).
+ * It is one synchronous step: the waiting batches run in order on an overlay, and their entries are
+ * appended in one call or not at all. An entry is never buffered, forwarded or proposed again. If its
+ * outcome becomes unknown, the gateway resends the commands under the same session and sequence
+ * number (G8).
  *
  * A batch with large effects or results ends its round. Its entries follow in later turns (G20).
  */
@@ -386,8 +387,7 @@ export class Rounds {
     for (const { kind } of draft.ownEffects) if (kind === 'expire') this.#ttlCount += 1;
     const endIdx = startIdx + entries.length;
     if (large !== undefined) return this.#beginLarge(large.batch, large.outcome, endIdx);
-    if (process.env.OMNIKV_NO_OVERLAP === undefined)
-      this.#overlap.onAppended({ firstIdx, endIdx, sessions, replyBytes, draft, freeSpace });
+    this.#overlap.onAppended({ firstIdx, endIdx, sessions, replyBytes, draft, freeSpace });
     return 'done';
   }
 
