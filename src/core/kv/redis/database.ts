@@ -71,6 +71,8 @@ export class Database implements RedisDatabase {
    */
   #open: StoredEntry | undefined;
   #isOpenChanged = false;
+  /** The open entry, while the sums lack its sizes. A series of edits then computes them only once. */
+  #unsummed: StoredEntry | undefined;
 
   get size(): number {
     return this.#size;
@@ -81,11 +83,12 @@ export class Database implements RedisDatabase {
   }
 
   get usedBytes(): number {
-    return this.#sum.sizeBytes;
+    return this.sizes.sizeBytes;
   }
 
   /** The sums over all keys. */
   get sizes(): KeySizes {
+    this.#completeSums();
     return this.#sum;
   }
 
@@ -120,6 +123,7 @@ export class Database implements RedisDatabase {
   poolOf(isExpiringOnly: boolean): KeyPool | undefined {
     const count = isExpiringOnly ? this.expiringCount : this.size;
     if (count === 0) return undefined;
+    this.#completeSums();
     const { sizeBytes, memoryBytes, heapBytes } = isExpiringOnly ? this.#expiringSum : this.#sum;
     const expiring = this.#expiring;
     return {
@@ -213,9 +217,10 @@ export class Database implements RedisDatabase {
     } else if (old.epoch !== this.#epoch) this.#put(key, old, old.value.fork(), old, this.#epoch);
     const entry = this.#open!;
     const collection = entry.value as Collection;
-    this.#countEntry(entry, -1);
+    if (this.#unsummed === undefined)
+      this.#addToSums(sizesOfKey(key, collection, entry.expiry), entry.expiry, -1);
+    this.#unsummed = entry;
     applyEdits(collection, edits);
-    this.#countEntry(entry, 1);
     this.#isOpenChanged = true;
     if (isDroppedWhenEmpty(collection)) this.remove(key);
     return old !== undefined;
@@ -232,6 +237,7 @@ export class Database implements RedisDatabase {
 
   /** Returns the directory, with the changes of the open entry. */
   #flush(): KeyDirectory {
+    this.#completeSums();
     if (this.#isOpenChanged) this.#keys.put(this.#open!);
     this.#isOpenChanged = false;
     return this.#keys;
@@ -258,6 +264,7 @@ export class Database implements RedisDatabase {
   }
 
   #countEntry({ name, value, expiry }: StoredEntry, sign: 1 | -1): void {
+    this.#completeSums();
     const type = typeof value === 'string' ? 'string' : value.type;
     this.#count(type, sizesOfKey(name, value, expiry), expiry, sign);
   }
@@ -265,9 +272,20 @@ export class Database implements RedisDatabase {
   /** Adds a key to the sums, or subtracts it. */
   #count(type: CollectionType | 'string', sizes: KeySizes, expiry: Expiry, sign: 1 | -1): void {
     this.#size += sign;
+    this.#addToSums(sizes, expiry, sign);
+    if (type === 'list' || type === 'zset' || type === 'stream') this.#queueCount += sign;
+  }
+
+  #addToSums(sizes: KeySizes, expiry: Expiry, sign: 1 | -1): void {
     this.#sum.add(sizes, sign);
     if (expiry !== NO_EXPIRY) this.#expiringSum.add(sizes, sign);
-    if (type === 'list' || type === 'zset' || type === 'stream') this.#queueCount += sign;
+  }
+
+  #completeSums(): void {
+    if (this.#unsummed === undefined) return;
+    const { name, value, expiry } = this.#unsummed;
+    this.#unsummed = undefined;
+    this.#addToSums(sizesOfKey(name, value, expiry), expiry, 1);
   }
 
   #moveExpiry(key: ByteString, from: Expiry, to: Expiry): void {
