@@ -53,7 +53,8 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    firstSeed,
+    unseenBySimulator:
+      'the hunted seeds do not resend a batch while its round is the last in flight',
     kill: async (load) => (await scenariosOf(load)).executesACopyOnce(),
   },
   {

@@ -14,6 +14,7 @@
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { takesHeldReply } from '../../keyspace/batch/batch.js';
 import { beginResults, endResults, needsUploadResults } from '../../keyspace/batch/results.js';
+import type { Draft } from '../../keyspace/execution/draft.js';
 import type { Executed, Executor } from '../../keyspace/execution/executor.js';
 import type { Capacity } from '../../keyspace/execution/size-limits.js';
 import {
@@ -380,15 +381,20 @@ export class Rounds {
       for (const batch of large === undefined ? round : [...round, large.batch]) this.#keep(batch);
       return 'done';
     }
-    this.#options.stamps.appended();
-    this.#ballot = consensus.getCurrentLeader()?.ballot;
-    this.#hasFilledLinks = !consensus.canReplicateMore;
-    round.forEach((batch, at) => this.#pending.set(firstIdx + at, batch));
-    for (const { kind } of draft.ownEffects) if (kind === 'expire') this.#ttlCount += 1;
+    this.#onAppended(round, firstIdx, draft);
     const endIdx = startIdx + entries.length;
     if (large !== undefined) return this.#beginLarge(large.batch, large.outcome, endIdx);
     this.#overlap.onAppended({ firstIdx, endIdx, sessions, replyBytes, draft, freeSpace });
     return 'done';
+  }
+
+  #onAppended(round: readonly Batch[], firstIdx: number, draft: Draft): void {
+    const { consensus, stamps } = this.#options;
+    stamps.appended();
+    this.#ballot = consensus.getCurrentLeader()?.ballot;
+    this.#hasFilledLinks = !consensus.canReplicateMore;
+    round.forEach((batch, at) => this.#pending.set(firstIdx + at, batch));
+    for (const { kind } of draft.ownEffects) if (kind === 'expire') this.#ttlCount += 1;
   }
 
   #isLarge(batch: Batch, { effects, results }: Outcome): boolean {
