@@ -47,6 +47,32 @@ describe('without a quorum', () => {
     expect(replies.at(-1)).toMatch(/^-(?:NOREPLICAS|MASTERDOWN) /);
   });
 
+  // Celery closes the connection of an overdue BRPOP as soon as its heartbeat has a reply.
+  test.each([
+    ['an element', ['RPUSH late task'], ['late', 'task']],
+    ['its timeout', [], '*-1'],
+  ])('a pop that has waited gets %s before other waiting commands', async (_name, setUp, reply) => {
+    gateway.intercept = () => undefined;
+    const [worker, heartbeat] = [gateway.connect(), gateway.connect()];
+    for (const command of setUp) await worker.run(command);
+    const received: unknown[] = [];
+    gateway.intercept = noQuorum;
+    const record = ([first]: unknown[]) => received.push(first);
+    const replies = [worker.send('BRPOP late 1').then(record)];
+    // The two commands must not share a batch.
+    await cluster.pass(50);
+    replies.push(heartbeat.send('PUBLISH celeryev alive').then(record));
+    await cluster.pass(6_000);
+    gateway.intercept = (request) =>
+      request.kind === 'redis' && Buffer.from(request.batch).includes('BRPOP')
+        ? noQuorum()
+        : undefined;
+    await cluster.pass(500);
+    gateway.intercept = () => undefined;
+    await cluster.until(Promise.all(replies));
+    expect(received).toEqual([reply, 0]);
+  });
+
   test('a waiting script never runs if its client gives up', async () => {
     gateway.intercept = noQuorum;
     const connection = gateway.connect();

@@ -13,6 +13,7 @@ import { Cluster, type ClusterPorts } from '../requests/cluster.js';
 import { KeyListing } from '../requests/key-listing.js';
 import { Quorum } from '../requests/quorum.js';
 import { CommandTable } from './command-table.js';
+import { LatePops } from './late-pops.js';
 import { Pipeline, type PipelineContext } from './pipeline.js';
 import { ScriptCache } from './script-cache.js';
 import { SharedScripts } from './shared-scripts.js';
@@ -25,6 +26,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
   readonly batcher: Batcher;
   readonly keyListing: KeyListing;
   readonly waiters: Waiters;
+  readonly latePops: LatePops;
   readonly subscriptions: Subscriptions;
   readonly users: Users;
   readonly tasks: TaskTurns;
@@ -47,6 +49,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
     this.tasks = new TaskTurns(ports);
     this.keyListing = new KeyListing(this.batcher, limits.replyBytes);
     this.waiters = new Waiters(this.cluster, this.batcher);
+    this.latePops = new LatePops(ports);
     this.users = new Users(ports.scheduler, this.batcher);
     this.subscriptions = new Subscriptions(this.cluster, this.batcher, this.users, limits);
   }

@@ -12,18 +12,20 @@ import type { OmnikvError } from '../../errors.js';
 import { unitBytes, type Unit } from '../../keyspace/batch/batch.js';
 import type { BatchResult, UnitResult } from '../../keyspace/batch/results.js';
 import { findCommand } from '../../keyspace/commands/table.js';
+import { NULL_ARRAY } from '../../keyspace/model/reply.js';
 import { MAX_REDIS_WAITING_BYTES, REDIS_BATCH_BYTES } from '../../limits.js';
 import type { Subscriptions } from '../events/subscriptions.js';
 import type { Waiter } from '../events/waiter.js';
 import type { Waiters } from '../events/waiters.js';
 import type { Connection } from '../model/connection.js';
-import { encodeError, isError } from '../model/encode-reply.js';
+import { encodeError, encodeReply, isError } from '../model/encode-reply.js';
 import { MAX_UNIT_BYTES } from '../model/units.js';
 import { isNoOp, RESUBMIT_MS, type Run } from '../requests/batcher.js';
 import { isUnavailable, isUnknownOutcome } from '../requests/failures.js';
 import { deleteNativeKeys } from '../requests/native-flush.js';
 import { waitsForQuorum } from '../requests/outage-policy.js';
 import { Inbox, type Incoming } from './inbox.js';
+import type { LatePops } from './late-pops.js';
 import { encodeDiscarded, encodeFailure, type Plan, type Step, type Task } from './plan.js';
 import { Planner, type PlannerContext } from './planner.js';
 import { withBodies } from './script-cache.js';
@@ -32,6 +34,7 @@ import { withTracking } from './tracked-plans.js';
 /** What the pipelines of one gateway share. */
 export interface PipelineContext<C> extends PlannerContext<C> {
   readonly waiters: Waiters;
+  readonly latePops: LatePops;
   readonly subscriptions: Subscriptions;
 }
 
@@ -158,6 +161,7 @@ export class Pipeline<C extends Connection> implements Run {
    */
   close(): void {
     this.#isClosed = this.#planner.isClosed = true;
+    this.#context.latePops.remove(this);
     this.#inbox.clear();
     this.#planned = [];
     this.#planner.reset();
@@ -175,7 +179,17 @@ export class Pipeline<C extends Connection> implements Run {
     return this.#hasGivenUp && (delayMs > RESEND_MS || this.#awaitsQuorum);
   }
 
-  answered({ results, stop, sinceIdx }: BatchResult, isAlone = false): void {
+  answered(answer: BatchResult, isAlone = false): void {
+    const { latePops } = this.#context;
+    if (latePops.precedes(this, this.#startedAtMs)) this.#deliverAfterPops(answer, isAlone);
+    else this.#deliver(answer, isAlone);
+  }
+
+  #deliverAfterPops(answer: BatchResult, isAlone: boolean): void {
+    this.#context.latePops.wait(() => this.#deliver(answer, isAlone));
+  }
+
+  #deliver({ results, stop, sinceIdx }: BatchResult, isAlone: boolean): void {
     const hasOwnEntry = isAlone && !this.isRead;
     const plans = this.#endRun();
     let next = 0;
@@ -262,7 +276,8 @@ export class Pipeline<C extends Connection> implements Run {
     this.#isBusy = true;
     this.#startedAtMs = this.#context.cluster.ports.clock.nowMs();
     const step = this.#running.find((plan) => typeof plan === 'object')!;
-    const { waiters } = this.#context;
+    const { waiters, latePops } = this.#context;
+    if (step.mayBlock && !step.isRead) latePops.add(this, this.#startedAtMs);
     const yields = waiters.hasWaiters && (step.isRead || step.mayBlock);
     if (!yields || !waiters.hold(step.unit, this.#submit)) this.#submit();
   }
@@ -311,6 +326,7 @@ export class Pipeline<C extends Connection> implements Run {
     const plans = this.#running;
     this.#running = [];
     this.units = [];
+    this.#context.latePops.remove(this);
     this.#isBusy = this.#awaitsQuorum = false;
     return plans;
   }
@@ -370,6 +386,10 @@ export class Pipeline<C extends Connection> implements Run {
       this.#abort();
       return;
     }
+    if (this.#isOverdue(result.wait.timeoutMs)) {
+      this.#connection.reply(encodeReply(NULL_ARRAY, step.unit.protocol));
+      return;
+    }
     this.#isBusy = true;
     const onEnd = (reply: ByteString | undefined, reason?: string): void => {
       this.#waiter = undefined;
@@ -378,6 +398,13 @@ export class Pipeline<C extends Connection> implements Run {
     };
     const { unit, isRead } = step;
     this.#waiter = this.#context.waiters.add({ unit, isRead, result, sinceIdx, onEnd });
+  }
+
+  /** Whether a blocking command has used up its timeout while it waited for its first attempt. */
+  #isOverdue(timeoutMs: number): boolean {
+    const { cluster, latePops } = this.#context;
+    const waitedMs = cluster.ports.clock.nowMs() - this.#startedAtMs;
+    return timeoutMs > 0 && waitedMs >= timeoutMs && latePops.isLate(this.#startedAtMs);
   }
 
   #settle(outcome: ReturnType<Task['run']>): void {
