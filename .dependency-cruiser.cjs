@@ -45,7 +45,7 @@ const MODULES = {
   cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'keyspace/batch', 'keyspace/commands/feature-level', 'platform', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['proper-lockfile'] },
   api:       { imports: ['client', 'cluster/directory', 'compat'] },
   files:     { imports: ['platform'], node: ANY },
-  transfer:  { imports: ['client/(client|large-batches)', 'keyspace/batch', 'keyspace/execution/overlay', 'files', 'kv/model', 'kv/redis', 'rdb'], types: ['client', 'keyspace'], node: ['net', 'timers'], packages: ['ioredis'] },
+  transfer:  { imports: ['client/(client|large-batches)', 'keyspace/batch', 'keyspace/execution/redis-overlay', 'files', 'kv/model', 'kv/redis', 'rdb'], types: ['client', 'keyspace'], node: ['net', 'timers'], packages: ['ioredis'] },
   formats:   { imports: ['files', 'kv/model', 'kv/redis/native-keys', 'rdb', 'transfer/(key-piece|piece-edits)'], node: ['buffer', 'stream', 'util', 'v8'], packages: ['@streamparser/json', 'csv-parse', 'zod'] },
   backup:    { imports: ['certificates', 'client', 'cluster', 'files', 'formats', 'kv', 'platform', 'storage', 'transfer/piece-edits', 'wire', BALLOT], types: ['config', 'transfer'], node: ['path', 'timers'] },
   archive:   { imports: ['backup', 'cluster/directory', 'files', 'kv', 'platform', 'storage/format', 'wire'], types: ['client'], node: ['fs', 'path', 'timers'], packages: ['proper-lockfile'] },

@@ -5,7 +5,7 @@ import { decodeResults, type BatchResult } from '../../src/core/keyspace/batch/r
 import type { BudgetLimits } from '../../src/core/keyspace/execution/budget.js';
 import { ChangeLog } from '../../src/core/keyspace/execution/change-log.js';
 import { Draft } from '../../src/core/keyspace/execution/draft.js';
-import { Executor } from '../../src/core/keyspace/execution/executor.js';
+import { Executor } from '../../src/core/keyspace/execution/batch-executor.js';
 import type { FreeSpace } from '../../src/core/keyspace/execution/space-check.js';
 import { ALL_RIGHTS, type Rights } from '../../src/core/keyspace/model/rights.js';
 import { findCommand } from '../../src/core/keyspace/commands/table.js';

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 
 import { checkScript, compileScript } from '../../src/core/keyspace/scripting/script.js';
-import { ScriptCache } from '../../src/core/keyspace/scripting/script-cache.js';
+import { ScriptCache } from '../../src/core/keyspace/scripting/compiled-scripts.js';
 import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../src/core/limits.js';
 import { LocalRedis, unitOf } from './local-redis.js';
 

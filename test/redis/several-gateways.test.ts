@@ -3,7 +3,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 
 import { OmnikvError } from '../../src/core/errors.js';
-import { sha1Of } from '../../src/core/redis/pipeline/script-cache.js';
+import { sha1Of } from '../../src/core/redis/pipeline/script-bodies.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,

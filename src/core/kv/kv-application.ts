@@ -8,7 +8,7 @@ import { SlabCopies } from '../codec/slab-copies.js';
 import type { Application, LogTime } from './application.js';
 import type { Digest } from './digest.js';
 import { redisEntryOf, wrongTypeOf } from './execute/shared-key-space.js';
-import { Executor } from './executor.js';
+import { Executor } from './operation-executor.js';
 import {
   frozenKeys,
   type ContentPart,

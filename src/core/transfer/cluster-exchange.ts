@@ -5,7 +5,7 @@ import type { SendOptions } from '../client/index.js';
 import { LargeBatches, readWhole } from '../client/large-batches.js';
 import { encodeBatch, type Unit } from '../keyspace/batch/batch.js';
 import { decodeResults, type UnitResult } from '../keyspace/batch/results.js';
-import { FIRST_HASH_CURSOR } from '../keyspace/execution/overlay.js';
+import { FIRST_HASH_CURSOR } from '../keyspace/execution/redis-overlay.js';
 import type { Arguments } from '../keyspace/model/command.js';
 import { parseAnswer, RejectionError, type Answer, type Exchange } from './exchange.js';
 

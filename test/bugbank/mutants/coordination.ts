@@ -12,7 +12,7 @@ import type { Load, Mutant } from '../mutant.js';
 
 const LOG_CLOCK = 'src/core/replica/requests/log-clock.ts';
 const LOCKS = 'src/core/kv/locks.ts';
-const EXECUTOR = 'src/core/kv/executor.ts';
+const EXECUTOR = 'src/core/kv/operation-executor.ts';
 const HISTORY = 'src/core/replica/watch/change-history.ts';
 const HISTORY_PASS = 'src/core/replica/watch/history-pass.ts';
 const LONG_POLLS = 'src/core/replica/watch/long-polls.ts';

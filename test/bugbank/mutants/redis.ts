@@ -132,7 +132,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     id: 99,
     title: "a round edits the leader's own collection instead of a fork",
     takenFrom: 'rule G11',
-    edits: [{ file: `${EXECUTION}/overlay.ts`, find: 'shared?.fork() ??', replace: 'shared ??' }],
+    edits: [{ file: `${EXECUTION}/redis-overlay.ts`, find: 'shared?.fork() ??', replace: 'shared ??' }],
     firstSeed,
     async kill(load) {
       const { redis } = await localOf(load);
@@ -166,7 +166,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G12',
     edits: [
       {
-        file: `${EXECUTION}/executor.ts`,
+        file: `${EXECUTION}/batch-executor.ts`,
         find: 'checkSpace(this.#options, mark, result, context);',
         replace: '',
       },
@@ -184,7 +184,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G13',
     edits: [
       {
-        file: `${EXECUTION}/executor.ts`,
+        file: `${EXECUTION}/batch-executor.ts`,
         find: 'this.#usedUnits += REPLAY_UNITS * draft.rewind(mark);',
         replace: '',
       },
@@ -254,7 +254,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G15',
     edits: [
       {
-        file: `${EXECUTION}/executor.ts`,
+        file: `${EXECUTION}/batch-executor.ts`,
         find: 'hasChanged(watched, draft.effects, context)',
         replace: 'hasChanged(watched, [], context)',
       },

@@ -7,7 +7,7 @@ import { KEY_OVERHEAD_BYTES } from '../../kv/model/format-constants.js';
 import { valueSizeBytes, type Value } from '../../kv/model/value.js';
 import { keysOf, type Operation, type Statement } from '../../kv/operations/index.js';
 import { MAX_VALUE_BYTES } from '../../limits.js';
-import { usageIn, type Overlay } from '../execution/overlay.js';
+import { usageIn, type Overlay } from '../execution/redis-overlay.js';
 
 /** A counter that is spelled as text has at most this many bytes. */
 const MAX_COUNTER_BYTES = 20;

@@ -11,7 +11,7 @@ import type { Footprint } from '../../kv/model/eviction.js';
 import { isDue } from '../../kv/model/expiry.js';
 import type { Policies } from '../../kv/redis/eviction.js';
 import { countOf } from '../execution/overdue-keys.js';
-import type { Overlay } from '../execution/overlay.js';
+import type { Overlay } from '../execution/redis-overlay.js';
 import type { Evictor } from '../execution/space-check.js';
 import type { UnitContext } from '../execution/unit-context.js';
 import type { Recency } from './recency.js';

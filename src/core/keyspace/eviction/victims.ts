@@ -17,7 +17,7 @@ import type { Policies } from '../../kv/redis/eviction.js';
 import { valueOfBytes } from '../../kv/redis/native-keys.js';
 import { MAX_SLOT_VALUE_BYTES } from '../../kv/table/row-values.js';
 import { MAX_INLINE_KEY } from '../../kv/table/rows.js';
-import { isNative, usageIn, type Overlay } from '../execution/overlay.js';
+import { isNative, usageIn, type Overlay } from '../execution/redis-overlay.js';
 import type { UnitContext } from '../execution/unit-context.js';
 import type { Recency } from './recency.js';
 

@@ -25,7 +25,7 @@ import { conversionUnits, maxFlatSizeOf } from '../commands/common/costs.js';
 import type { Database, Meter, Ttl } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';
 import { expireEffect } from './expire-effect.js';
-import { isNative, type Overlay } from './overlay.js';
+import { isNative, type Overlay } from './redis-overlay.js';
 import { checkValueSize } from './size-limits.js';
 import { checkDatabase, checkName, checkWriter, type Rights } from '../model/rights.js';
 

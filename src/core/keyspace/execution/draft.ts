@@ -4,7 +4,7 @@ import { ByteReader } from '../../codec/byte-reader.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import type { Collection, Effect } from '../../kv/redis/effect.js';
 import { readEffect, writeEffect } from '../../kv/redis/effect-codec.js';
-import { Overlay, type State } from './overlay.js';
+import { Overlay, type State } from './redis-overlay.js';
 
 /** A point to which a draft can return. */
 export interface DraftMark {

@@ -9,7 +9,7 @@ import type { KeyFacts } from '../space/footprint.js';
 import type { Reserve } from '../space/reserve.js';
 import { creditOf } from '../space/takes.js';
 import type { DraftMark } from './draft.js';
-import type { Overlay } from './overlay.js';
+import type { Overlay } from './redis-overlay.js';
 import type { Scope, UnitContext } from './unit-context.js';
 
 /** Frees space in the databases that have an eviction policy. One instance serves one round. */

@@ -23,7 +23,7 @@ import type { Budget } from './budget.js';
 import { DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
 import type { Draft } from './draft.js';
 import type { OverdueKeys } from './overdue-keys.js';
-import type { Overlay, State } from './overlay.js';
+import type { Overlay, State } from './redis-overlay.js';
 import type { Recorder } from './recorder.js';
 import type { ScriptReads } from './script-reads.js';
 import { AMPLE_CAPACITY, checkLargeUnit, checkValueSize, type Capacity } from './size-limits.js';

@@ -8,7 +8,7 @@ import { CommandError, DiscardError, MissingScript } from '../model/errors.js';
 import type { Reply } from '../model/reply.js';
 import { redisGlobals, type Invocation } from './redis-library.js';
 import { compileScript, type Script } from './script.js';
-import { ScriptCache } from './script-cache.js';
+import { ScriptCache } from './compiled-scripts.js';
 import { sha1Hex } from './sha1.js';
 import { replyOfFailure, replyOfValue } from './to-reply.js';
 

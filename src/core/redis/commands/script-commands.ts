@@ -3,7 +3,7 @@
 import type { Arguments } from '../../keyspace/model/command.js';
 import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
 import { checkScript } from '../../keyspace/scripting/script.js';
-import { sha1Of } from '../pipeline/script-cache.js';
+import { sha1Of } from '../pipeline/script-bodies.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { unsupported, withSubcommands } from './subcommands.js';
 

@@ -8,7 +8,7 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { RedisEvent } from '../../keyspace/batch/events.js';
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import type { Cluster } from '../requests/cluster.js';
-import { EventFeed } from './event-feed.js';
+import { EventFeed } from './event-poller.js';
 
 export interface KeyChange {
   readonly db: number;

@@ -26,7 +26,7 @@ import { memoryAdvice, type MemoryLimits } from '../model/memory-limits.js';
 import { Push } from '../model/push.js';
 import { RESUBMIT_MS, type Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
-import { EventFeed } from './event-feed.js';
+import { EventFeed } from './event-poller.js';
 import { PatternBudgets } from './pattern-budgets.js';
 import { SubscriberCounts } from './subscriber-counts.js';
 import { mayWatch, type ConnectedUser, type Users } from './users.js';

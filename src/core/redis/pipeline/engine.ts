@@ -14,7 +14,7 @@ import { KeyListing } from '../requests/key-listing.js';
 import { Quorum } from '../requests/quorum.js';
 import { CommandTable } from './command-table.js';
 import { Pipeline, type PipelineContext } from './pipeline.js';
-import { ScriptCache } from './script-cache.js';
+import { ScriptCache } from './script-bodies.js';
 import { SharedScripts } from './shared-scripts.js';
 import { TaskTurns } from './task-turns.js';
 

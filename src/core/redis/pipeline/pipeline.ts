@@ -26,7 +26,7 @@ import { waitsForQuorum } from '../requests/outage-policy.js';
 import { Inbox, type Incoming } from './inbox.js';
 import { encodeDiscarded, encodeFailure, type Plan, type Step, type Task } from './plan.js';
 import { Planner, type PlannerContext } from './planner.js';
-import { withBodies } from './script-cache.js';
+import { withBodies } from './script-bodies.js';
 import { withTracking } from './tracked-plans.js';
 
 /** What the pipelines of one gateway share. */

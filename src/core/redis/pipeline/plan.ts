@@ -13,7 +13,7 @@ import {
 } from '../model/connection.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import { replyOfFailure } from '../requests/failures.js';
-import type { Bodies } from './script-cache.js';
+import type { Bodies } from './script-bodies.js';
 
 /** The RESP bytes of a reply, now or later. */
 export type Outcome = ByteString | Promise<ByteString>;

@@ -34,7 +34,7 @@ import {
   type Outcome,
   type Plan,
 } from './plan.js';
-import type { Bodies, ScriptCache } from './script-cache.js';
+import type { Bodies, ScriptCache } from './script-bodies.js';
 import type { SharedScripts } from './shared-scripts.js';
 import type { TaskTurns } from './task-turns.js';
 import { Transaction, type Queued } from './transaction.js';

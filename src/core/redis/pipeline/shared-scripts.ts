@@ -25,7 +25,7 @@ import { commandUnit, GATEWAY, memoryOf, transactionUnit } from '../model/units.
 import type { Batcher } from '../requests/batcher.js';
 import { isUnavailable } from '../requests/failures.js';
 import { briefly, bulkOf, integerReplyOf, optionalReply } from '../requests/optional.js';
-import type { Bodies, CachedScript, ScriptCache } from './script-cache.js';
+import type { Bodies, CachedScript, ScriptCache } from './script-bodies.js';
 
 interface Write {
   readonly args: Arguments;

@@ -14,7 +14,7 @@ import { reasonOf } from '../../errors.js';
 import type { BudgetLimits, Ceiling } from '../../keyspace/execution/budget.js';
 import type { ChangeLog } from '../../keyspace/execution/change-log.js';
 import { Draft, type EarlierEffects } from '../../keyspace/execution/draft.js';
-import { Executor, type BatchOutcome } from '../../keyspace/execution/executor.js';
+import { Executor, type BatchOutcome } from '../../keyspace/execution/batch-executor.js';
 import type { OverdueKeys } from '../../keyspace/execution/overdue-keys.js';
 import { Recorder } from '../../keyspace/execution/recorder.js';
 import type { FreeSpace } from '../../keyspace/execution/space-check.js';

@@ -12,7 +12,7 @@ import { maxGrowthOf, NativeGrowth } from '../../keyspace/eviction/native-growth
 import { Recency } from '../../keyspace/eviction/recency.js';
 import { RoundEvictor, type Headroom } from '../../keyspace/eviction/round-evictor.js';
 import type { Draft, DraftMark } from '../../keyspace/execution/draft.js';
-import type { Executor } from '../../keyspace/execution/executor.js';
+import type { Executor } from '../../keyspace/execution/batch-executor.js';
 import { SETTINGS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Operation } from '../../kv/operations/index.js';
 import type { Effect } from '../../kv/redis/effect.js';

@@ -9,7 +9,7 @@
  */
 
 import { arrayOfBytes } from '../../codec/byte-string.js';
-import type { Executed } from '../../keyspace/execution/executor.js';
+import type { Executed } from '../../keyspace/execution/batch-executor.js';
 import { heldBytesOf, piecesOf } from '../../keyspace/model/reply-pieces.js';
 import { MAX_UNREAD_ANSWER_BYTES } from '../../limits.js';
 import type { StateMachine } from '../ports/state-machine.js';

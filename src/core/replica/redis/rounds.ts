@@ -13,7 +13,7 @@
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { takesHeldReply } from '../../keyspace/batch/batch.js';
 import { beginResults, endResults, needsUploadResults } from '../../keyspace/batch/results.js';
-import type { Executed, Executor } from '../../keyspace/execution/executor.js';
+import type { Executed, Executor } from '../../keyspace/execution/batch-executor.js';
 import type { Capacity } from '../../keyspace/execution/size-limits.js';
 import {
   LARGE_DATA_LEVEL,

@@ -11,7 +11,7 @@
 import { encodeBatch, type Unit } from '../../keyspace/batch/batch.js';
 import { SWEEP } from '../../keyspace/commands/keys/expiry.js';
 import { countOf, OverdueKeys, type DatabaseKey } from '../../keyspace/execution/overdue-keys.js';
-import { Overlay } from '../../keyspace/execution/overlay.js';
+import { Overlay } from '../../keyspace/execution/redis-overlay.js';
 import { isDue, type Expiry } from '../../kv/model/expiry.js';
 import { NONCE_BYTES } from '../../kv/model/nonce.js';
 import type { ClientCommand, ServerReplyBody } from '../../wire/client-messages.js';

@@ -5,7 +5,7 @@ import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
 import { executeStatement } from './execute/execute-statement.js';
 import { executeTransaction } from './execute/execute-transaction.js';
 import type { KeySpace } from './execute/key-space.js';
-import { Overlay } from './execute/overlay.js';
+import { Overlay } from './execute/store-overlay.js';
 import { redisEntryOf, SharedKeySpace } from './execute/shared-key-space.js';
 import type { Locks } from './locks.js';
 import { KEY_OVERHEAD_BYTES } from './model/format-constants.js';
