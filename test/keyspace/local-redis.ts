@@ -5,7 +5,7 @@ import { decodeResults, type BatchResult } from '../../src/core/keyspace/batch/r
 import type { BudgetLimits } from '../../src/core/keyspace/execution/budget.js';
 import { ChangeLog } from '../../src/core/keyspace/execution/change-log.js';
 import { Draft } from '../../src/core/keyspace/execution/draft.js';
-import { Executor } from '../../src/core/keyspace/execution/batch-executor.js';
+import { BatchExecutor } from '../../src/core/keyspace/execution/batch-executor.js';
 import type { FreeSpace } from '../../src/core/keyspace/execution/space-check.js';
 import { ALL_RIGHTS, type Rights } from '../../src/core/keyspace/model/rights.js';
 import { findCommand } from '../../src/core/keyspace/commands/table.js';
@@ -104,7 +104,7 @@ export class LocalRedis {
   #run(batches: readonly (readonly Unit[])[], mode: 'round' | 'read'): BatchResult[] {
     const { store, logMs, wallMs, changeLog, freeSpace, limits } = this;
     this.events = [];
-    const executor = new Executor({
+    const executor = new BatchExecutor({
       state: store,
       draft: new Draft(store),
       mode,

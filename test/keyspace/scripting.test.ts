@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 
 import { checkScript, compileScript } from '../../src/core/keyspace/scripting/script.js';
-import { ScriptCache } from '../../src/core/keyspace/scripting/compiled-scripts.js';
+import { CompiledScripts } from '../../src/core/keyspace/scripting/compiled-scripts.js';
 import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../src/core/limits.js';
 import { LocalRedis, unitOf } from './local-redis.js';
 
@@ -117,7 +117,7 @@ describe('compiled scripts', () => {
     ['number', 1, MAX_COMPILED_SCRIPTS],
     ['size', MAX_COMPILED_SCRIPT_BYTES / 8, 8],
   ])('are limited in %s, and one that is in use stays', (_limit, sizeBytes, capacity) => {
-    const cache = new ScriptCache();
+    const cache = new CompiledScripts();
     const script = { ...compileScript('return 1'), sizeBytes };
     const names = Array.from({ length: 3 * capacity }, (_, at) => String(at));
     for (const name of names) {

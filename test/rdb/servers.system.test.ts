@@ -10,7 +10,7 @@ import { delimiter } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import type { ListpackForm } from '../../src/core/rdb/index.js';
-import { parseRedisUrl, RedisConnection } from '../../src/core/transfer/index.js';
+import { parseRedisUrl, SourceConnection } from '../../src/core/transfer/index.js';
 import { LocalRedis } from '../keyspace/local-redis.js';
 import { HAS_REDIS, SourceRedis } from '../transfer/source-redis.js';
 import { exchangeOf, exportFile, FIXTURES, importFile } from './local-files.js';
@@ -22,7 +22,7 @@ async function start(program: string, file?: Uint8Array) {
   const server = new SourceRedis();
   await server.start(program, file);
   const options = { authority: undefined, timeoutMs: 100_000 };
-  const connection = await RedisConnection.open(parseRedisUrl(server.url), options);
+  const connection = await SourceConnection.open(parseRedisUrl(server.url), options);
   const [[seconds]] = (await connection.exchange(0, [['TIME']])) as [string[]];
   const nowMs = 1_000 * Number(seconds);
   const stop = async (): Promise<void> => {

@@ -10,7 +10,7 @@ import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
 
 import { connectToCluster, findCluster } from '../../src/core/cluster/index.js';
 import type { Arguments } from '../../src/core/keyspace/model/command.js';
-import { clusterExchange, parseRedisUrl, RedisConnection } from '../../src/core/transfer/index.js';
+import { clusterExchange, parseRedisUrl, SourceConnection } from '../../src/core/transfer/index.js';
 import { SocketExchange, type WireReply } from '../keyspace/differential/exchange.js';
 import { until, untilListening } from '../support/until.js';
 import { dump, type DumpedKey } from './sample-data.js';
@@ -86,7 +86,7 @@ export class SourceRedis {
 
   async dump(): Promise<DumpedKey[]> {
     const options = { authority: undefined, timeoutMs: 100_000 };
-    const connection = await RedisConnection.open(parseRedisUrl(this.url), options);
+    const connection = await SourceConnection.open(parseRedisUrl(this.url), options);
     return await dump(connection.exchange, this.#nowMs).finally(() => connection.close());
   }
 

@@ -4,7 +4,7 @@ import { OmnikvError } from '../../core/errors.js';
 import { openRawInput, readError } from '../../core/files/index.js';
 import {
   parseRedisUrl,
-  RedisConnection,
+  SourceConnection,
   RedisSource,
   writesBetween,
   type Finding,
@@ -38,7 +38,7 @@ export async function openServerSource(url: string, options: ServerOptions): Pro
       ? (address.password ?? passwordOfEnvironment())
       : (await readOption('--password-file', passwordFile)).replace(/\r?\n$/, '');
   const authority = authorityFile === undefined ? undefined : await readAuthority(authorityFile);
-  const connection = await RedisConnection.open(
+  const connection = await SourceConnection.open(
     { ...address, password },
     { authority, timeoutMs: SILENCE_MS },
   );

@@ -8,7 +8,7 @@ import { SlabCopies } from '../codec/slab-copies.js';
 import type { Application, LogTime } from './application.js';
 import type { Digest } from './digest.js';
 import { redisEntryOf, wrongTypeOf } from './execute/shared-key-space.js';
-import { Executor } from './operation-executor.js';
+import { OperationExecutor } from './operation-executor.js';
 import {
   frozenKeys,
   type ContentPart,
@@ -47,7 +47,7 @@ export class KvApplication implements Application {
   #store!: Store;
   #locks!: Locks;
   #redis!: RedisData;
-  #executor!: Executor;
+  #executor!: OperationExecutor;
   #isLoading = false;
   /** Holds the binary values that queries return, which are dropped once they are sent. */
   readonly #copies = new SlabCopies();
@@ -328,7 +328,7 @@ export class KvApplication implements Application {
     this.#store.observer = this.#observer;
     this.#locks = new Locks((ticket) => this.#observer.onTicket(ticket));
     this.#redis = new RedisData();
-    this.#executor = new Executor(this.#store, this.#locks, this.#redis, quotaBytes);
+    this.#executor = new OperationExecutor(this.#store, this.#locks, this.#redis, quotaBytes);
   }
 }
 

@@ -5,7 +5,7 @@ import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
 import { executeStatement } from './execute/execute-statement.js';
 import { executeTransaction } from './execute/execute-transaction.js';
 import type { KeySpace } from './execute/key-space.js';
-import { Overlay } from './execute/store-overlay.js';
+import { StoreOverlay } from './execute/store-overlay.js';
 import { redisEntryOf, SharedKeySpace } from './execute/shared-key-space.js';
 import type { Locks } from './locks.js';
 import { KEY_OVERHEAD_BYTES } from './model/format-constants.js';
@@ -28,7 +28,7 @@ const LARGEST_KEY_BYTES = KEY_OVERHEAD_BYTES + MAX_KEY_BYTES + MAX_VALUE_BYTES;
 
 const QUOTA_EXCEEDED: OperationReply = { kind: 'quotaExceeded' };
 
-export class Executor {
+export class OperationExecutor {
   readonly #store: Store;
   readonly #locks: Locks;
   readonly #redis: RedisData;
@@ -80,7 +80,7 @@ export class Executor {
   /** Whether an operation on one key would exceed the quota now. This changes nothing. */
   exceedsQuota(operation: Operation, index: number): boolean {
     if (!('key' in operation) || this.#surelyFits(operation)) return false;
-    const overlay = new Overlay(this.#store);
+    const overlay = new StoreOverlay(this.#store);
     executeStatement(overlay, operation, index);
     return !this.#fits(overlay);
   }
@@ -106,12 +106,12 @@ export class Executor {
     return this.#freeBytes() >= LARGEST_KEY_BYTES || !mayGrow(operation);
   }
 
-  #fits(overlay: Overlay): boolean {
+  #fits(overlay: StoreOverlay): boolean {
     return this.#quotaBytes === undefined || overlay.growthBytes <= this.#freeBytes();
   }
 
   #executeOnOverlay(operation: KeyOperation | Transaction, index: number): OperationReply {
-    const overlay = new Overlay(this.#store);
+    const overlay = new StoreOverlay(this.#store);
     const reply = this.#executeOn(overlay, operation, index);
     if (reply.kind === 'aborted') return reply;
     if (!this.#fits(overlay)) return QUOTA_EXCEEDED;
@@ -125,7 +125,7 @@ export class Executor {
   }
 
   #executeOnCollections(operation: KeyOperation | Transaction, index: number): OperationReply {
-    const overlay = new Overlay(this.#store);
+    const overlay = new StoreOverlay(this.#store);
     const keys = new SharedKeySpace(overlay, this.#redis);
     const reply = this.#executeOn(keys, operation, index);
     if (keys.wrongType !== undefined) return keys.wrongType;

@@ -9,5 +9,5 @@ export type { Finding, ImportSource, Unfinished } from './import-source.js';
 export { RdbSource } from './rdb-source.js';
 export { pairsOf } from './read-key.js';
 export { isUrl, parseRedisUrl } from './redis-address.js';
-export { RedisConnection } from './source-connection.js';
+export { SourceConnection } from './source-connection.js';
 export { RedisSource, writesBetween } from './redis-source.js';

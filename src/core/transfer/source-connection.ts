@@ -18,7 +18,7 @@ export interface ConnectOptions {
 
 const NON_ASCII = /[\x80-\xff]/;
 
-export class RedisConnection {
+export class SourceConnection {
   readonly #redis: Redis;
   readonly #address: RedisAddress;
   #db = 0;
@@ -32,7 +32,7 @@ export class RedisConnection {
   }
 
   /** The caller closes the connection. */
-  static async open(address: RedisAddress, options: ConnectOptions): Promise<RedisConnection> {
+  static async open(address: RedisAddress, options: ConnectOptions): Promise<SourceConnection> {
     const { Redis } = await import('ioredis');
     const { host, port, isTls } = address;
     const tls = { ca: options.authority, ...(isIP(host) === 0 && { servername: host }) };
@@ -50,7 +50,7 @@ export class RedisConnection {
       socketTimeout: options.timeoutMs,
       disconnectTimeout: 0,
     });
-    const connection = new RedisConnection(redis, address);
+    const connection = new SourceConnection(redis, address);
     try {
       await redis.connect().catch((error: unknown) => Promise.reject(connection.#lost(error)));
       await connection.#authenticate();

@@ -7,7 +7,7 @@ import { KEY_OVERHEAD_BYTES } from '../../kv/model/format-constants.js';
 import { valueSizeBytes, type Value } from '../../kv/model/value.js';
 import { keysOf, type Operation, type Statement } from '../../kv/operations/index.js';
 import { MAX_VALUE_BYTES } from '../../limits.js';
-import { usageIn, type Overlay } from '../execution/redis-overlay.js';
+import { usageIn, type RedisOverlay } from '../execution/redis-overlay.js';
 
 /** A counter that is spelled as text has at most this many bytes. */
 const MAX_COUNTER_BYTES = 20;
@@ -32,7 +32,7 @@ export class NativeGrowth {
   readonly #maxSizes = new Map<string, number>();
 
   /** Returns the growth of the next write. */
-  measure(operation: Operation, overlay: Overlay): number {
+  measure(operation: Operation, overlay: RedisOverlay): number {
     if (operation.kind === 'acquire') return ticketBytes(operation);
     for (const key of keysOf(operation)) this.keys.add(bytesOfText(key));
     const sizeOf = (key: string): number => this.#maxSizes.get(key) ?? storedSizeOf(overlay, key);
@@ -81,7 +81,7 @@ function contentBytesOf(value: Value): number {
   return value.kind === 'u64' ? 0 : valueSizeBytes(value);
 }
 
-function storedSizeOf(overlay: Overlay, key: string): number {
+function storedSizeOf(overlay: RedisOverlay, key: string): number {
   const bytes = bytesOfText(key);
   const entry = overlay.find(0, bytes);
   return entry === undefined ? 0 : usageIn(0, bytes, entry.value);

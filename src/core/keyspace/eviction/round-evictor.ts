@@ -11,7 +11,7 @@ import type { Footprint } from '../../kv/model/eviction.js';
 import { isDue } from '../../kv/model/expiry.js';
 import type { Policies } from '../../kv/redis/eviction.js';
 import { countOf } from '../execution/overdue-keys.js';
-import type { Overlay } from '../execution/redis-overlay.js';
+import type { RedisOverlay } from '../execution/redis-overlay.js';
 import type { Evictor } from '../execution/space-check.js';
 import type { UnitContext } from '../execution/unit-context.js';
 import type { Recency } from './recency.js';
@@ -62,7 +62,7 @@ export class RoundEvictor implements Evictor {
     return this.#reservedBytes;
   }
 
-  attainableBytes(overlay: Overlay): number {
+  attainableBytes(overlay: RedisOverlay): number {
     return this.#attainableFrom(sourcesOf(overlay, this.#policies)) - this.#evicted.sizeBytes;
   }
 
@@ -107,7 +107,7 @@ export class RoundEvictor implements Evictor {
   }
 
   /** Whether the state exceeds the quota after the round, and whether eviction can end that. */
-  excessOf(overlay: Overlay): 'none' | 'evictable' | 'permanent' {
+  excessOf(overlay: RedisOverlay): 'none' | 'evictable' | 'permanent' {
     const excessBytes = overlay.growthBytes - this.#headroom.sizeBytes;
     if (excessBytes <= 0) return 'none';
     const evictableBytes = sumOf(sourcesOf(overlay, this.#policies), 'sizeBytes');

@@ -17,7 +17,7 @@ import type { Policies } from '../../kv/redis/eviction.js';
 import { valueOfBytes } from '../../kv/redis/native-keys.js';
 import { MAX_SLOT_VALUE_BYTES } from '../../kv/table/row-values.js';
 import { MAX_INLINE_KEY } from '../../kv/table/rows.js';
-import { isNative, usageIn, type Overlay } from '../execution/redis-overlay.js';
+import { isNative, usageIn, type RedisOverlay } from '../execution/redis-overlay.js';
 import type { UnitContext } from '../execution/unit-context.js';
 import type { Recency } from './recency.js';
 
@@ -52,7 +52,7 @@ const BYTES_PER_UNIT = 32;
 /** A search for keys on the heap ends after this many that are not. */
 const MAX_OFF_HEAP_KEYS = 4_096;
 
-export function sourcesOf(overlay: Overlay, policies: Policies): Source[] {
+export function sourcesOf(overlay: RedisOverlay, policies: Policies): Source[] {
   const sources: Source[] = [];
   for (const [db, policy] of policies) {
     const { redis, native } = overlay.poolsOf(db, isVolatile(policy));

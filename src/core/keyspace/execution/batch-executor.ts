@@ -39,7 +39,7 @@ import { ScriptReads } from './script-reads.js';
 import { checkSpace, type FreeSpace } from './space-check.js';
 import { Postponed, UnitContext, type Scope } from './unit-context.js';
 
-export interface ExecutorOptions extends Scope {
+export interface BatchExecutorOptions extends Scope {
   readonly changeLog: ChangeLog;
   readonly freeSpace: FreeSpace | undefined;
   /** Reports an exception that is a bug in a command. */
@@ -104,12 +104,12 @@ const OWN_UNIT: Unit = {
   watches: [],
 };
 
-export class Executor {
-  readonly #options: ExecutorOptions;
+export class BatchExecutor {
+  readonly #options: BatchExecutorOptions;
   #usedUnits = 0;
   #resultBytes = 0;
 
-  constructor(options: ExecutorOptions) {
+  constructor(options: BatchExecutorOptions) {
     this.#options = options;
   }
 

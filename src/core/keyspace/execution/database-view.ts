@@ -25,13 +25,13 @@ import { conversionUnits, maxFlatSizeOf } from '../commands/common/costs.js';
 import type { Database, Meter, Ttl } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';
 import { expireEffect } from './expire-effect.js';
-import { isNative, type Overlay } from './redis-overlay.js';
+import { isNative, type RedisOverlay } from './redis-overlay.js';
 import { checkValueSize } from './size-limits.js';
 import { checkDatabase, checkName, checkWriter, type Rights } from '../model/rights.js';
 
 /** What a view needs from the command, script or EXEC that uses it. */
 export interface ViewOwner extends Meter {
-  readonly overlay: Overlay;
+  readonly overlay: RedisOverlay;
   /** The log time by the leader's clock. */
   readonly logMs: number;
   /** The feature level of the state. */

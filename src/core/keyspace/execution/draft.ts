@@ -4,7 +4,7 @@ import { ByteReader } from '../../codec/byte-reader.js';
 import { ByteWriter } from '../../codec/byte-writer.js';
 import type { Collection, Effect } from '../../kv/redis/effect.js';
 import { readEffect, writeEffect } from '../../kv/redis/effect-codec.js';
-import { Overlay, type State } from './redis-overlay.js';
+import { RedisOverlay, type State } from './redis-overlay.js';
 
 /** A point to which a draft can return. */
 export interface DraftMark {
@@ -27,7 +27,7 @@ export class Draft {
   readonly #writer: ByteWriter;
   readonly #earlier: EarlierEffects;
   readonly #effects: Effect[];
-  overlay: Overlay;
+  overlay: RedisOverlay;
 
   /** The draft encodes its effects into `buffer` until they outgrow it. */
   constructor(state: State, buffer: Uint8Array = new Uint8Array(64), earlier = NO_EFFECTS) {
@@ -101,8 +101,8 @@ export class Draft {
     return mark.effectCount;
   }
 
-  #replay(): Overlay {
-    const overlay = new Overlay(this.#state);
+  #replay(): RedisOverlay {
+    const overlay = new RedisOverlay(this.#state);
     const { effects: earlier, ttlsStartMs } = this.#earlier;
     for (const effect of earlier) overlay.apply(effect);
     if (ttlsStartMs !== undefined) overlay.startTtls(ttlsStartMs);

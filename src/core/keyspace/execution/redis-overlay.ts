@@ -78,7 +78,7 @@ const ROWS_PER_KEY = 20;
 const MAX_U64_DIGITS = 20;
 const DIGIT_9 = 0x39;
 
-export class Overlay {
+export class RedisOverlay {
   readonly #state: State;
   readonly #layers: (Layer | undefined)[] = [];
   /** The key that was found or changed last. */

@@ -9,7 +9,7 @@ import type { KeyFacts } from '../space/footprint.js';
 import type { Reserve } from '../space/reserve.js';
 import { creditOf } from '../space/takes.js';
 import type { DraftMark } from './draft.js';
-import type { Overlay } from './redis-overlay.js';
+import type { RedisOverlay } from './redis-overlay.js';
 import type { Scope, UnitContext } from './unit-context.js';
 
 /** Frees space in the databases that have an eviction policy. One instance serves one round. */
@@ -19,7 +19,7 @@ export interface Evictor {
   /** Whether further writes should wait for the next round. */
   readonly isSpent: boolean;
   /** What `freeBytes` would be if the round evicted all that it still can. */
-  attainableBytes(overlay: Overlay): number;
+  attainableBytes(overlay: RedisOverlay): number;
   /** Makes space for the last `growthBytes` of the round, or returns false and evicts nothing. */
   evictFor(context: UnitContext, growthBytes: number, keptKeys: ReadonlySet<ByteString>): boolean;
 }

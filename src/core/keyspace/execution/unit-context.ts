@@ -23,7 +23,7 @@ import type { Budget } from './budget.js';
 import { DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
 import type { Draft } from './draft.js';
 import type { OverdueKeys } from './overdue-keys.js';
-import type { Overlay, State } from './redis-overlay.js';
+import type { RedisOverlay, State } from './redis-overlay.js';
 import type { Recorder } from './recorder.js';
 import type { ScriptReads } from './script-reads.js';
 import { AMPLE_CAPACITY, checkLargeUnit, checkValueSize, type Capacity } from './size-limits.js';
@@ -105,7 +105,7 @@ export class UnitContext implements Context, ViewOwner {
     this.protocol = unit.protocol;
   }
 
-  get overlay(): Overlay {
+  get overlay(): RedisOverlay {
     return this.#scope.draft.overlay;
   }
 

@@ -8,7 +8,7 @@ import { CommandError, DiscardError, MissingScript } from '../model/errors.js';
 import type { Reply } from '../model/reply.js';
 import { redisGlobals, type Invocation } from './redis-library.js';
 import { compileScript, type Script } from './script.js';
-import { ScriptCache } from './compiled-scripts.js';
+import { CompiledScripts } from './compiled-scripts.js';
 import { sha1Hex } from './sha1.js';
 import { replyOfFailure, replyOfValue } from './to-reply.js';
 
@@ -21,7 +21,7 @@ export const SCRIPT_COMMANDS: readonly Command[] = [
   scriptCommand('evalsha_ro', 'eval_ro', 'sha1', 'read'),
 ];
 
-const caches = new WeakMap<object, ScriptCache>();
+const caches = new WeakMap<object, CompiledScripts>();
 
 // Scripts run one at a time and cannot change the sandbox, so all nodes of a process share one.
 let sandbox: Sandbox | undefined;
@@ -76,7 +76,7 @@ function keyCountOf(args: ArgumentCursor): number {
 
 function scriptOf(sha1: ByteString, body: ByteString | undefined, context: Context): Script {
   let cache = caches.get(context.node);
-  if (cache === undefined) caches.set(context.node, (cache = new ScriptCache()));
+  if (cache === undefined) caches.set(context.node, (cache = new CompiledScripts()));
   let script = cache.get(sha1);
   if (script === undefined) {
     if (body === undefined) throw new MissingScript();

@@ -13,7 +13,7 @@ interface Entry {
   wasUsed: boolean;
 }
 
-export class ScriptCache {
+export class CompiledScripts {
   /** In the order in which eviction examines them. */
   readonly #entries = new Map<ByteString, Entry>();
   #sizeBytes = 0;

@@ -14,7 +14,7 @@ interface Change {
 
 type ReadableKeys = Pick<KeySpace, 'get' | 'expiryOf'>;
 
-export class Overlay implements KeySpace {
+export class StoreOverlay implements KeySpace {
   readonly #base: ReadableKeys;
   /**
    * A Map keeps the order of first change, which determines the slots ("rows") that new keys get in

@@ -11,7 +11,7 @@ import type { Waiter } from '../events/waiter.js';
 import type { Caller, ConnectionCommand } from '../model/connection.js';
 import type { MemoryLimits } from '../model/memory-limits.js';
 import type { Command } from '../pipeline/command-table.js';
-import type { ScriptCache } from '../pipeline/script-bodies.js';
+import type { ScriptBodies } from '../pipeline/script-bodies.js';
 import type { SharedScripts } from '../pipeline/shared-scripts.js';
 import type { TaskTurns } from '../pipeline/task-turns.js';
 import type { Batcher } from '../requests/batcher.js';
@@ -49,7 +49,7 @@ export interface GatewayState {
   peakUsedBytes: number;
   readonly cluster: Cluster;
   readonly batcher: Batcher;
-  readonly scripts: ScriptCache;
+  readonly scripts: ScriptBodies;
   readonly sharedScripts: SharedScripts;
   /** The commands that the gateway has executed or rejected itself. */
   readonly calls: CommandCounts;

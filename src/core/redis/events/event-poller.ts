@@ -22,7 +22,7 @@ export interface FeedReader {
 const POLL_MS = 2_000;
 const RETRY_MS = 100;
 
-export class EventFeed {
+export class EventPoller {
   readonly #cluster: Cluster;
   readonly #wants: 'keys' | 'messages';
   readonly #reader: FeedReader;

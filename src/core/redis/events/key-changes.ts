@@ -8,7 +8,7 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { RedisEvent } from '../../keyspace/batch/events.js';
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import type { Cluster } from '../requests/cluster.js';
-import { EventFeed } from './event-poller.js';
+import { EventPoller } from './event-poller.js';
 
 export interface KeyChange {
   readonly db: number;
@@ -41,7 +41,7 @@ const CHANGE_OVERHEAD_BYTES = 64;
 
 export class KeyChanges {
   readonly #listener: KeyListener;
-  readonly #feed: EventFeed;
+  readonly #feed: EventPoller;
   #isRunning = false;
   /** The changes in entries before this index are unknown. */
   #floorIdx = 0;
@@ -55,7 +55,7 @@ export class KeyChanges {
 
   constructor(cluster: Cluster, listener: KeyListener) {
     this.#listener = listener;
-    this.#feed = new EventFeed(cluster, 'keys', {
+    this.#feed = new EventPoller(cluster, 'keys', {
       isExtended: () => listener.isExtended === true,
       beforeEvents: () => listener.beforeChanges?.(),
       onEvents: (events, nextIdx) => this.#onEvents(events, nextIdx),

@@ -26,7 +26,7 @@ import { memoryAdvice, type MemoryLimits } from '../model/memory-limits.js';
 import { Push } from '../model/push.js';
 import { RESUBMIT_MS, type Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
-import { EventFeed } from './event-poller.js';
+import { EventPoller } from './event-poller.js';
 import { PatternBudgets } from './pattern-budgets.js';
 import { SubscriberCounts } from './subscriber-counts.js';
 import { mayWatch, type ConnectedUser, type Users } from './users.js';
@@ -110,7 +110,7 @@ export class Subscriptions {
 
   readonly #scheduler: Scheduler;
   readonly #counts: SubscriberCounts;
-  readonly #feed: EventFeed;
+  readonly #feed: EventPoller;
   readonly #patternBudgets: PatternBudgets;
   /** Every message before this index has been delivered. Undefined while the feed is stopped. */
   #cursor: number | undefined;
@@ -137,7 +137,7 @@ export class Subscriptions {
     this.#scheduler = cluster.ports.scheduler;
     this.#patternBudgets = new PatternBudgets(cluster.ports.clock);
     this.#counts = new SubscriberCounts(cluster, batcher, () => this.#allTopics());
-    this.#feed = new EventFeed(cluster, 'messages', {
+    this.#feed = new EventPoller(cluster, 'messages', {
       // No user gets a message that was published after its revocation (G19).
       beforeEvents: () => users.checkSubscribers(),
       onEvents: (events, nextIdx) => this.#unlessWriting(() => this.#onEvents(events, nextIdx)),

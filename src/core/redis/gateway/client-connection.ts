@@ -42,9 +42,9 @@ export interface ConnectionContext {
   readonly unauthenticated: Unauthenticated;
   readonly scheduler: Scheduler;
   newClientId(): number;
-  openPipeline(connection: RedisConnection): Pipeline<RedisConnection>;
+  openPipeline(connection: ClientConnection): Pipeline<ClientConnection>;
   warn(event: string, fields: Readonly<Record<string, unknown>>): void;
-  onClosed(connection: RedisConnection): void;
+  onClosed(connection: ClientConnection): void;
 }
 
 export interface Peer {
@@ -66,7 +66,7 @@ const PIECE_BYTES = 64 * 1024;
 /** The first probe waits this long, so that a client can send its commands and leave at once. */
 const PROBE_MS = 100;
 
-export class RedisConnection implements Connection, ClientState, MemoryUser {
+export class ClientConnection implements Connection, ClientState, MemoryUser {
   readonly gateway: GatewayState;
   readonly id: number;
   readonly address: ByteString;
@@ -97,7 +97,7 @@ export class RedisConnection implements Connection, ClientState, MemoryUser {
   readonly #context: ConnectionContext;
   readonly #parser: RequestParser;
   readonly #queue: ReplyQueue;
-  readonly #pipeline: Pipeline<RedisConnection>;
+  readonly #pipeline: Pipeline<ClientConnection>;
   /** The replies that `flush` has not sent yet. */
   #output: ByteString = '';
   #phase: Phase = 'open';

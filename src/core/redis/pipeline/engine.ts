@@ -14,7 +14,7 @@ import { KeyListing } from '../requests/key-listing.js';
 import { Quorum } from '../requests/quorum.js';
 import { CommandTable } from './command-table.js';
 import { Pipeline, type PipelineContext } from './pipeline.js';
-import { ScriptCache } from './script-bodies.js';
+import { ScriptBodies } from './script-bodies.js';
 import { SharedScripts } from './shared-scripts.js';
 import { TaskTurns } from './task-turns.js';
 
@@ -28,7 +28,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
   readonly subscriptions: Subscriptions;
   readonly users: Users;
   readonly tasks: TaskTurns;
-  readonly scripts: ScriptCache;
+  readonly scripts: ScriptBodies;
   readonly sharedScripts: SharedScripts;
   readonly calls = new CommandCounts();
 
@@ -38,7 +38,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
     connectionCommands: readonly Grouped<ConnectionCommand<C>>[],
     readonly limits: MemoryLimits,
   ) {
-    this.scripts = new ScriptCache(limits.scriptBytes);
+    this.scripts = new ScriptBodies(limits.scriptBytes);
     this.table = new CommandTable(connectionCommands);
     this.cluster = new Cluster(client, ports);
     this.quorum = new Quorum(client);

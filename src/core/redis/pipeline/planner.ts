@@ -34,7 +34,7 @@ import {
   type Outcome,
   type Plan,
 } from './plan.js';
-import type { Bodies, ScriptCache } from './script-bodies.js';
+import type { Bodies, ScriptBodies } from './script-bodies.js';
 import type { SharedScripts } from './shared-scripts.js';
 import type { TaskTurns } from './task-turns.js';
 import { Transaction, type Queued } from './transaction.js';
@@ -44,7 +44,7 @@ export interface PlannerContext<C> {
   readonly cluster: Cluster;
   readonly batcher: Batcher;
   readonly keyListing: KeyListing;
-  readonly scripts: ScriptCache;
+  readonly scripts: ScriptBodies;
   readonly sharedScripts: SharedScripts;
   /** The commands that the gateway has executed or rejected itself. */
   readonly calls: CommandCounts;

@@ -28,7 +28,7 @@ export function sha1Of(body: ByteString): string {
   return createHash('sha1').update(body, 'latin1').digest('hex');
 }
 
-export class ScriptCache {
+export class ScriptBodies {
   sizeBytes = 0;
   readonly #scripts = new Map<string, CachedScript>();
   readonly #maxBytes: number;

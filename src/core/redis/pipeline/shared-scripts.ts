@@ -25,7 +25,7 @@ import { commandUnit, GATEWAY, memoryOf, transactionUnit } from '../model/units.
 import type { Batcher } from '../requests/batcher.js';
 import { isUnavailable } from '../requests/failures.js';
 import { briefly, bulkOf, integerReplyOf, optionalReply } from '../requests/optional.js';
-import type { Bodies, CachedScript, ScriptCache } from './script-bodies.js';
+import type { Bodies, CachedScript, ScriptBodies } from './script-bodies.js';
 
 interface Write {
   readonly args: Arguments;
@@ -55,13 +55,13 @@ const SHA1 = /^[\da-f]{40}$/;
 export class SharedScripts {
   readonly #scheduler: Scheduler;
   readonly #batcher: Batcher;
-  readonly #cache: ScriptCache;
+  readonly #cache: ScriptBodies;
   readonly #users = new Map<number, UserState>();
   #waitingBytes = 0;
   #timer: Timer | undefined;
   #isClosed = false;
 
-  constructor(scheduler: Scheduler, batcher: Batcher, cache: ScriptCache) {
+  constructor(scheduler: Scheduler, batcher: Batcher, cache: ScriptBodies) {
     this.#scheduler = scheduler;
     this.#batcher = batcher;
     this.#cache = cache;

@@ -14,7 +14,7 @@ import { reasonOf } from '../../errors.js';
 import type { BudgetLimits, Ceiling } from '../../keyspace/execution/budget.js';
 import type { ChangeLog } from '../../keyspace/execution/change-log.js';
 import { Draft, type EarlierEffects } from '../../keyspace/execution/draft.js';
-import { Executor, type BatchOutcome } from '../../keyspace/execution/batch-executor.js';
+import { BatchExecutor, type BatchOutcome } from '../../keyspace/execution/batch-executor.js';
 import type { OverdueKeys } from '../../keyspace/execution/overdue-keys.js';
 import { Recorder } from '../../keyspace/execution/recorder.js';
 import type { FreeSpace } from '../../keyspace/execution/space-check.js';
@@ -194,7 +194,7 @@ export class BatchRunner {
     mode: Scope['mode'],
     freeSpace?: FreeSpace,
     earlier?: EarlierEffects,
-  ): { executor: Executor; draft: Draft } {
+  ): { executor: BatchExecutor; draft: Draft } {
     const { stateMachine, logClock, changeLog, wallMs, logger } = this.#options;
     this.#spareBytesOfExecutor = this.spareBytes;
     this.#configureRecorder();
@@ -203,7 +203,7 @@ export class BatchRunner {
       mode === 'round' ? (this.#buffer ??= new Uint8Array(REDIS_ROUND_BYTES)) : undefined,
       earlier,
     );
-    const executor = new Executor({
+    const executor = new BatchExecutor({
       state: stateMachine.store,
       draft,
       mode,
@@ -226,7 +226,7 @@ export class BatchRunner {
   }
 
   /** Runs the batch, or returns `long` if it must be arranged and offered again. */
-  run(executor: Executor, waiting: WaitingBatch, sinceIdx: number): RunOutcome {
+  run(executor: BatchExecutor, waiting: WaitingBatch, sinceIdx: number): RunOutcome {
     const isTrial = waiting.attempt === undefined;
     if (!isTrial && waiting !== this.#chosen) return { kind: 'long' };
     if (!isTrial) this.#chosen = undefined;
@@ -315,7 +315,7 @@ export class BatchRunner {
     return { kind: 'fixed', workUnits: REDIS_CEILING_FACTOR * workLimit, timeMs, elapsedMs };
   }
 
-  #run(executor: Executor, waiting: WaitingBatch, sinceIdx: number): RunOutcome {
+  #run(executor: BatchExecutor, waiting: WaitingBatch, sinceIdx: number): RunOutcome {
     const { batch, serial, attempt } = waiting;
     const { workLimit } = this.#options;
     const isTrial = attempt === undefined;

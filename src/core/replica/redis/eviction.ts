@@ -12,7 +12,7 @@ import { maxGrowthOf, NativeGrowth } from '../../keyspace/eviction/native-growth
 import { Recency } from '../../keyspace/eviction/recency.js';
 import { RoundEvictor, type Headroom } from '../../keyspace/eviction/round-evictor.js';
 import type { Draft, DraftMark } from '../../keyspace/execution/draft.js';
-import type { Executor } from '../../keyspace/execution/batch-executor.js';
+import type { BatchExecutor } from '../../keyspace/execution/batch-executor.js';
 import { SETTINGS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Operation } from '../../kv/operations/index.js';
 import type { Effect } from '../../kv/redis/effect.js';
@@ -38,7 +38,7 @@ export interface EvictionOptions {
 }
 
 interface Round {
-  readonly executor: Executor;
+  readonly executor: BatchExecutor;
   readonly draft: Draft;
   /** Where the leader's own effects begin. */
   readonly mark: DraftMark;
@@ -153,7 +153,7 @@ export class Eviction {
    * Ends the round with the evictions that no command has caused, and clears the native writes that
    * may follow it. Returns the effects, which are valid until the draft changes.
    */
-  endRound(executor: Executor, draft: Draft, nowMs: number): Uint8Array | undefined {
+  endRound(executor: BatchExecutor, draft: Draft, nowMs: number): Uint8Array | undefined {
     const evictor = this.#evictor;
     if (evictor === undefined) return undefined;
     const mark = draft.mark();

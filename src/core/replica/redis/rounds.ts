@@ -13,7 +13,7 @@
 import { ByteWriter } from '../../codec/byte-writer.js';
 import { takesHeldReply } from '../../keyspace/batch/batch.js';
 import { beginResults, endResults, needsUploadResults } from '../../keyspace/batch/results.js';
-import type { Executed, Executor } from '../../keyspace/execution/batch-executor.js';
+import type { Executed, BatchExecutor } from '../../keyspace/execution/batch-executor.js';
 import type { Capacity } from '../../keyspace/execution/size-limits.js';
 import {
   LARGE_DATA_LEVEL,
@@ -437,7 +437,7 @@ export class Rounds {
   }
 
   /** Every batch gets an entry, even one without effects, so that no duplicate can run (G10). */
-  #execute(executor: Executor, batch: Batch, index: number): Outcome | Refusal | 'wait' {
+  #execute(executor: BatchExecutor, batch: Batch, index: number): Outcome | Refusal | 'wait' {
     const { stateMachine, runner } = this.#options;
     // Only the applied entry may say that a session has expired: this node may be deposed (C2).
     if (!stateMachine.isNextOfSession(batch.command.sessionId, batch.command.sequence)) {

@@ -11,7 +11,7 @@
 import { encodeBatch, type Unit } from '../../keyspace/batch/batch.js';
 import { SWEEP } from '../../keyspace/commands/keys/expiry.js';
 import { countOf, OverdueKeys, type DatabaseKey } from '../../keyspace/execution/overdue-keys.js';
-import { Overlay } from '../../keyspace/execution/redis-overlay.js';
+import { RedisOverlay } from '../../keyspace/execution/redis-overlay.js';
 import { isDue, type Expiry } from '../../kv/model/expiry.js';
 import { NONCE_BYTES } from '../../kv/model/nonce.js';
 import type { ClientCommand, ServerReplyBody } from '../../wire/client-messages.js';
@@ -93,7 +93,7 @@ export class Sweeper {
   /** Forgets the last keys as far as they are gone, and notes the hold if it needs a sweep. */
   #isWaiting(hold: Hold): boolean {
     const { stateMachine, logClock } = this.#options;
-    const overlay = new Overlay(stateMachine.store);
+    const overlay = new RedisOverlay(stateMachine.store);
     const nowMs = Math.min(hold.cutoffMs, logClock.nowMs());
     for (let last = hold.keys.at(-1); last !== undefined; last = hold.keys.at(-1)) {
       const expiry: Expiry = overlay.expiryOf(last.db, last.key);
