@@ -437,7 +437,7 @@ export const MAX_NODE_LOG_BYTES = 16 * MiB;
 
 /**
  * The work that one Redis command, script or EXEC may do without making progress unless `work_limit`
- * is set, and the memory that it may allocate then. A unit of work is 10 to 20 ns of CPU time (G13).
+ * is set, and the memory that it may allocate then. A charge of 1 is 10 to 20 ns of CPU time (G13).
  */
 export const DEFAULT_REDIS_WORK_LIMIT = 50_000_000;
 export const MAX_REDIS_WORK_LIMIT = 200_000_000;
@@ -575,7 +575,7 @@ export const MAX_RECENT_EVENTS = 200;
 export const MAX_COMPILED_SCRIPTS = 4_096;
 /** The memory that compiling may allocate: for one script, and for all that a node keeps. */
 export const MAX_COMPILED_SCRIPT_BYTES = 64 * MiB;
-/** The units of work for compiling one script, which bound the pause of a gateway at SCRIPT LOAD. */
+/** The work of compiling one script, which bounds the pause of a gateway at SCRIPT LOAD. */
 export const MAX_SCRIPT_COMPILATION_WORK = 20_000_000;
 /** Tables in a script's reply may nest this deep. A deeper one becomes an error, as in Redis. */
 export const MAX_SCRIPT_REPLY_DEPTH = 1_000;

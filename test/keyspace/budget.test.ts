@@ -4,16 +4,16 @@ import { describe, expect, test } from 'vitest';
 
 import { LocalRedis } from './local-redis.js';
 
-const WORK_UNITS = 200_000;
+const MAX_WORK = 200_000;
 const NO_PROGRESS = /^-ERR .* units of work while it changes little or nothing/;
 const LARGE = 'x'.repeat(1_000_000);
 
 function redisWithCeiling(): LocalRedis {
   const redis = new LocalRedis();
   redis.limits = {
-    workUnits: WORK_UNITS,
+    maxWork: MAX_WORK,
     memoryBytes: 10_000_000,
-    ceiling: { kind: 'fixed', workUnits: 30 * WORK_UNITS, timeMs: 1_000, elapsedMs: () => 0 },
+    ceiling: { kind: 'fixed', maxWork: 30 * MAX_WORK, timeMs: 1_000, elapsedMs: () => 0 },
   };
   return redis;
 }
@@ -57,7 +57,7 @@ describe('an endless loop', () => {
   ])('ends near the fixed budget if it %s, whatever its arguments', (_, script) => {
     const reply = redisWithCeiling().run('EVAL', script, '0', LARGE);
     expect(reply).toMatch(NO_PROGRESS);
-    expect(Number(/\d+/.exec(reply)![0])).toBeLessThan(1.1 * WORK_UNITS);
+    expect(Number(/\d+/.exec(reply)![0])).toBeLessThan(1.1 * MAX_WORK);
   });
 
   test('ends at the ceiling if it keeps changing data, and leaves nothing', () => {

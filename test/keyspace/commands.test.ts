@@ -73,7 +73,7 @@ describe('a large collection', () => {
     'COPY zset other',
     'ZREMRANGEBYRANK other 0 -1',
   ])('adds nothing to the work of %s', (command) => {
-    redis.limits = { ...limits, workUnits: 2_000 };
+    redis.limits = { ...limits, maxWork: 2_000 };
     expect(redis.run(...command.split(' '))).not.toMatch(/^-/);
   });
 
@@ -90,7 +90,7 @@ describe('a large collection', () => {
     'ZDIFF 2 zset zset',
     'ZREMRANGEBYRANK zset 1 -1',
   ])('counts in the work of %s', (command) => {
-    redis.limits = { ...limits, workUnits: 2_000 };
+    redis.limits = { ...limits, maxWork: 2_000 };
     expect(redis.run(...command.split(' '))).toMatch(BUDGET_ERROR);
   });
 });

@@ -75,7 +75,7 @@ test('a string that is too long for a sparse counter is not edited', () => {
 test('counting and merging are charged', () => {
   const redis = new LocalRedis();
   redis.run('pfadd', 'visitors', ...elements(0, 5_000));
-  redis.limits = { ...redis.limits, workUnits: 100_000 };
+  redis.limits = { ...redis.limits, maxWork: 100_000 };
   const keys = Array.from({ length: 100 }, () => 'visitors');
   for (const name of ['pfcount', 'pfmerge'])
     expect(redis.run(name, ...keys)).toMatch(/units of work/);

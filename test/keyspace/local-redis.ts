@@ -42,7 +42,7 @@ export class LocalRedis {
   protocol: 2 | 3 = 2;
   rights: Rights = ALL_RIGHTS;
   limits: BudgetLimits = {
-    workUnits: DEFAULT_REDIS_WORK_LIMIT,
+    maxWork: DEFAULT_REDIS_WORK_LIMIT,
     memoryBytes: MAX_REDIS_ALLOCATED_BYTES,
   };
   freeSpace: FreeSpace | undefined;

@@ -16,7 +16,7 @@ function names(count: number, length = 0): string[] {
 
 /** Runs the commands `count` times in one EXEC, and returns the start of its reply. */
 function repeat(redis: LocalRedis, count: number, ...commands: string[][]): string {
-  redis.limits = { ...redis.limits, workUnits: 200_000 };
+  redis.limits = { ...redis.limits, maxWork: 200_000 };
   return redis.exec(...Array.from({ length: count }, () => commands).flat()).slice(0, 200);
 }
 

@@ -40,7 +40,7 @@ describe('a script', () => {
     ["pcall(string.rep, 'x', 2^30)", 'allocates more than'],
   ])('changes nothing if it exceeds its budget in %s', (rest, reason) => {
     const redis = new LocalRedis();
-    redis.limits = { ...redis.limits, workUnits: 200_000 };
+    redis.limits = { ...redis.limits, maxWork: 200_000 };
     const reply = redis.run('EVAL', `redis.call('set', 'a', 1) ${rest}`, '0');
     expect(reply).toMatch(new RegExp(`^-ERR .*${reason}.* discarded`));
     expect(redis.run('EVAL', "return redis.call('exists', 'a')", '0')).toBe(':0\r\n');

@@ -124,7 +124,7 @@ describe('a stream', () => {
     (command) => {
       const redis = new LocalRedis();
       redis.run('XADD', 's', '1', ...Array<string>(20_000).fill(''));
-      redis.limits = { ...redis.limits, workUnits: 30_000 };
+      redis.limits = { ...redis.limits, maxWork: 30_000 };
       expect(redis.run(...words(command))).toMatch(/^-ERR/);
     },
   );

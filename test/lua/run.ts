@@ -12,17 +12,17 @@ import {
 export class OverBudget extends Error {}
 
 export class CountingMeter implements Meter {
-  units = 0;
+  work = 0;
   bytes = 0;
 
   constructor(
-    private readonly maxUnits = 10_000_000,
+    private readonly maxWork = 10_000_000,
     private readonly maxBytes = 64 * 2 ** 20,
   ) {}
 
-  charge(units: number): void {
-    checkAmount(units);
-    if ((this.units += units) > this.maxUnits) throw new OverBudget('work');
+  charge(work: number): void {
+    checkAmount(work);
+    if ((this.work += work) > this.maxWork) throw new OverBudget('work');
   }
 
   allocate(bytes: number): void {

@@ -58,10 +58,10 @@ describe('a script', () => {
         globals: { INPUT: input },
         seed: () => 0,
       });
-      return [outcome, meter.units];
+      return [outcome, meter.work];
     });
-    const units = runs[0]![1];
-    expect(runs).toEqual([2, 2, 10].map((value) => [{ kind: 'done', value }, units]));
+    const work = runs[0]![1];
+    expect(runs).toEqual([2, 2, 10].map((value) => [{ kind: 'done', value }, work]));
   });
 
   test('can build a long string by appending to a local variable', () => {

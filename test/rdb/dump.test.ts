@@ -118,14 +118,14 @@ describe('RESTORE', () => {
 describe('the limits on work and memory', () => {
   it('stop a small payload that expands', () => {
     const redis = new LocalRedis();
-    redis.limits = { workUnits: Infinity, memoryBytes: 1_000_000 };
+    redis.limits = { maxWork: Infinity, memoryBytes: 1_000_000 };
     const bomb = sealed(`\x01\x20${compressed(500).repeat(32)}`);
     expect(redis.run('RESTORE', 'k', '0', bomb)).toContain('allocates more than 1000000 bytes');
   });
 
   it('count the fields that the entries of a stream share', () => {
     const redis = new LocalRedis();
-    redis.limits = { workUnits: Infinity, memoryBytes: 1_000_000 };
+    redis.limits = { maxWork: Infinity, memoryBytes: 1_000_000 };
     const entries = Array.from({ length: 50 }, (_, at) => [2, at + 1, 0, 'v', 4]).flat();
     const node = encodeListpack([50, 0, 1, 'f'.repeat(50_000), 0, ...entries]);
     const stream = `\x0f\x01\x10${'\0'.repeat(16)}${encodeString(node)}\x32\x32\x00\x00`;
@@ -136,7 +136,7 @@ describe('the limits on work and memory', () => {
     const redis = new LocalRedis();
     redis.run('RPUSH', 'list', ...Array.from({ length: 5_000 }, String));
     const payload = dump(redis, 'list');
-    redis.limits = { workUnits: 20_000, memoryBytes: Infinity };
+    redis.limits = { maxWork: 20_000, memoryBytes: Infinity };
     expect(redis.run('DUMP', 'list')).toContain('needs more than 20000 units of work');
     expect(redis.run('RESTORE', 'k', '0', payload)).toContain('needs more than 20000 units');
   });

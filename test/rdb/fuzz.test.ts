@@ -18,7 +18,7 @@ import { fileOf, fixture, fixtureNames, importFile } from './local-files.js';
 const RUNS = { numRuns: sweep({ part: 500, whole: 50_000 }) };
 const TIMEOUT = { timeout: 600_000 };
 /** LZF expands its input at most 88 times, and an element of a few bytes becomes an object. */
-const UNITS_PER_BYTE = 2_000;
+const WORK_PER_BYTE = 2_000;
 const MEMORY_PER_BYTE = 5_000;
 /** A few passes over a small file, with buffers of a fixed size. */
 const READ_BYTES = 2 ** 20;
@@ -65,7 +65,7 @@ it('RESTORE of any value stays within its caps, and stores what DUMP can write',
   const outcomes = new Set<string>();
   const property = fc.property(mutated, ({ bytes }) => {
     const size = bytes.length + 10;
-    redis.limits = { workUnits: UNITS_PER_BYTE * size, memoryBytes: MEMORY_PER_BYTE * size };
+    redis.limits = { maxWork: WORK_PER_BYTE * size, memoryBytes: MEMORY_PER_BYTE * size };
     const reply = redis.run('RESTORE', 'k', '0', sealPayload(bytes, UNMETERED), 'REPLACE');
     const outcome = /^(?:\+OK|-ERR Bad data format|-ERR the value cannot be restored)/.exec(reply);
     expect(outcome, reply).not.toBeNull();

@@ -9,7 +9,7 @@ import type { ReplicaNode } from '../support/replica-world.js';
 import { RedisWorld, type Line } from './redis-world.js';
 
 export interface Cost {
-  readonly units: number;
+  readonly work: number;
   /** The virtual time of the whole command. */
   readonly ms?: number;
   /** Whether each step changes enough data to earn its work. */
@@ -18,7 +18,7 @@ export interface Cost {
   readonly user?: number;
 }
 
-const STEP_UNITS = 100_000;
+const STEP_WORK = 100_000;
 
 /** Returns a unit with this cost, whose reply is its name. */
 export function costly(name: string, cost: Cost): Unit {
@@ -30,7 +30,7 @@ export class CostlyWorld extends RedisWorld {
   /** The names of the costly commands that have run to their end, in order. */
   readonly finished: string[] = [];
   /** The work of all attempts. */
-  usedUnits = 0;
+  usedWork = 0;
 
   constructor(...args: ConstructorParameters<typeof RedisWorld>) {
     super(...args);
@@ -38,16 +38,16 @@ export class CostlyWorld extends RedisWorld {
       const spy = vi.spyOn(findCommand(command)!, 'run').mockImplementation((args, context) => {
         const {
           name,
-          units,
+          work,
           ms = 0,
           makesProgress,
         } = JSON.parse(args.next()) as Cost & { name: string };
-        for (let done = 0; done < units; done += STEP_UNITS) {
+        for (let done = 0; done < work; done += STEP_WORK) {
           if (makesProgress === true)
             for (let at = 0; at < 25; at++) context.db.set('progress', '');
-          context.charge(STEP_UNITS);
-          this.usedUnits += STEP_UNITS;
-          this.scheduler.advance((ms * STEP_UNITS) / units);
+          context.charge(STEP_WORK);
+          this.usedWork += STEP_WORK;
+          this.scheduler.advance((ms * STEP_WORK) / work);
         }
         this.finished.push(name);
         return name;

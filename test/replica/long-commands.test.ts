@@ -10,9 +10,9 @@ import { costly, CostlyWorld, type Cost } from './costly-world.js';
 import { batchOf, repliesOf } from './redis-world.js';
 
 const LIMIT = DEFAULT_REDIS_WORK_LIMIT;
-const LONG: Cost = { units: LIMIT / 10, ms: 100 };
-const BACKLOG: Cost = { units: 2 * LIMIT, ms: 12_000, makesProgress: true };
-const ENDLESS: Cost = { units: 100 * LIMIT, ms: 1_000_000 };
+const LONG: Cost = { work: LIMIT / 10, ms: 100 };
+const BACKLOG: Cost = { work: 2 * LIMIT, ms: 12_000, makesProgress: true };
+const ENDLESS: Cost = { work: 100 * LIMIT, ms: 1_000_000 };
 
 const replyOf = (world: CostlyWorld, cost: Cost) => repliesOf(world.write(costly('done', cost)))[0];
 const leadersOf = (world: CostlyWorld) =>
@@ -22,14 +22,14 @@ describe('the budget of a command (G13)', () => {
   it('grows with its progress, and little of its work is done twice', () => {
     const world = new CostlyWorld();
     expect(replyOf(world, BACKLOG)).toContain('done');
-    expect(world.usedUnits).toBeLessThan(BACKLOG.units + LIMIT / 3);
+    expect(world.usedWork).toBeLessThan(BACKLOG.work + LIMIT / 3);
     expect(world.notices).toEqual([5_000, 0, REDIS_CEILING_MS + 5_000, 0]);
   });
 
   it('does not grow for a loop that changes nothing, which costs its user no later progress', () => {
     const world = new CostlyWorld();
     expect(replyOf(world, ENDLESS)).toMatch(/changes little or nothing.*work_limit/);
-    expect(world.usedUnits).toBeLessThan(1.1 * LIMIT);
+    expect(world.usedWork).toBeLessThan(1.1 * LIMIT);
     expect(replyOf(world, BACKLOG)).toContain('done');
   });
 
@@ -122,7 +122,7 @@ describe('a busy notice (G27)', () => {
     const sessions = Array.from({ length: 100 }, () => world.newSession());
     leader.disk.isFast = false;
     const fromMs = scheduler.nowMs();
-    const script = costly('script', { units: LONG.units });
+    const script = costly('script', { work: LONG.work });
     for (const session of sessions) world.send(leader, session, 1, script);
     world.until(() => world.followers(leader).some((it) => it.omniPaxos.status().isServing));
     expect(world.finished.length).toBeGreaterThan(10);
@@ -179,7 +179,7 @@ describe('the order of users (G28)', () => {
     const world = new CostlyWorld();
     const { leader } = world;
     const sessions = [world.newSession(), world.newSession()];
-    const batch = batchOf([costly('slow', { units: LONG.units, ms: 4_000 })]);
+    const batch = batchOf([costly('slow', { work: LONG.work, ms: 4_000 })]);
     const ids = sessions.map((id) => leader.request(id, 1, { kind: 'redis', batch }, 4_000));
     for (const id of ids) expect(repliesOf(world.results(leader, id))[0]).toContain('slow');
   });

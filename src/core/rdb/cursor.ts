@@ -19,7 +19,7 @@ export interface Oversized {
 }
 
 const WINDOW_BYTES = 64 * 1_024;
-const READ_UNITS = 1;
+const READ_WORK = 1;
 const FIRST_SPECIAL = 0xc0;
 const COMPRESSED = 0xc3;
 const SCRATCH = new DataView(new ArrayBuffer(8));
@@ -50,7 +50,7 @@ export class Cursor {
 
   skip(sizeBytes: number): void {
     check(sizeBytes <= this.remainingBytes, ENDS_EARLY);
-    this.meter.charge(READ_UNITS);
+    this.meter.charge(READ_WORK);
     this.position += sizeBytes;
   }
 
@@ -118,7 +118,7 @@ export class Cursor {
     const first = this.u8();
     const bytes =
       first >= FIRST_SPECIAL ? this.#special(first, maxBytes) : this.#plain(first, maxBytes);
-    this.meter.charge(10 * READ_UNITS);
+    this.meter.charge(10 * READ_WORK);
     if (typeof bytes === 'string') return new Cursor(arrayOfBytes(bytes), this.meter);
     return bytes instanceof Uint8Array ? new Cursor(bytes, this.meter) : bytes;
   }
@@ -140,7 +140,7 @@ export class Cursor {
     const sizeBytes = this.length();
     if (sizeBytes > maxBytes) return this.#oversized(sizeBytes, storedBytes);
     check(storedBytes <= 2 * sizeBytes, 'a compressed string is too long');
-    this.meter.charge(20 * READ_UNITS);
+    this.meter.charge(20 * READ_WORK);
     return decompress(this.#view(storedBytes), sizeBytes, this.meter);
   }
 

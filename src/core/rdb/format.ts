@@ -69,9 +69,9 @@ export class MalformedError extends Error {}
 /** The bytes may be valid, but use an encoding whose length this reader cannot determine. */
 export class UnknownEncodingError extends Error {}
 
-/** Counts work in units of 10 to 20 ns, and memory. A method may throw to stop the caller. */
+/** Counts work, where 1 stands for 10 to 20 ns, and memory. A method may throw to stop the caller. */
 export interface Meter {
-  charge(units: number): void;
+  charge(work: number): void;
   allocate(bytes: number): void;
 }
 

@@ -23,7 +23,7 @@ const END = 0xff;
 /** A header has this count if the real one does not fit 16 bits. */
 const UNKNOWN_COUNT = 0xffff;
 const LISTPACK_HEADER_BYTES = 6;
-const ELEMENT_UNITS = 4;
+const ELEMENT_WORK = 4;
 
 /** Redis has used listpacks for streams since version 5, and for the other types since 7. */
 export function* listpack(cursor: Cursor): Elements {
@@ -34,7 +34,7 @@ export function* listpack(cursor: Cursor): Elements {
     const from = cursor.position - 1;
     const element = listpackElement(cursor, first);
     skipBackLength(cursor, cursor.position - from);
-    cursor.meter.charge(ELEMENT_UNITS);
+    cursor.meter.charge(ELEMENT_WORK);
     yield element;
   }
   checkEnd(cursor, count, found);
@@ -66,7 +66,7 @@ export function* ziplist(cursor: Cursor): Elements {
   // Each element begins with the size of the previous one.
   for (let first = cursor.u8(); first !== END; first = cursor.u8(), found++) {
     if (first === 0xfe) cursor.skip(4);
-    cursor.meter.charge(ELEMENT_UNITS);
+    cursor.meter.charge(ELEMENT_WORK);
     yield ziplistElement(cursor, cursor.u8());
   }
   checkEnd(cursor, count, found);
@@ -91,7 +91,7 @@ export function* intset(cursor: Cursor): Elements {
   const isValid = [2, 4, 8].includes(widthBytes) && sizeBytes === cursor.remainingBytes;
   check(isValid, 'an intset has a wrong size');
   while (cursor.remainingBytes > 0) {
-    cursor.meter.charge(ELEMENT_UNITS);
+    cursor.meter.charge(ELEMENT_WORK);
     yield widthBytes === 8 ? cursor.int64() : cursor.int(widthBytes);
   }
 }
@@ -101,7 +101,7 @@ export function* zipmap(cursor: Cursor): Elements {
   const sizeOf = (first: number): number => (first < 0xfe ? first : cursor.uint(4));
   cursor.skip(1);
   for (let first = cursor.u8(); first !== END; first = cursor.u8()) {
-    cursor.meter.charge(2 * ELEMENT_UNITS);
+    cursor.meter.charge(2 * ELEMENT_WORK);
     yield cursor.raw(sizeOf(first));
     const sizeBytes = sizeOf(cursor.u8());
     const unusedBytes = cursor.u8();

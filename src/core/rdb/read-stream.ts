@@ -22,10 +22,10 @@ import type { ValueInput } from './value-input.js';
 type Edits = Generator<StreamEdit, void>;
 type Delivery = Pick<Pending, 'deliveredMs' | 'deliveryCount'>;
 
-const ENTRY_UNITS = 60;
-const ITEM_UNITS = 4;
+const ENTRY_WORK = 60;
+const ITEM_WORK = 4;
 const ITEM_BYTES = 48;
-const PENDING_UNITS = 20;
+const PENDING_WORK = 20;
 const PENDING_BYTES = 128;
 /** Redis lists a released entry under this consumer too. In omnikv, every entry needs an owner. */
 const NO_CONSUMER = '';
@@ -83,7 +83,7 @@ function* readNode(input: ValueInput): Generator<readonly [StreamId, StreamEntry
   const fields = readItems(input, elements, Number(nextInteger(elements)));
   nextInteger(elements);
   for (let left = storedCount; left > 0; left--) {
-    input.cursor.meter.charge(ENTRY_UNITS);
+    input.cursor.meter.charge(ENTRY_WORK);
     const flags = Number(nextInteger(elements));
     const id = idOf(add(baseMs), add(baseSequence));
     const items =
@@ -96,7 +96,7 @@ function* readNode(input: ValueInput): Generator<readonly [StreamId, StreamEntry
     check(items.length > 0, 'an entry of a stream has no fields');
     // Shared fields and compression let a few bytes stand for a large entry.
     const sizeBytes = items.reduce((sum, { length }) => sum + length, 0);
-    input.cursor.meter.charge(ITEM_UNITS * items.length);
+    input.cursor.meter.charge(ITEM_WORK * items.length);
     input.cursor.meter.allocate(sizeBytes);
     const entry = packEntry(id, items);
     input.limit('an entry', entry.length, MAX_STREAM_ENTRY_BYTES);
@@ -157,7 +157,7 @@ function* readGroup(input: ValueInput, version: number, groups: Set<ByteString>)
 function readDeliveries(cursor: Cursor): Map<StreamId, Delivery> {
   const deliveries = new Map<StreamId, Delivery>();
   for (let left = cursor.length(); left > 0; left--) {
-    cursor.meter.charge(PENDING_UNITS);
+    cursor.meter.charge(PENDING_WORK);
     cursor.meter.allocate(PENDING_BYTES);
     const id = cursor.raw(ID_BYTES);
     check(id !== MIN_ID && !deliveries.has(id), 'a pending entry has an invalid id');
@@ -185,7 +185,7 @@ function skipProducers(input: ValueInput): void {
 }
 
 function readId(cursor: Cursor): StreamId {
-  cursor.meter.charge(PENDING_UNITS);
+  cursor.meter.charge(PENDING_WORK);
   return idOf(cursor.exactLength(), cursor.exactLength());
 }
 

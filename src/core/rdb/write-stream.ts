@@ -23,9 +23,9 @@ interface GroupRecords {
 /** These are Redis's own defaults. */
 const NODE_ENTRIES = 100;
 const NODE_BYTES = 4_096;
-const EDIT_UNITS = 80;
+const EDIT_WORK = 80;
 const EDIT_BYTES = 128;
-const ITEM_UNITS = 15;
+const ITEM_WORK = 15;
 const UNKNOWN_COUNT = 2n ** 64n - 1n;
 
 /** Takes the edits in the order of `Stream.rebuild`. The groups are held until the end. */
@@ -47,7 +47,7 @@ export class StreamWriter {
   }
 
   add(edit: StreamEdit): void {
-    this.#meter.charge(EDIT_UNITS);
+    this.#meter.charge(EDIT_WORK);
     this.#meter.allocate(EDIT_BYTES);
     switch (edit.kind) {
       case 'groupPut':
@@ -125,7 +125,7 @@ function elementsOf(entries: readonly StreamEntry[], meter: Meter): readonly Ele
   for (const entry of entries) {
     const [ms, sequence] = halvesOf(entry);
     const items = itemsOfEntry(entry);
-    meter.charge(ITEM_UNITS * items.length);
+    meter.charge(ITEM_WORK * items.length);
     const isSame =
       items.length === 2 * fields.length && fields.every((field, at) => field === items[2 * at]);
     const from = elements.length;

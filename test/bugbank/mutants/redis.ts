@@ -132,7 +132,9 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     id: 99,
     title: "a round edits the leader's own collection instead of a fork",
     takenFrom: 'rule G11',
-    edits: [{ file: `${EXECUTION}/redis-overlay.ts`, find: 'shared?.fork() ??', replace: 'shared ??' }],
+    edits: [
+      { file: `${EXECUTION}/redis-overlay.ts`, find: 'shared?.fork() ??', replace: 'shared ??' },
+    ],
     firstSeed,
     async kill(load) {
       const { redis } = await localOf(load);
@@ -185,14 +187,14 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${EXECUTION}/batch-executor.ts`,
-        find: 'this.#usedUnits += REPLAY_UNITS * draft.rewind(mark);',
+        find: 'this.#usedWork += REPLAY_WORK * draft.rewind(mark);',
         replace: '',
       },
     ],
     firstSeed,
     async kill(load) {
       const { redis } = await localOf(load);
-      redis.limits = { ...redis.limits, workUnits: 50_000 };
+      redis.limits = { ...redis.limits, maxWork: 50_000 };
       assert.match(
         redis.run('EVAL', "redis.call('INCR', 'n') while true do end", '0'),
         /work_limit/,

@@ -7,7 +7,7 @@ import { readCommand, writeCommand, type Command, type Context } from '../model/
 import { CommandError, wrongArity } from '../model/errors.js';
 import { OK, type Reply } from '../model/reply.js';
 import { addFloats, addIntegers, exactIntegerOf, longDoubleOf } from './common/arithmetic.js';
-import { lookupUnits } from './common/costs.js';
+import { lookupWork } from './common/costs.js';
 import { flattened, mapped, pairsReply } from './common/elements.js';
 import { notifyRemoval } from './common/events.js';
 import { pickMany, pickOne, sampleOf } from './common/sampling.js';
@@ -62,7 +62,7 @@ function lookUp(
   hash: Hash | undefined,
   field: ByteString,
 ): ByteString | undefined {
-  context.charge(lookupUnits(field, hash?.size));
+  context.charge(lookupWork(field, hash?.size));
   return hash?.get(field);
 }
 

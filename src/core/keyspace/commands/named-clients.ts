@@ -29,7 +29,7 @@ export const LIST_CLIENTS = 'omnikv.clients';
 export const MAX_NAMED_CLIENT_BYTES = 8 * 1_024 * 1_024;
 const GATEWAY_ID = /^[\da-f]{24}$/;
 const KEY = /^clients (\S+) (.*)$/s;
-const CLIENT_UNITS = 30;
+const CLIENT_WORK = 30;
 
 function record(args: ArgumentCursor, context: Context): Reply {
   const gateway = args.next();
@@ -65,7 +65,7 @@ function list(args: ArgumentCursor, context: Context): Reply {
     const [, gateway, prefix = ''] = KEY.exec(key) ?? [];
     if (gateway === ownGateway || (user === 0 && !prefix.startsWith(rights.prefix))) continue;
     for (const [field, value] of db.collection(key, 'hash')?.entries() ?? []) {
-      context.charge(CLIENT_UNITS + (value.length >> 4));
+      context.charge(CLIENT_WORK + (value.length >> 4));
       const [owner, id] = field.split(' ');
       if (user !== 0 && Number(owner) !== user) continue;
       context.allocate(value.length);

@@ -12,17 +12,17 @@ import { MAX_GATEWAY_MATCH_WORK } from '../../limits.js';
 import type { Context } from '../model/command.js';
 import { Glob } from '../model/glob.js';
 
-const PUBLISHER_UNITS = 512;
-const VISIT_UNITS = 10;
+const PUBLISHER_WORK = 512;
+const VISIT_WORK = 10;
 /** About a third of the leader's time. */
-const UNITS_PER_MS = 20_000;
+const WORK_PER_MS = 20_000;
 /** Longer patterns are matched last, so that they cannot keep the ordinary ones from counting. */
 const SHORT_PATTERN_BYTES = 128;
 
 const EXHAUSTED = new Error('the reserve of work is used up');
 
 interface Reserve {
-  units: number;
+  work: number;
   refilledAtMs: number;
 }
 
@@ -35,11 +35,11 @@ export function countPatternSubscribers(
 ): number {
   if (records.length === 0) return 0;
   const reserve = reserveOf(context);
-  const maxUnits = PUBLISHER_UNITS + reserve.units;
-  let usedUnits = 0;
+  const maxWork = PUBLISHER_WORK + reserve.work;
+  let usedWork = 0;
   const meter = {
-    charge(units: number): void {
-      if ((usedUnits += units) > maxUnits) throw EXHAUSTED;
+    charge(work: number): void {
+      if ((usedWork += work) > maxWork) throw EXHAUSTED;
     },
   };
   let count = 0;
@@ -50,7 +50,7 @@ export function countPatternSubscribers(
     const long: (readonly [ByteString, ByteString])[] = [];
     for (const record of records) {
       for (const entry of record.entries()) {
-        meter.charge(VISIT_UNITS);
+        meter.charge(VISIT_WORK);
         if (entry[0].length > SHORT_PATTERN_BYTES) long.push(entry);
         else add(entry);
       }
@@ -63,15 +63,15 @@ export function countPatternSubscribers(
   } catch (error) {
     if (error !== EXHAUSTED) throw error;
   }
-  reserve.units = Math.max(0, Math.min(reserve.units, maxUnits - usedUnits));
-  context.charge(Math.min(usedUnits, PUBLISHER_UNITS));
+  reserve.work = Math.max(0, Math.min(reserve.work, maxWork - usedWork));
+  context.charge(Math.min(usedWork, PUBLISHER_WORK));
   return count;
 }
 
 function reserveOf({ node, wallMs }: Context): Reserve {
-  const reserve = RESERVES.get(node) ?? { units: MAX_GATEWAY_MATCH_WORK, refilledAtMs: wallMs };
-  const refilled = reserve.units + UNITS_PER_MS * Math.max(0, wallMs - reserve.refilledAtMs);
-  reserve.units = Math.min(refilled, MAX_GATEWAY_MATCH_WORK);
+  const reserve = RESERVES.get(node) ?? { work: MAX_GATEWAY_MATCH_WORK, refilledAtMs: wallMs };
+  const refilled = reserve.work + WORK_PER_MS * Math.max(0, wallMs - reserve.refilledAtMs);
+  reserve.work = Math.min(refilled, MAX_GATEWAY_MATCH_WORK);
   reserve.refilledAtMs = wallMs;
   RESERVES.set(node, reserve);
   return reserve;

@@ -48,7 +48,7 @@ const KEYS = POOL_NAMES.flatMap((pool) => [`scripts ${pool} young`, `scripts ${p
 const FLUSHES = 'scripts flushes';
 /** The length of `SHA1 PIECE `. */
 const OWNER_OFFSET = 43;
-const FIELD_UNITS = 20;
+const FIELD_WORK = 20;
 
 export type ScriptPool = (typeof POOL_NAMES)[number];
 
@@ -99,7 +99,7 @@ function flush(_args: ArgumentCursor, context: Context): Reply {
   const owner = ownerOf(context);
   for (const key of KEYS) {
     const hash = hashAt(key, context);
-    context.charge(FIELD_UNITS * (hash?.size ?? 0));
+    context.charge(FIELD_WORK * (hash?.size ?? 0));
     const own = [...(hash?.entries() ?? [])].filter(
       ([field]) => field.slice(OWNER_OFFSET) === owner,
     );
@@ -112,7 +112,7 @@ function flush(_args: ArgumentCursor, context: Context): Reply {
 
 function has(args: ArgumentCursor, context: Context): Reply {
   const generations = generationsOf(context);
-  context.charge(FIELD_UNITS * KEYS.length * args.left);
+  context.charge(FIELD_WORK * KEYS.length * args.left);
   const fields = args.rest().map((sha1) => fieldOf(sha1, 0, context));
   return fields
     .map((field) => Number(generations.some((hash) => hash.get(field) !== undefined)))

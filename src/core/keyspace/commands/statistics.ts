@@ -25,8 +25,8 @@ export const GET_SLOW_LOG_SETTING = 'omnikv.getslowlog';
 export const SET_SLOW_LOG_SETTING = 'omnikv.setslowlog';
 
 const DEFAULT_COUNT = 10;
-const ENTRY_UNITS = 5;
-const LISTED_ENTRY_UNITS = 200;
+const ENTRY_WORK = 5;
+const LISTED_ENTRY_WORK = 200;
 /** The leader does not know the connection of a command. Redis writes an unknown address like this. */
 const UNKNOWN_ADDRESS = '?:0';
 const HELP = [
@@ -44,7 +44,7 @@ function slowLog(args: ArgumentCursor, context: Context): Reply {
   const option = subcommand.toLowerCase();
   if (option === 'help') return HELP.map((text) => ({ kind: 'status', text }));
   log.trim(Number(context.setting(MAX_LENGTH.name) ?? MAX_LENGTH.preset));
-  context.charge(ENTRY_UNITS * log.length);
+  context.charge(ENTRY_WORK * log.length);
   if (option === 'reset') {
     log.reset(context);
     return OK;
@@ -60,7 +60,7 @@ function slowLog(args: ArgumentCursor, context: Context): Reply {
     ? integerFrom(-1, args.next(), 'ERR count should be greater than or equal to -1')
     : DEFAULT_COUNT;
   const listed = count < 0 ? entries : entries.slice(0, count);
-  context.charge(LISTED_ENTRY_UNITS * listed.length);
+  context.charge(LISTED_ENTRY_WORK * listed.length);
   return listed.map(describe);
 }
 
@@ -88,7 +88,7 @@ function lookupCounts(_args: ArgumentCursor, context: Context): Reply {
 
 function callCounts(_args: ArgumentCursor, context: Context): Reply {
   const counts = countersOf(context).commands.used();
-  context.charge(LISTED_ENTRY_UNITS * counts.length);
+  context.charge(LISTED_ENTRY_WORK * counts.length);
   return counts
     .map(([name, { calls, durationMs, failedCalls }]) => {
       return `${name} ${calls} ${Math.round(durationMs * 1_000)} ${failedCalls}\n`;

@@ -46,9 +46,9 @@ export interface VictimsOptions {
 
 /** Redis takes 5 samples, but also remembers the best ones of earlier choices. */
 const SAMPLE_COUNT = 16;
-const SAMPLE_UNITS = 25;
-const LOOKUP_UNITS = 40;
-const BYTES_PER_UNIT = 32;
+const SAMPLE_WORK = 25;
+const LOOKUP_WORK = 40;
+const BYTES_PER_WORK = 32;
 /** A search for keys on the heap ends after this many that are not. */
 const MAX_OFF_HEAP_KEYS = 4_096;
 
@@ -91,7 +91,7 @@ export class Victims {
     const order = orderOf(pick(sources, context.random()).policy);
     const rivals = sources.filter(({ policy }) => orderOf(policy) === order);
     const samples: { source: Source; key: ByteString; rank: number }[] = [];
-    this.#chargeForVictim(SAMPLE_COUNT * SAMPLE_UNITS);
+    this.#chargeForVictim(SAMPLE_COUNT * SAMPLE_WORK);
     for (let count = 0; count < SAMPLE_COUNT; count++) {
       const source = rivals.length === 1 ? rivals[0]! : pick(rivals, context.random());
       const [{ pool }, random] = [source, context.random()];
@@ -149,7 +149,7 @@ export class Victims {
   /** A pool shows the applied state, so the key may have gone or lost its TTL in this round. */
   #examine(db: number, key: ByteString): Victim | undefined {
     const { context, policies, keptKeys } = this.#options;
-    this.#chargeForVictim(LOOKUP_UNITS);
+    this.#chargeForVictim(LOOKUP_WORK);
     if (keptKeys.has(key) || this.#chosen[db]?.has(key) === true) return undefined;
     const entry = context.overlay.find(db, key);
     if (entry === undefined) return undefined;
@@ -161,15 +161,15 @@ export class Victims {
     }
     const sizeBytes = usageIn(db, key, value);
     // Reading a native value converts it.
-    this.#chargeForVictim(Math.floor(sizeBytes / BYTES_PER_UNIT));
+    this.#chargeForVictim(Math.floor(sizeBytes / BYTES_PER_WORK));
     const heapBytes = nativeHeapBytesOf(key, value);
     return { db, key, expiry, sizeBytes, memoryBytes: sizeBytes, heapBytes };
   }
 
   /** The search is bounded by the size of the write, so it must not use up the command's budget. */
-  #chargeForVictim(units: number): void {
-    this.#options.context.earn(units);
-    this.#options.context.charge(units);
+  #chargeForVictim(work: number): void {
+    this.#options.context.earn(work);
+    this.#options.context.charge(work);
   }
 }
 

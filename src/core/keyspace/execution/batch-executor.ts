@@ -55,7 +55,7 @@ export interface BatchOptions {
   /** `limits` is only a short trial, and a unit that needs more work runs again with its full budget. */
   readonly isTrial: boolean;
   /** Reports the work of each unit, even of one that is discarded or delayed. */
-  readonly onWork?: (user: number, units: number, isDiscarded: boolean) => void;
+  readonly onWork?: (user: number, work: number, isDiscarded: boolean) => void;
 }
 
 export interface Executed {
@@ -87,8 +87,8 @@ type UnitOutcome = UnitResult | Rest | { readonly kind: Stop | Delay };
 /** A shared buffer for results. This is safe, as batches run synchronously and are not nested. */
 const scratch = new Uint8Array(32 * 1_024);
 
-const UNIT_UNITS = 20;
-const REPLAY_UNITS = 40;
+const WORK_PER_UNIT = 20;
+const REPLAY_WORK = 40;
 /** A lone read with a larger reply is encoded while it is sent, so that no copy of it is held. */
 const MAX_ENCODED_READ_BYTES = 256 * 1_024;
 /** The most common reply is not encoded again. */
@@ -106,7 +106,7 @@ const OWN_UNIT: Unit = {
 
 export class BatchExecutor {
   readonly #options: BatchExecutorOptions;
-  #usedUnits = 0;
+  #usedWork = 0;
   #resultBytes = 0;
 
   constructor(options: BatchExecutorOptions) {
@@ -117,7 +117,7 @@ export class BatchExecutor {
   get isFull(): boolean {
     if (this.#options.freeSpace?.evictor?.isSpent === true) return true;
     const sizeBytes = this.#options.draft.sizeBytes + this.#resultBytes;
-    return this.#usedUnits >= REDIS_ROUND_WORK || sizeBytes >= REDIS_ROUND_BYTES;
+    return this.#usedWork >= REDIS_ROUND_WORK || sizeBytes >= REDIS_ROUND_BYTES;
   }
 
   /**
@@ -143,7 +143,7 @@ export class BatchExecutor {
     const { draft, onBug } = this.#options;
     const mark = draft.mark();
     try {
-      const budget = new Budget({ workUnits: Infinity, memoryBytes: Infinity });
+      const budget = new Budget({ maxWork: Infinity, memoryBytes: Infinity });
       const result = work(new UnitContext(this.#options, OWN_UNIT, ALL_RIGHTS, budget));
       if (draft.sizeBytes - entryMark.sizeBytes <= MAX_REDIS_UNIT_BYTES) return result;
     } catch (error) {
@@ -196,7 +196,7 @@ export class BatchExecutor {
     { rightsOf, limits, isTrial, onWork }: BatchOptions,
     reads: ScriptReads | undefined,
   ): UnitOutcome {
-    this.#usedUnits += UNIT_UNITS;
+    this.#usedWork += WORK_PER_UNIT;
     if (unit.commands.length === 0 && !unit.isTransaction) return DROPPED;
     const rights = rightsOf(unit.user);
     if (rights === undefined) return { kind: 'discarded', error: 'NOPERM this user was revoked' };
@@ -214,15 +214,15 @@ export class BatchExecutor {
       recorder?.finish(result, rights);
       return result;
     } catch (error) {
-      this.#usedUnits += REPLAY_UNITS * draft.rewind(mark);
+      this.#usedWork += REPLAY_WORK * draft.rewind(mark);
       const outcome = this.#outcomeOf(error, isTrial);
       isDiscarded = outcome.kind === 'discarded';
       if (outcome.kind === 'discarded') recorder?.finish(outcome, rights);
       else recorder?.abandon();
       return outcome;
     } finally {
-      this.#usedUnits += budget.usedUnits;
-      onWork?.(unit.user, UNIT_UNITS + budget.usedUnits, isDiscarded);
+      this.#usedWork += budget.usedWork;
+      onWork?.(unit.user, WORK_PER_UNIT + budget.usedWork, isDiscarded);
     }
   }
 

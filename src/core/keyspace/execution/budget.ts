@@ -11,7 +11,7 @@ import { DiscardError } from '../model/errors.js';
 
 export interface BudgetLimits {
   /** What a unit may use without making progress. */
-  readonly workUnits: number;
+  readonly maxWork: number;
   readonly memoryBytes: number;
   /** Without a ceiling, progress earns no work. */
   readonly ceiling?: Ceiling | undefined;
@@ -26,30 +26,30 @@ export type Ceiling =
   | { readonly kind: 'lowered' }
   | {
       readonly kind: 'fixed';
-      readonly workUnits: number;
+      readonly maxWork: number;
       readonly timeMs: number;
       readonly elapsedMs: () => number;
     };
 
-/** BullMQ's scripts use up to about 1,300 units for each job that they remove. */
-const UNITS_PER_CHANGE = 4_000;
-const UNITS_PER_CHANGED_BYTE = 2;
-const BYTES_PER_EARNED_UNIT = 2;
+/** BullMQ's scripts are charged up to about 1,300 for each job that they remove. */
+const WORK_PER_CHANGE = 4_000;
+const WORK_PER_CHANGED_BYTE = 2;
+const BYTES_PER_EARNED_WORK = 2;
 /** The memory of an effect and of its slot in the overlay, besides its encoding. */
 const CHANGE_BYTES = 200;
 
 /** A value of this size earns work for the steps that handle it whole, such as `cjson.decode`. */
 const LARGE_VALUE_BYTES = 256 * 1_024;
-const UNITS_PER_LARGE_BYTE = 2;
+const WORK_PER_LARGE_BYTE = 2;
 /** No step on a large value costs less, and hardly any other step costs as much. */
-const LARGE_STEP_UNITS = LARGE_VALUE_BYTES / 32;
+const LARGE_STEP_WORK = LARGE_VALUE_BYTES / 32;
 /** This covers the largest arguments or the largest replies. */
-const MAX_LARGE_VALUE_UNITS = UNITS_PER_LARGE_BYTE * 256 * 1_024 * 1_024;
+const MAX_LARGE_VALUE_WORK = WORK_PER_LARGE_BYTE * 256 * 1_024 * 1_024;
 
 /** The share of the fixed budget that a unit uses, and earns, before a `deferred` ceiling stops it. */
 const DEFERRAL_SHARE = 1 / 4;
 /** The limits are compared, and the clock is read, at least this often. */
-const CHECK_UNITS = 250_000;
+const CHECK_WORK = 250_000;
 
 const SUBJECT = 'ERR the command, script or transaction';
 const RAISE_LIMIT = 'raise work_limit under [redis] in the configuration of every node';
@@ -61,34 +61,34 @@ export class NeedsCeiling extends Error {}
 
 export class Budget implements Meter {
   readonly #limits: BudgetLimits;
-  #usedUnits = 0;
-  /** The limits need no check until `#usedUnits` exceeds this. */
-  #checkAtUnits = 0;
-  #earnedUnits = 0;
+  #usedWork = 0;
+  /** The limits need no check until `#usedWork` exceeds this. */
+  #checkAtWork = 0;
+  #earnedWork = 0;
   /** What large values have earned in all, and how much of that is left for large steps. */
-  #largeValueUnits = 0;
-  #largeStepUnits = 0;
+  #largeValueWork = 0;
+  #largeStepWork = 0;
   #usedBytes = 0;
   #checkAtBytes = 0;
 
   constructor(limits: BudgetLimits) {
     this.#limits = limits;
-    this.#checkAtUnits = Math.min(limits.workUnits, CHECK_UNITS);
+    this.#checkAtWork = Math.min(limits.maxWork, CHECK_WORK);
     this.#checkAtBytes = Math.min(limits.memoryBytes, limits.spareBytes ?? Infinity);
   }
 
-  get usedUnits(): number {
-    return this.#usedUnits;
+  get usedWork(): number {
+    return this.#usedWork;
   }
 
   /** Whether the unit has used more than the work that needs no progress. */
   get isBeyondFixedBudget(): boolean {
-    return this.#usedUnits > this.#limits.workUnits;
+    return this.#usedWork > this.#limits.maxWork;
   }
 
-  charge(units: number): void {
-    if (units >= LARGE_STEP_UNITS) this.#earnForLargeStep(units);
-    if ((this.#usedUnits += units) > this.#checkAtUnits) this.#checkWork();
+  charge(work: number): void {
+    if (work >= LARGE_STEP_WORK) this.#earnForLargeStep(work);
+    if ((this.#usedWork += work) > this.#checkAtWork) this.#checkWork();
   }
 
   allocate(bytes: number): void {
@@ -97,60 +97,59 @@ export class Budget implements Meter {
 
   /** Reports an effect, whose encoding has this size, and for which the overlay has copied data. */
   noteChange(sizeBytes: number, copiedBytes = 0): void {
-    const unitsForCopy = Math.ceil(copiedBytes / BYTES_PER_EARNED_UNIT);
-    this.#earnedUnits += UNITS_PER_CHANGE + UNITS_PER_CHANGED_BYTE * sizeBytes + unitsForCopy;
+    const workForCopy = Math.ceil(copiedBytes / BYTES_PER_EARNED_WORK);
+    this.#earnedWork += WORK_PER_CHANGE + WORK_PER_CHANGED_BYTE * sizeBytes + workForCopy;
     this.allocate(CHANGE_BYTES + sizeBytes + copiedBytes);
   }
 
   /** Adds work for a step that is certain to end in a change. */
-  earn(units: number): void {
-    this.#earnedUnits += units;
+  earn(work: number): void {
+    this.#earnedWork += work;
   }
 
   /** See `Context.noteValue`. */
   noteValue(sizeBytes: number): void {
     if (sizeBytes < LARGE_VALUE_BYTES) return;
-    const leftUnits = MAX_LARGE_VALUE_UNITS - this.#largeValueUnits;
-    const units = Math.min(UNITS_PER_LARGE_BYTE * sizeBytes, leftUnits);
-    this.#largeValueUnits += units;
-    this.#largeStepUnits += units;
+    const leftWork = MAX_LARGE_VALUE_WORK - this.#largeValueWork;
+    const work = Math.min(WORK_PER_LARGE_BYTE * sizeBytes, leftWork);
+    this.#largeValueWork += work;
+    this.#largeStepWork += work;
   }
 
   /** Only large steps can spend what large values earn, so those prolong no other loop. */
-  #earnForLargeStep(units: number): void {
-    const earnedUnits = Math.min(units, this.#largeStepUnits);
-    this.#largeStepUnits -= earnedUnits;
-    this.#earnedUnits += earnedUnits;
+  #earnForLargeStep(work: number): void {
+    const earnedWork = Math.min(work, this.#largeStepWork);
+    this.#largeStepWork -= earnedWork;
+    this.#earnedWork += earnedWork;
   }
 
   #checkWork(): void {
-    const { workUnits, ceiling } = this.#limits;
-    const usedUnits = this.#usedUnits;
+    const { maxWork, ceiling } = this.#limits;
+    const usedWork = this.#usedWork;
     const earns = ceiling !== undefined && ceiling.kind !== 'lowered';
-    const allowedUnits = workUnits + (earns ? this.#earnedUnits : 0);
-    if (usedUnits > allowedUnits) {
+    const allowedWork = maxWork + (earns ? this.#earnedWork : 0);
+    if (usedWork > allowedWork) {
       // A step that was rejected has not been done.
-      this.#usedUnits = allowedUnits;
-      throw this.#outOfWork(allowedUnits);
+      this.#usedWork = allowedWork;
+      throw this.#outOfWork(allowedWork);
     }
-    this.#checkAtUnits = Math.min(allowedUnits, usedUnits + CHECK_UNITS);
+    this.#checkAtWork = Math.min(allowedWork, usedWork + CHECK_WORK);
     if (ceiling?.kind === 'deferred') {
-      if (Math.min(usedUnits, this.#earnedUnits) > DEFERRAL_SHARE * workUnits)
-        throw new NeedsCeiling();
-    } else if (ceiling?.kind === 'fixed' && usedUnits > workUnits) {
+      if (Math.min(usedWork, this.#earnedWork) > DEFERRAL_SHARE * maxWork) throw new NeedsCeiling();
+    } else if (ceiling?.kind === 'fixed' && usedWork > maxWork) {
       const { timeMs } = ceiling;
-      if (usedUnits <= ceiling.workUnits && ceiling.elapsedMs() <= timeMs) return;
+      if (usedWork <= ceiling.maxWork && ceiling.elapsedMs() <= timeMs) return;
       throw new OutOfWork(
-        `${SUBJECT} did not end within ${timeMs / 1_000} s or ${ceiling.workUnits} units of work, and was discarded. ` +
+        `${SUBJECT} did not end within ${timeMs / 1_000} s or ${ceiling.maxWork} units of work, and was discarded. ` +
           `If it has no endless loop, let it handle less data in one call, or ${RAISE_LIMIT}`,
       );
     }
   }
 
-  #outOfWork(allowedUnits: number): OutOfWork {
-    const start = `${SUBJECT} needs more than ${allowedUnits} units of work`;
+  #outOfWork(allowedWork: number): OutOfWork {
+    const start = `${SUBJECT} needs more than ${allowedWork} units of work`;
     const { ceiling } = this.#limits;
-    if (ceiling?.kind === 'lowered' && this.#earnedUnits > DEFERRAL_SHARE * allowedUnits) {
+    if (ceiling?.kind === 'lowered' && this.#earnedWork > DEFERRAL_SHARE * allowedWork) {
       return new OutOfWork(
         `${start}, and was discarded. This user gets no more than work_limit for a minute, ` +
           'because one of its commands was discarded after a long run. Try again then',
@@ -165,7 +164,7 @@ export class Budget implements Meter {
 
   #checkMemory(): void {
     const { memoryBytes, spareBytes = Infinity } = this.#limits;
-    const earnedBytes = BYTES_PER_EARNED_UNIT * (this.#earnedUnits + this.#largeStepUnits);
+    const earnedBytes = BYTES_PER_EARNED_WORK * (this.#earnedWork + this.#largeStepWork);
     const allowedBytes = Math.min(memoryBytes + earnedBytes, spareBytes);
     this.#checkAtBytes = allowedBytes;
     if (this.#usedBytes <= allowedBytes) return;

@@ -21,7 +21,7 @@ import { copiedBytesOf } from '../../kv/redis/directory/record.js';
 import type { RedisEntry } from '../../kv/redis/redis-data.js';
 import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../limits.js';
 import { TOO_MANY_NATIVE_KEYS } from '../batch/results.js';
-import { conversionUnits, maxFlatSizeOf } from '../commands/common/costs.js';
+import { conversionWork, maxFlatSizeOf } from '../commands/common/costs.js';
 import type { Database, Meter, Ttl } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';
 import { expireEffect } from './expire-effect.js';
@@ -42,7 +42,7 @@ export interface ViewOwner extends Meter {
    */
   requireLevel(level: number): void;
   /** Adds work to the budget, for a step that is certain to end in a change. */
-  earn(units: number): void;
+  earn(work: number): void;
   /** Counts a hit or a miss, if the running command only reads. */
   noteLookup(key: ByteString, isFound: boolean): void;
   random(): number;
@@ -53,13 +53,13 @@ export interface ViewOwner extends Meter {
   removeOverdue(db: number, key: ByteString, expiry: Expiry): boolean;
 }
 
-const LOOKUP_UNITS = 20;
+const LOOKUP_WORK = 20;
 /** A page costs less for a key that it passes than for one that has the prefix. */
-const EXAMINED_KEY_UNITS = 5;
-const LISTED_KEY_UNITS = 10;
-const BYTES_PER_UNIT = 32;
+const EXAMINED_KEY_WORK = 5;
+const LISTED_KEY_WORK = 10;
+const BYTES_PER_WORK = 32;
 /** SWAPDB examines every key before its first change, and earns the work for that as it goes. */
-const SWAPPED_KEY_UNITS = 200;
+const SWAPPED_KEY_WORK = 200;
 /** The memory of a string that SWAPDB moves, besides its key and value. */
 const MOVED_KEY_BYTES = 64;
 const MAX_PAGE_KEYS = 10_000;
@@ -208,15 +208,15 @@ export class DatabaseView implements Database {
     this.#checkAccess(prefix);
     const limit = Math.max(1, Math.min(count, MAX_PAGE_KEYS));
     const page = this.#owner.overlay.page(this.index, cursor, limit, prefix);
-    const keyUnits = page.examined * EXAMINED_KEY_UNITS + page.items.length * LISTED_KEY_UNITS;
-    this.#owner.charge(LOOKUP_UNITS + keyUnits);
+    const keyWork = page.examined * EXAMINED_KEY_WORK + page.items.length * LISTED_KEY_WORK;
+    this.#owner.charge(LOOKUP_WORK + keyWork);
     return page;
   }
 
   withoutOverdue(keys: readonly ByteString[]): readonly ByteString[] {
     const { overlay, logMs } = this.#owner;
     if (!overlay.mayHaveOverdue(logMs)) return keys;
-    this.#owner.charge(keys.length * LISTED_KEY_UNITS);
+    this.#owner.charge(keys.length * LISTED_KEY_WORK);
     return keys.filter((key) => !isDue(overlay.expiryOf(this.index, key), logMs) || this.has(key));
   }
 
@@ -243,9 +243,9 @@ export class DatabaseView implements Database {
     // Reading a native value converts it. A larger string is never native, and is not copied.
     const length = typeof entry?.value === 'string' ? entry.value.length : 0;
     const valueLength = length > MAX_VALUE_BYTES ? 0 : length;
-    const copiedUnits =
-      length > 0 ? Math.floor(valueLength / BYTES_PER_UNIT) : copiedBytesOf(entry?.value) >> 7;
-    owner.charge(LOOKUP_UNITS + (key.length >> 2) + copiedUnits);
+    const copiedWork =
+      length > 0 ? Math.floor(valueLength / BYTES_PER_WORK) : copiedBytesOf(entry?.value) >> 7;
+    owner.charge(LOOKUP_WORK + (key.length >> 2) + copiedWork);
     owner.noteLookup(key, entry !== undefined && !isDue(entry.expiry, owner.logMs));
     if (entry === undefined || !isDue(entry.expiry, owner.logMs)) return entry;
     // Only a clock entry ends a gateway's record, because its renewal may be waiting (V15).
@@ -269,7 +269,7 @@ export class DatabaseView implements Database {
     if (collection.type === 'list' || collection.type === 'stream') return;
     const maxSize = maxFlatSizeOf(collection);
     const [wasFlat, isFlat] = [oldSize <= maxSize, collection.size <= maxSize];
-    if (wasFlat !== isFlat) this.#owner.charge(conversionUnits(collection));
+    if (wasFlat !== isFlat) this.#owner.charge(conversionWork(collection));
   }
 
   /** Returns undefined if there are too many to delete them one by one. */
@@ -300,7 +300,7 @@ export class DatabaseView implements Database {
   #takeNativeStrings(): { key: ByteString; value: ByteString; ttl: Ttl | undefined }[] {
     const strings = [];
     for (const key of this.#allKeys()) {
-      this.#owner.earn(SWAPPED_KEY_UNITS + key.length);
+      this.#owner.earn(SWAPPED_KEY_WORK + key.length);
       const value = this.get(key);
       if (typeof value !== 'string' || !isNative(0, key, value)) continue;
       this.#owner.allocate(MOVED_KEY_BYTES + key.length + value.length);

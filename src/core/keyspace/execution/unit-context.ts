@@ -63,12 +63,12 @@ export class Postponed extends Error {
   }
 }
 
-const COMMAND_UNITS = 30;
+const COMMAND_WORK = 30;
 /** The work of creating an `Error` with its stack trace, and of throwing it. */
-const EXCEPTION_UNITS = 400;
-const EFFECT_UNITS = 70;
-const EVENT_UNITS = 20;
-const ITEM_UNITS = 8;
+const EXCEPTION_WORK = 400;
+const EFFECT_WORK = 70;
+const EVENT_WORK = 20;
+const ITEM_WORK = 8;
 /** The memory of one item of a reply besides its bytes. */
 const ITEM_BYTES = 32;
 /** A lone read with more items is sent in parts. */
@@ -238,7 +238,7 @@ export class UnitContext implements Context, ViewOwner {
 
   call(command: Command, args: Arguments): Reply {
     this.#scope.recorder?.noteCall(command, args, this.#depth > 0);
-    this.#budget.charge(COMMAND_UNITS + args.length);
+    this.#budget.charge(COMMAND_WORK + args.length);
     if (command.access === 'write' && command.isInternal !== true) checkWriter(this.#rights);
     if (this.scriptReads !== undefined) {
       const hasKeys = command.keys[0] > 0 || command.movableKeys !== undefined;
@@ -249,7 +249,7 @@ export class UnitContext implements Context, ViewOwner {
       return command.run(new ArgumentCursor(args), this);
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
-      this.#budget.charge(EXCEPTION_UNITS);
+      this.#budget.charge(EXCEPTION_WORK);
       return error.reply;
     } finally {
       this.#depth -= 1;
@@ -269,7 +269,7 @@ export class UnitContext implements Context, ViewOwner {
       if (this.isRead) throw new Postponed('largeRead');
     }
     this.#budget.allocate(length * ITEM_BYTES);
-    this.#budget.charge(length * ITEM_UNITS);
+    this.#budget.charge(length * ITEM_WORK);
     const all = [...items];
     return aggregate === 'array' ? all : { kind: aggregate, items: all };
   }
@@ -285,7 +285,7 @@ export class UnitContext implements Context, ViewOwner {
     this.#checkEntrySize();
     if (this.#budget.isBeyondFixedBudget) this.#raiseLevelEarly();
     this.#budget.noteChange(draft.sizeBytes - before, overlay.copiedBytes - copiedBytes);
-    this.#budget.charge(EFFECT_UNITS + ((draft.sizeBytes - before) >> 4));
+    this.#budget.charge(EFFECT_WORK + ((draft.sizeBytes - before) >> 4));
     return collection;
   }
 
@@ -323,7 +323,7 @@ export class UnitContext implements Context, ViewOwner {
     draft.addEvent({ kind: 'notify', db, key, event });
     this.#checkEntrySize();
     this.#budget.allocate(key.length + event.length);
-    this.#budget.charge(EVENT_UNITS + (key.length >> 4));
+    this.#budget.charge(EVENT_WORK + (key.length >> 4));
   }
 
   /** A key is not new if its command has just dropped it to replace it, or moves it with a swap. */

@@ -83,8 +83,8 @@ export interface Command extends CommandSignature {
 
 /** Both methods throw a `DiscardError` once the budget of the command, script or EXEC is used up. */
 export interface Meter {
-  /** One unit stands for 10 to 20 ns of CPU time. A loop over elements charges for each. */
-  charge(units: number): void;
+  /** A charge of 1 stands for 10 to 20 ns of CPU time. A loop over elements charges for each. */
+  charge(work: number): void;
   /** Counts memory that is about to be allocated. */
   allocate(bytes: number): void;
 }

@@ -20,7 +20,7 @@ const CARET = 0x5e;
 
 /** A long match is charged in instalments, so that the meter can stop it. */
 const STEPS_PER_CHARGE = 4_096;
-const STEPS_PER_UNIT = 2;
+const STEPS_PER_WORK = 2;
 
 export class Glob {
   readonly #pattern: ByteString;
@@ -55,7 +55,7 @@ export class Glob {
     let steps = 0;
     for (;;) {
       if (++steps >= STEPS_PER_CHARGE) {
-        meter?.charge(Math.ceil(steps / STEPS_PER_UNIT));
+        meter?.charge(Math.ceil(steps / STEPS_PER_WORK));
         steps = 0;
       }
       if (next < pattern.length && pattern.charCodeAt(next) === STAR) {
@@ -76,7 +76,7 @@ export class Glob {
         at = starEnd += 1;
       }
     }
-    meter?.charge(1 + Math.ceil(steps / STEPS_PER_UNIT));
+    meter?.charge(1 + Math.ceil(steps / STEPS_PER_WORK));
     return at === subject.length && next === pattern.length;
   }
 }

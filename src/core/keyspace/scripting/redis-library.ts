@@ -43,7 +43,7 @@ const CONNECTION_COMMANDS = new Set(
 /** No command has a longer name, so a longer one need not be converted to lower case. */
 const MAX_NAME_LENGTH = 64;
 /** The work of creating an `Error` with its stack trace, and of throwing it. */
-const EXCEPTION_UNITS = 700;
+const EXCEPTION_WORK = 700;
 
 const UNKNOWN_COMMAND = 'ERR Unknown Redis command called from script';
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
@@ -124,7 +124,7 @@ function callCommand(
   const isError =
     typeof reply === 'object' && reply !== null && 'kind' in reply && reply.kind === 'error';
   if (!isError) return value;
-  context.charge(EXCEPTION_UNITS);
+  context.charge(EXCEPTION_WORK);
   return onError(value);
 }
 
@@ -191,7 +191,7 @@ function isPermitted(values: Value[], context: Context): boolean {
     return true;
   } catch (error) {
     if (!(error instanceof DiscardError)) throw error;
-    context.charge(EXCEPTION_UNITS);
+    context.charge(EXCEPTION_WORK);
     return false;
   }
 }

@@ -77,18 +77,18 @@ function rejection(reason: string, word: ByteString): CommandError {
 /** Applies the same limits in a gateway and at the leader, so that both accept the same scripts. */
 class CompilationMeter implements Meter {
   sizeBytes = 0;
-  #units = 0;
+  #work = 0;
   readonly #outer: Meter | undefined;
 
   constructor(outer: Meter | undefined) {
     this.#outer = outer;
   }
 
-  charge(units: number): void {
-    if ((this.#units += units) > MAX_SCRIPT_COMPILATION_WORK) {
+  charge(work: number): void {
+    if ((this.#work += work) > MAX_SCRIPT_COMPILATION_WORK) {
       throw tooLarge(`${MAX_SCRIPT_COMPILATION_WORK} units of work`);
     }
-    this.#outer?.charge(units);
+    this.#outer?.charge(work);
   }
 
   allocate(bytes: number): void {

@@ -25,14 +25,14 @@ const MAP = fieldOf('map');
 const SET = fieldOf('set');
 
 /** A table can appear in a reply many times over, so each appearance is charged. */
-const ITEM_UNITS = 6;
+const ITEM_WORK = 6;
 const ITEM_BYTES = 48;
 
 const TOO_DEEP = errorReply('ERR reached lua stack limit');
 
 /** `context.protocol` is the one that the script has chosen with `redis.setresp`. */
 export function replyOfValue(value: Value, context: Context, depth = 0): Reply {
-  context.charge(ITEM_UNITS);
+  context.charge(ITEM_WORK);
   context.allocate(ITEM_BYTES);
   if (typeof value === 'string') return value;
   if (typeof value === 'number') {
@@ -45,7 +45,7 @@ export function replyOfValue(value: Value, context: Context, depth = 0): Reply {
   }
   if (!(value instanceof LuaTable)) return null;
   if (depth === MAX_SCRIPT_REPLY_DEPTH) return TOO_DEEP;
-  context.charge(5 * ITEM_UNITS);
+  context.charge(5 * ITEM_WORK);
   context.allocate(4 * ITEM_BYTES);
   return scalarOf(value, context) ?? aggregateOf(value, context, depth + 1);
 }

@@ -73,7 +73,7 @@ const MOVE_MARGIN_SHARE = 1 / 4;
 /** A unit is compared with every open take, so only this many of its ids count. */
 const MAX_MATCHED_IDS = 16;
 /** The work of that comparison, which keeps a round of rejected commands short (R8). */
-const UNITS_PER_TAKE = 4;
+const WORK_PER_TAKE = 4;
 
 /** One instance serves one round. */
 export class Reserve {
@@ -96,7 +96,7 @@ export class Reserve {
     const isTake = takenCount > 0 && claim.replies.some(handsOut);
     if (isTake && !footprint.keepsElement) this.#checkLog(claim);
     if (!claim.isNearLimit) return true;
-    claim.meter.charge(UNITS_PER_TAKE * this.#takes.length);
+    claim.meter.charge(WORK_PER_TAKE * this.#takes.length);
     if (!isTake) {
       if (claim.fits) this.#releaseHold(claim);
       return claim.fits || this.#spend(claim, footprint, creditOf(0, takenCount));

@@ -121,17 +121,17 @@ function compileBlock(block: Block, context: Context, prologue: Execute[] = []):
     context.ascend();
   }
   context.ascend();
-  const units = 1 + (context.nodeCount >> 1);
+  const work = 1 + (context.nodeCount >> 1);
   context.nodeCount = outerCount;
   if (statements.length === 1) {
     const only = statements[0]!;
     return (frame) => {
-      charge(units);
+      charge(work);
       return only(frame);
     };
   }
   return (frame) => {
-    charge(units);
+    charge(work);
     // An iterator would double the size of this function's frame.
     // oxlint-disable-next-line typescript/prefer-for-of
     for (let i = 0; i < statements.length; i++) {

@@ -23,13 +23,13 @@ export function compileConditionalLoop(
 ): Execute {
   const before = context.nodeCount;
   const test = compileTest(node.condition, context);
-  const testUnits = (context.nodeCount - before) >> 1;
+  const testWork = (context.nodeCount - before) >> 1;
   if (node.kind === 'while') {
     return (frame) => {
       while (test(frame)) {
         const outcome = body(frame);
         if (outcome !== undefined) return afterLoop(outcome);
-        charge(testUnits);
+        charge(testWork);
       }
       return undefined;
     };
@@ -38,7 +38,7 @@ export function compileConditionalLoop(
     do {
       const outcome = body(frame);
       if (outcome !== undefined) return afterLoop(outcome);
-      charge(testUnits);
+      charge(testWork);
     } while (!test(frame));
     return undefined;
   };

@@ -11,9 +11,9 @@ import type { Members } from './define.js';
 
 const RADIANS_PER_DEGREE = Math.PI / 180;
 
-function unary(compute: (x: number) => number, units = 0): Native {
+function unary(compute: (x: number) => number, work = 0): Native {
   return (args) => {
-    charge(units);
+    charge(work);
     return compute(numberArgument(args, 0));
   };
 }

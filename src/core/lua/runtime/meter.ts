@@ -1,17 +1,17 @@
 /**
- * Counts the work and the memory of the running script. A unit of work stands for 10 to 20 ns of CPU
+ * Counts the work and the memory of the running script. A charge of 1 stands for 10 to 20 ns of CPU
  * time. Memory is counted before it is allocated, and is never refunded. Frames and short lists
  * of arguments cost only work, because the depth of the stack bounds them.
  */
 
 /** Both methods receive positive integers, and throw when a budget ends. No script can catch that. */
 export interface Meter {
-  charge(units: number): void;
+  charge(work: number): void;
   allocate(bytes: number): void;
 }
 
 // Small amounts are collected up to these sums, which saves a call of the meter for each.
-const MAX_UNPAID_UNITS = 256;
+const MAX_UNPAID_WORK = 256;
 const MAX_UNPAID_BYTES = 4_096;
 
 /** The engine's header of a string, a slice or a concatenation. */
@@ -21,26 +21,26 @@ export const SLOT_BYTES = 24;
 const MAX_SHORT_LIST = 32;
 
 // A script runs synchronously, so one account serves all compiled code.
-const account = { meter: undefined as Meter | undefined, units: 0, bytes: 0 };
+const account = { meter: undefined as Meter | undefined, work: 0, bytes: 0 };
 
 /** Charges the meter for all that `action` does. */
 export function withMeter<Outcome>(meter: Meter, action: () => Outcome): Outcome {
-  const { meter: outerMeter, units, bytes } = account;
+  const { meter: outerMeter, work, bytes } = account;
   account.meter = meter;
-  account.units = account.bytes = 0;
+  account.work = account.bytes = 0;
   try {
     const outcome = action();
     settle();
     return outcome;
   } finally {
     account.meter = outerMeter;
-    account.units = units;
+    account.work = work;
     account.bytes = bytes;
   }
 }
 
-export function charge(units: number): void {
-  if ((account.units += units) >= MAX_UNPAID_UNITS) settle();
+export function charge(work: number): void {
+  if ((account.work += work) >= MAX_UNPAID_WORK) settle();
 }
 
 /** Counts memory that a script could keep alive, and the work of allocating and collecting it. */
@@ -71,8 +71,8 @@ export function chargeScan(length: number): void {
 
 function settle(): void {
   const { meter, bytes } = account;
-  const units = account.units + Math.floor(bytes / 8);
-  account.units = account.bytes = 0;
+  const work = account.work + Math.floor(bytes / 8);
+  account.work = account.bytes = 0;
   if (bytes > 0) meter?.allocate(bytes);
-  if (units > 0) meter?.charge(units);
+  if (work > 0) meter?.charge(work);
 }

@@ -16,7 +16,7 @@ export interface Token {
 }
 
 /** These pay for the token, its node in the tree, and the closures that the node becomes. */
-const UNITS_PER_TOKEN = 30;
+const WORK_PER_TOKEN = 30;
 const BYTES_PER_TOKEN = 400;
 
 const KEYWORDS = new Set(
@@ -51,7 +51,7 @@ export class Lexer {
   }
 
   next(): Token {
-    charge(UNITS_PER_TOKEN);
+    charge(WORK_PER_TOKEN);
     allocate(BYTES_PER_TOKEN);
     this.skipBlanks();
     const char = this.source.charAt(this.at);

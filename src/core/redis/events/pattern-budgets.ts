@@ -9,23 +9,23 @@ import type { ByteString } from '../../codec/byte-string.js';
 import type { Glob } from '../../keyspace/model/glob.js';
 import { MAX_GATEWAY_MATCH_WORK } from '../../limits.js';
 import type { Clock } from '../../platform/ports/index.js';
-import { freeUnitsFor } from '../model/match-meter.js';
+import { freeWorkFor } from '../model/match-meter.js';
 
 /** What visiting a pattern costs, even if its first byte differs. */
-const VISIT_UNITS = 4;
+const VISIT_WORK = 4;
 /** The allowance of all patterns of a user for one message, in allowances of one match. */
 const FREE_MATCHES = 128;
 /** About a tenth of the gateway's time. */
-const UNITS_PER_MS = 6_000;
+const WORK_PER_MS = 6_000;
 
 const EXHAUSTED = new Error('the reserve of work is used up');
 
 interface Budget {
-  reserveUnits: number;
+  reserveWork: number;
   refilledAtMs: number;
   /** The number of the latest message, and what is left of its allowance. */
   message: number;
-  messageUnits: number;
+  messageWork: number;
 }
 
 export class PatternBudgets {
@@ -34,7 +34,7 @@ export class PatternBudgets {
   #message = 0;
   /** The budget and the allowance of the match in progress. */
   #budget: Budget | undefined;
-  #freeUnits = 0;
+  #freeWork = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -47,9 +47,9 @@ export class PatternBudgets {
   /** Returns undefined if the user cannot afford the match. */
   matches(user: number, glob: Glob, channel: ByteString): boolean | undefined {
     const budget = (this.#budget = this.#budgetOf(user, channel));
-    this.#freeUnits = Math.min(freeUnitsFor(channel), budget.messageUnits);
+    this.#freeWork = Math.min(freeWorkFor(channel), budget.messageWork);
     try {
-      this.charge(VISIT_UNITS);
+      this.charge(VISIT_WORK);
       return glob.matches(channel, this);
     } catch (error) {
       if (error !== EXHAUSTED) throw error;
@@ -57,30 +57,30 @@ export class PatternBudgets {
     }
   }
 
-  charge(units: number): void {
+  charge(work: number): void {
     const budget = this.#budget!;
-    const freeUnits = Math.min(units, this.#freeUnits);
-    this.#freeUnits -= freeUnits;
-    budget.messageUnits -= freeUnits;
-    if (units === freeUnits || (budget.reserveUnits -= units - freeUnits) >= 0) return;
-    budget.reserveUnits = 0;
+    const freeWork = Math.min(work, this.#freeWork);
+    this.#freeWork -= freeWork;
+    budget.messageWork -= freeWork;
+    if (work === freeWork || (budget.reserveWork -= work - freeWork) >= 0) return;
+    budget.reserveWork = 0;
     throw EXHAUSTED;
   }
 
   #budgetOf(user: number, channel: ByteString): Budget {
     let budget = this.#budgets.get(user);
     if (budget === undefined) {
-      budget = { reserveUnits: 0, refilledAtMs: -Infinity, message: 0, messageUnits: 0 };
+      budget = { reserveWork: 0, refilledAtMs: -Infinity, message: 0, messageWork: 0 };
       this.#budgets.set(user, budget);
     }
     if (budget.message === this.#message) return budget;
     const nowMs = this.#clock.nowMs();
-    const refilled = budget.reserveUnits + UNITS_PER_MS * (nowMs - budget.refilledAtMs);
-    budget.reserveUnits = Math.min(refilled, MAX_GATEWAY_MATCH_WORK);
+    const refilled = budget.reserveWork + WORK_PER_MS * (nowMs - budget.refilledAtMs);
+    budget.reserveWork = Math.min(refilled, MAX_GATEWAY_MATCH_WORK);
     budget.refilledAtMs = nowMs;
     budget.message = this.#message;
     // Clients with the gateway's own rights may have any number of ordinary patterns.
-    budget.messageUnits = user === 0 ? Infinity : FREE_MATCHES * freeUnitsFor(channel);
+    budget.messageWork = user === 0 ? Infinity : FREE_MATCHES * freeWorkFor(channel);
     return budget;
   }
 }

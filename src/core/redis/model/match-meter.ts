@@ -10,28 +10,28 @@ import type { ByteString } from '../../codec/byte-string.js';
 import { MAX_GATEWAY_MATCH_WORK } from '../../limits.js';
 
 /** A match may always do this much work, so that a costly pattern cannot fail the ordinary ones. */
-const FREE_UNITS = 256;
+const FREE_WORK = 256;
 const FREE_UNITS_PER_BYTE = 2;
 
-export function freeUnitsFor(subject: ByteString): number {
-  return FREE_UNITS + FREE_UNITS_PER_BYTE * subject.length;
+export function freeWorkFor(subject: ByteString): number {
+  return FREE_WORK + FREE_UNITS_PER_BYTE * subject.length;
 }
 
 /** Matches the patterns of one command. */
 export class MatchMeter implements Pick<Meter, 'charge'> {
-  #sharedUnits = MAX_GATEWAY_MATCH_WORK;
-  #freeUnits = 0;
+  #sharedWork = MAX_GATEWAY_MATCH_WORK;
+  #freeWork = 0;
 
   /** Throws a `CommandError` if the match is costly, and the matches together exceed the limit. */
   matches(glob: Glob, subject: ByteString): boolean {
-    this.#freeUnits = freeUnitsFor(subject);
+    this.#freeWork = freeWorkFor(subject);
     return glob.matches(subject, this);
   }
 
-  charge(units: number): void {
-    const excess = units - this.#freeUnits;
-    this.#freeUnits = Math.max(0, -excess);
-    if (excess <= 0 || (this.#sharedUnits -= excess) >= 0) return;
+  charge(work: number): void {
+    const excess = work - this.#freeWork;
+    this.#freeWork = Math.max(0, -excess);
+    if (excess <= 0 || (this.#sharedWork -= excess) >= 0) return;
     throw new CommandError(
       `ERR matching the pattern needs more than ${MAX_GATEWAY_MATCH_WORK} units of work; use a simpler one`,
     );

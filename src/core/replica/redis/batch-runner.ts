@@ -87,8 +87,8 @@ export type RunOutcome = BatchOutcome | { readonly kind: 'malformed'; readonly r
 /** Writes and reads wait in queues of their own, which share the turns for long commands. */
 type Queue = 'writes' | 'reads';
 
-/** A notice allows for a machine that is five times slower than a unit of work assumes. */
-const MS_PER_WORK_UNIT = 1e-4;
+/** A notice allows for a machine that is five times slower than the charges for work assume. */
+const MS_PER_WORK = 1e-4;
 /** A node before protocol 11 heeds a notice for at most this long. */
 const MAX_OLD_NOTICE_MS = 20_000;
 /** A queue that has stopped asking for a long command's turn loses it after this time. */
@@ -168,7 +168,7 @@ export class BatchRunner {
       // Decoding such a batch already takes longer than a trial may.
       if (waiting.batch.length > MAX_REDIS_FRAME_BYTES) waiting.attempt = 'extended';
     }
-    if (batches.length > 1) batches.sort((a, b) => this.#usedUnitsOf(a) - this.#usedUnitsOf(b));
+    if (batches.length > 1) batches.sort((a, b) => this.#usedWorkOf(a) - this.#usedWorkOf(b));
     const at = batches.findIndex(
       (batch) => batch.attempt !== undefined && isBlocked?.(batch) !== true,
     );
@@ -184,7 +184,7 @@ export class BatchRunner {
 
   /** For how long the batch's next attempt may keep this node silent. */
   busyMsOf(waiting: WaitingBatch): number {
-    const longMs = Math.ceil(this.#options.workLimit * MS_PER_WORK_UNIT);
+    const longMs = Math.ceil(this.#options.workLimit * MS_PER_WORK);
     const ceiling = this.#ceilingOf(waiting);
     return ceiling?.kind === 'fixed' ? ceiling.timeMs + longMs : longMs;
   }
@@ -276,8 +276,8 @@ export class BatchRunner {
     return (waiting.account ??= accountOfBatch(waiting.serial, waiting.batch));
   }
 
-  #usedUnitsOf(waiting: WaitingBatch): number {
-    return this.#queue.usedUnitsOf(this.#accountOf(waiting));
+  #usedWorkOf(waiting: WaitingBatch): number {
+    return this.#queue.usedWorkOf(this.#accountOf(waiting));
   }
 
   /** Records the queue's first long batch, and returns whether that has the next turn. */
@@ -293,7 +293,7 @@ export class BatchRunner {
     if (clockHold.isPausing) return false;
     const rival = this.#claims.get(queue === 'reads' ? 'writes' : 'reads');
     if (rival === undefined || atMs - rival.atMs > CLAIM_MS) return true;
-    const lead = this.#queue.usedUnitsOf(rival.account) - this.#queue.usedUnitsOf(account);
+    const lead = this.#queue.usedWorkOf(rival.account) - this.#queue.usedWorkOf(account);
     // The reads and the writes of one user alternate.
     return lead === 0 ? queue === this.#queueInTurn : lead > 0;
   }
@@ -308,11 +308,11 @@ export class BatchRunner {
       (pid) => (versionOf?.(pid) ?? Infinity) < LARGE_DATA_VERSION,
     );
     const timeMs = hasOldPeer
-      ? MAX_OLD_NOTICE_MS - DEFAULT_REDIS_WORK_LIMIT * MS_PER_WORK_UNIT
+      ? MAX_OLD_NOTICE_MS - DEFAULT_REDIS_WORK_LIMIT * MS_PER_WORK
       : Math.ceil((REDIS_CEILING_MS * workLimit) / DEFAULT_REDIS_WORK_LIMIT);
     const startedAtMs = clock.nowMs();
     const elapsedMs = (): number => clock.nowMs() - startedAtMs;
-    return { kind: 'fixed', workUnits: REDIS_CEILING_FACTOR * workLimit, timeMs, elapsedMs };
+    return { kind: 'fixed', maxWork: REDIS_CEILING_FACTOR * workLimit, timeMs, elapsedMs };
   }
 
   #run(executor: BatchExecutor, waiting: WaitingBatch, sinceIdx: number): RunOutcome {
@@ -321,17 +321,17 @@ export class BatchRunner {
     const isTrial = attempt === undefined;
     const ceiling = this.#ceilingOf(waiting);
     const limits: BudgetLimits = {
-      workUnits: isTrial ? REDIS_TRIAL_WORK : workLimit,
+      maxWork: isTrial ? REDIS_TRIAL_WORK : workLimit,
       memoryBytes: MAX_REDIS_ALLOCATED_BYTES,
       spareBytes: this.#spareBytesOfExecutor,
       ceiling,
     };
     const rightsOf = (user: number): Rights | undefined => this.rightsOf(serial, user);
-    const onWork = (user: number, units: number, isDiscarded: boolean): void => {
+    const onWork = (user: number, work: number, isDiscarded: boolean): void => {
       const account = accountOfUser(serial, user);
-      this.#queue.charge(account, units);
+      this.#queue.charge(account, work);
       // Only a run far beyond the fixed budget counts. Retries could otherwise renew the minute forever.
-      const wasFarBeyond = ceiling?.kind === 'fixed' && units > 2 * workLimit;
+      const wasFarBeyond = ceiling?.kind === 'fixed' && work > 2 * workLimit;
       if (isDiscarded && wasFarBeyond) this.#queue.lowerCeiling(account);
     };
     this.#recorder.beginBatch();

@@ -15,10 +15,10 @@ const HALF_LIFE_MS = 10_000;
 /** Accounts decay in steps, which keeps the arithmetic off the path of a command. */
 const DECAY_STEP_MS = 250;
 /** An account with less work is forgotten. */
-const MIN_UNITS = 1_000;
+const MIN_WORK = 1_000;
 const LOWERED_CEILING_MS = 60_000;
 /** A user whose account exceeds this is the first to be rejected when the queues are full. */
-const COSTLY_UNITS = DEFAULT_REDIS_WORK_LIMIT / 10;
+const COSTLY_WORK = DEFAULT_REDIS_WORK_LIMIT / 10;
 
 /** The serial number of a user's credential, 0 for a local gateway's own, or `GATEWAYS`. */
 export type Account = number;
@@ -45,7 +45,7 @@ export function accountOfBatch(
 
 export class UserQueue {
   readonly #nowMs: () => number;
-  readonly #usedUnits = new Map<Account, number>();
+  readonly #usedWork = new Map<Account, number>();
   readonly #loweredUntilMs = new Map<Account, number>();
   #decayedAtMs: number;
 
@@ -54,16 +54,16 @@ export class UserQueue {
     this.#decayedAtMs = nowMs();
   }
 
-  charge(account: Account, units: number): void {
-    this.#usedUnits.set(account, this.usedUnitsOf(account) + units);
+  charge(account: Account, work: number): void {
+    this.#usedWork.set(account, this.usedWorkOf(account) + work);
   }
 
-  usedUnitsOf(account: Account): number {
-    return this.#usedUnits.get(account) ?? 0;
+  usedWorkOf(account: Account): number {
+    return this.#usedWork.get(account) ?? 0;
   }
 
   isCostly(account: Account): boolean {
-    return this.usedUnitsOf(account) > COSTLY_UNITS;
+    return this.usedWorkOf(account) > COSTLY_WORK;
   }
 
   /** Call this before the accounts are compared. */
@@ -72,9 +72,9 @@ export class UserQueue {
     if (nowMs - this.#decayedAtMs < DECAY_STEP_MS) return;
     const factor = 0.5 ** ((nowMs - this.#decayedAtMs) / HALF_LIFE_MS);
     this.#decayedAtMs = nowMs;
-    for (const [account, units] of this.#usedUnits) {
-      if (units * factor < MIN_UNITS) this.#usedUnits.delete(account);
-      else this.#usedUnits.set(account, units * factor);
+    for (const [account, work] of this.#usedWork) {
+      if (work * factor < MIN_WORK) this.#usedWork.delete(account);
+      else this.#usedWork.set(account, work * factor);
     }
     for (const [account, untilMs] of this.#loweredUntilMs) {
       if (untilMs <= nowMs) this.#loweredUntilMs.delete(account);

@@ -18,8 +18,8 @@ export type Integer = number | bigint;
 
 /** A long double with a large exponent or many digits needs integers of thousands of bits. */
 const PLAIN_FLOAT = /^[-\d.]{0,40}$/;
-const PLAIN_FLOAT_UNITS = 300;
-const OTHER_FLOAT_UNITS = 20_000;
+const PLAIN_FLOAT_WORK = 300;
+const OTHER_FLOAT_WORK = 20_000;
 
 export function exactIntegerOf(bytes: ByteString, error = NOT_AN_INTEGER): Integer {
   return parseSmallInteger(bytes) ?? bigIntegerOf(bytes, error);
@@ -34,7 +34,7 @@ export function addIntegers(a: Integer, b: Integer): Integer {
 
 /** Also charges for the number's share of a sum. */
 export function longDoubleOf(meter: Meter, bytes: ByteString, error = NOT_A_FLOAT): LongDouble {
-  meter.charge(PLAIN_FLOAT.test(bytes) ? PLAIN_FLOAT_UNITS : OTHER_FLOAT_UNITS);
+  meter.charge(PLAIN_FLOAT.test(bytes) ? PLAIN_FLOAT_WORK : OTHER_FLOAT_WORK);
   const number = parseLongDouble(bytes);
   if (number === undefined) throw new CommandError(error);
   return number;

@@ -1,4 +1,4 @@
-/** What the loops of commands charge the meter. One unit stands for 10 to 20 ns. */
+/** What the loops of commands charge the meter. A charge of 1 stands for 10 to 20 ns. */
 
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { Hash, MemberSet, SortedSet } from '../../../kv/redis/collections/collection.js';
@@ -11,25 +11,25 @@ import type { Meter } from '../../model/command.js';
 export type Indexable = Hash | MemberSet | SortedSet;
 
 /** One step of an iterator over a collection. */
-export const STEP_UNITS = 3;
+export const STEP_WORK = 3;
 /** One descent of a collection's tree. */
-export const SEEK_UNITS = 20;
+export const SEEK_WORK = 20;
 /** The memory of a slot in an array, together with a small object that it refers to. */
 export const ITEM_BYTES = 48;
 
 /** The tree of a larger collection does not fit the processor's caches. */
 const MAX_CACHED_SIZE = 32_768;
 
-export function seekUnits(size: number): number {
-  return size > MAX_CACHED_SIZE ? 2 * SEEK_UNITS : SEEK_UNITS;
+export function seekWork(size: number): number {
+  return size > MAX_CACHED_SIZE ? 2 * SEEK_WORK : SEEK_WORK;
 }
 
 /** Looking an element up among `size` others hashes and compares all of its bytes. */
-export function lookupUnits(element: ByteString, size = 0): number {
-  return seekUnits(size) + (element.length >>> 3);
+export function lookupWork(element: ByteString, size = 0): number {
+  return seekWork(size) + (element.length >>> 3);
 }
 
-export function hashUnits(name: ByteString): number {
+export function hashWork(name: ByteString): number {
   return name.length >>> 4;
 }
 
@@ -38,25 +38,25 @@ export function maxFlatSizeOf({ type }: Indexable): number {
 }
 
 /** Converting between the flat and the indexed form visits every element. */
-export function conversionUnits(collection: Indexable): number {
+export function conversionWork(collection: Indexable): number {
   const { size } = collection;
-  let units = size * SEEK_UNITS;
-  if (collection.type === 'set') for (const name of collection.members()) units += hashUnits(name);
+  let work = size * SEEK_WORK;
+  if (collection.type === 'set') for (const name of collection.members()) work += hashWork(name);
   else if (collection.type === 'hash') {
-    for (const [field] of collection.entries()) units += hashUnits(field);
-  } else for (const { member } of collection.range(0, size)) units += hashUnits(member);
-  return units;
+    for (const [field] of collection.entries()) work += hashWork(field);
+  } else for (const { member } of collection.range(0, size)) work += hashWork(member);
+  return work;
 }
 
 /** Comparing or copying bytes runs in native code. */
-export function copyUnits(length: number): number {
+export function copyWork(length: number): number {
   return 1 + (length >>> 7);
 }
 
 /** Charges for an array of `count` elements that the caller is about to gather. */
-export function reserveItems(meter: Meter, count: number, unitsEach = STEP_UNITS): void {
+export function reserveItems(meter: Meter, count: number, workEach = STEP_WORK): void {
   meter.allocate(count * ITEM_BYTES);
-  meter.charge(count * unitsEach);
+  meter.charge(count * workEach);
 }
 
 /** Counts the copy that a lookup has created, for a command that keeps the values of many keys at once. */

@@ -4,7 +4,7 @@ import type { ByteString } from '../../../codec/byte-string.js';
 import { parseI64 } from '../../../kv/model/signed.js';
 import type { RedisValue } from '../../../kv/redis/effect.js';
 import type { Meter } from '../../model/command.js';
-import { SEEK_UNITS, type Indexable } from './costs.js';
+import { SEEK_WORK, type Indexable } from './costs.js';
 
 const MAX_EMBEDDED_BYTES = 44;
 const MAX_PACKED_BYTES = 64;
@@ -31,7 +31,7 @@ export function encodingOf(meter: Meter, value: RedisValue): string {
 export function isCompact(meter: Meter, collection: Indexable): boolean {
   const { type, size } = collection;
   if (size > MAX_PACKED_SIZES[type]) return false;
-  meter.charge(size * SEEK_UNITS);
+  meter.charge(size * SEEK_WORK);
   if (type === 'hash') return [...collection.entries()].every((pair) => pair.every(isShort));
   if (type === 'set') return [...collection.members()].every(isInteger);
   return [...collection.range(0, size)].every(({ member }) => isShort(member));

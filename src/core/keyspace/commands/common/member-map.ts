@@ -1,6 +1,6 @@
 import type { ByteString } from '../../../codec/byte-string.js';
 import type { Meter } from '../../model/command.js';
-import { copyUnits, ITEM_BYTES, lookupUnits } from './costs.js';
+import { copyWork, ITEM_BYTES, lookupWork } from './costs.js';
 
 /** V8 hashes only the length of a longer string, so all such keys of a `Map` may collide. */
 const MAX_HASHED_LENGTH = 16_383;
@@ -21,8 +21,8 @@ export class MemberMap<Value> {
 
   get(member: ByteString): Value | undefined {
     const collisionCount = member.length > MAX_HASHED_LENGTH ? this.#longCount : 0;
-    const collisionUnits = collisionCount * copyUnits(member.length);
-    this.#meter.charge(lookupUnits(member, this.#values.size) + collisionUnits);
+    const collisionWork = collisionCount * copyWork(member.length);
+    this.#meter.charge(lookupWork(member, this.#values.size) + collisionWork);
     return this.#values.get(member);
   }
 

@@ -4,7 +4,7 @@ import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { bigIntegerOf, signedCountOf } from '../../model/arguments.js';
 import type { Context } from '../../model/command.js';
 import { CommandError } from '../../model/errors.js';
-import { reserveItems, SEEK_UNITS, seekUnits } from './costs.js';
+import { reserveItems, SEEK_WORK, seekWork } from './costs.js';
 
 interface Ranked<Item> {
   readonly size: number;
@@ -14,7 +14,7 @@ interface Ranked<Item> {
 const MAX_PAIRS = 2n ** 62n - 1n;
 
 export function pickOne<Item>(context: Context, collection: Ranked<Item>): Item {
-  context.charge(seekUnits(collection.size));
+  context.charge(seekWork(collection.size));
   return collection.at(Math.floor(context.random() * collection.size));
 }
 
@@ -45,10 +45,10 @@ export function pickDistinct<Item>(
 ): Item[] {
   const { size } = collection;
   if (count >= size) {
-    reserveItems(context, size, SEEK_UNITS);
+    reserveItems(context, size, SEEK_WORK);
     return Array.from({ length: size }, (_, rank) => collection.at(rank));
   }
-  reserveItems(context, 2 * count, seekUnits(size));
+  reserveItems(context, 2 * count, seekWork(size));
   const moved = new Map<number, number>();
   return Array.from({ length: count }, (_, step) => {
     const chosen = step + Math.floor(context.random() * (size - step));

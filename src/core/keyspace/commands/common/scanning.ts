@@ -9,13 +9,7 @@ import type { Context, Meter } from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import { Glob } from '../../model/glob.js';
 import type { Reply } from '../../model/reply.js';
-import {
-  conversionUnits,
-  maxFlatSizeOf,
-  reserveItems,
-  SEEK_UNITS,
-  type Indexable,
-} from './costs.js';
+import { conversionWork, maxFlatSizeOf, reserveItems, SEEK_WORK, type Indexable } from './costs.js';
 import { isCompact } from './encodings.js';
 
 const CURSOR = /^(?:([+-]?)0{0,64}(\d{1,20}))?$/;
@@ -64,7 +58,7 @@ export function boundedPage<Item>(
 ): Page<Item> {
   for (let limit = count; ; limit = Math.ceil(limit / 4)) {
     const page = read(limit);
-    meter.charge(SEEK_UNITS);
+    meter.charge(SEEK_WORK);
     reserveItems(meter, page.items.length);
     let sizeBytes = 0;
     for (const item of page.items) sizeBytes += sizeOf(item);
@@ -92,9 +86,9 @@ export function scanElements<Item>(
     isCompact(context, collection) ? collection.size : count,
     (limit) => {
       // A flat collection may build a temporary index for each page.
-      if (collection.size <= maxFlatSizeOf(collection)) context.charge(conversionUnits(collection));
+      if (collection.size <= maxFlatSizeOf(collection)) context.charge(conversionWork(collection));
       const { items, cursor: next }: Page<Item> = collection.page(cursor, limit);
-      context.charge(items.length * SEEK_UNITS);
+      context.charge(items.length * SEEK_WORK);
       return { items: items.map(stringsOf), cursor: next };
     },
     ([name, value = '']) => name.length + value.length,

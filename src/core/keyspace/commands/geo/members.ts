@@ -12,13 +12,13 @@ import {
 } from '../../model/command.js';
 import { syntaxError } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
-import { lookupUnits, reserveItems } from '../common/costs.js';
+import { lookupWork, reserveItems } from '../common/costs.js';
 import { putScore } from '../sorted-sets/scored-members.js';
 import { pointOf, scoreOf, textOf, type Point } from './geohash.js';
-import { distanceReply, pointReply, PRINT_UNITS, readPoint, readUnit } from './quantities.js';
+import { distanceReply, pointReply, PRINT_WORK, readPoint, readUnit } from './quantities.js';
 import { distanceBetween } from './sphere.js';
 
-const HASH_UNITS = 10;
+const HASH_WORK = 10;
 
 export const GEO_MEMBER_COMMANDS: readonly Command[] = [
   writeCommand('geoadd', -5, add),
@@ -34,7 +34,7 @@ export function locate(
   zset: SortedSet | undefined,
   member: ByteString,
 ): Point | undefined {
-  meter.charge(lookupUnits(member, zset?.size) + HASH_UNITS);
+  meter.charge(lookupWork(member, zset?.size) + HASH_WORK);
   const score = zset?.scoreOf(member);
   return score === undefined ? undefined : pointOf(score);
 }
@@ -50,7 +50,7 @@ function add(args: ArgumentCursor, context: Context): Reply {
     else break;
   }
   if (!args.hasNext() || args.left % 3 !== 0 || (onlyNew && onlyExisting)) throw syntaxError();
-  reserveItems(context, args.left / 3, HASH_UNITS);
+  reserveItems(context, args.left / 3, HASH_WORK);
   const members: ScoredMember[] = [];
   while (args.hasNext()) {
     members.push({ score: scoreOf(readPoint(args, context)), member: args.next() });
@@ -58,7 +58,7 @@ function add(args: ArgumentCursor, context: Context): Reply {
   let zset = context.db.collection(key, 'zset');
   let [addedCount, changedCount] = [0, 0];
   for (const { member, score } of members) {
-    context.charge(lookupUnits(member, zset?.size));
+    context.charge(lookupWork(member, zset?.size));
     const old = zset?.scoreOf(member);
     if (score === old || (old === undefined ? onlyExisting : onlyNew)) continue;
     zset = putScore(context.db, key, member, score);
@@ -80,7 +80,7 @@ function describe(
   return args.rest().map((member) => {
     const point = locate(context, zset, member);
     if (point === undefined) return missing;
-    context.charge(2 * PRINT_UNITS);
+    context.charge(2 * PRINT_WORK);
     return replyOf(point);
   });
 }
@@ -94,6 +94,6 @@ function distance(args: ArgumentCursor, context: Context): Reply {
   const zset = context.db.collection(key, 'zset');
   const [from, to] = members.map((member) => locate(context, zset, member));
   if (from === undefined || to === undefined) return null;
-  context.charge(PRINT_UNITS);
+  context.charge(PRINT_WORK);
   return distanceReply(distanceBetween(from, to) / unit);
 }

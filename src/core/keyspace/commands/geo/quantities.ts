@@ -9,7 +9,7 @@ import type { Reply } from '../../model/reply.js';
 import { isOnMap, type Point } from './geohash.js';
 
 /** Printing one coordinate or distance. */
-export const PRINT_UNITS = 40;
+export const PRINT_WORK = 40;
 
 const METRES_BY_UNIT = new Map(Object.entries({ m: 1, km: 1_000, ft: 0.3048, mi: 1_609.34 }));
 /** From here on, `toFixed` uses an exponent. */

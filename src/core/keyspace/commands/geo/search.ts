@@ -11,17 +11,17 @@ import {
   type Meter,
 } from '../../model/command.js';
 import type { Reply } from '../../model/reply.js';
-import { chargeForSort, ITEM_BYTES, seekUnits } from '../common/costs.js';
+import { chargeForSort, ITEM_BYTES, seekWork } from '../common/costs.js';
 import { storeMembers } from '../sorted-sets/scored-members.js';
 import { cellsCovering } from './cover.js';
 import { pointOf, scoresOf } from './geohash.js';
-import { distanceReply, pointReply, PRINT_UNITS } from './quantities.js';
+import { distanceReply, pointReply, PRINT_WORK } from './quantities.js';
 import { hasDetails, radiusQueryOf, searchQueryOf, type Query, type Source } from './query.js';
 import { distanceWithin } from './sphere.js';
 
 /** Decoding the score of one member, and computing its distance. */
-const CANDIDATE_UNITS = 20;
-const COVER_UNITS = 100;
+const CANDIDATE_WORK = 20;
+const COVER_WORK = 100;
 
 interface Match extends ScoredMember {
   /** In the unit of the query. */
@@ -95,14 +95,14 @@ function find({ meter, zset }: Source, query: Query): Match[] {
 function collect(meter: Meter, zset: SortedSet, query: Query, maxCount: number): Match[] {
   const [centre, { shape, unit }] = [query.centre!, query.area!];
   const matches: Match[] = [];
-  meter.charge(COVER_UNITS);
+  meter.charge(COVER_WORK);
   for (const cell of cellsCovering(shape, centre)) {
     const { min, max } = scoresOf(cell);
-    meter.charge(3 * seekUnits(zset.size));
+    meter.charge(3 * seekWork(zset.size));
     const from = zset.countBefore((score) => score < min);
     const to = zset.countBefore((score) => score < max);
     for (const { member, score } of from < to ? zset.range(from, to) : []) {
-      meter.charge(CANDIDATE_UNITS);
+      meter.charge(CANDIDATE_WORK);
       const metres = distanceWithin(shape, centre, pointOf(score));
       if (metres === undefined) continue;
       meter.allocate(ITEM_BYTES);
@@ -125,7 +125,7 @@ function replyOf(context: Context, matches: readonly Match[], query: Query): Rep
   };
   const numberCount =
     matches.length * (Number(withDistance) + Number(withHash) + 2 * Number(withPoint));
-  context.charge(numberCount * PRINT_UNITS);
+  context.charge(numberCount * PRINT_WORK);
   context.allocate(numberCount * ITEM_BYTES);
   return matches.map(itemOf);
 }

@@ -11,9 +11,9 @@ import {
 import { OK, type Reply } from '../../model/reply.js';
 import { Counter } from './counter.js';
 import { cachedCountOf, EMPTY_COUNTER } from './format.js';
-import { estimateOf, observationOf, PASS_UNITS, REGISTER_COUNT } from './registers.js';
+import { estimateOf, observationOf, PASS_WORK, REGISTER_COUNT } from './registers.js';
 
-const HASH_UNITS = 10;
+const HASH_WORK = 10;
 const MAX_COUNT = 2n ** 63n - 1n;
 
 export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
@@ -29,7 +29,7 @@ function add(args: ArgumentCursor, context: Context): Reply {
   let hasChanged = counter.stored === undefined;
   while (args.hasNext()) {
     const element = args.next();
-    context.charge(HASH_UNITS + (element.length >>> 2));
+    context.charge(HASH_WORK + (element.length >>> 2));
     const { index, rank } = observationOf(element);
     if (counter.raise(index, rank)) hasChanged = true;
   }
@@ -48,7 +48,7 @@ function add(args: ArgumentCursor, context: Context): Reply {
 function count(args: ArgumentCursor, context: Context): Reply {
   const isSingle = args.left === 1;
   const registers = new Uint8Array(REGISTER_COUNT);
-  context.charge(PASS_UNITS);
+  context.charge(PASS_WORK);
   while (args.hasNext()) {
     const counter = new Counter(context, args.next());
     const cached = isSingle ? cachedCountOf(counter.stored ?? EMPTY_COUNTER) : undefined;
@@ -71,7 +71,7 @@ function merge(args: ArgumentCursor, context: Context): Reply {
     source.mergeInto(registers);
     if (source.isDense) target.convertToDense();
   }
-  context.charge(PASS_UNITS);
+  context.charge(PASS_WORK);
   for (let index = 0; index < REGISTER_COUNT; index++) {
     if (registers[index]! > before[index]!) target.raise(index, registers[index]!);
   }

@@ -1,6 +1,6 @@
 import { readByteString, type ByteString } from '../../../codec/byte-string.js';
 import type { Context } from '../../model/command.js';
-import { copyUnits } from '../common/costs.js';
+import { copyWork } from '../common/costs.js';
 import { mergeDense, packDense, raiseDense } from './dense.js';
 import { EditedString } from './edited-string.js';
 import {
@@ -13,10 +13,10 @@ import {
   STALE_BIT,
   STALE_OFFSET,
 } from './format.js';
-import { PASS_UNITS, REGISTER_COUNT, type Registers } from './registers.js';
+import { PASS_WORK, REGISTER_COUNT, type Registers } from './registers.js';
 import { mergeSparse, SparseEditor } from './sparse.js';
 
-const RAISE_UNITS = 20;
+const RAISE_WORK = 20;
 
 /**
  * The HyperLogLog of a key, which is empty if the key is missing. Nothing is written before `save`, so a
@@ -36,7 +36,7 @@ export class Counter {
     this.stored = context.db.string(key);
     const value = this.stored ?? EMPTY_COUNTER;
     checkHeader(value);
-    context.charge(copyUnits(value.length));
+    context.charge(copyWork(value.length));
     this.#context = context;
     this.#key = key;
     this.#string = new EditedString(key, value, this.stored !== undefined);
@@ -50,7 +50,7 @@ export class Counter {
   /** Raises each of `registers` to this counter's value. */
   mergeInto(registers: Registers): void {
     const string = this.#string;
-    this.#context.charge(this.isDense ? PASS_UNITS : string.length);
+    this.#context.charge(this.isDense ? PASS_WORK : string.length);
     if (this.isDense) mergeDense(string.bytes, registers);
     else mergeSparse(string, registers);
   }
@@ -60,7 +60,7 @@ export class Counter {
     const outcome = this.#sparse?.raise(index, rank) ?? 'full';
     if (outcome === 'full') this.convertToDense();
     const isRaised = outcome === 'full' ? raiseDense(this.#string, index, rank) : outcome;
-    if (isRaised) this.#context.charge(RAISE_UNITS);
+    if (isRaised) this.#context.charge(RAISE_WORK);
     return isRaised;
   }
 
@@ -68,7 +68,7 @@ export class Counter {
     if (this.isDense) return;
     const registers = new Uint8Array(REGISTER_COUNT);
     this.mergeInto(registers);
-    this.#context.charge(PASS_UNITS);
+    this.#context.charge(PASS_WORK);
     const header = readByteString(this.#string.bytes, 0, HEADER_BYTES);
     this.#string = new EditedString(
       this.#key,

@@ -15,7 +15,7 @@ const SEED = 0xadc83b19;
 const ALPHA = 1 / (2 * Math.LN2);
 
 /** A pass over all registers. */
-export const PASS_UNITS = REGISTER_COUNT / 4;
+export const PASS_WORK = REGISTER_COUNT / 4;
 
 /** One byte for each register. */
 export type Registers = Uint8Array;

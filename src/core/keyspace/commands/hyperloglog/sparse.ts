@@ -25,7 +25,7 @@ const MAX_SPARSE_BYTES = 3_000;
 const MAX_VALID_BYTES = HEADER_BYTES + 2 * REGISTER_COUNT;
 /** After a change, Redis looks for runs to join in this many steps, beginning one run before it. */
 const JOIN_STEPS = 5;
-const RUNS_PER_UNIT = 4;
+const RUNS_PER_WORK = 4;
 
 function valueOfRun(firstByte: number): number {
   return firstByte & VALUE_TAG ? ((firstByte >> 2) & (MAX_VALUE - 1)) + 1 : 0;
@@ -123,7 +123,7 @@ export class SparseEditor {
       previousIndex = index;
       index = end;
     }
-    this.#meter.charge(Math.ceil((at - from.at) / RUNS_PER_UNIT));
+    this.#meter.charge(Math.ceil((at - from.at) / RUNS_PER_WORK));
     if (at >= length) throw corrupted();
     return { run: { at, index }, previous: { at: previousAt, index: previousIndex } };
   }

@@ -17,12 +17,12 @@ import { integerOf } from '../../model/arguments.js';
 import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
 import { CommandError, DiscardError, syntaxError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
-import { copyUnits, ITEM_BYTES } from '../common/costs.js';
+import { copyWork, ITEM_BYTES } from '../common/costs.js';
 import { MILLISECONDS, ttlOf, UNIX_MILLISECONDS } from '../common/times.js';
 import { putScore } from '../sorted-sets/scored-members.js';
 
 const BAD_FORMAT = 'ERR Bad data format';
-const PART_UNITS = 16;
+const PART_WORK = 16;
 /** A payload must fit a RESTORE, together with its key and its options. */
 const MAX_PAYLOAD_BYTES = MAX_REDIS_COMMAND_BYTES - 128 * 1_024;
 
@@ -46,7 +46,7 @@ function encoded(value: RedisValue, context: Context): ByteString {
       );
     }
     context.allocate(ITEM_BYTES + bytes.length);
-    context.charge(PART_UNITS + copyUnits(bytes.length));
+    context.charge(PART_WORK + copyWork(bytes.length));
     body += bytes;
   };
   const type = typeof value === 'string' ? 'string' : value.type;
@@ -115,7 +115,7 @@ function decoded(bytes: ByteString, context: Context): readonly ValuePart[] {
   try {
     for (const part of payload.parts) {
       context.allocate(ITEM_BYTES);
-      context.charge(PART_UNITS);
+      context.charge(PART_WORK);
       parts.push(part);
     }
   } catch (error) {

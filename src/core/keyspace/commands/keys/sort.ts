@@ -8,7 +8,7 @@ import { readCommand, writeCommand, type Command, type Context } from '../../mod
 import { parseWeight } from '../../model/double.js';
 import { CommandError, syntaxError, wrongType } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
-import { chargeForSort, copyUnits, lookupUnits, reserveItems } from '../common/costs.js';
+import { chargeForSort, copyWork, lookupWork, reserveItems } from '../common/costs.js';
 import { mapped } from '../common/elements.js';
 import { storeResult } from '../common/events.js';
 
@@ -154,7 +154,7 @@ function numberOf(weight: ByteString, context: Context): number {
 
 /** Reads the string `prefix*suffix` or the field `prefix*suffix->field`, with the element for the star. */
 function lookUp(pattern: ByteString, element: ByteString, context: Context): ByteString | null {
-  context.charge(lookupUnits(pattern) + copyUnits(element.length));
+  context.charge(lookupWork(pattern) + copyWork(element.length));
   const value = pattern === '#' ? element : valueAt(pattern, element, context);
   // Repeated patterns and elements can make the result far larger than the store.
   context.allocate(value?.length ?? 0);

@@ -13,7 +13,7 @@ import {
 } from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
-import { copyUnits, ITEM_BYTES, SEEK_UNITS, STEP_UNITS } from '../common/costs.js';
+import { copyWork, ITEM_BYTES, SEEK_WORK, STEP_WORK } from '../common/costs.js';
 import { spanOf } from '../common/elements.js';
 import { notifyRemoval } from '../common/events.js';
 
@@ -86,7 +86,7 @@ function elementAt(args: ArgumentCursor, context: Context): Reply {
   const list = context.db.collection(args.next(), 'list');
   if (list === undefined) return null;
   const position = positionOf(args.integer(), list);
-  context.charge(SEEK_UNITS);
+  context.charge(SEEK_WORK);
   return position === undefined ? null : list.at(position);
 }
 
@@ -201,7 +201,7 @@ function search(meter: Meter, list: List, wanted: ByteString, options: Search): 
   let position = isReversed ? size - 1 : 0;
   for (const element of list.range(from, from + length, isReversed)) {
     meter.charge(
-      element.length === wanted.length ? STEP_UNITS + copyUnits(wanted.length) : STEP_UNITS,
+      element.length === wanted.length ? STEP_WORK + copyWork(wanted.length) : STEP_WORK,
     );
     if (element === wanted && skipCount-- <= 0) {
       meter.allocate(ITEM_BYTES);

@@ -16,7 +16,7 @@ import {
 import { CommandError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { keyCountOf } from '../common/blocking.js';
-import { held, ITEM_BYTES, reserveItems, STEP_UNITS } from '../common/costs.js';
+import { held, ITEM_BYTES, reserveItems, STEP_WORK } from '../common/costs.js';
 import { storeResult } from '../common/events.js';
 import { MemberMap } from '../common/member-map.js';
 import { contains } from './members.js';
@@ -112,7 +112,7 @@ function filter(
 ): ByteString[] {
   const members: ByteString[] = [];
   for (const member of set?.members() ?? []) {
-    meter.charge(STEP_UNITS);
+    meter.charge(STEP_WORK);
     if (!isKept(member)) continue;
     meter.allocate(ITEM_BYTES);
     if (members.push(member) === limit) break;

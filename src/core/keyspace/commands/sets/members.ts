@@ -14,7 +14,7 @@ import {
 } from '../../model/command.js';
 import { syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
-import { lookupUnits } from '../common/costs.js';
+import { lookupWork } from '../common/costs.js';
 import { notifyRemoval } from '../common/events.js';
 import { pickDistinct, pickMany, pickOne } from '../common/sampling.js';
 import { scanElements } from '../common/scanning.js';
@@ -58,7 +58,7 @@ export const SET_MEMBER_COMMANDS: readonly Command[] = [
 ];
 
 export function contains(meter: Meter, set: MemberSet | undefined, member: ByteString): boolean {
-  meter.charge(lookupUnits(member, set?.size));
+  meter.charge(lookupWork(member, set?.size));
   return set?.has(member) === true;
 }
 

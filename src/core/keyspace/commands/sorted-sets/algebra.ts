@@ -27,9 +27,9 @@ import {
   held,
   chargeForSort,
   ITEM_BYTES,
-  lookupUnits,
+  lookupWork,
   reserveItems,
-  STEP_UNITS,
+  STEP_WORK,
 } from '../common/costs.js';
 import { mapped } from '../common/elements.js';
 import { MemberMap } from '../common/member-map.js';
@@ -146,7 +146,7 @@ function membersOf({ source }: Operand): Iterable<ScoredMember> {
 }
 
 function scoreIn(meter: Meter, { source }: Operand, member: ByteString): number | undefined {
-  meter.charge(lookupUnits(member, source?.size));
+  meter.charge(lookupWork(member, source?.size));
   if (source?.type === 'set') return source.has(member) ? 1 : undefined;
   return source?.scoreOf(member);
 }
@@ -220,7 +220,7 @@ function filterMap(
 ): ScoredMember[] {
   const members: ScoredMember[] = [];
   for (const scored of membersOf(operand)) {
-    meter.charge(STEP_UNITS);
+    meter.charge(STEP_WORK);
     const score = rescore(scored);
     if (score === undefined) continue;
     meter.allocate(ITEM_BYTES);

@@ -6,7 +6,7 @@ import { integerOf } from '../../model/arguments.js';
 import type { Meter } from '../../model/command.js';
 import { parseBound } from '../../model/double.js';
 import { CommandError } from '../../model/errors.js';
-import { lookupUnits } from '../common/costs.js';
+import { lookupWork } from '../common/costs.js';
 import { EMPTY_SPAN, spanOf, type Span } from '../common/elements.js';
 
 export type Order = 'rank' | 'score' | 'lex';
@@ -24,7 +24,7 @@ export function intervalOf(meter: Meter, order: Order, min: ByteString, max: Byt
     const stop = integerOf(max);
     return ({ size }) => spanOf(start, stop, size);
   }
-  meter.charge(lookupUnits(min) + lookupUnits(max));
+  meter.charge(lookupWork(min) + lookupWork(max));
   const endOf = order === 'score' ? scoreEndOf : lexEndOf;
   const isBeforeMin = endOf(min, 'min');
   const isBeforeMax = endOf(max, 'max');

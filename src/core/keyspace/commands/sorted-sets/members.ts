@@ -14,11 +14,11 @@ import {
 import { doubleOf, doubleReply, formatDouble } from '../../model/double.js';
 import { CommandError, syntaxError, wrongArity } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
-import { lookupUnits } from '../common/costs.js';
+import { lookupWork } from '../common/costs.js';
 import { notifyRemoval } from '../common/events.js';
 import { pickMany, pickOne, sampleOf } from '../common/sampling.js';
 import { scanElements } from '../common/scanning.js';
-import { membersReply, putScore, SCORE_UNITS } from './scored-members.js';
+import { membersReply, putScore, SCORE_WORK } from './scored-members.js';
 
 /** The options of ZADD, as bits. */
 const NX = 1;
@@ -65,14 +65,14 @@ function scoreOf(
   zset: SortedSet | undefined,
   member: ByteString,
 ): number | undefined {
-  meter.charge(lookupUnits(member, zset?.size));
+  meter.charge(lookupWork(member, zset?.size));
   return zset?.scoreOf(member);
 }
 
 function scoreReply(meter: Meter, zset: SortedSet | undefined, member: ByteString): Reply {
   const score = scoreOf(meter, zset, member);
   if (score === undefined) return null;
-  meter.charge(SCORE_UNITS);
+  meter.charge(SCORE_WORK);
   return doubleReply(score);
 }
 
@@ -152,7 +152,7 @@ function rankCommand(name: string, { isReversed }: { readonly isReversed: boolea
     const hasScore = args.accept('withscore');
     args.end();
     const zset = context.db.collection(key, 'zset');
-    if (zset !== undefined) context.charge(2 * lookupUnits(member, zset.size));
+    if (zset !== undefined) context.charge(2 * lookupWork(member, zset.size));
     const ascending = zset?.rankOf(member);
     if (zset === undefined || ascending === undefined) return hasScore ? NULL_ARRAY : null;
     const rank = isReversed ? zset.size - 1 - ascending : ascending;

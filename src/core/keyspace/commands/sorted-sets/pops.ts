@@ -16,7 +16,7 @@ import {
 } from '../common/blocking.js';
 import { reserveItems } from '../common/costs.js';
 import { pairsReply } from '../common/elements.js';
-import { pairOf, removeRanks, SCORE_UNITS } from './scored-members.js';
+import { pairOf, removeRanks, SCORE_WORK } from './scored-members.js';
 
 const ENDS = ['min', 'max'] as const;
 type End = (typeof ENDS)[number];
@@ -40,7 +40,7 @@ function pop(
 ): (readonly [Reply, Reply])[] {
   const count = Math.min(limit, zset.size);
   const rank = end === 'min' ? 0 : zset.size - count;
-  reserveItems(context, count, SCORE_UNITS);
+  reserveItems(context, count, SCORE_WORK);
   const pairs =
     count === 1
       ? [pairOf(zset.at(rank))]

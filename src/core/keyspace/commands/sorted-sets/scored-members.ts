@@ -5,13 +5,13 @@ import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/coll
 import type { Context, Database } from '../../model/command.js';
 import { doubleReply } from '../../model/double.js';
 import type { Reply } from '../../model/reply.js';
-import { hashUnits, seekUnits } from '../common/costs.js';
+import { hashWork, seekWork } from '../common/costs.js';
 import { mapped, pairsReply, type Span } from '../common/elements.js';
 import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.js';
 import { notifyRemoval, storeResult } from '../common/events.js';
 
 /** Printing a score takes much longer than writing any other item of a reply. */
-export const SCORE_UNITS = 25;
+export const SCORE_WORK = 25;
 
 export function pairOf({ member, score }: ScoredMember): readonly [Reply, Reply] {
   return [member, doubleReply(score)];
@@ -26,7 +26,7 @@ export function membersReply(
   if (hasScores) {
     const reply = pairsReply(context, count, mapped(members, pairOf));
     // A reply that is sent in parts prints its scores later, outside the budget.
-    if (Array.isArray(reply)) context.charge(count * SCORE_UNITS);
+    if (Array.isArray(reply)) context.charge(count * SCORE_WORK);
     return reply;
   }
   const names = mapped(members, ({ member }) => member);
@@ -72,8 +72,8 @@ export function removeRanks(
   if (count === 0) return;
   const dropsRest = count === size && size > MAX_TAKEN_ONE_BY_ONE;
   const removedCount = dropsRest ? visibleCount : count;
-  context.charge(removedCount * seekUnits(size));
-  for (const { member } of zset.range(from, from + removedCount)) context.charge(hashUnits(member));
+  context.charge(removedCount * seekWork(size));
+  for (const { member } of zset.range(from, from + removedCount)) context.charge(hashWork(member));
   context.db.edit(key, 'zset', { kind: 'zsetRemoveRange', rank: from, count: removedCount });
   if (dropsRest) context.db.delete(key);
   notifyRemoval(context, 'zset', event, key, size - count);

@@ -17,7 +17,7 @@ import { readCommand, writeCommand, type Command, type Context } from '../../mod
 import { CommandError, DiscardError, syntaxError, wrongArity } from '../../model/errors.js';
 import { NULL_ARRAY, OK, type Reply } from '../../model/reply.js';
 import { endArgument, idArgument, startArgument, storedCounter } from './arguments.js';
-import { RECORD_UNITS, chargedEntryReply, entryReply, noSuchKey } from './replies.js';
+import { RECORD_WORK, chargedEntryReply, entryReply, noSuchKey } from './replies.js';
 import { Trimming } from './trimming.js';
 
 /** The id that XADD asks for. A missing `id` stands for `*`. */
@@ -55,7 +55,7 @@ function xadd(args: ArgumentCursor, context: Context): Reply {
   const old = db.collection(key, 'stream');
   if (old === undefined && !mayCreate) return null;
   const id = chooseId(wanted, old?.lastId ?? MIN_ID, context.wallMs);
-  context.charge(RECORD_UNITS + 2 * items.length);
+  context.charge(RECORD_WORK + 2 * items.length);
   const stream = db.edit(key, 'stream', { kind: 'streamAdd', entry: checkedEntry(id, items) });
   context.notify('stream', 'xadd', key);
   trimming.trim(context, key, stream);
@@ -142,7 +142,7 @@ function xdel(args: ArgumentCursor, context: Context): Reply {
   const key = args.next();
   let stream = context.db.collection(key, 'stream');
   if (stream === undefined) return 0;
-  context.charge(RECORD_UNITS * args.all.length);
+  context.charge(RECORD_WORK * args.all.length);
   const { size } = stream;
   for (const id of args.rest().map((text) => idArgument(text))) {
     if (stream.get(id) === undefined) continue;

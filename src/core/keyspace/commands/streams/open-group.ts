@@ -11,7 +11,7 @@ import type { StreamId } from '../../../kv/redis/stream/id.js';
 import type { Stream } from '../../../kv/redis/stream/stream.js';
 import type { Context } from '../../model/command.js';
 import { storedName } from './arguments.js';
-import { RECORD_UNITS, noKeyOrGroup } from './replies.js';
+import { RECORD_WORK, noKeyOrGroup } from './replies.js';
 
 /** A consumer group during one command. `stream` follows the edits that go through this object. */
 export class OpenGroup {
@@ -49,12 +49,12 @@ export class OpenGroup {
   }
 
   pending(filter?: PendingFilter): ReadonlySpan<Pending> {
-    this.#context.charge(RECORD_UNITS);
+    this.#context.charge(RECORD_WORK);
     return this.#stream.groups.pending(this.#name, filter);
   }
 
   pendingAt(id: StreamId): Pending | undefined {
-    this.#context.charge(RECORD_UNITS);
+    this.#context.charge(RECORD_WORK);
     return this.#stream.groups.pendingAt(this.#name, id);
   }
 
@@ -96,7 +96,7 @@ export class OpenGroup {
 
   #edit(edit: StreamEdit): void {
     // An edit of a pending entry searches three trees.
-    this.#context.charge(3 * RECORD_UNITS);
+    this.#context.charge(3 * RECORD_WORK);
     this.#stream = this.#context.db.edit(this.#key, 'stream', edit);
   }
 }

@@ -11,7 +11,7 @@ import { CommandError, syntaxError } from '../../model/errors.js';
 import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import { endArgument, idArgument, parseId, startArgument, storedCounter } from './arguments.js';
 import { OpenGroup, idleMsSince } from './open-group.js';
-import { RECORD_UNITS, chargedEntryReply, quoted, repliesOf } from './replies.js';
+import { RECORD_WORK, chargedEntryReply, quoted, repliesOf } from './replies.js';
 
 const DEFAULT_AUTOCLAIM_COUNT = 100;
 const MAX_AUTOCLAIM_COUNT = 2n ** 59n - 1n;
@@ -61,7 +61,7 @@ function summaryOf(group: OpenGroup, context: Context): Reply {
   if (size === 0) return [0, null, null, NULL_ARRAY];
   const owners: Reply[] = [];
   for (const { consumer } of group.stream.groups.consumers(group.state.group).first()) {
-    context.charge(RECORD_UNITS);
+    context.charge(RECORD_WORK);
     const owned = group.pending({ consumer }).size;
     if (owned > 0) owners.push([consumer, String(owned)]);
   }

@@ -18,7 +18,7 @@ import { NULL_ARRAY, type Reply } from '../../model/reply.js';
 import { idArgument } from './arguments.js';
 import { readCountAfter } from './lag.js';
 import { OpenGroup } from './open-group.js';
-import { RECORD_UNITS, chargedEntryReply, noKeyOrGroup } from './replies.js';
+import { RECORD_WORK, chargedEntryReply, noKeyOrGroup } from './replies.js';
 
 /** A client that has waited gets at most this many entries of a stream, unless it gave COUNT. */
 const COUNT_AFTER_WAITING = 1000;
@@ -53,7 +53,7 @@ function parseRequest(args: ArgumentCursor, context: Context, isForGroup: boolea
     throw new CommandError('ERR Missing GROUP option for XREADGROUP');
   }
   if (options.count <= 0) options.count = context.isRetry ? COUNT_AFTER_WAITING : Infinity;
-  context.charge(RECORD_UNITS * keyCount);
+  context.charge(RECORD_WORK * keyCount);
   return { ...options, keys: args.take(keyCount), ids: args.rest() };
 }
 
@@ -191,7 +191,7 @@ function deliverAgain(
   const { consumer } = request.reader!;
   group.see(consumer, { isActive: false });
   const pending = group.pending({ consumer, from: nextId(after)! });
-  context.charge(RECORD_UNITS * Math.min(pending.size, request.count));
+  context.charge(RECORD_WORK * Math.min(pending.size, request.count));
   return [...pending.first(request.count)].map(({ id, deliveryCount }) => {
     const entry = group.stream.get(id);
     if (entry === undefined) return [formatId(id), NULL_ARRAY];

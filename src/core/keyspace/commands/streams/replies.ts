@@ -10,7 +10,7 @@ import type { Reply } from '../../model/reply.js';
 import { ITEM_BYTES } from '../common/costs.js';
 
 /** The work of one search in a tree, or of formatting one record. */
-export const RECORD_UNITS = 30;
+export const RECORD_WORK = 30;
 
 export function entryReply(entry: StreamEntry): Reply {
   return [formatId(entry), itemsOfEntry(entry)];
@@ -19,7 +19,7 @@ export function entryReply(entry: StreamEntry): Reply {
 /** Like `entryReply`, for a reply that is built at once. */
 export function chargedEntryReply(entry: StreamEntry, meter: Meter): Reply {
   const items = itemsOfEntry(entry);
-  meter.charge(RECORD_UNITS + 2 * items.length);
+  meter.charge(RECORD_WORK + 2 * items.length);
   meter.allocate(ITEM_BYTES * (items.length + 2));
   return [formatId(entry), items];
 }
@@ -32,7 +32,7 @@ export function repliesOf<Item>(
 ): Reply[] {
   const replies: Reply[] = [];
   for (const item of items) {
-    meter.charge(RECORD_UNITS);
+    meter.charge(RECORD_WORK);
     meter.allocate(4 * ITEM_BYTES);
     replies.push(replyOf(item));
   }

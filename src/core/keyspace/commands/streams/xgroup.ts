@@ -9,7 +9,7 @@ import { CommandError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 import { boundArgument, idArgument, storedCounter, storedName } from './arguments.js';
 import { OpenGroup } from './open-group.js';
-import { RECORD_UNITS, helpReply, noGroup, subcommandSyntaxError } from './replies.js';
+import { RECORD_WORK, helpReply, noGroup, subcommandSyntaxError } from './replies.js';
 
 const HELP = helpReply('XGROUP', [
   'CREATE <key> <group> <id|$> [MKSTREAM] [ENTRIESREAD <count>]',
@@ -112,7 +112,7 @@ function deleteConsumer(args: ArgumentCursor, context: Context): Reply {
   const { groups } = streamWithGroup(context, key, group);
   if (groups.consumer(group, consumer) === undefined) return 0;
   const { size } = groups.pending(group, { consumer });
-  context.charge(RECORD_UNITS * size);
+  context.charge(RECORD_WORK * size);
   context.db.edit(key, 'stream', { kind: 'consumerRemove', group, consumer });
   context.notify('stream', 'xgroup-delconsumer', key);
   return size;

@@ -8,7 +8,7 @@ import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { bitOffsetOf, byteAt } from './bits.js';
 
-const OPERATION_UNITS = 150;
+const OPERATION_WORK = 150;
 
 interface Field {
   readonly isSigned: boolean;
@@ -139,7 +139,7 @@ function operationsOf(args: ArgumentCursor, context: Context): Operation[] {
   const operations: Operation[] = [];
   let overflow: Overflow = 'wrap';
   while (args.hasNext()) {
-    context.charge(OPERATION_UNITS);
+    context.charge(OPERATION_WORK);
     const kind = args.oneOf(['get', 'set', 'incrby', 'overflow']);
     if (kind === 'overflow') overflow = overflowOf(args.next());
     else {

@@ -12,7 +12,7 @@ import { deleteKey } from '../common/events.js';
 import { indexesOf, MAX_REDIS_STRING_BYTES, stringSpanOf } from './substrings.js';
 
 const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
-const BYTES_PER_UNIT = 2;
+const BYTES_PER_WORK = 2;
 const ONES_IN_BYTE = Uint8Array.from(
   { length: 256 },
   (_, byte) => byte.toString(2).replaceAll('0', '').length,
@@ -79,7 +79,7 @@ function countBits(args: ArgumentCursor, context: Context): Reply {
     if (isBackwards) return 0;
     span = bitSpanOf(value, start, end, unitOf(args.optional()));
   }
-  context.charge(Math.ceil((span.to - span.from) / 8 / BYTES_PER_UNIT));
+  context.charge(Math.ceil((span.to - span.from) / 8 / BYTES_PER_WORK));
   let count = 0;
   let at = span.from;
   for (; at < span.to && (at & 7) !== 0; at++) count += bitAt(value, at);
@@ -106,7 +106,7 @@ function findBit(args: ArgumentCursor, context: Context): Reply {
     at += 1;
     if ((at & 7) === 0) while (at < to && value.charCodeAt(at >>> 3) === skippedByte) at += 8;
   }
-  context.charge(Math.ceil((at - from) / 8 / BYTES_PER_UNIT));
+  context.charge(Math.ceil((at - from) / 8 / BYTES_PER_WORK));
   if (at < to) return at;
   // Without an end, the search continues into the zeros that follow the string.
   return bit === 0 && end === undefined && from < to ? to : -1;
@@ -133,7 +133,7 @@ function combine(args: ArgumentCursor, context: Context): Reply {
   }
   const sources = args.rest().map((key) => {
     const source = held(context, context.db.string(key) ?? '');
-    context.charge(Math.ceil(source.length / BYTES_PER_UNIT));
+    context.charge(Math.ceil(source.length / BYTES_PER_WORK));
     return source;
   });
   const length = sources.reduce((longest, source) => Math.max(longest, source.length), 0);

@@ -12,7 +12,7 @@ import {
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 
-const CELLS_PER_UNIT = 2;
+const CELLS_PER_WORK = 2;
 
 /** Adjacent bytes of the subsequence that are adjacent in both strings too. */
 interface Run {
@@ -84,7 +84,7 @@ function commonRuns(meter: Meter, a: ByteString, b: ByteString): Run[] {
 function prefixTable(meter: Meter, a: ByteString, b: ByteString): Uint16Array {
   const width = b.length + 1;
   const cellCount = (a.length + 1) * width;
-  meter.charge(Math.ceil(cellCount / CELLS_PER_UNIT));
+  meter.charge(Math.ceil(cellCount / CELLS_PER_WORK));
   meter.allocate(cellCount * Uint16Array.BYTES_PER_ELEMENT);
   const lengths = new Uint16Array(cellCount);
   for (let inA = 0; inA < a.length; inA++) {
