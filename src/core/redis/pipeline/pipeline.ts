@@ -24,7 +24,7 @@ import { isUnavailable, isUnknownOutcome } from '../requests/failures.js';
 import { deleteNativeKeys } from '../requests/native-flush.js';
 import { waitsForQuorum } from '../requests/outage-policy.js';
 import { Inbox, type Incoming } from './inbox.js';
-import { encodeDiscarded, encodeFailure, type Plan, type Step, type Task } from './plan.js';
+import { encodeDiscarded, encodeFailure, type Plan, type UnitPlan, type Task } from './plan.js';
 import { Planner, type PlannerContext } from './planner.js';
 import { withBodies } from './script-bodies.js';
 import { withTracking } from './tracked-plans.js';
@@ -58,7 +58,7 @@ export class Pipeline<C extends Connection> implements Run {
   readonly #planner: Planner<C>;
   readonly #inbox = new Inbox();
   /** The plans of the run in progress, and when it began. */
-  #running: (ByteString | Step)[] = [];
+  #running: (ByteString | UnitPlan)[] = [];
   #startedAtMs = 0;
   /** Plans that come before the inbox. The next one to start is the last element. */
   #planned: Plan[] = [];
@@ -261,10 +261,10 @@ export class Pipeline<C extends Connection> implements Run {
     }
     this.#isBusy = true;
     this.#startedAtMs = this.#context.cluster.ports.clock.nowMs();
-    const step = this.#running.find((plan) => typeof plan === 'object')!;
+    const plan = this.#running.find((each) => typeof each === 'object')!;
     const { waiters } = this.#context;
-    const yields = waiters.hasWaiters && (step.isRead || step.mayBlock);
-    if (!yields || !waiters.hold(step.unit, this.#submit)) this.#submit();
+    const yields = waiters.hasWaiters && (plan.isRead || plan.mayBlock);
+    if (!yields || !waiters.hold(plan.unit, this.#submit)) this.#submit();
   }
 
   #collectRun(first: Plan): void {
@@ -277,9 +277,9 @@ export class Pipeline<C extends Connection> implements Run {
     this.sizeBytes = 0;
     for (let plan: Plan | undefined = first; plan !== undefined; plan = this.#take()) {
       if (typeof plan === 'string') this.#running.push(plan);
-      else if (plan.kind === 'step' && plan.sizeBytes > MAX_UNIT_BYTES) {
+      else if (plan.kind === 'unit' && plan.sizeBytes > MAX_UNIT_BYTES) {
         this.#running.push(encodeDiscarded(plan.unit, UNIT_TOO_LARGE));
-      } else if (plan.kind === 'step' && this.#fits(plan, isReadOnly, waker)) {
+      } else if (plan.kind === 'unit' && this.#fits(plan, isReadOnly, waker)) {
         this.#running.push(plan);
         this.units.push(plan.unit);
         this.isRead &&= plan.isRead;
@@ -296,18 +296,18 @@ export class Pipeline<C extends Connection> implements Run {
     }
   }
 
-  #fits(step: Step, isReadOnly: boolean, waker: ByteString | undefined): boolean {
+  #fits(plan: UnitPlan, isReadOnly: boolean, waker: ByteString | undefined): boolean {
     if (this.units.length === 0) return true;
-    if (this.sizeBytes + step.sizeBytes > REDIS_BATCH_BYTES) return false;
+    if (this.sizeBytes + plan.sizeBytes > REDIS_BATCH_BYTES) return false;
     // A blocking pop is a run of its own, so that it alone is dropped when the input ends.
-    if (step.mayBlock || (isReadOnly && !step.isRead)) return false;
+    if (plan.mayBlock || (isReadOnly && !plan.isRead)) return false;
     // Blocked clients are served before the writer looks at their key again. A series of equal
     // pushes stays together, or it would take a round trip for each.
-    if (waker === undefined || waker === step.unit.commands[0]![0]) return true;
-    return !this.#context.waiters.isAwaited(step.unit);
+    if (waker === undefined || waker === plan.unit.commands[0]![0]) return true;
+    return !this.#context.waiters.isAwaited(plan.unit);
   }
 
-  #endRun(): readonly (ByteString | Step)[] {
+  #endRun(): readonly (ByteString | UnitPlan)[] {
     const plans = this.#running;
     this.#running = [];
     this.units = [];
@@ -315,57 +315,57 @@ export class Pipeline<C extends Connection> implements Run {
     return plans;
   }
 
-  /** Prepares the step at which the leader stopped for being sent again. */
-  #adapt(step: Step, stop: BatchResult['stop']): Plan {
-    if (stop === 'largeRead') this.#isReadNext = step.isRead = true;
+  /** Prepares the plan at which the leader stopped for being sent again. */
+  #adapt(plan: UnitPlan, stop: BatchResult['stop']): Plan {
+    if (stop === 'largeRead') this.#isReadNext = plan.isRead = true;
     else if (stop === 'needsScripts') {
-      const before = step.unit.commands;
-      const commands = withBodies(before, step.bodies ?? new Map());
+      const before = plan.unit.commands;
+      const commands = withBodies(before, plan.bodies ?? new Map());
       if (commands.every((args, at) => args === before[at])) {
         return encodeError('NOSCRIPT No matching script. Please use EVAL.');
       }
-      step.unit = { ...step.unit, commands };
-      step.sizeBytes = unitBytes(step.unit);
+      plan.unit = { ...plan.unit, commands };
+      plan.sizeBytes = unitBytes(plan.unit);
     }
-    return step;
+    return plan;
   }
 
-  /** Only the last step of a run can make the pipeline busy again. */
-  #onResult(step: Step, result: UnitResult, sinceIdx: number): void {
+  /** Only the last unit of a run can make the pipeline busy again. */
+  #onResult(plan: UnitPlan, result: UnitResult, sinceIdx: number): void {
     const { waiters, sharedScripts } = this.#context;
-    if (step.bodies !== undefined) {
-      sharedScripts.noteRun(step.unit.user, step.bodies, !hasSucceeded(result, step.unit));
+    if (plan.bodies !== undefined) {
+      sharedScripts.noteRun(plan.unit.user, plan.bodies, !hasSucceeded(result, plan.unit));
     }
-    if (result.kind === 'blocked') this.#block(step, result, sinceIdx);
-    else if (result.kind === 'discarded') this.#onDiscarded(step, result);
+    if (result.kind === 'blocked') this.#block(plan, result, sinceIdx);
+    else if (result.kind === 'discarded') this.#onDiscarded(plan, result);
     else if (isNoOp(result)) this.#abort();
     else {
-      if (waiters.hasWaiters && !step.isRead) waiters.noteWrite(step.unit, sinceIdx);
+      if (waiters.hasWaiters && !plan.isRead) waiters.noteWrite(plan.unit, sinceIdx);
       if (result.kind === 'transaction') {
         const { replies } = result;
-        this.#settle(step.finish?.(replies) ?? `*${replies.length}\r\n${replies.join('')}`);
+        this.#settle(plan.finish?.(replies) ?? `*${replies.length}\r\n${replies.join('')}`);
         return;
       }
       this.#connection.reply(result.reply);
     }
   }
 
-  #onDiscarded(step: Step, { error, cause }: Extract<UnitResult, { kind: 'discarded' }>): void {
-    if (cause !== 'tooManyNativeKeys' || step.nativeFlushesLeft-- <= 0) {
-      this.#connection.reply(encodeDiscarded(step.unit, error));
+  #onDiscarded(plan: UnitPlan, { error, cause }: Extract<UnitResult, { kind: 'discarded' }>): void {
+    if (cause !== 'tooManyNativeKeys' || plan.nativeFlushesLeft-- <= 0) {
+      this.#connection.reply(encodeDiscarded(plan.unit, error));
       return;
     }
     this.#isBusy = true;
-    deleteNativeKeys(this.#context.cluster, (count) => (step.deletedCount += count)).then(
-      () => this.#resume(step),
+    deleteNativeKeys(this.#context.cluster, (count) => (plan.deletedCount += count)).then(
+      () => this.#resume(plan),
       (failure: unknown) => {
         if (isUnknownOutcome(failure)) this.#abort(failure.message);
-        else this.#resume(encodeFailure(failure, step));
+        else this.#resume(encodeFailure(failure, plan));
       },
     );
   }
 
-  #block(step: Step, result: Extract<UnitResult, { kind: 'blocked' }>, sinceIdx: number): void {
+  #block(plan: UnitPlan, result: Extract<UnitResult, { kind: 'blocked' }>, sinceIdx: number): void {
     if (!this.#mayBlock) {
       this.#abort();
       return;
@@ -376,7 +376,7 @@ export class Pipeline<C extends Connection> implements Run {
       if (reply === undefined) this.#abort(reason);
       else this.#resume(reply);
     };
-    const { unit, isRead } = step;
+    const { unit, isRead } = plan;
     this.#waiter = this.#context.waiters.add({ unit, isRead, result, sinceIdx, onEnd });
   }
 
@@ -392,7 +392,7 @@ export class Pipeline<C extends Connection> implements Run {
     );
   }
 
-  #resume(next: ByteString | Step): void {
+  #resume(next: ByteString | UnitPlan): void {
     this.#isBusy = false;
     if (this.#isClosed) return;
     if (typeof next === 'string') this.#connection.reply(next);

@@ -18,9 +18,9 @@ import type { Bodies } from './script-bodies.js';
 /** The RESP bytes of a reply, now or later. */
 export type Outcome = ByteString | Promise<ByteString>;
 
-/** A unit for the leader, which can share a run with the steps and constants around it. */
-export class Step {
-  readonly kind = 'step';
+/** A unit for the leader, which can share a run with the units and known replies around it. */
+export class UnitPlan {
+  readonly kind = 'unit';
   sizeBytes: number;
   /** Whether the next command may be planned only when this one has its reply. */
   isLast = false;
@@ -46,12 +46,12 @@ export class Step {
 /** Runs in the gateway, while no other command of its connection runs. */
 export interface Task {
   readonly kind: 'task';
-  /** A task may prepare a step, which then runs in its place. */
-  run(): ByteString | Promise<ByteString | Step>;
+  /** A task may prepare a unit, which then runs in its place. */
+  run(): ByteString | Promise<ByteString | UnitPlan>;
 }
 
 /** A string is a reply that is known in advance. */
-export type Plan = ByteString | Step | Task;
+export type Plan = ByteString | UnitPlan | Task;
 
 /** Executes a command of the gateway, and turns its failure into an error reply. */
 export function runLocally<C extends Caller>(
@@ -75,14 +75,14 @@ export function encodeFailedRead(error: unknown): ByteString {
   return encodeError(replyOfFailure(error, { isRead: true }).text);
 }
 
-/** The reply to a step whose last request certainly had no effect. */
-export function encodeFailure(error: unknown, step: Step): ByteString {
-  if (step.deletedCount === 0 || !(error instanceof OmnikvError)) {
-    return encodeError(replyOfFailure(error, step).text);
+/** The reply to a unit whose last request certainly had no effect. */
+export function encodeFailure(error: unknown, plan: UnitPlan): ByteString {
+  if (plan.deletedCount === 0 || !(error instanceof OmnikvError)) {
+    return encodeError(replyOfFailure(error, plan).text);
   }
   // The usual error would say that nothing has happened.
   const reason = bytesOfText(error.message);
-  return encodeError(`ERR omnikv deleted ${step.deletedCount} keys and then stopped: ${reason}`);
+  return encodeError(`ERR omnikv deleted ${plan.deletedCount} keys and then stopped: ${reason}`);
 }
 
 /** The reply to a unit that changed nothing because of a limit or a missing right. */

@@ -30,7 +30,7 @@ import {
   encodeAborted,
   encodeFailedRead,
   runLocally,
-  Step,
+  UnitPlan,
   type Outcome,
   type Plan,
 } from './plan.js';
@@ -89,7 +89,7 @@ export class Planner<C extends Connection> {
     return this.#transaction?.queued?.length;
   }
 
-  /** A task, or a step with `isLast`, must have finished before the next command is planned. */
+  /** A task, or a unit with `isLast`, must have finished before the next command is planned. */
   plan(args: Arguments): Plan {
     const connection = this.#connection;
     const command = this.#context.table.find(args[0]!);
@@ -168,34 +168,34 @@ export class Planner<C extends Connection> {
   #planData(command: DataCommand, args: Arguments): Plan {
     if (command.listsKeys === true) return this.#planKeys(args);
     if (command.script !== undefined) {
-      const step = this.#planScript(command, args);
-      if (step !== undefined) return step;
+      const plan = this.#planScript(command, args);
+      if (plan !== undefined) return plan;
       return this.#afterFetching([{ command, args }], () => {
         return this.#planScript(command, args) ?? replyToUnknownScript(args);
       });
     }
-    const step = new Step(commandUnit(args, this.#connection), command.access === 'read');
-    step.isLast = step.mayBlock = mayBlock(command, args);
-    if (isFlush(command)) allowNativeFlush(step);
-    return step;
+    const plan = new UnitPlan(commandUnit(args, this.#connection), command.access === 'read');
+    plan.isLast = plan.mayBlock = mayBlock(command, args);
+    if (isFlush(command)) allowNativeFlush(plan);
+    return plan;
   }
 
   /** Returns undefined if this gateway does not know the script. */
-  #planScript({ script, access }: DataCommand, args: Arguments): Step | undefined {
+  #planScript({ script, access }: DataCommand, args: Arguments): UnitPlan | undefined {
     const bodies: Bodies = new Map();
     const sent = this.#context.scripts.prepare(this.#connection.user, script!, args, bodies);
     if (sent === undefined) return undefined;
     const unit = commandUnit(sent, this.#connection);
-    const step = new Step(
+    const plan = new UnitPlan(
       script!.takes === 'body' ? { ...unit, hadBodies: true } : unit,
       access === 'read',
     );
-    step.bodies = bodies;
-    return step;
+    plan.bodies = bodies;
+    return plan;
   }
 
   /** Fetches the scripts of these commands that another gateway may have loaded, and then plans. */
-  #afterFetching(queued: readonly Queued<C>[], plan: () => Plan): Plan {
+  #afterFetching(queued: readonly Queued<C>[], makePlan: () => Plan): Plan {
     const { sharedScripts } = this.#context;
     const { user } = this.#connection;
     const missing: string[] = [];
@@ -204,10 +204,10 @@ export class Planner<C extends Connection> {
       const sha1 = args[1]!.length === SHA1_LENGTH ? args[1]!.toLowerCase() : '';
       if (sharedScripts.mayFetch(user, sha1)) missing.push(sha1);
     }
-    if (missing.length === 0) return plan();
-    const run = async (): Promise<ByteString | Step> => {
+    if (missing.length === 0) return makePlan();
+    const run = async (): Promise<ByteString | UnitPlan> => {
       await sharedScripts.fetch(user, missing);
-      const next = this.isClosed ? '' : plan();
+      const next = this.isClosed ? '' : makePlan();
       return typeof next === 'object' && next.kind === 'task' ? next.run() : next;
     };
     return { kind: 'task', run };
@@ -273,19 +273,19 @@ export class Planner<C extends Connection> {
     };
     // Watches are checked among the writes, so that they notice a pop for a client that was woken.
     const isRead = watches.length === 0 && queued.every(({ command }) => !mayWrite(command));
-    const step = new Step(unit, isRead);
-    if (bodies.size > 0) step.bodies = bodies;
+    const plan = new UnitPlan(unit, isRead);
+    if (bodies.size > 0) plan.bodies = bodies;
     if (
       commands.length === 0 ||
       queued.some(({ command }, at) => command.kind !== 'data' || typeof parts[at] !== 'object')
     ) {
-      step.isLast = true;
-      step.finish = (replies) => this.#splice(queued, parts, replies);
+      plan.isLast = true;
+      plan.finish = (replies) => this.#splice(queued, parts, replies);
     }
     if (queued.length === 1 && watches.length === 0 && isFlush(queued[0]!.command)) {
-      allowNativeFlush(step);
+      allowNativeFlush(plan);
     }
-    return step;
+    return plan;
   }
 
   /** Returns the command for the leader, or its reply, or undefined if the gateway executes it. */
@@ -375,9 +375,9 @@ function isFlush<C>(command: Command<C>): boolean {
   return command.kind === 'data' && command.isFlush === true;
 }
 
-function allowNativeFlush(step: Step): void {
-  step.isLast = true;
-  step.nativeFlushesLeft = MAX_NATIVE_FLUSHES;
+function allowNativeFlush(plan: UnitPlan): void {
+  plan.isLast = true;
+  plan.nativeFlushesLeft = MAX_NATIVE_FLUSHES;
 }
 
 /** Redis checks the number of keys before it looks for the script. */

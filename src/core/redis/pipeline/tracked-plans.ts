@@ -5,7 +5,7 @@ import type { Arguments } from '../../keyspace/model/command.js';
 import type { Connection, ReadTracker } from '../model/connection.js';
 import { encodeReply } from '../model/encode-reply.js';
 import type { Command } from './command-table.js';
-import type { Plan, Step } from './plan.js';
+import type { Plan, UnitPlan } from './plan.js';
 
 /**
  * Call this for each command as soon as it has been planned. CLIENT CACHING is answered here, because
@@ -26,8 +26,8 @@ export function withTracking<C>(
     return isInMulti ? plan : encodeReply(reply, protocol);
   }
   if (!tracker.tracksNext(isInMulti || role !== undefined)) return plan;
-  if (typeof plan === 'string' || plan.kind === 'step') return tracked(plan);
-  // A task that fetches scripts ends with a step.
+  if (typeof plan === 'string' || plan.kind === 'unit') return tracked(plan);
+  // A task that fetches scripts ends with a unit.
   const run: typeof plan.run = () => {
     const outcome = plan.run();
     return typeof outcome === 'string' ? outcome : outcome.then(tracked);
@@ -35,7 +35,7 @@ export function withTracking<C>(
   return { kind: 'task', run };
 }
 
-function tracked(plan: ByteString | Step): ByteString | Step {
+function tracked(plan: ByteString | UnitPlan): ByteString | UnitPlan {
   if (typeof plan === 'string') return plan;
   plan.isTracked = true;
   if (plan.bodies !== undefined) plan.unit = { ...plan.unit, wantsScriptReads: true };
