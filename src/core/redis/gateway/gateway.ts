@@ -21,7 +21,7 @@ import { DEFAULT_MEMORY_LIMITS, type MemoryLimits } from '../model/memory-limits
 import { Engine } from '../pipeline/engine.js';
 import { Tracking } from '../tracking/tracking.js';
 import { MemoryBudget } from './memory-budget.js';
-import { ClientConnection, type ConnectionContext, type Peer } from './client-connection.js';
+import { ClientConnection, type ConnectionContext, type Peer } from './gateway-connection.js';
 import { Unauthenticated } from './unauthenticated.js';
 
 export interface GatewayOptions {
