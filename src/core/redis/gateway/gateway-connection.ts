@@ -11,14 +11,8 @@
 
 import type { Duplex } from 'node:stream';
 
-import {
-  CLIENT_READ_TIMEOUT_MS,
-  CLOSE_TIMEOUT_MS,
-  MAX_REDIS_BYTES_BEFORE_AUTH,
-  MAX_REDIS_COMMANDS_BEFORE_AUTH,
-  REDIS_SUBSCRIBER_BACKLOG_BYTES,
-} from '../../limits.js';
-import type { Scheduler, Timer } from '../../platform/ports/index.js';
+import { REDIS_SUBSCRIBER_BACKLOG_BYTES } from '../../limits.js';
+import type { Scheduler } from '../../platform/ports/index.js';
 import type { ByteString } from '../../codec/byte-string.js';
 import type { Arguments } from '../../keyspace/model/command.js';
 import type { ProtocolVersion } from '../../keyspace/model/reply.js';
@@ -30,10 +24,13 @@ import type { Connection, Shown } from '../model/connection.js';
 import type { Push, SharedBytes } from '../model/push.js';
 import { memoryOf } from '../model/units.js';
 import type { Pipeline } from '../pipeline/pipeline.js';
-import { RequestParser, type Request, type RequestError } from '../resp/request-parser.js';
+import { isHttp } from '../resp/http-request.js';
+import { RequestParser, type RequestError } from '../resp/request-parser.js';
 import type { Tracker } from '../tracking/tracker.js';
+import { InputBeforeAuth } from './input-before-auth.js';
 import type { MemoryBudget, MemoryUser } from './memory-budget.js';
 import { ReplyQueue } from './reply-queue.js';
+import { SocketTimers, type TimedConnection } from './socket-timers.js';
 import type { Unauthenticated } from './unauthenticated.js';
 
 export interface ConnectionContext {
@@ -42,9 +39,9 @@ export interface ConnectionContext {
   readonly unauthenticated: Unauthenticated;
   readonly scheduler: Scheduler;
   newClientId(): number;
-  openPipeline(connection: ClientConnection): Pipeline<ClientConnection>;
+  openPipeline(connection: GatewayConnection): Pipeline<GatewayConnection>;
   warn(event: string, fields: Readonly<Record<string, unknown>>): void;
-  onClosed(connection: ClientConnection): void;
+  onClosed(connection: GatewayConnection): void;
 }
 
 export interface Peer {
@@ -63,10 +60,7 @@ type Phase = 'open' | 'finishing' | 'flushing' | 'ending' | 'closed';
 /** Output is passed on at about this size, so that congestion shows within a series of replies. */
 const PIECE_BYTES = 64 * 1024;
 
-/** The first probe waits this long, so that a client can send its commands and leave at once. */
-const PROBE_MS = 100;
-
-export class ClientConnection implements Connection, ClientState, MemoryUser {
+export class GatewayConnection implements Connection, ClientState, MemoryUser, TimedConnection {
   readonly gateway: GatewayState;
   readonly id: number;
   readonly address: ByteString;
@@ -97,7 +91,8 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
   readonly #context: ConnectionContext;
   readonly #parser: RequestParser;
   readonly #queue: ReplyQueue;
-  readonly #pipeline: Pipeline<ClientConnection>;
+  readonly #timers: SocketTimers;
+  readonly #pipeline: Pipeline<GatewayConnection>;
   /** The replies that `flush` has not sent yet. */
   #output: ByteString = '';
   #phase: Phase = 'open';
@@ -106,14 +101,11 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
   #isPaused = false;
   #isAdvancing = false;
   #isQuitting = false;
-  #timer: Timer | undefined;
-  #probeTimer: Timer | undefined;
   /** The size of each command that has no reply yet, from index `#answeredCount` on. */
   #commandSizes: number[] = [];
   #answeredCount = 0;
   #unansweredBytes = 0;
-  /** What the client has sent since it connected or reset, while it was not authenticated. */
-  #beforeAuth = { sizeBytes: 0, commandCount: 0 };
+  #beforeAuth = new InputBeforeAuth();
 
   constructor(socket: Duplex, peer: Peer, context: ConnectionContext) {
     this.gateway = context.gateway;
@@ -127,6 +119,7 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
     this.#socket = socket;
     this.#context = context;
     this.#queue = new ReplyQueue(socket, context.budget);
+    this.#timers = new SocketTimers(socket, context.scheduler, this);
     this.#parser = new RequestParser(context.gateway.limits);
     this.#pipeline = context.openPipeline(this);
     this.#logOut();
@@ -135,7 +128,7 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
     socket.on('end', () => {
       this.#hasInputEnded = true;
       this.#pipeline.endInput();
-      this.#probeLater();
+      this.#timers.probeLater();
       this.#advance();
     });
     socket.on('error', () => this.destroy());
@@ -166,6 +159,10 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
 
   get isClosing(): boolean {
     return this.#phase !== 'open' && this.#phase !== 'finishing';
+  }
+
+  get isClosed(): boolean {
+    return this.#phase === 'closed';
   }
 
   get inputBytes(): number {
@@ -265,6 +262,12 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
     this.destroy();
   }
 
+  /** The client's limit of unread replies may have risen since the deadline was set. */
+  onStalled(): void {
+    if (this.#waitsForReader()) this.evict();
+    else this.#advance();
+  }
+
   wake(): void {
     this.#context.scheduler.defer(() => this.#advance());
   }
@@ -275,8 +278,7 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
     this.#pipeline.close();
     void this.gateway.subscriptions.remove(this);
     stopTracking(this);
-    this.#cancelTimer();
-    this.#probeTimer?.cancel();
+    this.#timers.cancelAll();
     this.#queue.clear();
     this.#socket.destroy();
     this.#context.budget.release(this);
@@ -286,7 +288,7 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
   }
 
   #logOut(): void {
-    if (this.isAuthenticated) this.#beforeAuth = { sizeBytes: 0, commandCount: 0 };
+    if (this.isAuthenticated) this.#beforeAuth = new InputBeforeAuth();
     this.#setLogin(undefined);
     this.isAuthenticated = !this.needsPassword;
     if (this.needsPassword) this.#context.unauthenticated.add(this);
@@ -307,7 +309,7 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
     // A closing connection reads and discards its input. Unread input would reset a TCP connection,
     // and the client could lose the last replies.
     if (this.#phase !== 'open') {
-      if (this.#hasSentTooMuchBeforeAuth()) this.destroy();
+      if (!this.isAuthenticated && this.#beforeAuth.hasTooManyBytes) this.destroy();
       return;
     }
     this.activeAtMs = this.gateway.uptimeMs;
@@ -316,21 +318,9 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
     this.#advance();
   }
 
-  /**
-   * Finds out whether a client that has ended its input is gone. An empty write to a Unix socket then
-   * fails, which closes the connection and drops its commands. On TCP it does nothing.
-   */
-  #probeLater(): void {
-    this.#probeTimer = this.#context.scheduler.after(PROBE_MS, () => {
-      if (this.isClosing) return;
-      if (this.#socket.writableLength === 0) this.#socket.write('');
-      this.#probeLater();
-    });
-  }
-
   #onDrain(): void {
     if (this.#phase === 'ending' || this.#phase === 'closed') return;
-    this.#cancelTimer();
+    this.#timers.cancelDeadline();
     this.#queue.send();
     this.#context.budget.setUnread(this, this.unreadBytes);
     this.#advance();
@@ -395,7 +385,9 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
   #parseOne(): void {
     this.#parser.isAuthenticated = this.isAuthenticated;
     const request = this.#parser.next();
-    if (!this.isAuthenticated) this.#limitBeforeAuth(request !== undefined);
+    if (!this.isAuthenticated && !this.#beforeAuth.admit(request !== undefined)) {
+      this.abort('the client has sent too much without authenticating');
+    }
     if (request === undefined) this.#hasUnparsedInput = false;
     else if (!Array.isArray(request)) this.#reject(request);
     else if (isHttp(request)) {
@@ -409,18 +401,6 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
     }
   }
 
-  /** The bytes count only when all were parsed, because a large pipeline may follow an AUTH. */
-  #limitBeforeAuth(hasRequest: boolean): void {
-    const isExceeded = hasRequest
-      ? ++this.#beforeAuth.commandCount > MAX_REDIS_COMMANDS_BEFORE_AUTH
-      : this.#hasSentTooMuchBeforeAuth();
-    if (isExceeded) this.abort('the client has sent too much without authenticating');
-  }
-
-  #hasSentTooMuchBeforeAuth(): boolean {
-    return !this.isAuthenticated && this.#beforeAuth.sizeBytes > MAX_REDIS_BYTES_BEFORE_AUTH;
-  }
-
   #reject({ kind, message }: RequestError): void {
     if (this.#phase !== 'open') return;
     this.#context.warn('bad-request', { client: this.id, message });
@@ -430,7 +410,7 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
   }
 
   #controlFlow(): void {
-    const { budget, scheduler } = this.#context;
+    const { budget } = this.#context;
     if (2 * this.#answeredCount > this.#commandSizes.length) {
       this.#commandSizes = this.#commandSizes.slice(this.#answeredCount);
       this.#answeredCount = 0;
@@ -448,22 +428,13 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
     if (this.#phase === 'finishing' && this.#pipeline.isIdle) this.#stopExecuting();
     if (this.#phase === 'flushing' && this.#queue.isEmpty) this.#end();
     this.#setPaused(this.#phase === 'open' && (this.#hasUnparsedInput || !budget.mayRead(this)));
-    if (this.#waitsForReader()) {
-      this.#timer ??= scheduler.after(CLIENT_READ_TIMEOUT_MS, () => this.#onStalled());
-    }
+    if (this.#waitsForReader()) this.#timers.awaitReader();
   }
 
   #waitsForReader(): boolean {
     if (this.#phase === 'flushing' || this.isCongested) return true;
     if (this.unreadBytes <= REDIS_SUBSCRIBER_BACKLOG_BYTES) return false;
     return this.isSubscribed || this.gateway.monitors.has(this);
-  }
-
-  /** The client has read nothing for a long time. Its limit may have risen meanwhile. */
-  #onStalled(): void {
-    this.#timer = undefined;
-    if (this.#waitsForReader()) this.evict();
-    else this.#advance();
   }
 
   #setPaused(isPaused: boolean): void {
@@ -483,27 +454,7 @@ export class ClientConnection implements Connection, ClientState, MemoryUser {
   }
 
   #end(): void {
-    const { scheduler } = this.#context;
     this.#phase = 'ending';
-    this.#cancelTimer();
-    this.#timer = scheduler.after(CLIENT_READ_TIMEOUT_MS, () => this.evict());
-    this.#socket.end(() => {
-      if (this.#phase === 'closed') return;
-      this.#cancelTimer();
-      this.#timer = scheduler.after(CLOSE_TIMEOUT_MS, () => this.destroy());
-    });
+    this.#timers.endSocket();
   }
-
-  #cancelTimer(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
-  }
-}
-
-/**
- * A web page can make a browser post to the port, and the lines of the body would run as inline
- * commands. Like Redis, the gateway recognises such a request by the lines that precede the body.
- */
-function isHttp([name = '']: Request): boolean {
-  return (name.length === 4 || name.length === 5) && /^(?:post|host:)$/i.test(name);
 }

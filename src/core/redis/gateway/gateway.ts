@@ -21,7 +21,7 @@ import { DEFAULT_MEMORY_LIMITS, type MemoryLimits } from '../model/memory-limits
 import { Engine } from '../pipeline/engine.js';
 import { Tracking } from '../tracking/tracking.js';
 import { MemoryBudget } from './memory-budget.js';
-import { ClientConnection, type ConnectionContext, type Peer } from './gateway-connection.js';
+import { GatewayConnection, type ConnectionContext, type Peer } from './gateway-connection.js';
 import { Unauthenticated } from './unauthenticated.js';
 
 export interface GatewayOptions {
@@ -44,7 +44,7 @@ export class Gateway implements GatewayState {
   readonly maxConnections: number;
   readonly limits: MemoryLimits;
   readonly isPassword: GatewayState['isPassword'];
-  readonly clients = new Set<ClientConnection>();
+  readonly clients = new Set<GatewayConnection>();
   readonly totals = new Totals();
   readonly settings = new Settings();
   readonly cluster: GatewayState['cluster'];
@@ -62,7 +62,7 @@ export class Gateway implements GatewayState {
   port = 0;
   peakUsedBytes = 0;
 
-  readonly #engine: Engine<ClientConnection>;
+  readonly #engine: Engine<GatewayConnection>;
   readonly #context: ConnectionContext;
   readonly #clock: Clock;
   readonly #startedAtMs: number;
@@ -78,7 +78,7 @@ export class Gateway implements GatewayState {
     this.#clock = clock;
     this.#startedAtMs = clock.nowMs();
     const ports = { scheduler, clock, random };
-    this.#engine = new Engine<ClientConnection>(client, ports, GATEWAY_COMMANDS, this.limits);
+    this.#engine = new Engine<GatewayConnection>(client, ports, GATEWAY_COMMANDS, this.limits);
     this.cluster = this.#engine.cluster;
     this.scripts = this.#engine.scripts;
     this.sharedScripts = this.#engine.sharedScripts;
@@ -151,7 +151,7 @@ export class Gateway implements GatewayState {
   accept(socket: Duplex, peer: Peer): void {
     if (this.clients.size >= this.maxConnections && !this.#context.unauthenticated.evict()) {
       this.#reject(socket);
-    } else this.clients.add(new ClientConnection(socket, peer, this.#context));
+    } else this.clients.add(new GatewayConnection(socket, peer, this.#context));
   }
 
   /**
