@@ -18,6 +18,7 @@ import { REDIS_PART_BYTES } from '../limits.js';
 import type { RequestOf } from '../wire/requests.js';
 import { Client, type Request, type ResponseTo, type Sender } from './client.js';
 import type { Settle } from './exchanges/exchange.js';
+import { joinParts } from './join-parts.js';
 import { longReadOptions } from './long-read.js';
 import type { SendOptions } from './options.js';
 
@@ -171,12 +172,7 @@ export async function readWhole(
           longReadOptions(options, part.busyMs),
         );
       }
-      const parts = [part.bytes];
-      while (part.nextId !== 0) {
-        part = await client.send({ kind: 'redisMore', id: part.nextId }, options);
-        parts.push(part.bytes);
-      }
-      return Buffer.concat(parts);
+      return await joinParts(part, (id) => client.send({ kind: 'redisMore', id }, options));
     } catch (error) {
       // A new leader does not have the rest of its predecessor's answer.
       if (errorIdOf(error) !== 'OMNIKV_HISTORY_GONE' || attempt === MAX_READ_ATTEMPTS) throw error;

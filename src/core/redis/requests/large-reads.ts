@@ -2,6 +2,7 @@
 
 import { Buffer } from 'node:buffer';
 
+import { joinParts, type AnswerPart } from '../../client/join-parts.js';
 import { OmnikvError } from '../../errors.js';
 import { MAX_REDIS_REPLY_BYTES, REDIS_PARTIAL_REPLY_BYTES } from '../../limits.js';
 import { memoryAdvice } from '../model/memory-limits.js';
@@ -24,24 +25,22 @@ export class LargeReads {
     let end!: () => void;
     const ended = new Promise<void>((resolve) => (end = resolve));
     this.#reads.add(ended);
-    // The parts are copied, because the transport reuses its buffers.
-    const parts = [Buffer.from(firstPart)];
     const partialBytes = Math.min(REDIS_PARTIAL_REPLY_BYTES, this.#maxBytes / 4);
     let sizeBytes = 0;
-    try {
-      for (let id = firstId; id !== 0;) {
-        // While memory is short, only the oldest read continues, so that one of them ends.
-        while (this.#heldBytes > partialBytes && this.#oldest !== ended) {
-          await this.#oldest;
-        }
-        const { bytes, nextId } = await this.#cluster.send({ kind: 'redisMore', id });
-        parts.push(Buffer.from(bytes));
-        sizeBytes += bytes.length;
-        this.#heldBytes += bytes.length;
-        if (firstPart.length + sizeBytes > this.#maxBytes) throw replyTooLarge(this.#maxBytes);
-        id = nextId;
+    const fetchPart = async (id: number): Promise<AnswerPart> => {
+      // While memory is short, only the oldest read continues, so that one of them ends.
+      while (this.#heldBytes > partialBytes && this.#oldest !== ended) {
+        await this.#oldest;
       }
-      return Buffer.concat(parts);
+      const { bytes, nextId } = await this.#cluster.send({ kind: 'redisMore', id });
+      sizeBytes += bytes.length;
+      this.#heldBytes += bytes.length;
+      if (firstPart.length + sizeBytes > this.#maxBytes) throw replyTooLarge(this.#maxBytes);
+      return { bytes: Buffer.from(bytes), nextId };
+    };
+    try {
+      // Each part is copied, because the transport reuses its buffers.
+      return await joinParts({ bytes: Buffer.from(firstPart), nextId: firstId }, fetchPart);
     } finally {
       this.#heldBytes -= sizeBytes;
       this.#reads.delete(ended);
