@@ -6,11 +6,10 @@
 import type { ByteString } from '../../codec/byte-string.js';
 import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../limits.js';
 import type { Script } from './script.js';
+import { evictUnused, type Evictable } from './second-chance.js';
 
-interface Entry {
+interface Entry extends Evictable {
   readonly script: Script;
-  /** Whether the script has run since eviction last passed over it. */
-  wasUsed: boolean;
 }
 
 export class CompiledScripts {
@@ -20,21 +19,20 @@ export class CompiledScripts {
 
   get(sha1: ByteString): Script | undefined {
     const entry = this.#entries.get(sha1);
-    if (entry !== undefined) entry.wasUsed = true;
+    if (entry !== undefined) entry.isUsed = true;
     return entry?.script;
   }
 
-  /** Adds a script that the cache lacks. Scripts in use outlive those that ran only once. */
+  /** Adds a script that the cache lacks. */
   add(sha1: ByteString, script: Script): void {
     const entries = this.#entries;
     this.#sizeBytes += script.sizeBytes;
-    for (const [oldest, entry] of entries) {
-      if (entries.size < MAX_COMPILED_SCRIPTS && this.#sizeBytes <= MAX_COMPILED_SCRIPT_BYTES)
-        break;
-      entries.delete(oldest);
-      if (entry.wasUsed) entries.set(oldest, { script: entry.script, wasUsed: false });
-      else this.#sizeBytes -= entry.script.sizeBytes;
-    }
-    entries.set(sha1, { script, wasUsed: false });
+    const excessBytes = this.#sizeBytes - MAX_COMPILED_SCRIPT_BYTES;
+    this.#sizeBytes -= evictUnused(entries, MAX_COMPILED_SCRIPTS, excessBytes, sizeOf);
+    entries.set(sha1, { script, isUsed: false });
   }
+}
+
+function sizeOf({ script }: Entry): number {
+  return script.sizeBytes;
 }

@@ -10,13 +10,12 @@ import { createHash } from 'node:crypto';
 import type { ByteString } from '../../codec/byte-string.js';
 import { findCommand } from '../../keyspace/commands/table.js';
 import type { Arguments, Command } from '../../keyspace/model/command.js';
+import { evictUnused, type Evictable } from '../../keyspace/scripting/second-chance.js';
 import { MAX_REDIS_SCRIPTS } from '../../limits.js';
 import { copyOf } from '../model/units.js';
 
-export interface CachedScript {
+export interface CachedScript extends Evictable {
   readonly body: ByteString;
-  /** Gives the script a second chance before it is evicted. */
-  isUsed: boolean;
   /** The script is known to compile, and has been offered to the other gateways. */
   isShared: boolean;
 }
@@ -52,13 +51,12 @@ export class ScriptBodies {
     if (body.length > this.#maxBytes) return { body, isUsed: false, isShared: false };
     const known = this.get(user, sha1);
     if (known !== undefined) return known;
-    for (const [oldest, script] of this.#scripts) {
-      const fits = this.sizeBytes + body.length <= this.#maxBytes;
-      if (fits && this.count < MAX_REDIS_SCRIPTS) break;
-      this.#remove(oldest);
-      if (script.isUsed) this.#insert(oldest, script);
-    }
-    return this.#insert(keyOf(user, sha1), { body: copyOf(body), isUsed: false, isShared: false });
+    const excessBytes = this.sizeBytes + body.length - this.#maxBytes;
+    this.sizeBytes -= evictUnused(this.#scripts, MAX_REDIS_SCRIPTS, excessBytes, sizeOf);
+    const script = { body: copyOf(body), isUsed: false, isShared: false };
+    this.#scripts.set(keyOf(user, sha1), script);
+    this.sizeBytes += body.length;
+    return script;
   }
 
   delete(user: number, sha1: string): void {
@@ -88,17 +86,14 @@ export class ScriptBodies {
     return takes === 'sha1' || known === undefined ? args : args.with(0, twin).with(1, sha1);
   }
 
-  #insert(key: string, script: CachedScript): CachedScript {
-    script.isUsed = false;
-    this.#scripts.set(key, script);
-    this.sizeBytes += script.body.length;
-    return script;
-  }
-
   #remove(key: string): void {
     this.sizeBytes -= this.#scripts.get(key)?.body.length ?? 0;
     this.#scripts.delete(key);
   }
+}
+
+function sizeOf({ body }: CachedScript): number {
+  return body.length;
 }
 
 function keyOf(user: number, sha1: string): string {
