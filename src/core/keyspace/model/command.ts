@@ -60,6 +60,12 @@ export interface Command extends CommandSignature {
   readonly mayBlock?: boolean;
   /** Without this keyword, in lower case, the command never blocks, and can be pipelined. */
   readonly blocksOnlyWith?: string;
+  /** What a blocked pop waits for: an element of a list, or a member of a sorted set. */
+  readonly waitsFor?: 'element' | 'member';
+  /** The blocking command adds what it pops to its second key, and so may wake other clients. */
+  readonly isBlockingMove?: boolean;
+  /** Each argument after the key is a new element, which can serve one blocked client. */
+  readonly isPush?: boolean;
   /** The command enqueues a job. Its caller can handle an error, so it waits for no quorum (G31). */
   readonly isProducer?: boolean;
   /** The reply may depend on the numbers of subscribers, so the gateway's must be current (G18). */

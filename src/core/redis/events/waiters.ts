@@ -92,10 +92,9 @@ export class Waiters implements WaiterHost, KeyListener {
     for (const args of commands) {
       const command = findCommand(args[0]!);
       if (command?.access !== 'write') continue;
-      // The only blocking commands that add an element are those that move one.
-      const isMove = command.name === 'blmove' || command.name === 'brpoplpush';
+      const isMove = command.isBlockingMove === true;
       if (command.mayBlock === true && !isMove) continue;
-      const addedCount = command.name.includes('push') && !isMove ? args.length - 2 : 1;
+      const addedCount = command.isPush === true ? args.length - 2 : 1;
       for (const line of this.#linesNamedBy(db, isMove ? args.slice(1, 3) : args)) {
         line.changedIdx = Math.max(line.changedIdx, sinceIdx);
         if (line.isDue) this.#wake(line, addedCount + (line.openCount === 0 ? 1 : 0));
@@ -230,9 +229,8 @@ export class Waiters implements WaiterHost, KeyListener {
 
 /** Commands with the same want are either all blocked on a key, or none is. */
 function wantOf(args: Arguments): string {
-  const name = args[0]!.toLowerCase();
-  if (name.startsWith('bz')) return 'member';
-  if (name.startsWith('b')) return 'element';
-  const isGroup = name === 'xreadgroup' && args[1]!.toLowerCase() === 'group';
+  const waitsFor = findCommand(args[0]!)?.waitsFor;
+  if (waitsFor !== undefined) return waitsFor;
+  const isGroup = args[0]!.toLowerCase() === 'xreadgroup' && args[1]!.toLowerCase() === 'group';
   return isGroup ? `group ${args[2]!}` : JSON.stringify(args);
 }

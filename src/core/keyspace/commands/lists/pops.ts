@@ -33,7 +33,12 @@ interface Move {
   readonly to: End;
 }
 
-const BLOCKING_MOVE: Partial<Command> = { keys: TWO_KEYS, mayBlock: true };
+const BLOCKING_MOVE: Partial<Command> = {
+  keys: TWO_KEYS,
+  mayBlock: true,
+  waitsFor: 'element',
+  isBlockingMove: true,
+};
 
 export const LIST_POP_COMMANDS: readonly Command[] = [
   popCommand('lpop', 'left'),
@@ -41,7 +46,11 @@ export const LIST_POP_COMMANDS: readonly Command[] = [
   blockingPopCommand('blpop', 'left'),
   blockingPopCommand('brpop', 'right'),
   writeCommand('lmpop', -4, multiPop, countedKeys(1)),
-  writeCommand('blmpop', -5, blockingMultiPop, { ...countedKeys(2), mayBlock: true }),
+  writeCommand('blmpop', -5, blockingMultiPop, {
+    ...countedKeys(2),
+    mayBlock: true,
+    waitsFor: 'element',
+  }),
   // RPOPLPUSH source destination
   writeCommand('rpoplpush', 3, (args, context) => move(context, rotationOf(args)), {
     keys: TWO_KEYS,
@@ -107,7 +116,7 @@ function blockingPopCommand(name: string, end: End): Command {
     if (ready === undefined) return context.block({ keys, timeoutMs }, NULL_ARRAY);
     return [ready.key, popOne(context, ready.key, ready.collection, end)];
   };
-  return writeCommand(name, -3, run, BLOCKS_ON_KEYS);
+  return writeCommand(name, -3, run, { ...BLOCKS_ON_KEYS, waitsFor: 'element' });
 }
 
 /** LMPOP numkeys key [key ...] (LEFT | RIGHT) [COUNT count] */

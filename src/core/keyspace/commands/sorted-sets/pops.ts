@@ -27,7 +27,11 @@ export const SORTED_SET_POP_COMMANDS: readonly Command[] = [
   blockingPopCommand('bzpopmin', 'min'),
   blockingPopCommand('bzpopmax', 'max'),
   writeCommand('zmpop', -4, multiPop, countedKeys(1)),
-  writeCommand('bzmpop', -5, blockingMultiPop, { ...countedKeys(2), mayBlock: true }),
+  writeCommand('bzmpop', -5, blockingMultiPop, {
+    ...countedKeys(2),
+    mayBlock: true,
+    waitsFor: 'member',
+  }),
 ];
 
 /** Returns each member with its score. The limit is at least 1. */
@@ -75,7 +79,7 @@ function blockingPopCommand(name: string, end: End): Command {
     if (ready === undefined) return context.block({ keys, timeoutMs }, NULL_ARRAY);
     return [ready.key, ...pop(context, ready.key, ready.collection, end, 1)[0]!];
   };
-  return writeCommand(name, -3, run, BLOCKS_ON_KEYS);
+  return writeCommand(name, -3, run, { ...BLOCKS_ON_KEYS, waitsFor: 'member' });
 }
 
 /** ZMPOP numkeys key [key ...] (MIN | MAX) [COUNT count] */
