@@ -49,7 +49,7 @@ function pushCommand(
   name: string,
   { isAtHead, creates }: { readonly isAtHead: boolean; readonly creates: boolean },
 ): Command {
-  return writeCommand(name, -3, (args, context) => {
+  const run = (args: ArgumentCursor, context: Context): Reply => {
     const { db } = context;
     const key = args.next();
     let size = db.collection(key, 'list')?.size ?? 0;
@@ -59,7 +59,8 @@ function pushCommand(
     }
     context.notify('list', isAtHead ? 'lpush' : 'rpush', key);
     return size;
-  });
+  };
+  return writeCommand(name, -3, run, { isPush: true });
 }
 
 /** LINSERT key (BEFORE | AFTER) pivot element */
