@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 
 import { checkScript, compileScript } from '../../src/core/keyspace/scripting/script.js';
-import { ScriptCache } from '../../src/core/keyspace/scripting/script-cache.js';
+import { CompiledScripts } from '../../src/core/keyspace/scripting/compiled-scripts.js';
 import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../src/core/limits.js';
 import { LocalRedis, unitOf } from './local-redis.js';
 
@@ -40,7 +40,7 @@ describe('a script', () => {
     ["pcall(string.rep, 'x', 2^30)", 'allocates more than'],
   ])('changes nothing if it exceeds its budget in %s', (rest, reason) => {
     const redis = new LocalRedis();
-    redis.limits = { ...redis.limits, workUnits: 200_000 };
+    redis.limits = { ...redis.limits, maxWork: 200_000 };
     const reply = redis.run('EVAL', `redis.call('set', 'a', 1) ${rest}`, '0');
     expect(reply).toMatch(new RegExp(`^-ERR .*${reason}.* discarded`));
     expect(redis.run('EVAL', "return redis.call('exists', 'a')", '0')).toBe(':0\r\n');
@@ -117,7 +117,7 @@ describe('compiled scripts', () => {
     ['number', 1, MAX_COMPILED_SCRIPTS],
     ['size', MAX_COMPILED_SCRIPT_BYTES / 8, 8],
   ])('are limited in %s, and one that is in use stays', (_limit, sizeBytes, capacity) => {
-    const cache = new ScriptCache();
+    const cache = new CompiledScripts();
     const script = { ...compileScript('return 1'), sizeBytes };
     const names = Array.from({ length: 3 * capacity }, (_, at) => String(at));
     for (const name of names) {

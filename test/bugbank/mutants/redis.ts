@@ -132,7 +132,9 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     id: 99,
     title: "a round edits the leader's own collection instead of a fork",
     takenFrom: 'rule G11',
-    edits: [{ file: `${EXECUTION}/overlay.ts`, find: 'shared?.fork() ??', replace: 'shared ??' }],
+    edits: [
+      { file: `${EXECUTION}/redis-overlay.ts`, find: 'shared?.fork() ??', replace: 'shared ??' },
+    ],
     firstSeed,
     async kill(load) {
       const { redis } = await localOf(load);
@@ -166,7 +168,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G12',
     edits: [
       {
-        file: `${EXECUTION}/executor.ts`,
+        file: `${EXECUTION}/batch-executor.ts`,
         find: 'checkSpace(this.#options, mark, result, context);',
         replace: '',
       },
@@ -184,15 +186,15 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G13',
     edits: [
       {
-        file: `${EXECUTION}/executor.ts`,
-        find: 'this.#usedUnits += REPLAY_UNITS * draft.rewind(mark);',
+        file: `${EXECUTION}/batch-executor.ts`,
+        find: 'this.#usedWork += REPLAY_WORK * draft.rewind(mark);',
         replace: '',
       },
     ],
     firstSeed,
     async kill(load) {
       const { redis } = await localOf(load);
-      redis.limits = { ...redis.limits, workUnits: 50_000 };
+      redis.limits = { ...redis.limits, maxWork: 50_000 };
       assert.match(
         redis.run('EVAL', "redis.call('INCR', 'n') while true do end", '0'),
         /work_limit/,
@@ -254,7 +256,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G15',
     edits: [
       {
-        file: `${EXECUTION}/executor.ts`,
+        file: `${EXECUTION}/batch-executor.ts`,
         find: 'hasChanged(watched, draft.effects, context)',
         replace: 'hasChanged(watched, [], context)',
       },

@@ -60,6 +60,12 @@ export interface Command extends CommandSignature {
   readonly mayBlock?: boolean;
   /** Without this keyword, in lower case, the command never blocks, and can be pipelined. */
   readonly blocksOnlyWith?: string;
+  /** What a blocked pop waits for: an element of a list, or a member of a sorted set. */
+  readonly waitsFor?: 'element' | 'member';
+  /** The blocking command adds what it pops to its second key, and so may wake other clients. */
+  readonly isBlockingMove?: boolean;
+  /** Each argument after the key is a new element, which can serve one blocked client. */
+  readonly isPush?: boolean;
   /** The command enqueues a job. Its caller can handle an error, so it waits for no quorum (G31). */
   readonly isProducer?: boolean;
   /** The reply may depend on the numbers of subscribers, so the gateway's must be current (G18). */
@@ -83,8 +89,8 @@ export interface Command extends CommandSignature {
 
 /** Both methods throw a `DiscardError` once the budget of the command, script or EXEC is used up. */
 export interface Meter {
-  /** One unit stands for 10 to 20 ns of CPU time. A loop over elements charges for each. */
-  charge(units: number): void;
+  /** A charge of 1 stands for 10 to 20 ns of CPU time. A loop over elements charges for each. */
+  charge(work: number): void;
   /** Counts memory that is about to be allocated. */
   allocate(bytes: number): void;
 }

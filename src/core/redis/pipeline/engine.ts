@@ -15,7 +15,7 @@ import { Quorum } from '../requests/quorum.js';
 import { CommandTable } from './command-table.js';
 import { LatePops } from './late-pops.js';
 import { Pipeline, type PipelineContext } from './pipeline.js';
-import { ScriptCache } from './script-cache.js';
+import { ScriptBodies } from './script-bodies.js';
 import { SharedScripts } from './shared-scripts.js';
 import { TaskTurns } from './task-turns.js';
 
@@ -30,7 +30,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
   readonly subscriptions: Subscriptions;
   readonly users: Users;
   readonly tasks: TaskTurns;
-  readonly scripts: ScriptCache;
+  readonly scripts: ScriptBodies;
   readonly sharedScripts: SharedScripts;
   readonly calls = new CommandCounts();
 
@@ -40,7 +40,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
     connectionCommands: readonly Grouped<ConnectionCommand<C>>[],
     readonly limits: MemoryLimits,
   ) {
-    this.scripts = new ScriptCache(limits.scriptBytes);
+    this.scripts = new ScriptBodies(limits.scriptBytes);
     this.table = new CommandTable(connectionCommands);
     this.cluster = new Cluster(client, ports);
     this.quorum = new Quorum(client);

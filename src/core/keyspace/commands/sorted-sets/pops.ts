@@ -16,7 +16,7 @@ import {
 } from '../common/blocking.js';
 import { reserveItems } from '../common/costs.js';
 import { pairsReply } from '../common/elements.js';
-import { pairOf, removeRanks, SCORE_UNITS } from './scored-members.js';
+import { pairOf, removeRanks, SCORE_WORK } from './scored-members.js';
 
 const ENDS = ['min', 'max'] as const;
 type End = (typeof ENDS)[number];
@@ -27,7 +27,11 @@ export const SORTED_SET_POP_COMMANDS: readonly Command[] = [
   blockingPopCommand('bzpopmin', 'min'),
   blockingPopCommand('bzpopmax', 'max'),
   writeCommand('zmpop', -4, multiPop, countedKeys(1)),
-  writeCommand('bzmpop', -5, blockingMultiPop, { ...countedKeys(2), mayBlock: true }),
+  writeCommand('bzmpop', -5, blockingMultiPop, {
+    ...countedKeys(2),
+    mayBlock: true,
+    waitsFor: 'member',
+  }),
 ];
 
 /** Returns each member with its score. The limit is at least 1. */
@@ -40,7 +44,7 @@ function pop(
 ): (readonly [Reply, Reply])[] {
   const count = Math.min(limit, zset.size);
   const rank = end === 'min' ? 0 : zset.size - count;
-  reserveItems(context, count, SCORE_UNITS);
+  reserveItems(context, count, SCORE_WORK);
   const pairs =
     count === 1
       ? [pairOf(zset.at(rank))]
@@ -75,7 +79,7 @@ function blockingPopCommand(name: string, end: End): Command {
     if (ready === undefined) return context.block({ keys, timeoutMs }, NULL_ARRAY);
     return [ready.key, ...pop(context, ready.key, ready.collection, end, 1)[0]!];
   };
-  return writeCommand(name, -3, run, BLOCKS_ON_KEYS);
+  return writeCommand(name, -3, run, { ...BLOCKS_ON_KEYS, waitsFor: 'member' });
 }
 
 /** ZMPOP numkeys key [key ...] (MIN | MAX) [COUNT count] */
