@@ -6,7 +6,8 @@
  * - `node`: built-in modules, or ANY.
  * - `packages`: npm packages.
  *
- * Every module outside the page may also use codec/ and the shared files directly in src/core/.
+ * Every module outside the page may also use codec/ and the shared files: those directly in
+ * src/core/, and those in limits/.
  */
 
 const ANY = ['[^/]+'];
@@ -59,7 +60,7 @@ const MODULES = {
 };
 
 /** The library's entry point, src/core/index.ts, is not a shared file: it may import any module. */
-const SHARED_FILES = '^src/core/(?!index[.]ts$)[^/]+$';
+const SHARED_FILES = '^src/core/(limits/|(?!index[.]ts$)[^/]+$)';
 const SHARED = [SHARED_FILES, pathOf('codec')];
 
 function pathOf(name) {
@@ -89,7 +90,7 @@ function rulesOf([name, { imports = [], types = [], node = [], packages = [] }])
   ];
 }
 
-const LISTED = [...Object.keys(MODULES).map(pathOf), '^src/core/[^/]+$'];
+const LISTED = [...Object.keys(MODULES).map(pathOf), pathOf('limits'), '^src/core/[^/]+$'];
 
 module.exports = {
   forbidden: [

@@ -1,0 +1,37 @@
+/** The segment files of the log, their syncs, and the disk space that they need. */
+
+import { KiB, MiB } from './units.js';
+
+/** The size of one segment file of the log (D16, D19). */
+export const DEFAULT_SEGMENT_BYTES = 8 * MiB;
+export const MIN_SEGMENT_BYTES = 4 * KiB;
+/** Segments are limited because each is read in full when the log is opened. */
+export const MAX_SEGMENT_BYTES = 256 * MiB;
+/** How many zeros are written at a time when a new segment is preallocated (D16). */
+export const FILL_BYTES = MiB;
+export const LOG_TAIL_CACHE_BYTES = 16 * MiB;
+/** Syncs run on the event loop only while they take no longer than this (R8). */
+export const LOOP_SYNC_LIMIT_MS = 2;
+/**
+ * Syncs move from the worker thread to the event loop once the fast ones outnumber the slow ones by
+ * this much (R8).
+ */
+export const QUICK_SYNC_LEAD = 8;
+/**
+ * A Mark is a log record that confirms that the earlier records were synced. An idle node writes
+ * one at most this long after a sync (D10).
+ */
+export const MARK_DELAY_MS = 50;
+/**
+ * Writes are rejected when the free disk space is below this many segments plus the size of the
+ * next snapshot (D19). Three nodes on one disk may each allocate a segment at the same moment.
+ */
+export const DISK_RESERVE_SEGMENTS = 5;
+/**
+ * The lower reserve, in segments, below which even deletes and entries from the leader are
+ * rejected.
+ */
+export const LOG_RESERVE_SEGMENTS = 3;
+
+/** An archive reads the log in pages of this size, which a single entry may exceed (R8). */
+export const LOG_PAGE_BYTES = 512 * KiB;

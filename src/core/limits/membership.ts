@@ -1,0 +1,22 @@
+/** The size of a cluster, and the timing of invitations and joins. */
+
+/**
+ * The most nodes that a new cluster of server processes can have. The protocol itself has no such
+ * limit.
+ */
+export const MAX_INIT_NODES = 9;
+export const MAX_PID = 2 ** 32 - 1;
+
+export const DEFAULT_INVITATION_MS = 3_600_000;
+export const DEFAULT_JOIN_TIMEOUT_MS = 15_000;
+export const MAX_INVITATION_MS = 30 * 86_400_000;
+/** An invitation lists the addresses of at most this many members. */
+export const MAX_INVITATION_SEEDS = 3;
+/** How long a node waits for a read or a change of the access state that it requested itself. */
+export const ACCESS_CHANGE_TIMEOUT_MS = 3_000;
+/** The least time between two checks of whether the list of nodes needs a change. */
+export const ROSTER_POLL_MS = 50;
+/** How often a node announces its address until the log has it, or until it is admitted. */
+export const ANNOUNCE_EVERY_MS = 100;
+/** The leader stops waiting for a joining node that has announced nothing for this long. */
+export const CANDIDATE_SILENCE_MS = 2_000;
