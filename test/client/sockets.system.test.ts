@@ -7,10 +7,10 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 
 import { hasEqualBytes } from '../../src/core/bytes.js';
 import { KvStateMachine } from '../../src/core/kv/index.js';
-import type { ClientGatewayConnection } from '../../src/core/transport/client-gateway-connection.js';
+import type { ClientGatewayConnection } from '../../src/core/transport/accepted-client.js';
 import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/index.js';
 import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
-import { ClientGateway } from '../../src/core/server/client-gateway.js';
+import { ClientGateway } from '../../src/core/server/client-service.js';
 import { SnapshotDownload } from '../../src/core/server/snapshot-download.js';
 import { VirtualTime } from './virtual-time.js';
 import { World } from '../transport/fixtures.js';

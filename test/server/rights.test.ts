@@ -11,14 +11,14 @@ import { decodeChanges } from '../../src/core/kv/model/change.js';
 import { ROLES, type Role } from '../../src/core/kv/model/rights.js';
 import type { AccessChange } from '../../src/core/kv/operations/access.js';
 import { DECLARATIONS, type Operation } from '../../src/core/kv/operations/index.js';
-import { ClientGateway } from '../../src/core/server/client-gateway.js';
+import { ClientGateway } from '../../src/core/server/client-service.js';
 import { SnapshotDownload } from '../../src/core/server/snapshot-download.js';
 import { VirtualTime } from '../client/virtual-time.js';
 import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
 import type {
   ClientGatewayConnection,
   ClientGatewayHandlers,
-} from '../../src/core/transport/client-gateway-connection.js';
+} from '../../src/core/transport/accepted-client.js';
 import type { ClientRequestBody, ServerReply } from '../../src/core/wire/client-messages.js';
 import { REQUESTS, type RequestKind } from '../../src/core/wire/requests.js';
 import { put, ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';

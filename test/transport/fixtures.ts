@@ -14,7 +14,7 @@ import { nodeRandom } from '../../src/core/platform/node/node-random.js';
 import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
 import type { Logger, Scheduler } from '../../src/core/platform/ports/index.js';
 import { nodeSocketFiles } from '../../src/core/platform/node/socket-file.js';
-import type { ClientGatewayConnection } from '../../src/core/transport/client-gateway-connection.js';
+import type { ClientGatewayConnection } from '../../src/core/transport/accepted-client.js';
 import {
   connectionLimits,
   type ConnectionLimits,

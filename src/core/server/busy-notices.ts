@@ -1,7 +1,7 @@
 /** Passes the leader's busy notices on to this node's clients, so that they wait for it (G13). */
 
 import type { Clock } from '../platform/ports/index.js';
-import type { ClientGatewayConnection } from '../transport/client-gateway-connection.js';
+import type { ClientGatewayConnection } from '../transport/accepted-client.js';
 import { busyNoticeReply } from '../wire/client-busy-notice.js';
 import { LARGE_DATA_VERSION } from '../wire/handshake-codec.js';
 

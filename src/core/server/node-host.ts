@@ -36,7 +36,7 @@ import { SocketServer } from '../transport/socket-server.js';
 import type { Reconfiguration } from '../wire/client-messages.js';
 import { versionOfLevel } from '../wire/handshake-codec.js';
 import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../wire/index.js';
-import { ClientGateway, type ClientGatewayOptions } from './client-gateway.js';
+import { ClientGateway, type ClientGatewayOptions } from './client-service.js';
 import {
   canRelayTo,
   canSendChunkTo,
@@ -44,7 +44,7 @@ import {
   receiveRelay,
   sendRelay,
   sendToPeers,
-} from './peer-gateway.js';
+} from './peer-messages.js';
 
 /** How the host informs its owner. No handler is called during the constructor. */
 export interface NodeHostHandlers extends Pick<PeerLinksHandlers, 'onAnnouncement' | 'onRejected'> {

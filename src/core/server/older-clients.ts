@@ -18,7 +18,7 @@ export const OVER_QUOTA: ServerReplyBody = {
 };
 
 /**
- * client-gateway.ts rejects most of these clients' writes beyond the quota with `OVER_QUOTA` before
+ * client-service.ts rejects most of these clients' writes beyond the quota with `OVER_QUOTA` before
  * they are proposed. One that reaches the log has used up its session's sequence number, so it
  * needs a reply and not a rejection. `overflow` is the closest reply that older clients know to
  * have had no effect.

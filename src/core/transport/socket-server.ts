@@ -31,7 +31,7 @@ import type { Clock, Logger, Scheduler, SocketFiles } from '../platform/ports/in
 import type { Hello, Rejection } from '../wire/index.js';
 import { decodeHello, encodeHelloReply, FRAME_KIND } from '../wire/index.js';
 import { rejectionOf, type AccessGate } from './access-gate.js';
-import { ClientGatewayConnection, type ClientHandshake } from './client-gateway-connection.js';
+import { ClientGatewayConnection, type ClientHandshake } from './accepted-client.js';
 import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
 import type { ConnectionLimits } from './connection-limits.js';

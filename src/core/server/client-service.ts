@@ -14,7 +14,7 @@ import { nodeClock } from '../platform/node/node-clock.js';
 import type { Replica } from '../replica/replica.js';
 import type { Refusal, ReplySink } from '../replica/requests/request.js';
 import { fitText, hasAdviceInMessage, type Supervision } from '../supervision.js';
-import type { ClientGatewayConnection } from '../transport/client-gateway-connection.js';
+import type { ClientGatewayConnection } from '../transport/accepted-client.js';
 import type {
   BackupKind,
   NewInvitation,

@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
-import { ClientGateway } from '../../src/core/server/client-gateway.js';
+import { ClientGateway } from '../../src/core/server/client-service.js';
 import { SnapshotDownload } from '../../src/core/server/snapshot-download.js';
 import { VirtualTime } from '../client/virtual-time.js';
 import type { HandOverOutcome } from '../../src/core/replica/requests/hand-over.js';
@@ -13,7 +13,7 @@ import type { ReplySink } from '../../src/core/replica/requests/request.js';
 import type {
   ClientGatewayConnection,
   ClientGatewayHandlers,
-} from '../../src/core/transport/client-gateway-connection.js';
+} from '../../src/core/transport/accepted-client.js';
 import type { ClientRequestBody, ReceivedRequest, ServerReply } from '../../src/core/wire/index.js';
 
 class FakeConnection {

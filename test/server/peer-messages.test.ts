@@ -12,7 +12,7 @@ import {
   canSendChunkTo,
   sendRelay,
   sendToPeers,
-} from '../../src/core/server/peer-gateway.js';
+} from '../../src/core/server/peer-messages.js';
 import { encodeRelay, type RelayMessage } from '../../src/core/wire/index.js';
 
 const ballot = { configurationId: 1, n: 4, priority: 0, pid: 1 };
