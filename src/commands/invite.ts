@@ -57,7 +57,7 @@ export default class Invite extends StoreCommand {
   /** Only the leader creates an invitation, and no node relays that request. */
   protected override reachCluster(flags: DirectoryFlags): ReachedCluster {
     const cluster = super.reachCluster(flags);
-    addressBookOf(cluster).allowGateways('anyNode');
+    addressBookOf(cluster).allowForwarders('anyNode');
     return cluster;
   }
 }

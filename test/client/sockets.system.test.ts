@@ -7,10 +7,10 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 
 import { hasEqualBytes } from '../../src/core/bytes.js';
 import { KvStateMachine } from '../../src/core/kv/index.js';
-import type { ClientGatewayConnection } from '../../src/core/transport/accepted-client.js';
+import type { AcceptedClient } from '../../src/core/transport/accepted-client.js';
 import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/index.js';
 import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
-import { ClientGateway } from '../../src/core/server/client-service.js';
+import { ClientService } from '../../src/core/server/client-service.js';
 import { SnapshotDownload } from '../../src/core/server/snapshot-download.js';
 import { VirtualTime } from './virtual-time.js';
 import { World } from '../transport/fixtures.js';
@@ -67,7 +67,7 @@ function serve(body: ClientRequestBody): ServerReplyBody {
   }
 }
 
-function onClient(connection: ClientGatewayConnection): void {
+function onClient(connection: AcceptedClient): void {
   connection.setHandlers({
     onRequest: ({ id, body }) => {
       connection.reply({ id, body: serve(body) });
@@ -145,13 +145,13 @@ it('takes cluster ids as 32 hex digits and nothing else', () => {
 });
 
 it('R4: gets a hundred large values at once', async () => {
-  const gateway = new ClientGateway({
+  const service = new ClientService({
     meter: new RequestMeter({ nowMs: () => 0 }),
     metrics: () => '',
     replica: {
       submit: (sink, { id, body }) => {
         sink.reply(id, serve(body));
-        setImmediate(() => gateway.flush());
+        setImmediate(() => service.flush());
       },
       handOver: () => undefined,
       checkRights: () => undefined,
@@ -169,7 +169,7 @@ it('R4: gets a hundred large values at once', async () => {
   });
   const node = world.node(1, [], {
     onClient: (connection) => {
-      gateway.accept(connection);
+      service.accept(connection);
     },
   });
   await node.server.listen();

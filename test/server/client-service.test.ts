@@ -5,29 +5,29 @@
 import { describe, expect, it } from 'vitest';
 
 import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
-import { ClientGateway } from '../../src/core/server/client-service.js';
+import { ClientService } from '../../src/core/server/client-service.js';
 import { SnapshotDownload } from '../../src/core/server/snapshot-download.js';
 import { VirtualTime } from '../client/virtual-time.js';
 import type { HandOverOutcome } from '../../src/core/replica/requests/hand-over.js';
 import type { ReplySink } from '../../src/core/replica/requests/request.js';
 import type {
-  ClientGatewayConnection,
-  ClientGatewayHandlers,
+  AcceptedClient,
+  AcceptedClientHandlers,
 } from '../../src/core/transport/accepted-client.js';
 import type { ClientRequestBody, ReceivedRequest, ServerReply } from '../../src/core/wire/index.js';
 
 class FakeConnection {
   readonly sent: ServerReply[] = [];
-  /** The replies that were sent without waiting for the gateway's `flush`. */
+  /** The replies that were sent without waiting for the service's `flush`. */
   readonly leavesAlone: ServerReply[] = [];
   readonly caller = { isLocal: true };
   flushCount = 0;
   isClosed = false;
   isClogged = false;
   areAllClogged = false;
-  handlers: ClientGatewayHandlers | undefined;
+  handlers: AcceptedClientHandlers | undefined;
 
-  setHandlers(handlers: ClientGatewayHandlers): void {
+  setHandlers(handlers: AcceptedClientHandlers): void {
     this.handlers = handlers;
   }
 
@@ -54,7 +54,7 @@ function setUp() {
   const handOvers: { to: number; timeoutMs: number; done: (outcome: HandOverOutcome) => void }[] =
     [];
   const reloads: string[] = [];
-  const gateway = new ClientGateway({
+  const service = new ClientService({
     meter: new RequestMeter({ nowMs: () => 0 }),
     metrics: () => '',
     replica: {
@@ -74,11 +74,11 @@ function setUp() {
     reconfigure: () => undefined,
   });
   const connection = new FakeConnection();
-  gateway.accept(connection as unknown as ClientGatewayConnection);
-  return { submitted, handOvers, reloads, gateway, connection };
+  service.accept(connection as unknown as AcceptedClient);
+  return { submitted, handOvers, reloads, service, connection };
 }
 
-describe('the client gateway', () => {
+describe('the client service', () => {
   it('reloads the link faults on request, and confirms it', () => {
     const { connection, reloads } = setUp();
     connection.ask(7, { kind: 'reloadFaults' });
@@ -126,13 +126,13 @@ describe('the client gateway', () => {
   });
 
   it('passes reads and writes to the replica, and each response to its client', () => {
-    const { connection, submitted, gateway } = setUp();
+    const { connection, submitted, service } = setUp();
     connection.ask(7, { kind: 'get', key: 'k', consistency: 'linearizable' });
     expect(submitted).toHaveLength(1);
     submitted[0]?.sink.reply(7, { kind: 'value', found: undefined, appliedIdx: 3 });
     submitted[0]?.sink.reply(8, { kind: 'unknown', message: 'why' });
-    gateway.flush();
-    gateway.flush();
+    service.flush();
+    service.flush();
     expect(connection.sent.map((reply) => reply.id)).toEqual([7, 8]);
     expect(connection.leavesAlone).toEqual([]);
     // One write for all answers of a turn.
@@ -168,12 +168,12 @@ describe('the client gateway', () => {
   });
 
   it('drops answers to a client that has gone', () => {
-    const { connection, submitted, gateway } = setUp();
+    const { connection, submitted, service } = setUp();
     connection.ask(7, { kind: 'get', key: 'k', consistency: 'linearizable' });
     connection.isClosed = true;
     connection.handlers?.onClose();
     submitted[0]?.sink.reply(7, { kind: 'value', found: undefined, appliedIdx: 3 });
-    gateway.flush();
+    service.flush();
     expect(connection.sent).toEqual([]);
   });
 });

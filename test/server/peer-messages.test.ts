@@ -39,7 +39,7 @@ function sentTo(
   return sent;
 }
 
-describe('the peer gateway', () => {
+describe('the messages between peers', () => {
   it('E8: hands over only to a peer of version 3, because an older one would close the link (N5)', () => {
     expect(sentTo({ 2: 2, 3: 3, 4: 0 }, handOver)).toEqual([3]);
   });

@@ -1,5 +1,5 @@
 /**
- * What each role and prefix allows, through the real gateway and replicas. The expectations are
+ * What each role and prefix allows, through the real client service and replicas. The expectations are
  * written here independently of the tables in the source, and a new kind must be added to them.
  */
 
@@ -11,13 +11,13 @@ import { decodeChanges } from '../../src/core/kv/model/change.js';
 import { ROLES, type Role } from '../../src/core/kv/model/rights.js';
 import type { AccessChange } from '../../src/core/kv/operations/access.js';
 import { DECLARATIONS, type Operation } from '../../src/core/kv/operations/index.js';
-import { ClientGateway } from '../../src/core/server/client-service.js';
+import { ClientService } from '../../src/core/server/client-service.js';
 import { SnapshotDownload } from '../../src/core/server/snapshot-download.js';
 import { VirtualTime } from '../client/virtual-time.js';
 import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
 import type {
-  ClientGatewayConnection,
-  ClientGatewayHandlers,
+  AcceptedClient,
+  AcceptedClientHandlers,
 } from '../../src/core/transport/accepted-client.js';
 import type { ClientRequestBody, ServerReply } from '../../src/core/wire/client-messages.js';
 import { REQUESTS, type RequestKind } from '../../src/core/wire/requests.js';
@@ -69,14 +69,14 @@ class Cluster {
 
   ask(caller: Caller, body: ClientRequestBody, node: ReplicaNode = this.leader) {
     const replies: ServerReply[] = [];
-    let handlers: ClientGatewayHandlers | undefined;
+    let handlers: AcceptedClientHandlers | undefined;
     const connection = {
       caller,
-      setHandlers: (given: ClientGatewayHandlers) => (handlers = given),
+      setHandlers: (given: AcceptedClientHandlers) => (handlers = given),
       reply: (reply: ServerReply) => replies.push(reply),
       queue: (reply: ServerReply) => replies.push(reply),
     };
-    gatewayOf(node).accept(connection as unknown as ClientGatewayConnection);
+    serviceOf(node).accept(connection as unknown as AcceptedClient);
     handlers!.onRequest({
       id: 1,
       deadlineMs: 500,
@@ -84,7 +84,7 @@ class Cluster {
       isRelayable: true,
       commandBytes: undefined,
     });
-    // The gateway answers these kinds asynchronously, unless it rejects them.
+    // The client service answers these kinds asynchronously, unless it rejects them.
     const isAsynchronous = body.kind === 'invite' || body.kind === 'snapshotBytes';
     if (!isAsynchronous) this.world.until(() => replies.length > 0);
     return replies[0]?.body;
@@ -96,8 +96,8 @@ class Cluster {
   }
 }
 
-function gatewayOf({ replica }: ReplicaNode): ClientGateway {
-  return new ClientGateway({
+function serviceOf({ replica }: ReplicaNode): ClientService {
+  return new ClientService({
     replica,
     meter: new RequestMeter({ nowMs: () => 0 }),
     metrics: () => '',

@@ -187,11 +187,11 @@ describe('an open connection', () => {
 
   it('carries requests and their responses', async () => {
     const [client, node] = await opened();
-    const gateway = node.clients[0];
-    gateway?.setHandlers({
+    const accepted = node.clients[0];
+    accepted?.setHandlers({
       onRequest: () => {
-        gateway.reply({ id: 5, body: { kind: 'pong' } });
-        gateway.flush();
+        accepted.reply({ id: 5, body: { kind: 'pong' } });
+        accepted.flush();
       },
       onClose: () => undefined,
     });

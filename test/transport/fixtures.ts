@@ -14,7 +14,7 @@ import { nodeRandom } from '../../src/core/platform/node/node-random.js';
 import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
 import type { Logger, Scheduler } from '../../src/core/platform/ports/index.js';
 import { nodeSocketFiles } from '../../src/core/platform/node/socket-file.js';
-import type { ClientGatewayConnection } from '../../src/core/transport/accepted-client.js';
+import type { AcceptedClient } from '../../src/core/transport/accepted-client.js';
 import {
   connectionLimits,
   type ConnectionLimits,
@@ -54,7 +54,7 @@ export interface TestNode {
   readonly dials: Map<number, number>;
   readonly frames: { readonly from: number; readonly body: Uint8Array }[];
   readonly relays: { readonly from: number; readonly kind: number; readonly body: Uint8Array }[];
-  readonly clients: ClientGatewayConnection[];
+  readonly clients: AcceptedClient[];
   readonly log: LogLine[];
 }
 
@@ -84,7 +84,7 @@ export class World {
       readonly credentials?: Credentials;
       readonly probeIntervalMs?: number;
       readonly gate?: AccessGate;
-      readonly onClient?: (connection: ClientGatewayConnection) => void;
+      readonly onClient?: (connection: AcceptedClient) => void;
     } = {},
   ): TestNode {
     const clusterId = options.clusterId ?? CLUSTER;
@@ -97,7 +97,7 @@ export class World {
     };
     const frames: { from: number; body: Uint8Array }[] = [];
     const relays: { from: number; kind: number; body: Uint8Array }[] = [];
-    const clients: ClientGatewayConnection[] = [];
+    const clients: AcceptedClient[] = [];
     const log: LogLine[] = [];
     const scheduler = options.scheduler ?? nodeScheduler;
     const ports = { clock: nodeClock, scheduler, logger: memoryLogger(log) };

@@ -333,22 +333,22 @@ describe('back-pressure on clients', () => {
 
   it('R4: stops reading from a client until it reads its pending responses', async () => {
     const connection = await client();
-    const gateway = node.clients[0];
+    const accepted = node.clients[0];
     const json = 'x'.repeat(100_000);
     let requests = 0;
-    gateway?.setHandlers({
+    accepted?.setHandlers({
       onRequest: () => {
         requests++;
         // The first responses are large enough to clog the connection, and the rest are tiny.
         const isLarge = requests <= 25;
-        gateway.reply({ id: 1, body: isLarge ? { kind: 'status', json } : { kind: 'pong' } });
+        accepted.reply({ id: 1, body: isLarge ? { kind: 'status', json } : { kind: 'pong' } });
       },
       onClose: () => undefined,
     });
     connection.socket.pause();
     const total = 20_000;
     for (let i = 0; i < total; i += 100) connection.write(join(new Array(100).fill(ping)));
-    await until(() => gateway?.isClogged === true, 'answers wait');
+    await until(() => accepted?.isClogged === true, 'answers wait');
     let before = -1;
     await until(() => {
       const isStill = requests === before;
@@ -357,7 +357,7 @@ describe('back-pressure on clients', () => {
     }, 'nothing more is read');
     await expectServing();
     expect(requests).toBeLessThan(total / 2);
-    expect(gateway?.isClosed).toBe(false);
+    expect(accepted?.isClosed).toBe(false);
     connection.socket.resume();
     await until(() => requests === total, 'the rest is read');
     expect(node.server.counters().slowClients).toBe(0);
@@ -365,9 +365,9 @@ describe('back-pressure on clients', () => {
 
   it('R1: reads no further while too many requests wait for an answer', async () => {
     const connection = await client();
-    const gateway = node.clients[0];
+    const accepted = node.clients[0];
     let requests = 0;
-    gateway?.setHandlers({ onRequest: () => requests++, onClose: () => undefined });
+    accepted?.setHandlers({ onRequest: () => requests++, onClose: () => undefined });
     const total = MAX_CLIENT_INFLIGHT_REQUESTS + 1_000;
     connection.write(join(new Array<Uint8Array>(total).fill(ping)));
     await until(() => requests === MAX_CLIENT_INFLIGHT_REQUESTS, 'the limit is reached');
@@ -375,7 +375,7 @@ describe('back-pressure on clients', () => {
     await expectServing();
     expect(requests).toBe(MAX_CLIENT_INFLIGHT_REQUESTS);
     const pong = { id: 1, body: { kind: 'pong' } } as const;
-    for (let i = 0; i < MAX_CLIENT_INFLIGHT_REQUESTS; i++) gateway?.reply(pong);
+    for (let i = 0; i < MAX_CLIENT_INFLIGHT_REQUESTS; i++) accepted?.reply(pong);
     await until(() => requests === total, 'the rest is read');
   });
 });
@@ -442,7 +442,7 @@ describe('closing the server', () => {
     const deaf = await client();
     deaf.socket.pause();
     const json = 'x'.repeat(1_000_000);
-    for (const gateway of node.clients) gateway.reply({ id: 1, body: { kind: 'status', json } });
+    for (const accepted of node.clients) accepted.reply({ id: 1, body: { kind: 'status', json } });
     await node.server.close();
     await until(() => reading.isClosed, 'the reader has seen the end');
     expect(reading.receivedBytes.length).toBeGreaterThan(1_000_000);

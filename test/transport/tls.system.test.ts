@@ -204,7 +204,7 @@ describe('a connection that node 1 is asked to forward to node 2 (N30)', () => {
     const routes = new Map([2, 3].map((pid) => [pid, second.endpoint]));
     const first = await firstNode({ handshakeLimit, routeTo: (pid) => routes.get(pid) });
     const closed = await world.server((socket) => socket.destroy());
-    const detour = { gateway: first.endpoint, onOpen: () => undefined };
+    const detour = { forwarder: first.endpoint, onOpen: () => undefined };
     const connect = (pid: number, credentials = keys.writer) => {
       return world.client(closed, credentials, { pid, detour });
     };

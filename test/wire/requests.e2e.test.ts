@@ -9,10 +9,10 @@ const ROOT = join(import.meta.dirname, '../..');
 const MESSAGES = 'wire/client-messages.ts';
 const TABLE = 'wire/requests.ts';
 const REPLIES = 'wire/server-reply-codec.ts';
-const GATEWAY = 'server/client-service.ts';
+const SERVICE = 'server/client-service.ts';
 const READER = 'replica/requests/reader.ts';
 const REPLICA = 'replica/replica.ts';
-const CHECKED = [TABLE, REPLIES, GATEWAY, READER, REPLICA];
+const CHECKED = [TABLE, REPLIES, SERVICE, READER, REPLICA];
 
 /** Inserts `text` after `anchor` in a file below src/core. */
 type Edit = readonly [file: string, anchor: string, text: string];
@@ -57,21 +57,25 @@ function row(columns: string): Edit {
 
 const rowFor = (handler: string) =>
   row(`route: 'anyNode', isRelayable: false, handler: '${handler}'`);
-const SERVED: Edit = [GATEWAY, `case 'ping':`, ` case 'probe':`];
+const SERVED: Edit = [SERVICE, `case 'ping':`, ` case 'probe':`];
 
 it('compiles a kind that has a row and a handler', () => {
-  expect(filesWithErrors(CHECKED, [KIND, rowFor('gateway'), SERVED])).toEqual([]);
+  expect(filesWithErrors(CHECKED, [KIND, rowFor('clientService'), SERVED])).toEqual([]);
 });
 
 it.each<readonly [string, readonly Edit[], string]>([
   ['a kind without a row', [KIND], TABLE],
-  ['a row without a route', [KIND, row(`isRelayable: false, handler: 'gateway'`), SERVED], TABLE],
   [
-    'a relayable kind that only the gateway serves',
-    [KIND, row(`route: 'leader', isRelayable: true, handler: 'gateway'`), SERVED],
+    'a row without a route',
+    [KIND, row(`isRelayable: false, handler: 'clientService'`), SERVED],
     TABLE,
   ],
-  ['a kind that the gateway does not serve', [KIND, rowFor('gateway')], GATEWAY],
+  [
+    'a relayable kind that only the client service serves',
+    [KIND, row(`route: 'leader', isRelayable: true, handler: 'clientService'`), SERVED],
+    TABLE,
+  ],
+  ['a kind that the client service does not serve', [KIND, rowFor('clientService')], SERVICE],
   ['a kind that the reader does not serve', [KIND, rowFor('reader')], READER],
   ['a kind that the proposer does not serve', [KIND, rowFor('proposer')], REPLICA],
   [

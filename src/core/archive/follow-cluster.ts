@@ -17,7 +17,7 @@ export async function followCluster(
   options: FollowOptions,
 ): Promise<void> {
   // Only the leader serves the log, and no node relays the request.
-  addressBookOf(location).allowGateways('anyNode');
+  addressBookOf(location).allowForwarders('anyNode');
   let client = await connectToCluster(location);
   const cluster: ArchivedCluster = {
     clusterId: location.clusterId,

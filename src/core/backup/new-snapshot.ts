@@ -25,7 +25,7 @@ export async function openNewSnapshot(
   options: CallOptions,
 ): Promise<OpenBackup> {
   // Only the leader can serve this, and no node relays it.
-  addressBookOf(cluster).allowGateways('anyNode');
+  addressBookOf(cluster).allowForwarders('anyNode');
   const client = await connectToCluster(cluster);
   try {
     for (let attempt = 1; ; attempt += 1) {

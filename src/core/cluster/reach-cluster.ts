@@ -20,7 +20,7 @@ export function reach(location: ClusterLocation): ReachedCluster {
     pids: [],
     network: networkOf(location),
     connect: () => {
-      addressBookOf(location).allowGateways('seeds');
+      addressBookOf(location).allowForwarders('seeds');
       return connectToCluster(location);
     },
     stateOf: noLocalNode,

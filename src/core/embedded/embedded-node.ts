@@ -22,7 +22,7 @@ import { decodeData } from '../machine/data-codec.js';
 import type { MachineApplication } from '../machine/machine-application.js';
 import { nodeClock } from '../platform/node/node-clock.js';
 import { nodeScheduler } from '../platform/node/node-scheduler.js';
-import type { ClientGatewayOptions } from '../server/client-service.js';
+import type { ClientServiceOptions } from '../server/client-service.js';
 import { RequestMeter } from '../server/monitor/request-meter.js';
 import { NodeHost } from '../server/node-host.js';
 import { SnapshotDownload } from '../server/snapshot-download.js';
@@ -323,7 +323,7 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
     });
   }
 
-  #services(): Omit<ClientGatewayOptions, 'replica' | 'requestDigest' | 'reconfigure'> {
+  #services(): Omit<ClientServiceOptions, 'replica' | 'requestDigest' | 'reconfigure'> {
     return {
       meter: new RequestMeter(nodeClock),
       describeStatus: () => JSON.stringify(this.#status()),

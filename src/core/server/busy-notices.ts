@@ -1,13 +1,13 @@
 /** Passes the leader's busy notices on to this node's clients, so that they wait for it (G13). */
 
 import type { Clock } from '../platform/ports/index.js';
-import type { ClientGatewayConnection } from '../transport/accepted-client.js';
+import type { AcceptedClient } from '../transport/accepted-client.js';
 import { busyNoticeReply } from '../wire/client-busy-notice.js';
 import { LARGE_DATA_VERSION } from '../wire/handshake-codec.js';
 
 export class BusyNotices {
   readonly #clock: Clock;
-  readonly #connections = new Set<ClientGatewayConnection>();
+  readonly #connections = new Set<AcceptedClient>();
   #leader = 0;
   #untilMs = -Infinity;
 
@@ -16,14 +16,14 @@ export class BusyNotices {
   }
 
   /** A client that connects during a long command can hear of it only from a follower. */
-  add(connection: ClientGatewayConnection): void {
+  add(connection: AcceptedClient): void {
     if (connection.version < LARGE_DATA_VERSION) return;
     this.#connections.add(connection);
     const forMs = Math.ceil(this.#untilMs - this.#clock.nowMs());
     if (forMs > 0) connection.notify(busyNoticeReply({ leader: this.#leader, forMs }));
   }
 
-  remove(connection: ClientGatewayConnection): void {
+  remove(connection: AcceptedClient): void {
     this.#connections.delete(connection);
   }
 

@@ -14,7 +14,7 @@ import { nodeClock } from '../platform/node/node-clock.js';
 import type { Replica } from '../replica/replica.js';
 import type { Refusal, ReplySink } from '../replica/requests/request.js';
 import { fitText, hasAdviceInMessage, type Supervision } from '../supervision.js';
-import type { ClientGatewayConnection } from '../transport/accepted-client.js';
+import type { AcceptedClient } from '../transport/accepted-client.js';
 import type {
   BackupKind,
   NewInvitation,
@@ -33,7 +33,7 @@ import { forOlderClient, forOlderGateway, OVER_QUOTA } from './older-clients.js'
 import type { SnapshotDownload } from './snapshot-download.js';
 import { ticketBytes } from '../kv/locks.js';
 
-export interface ClientGatewayOptions {
+export interface ClientServiceOptions {
   readonly replica: Pick<Replica, 'submit' | 'handOver' | 'checkRights' | 'grantOf'>;
   readonly members: () => AnswerTo<'members'>;
   /** Rejects with an `OmnikvError` if no invitation was created. */
@@ -74,18 +74,18 @@ const ANSWERS_WAIT: ServerReplyBody = {
   leader: 0,
 };
 
-export class ClientGateway {
+export class ClientService {
   readonly busyNotices = new BusyNotices(nodeClock);
-  readonly #options: ClientGatewayOptions;
+  readonly #options: ClientServiceOptions;
   /** The connections with responses queued in this turn. One may be listed several times. */
-  #answered: ClientGatewayConnection[] = [];
-  readonly #downloads = new WeakMap<ClientGatewayConnection, SnapshotDownload>();
+  #answered: AcceptedClient[] = [];
+  readonly #downloads = new WeakMap<AcceptedClient, SnapshotDownload>();
 
-  constructor(options: ClientGatewayOptions) {
+  constructor(options: ClientServiceOptions) {
     this.#options = options;
   }
 
-  accept(connection: ClientGatewayConnection): void {
+  accept(connection: AcceptedClient): void {
     const sink = {
       isClosed: false,
       reply: (requestId: number, body: ServerReplyBody): void => {
@@ -121,11 +121,7 @@ export class ClientGateway {
     for (const connection of answered) connection.flush();
   }
 
-  #handleRequest(
-    connection: ClientGatewayConnection,
-    sink: ReplySink,
-    request: ReceivedRequest,
-  ): void {
+  #handleRequest(connection: AcceptedClient, sink: ReplySink, request: ReceivedRequest): void {
     const { body } = request;
     const message = body.kind === 'execute' ? this.#options.whyWaiting?.() : undefined;
     if (message !== undefined) {
@@ -136,13 +132,13 @@ export class ClientGateway {
     } else if (isReplicaRequest(request)) {
       const translated = forOlderGateway(sink, connection.version, body);
       this.#options.replica.submit(this.#metered(translated, request), request);
-    } else if (isHandledBy(body, 'gateway') && this.#allows(connection, request)) {
+    } else if (isHandledBy(body, 'clientService') && this.#allows(connection, request)) {
       this.#serve(connection, sink, { ...request, body });
     }
   }
 
   /** Rejects the request unless its credential allows it. The replica checks its own requests. */
-  #allows(connection: ClientGatewayConnection, request: ReceivedRequest): boolean {
+  #allows(connection: AcceptedClient, request: ReceivedRequest): boolean {
     const denial = this.#options.replica.checkRights(request);
     if (denial === undefined) return true;
     this.#options.meter.countRejection(denial.code);
@@ -175,9 +171,9 @@ export class ClientGateway {
   }
 
   #serve(
-    connection: ClientGatewayConnection,
+    connection: AcceptedClient,
     sink: ReplySink,
-    { id, body, deadlineMs, serial }: ReceivedRequest<RequestFor<'gateway'>>,
+    { id, body, deadlineMs, serial }: ReceivedRequest<RequestFor<'clientService'>>,
   ): void {
     const reply = (answer: ServerReplyBody): void => connection.reply({ id, body: answer });
     const options = this.#options;
@@ -244,14 +240,14 @@ export class ClientGateway {
     });
   }
 
-  #downloadOf(connection: ClientGatewayConnection): SnapshotDownload {
+  #downloadOf(connection: AcceptedClient): SnapshotDownload {
     const download = this.#downloads.get(connection) ?? this.#options.newDownload();
     this.#downloads.set(connection, download);
     return download;
   }
 
   /** Queues a response of the replica until the end of the turn. */
-  #send(connection: ClientGatewayConnection, id: number, body: ServerReplyBody): void {
+  #send(connection: AcceptedClient, id: number, body: ServerReplyBody): void {
     if (connection.isClosed) return;
     // Reject the reads of a client that is not keeping up, before its unread responses fill the
     // buffer and its connection is closed (R4, R9).

@@ -36,7 +36,7 @@ import { SocketServer } from '../transport/socket-server.js';
 import type { Reconfiguration } from '../wire/client-messages.js';
 import { versionOfLevel } from '../wire/handshake-codec.js';
 import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../wire/index.js';
-import { ClientGateway, type ClientGatewayOptions } from './client-service.js';
+import { ClientService, type ClientServiceOptions } from './client-service.js';
 import {
   canRelayTo,
   canSendChunkTo,
@@ -81,7 +81,7 @@ export interface NodeHostOptions {
   readonly credentials: () => Credentials | undefined;
   readonly gate: AccessGate;
   /** The answers to the requests that depend on the owner. */
-  readonly services: Omit<ClientGatewayOptions, 'replica' | 'requestDigest' | 'reconfigure'>;
+  readonly services: Omit<ClientServiceOptions, 'replica' | 'requestDigest' | 'reconfigure'>;
   /** May reject a membership change before it is proposed. */
   readonly checkNextMembers?: (members: readonly number[]) => Refusal | undefined;
   readonly handlers: NodeHostHandlers;
@@ -93,7 +93,7 @@ export class NodeHost {
   readonly links: PeerLinks;
   readonly socketServer: SocketServer;
   readonly #options: NodeHostOptions;
-  readonly #gateway: ClientGateway;
+  readonly #clientService: ClientService;
   readonly #ticks: TickDriver;
   /** The feature level (the version of the log's format) for which the links were last checked. */
   #level: number;
@@ -106,7 +106,7 @@ export class NodeHost {
     this.#level = options.stateMachine.level;
     this.replica = this.#buildReplica();
     this.links = this.#buildLinks();
-    this.#gateway = new ClientGateway({
+    this.#clientService = new ClientService({
       ...options.services,
       replica: this.replica,
       requestDigest: (atIdx) => this.replica.snapshots?.digests.request(atIdx),
@@ -199,10 +199,10 @@ export class NodeHost {
       handlers: {
         onMessages: (messages) => sendToPeers(this.links, messages),
         onRelay: (to, message) => sendRelay(this.links, to, message),
-        onBusy: (leader, forMs) => this.#gateway.busyNotices.send(leader, forMs),
+        onBusy: (leader, forMs) => this.#clientService.busyNotices.send(leader, forMs),
         onInput: () => this.#ticks.catchUp(),
         onTurnEnd: () => {
-          this.#gateway.flush();
+          this.#clientService.flush();
           this.#ticks.review();
           handlers.onTurnEnd();
           if (this.#level !== stateMachine.level) this.#closeOlderLinks();
@@ -267,7 +267,7 @@ export class NodeHost {
       limits: connectionLimits(fileLimit - forPort, peerCount),
       gate,
       describe: () => ({ appliedIdx: this.replica.appliedIdx, leader: this.replica.leaderHint }),
-      onClient: (connection) => this.#gateway.accept(connection),
+      onClient: (connection) => this.#clientService.accept(connection),
     });
   }
 

@@ -42,7 +42,7 @@ export interface ClientShares {
   readonly receiving: ReceiveBudget;
 }
 
-export interface ClientGatewayHandlers {
+export interface AcceptedClientHandlers {
   onRequest(request: ReceivedRequest): void;
   /** Called once, when the connection has closed and nothing more can be sent. */
   onClose(): void;
@@ -54,12 +54,12 @@ export interface ClientHandshake {
   readonly caller: Caller;
 }
 
-export class ClientGatewayConnection {
+export class AcceptedClient {
   readonly version: number;
   readonly caller: Caller;
   readonly #socket: FrameSocket;
   readonly #shares: ClientShares;
-  #handlers: ClientGatewayHandlers | undefined;
+  #handlers: AcceptedClientHandlers | undefined;
   readonly #replies = serverReplyBatch();
   #inFlight = 0;
   /**
@@ -132,7 +132,7 @@ export class ClientGatewayConnection {
   }
 
   /** Call this as soon as you get the connection, because requests may already have arrived. */
-  setHandlers(handlers: ClientGatewayHandlers): void {
+  setHandlers(handlers: AcceptedClientHandlers): void {
     this.#handlers = handlers;
   }
 

@@ -13,7 +13,7 @@ type Way = 'direct' | 'forwarded';
 
 export interface Detour {
   /** An address at which any node of the cluster may answer. */
-  readonly gateway: TcpEndpoint;
+  readonly forwarder: TcpEndpoint;
   onOpen(way: Way): void;
 }
 
@@ -55,7 +55,7 @@ export function dialOrForward(
     pending.set(way, cancelDial);
   };
   const forward = (): void => {
-    start('forwarded', { endpoint: detour.gateway, isForwarded: true });
+    start('forwarded', { endpoint: detour.forwarder, isForwarded: true });
   };
   const timer = options.scheduler.after(HEAD_START_MS, forward);
   start('direct', {});
@@ -64,8 +64,8 @@ export function dialOrForward(
 
 function bothFailed(
   { direct, forwarded }: Partial<Record<Way, DialFailure>>,
-  { gateway }: Detour,
+  { forwarder }: Detour,
 ): DialFailure {
-  const detail = `${direct!.detail}; through ${formatEndpoint(gateway)}: ${forwarded!.detail}`;
+  const detail = `${direct!.detail}; through ${formatEndpoint(forwarder)}: ${forwarded!.detail}`;
   return { ...direct!, detail };
 }

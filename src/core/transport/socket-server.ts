@@ -31,7 +31,7 @@ import type { Clock, Logger, Scheduler, SocketFiles } from '../platform/ports/in
 import type { Hello, Rejection } from '../wire/index.js';
 import { decodeHello, encodeHelloReply, FRAME_KIND } from '../wire/index.js';
 import { rejectionOf, type AccessGate } from './access-gate.js';
-import { ClientGatewayConnection, type ClientHandshake } from './accepted-client.js';
+import { AcceptedClient, type ClientHandshake } from './accepted-client.js';
 import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
 import type { ConnectionLimits } from './connection-limits.js';
@@ -62,7 +62,7 @@ export interface SocketServerOptions {
   readonly idleClientMs?: number;
   /** Returns the node's state for the handshake reply. `leader` is 0 if no leader is known. */
   describe(): { readonly appliedIdx: number; readonly leader: Pid };
-  onClient(connection: ClientGatewayConnection): void;
+  onClient(connection: AcceptedClient): void;
 }
 
 export interface SocketServerCounters {
@@ -102,7 +102,7 @@ export class SocketServer {
   readonly #sockets = new Set<FrameSocket>();
   /** The open connections of peers and clients whose hello was accepted. */
   readonly #callers = new Map<FrameSocket, Caller>();
-  readonly #clients = new Set<ClientGatewayConnection>();
+  readonly #clients = new Set<AcceptedClient>();
   readonly #unread = new UnreadAnswers(this.#clients);
   readonly #receiving = new ReceiveBudget();
   #pendingHandshakes = 0;
@@ -323,7 +323,7 @@ export class SocketServer {
   }
 
   #acceptClient(socket: FrameSocket, handshake: ClientHandshake): void {
-    const connection = new ClientGatewayConnection(this.#nextClientId++, handshake, socket, {
+    const connection = new AcceptedClient(this.#nextClientId++, handshake, socket, {
       clock: this.#options.clock,
       scheduler: this.#options.scheduler,
       unread: this.#unread,

@@ -2,7 +2,7 @@
  * Tracks the total size of the responses that a node's clients have not read, so that slow clients
  * cannot exhaust its memory (R9).
  *
- * Above half of the limit (`isHigh`), the gateway rejects reads whose responses are large. Above
+ * Above half of the limit (`isHigh`), the node rejects reads whose responses are large. Above
  * the limit, the client with the most unread bytes is disconnected.
  */
 

@@ -54,11 +54,11 @@ export interface ReceivedRequest<
   readonly commandBytes: Uint8Array | undefined;
 }
 
-/** A request that the replica serves. The server's gateway answers all others, such as `ping`. */
+/** A request that the replica serves. The client service answers all others, such as `ping`. */
 export type ReplicaRequest = ReceivedRequest<RequestFor<'proposer' | 'reader' | 'longPolls'>>;
 
 export function isReplicaRequest(request: ReceivedRequest): request is ReplicaRequest {
-  return !isHandledBy(request.body, 'gateway');
+  return !isHandledBy(request.body, 'clientService');
 }
 
 /** Encodes one request as a frame of its own. Throws the same errors as `clientRequestBatch`. */

@@ -66,9 +66,9 @@ export type RequestOf<Kind extends RequestKind> = Extract<ClientRequestBody, { k
 /**
  * The component of a node that serves a request. The replica's `proposer` appends it to the log,
  * the replica's `reader` answers it from the state machine, `longPolls` answers it when the state
- * changes, and the `gateway` does everything else.
+ * changes, and `clientService` does everything else.
  */
-export type Handler = 'proposer' | 'reader' | 'longPolls' | 'gateway';
+export type Handler = 'proposer' | 'reader' | 'longPolls' | 'clientService';
 
 export type RequestSpec<Body> = {
   /**
@@ -98,11 +98,11 @@ interface HasConsistency {
 
 /**
  * A node may forward a relayable request for a client that cannot reach the leader (X7). Relayed
- * requests arrive at the replica, so a kind that the gateway serves cannot be relayable.
+ * requests arrive at the replica, so a kind that the client service serves cannot be relayable.
  */
 type Dispatch =
-  | { readonly handler: Exclude<Handler, 'gateway'>; readonly isRelayable: boolean }
-  | { readonly handler: 'gateway'; readonly isRelayable: false };
+  | { readonly handler: Exclude<Handler, 'clientService'>; readonly isRelayable: boolean }
+  | { readonly handler: 'clientService'; readonly isRelayable: false };
 
 export type RequestTable = { readonly [Kind in RequestKind]: RequestSpec<RequestOf<Kind>> };
 
@@ -236,7 +236,7 @@ export const REQUESTS = {
     sinceVersion: PROTOCOL_VERSIONS.lowest,
     route: 'anyNode',
     isRelayable: false,
-    handler: 'gateway',
+    handler: 'clientService',
     reply: 'status',
     role: 'reader',
     reachOf: () => NO_DATA,
@@ -248,7 +248,7 @@ export const REQUESTS = {
     sinceVersion: NETWORK_VERSION,
     route: 'anyNode',
     isRelayable: false,
-    handler: 'gateway',
+    handler: 'clientService',
     reply: 'metrics',
     role: 'reader',
     reachOf: () => NO_DATA,
@@ -260,7 +260,7 @@ export const REQUESTS = {
     sinceVersion: PROTOCOL_VERSIONS.lowest,
     route: 'anyNode',
     isRelayable: false,
-    handler: 'gateway',
+    handler: 'clientService',
     reply: 'pong',
     role: 'reader',
     reachOf: () => NO_DATA,
@@ -272,7 +272,7 @@ export const REQUESTS = {
     sinceVersion: HAND_OVER_VERSION,
     route: 'leader',
     isRelayable: false,
-    handler: 'gateway',
+    handler: 'clientService',
     reply: 'handedOver',
     role: 'admin',
     reachOf: () => NO_DATA,
@@ -284,7 +284,7 @@ export const REQUESTS = {
     sinceVersion: RELAY_VERSION,
     route: 'anyNode',
     isRelayable: false,
-    handler: 'gateway',
+    handler: 'clientService',
     reply: 'faultsReloaded',
     role: 'admin',
     reachOf: () => NO_DATA,
@@ -308,7 +308,7 @@ export const REQUESTS = {
     sinceVersion: MEMBERS_VERSION,
     route: 'leader',
     isRelayable: false,
-    handler: 'gateway',
+    handler: 'clientService',
     reply: 'reconfiguring',
     role: 'admin',
     reachOf: () => NO_DATA,
@@ -320,7 +320,7 @@ export const REQUESTS = {
     sinceVersion: DIGEST_VERSION,
     route: 'anyNode',
     isRelayable: false,
-    handler: 'gateway',
+    handler: 'clientService',
     reply: 'pong',
     role: 'admin',
     reachOf: () => ALL_DATA,
@@ -412,7 +412,7 @@ export const REQUESTS = {
     sinceVersion: NETWORK_VERSION,
     route: 'anyNode',
     isRelayable: false,
-    handler: 'gateway',
+    handler: 'clientService',
     reply: 'snapshotBytes',
     role: 'admin',
     reachOf: () => ALL_DATA,
@@ -443,7 +443,7 @@ export const REQUESTS = {
     sinceVersion: LARGE_DATA_VERSION,
     route: 'anyNode',
     isRelayable: false,
-    handler: 'gateway',
+    handler: 'clientService',
     reply: 'pong',
     role: 'admin',
     // A credential that cannot take a backup must not silence the alert.
@@ -456,7 +456,7 @@ export const REQUESTS = {
     sinceVersion: NETWORK_VERSION,
     route: 'anyNode',
     isRelayable: false,
-    handler: 'gateway',
+    handler: 'clientService',
     reply: 'events',
     role: 'reader',
     reachOf: () => NO_DATA,
@@ -480,7 +480,7 @@ export const REQUESTS = {
     sinceVersion: NETWORK_VERSION,
     route: 'anyNode',
     isRelayable: false,
-    handler: 'gateway',
+    handler: 'clientService',
     reply: 'members',
     role: 'reader',
     reachOf: () => NO_DATA,
@@ -516,7 +516,7 @@ export const REQUESTS = {
     sinceVersion: NETWORK_VERSION,
     route: 'leader',
     isRelayable: false,
-    handler: 'gateway',
+    handler: 'clientService',
     reply: 'invited',
     role: 'admin',
     reachOf: () => NO_DATA,

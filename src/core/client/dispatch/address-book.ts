@@ -37,7 +37,7 @@ export interface AddressBookOptions {
  * Which addresses may forward a connection to a member that cannot be reached (N30). `seeds` means
  * those seeds that are not the address of a member, such as a forwarded port.
  */
-export type Gateways = 'seeds' | 'anyNode';
+export type Forwarders = 'seeds' | 'anyNode';
 
 export class AddressBook implements Endpoints {
   readonly #options: AddressBookOptions;
@@ -48,7 +48,7 @@ export class AddressBook implements Endpoints {
   readonly #displaced = new Set<number>();
   /** The nodes on this host, as `keys` last listed them. */
   #localPids: readonly number[] = [];
-  #gateways: Gateways | undefined;
+  #forwarders: Forwarders | undefined;
   /** For each member, how many detours in a row have failed, or that it needs none. */
   readonly #detours = new Map<number, number | 'direct'>();
 
@@ -106,26 +106,26 @@ export class AddressBook implements Endpoints {
    * Lets clients reach each member through another node. Reads and writes do not need this, because
    * nodes relay them, and a node forwards only a few connections.
    */
-  allowGateways(gateways: Gateways): void {
-    if (this.#gateways !== 'anyNode') this.#gateways = gateways;
+  allowForwarders(forwarders: Forwarders): void {
+    if (this.#forwarders !== 'anyNode') this.#forwarders = forwarders;
   }
 
-  /** Each call returns the next gateway, until a connection has opened. */
+  /** Each call returns the next forwarder, until a connection has opened. */
   detourTo(pid: number) {
     const count = this.#detours.get(pid) ?? 0;
-    if (this.#gateways === undefined || count === 'direct') return undefined;
+    if (this.#forwarders === undefined || count === 'direct') return undefined;
     if (pid < 0 || !this.isRemote(pid)) return undefined;
-    const gateways = this.#options.seeds.filter((seed) => {
+    const forwarders = this.#options.seeds.filter((seed) => {
       return this.members.every(({ address }) => address !== formatEndpoint(seed));
     });
-    if (this.#gateways === 'anyNode') {
+    if (this.#forwarders === 'anyNode') {
       const others = this.members.filter((member) => member.pid !== pid);
-      gateways.push(...others.flatMap((member) => this.#tcpEndpointOf(member.pid) ?? []));
+      forwarders.push(...others.flatMap((member) => this.#tcpEndpointOf(member.pid) ?? []));
     }
-    if (gateways.length === 0) return undefined;
+    if (forwarders.length === 0) return undefined;
     this.#detours.set(pid, count + 1);
     return {
-      gateway: gateways[count % gateways.length]!,
+      forwarder: forwarders[count % forwarders.length]!,
       onOpen: (way: 'direct' | 'forwarded'): void => {
         this.#detours.set(pid, way === 'direct' ? way : count);
       },

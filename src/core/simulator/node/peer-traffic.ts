@@ -1,5 +1,5 @@
 /**
- * Decodes the bytes that a node receives from its peers, as the server's peer gateway does.
+ * Decodes the bytes that a node receives from its peers, as server/peer-messages.ts does.
  *
  * Each connection has its own frame reader, so the remains of a broken connection are never joined
  * to the next one.
