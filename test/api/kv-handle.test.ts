@@ -167,7 +167,7 @@ describe('an error', () => {
 });
 
 describe('a scan', () => {
-  it('iterates over entries in key order, in pages and in reverse', async () => {
+  it('iterates over entries in key order, within a range, and in reverse up to a limit', async () => {
     const { cluster, kv } = opened();
     for (const key of ['b', 'a', 'c', 'd']) await cluster.time.until(kv.put(key, key));
     const keysOf = async (options?: Parameters<Kv['scan']>[0]) => {

@@ -259,18 +259,8 @@ describe('a node that knows no route to a leader', () => {
   });
 });
 
-describe('a relayed request without a definite outcome', () => {
-  it('is unknown for a write and rejected for a read when the only route is lost (C4)', () => {
-    const { world, leader, neighbour, cutOff } = setUp();
-    for (const other of [leader, neighbour]) world.silence(other.pid, cutOff.pid);
-    const write = relayed(cutOff, execute(4, 'key', 1n), 400);
-    const read = relayed(cutOff, get('key'), 400);
-    world.ticks(60);
-    expect(cutOff.replies.get(write)).toMatchObject({ kind: 'unknown' });
-    expect(cutOff.replies.get(read)).toMatchObject({ kind: 'refused', code: 'OMNIKV_TIMEOUT' });
-  });
-
-  it('is not relayed a second time (X7)', () => {
+describe('a relayed request with no hops left that reaches a follower', () => {
+  it('is rejected with the name of the leader, and is not relayed further (X7)', () => {
     const setting = setUp();
     const { world, leader, neighbour, cutOff } = setting;
     world.ticks(1);
@@ -285,6 +275,18 @@ describe('a relayed request without a definite outcome', () => {
       { from: neighbour.pid, to: cutOff.pid, message: { reply: { body: { kind: 'refused' } } } },
     ]);
     expect(world.relayed[0]?.message).toMatchObject({ reply: { body: { leader: leader.pid } } });
+  });
+});
+
+describe('a relayed request without a definite outcome', () => {
+  it('is unknown for a write and rejected for a read when the only route is lost (C4)', () => {
+    const { world, leader, neighbour, cutOff } = setUp();
+    for (const other of [leader, neighbour]) world.silence(other.pid, cutOff.pid);
+    const write = relayed(cutOff, execute(4, 'key', 1n), 400);
+    const read = relayed(cutOff, get('key'), 400);
+    world.ticks(60);
+    expect(cutOff.replies.get(write)).toMatchObject({ kind: 'unknown' });
+    expect(cutOff.replies.get(read)).toMatchObject({ kind: 'refused', code: 'OMNIKV_TIMEOUT' });
   });
 
   it('a rejection does not resolve a relayed write, whose frame may have arrived twice (C4, N9)', () => {
