@@ -79,6 +79,9 @@ describe.skipIf(lacksHosts())('a silent partition of 30 s', () => {
 });
 
 describe('a burst of connections', () => {
+  /** Every client must connect within this many attempts. The pause between them doubles. */
+  const MAX_ATTEMPTS = 7;
+
   it('causes no election: 400 clients that reconnect at once, among garbage', async () => {
     const cluster = new TempCluster();
     onTestFinished(() => cluster.dispose());
@@ -109,6 +112,9 @@ describe('a burst of connections', () => {
           const hello = await world.client(endpoint, credentials, { clusterId });
           if ('appliedIdx' in hello) return;
           if (!['OMNIKV_UNREACHABLE', 'OMNIKV_TOO_MANY_CLIENTS'].includes(hello.code)) throw hello;
+          expect(failureCount + 1, `failed attempts, the last with ${hello.code}`).toBeLessThan(
+            MAX_ATTEMPTS,
+          );
           await sleep(backoff(failureCount, 1_000, 120_000, random));
         }
       };
