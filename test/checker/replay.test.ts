@@ -16,7 +16,7 @@ import {
   type HistoryStatement,
 } from '../../src/core/checker/index.js';
 import { KvStateMachine } from '../../src/core/kv/index.js';
-import type { GuardTest } from '../../src/core/kv/operations/guard.js';
+import type { GuardTest } from '../../src/core/kv/old-logs/guard.js';
 import type { Condition, KeyOperation, Statement } from '../../src/core/kv/operations/index.js';
 import { Prng } from '../../src/core/simulator/base/prng.js';
 import type {

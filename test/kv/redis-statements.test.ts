@@ -9,7 +9,7 @@ import { MAX_TTL_MS } from '../../src/core/kv/model/format-constants.js';
 import type { Value } from '../../src/core/kv/model/value.js';
 import { decodeCommand, encodeCommand } from '../../src/core/kv/operations/command-codec.js';
 import type { Command } from '../../src/core/kv/operations/command.js';
-import type { GuardTest } from '../../src/core/kv/operations/guard.js';
+import type { GuardTest } from '../../src/core/kv/old-logs/guard.js';
 import {
   checkOperation,
   levelOf,

@@ -16,7 +16,7 @@ import {
   type Statement,
   type Transaction,
 } from '../../core/kv/operations/index.js';
-import type { Guard } from '../../core/kv/operations/guard.js';
+import type { Guard } from '../../core/kv/old-logs/guard.js';
 import type { Read } from '../../core/kv/operations/statements.js';
 import { quoteForMessage } from '../terminal/output.js';
 import { valueToLine } from '../terminal/render-value.js';

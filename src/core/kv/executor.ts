@@ -4,7 +4,7 @@ import { bytesOfText } from '../codec/byte-string.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
 import { executeStatement } from './execute/execute-statement.js';
 import { executeTransaction } from './execute/execute-transaction.js';
-import type { KeySpace } from './execute/key-space.js';
+import type { KeySpace } from './model/key-space.js';
 import { Overlay } from './execute/overlay.js';
 import { redisEntryOf, SharedKeySpace } from './execute/shared-key-space.js';
 import type { Locks } from './locks.js';

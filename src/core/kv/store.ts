@@ -18,7 +18,7 @@ import type { SlabCopies } from '../codec/slab-copies.js';
 import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';
 import type { RowPage, RowRange, ScanRange, ScanResult, StoredItem } from './model/scan.js';
 import type { KeyPool } from './model/eviction.js';
-import type { KeySpace } from './execute/key-space.js';
+import type { KeySpace } from './model/key-space.js';
 import {
   expiryOfTtl,
   NO_EXPIRY,

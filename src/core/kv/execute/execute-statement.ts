@@ -11,13 +11,13 @@ import { isEqualValue, isU64, type Value } from '../model/value.js';
 import type { CompareAndSet } from '../operations/compare-and-set.js';
 import type { Decrement, Increment } from '../operations/counters.js';
 import type { Delete } from '../operations/delete.js';
-import type { Guard } from '../operations/guard.js';
+import type { Guard } from '../old-logs/guard.js';
 import type { ReplyTo, Statement } from '../operations/index.js';
 import type { Put } from '../operations/put.js';
-import type { Add } from '../operations/redis-statements.js';
+import type { Add } from '../old-logs/redis-statements.js';
 import type { StatementReply } from '../operations/replies.js';
 import type { Touch } from '../operations/touch.js';
-import type { KeySpace } from './key-space.js';
+import type { KeySpace } from '../model/key-space.js';
 
 type ConditionFailed = Extract<StatementReply, { kind: 'conditionFailed' }>;
 

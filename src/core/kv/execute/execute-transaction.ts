@@ -5,7 +5,7 @@ import type { ReplyTo, Statement, Transaction } from '../operations/index.js';
 import { isFailure, operationReplyBytes, type StatementReply } from '../operations/replies.js';
 import { transactionSizeBytes } from '../operations/transaction.js';
 import { executeStatement } from './execute-statement.js';
-import type { KeySpace } from './key-space.js';
+import type { KeySpace } from '../model/key-space.js';
 
 /** What a transaction depends on, besides the keys. */
 export interface EntryContext {

@@ -4,7 +4,7 @@ import { utf8SizeBytes } from '../../codec/utf8.js';
 import { expiryOfTtl, type Expiry, type TtlChange } from '../model/expiry.js';
 import { KEY_OVERHEAD_BYTES } from '../model/format-constants.js';
 import { valueSizeBytes, type Value, type VersionedValue } from '../model/value.js';
-import type { KeySpace } from './key-space.js';
+import type { KeySpace } from '../model/key-space.js';
 
 interface Change {
   /** The new value, `removed`, or `unchanged` if only the expiry has changed. */

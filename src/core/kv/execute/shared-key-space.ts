@@ -9,7 +9,7 @@ import type { Value, VersionedValue } from '../model/value.js';
 import type { WrongType } from '../operations/replies.js';
 import type { RedisData, RedisEntry } from '../redis/redis-data.js';
 import { usageOf } from '../redis/values.js';
-import type { KeySpace } from './key-space.js';
+import type { KeySpace } from '../model/key-space.js';
 
 /** What a native key holds in the Redis data, instead of a value. */
 export function redisEntryOf(redis: RedisData, key: string): RedisEntry | undefined {

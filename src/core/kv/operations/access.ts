@@ -22,7 +22,7 @@ import {
 } from '../model/access.js';
 import { LARGE_DATA_LEVEL, NETWORK_LEVEL, REDIS_LEVEL } from '../model/format-constants.js';
 import { refuse, type Violation } from '../model/validate.js';
-import type { Declaration, Encoding } from './declaration.js';
+import type { Declaration, Encoding } from '../model/declaration.js';
 
 export type AccessChange =
   | {

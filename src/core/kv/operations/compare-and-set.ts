@@ -4,7 +4,7 @@ import { BASE_LEVEL } from '../model/format-constants.js';
 import { checkKey, checkPair } from '../model/validate.js';
 import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.js';
 import type { Value } from '../model/value.js';
-import type { Declaration } from './declaration.js';
+import type { Declaration } from '../model/declaration.js';
 
 export interface CompareAndSet {
   readonly kind: 'compareAndSet';

@@ -6,7 +6,7 @@
 import { BASE_LEVEL, COORDINATION_LEVEL } from '../model/format-constants.js';
 import { checkKey, checkU64, refuse } from '../model/validate.js';
 import { readKey, writeKey } from '../model/value-codec.js';
-import type { Declaration } from './declaration.js';
+import type { Declaration } from '../model/declaration.js';
 
 interface Counter<Kind> {
   readonly kind: Kind;

@@ -10,7 +10,7 @@ import {
 import { BASE_LEVEL, COORDINATION_LEVEL } from '../model/format-constants.js';
 import { checkKeys, refuse, type Violation } from '../model/validate.js';
 import { readKey, readKeys, writeKey, writeKeys } from '../model/value-codec.js';
-import type { Declaration, Encoding } from './declaration.js';
+import type { Declaration, Encoding } from '../model/declaration.js';
 
 export interface Delete {
   readonly kind: 'delete';

@@ -10,7 +10,7 @@ import type { Violation } from '../model/validate.js';
 import { access, type Access, type AccessReply } from './access.js';
 import type { CompareAndSetReply } from './compare-and-set.js';
 import type { DecrementReply, IncrementReply } from './counters.js';
-import { OperationTable, type Declarations } from './declaration.js';
+import { OperationTable, type Declarations } from '../model/declaration.js';
 import type { DeleteReply } from './delete.js';
 import {
   acquire,

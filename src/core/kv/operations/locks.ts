@@ -15,7 +15,7 @@ import {
 } from '../model/format-constants.js';
 import { checkKey, refuse, type Violation } from '../model/validate.js';
 import { readKey, writeKey } from '../model/value-codec.js';
-import { decoded, type Declaration } from './declaration.js';
+import { decoded, type Declaration } from '../model/declaration.js';
 
 export interface Acquire {
   readonly kind: 'acquire';

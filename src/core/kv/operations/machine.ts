@@ -8,7 +8,7 @@ import { MAX_VALUE_BYTES } from '../../limits.js';
 import { utf8ByteLength } from '../../text.js';
 import { NETWORK_LEVEL } from '../model/format-constants.js';
 import { refuse, type Violation } from '../model/validate.js';
-import type { Declaration } from './declaration.js';
+import type { Declaration } from '../model/declaration.js';
 
 export interface Apply {
   readonly kind: 'apply';

@@ -17,7 +17,7 @@ import {
 import { checkKey, checkPair, checkValue, refuse, type Violation } from '../model/validate.js';
 import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.js';
 import type { Value } from '../model/value.js';
-import { decoded, type Declaration, type Encoding } from './declaration.js';
+import { decoded, type Declaration, type Encoding } from '../model/declaration.js';
 
 export interface Put {
   readonly kind: 'put';

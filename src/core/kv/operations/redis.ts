@@ -6,7 +6,7 @@
 import { MAX_REDIS_ENTRY_BYTES, REDIS_LEVEL } from '../model/format-constants.js';
 import { NO_DATA } from '../model/rights.js';
 import { refuse, type Violation } from '../model/validate.js';
-import type { Declaration } from './declaration.js';
+import type { Declaration } from '../model/declaration.js';
 
 export interface RedisBatch {
   readonly kind: 'redis';

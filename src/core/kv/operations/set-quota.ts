@@ -11,7 +11,7 @@ import {
   REDIS_DATABASES,
 } from '../model/format-constants.js';
 import { refuse, type Violation } from '../model/validate.js';
-import type { Declaration, Encoding } from './declaration.js';
+import type { Declaration, Encoding } from '../model/declaration.js';
 
 export interface SetQuota {
   readonly kind: 'setQuota';

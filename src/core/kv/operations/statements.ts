@@ -13,11 +13,18 @@ import {
   type Declaration,
   type Declarations,
   type Encoding,
-} from './declaration.js';
+} from '../model/declaration.js';
 import { deletion, type Delete } from './delete.js';
-import { guard, type Guard } from './guard.js';
+import { guard, type Guard } from '../old-logs/guard.js';
 import { put, type Put } from './put.js';
-import { add, copy, prolong, type Add, type Copy, type Prolong } from './redis-statements.js';
+import {
+  add,
+  copy,
+  prolong,
+  type Add,
+  type Copy,
+  type Prolong,
+} from '../old-logs/redis-statements.js';
 import { touch, type Touch } from './touch.js';
 
 export type KeyOperation = Put | Delete | Increment | Decrement | CompareAndSet | Touch;

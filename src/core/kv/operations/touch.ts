@@ -10,7 +10,7 @@ import { checkTtl, readTtl, writeTtl } from '../model/expiry.js';
 import { COORDINATION_LEVEL } from '../model/format-constants.js';
 import { checkKey, refuse, type Violation } from '../model/validate.js';
 import { readKey, writeKey } from '../model/value-codec.js';
-import type { Declaration } from './declaration.js';
+import type { Declaration } from '../model/declaration.js';
 
 export interface Touch {
   readonly kind: 'touch';

@@ -26,7 +26,7 @@ import {
 import { checkKey, refuse, type Violation } from '../model/validate.js';
 import { readKey, writeKey } from '../model/value-codec.js';
 import { valueSizeBytes } from '../model/value.js';
-import { decoded, type Declaration } from './declaration.js';
+import { decoded, type Declaration } from '../model/declaration.js';
 import { checkTicketId } from './locks.js';
 import { STATEMENTS, type Statement } from './statements.js';
 

@@ -6,7 +6,7 @@
  */
 
 import type { Value, VersionedValue } from '../../kv/model/value.js';
-import type { GuardTest } from '../../kv/operations/guard.js';
+import type { GuardTest } from '../../kv/old-logs/guard.js';
 import type { Condition, KeyOperation, Operation, Statement } from '../../kv/operations/index.js';
 import type { CoordinationPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';

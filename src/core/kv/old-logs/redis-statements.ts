@@ -7,7 +7,7 @@ import { MAX_TTL_MS, NETWORK_LEVEL } from '../model/format-constants.js';
 import { isI64 } from '../model/signed.js';
 import { checkKey, refuse, type Violation } from '../model/validate.js';
 import { readKey, writeKey } from '../model/value-codec.js';
-import type { Declaration } from './declaration.js';
+import type { Declaration } from '../model/declaration.js';
 import { checkDuration, checkSkips, skipsField } from './guard.js';
 
 /**

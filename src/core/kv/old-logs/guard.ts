@@ -11,7 +11,7 @@ import { MAX_TRANSACTION_KEYS, MAX_TTL_MS, NETWORK_LEVEL } from '../model/format
 import { checkKey, checkValue, refuse, type Violation } from '../model/validate.js';
 import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.js';
 import type { Value } from '../model/value.js';
-import type { Declaration } from './declaration.js';
+import type { Declaration } from '../model/declaration.js';
 
 /** A missing key fails every test. */
 export type GuardTest =

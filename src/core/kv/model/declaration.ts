@@ -8,8 +8,8 @@
 import type { ByteReader } from '../../codec/byte-reader.js';
 import type { ByteWriter } from '../../codec/byte-writer.js';
 import { DecodeFailure } from '../../codec/decode-failure.js';
-import type { Reach, Role } from '../model/rights.js';
-import type { Violation } from '../model/validate.js';
+import type { Reach, Role } from './rights.js';
+import type { Violation } from './validate.js';
 
 export interface Encoding<O> {
   /** The number on disk and on the wire. Its meaning never changes (O1). */
