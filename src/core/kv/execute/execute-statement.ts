@@ -4,20 +4,17 @@
  */
 
 import { isMet, type Condition } from '../model/condition.js';
-import { timeLeftMs } from '../model/expiry.js';
 import { MAX_TTL_MS } from '../model/format-constants.js';
-import { hasSameBytes, i64OfValue, isI64, valueOfI64 } from '../model/signed.js';
+import type { KeySpace } from '../model/key-space.js';
 import { isEqualValue, isU64, type Value } from '../model/value.js';
+import { executeOldStatement } from '../old-logs/execute.js';
 import type { CompareAndSet } from '../operations/compare-and-set.js';
 import type { Decrement, Increment } from '../operations/counters.js';
 import type { Delete } from '../operations/delete.js';
-import type { Guard } from '../old-logs/guard.js';
 import type { ReplyTo, Statement } from '../operations/index.js';
 import type { Put } from '../operations/put.js';
-import type { Add } from '../old-logs/redis-statements.js';
 import type { StatementReply } from '../operations/replies.js';
 import type { Touch } from '../operations/touch.js';
-import type { KeySpace } from '../model/key-space.js';
 
 type ConditionFailed = Extract<StatementReply, { kind: 'conditionFailed' }>;
 
@@ -53,20 +50,10 @@ export function executeStatement(
         expiry: Math.max(keys.expiryOf(statement.key), -MAX_TTL_MS),
       };
     case 'guard':
-      return guard(keys, statement, nowMs);
     case 'add':
-      return add(keys, statement, index);
-    case 'copy': {
-      const source = keys.get(statement.from);
-      if (source === undefined) return { kind: 'conditionFailed', actual: undefined };
-      keys.set(statement.key, source.value, index, ttlOf(keys, statement.from, nowMs));
-      return { kind: 'stored', version: index };
-    }
-    case 'prolong': {
-      const ttlMs = ttlOf(keys, statement.key, nowMs);
-      const longerMs = ttlMs && Math.min(ttlMs + statement.byMs, Math.max(ttlMs, MAX_TTL_MS));
-      return { kind: 'touched', exists: keys.touch(statement.key, longerMs) };
-    }
+    case 'copy':
+    case 'prolong':
+      return executeOldStatement(keys, statement, index, nowMs);
   }
 }
 
@@ -123,28 +110,4 @@ function compareAndSet(
 
 function touch(keys: KeySpace, { key, ttlMs, condition }: Touch): ReplyTo<Touch> {
   return failureOf(keys, key, condition) ?? { kind: 'touched', exists: keys.touch(key, ttlMs) };
-}
-
-function guard(keys: KeySpace, { key, test, isNegated }: Guard, nowMs: number): StatementReply {
-  const actual = keys.get(key);
-  const exists = actual !== undefined;
-  const ttlMs = ttlOf(keys, key, nowMs);
-  let passes = exists;
-  if (test.kind === 'sameBytes') passes = exists && hasSameBytes(actual.value, test.value);
-  else if (test.kind === 'expiresWithin') passes = ttlMs !== undefined && ttlMs <= test.ms;
-  const shownMs = ttlMs && Math.min(ttlMs, MAX_TTL_MS);
-  return { kind: 'guarded', isMet: passes !== isNegated, exists, ttlMs: shownMs };
-}
-
-function add(keys: KeySpace, { key, by }: Add, index: number): StatementReply {
-  const old = i64OfValue(keys.get(key)?.value ?? ZERO);
-  if (old === undefined) return { kind: 'notANumber' };
-  const value = old + by;
-  if (!isI64(value)) return { kind: value < 0n ? 'underflow' : 'overflow' };
-  keys.set(key, valueOfI64(value), index, 'keep');
-  return { kind: 'integer', value };
-}
-
-function ttlOf(keys: KeySpace, key: string, nowMs: number): number | undefined {
-  return timeLeftMs(keys.expiryOf(key), nowMs);
 }

@@ -1,6 +1,6 @@
 /**
- * The writes that Redis commands need beyond omnikv's own. They are valid only in a transaction.
- * A client could do the same with a read and a conditional write, but would starve on a busy key.
+ * The writes that the Redis gateway of release 0.2.0 sends beyond omnikv's own. They are valid only
+ * in a transaction. A read and a conditional write could do the same, but would starve on a busy key.
  */
 
 import { MAX_TTL_MS, NETWORK_LEVEL } from '../model/format-constants.js';
