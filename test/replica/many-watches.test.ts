@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeChanges, type KeyChange, type KeySelector } from '../../src/core/kv/model/change.js';
 import type { Value } from '../../src/core/kv/model/value.js';
 import type { HistorySizes } from '../../src/core/replica/watch/change-history.js';
-import { LongPolls } from '../../src/core/replica/watch/long-polls.js';
+import { LongPolls } from '../../src/core/replica/watch/native-polls.js';
 
 const ONE: Value = { kind: 'u64', value: 1n };
 

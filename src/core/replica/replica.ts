@@ -73,7 +73,7 @@ import type { LogClock } from './requests/log-clock.js';
 import { readLog } from './requests/log-reads.js';
 import { Stamps } from './time/stamps.js';
 import { SlowDisks } from './requests/slow-disks.js';
-import { LongPolls } from './watch/long-polls.js';
+import { LongPolls } from './watch/native-polls.js';
 
 export class Replica {
   readonly #options: ReplicaOptions;

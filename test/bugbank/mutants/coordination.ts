@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import type * as Kv from '../../../src/core/kv/index.js';
 import { decodeChanges } from '../../../src/core/kv/model/change.js';
 import type { Operation, Statement } from '../../../src/core/kv/operations/index.js';
-import type * as LongPollsModule from '../../../src/core/replica/watch/long-polls.js';
+import type * as LongPollsModule from '../../../src/core/replica/watch/native-polls.js';
 import type { ServerReplyBody } from '../../../src/core/wire/client-messages.js';
 import type * as ReplicaWorldModule from '../../support/replica-world.js';
 import type { Load, Mutant } from '../mutant.js';
@@ -15,7 +15,7 @@ const LOCKS = 'src/core/kv/locks.ts';
 const EXECUTOR = 'src/core/kv/executor.ts';
 const HISTORY = 'src/core/replica/watch/change-history.ts';
 const HISTORY_PASS = 'src/core/replica/watch/history-pass.ts';
-const LONG_POLLS = 'src/core/replica/watch/long-polls.ts';
+const LONG_POLLS = 'src/core/replica/watch/native-polls.ts';
 const WATCH_POLLS = 'src/core/replica/watch/watch-polls.ts';
 
 const ONE = { kind: 'u64', value: 1n } as const;
