@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 
 import type { ClientCommand, Command } from '../../src/core/kv/operations/command.js';
-import { LongPolls } from '../../src/core/replica/watch/native-polls.js';
+import { NativePolls } from '../../src/core/replica/watch/native-polls.js';
 import { decodeClientRequest, encodeClientRequest } from '../../src/core/wire/index.js';
 import { ReplicaWorld } from '../support/replica-world.js';
 import { bodyOf } from '../wire/frames.js';
@@ -46,7 +46,7 @@ describe('a lock waiter', () => {
             : ({ kind: 'waiting' } as const),
       },
     };
-    const polls = new LongPolls({ stateMachine });
+    const polls = new NativePolls({ stateMachine });
     const replies: unknown[] = [];
     polls.submit(
       {

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeChanges, type KeyChange, type KeySelector } from '../../src/core/kv/model/change.js';
 import type { Value } from '../../src/core/kv/model/value.js';
 import type { HistorySizes } from '../../src/core/replica/watch/change-history.js';
-import { LongPolls } from '../../src/core/replica/watch/native-polls.js';
+import { NativePolls } from '../../src/core/replica/watch/native-polls.js';
 
 const ONE: Value = { kind: 'u64', value: 1n };
 
@@ -24,7 +24,7 @@ function nodeWith(historySizes?: HistorySizes) {
     appliedIdx: 0,
     store: { stateOfTicket: () => ({ kind: 'gone' }) as const },
   };
-  const polls = new LongPolls({ stateMachine, historySizes });
+  const polls = new NativePolls({ stateMachine, historySizes });
   const log: KeyChange[] = [];
   const answered: Watcher[] = [];
   const poll = (watcher: Watcher) =>

@@ -15,7 +15,6 @@ import {
   DEFAULT_COMMAND_TIMEOUT_MS,
   DEFAULT_REDIS_WORK_LIMIT,
   HAND_OVER_ROUND_TRIPS,
-  MAX_LEADERLESS_TICKS,
   MAX_ROUND_TRIP_MS,
   IDLE_AFTER_TICKS,
   REDIS_PART_BYTES,
@@ -73,7 +72,8 @@ import type { LogClock } from './requests/log-clock.js';
 import { readLog } from './requests/log-reads.js';
 import { Stamps } from './time/stamps.js';
 import { SlowDisks } from './requests/slow-disks.js';
-import { LongPolls } from './watch/native-polls.js';
+import { LongPolls } from './watch/long-polls.js';
+import { NativePolls } from './watch/native-polls.js';
 
 export class Replica {
   readonly #options: ReplicaOptions;
@@ -84,6 +84,7 @@ export class Replica {
   readonly #levels: FeatureLevels;
   readonly #logClock: LogClock;
   readonly #stamps: Stamps;
+  readonly #nativePolls: NativePolls;
   readonly #longPolls: LongPolls;
   readonly #redis: RedisService;
   readonly #applier: Applier;
@@ -110,8 +111,6 @@ export class Replica {
   #isLeaving = false;
   #state: 'running' | 'stopping' | 'stopped' = 'running';
   #ticksSinceCheck = 0;
-  /** For how many ticks this node has been unable to learn of new entries. */
-  #leaderlessTicks = 0;
   /** The applied index at the last tick, and the number of ticks since it last changed. */
   #idleAtIdx = 0;
   #idleTicks = 0;
@@ -144,10 +143,19 @@ export class Replica {
     const acceptsRenewals = (): boolean => this.#diskRoom() !== 'none' && !this.isLoading;
     this.#logClock = buildLogClock(options, this.#connected, acceptsRenewals);
     this.#stamps = new Stamps({ consensus, stateMachine, wallMs });
-    this.#longPolls = new LongPolls({ stateMachine, historySizes });
+    this.#nativePolls = new NativePolls({ stateMachine, historySizes });
     this.#authorizer = new Authorizer(stateMachine, consensus.getDecidedIdx());
     this.#redis = this.#buildRedis();
-    stateMachine.store.observe(this.#redis.observerBefore(this.#longPolls));
+    stateMachine.store.observe(this.#redis.observerBefore(this.#nativePolls));
+    this.#longPolls = new LongPolls({
+      pid,
+      consensus,
+      native: this.#nativePolls,
+      redis: this.#redis.events,
+      slowDisks: this.#slowDisks,
+      node: this,
+      diskRoom: this.#diskRoom,
+    });
     this.#proposer = this.#buildProposer();
     this.#reader = this.#buildReader(wallMs);
     this.#snapshots = options.snapshots && this.#buildSnapshots(options.snapshots);
@@ -190,9 +198,9 @@ export class Replica {
     return warnings.filter((warning) => warning !== undefined);
   }
 
-  /** Watches and lock waiters that this node has not answered yet. */
+  /** The long polls that this node has not answered yet. */
   get longPollCount(): number {
-    return this.#longPolls.count + this.#redis.events.count;
+    return this.#longPolls.count;
   }
 
   get isDiskFull(): boolean {
@@ -326,11 +334,7 @@ export class Replica {
         const given = command === body.command ? request.commandBytes : undefined;
         this.#proposer.submit(waiter, command, given ?? encodeCommand(command));
       } else if (isHandledBy(body, 'longPolls')) {
-        const refusal = this.#longPollRefusal();
-        if (refusal !== undefined) refuse(waiter, refusal);
-        else if (body.kind === 'redisEvents' || body.kind === 'redisMessages')
-          this.#redis.events.submit(waiter, body, serial);
-        else this.#longPolls.submit(waiter, body);
+        this.#longPolls.submit(waiter, body, serial);
       } else {
         this.#redis.eviction.noteRead(body);
         this.#reader.submit({
@@ -428,7 +432,7 @@ export class Replica {
       this.#reader.expire(nowMs);
       this.#redis.expire(nowMs);
       this.#relay.onTick(nowMs);
-      this.#checkLongPolls(nowMs);
+      this.#longPolls.check(nowMs);
     });
   }
 
@@ -499,8 +503,8 @@ export class Replica {
       this.#handOver.end(refusal);
       this.#proposer.refuseWaiting(refusal);
       this.#reader.refuseAll(refusal);
-      if (!this.isLoading) this.#longPolls.reportProgress();
-      this.#longPolls.rejectAll(refusal);
+      if (!this.isLoading) this.#nativePolls.reportProgress();
+      this.#nativePolls.rejectAll(refusal);
       this.#redis.refuseWaiting(refusal);
     });
     this.#options.handlers.onTurnEnd();
@@ -521,30 +525,6 @@ export class Replica {
     });
     this.#options.handlers.onTurnEnd();
     this.#state = 'stopped';
-  }
-
-  /**
-   * Rejects long polls (watches and lock waiters) on a node that gets no new entries, is not a
-   * member, is loading a snapshot, or waits for its disk, as it might report no changes (W7, E13).
-   */
-  #longPollRefusal(): Refusal | undefined {
-    const maxTicks = MAX_LEADERLESS_TICKS + 4 * this.#consensus.roundTripTicks;
-    const getsEntries = this.#leaderlessTicks < maxTicks && !this.#slowDisks.isLeftBehind;
-    if (getsEntries && this.isMember && !this.isLoading) return undefined;
-    const message = `node ${this.#options.pid} is not in step with a leader`;
-    return { code: 'OMNIKV_NOT_LEADER', message, leader: 0 };
-  }
-
-  #checkLongPolls(nowMs: number): void {
-    const hearsLeader = this.#consensus.routesToLeader() !== undefined || this.status().isServing;
-    const isInStep = hearsLeader && this.#diskRoom() !== 'none';
-    this.#leaderlessTicks = isInStep ? 0 : this.#leaderlessTicks + DEADLINE_CHECK_TICKS;
-    const refusal = this.#longPollRefusal();
-    if (refusal === undefined) this.#longPolls.onTick(nowMs);
-    else {
-      this.#longPolls.rejectAll(refusal);
-      this.#redis.events.rejectAll(refusal);
-    }
   }
 
   /** False while a snapshot is loading, or a large entry is partly applied (G21). */
@@ -722,14 +702,14 @@ export class Replica {
     for (const outcome of consensus.takeReadyReads()) this.#reader.handleOutcome(outcome);
     this.#reader.answerScans();
     this.#reader.answerConfirmed(nowMs);
-    if (this.#isReadable()) this.#longPolls.answer(nowMs, this.#snapshots?.startedIdx);
+    if (this.#isReadable()) this.#nativePolls.answer(nowMs, this.#snapshots?.startedIdx);
     this.#redis.answer(nowMs, this.#snapshots?.startedIdx ?? 0);
     const hasAppended = this.#levels.afterApply() || this.#redis.rounds.afterApply();
     const hasNews = this.#handleEvents();
     this.#options.handlers.onTurnEnd();
     const hasNext = hasMore || hasNews || (durable !== undefined && this.#isWaiting());
     // Reads must wait while a snapshot is loading. The end of the load schedules a turn.
-    const hasReads = (this.#longPolls.hasDue || this.#reader.hasScans) && !this.isLoading;
+    const hasReads = (this.#nativePolls.hasDue || this.#reader.hasScans) && !this.isLoading;
     const hasWork = this.#redis.hasWork || (!isDraining && this.#logClock.hasWork);
     if (hasNext || hasAppended || hasReads || hasWork) this.#scheduleTurn();
   }

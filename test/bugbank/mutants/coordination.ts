@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import type * as Kv from '../../../src/core/kv/index.js';
 import { decodeChanges } from '../../../src/core/kv/model/change.js';
 import type { Operation, Statement } from '../../../src/core/kv/operations/index.js';
-import type * as LongPollsModule from '../../../src/core/replica/watch/native-polls.js';
+import type * as NativePollsModule from '../../../src/core/replica/watch/native-polls.js';
 import type { ServerReplyBody } from '../../../src/core/wire/client-messages.js';
 import type * as ReplicaWorldModule from '../../support/replica-world.js';
 import type { Load, Mutant } from '../mutant.js';
@@ -15,7 +15,7 @@ const LOCKS = 'src/core/kv/locks.ts';
 const EXECUTOR = 'src/core/kv/executor.ts';
 const HISTORY = 'src/core/replica/watch/change-history.ts';
 const HISTORY_PASS = 'src/core/replica/watch/history-pass.ts';
-const LONG_POLLS = 'src/core/replica/watch/native-polls.ts';
+const NATIVE_POLLS = 'src/core/replica/watch/native-polls.ts';
 const WATCH_POLLS = 'src/core/replica/watch/watch-polls.ts';
 
 const ONE = { kind: 'u64', value: 1n } as const;
@@ -62,11 +62,11 @@ async function clusterOf(load: Load) {
   return { world, leader, write, exists };
 }
 
-async function longPollsOf(load: Load) {
-  const { LongPolls } = await load<typeof LongPollsModule>(LONG_POLLS);
+async function nativePollsOf(load: Load) {
+  const { NativePolls } = await load<typeof NativePollsModule>(NATIVE_POLLS);
   const store = { stateOfTicket: () => ({ kind: 'gone' }) as const };
   const stateMachine = { appliedIdx: 1, store };
-  const polls = new LongPolls({ stateMachine });
+  const polls = new NativePolls({ stateMachine });
   /** Watches all keys from each of the cursors, and returns the responses. */
   const watchFrom = (...cursors: number[]): ServerReplyBody[] => {
     const responses: ServerReplyBody[] = [];
@@ -83,7 +83,7 @@ async function longPollsOf(load: Load) {
 
 /** The indices that watches with these cursors report of the entries 1 and 2. */
 async function indicesSeenFrom(load: Load, ...cursors: number[]) {
-  const { polls, stateMachine, watchFrom } = await longPollsOf(load);
+  const { polls, stateMachine, watchFrom } = await nativePollsOf(load);
   for (const index of [1, 2]) polls.onPut(index, 'k', ONE);
   stateMachine.appliedIdx = 3;
   return watchFrom(...cursors).map((response) => {
@@ -244,7 +244,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
       },
     ],
     async kill(load) {
-      const { polls, stateMachine, watchFrom } = await longPollsOf(load);
+      const { polls, stateMachine, watchFrom } = await nativePollsOf(load);
       polls.onLoaded((stateMachine.appliedIdx = 9));
       assert.equal(watchFrom(1)[0]?.kind, 'refused');
     },
@@ -255,7 +255,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'python-etcd3 #729, rule W2',
     edits: [{ file: HISTORY, find: 'if (index > lastIdx) {', replace: 'if (index >= lastIdx) {' }],
     async kill(load) {
-      const { polls, stateMachine, watchFrom } = await longPollsOf(load);
+      const { polls, stateMachine, watchFrom } = await nativePollsOf(load);
       const value = { kind: 'bytes', value: new Uint8Array(300_000) } as const;
       for (const key of ['a', 'b']) polls.onPut(1, key, value);
       stateMachine.appliedIdx = 2;

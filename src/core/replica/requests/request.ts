@@ -31,10 +31,27 @@ export interface Waiter {
   readonly deadlineAtMs: number;
 }
 
-/** A request that a node holds until the state changes: a watch, or a lock waiter. */
+/**
+ * A request that a node holds until the state changes: a watch, a lock waiter, or a Redis gateway's
+ * request for events.
+ */
 export interface LongPoll extends Waiter {
   /** When the request is answered even if nothing has changed. */
   readonly endsAtMs: number;
+}
+
+/** Holds the long polls of one kind, and answers each of them once. */
+export interface LongPollQueue<Body extends RequestFor<'longPolls'>> {
+  /** The number of requests that have no response yet. */
+  readonly count: number;
+  /** Rejects the request if the queue is full. See `ClientRequest.serial`. */
+  submit(waiter: Waiter, body: Body, serial: number | undefined): void;
+  /**
+   * Answers the requests that are due. The state must be readable. `snapshotIdx` is the index of
+   * the last snapshot that the node has started to write.
+   */
+  answer(nowMs: number, snapshotIdx: number): void;
+  rejectAll(refusal: Refusal): void;
 }
 
 export function hasWaitEnded({ endsAtMs, sink }: LongPoll, nowMs: number): boolean {

@@ -17,6 +17,7 @@ import {
   hasWaitEnded,
   refuse,
   type LongPoll,
+  type LongPollQueue,
   type Refusal,
   type Waiter,
 } from '../requests/request.js';
@@ -36,7 +37,7 @@ interface TicketPoll extends LongPoll {
   readonly ticket: number;
 }
 
-export interface LongPollsOptions {
+export interface NativePollsOptions {
   readonly stateMachine: {
     readonly appliedIdx: number;
     readonly store: Pick<StateMachine['store'], 'stateOfTicket'>;
@@ -44,15 +45,15 @@ export interface LongPollsOptions {
   readonly historySizes?: HistorySizes | undefined;
 }
 
-export class LongPolls implements StateObserver {
-  readonly #stateMachine: LongPollsOptions['stateMachine'];
+export class NativePolls implements LongPollQueue<RequestOf<'watch' | 'ticket'>>, StateObserver {
+  readonly #stateMachine: NativePollsOptions['stateMachine'];
   readonly #watches: WatchPolls;
   readonly #dueTickets: TicketPoll[] = [];
   readonly #parkedTickets = new Map<number, TicketPoll[]>();
   #ticketCount = 0;
   #checkedAtMs = 0;
 
-  constructor({ stateMachine, historySizes = DEFAULT_HISTORY_SIZES }: LongPollsOptions) {
+  constructor({ stateMachine, historySizes = DEFAULT_HISTORY_SIZES }: NativePollsOptions) {
     this.#stateMachine = stateMachine;
     this.#watches = new WatchPolls(stateMachine, historySizes);
   }
