@@ -45,8 +45,8 @@ export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
         replace: ';',
       },
       {
-        file: 'src/core/replica/replica.ts',
-        find: ' && this.#options.stateMachine.isReadable;',
+        file: 'src/core/replica/replica-parts.ts',
+        find: ' && this.options.stateMachine.isReadable;',
         replace: ';',
       },
     ],

@@ -1,0 +1,314 @@
+/**
+ * Creates the components of a replica and connects them to each other. It also answers the questions
+ * about the node that several components share. `Replica` and `Turn` decide when each one runs.
+ */
+
+import {
+  DEFAULT_COMMAND_TIMEOUT_MS,
+  DEFAULT_REDIS_WORK_LIMIT,
+  MAX_ROUND_TRIP_MS,
+  REDIS_PART_BYTES,
+  REDIS_SLICE_EFFECTS,
+  TICK_MS,
+} from '../limits.js';
+import type { DiskRoom } from '../storage/directory/disk-reserve.js';
+import type { ReplicaRequest } from '../wire/client-request-codec.js';
+import type { ClockMessage } from '../wire/clock-codec.js';
+import { Authorizer } from './access/authorizer.js';
+import { Applier } from './applier.js';
+import { BlockedFlush } from './blocked-flush.js';
+import { DecideDelay } from './decide-delay.js';
+import { MessageGate } from './message-gate.js';
+import type { Consensus } from './ports/consensus.js';
+import { ProtocolLog } from './protocol-log.js';
+import { RedisService } from './redis/redis-service.js';
+import type { ReplicaOptions } from './replica-options.js';
+import { FeatureLevels } from './requests/feature-levels.js';
+import { HandOver } from './requests/hand-over.js';
+import { LogClock } from './requests/log-clock.js';
+import { readLog } from './requests/log-reads.js';
+import { MemoryGuard } from './requests/memory-guard.js';
+import { DEFAULT_TABLE_LIMITS, DISK_FULL, Proposer } from './requests/proposer.js';
+import { Reader } from './requests/reader.js';
+import { Relay } from './requests/relay.js';
+import { refuse, type Read, type ReplySink } from './requests/request.js';
+import { SlowDisks } from './requests/slow-disks.js';
+import { Snapshots, type SnapshotSettings } from './snapshot/snapshots.js';
+import { Downtime } from './time/downtime.js';
+import { Stamps } from './time/stamps.js';
+import { LongPolls } from './watch/long-polls.js';
+import { NativePolls } from './watch/native-polls.js';
+
+/** The calls from the components back into the replica that owns them. */
+export interface PartsOwner {
+  readonly submit: (sink: ReplySink, request: ReplicaRequest) => void;
+  /** Handles an event unless the replica has stopped, and schedules a turn. */
+  readonly input: (handle: () => void) => void;
+  /** Stops the replica after a fatal error (D17). */
+  readonly fail: (error: unknown) => void;
+  readonly hasStopped: () => boolean;
+  /** Returns false once the node has begun to stop (S1). */
+  readonly mayLead: () => boolean;
+}
+
+export class ReplicaParts {
+  readonly options: ReplicaOptions;
+  readonly consensus: Consensus;
+  readonly proposer: Proposer;
+  readonly memoryGuard: MemoryGuard | undefined;
+  readonly reader: Reader;
+  readonly levels: FeatureLevels;
+  readonly logClock: LogClock;
+  readonly stamps: Stamps;
+  readonly nativePolls: NativePolls;
+  readonly longPolls: LongPolls;
+  readonly redis: RedisService;
+  readonly applier: Applier;
+  readonly snapshots: Snapshots | undefined;
+  readonly handOver: HandOver;
+  readonly relay: Relay;
+  readonly authorizer: Authorizer;
+  readonly messageGate: MessageGate;
+  readonly protocolLog: ProtocolLog;
+  readonly slowDisks: SlowDisks;
+  readonly blockedFlush: BlockedFlush;
+  readonly decideDelay = new DecideDelay();
+  readonly diskRoom: () => DiskRoom;
+  /** The peers to which this node has a link. */
+  readonly connected = new Set<number>();
+  readonly #owner: PartsOwner;
+
+  constructor(options: ReplicaOptions, owner: PartsOwner) {
+    const { pid, consensus, stateMachine } = options;
+    this.options = options;
+    this.consensus = consensus;
+    this.#owner = owner;
+    const roundTripMs = (): number => this.roundTripMs;
+    this.protocolLog = new ProtocolLog(options.ports);
+    this.slowDisks = new SlowDisks(options);
+    this.blockedFlush = new BlockedFlush({
+      consensus,
+      connected: this.connected,
+      nowMs: () => options.ports.clock.nowMs(),
+    });
+    this.diskRoom = options.diskRoom ?? ((): DiskRoom => 'enough');
+    const budget = options.memoryBudget;
+    this.memoryGuard = budget && new MemoryGuard({ consensus, stateMachine, budget });
+    const { versionOf, historySizes, wallMs = () => 0 } = options;
+    this.levels = new FeatureLevels({
+      pid,
+      consensus,
+      stateMachine,
+      connected: this.connected,
+      versionOf,
+    });
+    this.logClock = this.#buildLogClock();
+    this.stamps = new Stamps({ consensus, stateMachine, wallMs });
+    this.nativePolls = new NativePolls({ stateMachine, historySizes });
+    this.authorizer = new Authorizer(stateMachine, consensus.getDecidedIdx());
+    this.redis = this.#buildRedis();
+    stateMachine.store.observe(this.redis.observerBefore(this.nativePolls));
+    this.longPolls = new LongPolls({
+      pid,
+      consensus,
+      native: this.nativePolls,
+      redis: this.redis.events,
+      slowDisks: this.slowDisks,
+      node: this,
+      diskRoom: this.diskRoom,
+    });
+    this.proposer = this.#buildProposer();
+    this.reader = this.#buildReader(wallMs);
+    this.snapshots = options.snapshots && this.#buildSnapshots(options.snapshots);
+    this.applier = new Applier({
+      consensus,
+      stateMachine,
+      clock: options.ports.clock,
+      listener: this.proposer,
+      onEffects: (command, reply) => this.redis.rounds.onApplied(command, reply),
+      sliceEffects: options.redisSliceEffects ?? REDIS_SLICE_EFFECTS,
+      snapshots: this.snapshots,
+    });
+    this.handOver = new HandOver({ pid, consensus, connected: this.connected, roundTripMs });
+    this.relay = this.#buildRelay();
+    this.messageGate = new MessageGate({
+      consensus,
+      proposer: this.proposer,
+      diskRoom: this.diskRoom,
+      snapshotLeavesSpace: () => this.snapshots?.leavesSpaceForLog !== false,
+      mayLead: owner.mayLead,
+    });
+  }
+
+  /** The applied index, or the index of the snapshot that is loading (K7). */
+  get appliedIdx(): number {
+    return Math.max(this.options.stateMachine.appliedIdx, this.snapshots?.loadingIdx ?? 0);
+  }
+
+  get isMember(): boolean {
+    return this.consensus.getConfiguration()?.members.includes(this.options.pid) === true;
+  }
+
+  get isLoading(): boolean {
+    return this.snapshots?.isLoading === true;
+  }
+
+  get roundTripMs(): number {
+    const { tickMs = TICK_MS } = this.options;
+    return Math.min(this.consensus.roundTripTicks * tickMs, MAX_ROUND_TRIP_MS);
+  }
+
+  /** The number of writes that are proposed but not yet applied. */
+  get pendingCount(): number {
+    return this.proposer.pendingCount + this.redis.rounds.pendingCount;
+  }
+
+  /** Whether writes are waiting to be proposed, or reads to start their confirmation round. */
+  get hasRequests(): boolean {
+    return this.proposer.waitingCount + this.reader.waitingCount > 0;
+  }
+
+  /** False while a snapshot is loading, or a large entry is partly applied (G21). */
+  isReadable(): boolean {
+    return !this.isLoading && this.options.stateMachine.isReadable;
+  }
+
+  /** The time of arrivals and deadlines, in which long Redis commands do not count (G28). */
+  nowMs(): number {
+    return this.redis.clockHold.requestTimeMs();
+  }
+
+  /** Answers all pending writes with "unknown". */
+  endPending(message: string): void {
+    this.proposer.endPending(message);
+    this.redis.rounds.endPending(message);
+  }
+
+  #buildLogClock(): LogClock {
+    const { options, connected } = this;
+    const { pid, consensus, storage, stateMachine, versionOf, wallMs = () => 0, tickMs } = options;
+    const { clock, logger } = options.ports;
+    const send = (to: number, message: ClockMessage): void => options.handlers.onRelay(to, message);
+    const acceptsRenewals = (): boolean => this.diskRoom() !== 'none' && !this.isLoading;
+    const shared = { pid, consensus, stateMachine, clock, send };
+    const downtime =
+      options.downtime &&
+      new Downtime({ ...shared, ...options.downtime, storage, connected, versionOf, logger });
+    return new LogClock({ ...shared, wallMs, tickMs, acceptsRenewals, downtime });
+  }
+
+  #buildProposer(): Proposer {
+    const { consensus, stateMachine, storage, tableLimits } = this.options;
+    return new Proposer({
+      levels: this.levels,
+      consensus,
+      stateMachine,
+      sizeOf: (entry) => storage.sizeOf(entry),
+      diskRoom: this.diskRoom,
+      memoryGuard: this.memoryGuard,
+      eviction: this.redis.eviction,
+      tableLimits: tableLimits ?? DEFAULT_TABLE_LIMITS,
+    });
+  }
+
+  #buildReader(wallMs: () => number): Reader {
+    const { consensus, stateMachine, ports } = this.options;
+    const [levels, stamps, diskRoom] = [this.levels, this.stamps, this.diskRoom];
+    return new Reader({
+      consensus,
+      stateMachine,
+      clock: ports.clock,
+      logClock: this.logClock,
+      roundTripMs: () => this.roundTripMs,
+      isLoading: () => this.isLoading,
+      makeSnapshot: (read) => this.#makeSnapshot(read),
+      readRedis: (read) => this.redis.read(read),
+      readLog: (fromIdx) =>
+        readLog({ consensus, stateMachine, levels, stamps, diskRoom, wallMs }, fromIdx),
+    });
+  }
+
+  #buildRedis(): RedisService {
+    const { pid, consensus, stateMachine, ports, handlers, memoryBudget } = this.options;
+    const { wallMs = () => 0, redisWorkLimit = DEFAULT_REDIS_WORK_LIMIT } = this.options;
+    return new RedisService({
+      pid,
+      consensus,
+      stateMachine,
+      memoryBudget,
+      wallMs,
+      workLimit: redisWorkLimit,
+      scrypt: this.options.scrypt,
+      versionOf: this.options.versionOf,
+      clock: ports.clock,
+      logger: ports.logger,
+      firstId: this.options.firstRelayId,
+      send: (to, notice) => handlers.onRelay(to, notice),
+      tellClients: handlers.onBusy,
+      connected: this.connected,
+      levels: this.levels,
+      logClock: this.logClock,
+      stamps: this.stamps,
+      authorizer: this.authorizer,
+      memoryGuard: this.memoryGuard,
+      diskRoom: this.diskRoom,
+      freeLogBytes: this.options.freeLogBytes,
+      spareDisk: this.options.spareDisk,
+      partBytes: this.options.redisPartBytes ?? REDIS_PART_BYTES,
+      waitingWrites: () => this.proposer.arrived,
+      isReadable: () => this.isReadable(),
+      submitOwn: (sink, command) => {
+        const body = { kind: 'execute', command } as const;
+        this.#owner.submit(sink, {
+          id: 0,
+          deadlineMs: DEFAULT_COMMAND_TIMEOUT_MS,
+          body,
+          commandBytes: undefined,
+        });
+      },
+    });
+  }
+
+  #buildRelay(): Relay {
+    const { pid, consensus, firstRelayId, canRelayTo, handlers } = this.options;
+    return new Relay({
+      pid,
+      consensus,
+      firstId: firstRelayId,
+      roundTripMs: () => this.roundTripMs,
+      canSendTo: (to) => this.connected.has(to) && (canRelayTo?.(to) ?? true),
+      send: (to, message) => handlers.onRelay(to, message),
+      serve: this.#owner.submit,
+    });
+  }
+
+  #makeSnapshot(read: Read): void {
+    const { pid: node, stateMachine, handlers } = this.options;
+    this.snapshots?.request(stateMachine.appliedIdx, (snapshotIdx) => {
+      if (snapshotIdx === undefined) refuse(read, DISK_FULL);
+      else read.sink.reply(read.requestId, { kind: 'snapshotMade', node, snapshotIdx });
+      handlers.onTurnEnd();
+    });
+  }
+
+  #buildSnapshots(settings: SnapshotSettings): Snapshots {
+    const { pid, consensus, stateMachine, ports, handlers, canSendChunkTo } = this.options;
+    return new Snapshots({
+      pid,
+      settings,
+      consensus,
+      stateMachine,
+      ports,
+      connected: this.connected,
+      roundTripMs: () => this.roundTripMs,
+      canSendTo: (to) => this.connected.has(to) && (canSendChunkTo?.(to) ?? true),
+      send: (to, message) => handlers.onRelay(to, message),
+      onFailure: this.#owner.fail,
+      input: this.#owner.input,
+      onSkipped: () => {
+        this.proposer.settleSkipped();
+        this.redis.rounds.endPending('a snapshot replaced the entry');
+      },
+    });
+  }
+}
