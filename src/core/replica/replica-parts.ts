@@ -108,15 +108,7 @@ export class ReplicaParts {
     this.authorizer = new Authorizer(stateMachine, consensus.getDecidedIdx());
     this.redis = this.#buildRedis();
     stateMachine.store.observe(this.redis.observerBefore(this.nativePolls));
-    this.longPolls = new LongPolls({
-      pid,
-      consensus,
-      native: this.nativePolls,
-      redis: this.redis.events,
-      slowDisks: this.slowDisks,
-      node: this,
-      diskRoom: this.diskRoom,
-    });
+    this.longPolls = this.#buildLongPolls();
     this.proposer = this.#buildProposer();
     this.reader = this.#buildReader(wallMs);
     this.snapshots = options.snapshots && this.#buildSnapshots(options.snapshots);
@@ -195,6 +187,18 @@ export class ReplicaParts {
       options.downtime &&
       new Downtime({ ...shared, ...options.downtime, storage, connected, versionOf, logger });
     return new LogClock({ ...shared, wallMs, tickMs, acceptsRenewals, downtime });
+  }
+
+  #buildLongPolls(): LongPolls {
+    return new LongPolls({
+      pid: this.options.pid,
+      consensus: this.consensus,
+      native: this.nativePolls,
+      redis: this.redis.events,
+      slowDisks: this.slowDisks,
+      node: this,
+      diskRoom: this.diskRoom,
+    });
   }
 
   #buildProposer(): Proposer {
