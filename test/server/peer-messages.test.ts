@@ -12,7 +12,7 @@ import {
   canSendChunkTo,
   sendRelay,
   sendToPeers,
-} from '../../src/core/server/peer-gateway.js';
+} from '../../src/core/server/peer-messages.js';
 import { encodeRelay, type RelayMessage } from '../../src/core/wire/index.js';
 
 const ballot = { configurationId: 1, n: 4, priority: 0, pid: 1 };
@@ -39,7 +39,7 @@ function sentTo(
   return sent;
 }
 
-describe('the peer gateway', () => {
+describe('the messages between peers', () => {
   it('E8: hands over only to a peer of version 3, because an older one would close the link (N5)', () => {
     expect(sentTo({ 2: 2, 3: 3, 4: 0 }, handOver)).toEqual([3]);
   });

@@ -1,13 +1,13 @@
 /**
- * The writes that Redis commands need beyond omnikv's own. They are valid only in a transaction.
- * A client could do the same with a read and a conditional write, but would starve on a busy key.
+ * The writes that the Redis gateway of release 0.2.0 sends beyond omnikv's own. They are valid only
+ * in a transaction. A read and a conditional write could do the same, but would starve on a busy key.
  */
 
 import { MAX_TTL_MS, NETWORK_LEVEL } from '../model/format-constants.js';
 import { isI64 } from '../model/signed.js';
 import { checkKey, refuse, type Violation } from '../model/validate.js';
 import { readKey, writeKey } from '../model/value-codec.js';
-import type { Declaration } from './declaration.js';
+import type { Declaration } from '../model/declaration.js';
 import { checkDuration, checkSkips, skipsField } from './guard.js';
 
 /**

@@ -2,7 +2,7 @@
  * guard tests a key, and makes its transaction skip the next statements if the key fails the test.
  * Unlike a check, it sees the effects of earlier statements and leaves the rest of the transaction
  * running, so that unrelated conditional writes can share one log entry. Valid only in a
- * transaction.
+ * transaction. Only the Redis gateway of release 0.2.0 sends it.
  */
 
 import type { ByteReader } from '../../codec/byte-reader.js';
@@ -11,7 +11,7 @@ import { MAX_TRANSACTION_KEYS, MAX_TTL_MS, NETWORK_LEVEL } from '../model/format
 import { checkKey, checkValue, refuse, type Violation } from '../model/validate.js';
 import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.js';
 import type { Value } from '../model/value.js';
-import type { Declaration } from './declaration.js';
+import type { Declaration } from '../model/declaration.js';
 
 /** A missing key fails every test. */
 export type GuardTest =
