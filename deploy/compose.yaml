@@ -1,4 +1,4 @@
-# Three nodes on one Docker host. See docs/deployment.md.
+# Three nodes on one Docker host. See docs/operate/deploy.md.
 #
 #   export OMNIKV_TOKEN=$(omnikv token)
 #   docker compose -f deploy/compose.yaml up --detach --wait

@@ -1,5 +1,5 @@
 # Keeps an archive of the cluster in deploy/kubernetes.yaml. Set the image and the size of the volume
-# below, and create the Secret as docs/archive.md says.
+# below, and create the Secret as docs/operate/back-up-and-restore.md says.
 
 apiVersion: apps/v1
 kind: StatefulSet

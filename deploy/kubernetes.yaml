@@ -1,4 +1,4 @@
-# Three omnikv nodes. Set the image below, and see docs/deployment.md.
+# Three omnikv nodes. Set the image below, and see docs/operate/deploy.md.
 #
 #   omnikv token | kubectl create secret generic omnikv --from-file=token=/dev/stdin
 #   kubectl apply -f deploy/kubernetes.yaml

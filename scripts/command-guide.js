@@ -1,5 +1,5 @@
 /**
- * Generates docs/commands.md from the help texts of the commands. With --check, it only fails if
+ * Generates docs/reference/commands.md from the help texts of the commands. With --check, it only fails if
  * the page is out of date. `npm run docs:commands` builds the package and then runs this script.
  */
 
@@ -9,7 +9,7 @@ import { format } from 'oxfmt';
 import { COMMAND_GROUPS } from '../build/src/cli/base/command-groups.js';
 
 const inRoot = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
-const PAGE = 'docs/commands.md';
+const PAGE = 'docs/reference/commands.md';
 /** An option that more commands than this share is described once, at the top of the page. */
 const FEW = 5;
 

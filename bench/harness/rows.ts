@@ -1,4 +1,4 @@
-/** The rows of a table in docs/benchmarks.md. */
+/** The rows of a table in docs/reference/benchmarks.md. */
 
 import { format, formatRatio, targetOf, type Comparison } from './comparison.js';
 import { renderTable } from './figures.js';

@@ -1,7 +1,7 @@
 /**
- * Measures every figure of docs/benchmarks.md, and rewrites that page's results.
+ * Measures every figure of docs/reference/benchmarks.md, and rewrites that page's results.
  *
- * npm run bench:table -- --only skeleton,core --repetitions 3 --duration 2 --page docs/benchmarks.md
+ * npm run bench:table -- --only skeleton,core --repetitions 3 --duration 2 --page docs/reference/benchmarks.md
  *
  * Each section is written as soon as it is measured. One that fails keeps its old results, and makes
  * the exit status 1. The goals are printed at the end; missing one does not affect the status.
@@ -22,7 +22,7 @@ import { renderSection, withBlock, writeBlock } from './page.js';
 import { SECTIONS, type Section } from './sections.js';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-const PAGE = 'docs/benchmarks.md';
+const PAGE = 'docs/reference/benchmarks.md';
 
 function sectionsNamed(names: readonly string[]): readonly Section[] {
   if (names.length === 0) return SECTIONS;

@@ -1,4 +1,4 @@
-/** Rewrites the generated blocks of docs/benchmarks.md. Two HTML comments enclose each block. */
+/** Rewrites the generated blocks of docs/reference/benchmarks.md. Two HTML comments enclose each block. */
 
 import { readFile, writeFile } from 'node:fs/promises';
 

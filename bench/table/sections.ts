@@ -1,5 +1,5 @@
 /**
- * The sections of the results in docs/benchmarks.md. Each runs a benchmark as a process of its own,
+ * The sections of the results in docs/reference/benchmarks.md. Each runs a benchmark as a process of its own,
  * so that one which fails or hangs does not affect the others.
  */
 

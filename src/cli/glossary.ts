@@ -1,5 +1,5 @@
 /**
- * Parses docs/glossary.md, the only definition of the terms, for `omnikv explain`.
+ * Parses docs/reference/glossary.md, the only definition of the terms, for `omnikv explain`.
  *
  * An entry is a `## word` heading, a paragraph that begins with a short sentence, and a list with
  * the items "Seen in" and "Elsewhere". Text in backticks in that list is an alias of the entry,
@@ -9,7 +9,7 @@
 import { readFileSync } from 'node:fs';
 import { packagePath } from '../core/package-path.js';
 
-const PAGE = packagePath('docs/glossary.md');
+const PAGE = packagePath('docs/reference/glossary.md');
 
 /** A ballot as `top` shows it (4@1) or as logs do (c1.n4.p0@1). */
 const BALLOT = /^(?:c\d+\.n)?\d+(?:\.p\d+)?@\d+$/;

@@ -226,8 +226,8 @@ describe('omnikv lock', () => {
   });
 });
 
-describe('docs/coordination.md', () => {
-  const blocks = readRoot('docs/coordination.md').matchAll(/^```ts\n([^]*?)^```$/gm);
+describe('docs/node/coordination.md', () => {
+  const blocks = readRoot('docs/node/coordination.md').matchAll(/^```ts\n([^]*?)^```$/gm);
   const programs = [...blocks].map(([, program = '']) => program);
   let examples: Examples;
   beforeAll(async () => {

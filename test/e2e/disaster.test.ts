@@ -1,5 +1,5 @@
 /**
- * An operator loses all three hosts and follows docs/deployment.md, while the application keeps its
+ * An operator loses all three hosts and follows docs/operate/deploy.md, while the application keeps its
  * settings and its clients. Each "host" is a directory with ports on loopback. The tests build on each
  * other.
  */

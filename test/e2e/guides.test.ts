@@ -17,10 +17,10 @@ import { until } from '../support/until.js';
 const COMMAND_PAGES = ['getting-started', 'cli', 'import-export', 'operations'];
 const PROGRAM_PAGES = [
   'README.md',
-  'docs/client.md',
-  'docs/testing.md',
-  'docs/state-machines.md',
-  'docs/replicated-log.md',
+  'docs/node/client.md',
+  'docs/node/testing.md',
+  'docs/embed/state-machines.md',
+  'docs/embed/replicated-log.md',
 ];
 
 /** The TCP server of the replicated log listens on the three ports after this one. */
@@ -88,7 +88,7 @@ async function freePorts(): Promise<number> {
   }
 }
 
-describe('the TCP server of docs/replicated-log.md', () => {
+describe('the TCP server of docs/embed/replicated-log.md', () => {
   const running = new Map<number, { child: ChildProcess; lines: string[] }>();
   it('gives three servers the same orders, including those that a killed one missed', async () => {
     const program = examples.program(programs.findIndex(isServer));

@@ -1,4 +1,4 @@
-/** The examples of docs/redis.md do what the page says, and its table lists every command. */
+/** The examples of docs/reference/redis-commands.md do what the page says, and its table lists every command. */
 
 import { once } from 'node:events';
 import { mkdirSync, symlinkSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { codeBlocks, consoleExamples, expectExample } from '../support/console-e
 import { TempCluster } from '../support/temp-cluster.js';
 import { HAS_REDIS_CLI, PYTHON } from './programs.js';
 
-const PAGE = 'docs/redis.md';
+const PAGE = 'docs/reference/redis-commands.md';
 
 describe.skipIf(!HAS_REDIS_CLI || !PYTHON)(`${PAGE} (needs redis-tools and python3-redis)`, () => {
   const cluster = new TempCluster();

@@ -106,7 +106,7 @@ test('the manual lists the commands of the table; npm run docs:redis updates it'
     return `| ${title} | ${names.join(' ')} |\n`;
   });
   const table = `| Group | Commands |\n|---|---|\n${rows.join('')}`;
-  const path = join(import.meta.dirname, '../../docs/redis.md');
+  const path = join(import.meta.dirname, '../../docs/reference/redis-commands.md');
   const pattern = /^\| Group \| Commands \|\n(?:\|.*\n)+/m;
   if (IS_RECORDING) writeFileSync(path, readFileSync(path, 'utf8').replace(pattern, table));
   expect(pattern.exec(readFileSync(path, 'utf8'))?.[0]).toBe(table);

@@ -1,5 +1,5 @@
 /**
- * docs/commands.md matches the commands' own help. This is a system test because it needs a fresh
+ * docs/reference/commands.md matches the commands' own help. This is a system test because it needs a fresh
  * build.
  */
 
@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { ROOT } from '../style/sources.js';
 
-it('docs/commands.md equals the output of npm run docs:commands', () => {
+it('docs/reference/commands.md equals the output of npm run docs:commands', () => {
   const options = { cwd: ROOT, encoding: 'utf8' } as const;
   const { status, stderr } = spawnSync(
     process.execPath,

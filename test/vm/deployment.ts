@@ -1,4 +1,4 @@
-/** The steps of docs/deployment.md in a guest. */
+/** The steps of docs/operate/deploy.md in a guest. */
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ export const LONG_TIMEOUT = '--timeout 5m';
 
 /** The first shell block under a heading of the guide, so that the test runs what a reader would. */
 export function guideScript(heading: string, checkout = ROOT): string {
-  const guide = readFileSync(join(checkout, 'docs/deployment.md'), 'utf8');
+  const guide = readFileSync(join(checkout, 'docs/operate/deploy.md'), 'utf8');
   const script = new RegExp(`^## ${heading}\n[^]*?^\`\`\`sh\n([^]*?)^\`\`\``, 'm').exec(guide)?.[1];
   if (script === undefined) throw new Error(`the guide has no commands under "${heading}"`);
   return script;

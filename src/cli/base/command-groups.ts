@@ -1,7 +1,7 @@
 /**
  * The groups of commands. The first has those for everyday use.
  *
- * `omnikv help` and docs/commands.md (scripts/command-guide.js) are generated from this table.
+ * `omnikv help` and docs/reference/commands.md (scripts/command-guide.js) are generated from this table.
  * Every visible command is in exactly one group, under the name that the user types.
  */
 

@@ -2,7 +2,7 @@
  * A caller makes one call at a time through a client, and records in the history for the
  * linearizability check whether it succeeded, failed or has an unknown outcome (C4).
  *
- * It draws only the conclusions that docs/client.md allows a program to draw: any error other than
+ * It draws only the conclusions that docs/node/client.md allows a program to draw: any error other than
  * `UnknownOutcomeError` means that nothing changed. A call is recorded before it is made, except
  * that histories leave out quota and access changes, and the calls of a user's machine.
  */
