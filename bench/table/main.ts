@@ -7,7 +7,7 @@
  * the exit status 1. The goals are printed at the end; missing one does not affect the status.
  */
 
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { availableParallelism, cpus } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -18,7 +18,7 @@ import { readArguments } from '../harness/arguments.js';
 import { interruption, runScript } from '../harness/script.js';
 import { ETCD_SERVER } from '../peers/etcd-load.js';
 import { renderTargets, say, type Target } from '../harness/targets.js';
-import { renderSection, withBlock, writeBlock } from './page.js';
+import { renderSection, withResults } from './page.js';
 import { SECTIONS, type Section } from './sections.js';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -61,8 +61,8 @@ await runScript('bench:table', async () => {
   const [path = join(ROOT, PAGE)] = given.list('page');
   // Fail before measuring if the page lacks a block.
   const page = await readFile(path, 'utf8');
-  for (const { name } of sections) withBlock(page, name, '');
-  const [commit, machine] = [await describeCommit(), await describeMachine()];
+  for (const { name } of sections) withResults(page, name, '', '');
+  const setup = `${await describeCommit()} on ${await describeMachine()}`;
   const targets: Target[] = [];
   const failures: string[] = [];
   for (const section of sections) {
@@ -70,9 +70,9 @@ await runScript('bench:table', async () => {
     const startMs = performance.now();
     try {
       const rows = await section.measure(settings);
-      const block = renderSection(section, rows, `${commit} on ${machine}`);
+      const block = renderSection(section, rows);
       process.stdout.write(`${block}\n\n`);
-      await writeBlock(path, section.name, block);
+      await writeFile(path, withResults(await readFile(path, 'utf8'), section.name, block, setup));
       targets.push(...rows.flatMap(({ target }) => target ?? []));
     } catch (error) {
       failures.push(section.name);

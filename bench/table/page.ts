@@ -1,22 +1,23 @@
 /** Rewrites the generated blocks of docs/reference/benchmarks.md. Two HTML comments enclose each block. */
 
-import { readFile, writeFile } from 'node:fs/promises';
-
 import type { Row } from '../harness/rows.js';
 import type { Section } from './sections.js';
 
 const END_MARKER = '<!-- end -->';
+/** The block that names the commit and the machine for the whole page. */
+const SETUP_BLOCK = 'setup';
+const BLOCK = /<!-- bench:table (\S+) -->\n([^]*?)\n<!-- end -->/g;
+const SETUP_LINE = /\n*^Measured at commit (.*)\.$/m;
 
-/** `setup` names the commit and the machine, which can differ between sections. */
-export function renderSection({ title }: Section, rows: readonly Row[], setup: string): string {
+export function renderSection({ title }: Section, rows: readonly Row[]): string {
   const header = ['', 'omnikv', 'Compared with', 'Ratio'];
   const lines = [header, ...rows.map(({ cells }) => cells)].map((row) => `| ${row.join(' | ')} |`);
   lines.splice(1, 0, '|---|---|---|---|');
-  return `### ${title}\n\n${lines.join('\n')}\n\nMeasured at commit ${setup}.`;
+  return `### ${title}\n\n${lines.join('\n')}`;
 }
 
 /** Returns the page with new content in the named block. Throws if the page has no such block. */
-export function withBlock(page: string, name: string, content: string): string {
+function withBlock(page: string, name: string, content: string): string {
   const marker = `<!-- bench:table ${name} -->`;
   const from = page.indexOf(marker);
   const to = page.indexOf(END_MARKER, from);
@@ -24,6 +25,28 @@ export function withBlock(page: string, name: string, content: string): string {
   return `${page.slice(0, from)}${marker}\n${content}\n${page.slice(to)}`;
 }
 
-export async function writeBlock(path: string, name: string, content: string): Promise<void> {
-  await writeFile(path, withBlock(await readFile(path, 'utf8'), name, content));
+/**
+ * Returns the page with new results in one section. `setup` names their commit and machine. The page
+ * states the setup of most sections once, and only a section with another setup states its own.
+ */
+export function withResults(page: string, name: string, table: string, setup: string): string {
+  const blocks = [...withBlock(page, name, `${table}\n\n${lineOf(setup)}`).matchAll(BLOCK)].map(
+    ([, block = '', text = '']) => ({ block, text, own: SETUP_LINE.exec(text)?.[1] }),
+  );
+  const stated = blocks.find(({ block }) => block === SETUP_BLOCK)?.own ?? setup;
+  const sections = blocks.filter(({ block }) => block !== SETUP_BLOCK);
+  const setups = sections.map(({ own }) => own ?? stated);
+  const countOf = (one: string): number => setups.filter((each) => each === one).length;
+  const common = setups.reduce((most, each) => (countOf(each) > countOf(most) ? each : most));
+
+  let result = withBlock(page, SETUP_BLOCK, lineOf(common));
+  for (const { block, text, own = stated } of sections) {
+    const note = own === common ? '' : `\n\n${lineOf(own)}`;
+    result = withBlock(result, block, text.replace(SETUP_LINE, '') + note);
+  }
+  return result;
+}
+
+function lineOf(setup: string): string {
+  return `Measured at commit ${setup}.`;
 }

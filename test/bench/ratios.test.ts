@@ -49,13 +49,18 @@ it('the ratio of a row about sick nodes is that of the gaps', () => {
   expectQuotient(compareOutcomes('', own, etcd).cells.slice(1));
 });
 
-it.each(['README.md', 'docs/reference/benchmarks.md'])('every ratio in %s fits its figures', (path) => {
-  const comparisons = comparisonsIn(path);
-  expect(comparisons).not.toEqual([]);
-  for (const cells of comparisons) expectQuotient(cells);
-});
+it.each(['README.md', 'docs/reference/benchmarks.md'])(
+  'every ratio in %s fits its figures',
+  (path) => {
+    const comparisons = comparisonsIn(path);
+    expect(comparisons).not.toEqual([]);
+    for (const cells of comparisons) expectQuotient(cells);
+  },
+);
 
 it('the README repeats only comparisons of the benchmark page', () => {
   const figuresIn = (path: string) => comparisonsIn(path).map((cells) => cells.map(figureOf));
-  expect(figuresIn('docs/reference/benchmarks.md')).toEqual(expect.arrayContaining(figuresIn('README.md')));
+  expect(figuresIn('docs/reference/benchmarks.md')).toEqual(
+    expect.arrayContaining(figuresIn('README.md')),
+  );
 });
