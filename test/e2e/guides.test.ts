@@ -1,8 +1,8 @@
 /**
- * The examples of the guides, and the programs of the README, compile and do what their pages say.
+ * The examples of the guides compile and do what their pages say.
  */
 
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
@@ -14,14 +14,15 @@ import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
 /** These pages share one cluster. The first creates it, and the last changes its members. */
-const COMMAND_PAGES = ['getting-started', 'cli', 'import-export', 'operations'];
+const COMMAND_PAGES = ['start/getting-started', 'node/command-line', 'import-export', 'operations'];
 const PROGRAM_PAGES = [
-  'README.md',
   'docs/node/client.md',
   'docs/node/testing.md',
   'docs/embed/state-machines.md',
   'docs/embed/replicated-log.md',
 ];
+
+const HAS_REDIS_CLI = spawnSync('redis-cli', ['--version']).status === 0;
 
 /** The TCP server of the replicated log listens on the three ports after this one. */
 const PORT = '7000';
@@ -43,9 +44,10 @@ describe('on one cluster', () => {
   afterAll(async () => await cluster.dispose());
 
   describe.each(COMMAND_PAGES)('docs/%s.md', (name) => {
-    it.each(consoleExamples(`docs/${name}.md`))('$command', (example) =>
-      expectExample(cluster, example),
-    );
+    it.for(consoleExamples(`docs/${name}.md`))('$command', async (example, { skip }) => {
+      skip(!HAS_REDIS_CLI && example.command.startsWith('redis-cli'), 'needs redis-tools');
+      await expectExample(cluster, example);
+    });
   });
 
   describe('programs', () => {

@@ -198,7 +198,9 @@ it.runIf(HAS_SCRIPT)(
 );
 
 it("the guide's cron recipe runs a short job once, and the other hosts stay silent", async () => {
-  const recipe = codeBlocks('docs/node/coordination.md', 'sh').find((block) => block.includes('once'))!;
+  const recipe = codeBlocks('docs/node/shell-jobs.md', 'sh').find((block) =>
+    block.includes('once'),
+  )!;
   const host = 'sh job $LOCK 1h sh -c "echo ran >> trace"; echo $? >> statuses';
   const run = new Run(`(${host}) & (${host}) & wait; ${host}`, recipe);
   await run.status;

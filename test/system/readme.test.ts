@@ -1,6 +1,6 @@
 /**
  * The README's commands run in order in an empty directory, and print what the README shows.
- * test/e2e/guides.test.ts runs its programs.
+ * test/redis-clients/readme.test.js runs its program.
  */
 
 import { afterAll, describe, expect, it } from 'vitest';
