@@ -14,7 +14,12 @@ import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
 /** These pages share one cluster. The first creates it, and the last changes its members. */
-const COMMAND_PAGES = ['start/getting-started', 'node/command-line', 'import-export', 'operations'];
+const COMMAND_PAGES = [
+  'start/getting-started',
+  'node/command-line',
+  'redis/moving',
+  'operate/troubleshoot',
+];
 const PROGRAM_PAGES = [
   'docs/node/client.md',
   'docs/node/testing.md',
