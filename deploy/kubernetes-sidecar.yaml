@@ -1,5 +1,5 @@
 # An application with a Redis gateway in each of its pods. It needs Kubernetes 1.29 or newer. Set the
-# two images below, and create the Secret as docs/operate/deploy.md says.
+# two images below, and create the Secret as docs/operate/one-url.md says.
 
 apiVersion: apps/v1
 kind: Deployment
