@@ -1,7 +1,7 @@
 /**
- * An operator loses all three hosts and follows docs/operate/deploy.md, while the application keeps its
- * settings and its clients. Each "host" is a directory with ports on loopback. The tests build on each
- * other.
+ * An operator loses all three hosts and follows docs/operate/back-up-and-restore.md, while the
+ * application keeps its settings and its clients. Each "host" is a directory with ports on loopback.
+ * The tests build on each other.
  */
 
 import { spawn } from 'node:child_process';

@@ -96,8 +96,8 @@ describe('the metrics', () => {
     expect(total('omnikv_log_sync_duration_seconds_count')).toBeGreaterThanOrEqual(6);
   });
 
-  it('are all in docs/operate/deploy.md', () => {
-    const guide = readFileSync(join(ROOT, 'docs', 'deployment.md'), 'utf8');
+  it('are all in docs/reference/metrics.md', () => {
+    const guide = readFileSync(join(ROOT, 'docs/reference/metrics.md'), 'utf8');
     const names = [...texts[0]!.matchAll(/^# TYPE omnikv_(\w+)/gm)].map(([, name]) => name);
     expect(names.filter((name) => !guide.includes(`\`${name}`))).toEqual([]);
   });

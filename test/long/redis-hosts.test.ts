@@ -1,4 +1,7 @@
-/** The steps of docs/operate/deploy.md lead from three empty hosts to a Redis URL that works on a fourth. */
+/**
+ * The steps of docs/operate/deploy.md and one-url.md lead from three empty hosts to a Redis URL that
+ * works on a fourth.
+ */
 
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -14,7 +17,7 @@ const lacksRedisCli = spawnSync('redis-cli', ['--version']).error !== undefined;
 
 describe.skipIf(lacksHosts() || lacksRedisCli)('the deployment guide', { timeout: 600_000 }, () => {
   it('gives an application a URL for each of three hosts', async () => {
-    const guide = readRoot('docs/operate/deploy.md');
+    const guide = readRoot('docs/operate/deploy.md') + readRoot('docs/operate/one-url.md');
     const runFlags = /RUN_FLAGS=([^']+)'/.exec(guide)![1]!.split(' ');
     const hosts = await Hosts.create([...NAMES, 'app']);
     onTestFinished(() => hosts.close());

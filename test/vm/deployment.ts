@@ -1,4 +1,4 @@
-/** The steps of docs/operate/deploy.md in a guest. */
+/** The steps of docs/operate/deploy.md and upgrade.md in a guest. */
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,11 +13,11 @@ import { Machine } from './machine.js';
 /** The default timeouts of commands are too short for an emulated CPU on a busy host. */
 export const LONG_TIMEOUT = '--timeout 5m';
 
-/** The first shell block under a heading of the guide, so that the test runs what a reader would. */
-export function guideScript(heading: string, checkout = ROOT): string {
-  const guide = readFileSync(join(checkout, 'docs/operate/deploy.md'), 'utf8');
+/** The first shell block under a heading of a guide, so that the test runs what a reader would. */
+export function guideScript(page: string, heading: string, checkout = ROOT): string {
+  const guide = readFileSync(join(checkout, page), 'utf8');
   const script = new RegExp(`^## ${heading}\n[^]*?^\`\`\`sh\n([^]*?)^\`\`\``, 'm').exec(guide)?.[1];
-  if (script === undefined) throw new Error(`the guide has no commands under "${heading}"`);
+  if (script === undefined) throw new Error(`${page} has no commands under "${heading}"`);
   return script;
 }
 

@@ -49,7 +49,9 @@ deployment.explainFailures();
 
 describe('under systemd', () => {
   it("the guide's commands start a node that serves Redis clients with TLS", async () => {
-    await machine.run(`cd /opt\n${guideScript('Three hosts with systemd')}`);
+    await machine.run(
+      `cd /opt\n${guideScript('docs/operate/deploy.md', 'Three hosts with systemd')}`,
+    );
     await deployment.asOmnikv(`omnikv init --nodes 1 --listen '[::]:16664' --advertise db1`);
     await machine.run('sudo systemctl enable --now omnikv');
     expect(await deployment.unitProperty('ActiveState')).toBe('active');

@@ -52,7 +52,7 @@ it('three hosts form a cluster with the release, the unit and the guide of 0.2.0
     tar -xf /opt/omnikv-0.2.0.tgz --strip-components 1
     rm /opt/omnikv-0.2.0.tgz
     ln -s ../lib/node_modules/omnikv/bin/run.js /usr/bin/omnikv
-    ${guideScript('Three hosts with systemd', RELEASE_CHECKOUT)}
+    ${guideScript('docs/deployment.md', 'Three hosts with systemd', RELEASE_CHECKOUT)}
     ${COPY_UNITS}`);
   await deployment.asOmnikv('omnikv init --nodes 1 --listen 0.0.0.0:16664 --advertise db1');
   await machine.run('sudo systemctl enable --now omnikv');
@@ -74,7 +74,7 @@ it('three hosts form a cluster with the release, the unit and the guide of 0.2.0
 it("the guide's upgrade keeps the data, and the new version serves Redis clients", async () => {
   await deployment.asOmnikv(`omnikv backup monday.omnikv.gz ${LONG_TIMEOUT}`);
   await machine.run(`echo 'RUN_FLAGS=--http [::]:16680 --redis [::]:6379' >/etc/default/omnikv`);
-  await machine.run(`cd /opt\n${guideScript('Upgrading')}`);
+  await machine.run(`cd /opt\n${guideScript('docs/operate/upgrade.md', 'Upgrading the nodes')}`);
   await machine.run(`${COPY_UNITS}\nsystemctl daemon-reload`);
   for (const host of OTHER_HOSTS) await machine.run(`systemctl restart omnikv-${host}`);
 
