@@ -1,4 +1,4 @@
-/** The examples of docs/reference/redis-commands.md do what the page says, and its table lists every command. */
+/** The examples of the Redis guides do what their pages say, and the reference lists every command. */
 
 import { once } from 'node:events';
 import { mkdirSync, symlinkSync } from 'node:fs';
@@ -14,9 +14,11 @@ import { codeBlocks, consoleExamples, expectExample } from '../support/console-e
 import { TempCluster } from '../support/temp-cluster.js';
 import { HAS_REDIS_CLI, PYTHON } from './programs.js';
 
-const PAGE = 'docs/reference/redis-commands.md';
+const CONNECTING = 'docs/redis/connecting.md';
+const RECIPES = 'docs/redis/locks-and-recipes.md';
+const REFERENCE = 'docs/reference/redis-commands.md';
 
-describe.skipIf(!HAS_REDIS_CLI || !PYTHON)(`${PAGE} (needs redis-tools and python3-redis)`, () => {
+describe.skipIf(!HAS_REDIS_CLI || !PYTHON)('guides (need redis-tools and python3-redis)', () => {
   const cluster = new TempCluster();
   let freePort;
 
@@ -37,11 +39,13 @@ describe.skipIf(!HAS_REDIS_CLI || !PYTHON)(`${PAGE} (needs redis-tools and pytho
   afterAll(() => cluster.dispose());
 
   // The page's port may belong to a real Redis on this machine.
-  it.each(consoleExamples(PAGE))('$command', ({ command, output }) =>
-    expectExample(cluster, { command: command.replace('6379', freePort), output }),
+  it.each([CONNECTING, 'docs/operate/monitor.md'].flatMap(consoleExamples))(
+    '$command',
+    ({ command, output }) =>
+      expectExample(cluster, { command: command.replace('6379', freePort), output }),
   );
 
-  it.each(codeBlocks(PAGE, 'js|python'))(
+  it.each([CONNECTING, RECIPES].flatMap((page) => codeBlocks(page, 'js|python')))(
     'program %# prints what its comments say',
     async (source) => {
       const isPython = source.startsWith('import redis\n');
@@ -56,7 +60,9 @@ describe.skipIf(!HAS_REDIS_CLI || !PYTHON)(`${PAGE} (needs redis-tools and pytho
   );
 
   it('lists exactly the commands that the gateway has', async () => {
-    const section = /^## Commands$[^]*?^\|---[^]*?\n\n/m.exec(readRoot(PAGE))[0].split('|---')[2];
+    const section = /^## Commands$[^]*?^\|---[^]*?\n\n/m
+      .exec(readRoot(REFERENCE))[0]
+      .split('|---')[2];
     const listed = [...section.matchAll(/`([A-Z_]+)`/g)].map(([, name]) => name.toLowerCase());
     const redis = new Redis({ path: cluster.path('run', 'redis.sock') });
     const names = await redis.command('LIST').finally(() => redis.disconnect());

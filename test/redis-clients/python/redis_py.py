@@ -7,7 +7,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-# These are the settings that docs/reference/redis-commands.md recommends.
+# These are the settings that docs/redis/connecting.md recommends.
 client = redis.Redis.from_url(
     os.environ["REDIS_URL"], socket_timeout=30, retry=Retry(NoBackoff(), 0)
 )
