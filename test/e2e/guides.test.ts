@@ -13,12 +13,15 @@ import { Examples } from '../support/examples.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
-/** These pages share one cluster. The first creates it, and the last changes its members. */
+/** These pages share one cluster, which the first creates and the later ones change. */
 const COMMAND_PAGES = [
   'start/getting-started',
   'node/command-line',
   'redis/moving',
-  'operate/troubleshoot',
+  'reference/configuration',
+  'operate/back-up-and-restore',
+  'operate/members',
+  'operate/capacity',
 ];
 const PROGRAM_PAGES = [
   'docs/node/client.md',
