@@ -213,8 +213,9 @@ const EXPECTED: Readonly<Record<string, readonly number[]>> = {
   'Requests that a node relays': [limits.MAX_RELAYED_REQUESTS, limits.MAX_WAITING_REQUEST_BYTES],
   'Client connections': [
     limits.MAX_CLIENT_CONNECTIONS,
-    connectionLimits(1_024, limits.MAX_INIT_NODES).clients,
     1_024,
+    connectionLimits(1_024, limits.MAX_INIT_NODES).clients,
+    connectionLimits(1_024 - tlsHandshakeLimit(1_024), limits.MAX_INIT_NODES).clients,
     limits.REPLACEABLE_CLIENTS,
     limits.IDLE_CLIENT_MS,
   ],
