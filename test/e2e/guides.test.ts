@@ -1,8 +1,8 @@
 /**
- * The examples of the guides, and the programs of the README, compile and do what their pages say.
+ * The examples of the guides compile and do what their pages say.
  */
 
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
@@ -13,15 +13,24 @@ import { Examples } from '../support/examples.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
-/** These pages share one cluster. The first creates it, and the last changes its members. */
-const COMMAND_PAGES = ['getting-started', 'cli', 'import-export', 'operations'];
-const PROGRAM_PAGES = [
-  'README.md',
-  'docs/client.md',
-  'docs/testing.md',
-  'docs/state-machines.md',
-  'docs/replicated-log.md',
+/** These pages share one cluster, which the first creates and the later ones change. */
+const COMMAND_PAGES = [
+  'start/getting-started',
+  'node/command-line',
+  'redis/moving',
+  'reference/configuration',
+  'operate/back-up-and-restore',
+  'operate/members',
+  'operate/capacity',
 ];
+const PROGRAM_PAGES = [
+  'docs/node/client.md',
+  'docs/node/testing.md',
+  'docs/embed/state-machines.md',
+  'docs/embed/replicated-log.md',
+];
+
+const HAS_REDIS_CLI = spawnSync('redis-cli', ['--version']).status === 0;
 
 /** The TCP server of the replicated log listens on the three ports after this one. */
 const PORT = '7000';
@@ -43,9 +52,10 @@ describe('on one cluster', () => {
   afterAll(async () => await cluster.dispose());
 
   describe.each(COMMAND_PAGES)('docs/%s.md', (name) => {
-    it.each(consoleExamples(`docs/${name}.md`))('$command', (example) =>
-      expectExample(cluster, example),
-    );
+    it.for(consoleExamples(`docs/${name}.md`))('$command', async (example, { skip }) => {
+      skip(!HAS_REDIS_CLI && example.command.startsWith('redis-cli'), 'needs redis-tools');
+      await expectExample(cluster, example);
+    });
   });
 
   describe('programs', () => {
@@ -88,7 +98,7 @@ async function freePorts(): Promise<number> {
   }
 }
 
-describe('the TCP server of docs/replicated-log.md', () => {
+describe('the TCP server of docs/embed/replicated-log.md', () => {
   const running = new Map<number, { child: ChildProcess; lines: string[] }>();
   it('gives three servers the same orders, including those that a killed one missed', async () => {
     const program = examples.program(programs.findIndex(isServer));
