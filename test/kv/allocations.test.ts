@@ -27,7 +27,7 @@ function countBuffers(step: () => void): number {
   for (const type of [ArrayBuffer, Uint8Array, Int32Array, Uint32Array, Float64Array]) {
     const construct = (_: unknown, args: unknown[]): object => {
       const created = Reflect.construct(type, args) as { readonly byteLength: number };
-      const isView = args.length > 1;
+      const isView = args[0] instanceof ArrayBuffer;
       if (!isView && created.byteLength > MAX_HEAP_BYTES) count += 1;
       return created;
     };

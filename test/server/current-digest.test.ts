@@ -8,7 +8,7 @@ import { CurrentDigest } from '../../src/core/server/current-digest.js';
 
 /** A state with the given number of keys, which counts how often its digest is computed. */
 class State {
-  readonly redis = { memoryBytes: 0 };
+  readonly redis = { memoryBytes: 0, usedBytes: 0 };
   appliedIdx = 1;
   isReadable = true;
   count = 0;
