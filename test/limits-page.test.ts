@@ -242,7 +242,7 @@ const EXPECTED: Readonly<Record<string, readonly number[]>> = {
   ],
   'Unread responses of all': [limits.MAX_UNREAD_ANSWER_BYTES / 2, limits.MAX_UNREAD_ANSWER_BYTES],
   'Requests over': [
-    local('client-gateway-connection', 'LARGE_REQUEST_BYTES'),
+    local('accepted-client', 'LARGE_REQUEST_BYTES'),
     limits.MAX_RECEIVING_BYTES,
     limits.CLIENT_SEND_TIMEOUT_MS,
   ],
