@@ -17,6 +17,18 @@ const LINK_FAULT = 'wire/link-fault';
 const DISK_FAULT = 'wire/disk-fault';
 const REAL_TIME = 'platform/node/real-time';
 
+/** The folders of src/core/. A layer imports only those before it. */
+const LAYERS = [
+  'base',
+  'logic',
+  'io',
+  'runtime',
+  'management',
+  'tools',
+  'services',
+  'entry-points',
+];
+
 // prettier-ignore
 const MODULES = {
   codec:     { node: ['buffer', 'zlib'] },
@@ -24,7 +36,7 @@ const MODULES = {
   kv:        { types: ['omnipaxos'] },
   lua:       {},
   rdb:       { imports: ['kv/model', 'kv/redis/stream'], types: ['kv'] },
-  keyspace:  { imports: ['kv', 'lua', 'rdb'] },
+  'redis-commands': { imports: ['kv', 'lua', 'rdb'] },
   machine:   { imports: ['kv/operations'], types: ['kv'], node: ['util'] },
   platform:  { node: ['child_process', 'crypto', 'fs', 'net', 'os', 'path', 'perf_hooks', 'process', 'timers', 'v8'] },
   wire:      { imports: ['kv/model', 'kv/operations', 'kv/redis/snapshot-(parts|fragments)'], types: ['kv', 'omnipaxos'] },
@@ -33,38 +45,37 @@ const MODULES = {
   storage:   { imports: ['wire', BALLOT, PORTS], types: ['omnipaxos'] },
   founding:  { imports: ['certificates', 'kv/model'], node: ['crypto'] },
   transport: { imports: ['certificates/certificate-fields', 'wire', PORTS, REAL_TIME], types: ['omnipaxos'], node: ['dns', 'events', 'http', 'net', 'tls'] },
-  replica:   { imports: ['keyspace', 'kv', 'omnipaxos', 'storage', 'wire', PORTS] },
+  replica:   { imports: ['redis-commands', 'kv', 'omnipaxos', 'storage', 'wire', PORTS] },
   server:    { imports: ['certificates', 'config', 'founding', 'kv', 'omnipaxos', 'platform', 'replica', 'storage', 'transport', 'wire'], node: ANY },
   library:   { imports: ['compat', 'config', 'omnipaxos', 'platform', 'storage', 'wire'] },
-  client:    { imports: ['keyspace/batch', 'kv/model', 'kv/operations', 'transport', 'wire', PORTS, REAL_TIME, 'platform/node/node-random'], types: ['kv'], node: ['os', 'util'] },
+  client:    { imports: ['redis-commands/batch', 'kv/model', 'kv/operations', 'transport', 'wire', PORTS, REAL_TIME, 'platform/node/node-random'], types: ['kv'], node: ['os', 'util'] },
   embedded:  { imports: ['certificates', 'client', 'config', 'kv', 'machine', 'platform', 'server', 'storage', 'transport', 'wire'], types: ['replica'], node: ANY },
   checker:   { imports: ['client', 'kv/operations', REAL_TIME], types: ['kv', 'wire', PORTS] },
   compat:    { imports: ['checker/recording', 'client', 'kv/model', 'kv/operations', REAL_TIME], types: ['kv', 'omnipaxos', 'wire', PORTS], node: ['util'] },
   load:      { imports: ['client', PORTS], types: ['kv'] },
-  simulator: { imports: ['checker', 'client/(callback-client|coordination)', 'keyspace/batch', 'kv', 'machine', 'omnipaxos', 'replica', 'storage', 'wire', PORTS], types: ['client', 'keyspace/model'] },
+  simulator: { imports: ['checker', 'client/(callback-client|coordination)', 'redis-commands/batch', 'kv', 'machine', 'omnipaxos', 'replica', 'storage', 'wire', PORTS], types: ['client', 'redis-commands/model'] },
   admin:     { imports: ['client', 'config', 'kv/model', 'platform/node/(node-random|scrypt)', BALLOT, LINK_FAULT, DISK_FAULT, REAL_TIME], types: ['kv', 'wire'], node: ['crypto'] },
-  cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'keyspace/batch', 'keyspace/commands/feature-level', 'platform', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['proper-lockfile'] },
+  cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'redis-commands/batch', 'redis-commands/commands/feature-level', 'platform', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['proper-lockfile'] },
   api:       { imports: ['client', 'cluster/directory', 'compat'] },
   files:     { imports: ['platform'], node: ANY },
-  transfer:  { imports: ['client/(client|large-batches)', 'keyspace/batch', 'keyspace/execution/redis-overlay', 'files', 'kv/model', 'kv/redis', 'rdb'], types: ['client', 'keyspace'], node: ['net', 'timers'], packages: ['ioredis'] },
-  formats:   { imports: ['files', 'kv/model', 'kv/redis/native-keys', 'rdb', 'transfer/(key-piece|piece-edits)'], node: ['buffer', 'stream', 'util', 'v8'], packages: ['@streamparser/json', 'csv-parse', 'zod'] },
-  backup:    { imports: ['certificates', 'client', 'cluster', 'files', 'formats', 'kv', 'platform', 'storage', 'transfer/piece-edits', 'wire', BALLOT], types: ['config', 'transfer'], node: ['path', 'timers'] },
+  'redis-transfer': { imports: ['client/(client|large-batches)', 'redis-commands/batch', 'redis-commands/execution/redis-overlay', 'files', 'kv/model', 'kv/redis', 'rdb'], types: ['client', 'redis-commands'], node: ['net', 'timers'], packages: ['ioredis'] },
+  formats:   { imports: ['files', 'kv/model', 'kv/redis/native-keys', 'rdb', 'redis-transfer/(key-piece|piece-edits)'], node: ['buffer', 'stream', 'util', 'v8'], packages: ['@streamparser/json', 'csv-parse', 'zod'] },
+  backup:    { imports: ['certificates', 'client', 'cluster', 'files', 'formats', 'kv', 'platform', 'storage', 'redis-transfer/piece-edits', 'wire', BALLOT], types: ['config', 'redis-transfer'], node: ['path', 'timers'] },
   archive:   { imports: ['backup', 'cluster/directory', 'files', 'kv', 'platform', 'storage/format', 'wire'], types: ['client'], node: ['fs', 'path', 'timers'], packages: ['proper-lockfile'] },
-  redis:     { imports: ['certificates', 'keyspace', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
-  dashboard: { imports: ['admin', 'client', 'cluster', 'kv/model', 'platform', 'transfer'], node: ANY, packages: ['execa'] },
+  'redis-gateway': { imports: ['certificates', 'redis-commands', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
+  dashboard: { imports: ['admin', 'client', 'cluster', 'kv/model', 'platform', 'redis-transfer'], node: ANY, packages: ['execa'] },
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', REAL_TIME], node: ANY },
 
-  cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'kv', 'load', 'platform', 'simulator', 'storage', 'testing', 'transfer', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
-  commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|archive|backup|checker|client|cluster|dashboard|files|formats|founding|load|rdb|redis|simulator|storage|testing|transfer)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
+  cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'kv', 'load', 'platform', 'simulator', 'storage', 'testing', 'redis-transfer', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
+  commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|archive|backup|checker|client|cluster|dashboard|files|formats|founding|load|rdb|redis-gateway|redis-transfer|simulator|storage|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
   page:      { types: ['admin', 'dashboard'], packages: ['preact'] },
 };
 
-/** The library's entry point, src/core/index.ts, is not a shared file: it may import any module. */
-const SHARED_FILES = '^src/core/(limits/|(?!index[.]ts$)[^/]+$)';
+const SHARED_FILES = '^src/core/base/(limits/)?[^/]+$';
 const SHARED = [SHARED_FILES, pathOf('codec')];
 
 function pathOf(name) {
-  const parent = /^(cli|commands|page)\b/.test(name) ? 'src' : 'src/core';
+  const parent = /^(cli|commands|page)\b/.test(name) ? 'src' : 'src/core/[^/]+';
   return `^${parent}/${name}(/|[.]ts$)`;
 }
 
@@ -90,7 +101,17 @@ function rulesOf([name, { imports = [], types = [], node = [], packages = [] }])
   ];
 }
 
-const LISTED = [...Object.keys(MODULES).map(pathOf), pathOf('limits'), '^src/core/[^/]+$'];
+function ruleOfLayer(layer, at) {
+  const to = { path: '^src/core/', pathNot: `^src/core/(${LAYERS.slice(0, at + 1).join('|')})/` };
+  return forbid(`${layer}-imports-a-higher-layer`, { path: `^src/core/${layer}/` }, to);
+}
+
+const LISTED = [
+  ...Object.keys(MODULES).map(pathOf),
+  pathOf('limits'),
+  SHARED_FILES,
+  '^src/core/index[.]ts$',
+];
 
 module.exports = {
   forbidden: [
@@ -103,6 +124,7 @@ module.exports = {
       { path: SHARED_FILES, pathNot: pathOf('package-path') },
       { pathNot: SHARED_FILES },
     ),
+    ...LAYERS.map(ruleOfLayer),
     ...Object.entries(MODULES).flatMap(rulesOf),
   ],
   options: {

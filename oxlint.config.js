@@ -11,16 +11,16 @@ const bannedSyntax = (...bans) => ({ 'eslint-js/no-restricted-syntax': ['error',
 const pureModules = [
   'omnipaxos',
   'kv',
-  'keyspace',
+  'redis-commands',
   'lua',
   'storage',
   'replica',
   'simulator',
   'load',
   'checker',
-].map((name) => `src/core/${name}/**/*.ts`);
+].map((name) => `src/core/*/${name}/**/*.ts`);
 const promiseFreeModules = ['omnipaxos', 'kv', 'codec', 'wire', 'simulator', 'checker'].map(
-  (name) => `src/core/${name}/**/*.ts`,
+  (name) => `src/core/*/${name}/**/*.ts`,
 );
 
 const A1 = 'Pure module (A1): the same inputs must give the same outputs.';
@@ -239,7 +239,11 @@ export default {
     },
     {
       // These files implement or export the deprecated APIs.
-      files: ['src/core/compat/*.ts', 'src/core/api/*.ts', 'src/core/index.ts'],
+      files: [
+        'src/core/entry-points/compat/*.ts',
+        'src/core/entry-points/api/*.ts',
+        'src/core/index.ts',
+      ],
       rules: { 'typescript/no-deprecated': 'off' },
     },
     {
@@ -258,8 +262,8 @@ export default {
       rules: bannedSyntax(noDefaultExport, noEnum, noInheritance, ...noPromise),
     },
     {
-      files: ['src/core/{codec,wire}/**/*.ts'],
-      excludeFiles: ['src/core/codec/checksum.ts', 'src/core/codec/byte-string.ts'],
+      files: ['src/core/*/{codec,wire}/**/*.ts'],
+      excludeFiles: ['src/core/base/codec/checksum.ts', 'src/core/base/codec/byte-string.ts'],
       rules: {
         'no-restricted-imports': [
           'error',
@@ -277,7 +281,7 @@ export default {
     {
       // oclif needs a subclass as the default export of each command, and the JSON tokenizer is
       // customised by subclassing.
-      files: ['src/commands/**/*.ts', 'src/cli/**/*.ts', 'src/core/formats/json-parser.ts'],
+      files: ['src/commands/**/*.ts', 'src/cli/**/*.ts', 'src/core/tools/formats/json-parser.ts'],
       rules: bannedSyntax(noEnum),
     },
     {

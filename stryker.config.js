@@ -9,7 +9,7 @@ const moduleName = process.env.OMNIKV_MUTATE_MODULE ?? 'kv';
 
 // Options: https://stryker-mutator.io/docs/stryker-js/configuration/
 export default {
-  mutate: [`src/core/${moduleName}/**/*.ts`],
+  mutate: [`src/core/*/${moduleName}/**/*.ts`],
   testRunner: 'vitest',
   vitest: { configFile: 'vitest.mutation.config.ts', related: false },
   coverageAnalysis: 'perTest',

@@ -18,12 +18,12 @@ const LONG = ['test/long/**/*.test.ts'];
 /** These files run a second time, with the adapters for systems other than Linux. */
 const PORTABLE = IS_WHOLE_SWEEP
   ? [
-      'test/{cluster,platform}/**/*.system.test.ts',
+      'test/{management/cluster,io/platform}/**/*.system.test.ts',
       'test/system/server.test.ts',
       'test/e2e/{shared-folder,vanished}.test.ts',
     ]
   : [
-      'test/cluster/{cli-lock,discard-cluster,nodes,pause,socket-directory}.system.test.ts',
+      'test/management/cluster/{cli-lock,discard-cluster,nodes,pause,socket-directory}.system.test.ts',
       'test/system/server.test.ts',
     ];
 /** This folder is a package of its own, which `npm ci` does not install. */

@@ -10,10 +10,10 @@ const moduleName = process.env.OMNIKV_MUTATE_MODULE ?? 'kv';
 
 /** Seconds for each mutant: what only they would find is left to the seeds, or counts as a survivor. */
 const TOO_SLOW = [
-  'test/wire/total-decode.test.ts',
-  'test/omnipaxos/random-faults.test.ts',
-  'test/omnipaxos/partition-patterns.test.ts',
-  'test/omnipaxos/partial-connectivity.test.ts',
+  'test/logic/wire/total-decode.test.ts',
+  'test/logic/omnipaxos/random-faults.test.ts',
+  'test/logic/omnipaxos/partition-patterns.test.ts',
+  'test/logic/omnipaxos/partial-connectivity.test.ts',
 ];
 
 const SEEDS = 'fifty-seeds.mutation.ts';
@@ -29,7 +29,7 @@ class SeedsLast extends BaseSequencer {
 
 export default defineConfig({
   test: {
-    include: [`test/${moduleName}/**/*.test.ts`, `test/simulator/${SEEDS}`],
+    include: [`test/*/${moduleName}/**/*.test.ts`, `test/tools/simulator/${SEEDS}`],
     exclude: TOO_SLOW,
     // A callback that a mutant loses fails its test soon: no test of a module takes a second.
     testTimeout: 10_000,

@@ -10,7 +10,11 @@
 const LONG_ONLY = 'it is slow, so only `npm run test:long` runs it';
 
 export const EXPECTED_SKIPS = [
-  { file: 'test/keyspace/scripting.system.test.ts', name: 'a running Redis', reason: LONG_ONLY },
+  {
+    file: 'test/logic/redis-commands/scripting.system.test.ts',
+    name: 'a running Redis',
+    reason: LONG_ONLY,
+  },
   { file: 'test/crash/damage.test.ts', name: 'needs an intact identity file', reason: LONG_ONLY },
   { file: 'test/e2e/demo.test.ts', name: 'has four steps', reason: LONG_ONLY },
   { file: 'test/e2e/faults.test.ts', name: 'under load loses nothing', reason: LONG_ONLY },
@@ -18,12 +22,12 @@ export const EXPECTED_SKIPS = [
   { file: 'test/redis-clients/other-languages.test.js', reason: LONG_ONLY },
   { file: 'test/redis-clients/outage.test.js', reason: LONG_ONLY },
   {
-    file: 'test/cluster/init-and-find.system.test.ts',
+    file: 'test/management/cluster/init-and-find.system.test.ts',
     name: 'reports a read-only directory',
     reason: 'CI runs as root, who can write to any directory',
   },
   {
-    file: 'test/cluster/nodes.system.test.ts',
+    file: 'test/management/cluster/nodes.system.test.ts',
     name: 'was killed a moment ago',
     step: 'portable',
     reason: 'only the Linux adapter can see that a process is exiting',

@@ -10,7 +10,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Prng } from '../build/src/core/simulator/base/prng.js';
+import { Prng } from '../build/src/core/tools/simulator/base/prng.js';
 import { underCheckedLoad } from './lab/checked-load.js';
 import { connectTo, readAll } from './lab/cluster-client.js';
 import { createLab, processesOf, socketsOf, withCleanup } from './lab/omnikv.js';

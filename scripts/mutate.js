@@ -5,18 +5,16 @@
  */
 
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
 const [moduleName, ...rest] = process.argv.slice(2);
-if (
-  moduleName === undefined ||
-  !existsSync(`src/core/${moduleName}`) ||
-  !existsSync(`test/${moduleName}`)
-) {
+const isIn = (layer) =>
+  ['src/core', 'test'].every((root) => existsSync(join(root, layer, moduleName)));
+if (moduleName === undefined || !readdirSync('src/core').some(isIn)) {
   process.stderr.write(
-    `usage: npm run mutate -- MODULE, where src/core/MODULE and test/MODULE exist\n`,
+    `usage: npm run mutate -- MODULE, where src/core/LAYER/MODULE and test/LAYER/MODULE exist\n`,
   );
   process.exit(64);
 }

@@ -1,7 +1,7 @@
 /** The client of this checkout, for a cluster directory or an `omnikv://` URL. */
 
-import { connectToCluster } from '../../src/core/cluster/directory/connect-to-cluster.js';
-import { locateCluster } from '../../src/core/cluster/directory/find-cluster.js';
+import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.js';
+import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.js';
 import type { Connect } from '../systems/system.js';
 
 export const connect: Connect = async ({ address, concurrency }) => {

@@ -9,8 +9,8 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { DEFAULT_ELECTION_TICK_TIMEOUT, TICK_MS } from '../../src/core/limits.js';
-import { packagePath } from '../../src/core/package-path.js';
+import { DEFAULT_ELECTION_TICK_TIMEOUT, TICK_MS } from '../../src/core/base/limits.js';
+import { packagePath } from '../../src/core/base/package-path.js';
 import type { Comparison } from '../harness/comparison.js';
 import { BIN } from '../omnikv/omnikv-system.js';
 import { untilReady } from '../processes.js';

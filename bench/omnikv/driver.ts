@@ -5,9 +5,9 @@
  * checkout.
  */
 
-import type { HandleOptions } from '../../src/core/client/index.js';
-import type * as Compat from '../../src/core/compat/client.js';
-import type { Client } from '../../src/core/compat/client-types.js';
+import type { HandleOptions } from '../../src/core/runtime/client/index.js';
+import type * as Compat from '../../src/core/entry-points/compat/client.js';
+import type { Client } from '../../src/core/entry-points/compat/client-types.js';
 import { existsSync } from 'node:fs';
 import type { Connect } from '../systems/system.js';
 import { valueOf } from '../load/values.js';

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 /** Locates an unbundled module in a built checkout. Older commits keep these modules in dist/. */
-export function moduleUrl(checkoutPath: string, path: string): string {
+export function moduleUrl(checkoutPath: string, path: string, olderPath = path): string {
   const folder = existsSync(join(checkoutPath, 'scripts/build')) ? 'build/src' : 'dist';
-  return pathToFileURL(join(checkoutPath, folder, path)).href;
+  const isOlder = !existsSync(join(checkoutPath, folder, path));
+  return pathToFileURL(join(checkoutPath, folder, isOlder ? olderPath : path)).href;
 }

@@ -4,7 +4,7 @@
  * The cluster can also come from another built checkout, whose client is then used too.
  */
 
-import { unixEndpoint, type Endpoints } from '../../src/core/endpoint.js';
+import { unixEndpoint, type Endpoints } from '../../src/core/base/endpoint.js';
 import toml from '@iarna/toml';
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
@@ -67,7 +67,7 @@ export function omnikvOf(name: string, rootPath: string): System {
         return { name: `node ${pid}`, osPid, dataPath: join(directory, `data/node${pid}`) };
       };
       const nodes = (await statusOf(directory, command)).map(nodeOf);
-      const clientUrl = moduleUrl(rootPath, 'core/client/index.js');
+      const clientUrl = moduleUrl(rootPath, 'core/runtime/client/index.js', 'core/client/index.js');
       const { clusterId, sockets } = await nodesOf(directory, nodeCount);
       return {
         address: JSON.stringify({ clientUrl, clusterId, sockets: [...sockets] }),

@@ -7,9 +7,9 @@
 import { execFile } from 'node:child_process';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { startRecording } from '../../src/core/checker/recording.js';
-import { nodeStatus, openHandle, type Client } from '../../src/core/client/index.js';
-import { LegacyHandle } from '../../src/core/compat/client-handle.js';
+import { startRecording } from '../../src/core/tools/checker/recording.js';
+import { nodeStatus, openHandle, type Client } from '../../src/core/runtime/client/index.js';
+import { LegacyHandle } from '../../src/core/entry-points/compat/client-handle.js';
 import { BIN, nodesOf, omnikv } from '../omnikv/omnikv-system.js';
 import {
   CALL_DEADLINE_MS,

@@ -1,4 +1,4 @@
-import { nodeStatus, openHandle } from '../../src/core/client/index.js';
+import { nodeStatus, openHandle } from '../../src/core/runtime/client/index.js';
 import { say } from '../harness/targets.js';
 import { nodesOf, runOmnikv, statusOf } from '../omnikv/omnikv-system.js';
 import { untilReady } from '../processes.js';

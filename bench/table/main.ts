@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 
-import { reasonOf } from '../../src/core/errors.js';
+import { reasonOf } from '../../src/core/base/errors.js';
 import { readArguments } from '../harness/arguments.js';
 import { interruption, runScript } from '../harness/script.js';
 import { ETCD_SERVER } from '../peers/etcd-load.js';

@@ -15,8 +15,8 @@ import { inRoot, sourcesIn } from './files.js';
 /** The public entry points, as in `exports` of package.json. */
 export const LIBRARY = {
   index: 'src/core/index.ts',
-  client: 'src/core/api/index.ts',
-  testing: 'src/core/testing/index.ts',
+  client: 'src/core/entry-points/api/index.ts',
+  testing: 'src/core/entry-points/testing/index.ts',
 };
 
 /** What bin/run.js and oclif load, and the scripts that omnikv starts as a thread or a process. */
@@ -25,9 +25,9 @@ const PROGRAMS = {
   'cli/help': 'src/cli/help.ts',
   'cli/command-not-found': 'src/cli/command-not-found.ts',
   'simulation-worker': 'src/cli/proof/simulation-worker.ts',
-  'redis-gateway': 'src/core/redis/process/main.ts',
+  'redis-gateway': 'src/core/services/redis-gateway/process/main.ts',
   'kill-job': 'src/cli/job/kill-job.ts',
-  reaper: 'src/core/testing/reaper.ts',
+  reaper: 'src/core/entry-points/testing/reaper.ts',
 };
 
 const COMMENTS = { legal: true, annotation: false, jsdoc: false };
@@ -104,7 +104,7 @@ function bundleEsm() {
  */
 function bundleCjs() {
   const library = Object.entries(LIBRARY).map(([name, path]) => [`cjs/${name}`, path]);
-  const node = ['core/server/main.bundle', `src/core/server/main.ts${NODE_COPY}`];
+  const node = ['core/server/main.bundle', `src/core/runtime/server/main.ts${NODE_COPY}`];
   const output = {
     format: 'cjs',
     dir: 'dist',
@@ -148,7 +148,7 @@ function writeBytecode(filename) {
 /** The certificate library registers its types when it is loaded, so its side effects must stay. */
 function bundleIssuer() {
   const output = { format: 'cjs', file: 'dist/issuer.cjs', codeSplitting: false, minify: true };
-  return bundleForNode('src/core/certificates/issuer-main.ts', output, { hasSideEffects: true });
+  return bundleForNode('src/core/io/certificates/issuer-main.ts', output, { hasSideEffects: true });
 }
 
 async function bundlePage() {

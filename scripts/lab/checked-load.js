@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LineFile } from '../../build/src/cli/operations/line-file.js';
-import { startRecording } from '../../build/src/core/checker/recording.js';
-import { realPorts } from '../../build/src/core/client/real-ports.js';
-import { runRecordedLoop } from '../../build/src/core/load/index.js';
+import { startRecording } from '../../build/src/core/tools/checker/recording.js';
+import { realPorts } from '../../build/src/core/runtime/client/real-ports.js';
+import { runRecordedLoop } from '../../build/src/core/tools/load/index.js';
 import { openClient } from './cluster-client.js';
 
 const WORKLOAD = { operation: 'mixed', keyCount: 64, valueSizeBytes: 8, durationMs: Infinity };

@@ -1,9 +1,9 @@
 /** Connects the scripts to the cluster in a directory. */
 
 import { tmpdir } from 'node:os';
-import { findCluster } from '../../build/src/core/cluster/index.js';
-import { openHandle } from '../../build/src/core/client/index.js';
-import { LegacyHandle } from '../../build/src/core/compat/client-handle.js';
+import { findCluster } from '../../build/src/core/management/cluster/index.js';
+import { openHandle } from '../../build/src/core/runtime/client/index.js';
+import { LegacyHandle } from '../../build/src/core/entry-points/compat/client-handle.js';
 
 /** @param {string} directory */
 function clusterOf(directory) {

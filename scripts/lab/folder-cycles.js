@@ -1,8 +1,5 @@
 import { dirname } from 'node:path';
 
-/** The library's entry point imports the modules that in turn use the shared files beside it. */
-const ENTRY_POINT = 'src/core/index.ts';
-
 /**
  * Finds the pairs of folders under src/ that import each other, in dependency-cruiser's list of
  * modules. For each pair it returns the imports of the rarer direction, as the ones to remove.
@@ -10,7 +7,6 @@ const ENTRY_POINT = 'src/core/index.ts';
 export function folderCycles(modules) {
   const importsByFolders = new Map();
   for (const { source, dependencies } of modules) {
-    if (source === ENTRY_POINT) continue;
     for (const { resolved } of dependencies) {
       if (!resolved.startsWith('src/') || dirname(source) === dirname(resolved)) continue;
       const key = `${dirname(source)}\n${dirname(resolved)}`;

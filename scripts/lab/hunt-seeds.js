@@ -12,7 +12,7 @@ import { pathToFileURL } from 'node:url';
 const [mutantPlace, sourcePlace, capText, minutesText, firstSeedText] = process.argv.slice(2);
 
 async function simulatorAt(place) {
-  const file = join(place, 'src/core/simulator/index.js');
+  const file = join(place, 'src/core/tools/simulator/index.js');
   const { simulate } = await import(pathToFileURL(file).href);
   return simulate;
 }

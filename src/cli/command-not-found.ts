@@ -5,8 +5,8 @@
  * of two. It never runs the suggestion.
  */
 
-import { OmnikvError } from '../core/errors.js';
-import { nearest } from '../core/text.js';
+import { OmnikvError } from '../core/base/errors.js';
+import { nearest } from '../core/base/text.js';
 import { OTHER_FLAGS, OTHER_WORDS } from './base/other-words.js';
 import { quoteForMessage } from './terminal/output.js';
 

@@ -6,16 +6,16 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { allPids, typedNames } from '../core/admin/index.js';
-import { scanAll } from '../core/client/scan-pages.js';
+import { allPids, typedNames } from '../core/management/admin/index.js';
+import { scanAll } from '../core/runtime/client/scan-pages.js';
 import {
   connectToCluster,
   chooseCluster,
   locateCluster,
   reach,
   type ReachedCluster,
-} from '../core/cluster/index.js';
-import { packagePath } from '../core/package-path.js';
+} from '../core/management/cluster/index.js';
+import { packagePath } from '../core/base/package-path.js';
 import { splitLine } from './syntax/line-syntax.js';
 import { scanKey } from './terminal/render-value.js';
 import { givenDirectory, givenUrl } from './base/arguments.js';

@@ -7,7 +7,7 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { packagePath } from '../core/package-path.js';
+import { packagePath } from '../core/base/package-path.js';
 
 const PAGE = packagePath('docs/reference/glossary.md');
 

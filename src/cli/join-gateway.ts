@@ -8,9 +8,9 @@ import {
   locateCluster,
   startGateway,
   type JoinReport,
-} from '../core/cluster/index.js';
-import { ClusterLayout } from '../core/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../core/platform/node/node-file-system.js';
+} from '../core/management/cluster/index.js';
+import { ClusterLayout } from '../core/io/config/cluster-layout.js';
+import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.js';
 import { renderGatewayStart, setLocalPort } from './redis-gateway.js';
 import type { JsonObject, Output } from './terminal/output.js';
 

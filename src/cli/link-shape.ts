@@ -1,6 +1,6 @@
 /** Converts the flags of `link` into the faults to inject. */
 
-import type { LinkShape } from '../core/admin/index.js';
+import type { LinkShape } from '../core/management/admin/index.js';
 import { usageError } from './base/to-omnikv-error.js';
 
 export interface LinkShapeFlags {

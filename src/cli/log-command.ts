@@ -5,9 +5,9 @@
  * log may therefore look torn (partly written), and the command prints a note about that.
  */
 
-import type { LocalCluster } from '../core/cluster/index.js';
-import { resolveSelectors } from '../core/admin/index.js';
-import type { FileSystem } from '../core/platform/ports/index.js';
+import type { LocalCluster } from '../core/management/cluster/index.js';
+import { resolveSelectors } from '../core/management/admin/index.js';
+import type { FileSystem } from '../core/io/platform/ports/index.js';
 import { ClusterCommand } from './base/cluster-command.js';
 
 export interface LogTarget {

@@ -1,13 +1,13 @@
 /** The base class of the commands that change the cluster's membership. */
 
-import { changeMembers, resolveSelectors } from '../core/admin/index.js';
+import { changeMembers, resolveSelectors } from '../core/management/admin/index.js';
 import {
   isRemote,
   localProvisioner,
   NO_PROVISIONER,
   type ReachedCluster,
-} from '../core/cluster/index.js';
-import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../core/limits.js';
+} from '../core/management/cluster/index.js';
+import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../core/base/limits.js';
 import { ClusterCommand } from './base/cluster-command.js';
 import { byDefault, durationFlag } from './base/flags.js';
 import { renderMembers } from './views/render-members.js';

@@ -2,7 +2,10 @@
 
 import { relative } from 'node:path';
 
-import { describeGateway, type GatewayOverview } from '../core/admin/status/gateway-overview.js';
+import {
+  describeGateway,
+  type GatewayOverview,
+} from '../core/management/admin/status/gateway-overview.js';
 import {
   configuredSettings,
   configureLocalPort,
@@ -20,10 +23,10 @@ import {
   type GatewayStopOutcome,
   type LevelOutcome,
   type StartedGateway,
-} from '../core/cluster/index.js';
-import { OmnikvError } from '../core/errors.js';
-import { workingDirectory } from '../core/platform/surroundings.js';
-import { printable, shellQuote } from '../core/text.js';
+} from '../core/management/cluster/index.js';
+import { OmnikvError } from '../core/base/errors.js';
+import { workingDirectory } from '../core/io/platform/surroundings.js';
+import { printable, shellQuote } from '../core/base/text.js';
 import type { JsonObject, Output } from './terminal/output.js';
 
 /** The argument NODES, in which the word `redis` names the gateway. */

@@ -9,10 +9,10 @@
  * parser.
  */
 
-import { openHandle } from '../core/client/index.js';
-import { addressBookOf } from '../core/cluster/directory/cluster-addresses.js';
-import { chooseCluster, locateCluster } from '../core/cluster/directory/find-cluster.js';
-import { EXIT, OmnikvError, UnknownOutcomeError } from '../core/errors.js';
+import { openHandle } from '../core/runtime/client/index.js';
+import { addressBookOf } from '../core/management/cluster/directory/cluster-addresses.js';
+import { chooseCluster, locateCluster } from '../core/management/cluster/directory/find-cluster.js';
+import { EXIT, OmnikvError, UnknownOutcomeError } from '../core/base/errors.js';
 import { AnsweredError } from './terminal/answered-error.js';
 import { givenDirectory } from './base/arguments.js';
 import { commandBegins, endProcess, watchStreams } from './terminal/end-process.js';

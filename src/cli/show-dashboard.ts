@@ -5,13 +5,13 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { findMembers } from '../core/admin/index.js';
-import type { ReachedCluster } from '../core/cluster/index.js';
-import { commandLine } from '../core/text.js';
+import { findMembers } from '../core/management/admin/index.js';
+import type { ReachedCluster } from '../core/management/cluster/index.js';
+import { commandLine } from '../core/base/text.js';
 import type { Interruption } from './terminal/interruption.js';
 import type { JsonObject, Output } from './terminal/output.js';
 import { openPastEvents } from './views/read-past-events.js';
-import { browserOpeners } from '../core/platform/system.js';
+import { browserOpeners } from '../core/io/platform/system.js';
 
 /**
  * A program that opens a URL, such as xdg-open, exits at once, or becomes the browser and keeps
@@ -39,7 +39,7 @@ export interface ShowOptions {
 export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
   const { cluster, root, output, isDemo } = options;
   const { signal } = options.interruption;
-  const { Dashboard } = await import('../core/dashboard/index.js');
+  const { Dashboard } = await import('../core/services/dashboard/index.js');
   await findMembers(cluster);
   const dashboard = await Dashboard.open({
     cluster,

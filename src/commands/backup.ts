@@ -8,10 +8,10 @@ import { snapshotTimeoutFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { parseRetention } from '../cli/base/units.js';
 import { renderArchiveEvent } from '../cli/views/render-archive.js';
-import { followCluster } from '../core/archive/index.js';
-import { reportBackup, takeBackup } from '../core/backup/index.js';
-import { isStandardOutput } from '../core/files/index.js';
-import { workingDirectory } from '../core/platform/surroundings.js';
+import { followCluster } from '../core/tools/archive/index.js';
+import { reportBackup, takeBackup } from '../core/tools/backup/index.js';
+import { isStandardOutput } from '../core/tools/files/index.js';
+import { workingDirectory } from '../core/io/platform/surroundings.js';
 
 const DEFAULT_KEEP = '7d';
 

@@ -1,6 +1,6 @@
 import { string } from '@oclif/core/args';
 import { BatchCommand, batchFlags } from '../cli/operations/batch-command.js';
-import { Input } from '../core/files/index.js';
+import { Input } from '../core/tools/files/index.js';
 
 export default class Batch extends BatchCommand {
   static override summary = 'Run many operations, one per line, with results in JSON.';

@@ -8,18 +8,18 @@ import { custom, option, string } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { byDefault, countFlag, durationFlag, parseCount, timeoutFlag } from '../cli/base/flags.js';
-import { isStandardOutput } from '../core/files/index.js';
+import { isStandardOutput } from '../core/tools/files/index.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { LineFile } from '../cli/operations/line-file.js';
 import { renderTable } from '../cli/terminal/output.js';
-import { shellQuote } from '../core/text.js';
+import { shellQuote } from '../core/base/text.js';
 import { withNextStep } from '../cli/base/unavailable-error.js';
-import { connectToCluster, type ClusterLocation } from '../core/cluster/index.js';
-import type { LoadOperation, LoadReport } from '../core/load/index.js';
-import { DEFAULT_SESSION_LIMIT, MAX_VALUE_BYTES } from '../core/limits.js';
-import { nodeClock } from '../core/platform/node/node-clock.js';
-import { nodeRandom } from '../core/platform/node/node-random.js';
-import { nodeScheduler } from '../core/platform/node/node-scheduler.js';
+import { connectToCluster, type ClusterLocation } from '../core/management/cluster/index.js';
+import type { LoadOperation, LoadReport } from '../core/tools/load/index.js';
+import { DEFAULT_SESSION_LIMIT, MAX_VALUE_BYTES } from '../core/base/limits.js';
+import { nodeClock } from '../core/io/platform/node/node-clock.js';
+import { nodeRandom } from '../core/io/platform/node/node-random.js';
+import { nodeScheduler } from '../core/io/platform/node/node-scheduler.js';
 
 const OPERATIONS = ['put', 'get', 'incr', 'mixed'] as const satisfies readonly LoadOperation[];
 const MAX_KEYS = 10_000_000;
@@ -104,8 +104,8 @@ export default class Bench extends ClusterCommand {
 
   async #measure(cluster: ClusterLocation, flags: BenchFlags): Promise<LoadReport> {
     const [{ startRecording }, { runClosedLoop, runRecordedLoop }] = await Promise.all([
-      import('../core/checker/recording.js'),
-      import('../core/load/index.js'),
+      import('../core/tools/checker/recording.js'),
+      import('../core/tools/load/index.js'),
     ]);
     if (flags.record === '-' && this.output.isJson) {
       throw usageError('bench', '--record - and --json both need standard output');

@@ -22,7 +22,7 @@ import {
   DEFAULT_CHAOS_MIX,
   parseChaosKinds,
   runChaos,
-} from '../core/cluster/index.js';
+} from '../core/management/cluster/index.js';
 
 export default class Chaos extends ClusterCommand {
   static override summary = 'Kill and pause nodes of the running cluster for a while.';

@@ -24,7 +24,7 @@ export default class Check extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Check);
-    const { checkHistory } = await import('../core/checker/index.js');
+    const { checkHistory } = await import('../core/tools/checker/index.js');
     const { entries, isLastLineCut } = await readHistory(args.file);
     if (isLastLineCut) this.output.note('the last line is cut off and left out');
     // The search blocks the event loop, so Ctrl-C needs its default action to stop it.

@@ -7,7 +7,7 @@
 import { readFileSync } from 'node:fs';
 import { string } from '@oclif/core/args';
 import { BaseCommand } from '../cli/base/base-command.js';
-import { packagePath } from '../core/package-path.js';
+import { packagePath } from '../core/base/package-path.js';
 
 const INSTALL = {
   bash: "echo 'source <(omnikv completion bash)' >> ~/.bashrc",

@@ -1,11 +1,15 @@
 import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.js';
 import { readNodeConfig } from '../cli/base/node-config-file.js';
 import { renderTable, toJson, type JsonObject } from '../cli/terminal/output.js';
-import { validateCluster, type Cluster, type ConfigReport } from '../core/cluster/index.js';
-import { resolveSelectors } from '../core/admin/index.js';
-import type { NodeConfig } from '../core/config/node-config.js';
-import { formatEndpoint, tcpEndpoint } from '../core/endpoint.js';
-import { OmnikvError } from '../core/errors.js';
+import {
+  validateCluster,
+  type Cluster,
+  type ConfigReport,
+} from '../core/management/cluster/index.js';
+import { resolveSelectors } from '../core/management/admin/index.js';
+import type { NodeConfig } from '../core/io/config/node-config.js';
+import { formatEndpoint, tcpEndpoint } from '../core/base/endpoint.js';
+import { OmnikvError } from '../core/base/errors.js';
 
 export default class Config extends ClusterCommand {
   static override readonly effect = 'reads';

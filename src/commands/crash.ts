@@ -3,8 +3,8 @@
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
 import { timeoutFlag } from '../cli/base/flags.js';
 import { renderStop } from '../cli/views/render-report.js';
-import { crashNodes } from '../core/cluster/index.js';
-import { resolveSelectors } from '../core/admin/index.js';
+import { crashNodes } from '../core/management/cluster/index.js';
+import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Crash extends ClusterCommand {
   static override summary = 'Kill nodes at once (SIGKILL); recover brings them back.';

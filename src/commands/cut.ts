@@ -2,7 +2,7 @@ import { boolean } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { faultDurationFlag, linksArgument, resetFlag } from '../cli/link-flags.js';
 import { renderBrokenLinks } from '../cli/views/render-links.js';
-import { breakLinks, resolveLinks } from '../core/admin/index.js';
+import { breakLinks, resolveLinks } from '../core/management/admin/index.js';
 
 export default class Cut extends ClusterCommand {
   static override summary = 'Cut links between nodes; heal brings them back.';

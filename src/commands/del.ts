@@ -4,8 +4,8 @@ import { nullFlag } from '../cli/base/flags.js';
 import { argument, toFlag } from '../cli/syntax/fields.js';
 import { CONDITION_FLAGS } from '../cli/verbs/write-verb.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import type { Client } from '../core/client/index.js';
-import { MAX_KEYS_PER_DELETE } from '../core/limits.js';
+import type { Client } from '../core/runtime/client/index.js';
+import { MAX_KEYS_PER_DELETE } from '../core/base/limits.js';
 import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
 import { conditionNeedsOneKey, DEL } from '../cli/verbs/writes.js';
 

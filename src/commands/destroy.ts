@@ -7,9 +7,13 @@ import { resolve } from 'node:path';
 
 import { boolean } from '@oclif/core/flags';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
-import { destroyCluster, finishDestroy, type DestroyReport } from '../core/cluster/index.js';
-import { OmnikvError } from '../core/errors.js';
-import { workingDirectory } from '../core/platform/surroundings.js';
+import {
+  destroyCluster,
+  finishDestroy,
+  type DestroyReport,
+} from '../core/management/cluster/index.js';
+import { OmnikvError } from '../core/base/errors.js';
+import { workingDirectory } from '../core/io/platform/surroundings.js';
 
 export default class Destroy extends ClusterCommand {
   static override summary = 'Stop the cluster and remove it with all its data.';

@@ -10,8 +10,13 @@ import {
   renderDiskFaultList,
   renderHealedDisks,
 } from '../cli/views/render-disks.js';
-import { breakDisks, diskFaultsOf, healDisks, resolveSelectors } from '../core/admin/index.js';
-import type { DiskFault } from '../core/wire/disk-fault.js';
+import {
+  breakDisks,
+  diskFaultsOf,
+  healDisks,
+  resolveSelectors,
+} from '../core/management/admin/index.js';
+import type { DiskFault } from '../core/logic/wire/disk-fault.js';
 
 const ACTIONS = ['delay', 'stall', 'heal'] as const;
 

@@ -10,8 +10,8 @@ import { renderTable } from '../cli/terminal/output.js';
 import type { JsonObject } from '../cli/terminal/output.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { renderKeyChanges, renderRanges } from '../cli/views/render-archive.js';
-import { isArchive, openCatalog } from '../core/archive/index.js';
-import { OmnikvError } from '../core/errors.js';
+import { isArchive, openCatalog } from '../core/tools/archive/index.js';
+import { OmnikvError } from '../core/base/errors.js';
 
 const SELECTOR = /^(?:[\d,]+|all|leader|followers|random|minority|down)$/;
 
@@ -68,7 +68,7 @@ export default class Entries extends LogCommand {
     }
     const cluster = this.findCluster(flags);
     const [{ inspectLog }, { gatherLog }] = await Promise.all([
-      import('../core/storage/index.js'),
+      import('../core/io/storage/index.js'),
       import('../cli/views/log-contents.js'),
     ]);
     const nodes: JsonObject[] = [];

@@ -1,13 +1,13 @@
 import { string } from '@oclif/core/args';
 import { BaseCommand } from '../cli/base/base-command.js';
-import { nearest } from '../core/text.js';
+import { nearest } from '../core/base/text.js';
 import { findEntry, readGlossary, toLookupKey } from '../cli/glossary.js';
 import type { GlossaryEntry } from '../cli/glossary.js';
 import { quoteForMessage, renderTable } from '../cli/terminal/output.js';
 import { SCREEN_WIDTH, wrapText } from '../cli/terminal/wrap-text.js';
-import { ERROR_IDS, OmnikvError, describeError, isErrorId } from '../core/errors.js';
-import { fitSuggestions, fitText, type Supervision } from '../core/supervision.js';
-import type { ErrorId } from '../core/errors.js';
+import { ERROR_IDS, OmnikvError, describeError, isErrorId } from '../core/base/errors.js';
+import { fitSuggestions, fitText, type Supervision } from '../core/base/supervision.js';
+import type { ErrorId } from '../core/base/errors.js';
 
 const PREFIX = 'OMNIKV_';
 const MORE = [

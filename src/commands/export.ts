@@ -9,14 +9,19 @@ import { usageError } from '../cli/base/to-omnikv-error.js';
 import { counted } from '../cli/terminal/counted.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
 import { noteMoment } from '../cli/views/render-archive.js';
-import { archiveSource, backupOf, openCatalog } from '../core/archive/index.js';
-import { openBackup, openNewSnapshot, sortRecords } from '../core/backup/index.js';
-import { errorIdOf, OmnikvError } from '../core/errors.js';
-import { isStandardOutput, writeOutput } from '../core/files/index.js';
-import { EXPORT_FORMATS, writePieces, writeRdb, writeRecords } from '../core/formats/index.js';
-import { LISTPACK_FORMS, type ListpackForm } from '../core/rdb/index.js';
-import { printable } from '../core/text.js';
-import { describeKey, type KeyPiece } from '../core/transfer/index.js';
+import { archiveSource, backupOf, openCatalog } from '../core/tools/archive/index.js';
+import { openBackup, openNewSnapshot, sortRecords } from '../core/tools/backup/index.js';
+import { errorIdOf, OmnikvError } from '../core/base/errors.js';
+import { isStandardOutput, writeOutput } from '../core/tools/files/index.js';
+import {
+  EXPORT_FORMATS,
+  writePieces,
+  writeRdb,
+  writeRecords,
+} from '../core/tools/formats/index.js';
+import { LISTPACK_FORMS, type ListpackForm } from '../core/logic/rdb/index.js';
+import { printable } from '../core/base/text.js';
+import { describeKey, type KeyPiece } from '../core/tools/redis-transfer/index.js';
 
 const FORMATS = [...EXPORT_FORMATS, 'rdb'] as const;
 

@@ -1,7 +1,7 @@
 import { writeAnswer } from '../cli/operations/operation-outcome.js';
 import type { StoreFlags } from '../cli/operations/store-command.js';
-import type { VersionedValue } from '../core/client/index.js';
-import { collectStatus } from '../core/admin/index.js';
+import type { VersionedValue } from '../core/runtime/client/index.js';
+import { collectStatus } from '../core/management/admin/index.js';
 import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
 import { GET, metaAnswer } from '../cli/verbs/get.js';
 

@@ -3,7 +3,7 @@
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { linksArgument } from '../cli/link-flags.js';
 import { renderHealed } from '../cli/views/render-links.js';
-import { healAll, healLinks, resolveLinks } from '../core/admin/index.js';
+import { healAll, healLinks, resolveLinks } from '../core/management/admin/index.js';
 
 export default class Heal extends ClusterCommand {
   static override summary = 'Heal all links and disks, or only the named links.';

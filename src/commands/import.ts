@@ -21,16 +21,16 @@ import { runOperation } from '../cli/operations/operation-outcome.js';
 import { openServerSource } from '../cli/operations/redis-server-source.js';
 import { counted } from '../cli/terminal/counted.js';
 import { progressBar } from '../cli/terminal/progress-bar.js';
-import type { Client } from '../core/client/index.js';
-import { bytesOfText } from '../core/codec/byte-string.js';
-import { OmnikvError } from '../core/errors.js';
+import type { Client } from '../core/runtime/client/index.js';
+import { bytesOfText } from '../core/base/codec/byte-string.js';
+import { OmnikvError } from '../core/base/errors.js';
 import {
   Input,
   kindOfInput,
   nameOfInput,
   openSeekable,
   rejectOtherKind,
-} from '../core/files/index.js';
+} from '../core/tools/files/index.js';
 import {
   detectFormat,
   IMPORT_FORMATS,
@@ -38,9 +38,14 @@ import {
   QUOTINGS,
   stageImport,
   type StagedImport,
-} from '../core/formats/index.js';
-import { printable } from '../core/text.js';
-import { isUrl, KeyWriter, RdbSource, type ImportSource } from '../core/transfer/index.js';
+} from '../core/tools/formats/index.js';
+import { printable } from '../core/base/text.js';
+import {
+  isUrl,
+  KeyWriter,
+  RdbSource,
+  type ImportSource,
+} from '../core/tools/redis-transfer/index.js';
 
 const PROGRESS_MS = 100;
 const REPEAT = 'Run the same import again: storing a key twice does no harm.';

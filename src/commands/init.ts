@@ -12,11 +12,11 @@ import {
   DEFAULT_INIT_NODES,
   initCluster,
   loopbackWarning,
-} from '../core/cluster/index.js';
-import { withPortOffset } from '../core/config/network-config.js';
-import { formatEndpoint } from '../core/endpoint.js';
-import { MAX_INIT_NODES } from '../core/limits.js';
-import { workingDirectory } from '../core/platform/surroundings.js';
+} from '../core/management/cluster/index.js';
+import { withPortOffset } from '../core/io/config/network-config.js';
+import { formatEndpoint } from '../core/base/endpoint.js';
+import { MAX_INIT_NODES } from '../core/base/limits.js';
+import { workingDirectory } from '../core/io/platform/surroundings.js';
 
 export default class Init extends BaseCommand {
   static override summary = 'Create a cluster in this directory, or in --dir.';

@@ -4,12 +4,12 @@ import { byDefault, durationFlag, indexFlag, timeoutFlag } from '../cli/base/fla
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
 import type { DirectoryFlags } from '../cli/base/cluster-command.js';
-import { addressBookOf, type ReachedCluster } from '../core/cluster/index.js';
+import { addressBookOf, type ReachedCluster } from '../core/management/cluster/index.js';
 import { renderInvitation } from '../cli/views/render-access.js';
-import { createInvitation } from '../core/admin/index.js';
-import { CLIENT_ROLES } from '../core/identity.js';
-import type { Offer } from '../core/kv/model/access.js';
-import { DEFAULT_INVITATION_MS, MAX_PID } from '../core/limits.js';
+import { createInvitation } from '../core/management/admin/index.js';
+import { CLIENT_ROLES } from '../core/base/identity.js';
+import type { Offer } from '../core/logic/kv/model/access.js';
+import { DEFAULT_INVITATION_MS, MAX_PID } from '../core/base/limits.js';
 
 export default class Invite extends StoreCommand {
   static override summary = 'Invite a node or a client on another host.';

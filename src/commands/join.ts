@@ -10,10 +10,10 @@ import { usageError } from '../cli/base/to-omnikv-error.js';
 import { readInput } from '../cli/operations/read-input.js';
 import { planGateway, setUpGateway } from '../cli/join-gateway.js';
 import { renderJoin } from '../cli/views/render-access.js';
-import { joinCluster, loopbackWarning } from '../core/cluster/index.js';
-import { MAX_PORT } from '../core/endpoint.js';
-import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/limits.js';
-import { workingDirectory } from '../core/platform/surroundings.js';
+import { joinCluster, loopbackWarning } from '../core/management/cluster/index.js';
+import { MAX_PORT } from '../core/base/endpoint.js';
+import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/base/limits.js';
+import { workingDirectory } from '../core/io/platform/surroundings.js';
 
 export default class Join extends BaseCommand {
   static override summary = 'Redeem an invitation on this host.';

@@ -4,7 +4,7 @@ import { byteRateFlag, faultDurationFlag, linksArgument, percentFlag } from '../
 import { renderBrokenLinks, renderFaultList } from '../cli/views/render-links.js';
 import { shapeOf } from '../cli/link-shape.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { breakLinks, linkFaultsOf, resolveLinks } from '../core/admin/index.js';
+import { breakLinks, linkFaultsOf, resolveLinks } from '../core/management/admin/index.js';
 
 export default class Link extends ClusterCommand {
   static override summary = 'Make links slow and lossy; without links, list all faults.';

@@ -10,9 +10,9 @@ import {
   type LogLine,
 } from '../cli/views/render-log-line.js';
 import { loggerFileOf } from '../cli/base/node-config-file.js';
-import { EXIT } from '../core/errors.js';
+import { EXIT } from '../core/base/errors.js';
 import { chooseProcesses } from '../cli/redis-gateway.js';
-import { resolveSelectors } from '../core/admin/index.js';
+import { resolveSelectors } from '../core/management/admin/index.js';
 
 const DEFAULT_LINE_COUNT = 50;
 const FOLLOW_MS = 200;

@@ -1,8 +1,8 @@
 import { string } from '@oclif/core/args';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { timeoutFlag } from '../cli/base/flags.js';
-import { resolveSelectors } from '../core/admin/index.js';
-import { OmnikvError } from '../core/errors.js';
+import { resolveSelectors } from '../core/management/admin/index.js';
+import { OmnikvError } from '../core/base/errors.js';
 
 export default class Metrics extends ClusterCommand {
   static override readonly effect = 'reads';

@@ -8,8 +8,13 @@
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
 import { durationFlag } from '../cli/base/flags.js';
 import { renderPause, renderResume } from '../cli/views/render-report.js';
-import { pauseNodes, resumeNodes, type Cluster, type ResumeReport } from '../core/cluster/index.js';
-import { resolveSelectors } from '../core/admin/index.js';
+import {
+  pauseNodes,
+  resumeNodes,
+  type Cluster,
+  type ResumeReport,
+} from '../core/management/cluster/index.js';
+import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Pause extends ClusterCommand {
   static override summary = 'Freeze nodes (SIGSTOP); resume lets them run again.';

@@ -1,7 +1,7 @@
 import { string } from '@oclif/core/flags';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { checked, decodeText } from '../cli/base/value-argument.js';
-import type { Value } from '../core/client/index.js';
+import type { Value } from '../core/runtime/client/index.js';
 import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
 import { PUT } from '../cli/verbs/writes.js';
 

@@ -1,8 +1,8 @@
 import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { notePaused, renderRecover } from '../cli/views/render-report.js';
-import { recoverNodes } from '../core/cluster/index.js';
-import { resolveSelectors } from '../core/admin/index.js';
+import { recoverNodes } from '../core/management/cluster/index.js';
+import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Recover extends ClusterCommand {
   static override summary = 'Start nodes that are down, and wait until they catch up.';

@@ -5,9 +5,9 @@ import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { portFlag } from '../cli/base/flags.js';
 import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
 import { describeAddress } from '../cli/redis-gateway.js';
-import type { GatewayAddress } from '../core/cluster/index.js';
-import { workingDirectory } from '../core/platform/surroundings.js';
-import { runGateway } from '../core/redis/index.js';
+import type { GatewayAddress } from '../core/management/cluster/index.js';
+import { workingDirectory } from '../core/io/platform/surroundings.js';
+import { runGateway } from '../core/services/redis-gateway/index.js';
 
 export default class Redis extends ClusterCommand {
   static override summary = 'Serve Redis clients in the foreground.';

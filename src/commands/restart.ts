@@ -3,9 +3,9 @@ import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-co
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { renderStart } from '../cli/views/render-report.js';
-import { checkRestart, restartNodes } from '../core/cluster/index.js';
+import { checkRestart, restartNodes } from '../core/management/cluster/index.js';
 import { chooseProcesses, renderGatewayStart, restartChosenGateway } from '../cli/redis-gateway.js';
-import { resolveSelectors } from '../core/admin/index.js';
+import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Restart extends ClusterCommand {
   static override summary = 'Restart nodes, which reloads their configuration.';

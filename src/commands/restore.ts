@@ -14,19 +14,24 @@ import { noteAgeing } from '../cli/views/render-ageing.js';
 import { noteMoment } from '../cli/views/render-archive.js';
 import { renderRestoredAccess, type RestoredAccess } from '../cli/views/render-restored-access.js';
 import type { JsonObject } from '../cli/terminal/output.js';
-import { archiveSource, latestUsers, openCatalog, type Moment } from '../core/archive/index.js';
+import {
+  archiveSource,
+  latestUsers,
+  openCatalog,
+  type Moment,
+} from '../core/tools/archive/index.js';
 import {
   backupSource,
   nodeSource,
   readSavedAuthority,
   restoreCluster,
   usersOf,
-} from '../core/backup/index.js';
-import type { NodeSource, RestoreReport } from '../core/backup/index.js';
-import { DEFAULT_INIT_NODES } from '../core/cluster/index.js';
-import { ClusterLayout } from '../core/config/cluster-layout.js';
-import { nodeFileSystem } from '../core/platform/node/node-file-system.js';
-import { workingDirectory } from '../core/platform/surroundings.js';
+} from '../core/tools/backup/index.js';
+import type { NodeSource, RestoreReport } from '../core/tools/backup/index.js';
+import { DEFAULT_INIT_NODES } from '../core/management/cluster/index.js';
+import { ClusterLayout } from '../core/io/config/cluster-layout.js';
+import { nodeFileSystem } from '../core/io/platform/node/node-file-system.js';
+import { workingDirectory } from '../core/io/platform/surroundings.js';
 
 export default class Restore extends BaseCommand {
   static override summary = 'Create a new cluster from a backup or an archive.';

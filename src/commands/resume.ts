@@ -4,8 +4,8 @@
 
 import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
 import { renderResume } from '../cli/views/render-report.js';
-import { resumeNodes } from '../core/cluster/index.js';
-import { resolveSelectors } from '../core/admin/index.js';
+import { resumeNodes } from '../core/management/cluster/index.js';
+import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Resume extends ClusterCommand {
   static override summary = 'Let paused nodes run again, all unless some are named.';

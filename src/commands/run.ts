@@ -8,22 +8,27 @@ import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.
 import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { readInput } from '../cli/operations/read-input.js';
-import { findCluster, foundOrJoin, removeGroupAccess, runHere } from '../core/cluster/index.js';
-import { requireHttpAddress } from '../core/config/http-address.js';
-import { parseNetwork } from '../core/config/network-config.js';
-import { formatEndpoint } from '../core/endpoint.js';
-import { EXIT } from '../core/errors.js';
+import {
+  findCluster,
+  foundOrJoin,
+  removeGroupAccess,
+  runHere,
+} from '../core/management/cluster/index.js';
+import { requireHttpAddress } from '../core/io/config/http-address.js';
+import { parseNetwork } from '../core/io/config/network-config.js';
+import { formatEndpoint } from '../core/base/endpoint.js';
+import { EXIT } from '../core/base/errors.js';
 import {
   defaultListen,
   findOwnEntry,
   keyOfToken,
   parseMemberList,
-} from '../core/founding/index.js';
-import { MAX_PID } from '../core/limits.js';
-import { streamLogger } from '../core/platform/node/file-logger.js';
-import type { Logger } from '../core/platform/ports/index.js';
-import { detectSupervision } from '../core/platform/supervisor.js';
-import { workingDirectory } from '../core/platform/surroundings.js';
+} from '../core/io/founding/index.js';
+import { MAX_PID } from '../core/base/limits.js';
+import { streamLogger } from '../core/io/platform/node/file-logger.js';
+import type { Logger } from '../core/io/platform/ports/index.js';
+import { detectSupervision } from '../core/io/platform/supervisor.js';
+import { workingDirectory } from '../core/io/platform/surroundings.js';
 
 export default class Run extends ClusterCommand {
   static override summary = 'Run one node in the foreground, for systemd or a container.';

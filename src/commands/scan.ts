@@ -1,8 +1,8 @@
 import { nullFlag } from '../cli/base/flags.js';
 import { quoteForMessage } from '../cli/terminal/output.js';
 import { itemToJson, scanKey, scanLine } from '../cli/terminal/render-value.js';
-import { scanPages } from '../core/client/index.js';
-import { commandLine } from '../core/text.js';
+import { scanPages } from '../core/runtime/client/index.js';
+import { commandLine } from '../core/base/text.js';
 import type { ScanRequest } from '../cli/syntax/verb.js';
 import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
 import { SCAN } from '../cli/verbs/scan.js';

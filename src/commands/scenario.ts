@@ -7,7 +7,7 @@ import { string } from '@oclif/core/args';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { faultDurationFlag, resetFlag } from '../cli/link-flags.js';
 import { renderScenario } from '../cli/views/render-links.js';
-import { runScenario } from '../core/admin/index.js';
+import { runScenario } from '../core/management/admin/index.js';
 
 export default class Scenario extends ClusterCommand {
   static override summary = 'Apply a named partial partition to the running cluster.';

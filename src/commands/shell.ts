@@ -15,7 +15,7 @@ import { MAX_HISTORY_LINES, ShellHistory, historyPath } from '../cli/operations/
 import { ShellRun } from '../cli/operations/shell-run.js';
 import { StoreCommand, type StoreFlags } from '../cli/operations/store-command.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { OmnikvError } from '../core/errors.js';
+import { OmnikvError } from '../core/base/errors.js';
 
 const PROMPT = 'omnikv> ';
 

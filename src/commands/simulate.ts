@@ -18,7 +18,7 @@ import {
 import { drawSeed, formatSeed, seedFlag } from '../cli/proof/seeds.js';
 import { describeViolation, SimulationTally } from '../cli/proof/simulation-tally.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { OmnikvError } from '../core/errors.js';
+import { OmnikvError } from '../core/base/errors.js';
 
 const MAX_NODES = 7;
 const MAX_SEEDS = 100_000_000;
@@ -59,7 +59,7 @@ export default class Simulate extends BaseCommand {
   }
 
   async #runOne(flags: SimulateFlags): Promise<void> {
-    const { LEGEND, simulate } = await import('../core/simulator/index.js');
+    const { LEGEND, simulate } = await import('../core/tools/simulator/index.js');
     const seed = flags.seed ?? drawSeed();
     // The run blocks the event loop, so Ctrl-C needs its default action to stop it.
     process.removeAllListeners('SIGINT');
@@ -82,7 +82,7 @@ export default class Simulate extends BaseCommand {
 
   async #runMany(flags: SimulateFlags, seedCount: number): Promise<void> {
     const [{ MARKS }, { runSeeds }] = await Promise.all([
-      import('../core/simulator/index.js'),
+      import('../core/tools/simulator/index.js'),
       import('../cli/proof/simulation-pool.js'),
     ]);
     const tally = new SimulationTally(MARKS);

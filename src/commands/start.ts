@@ -8,9 +8,9 @@ import {
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { renderStart } from '../cli/views/render-report.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { MAX_PORT } from '../core/endpoint.js';
-import { OmnikvError } from '../core/errors.js';
-import { workingDirectory } from '../core/platform/surroundings.js';
+import { MAX_PORT } from '../core/base/endpoint.js';
+import { OmnikvError } from '../core/base/errors.js';
+import { workingDirectory } from '../core/io/platform/surroundings.js';
 import {
   initIfEmpty,
   rejoinIfPassedOver,
@@ -19,14 +19,14 @@ import {
   stopGateway,
   type Cluster,
   type StartedGateway,
-} from '../core/cluster/index.js';
+} from '../core/management/cluster/index.js';
 import {
   chooseProcesses,
   prepareLocalPort,
   renderGatewayStart,
   startChosenGateway,
 } from '../cli/redis-gateway.js';
-import { resolveSelectors } from '../core/admin/index.js';
+import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Start extends ClusterCommand {
   static override summary = 'Start the nodes that are down; wait until a leader serves.';

@@ -18,9 +18,9 @@ import {
   statusNotes,
   usageLines,
 } from '../cli/views/render-status.js';
-import { collectOverview, statusToJson } from '../core/admin/index.js';
+import { collectOverview, statusToJson } from '../core/management/admin/index.js';
 import { renderGatewayStatus } from '../cli/redis-gateway.js';
-import { dataDirectoryOf } from '../core/cluster/index.js';
+import { dataDirectoryOf } from '../core/management/cluster/index.js';
 
 export default class Status extends ClusterCommand {
   static override readonly effect = 'reads';

@@ -3,11 +3,11 @@
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { renderStop } from '../cli/views/render-report.js';
-import { stopNodes } from '../core/cluster/index.js';
-import { allPids } from '../core/admin/index.js';
-import { SHUTDOWN_GRACE_MS } from '../core/limits.js';
+import { stopNodes } from '../core/management/cluster/index.js';
+import { allPids } from '../core/management/admin/index.js';
+import { SHUTDOWN_GRACE_MS } from '../core/base/limits.js';
 import { chooseProcesses, renderGatewayStop, stopChosenGateway } from '../cli/redis-gateway.js';
-import { resolveSelectors } from '../core/admin/index.js';
+import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Stop extends ClusterCommand {
   static override summary = 'Stop nodes, all of them unless some are named.';

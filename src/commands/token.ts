@@ -1,5 +1,5 @@
 import { BaseCommand } from '../cli/base/base-command.js';
-import { createToken } from '../core/founding/index.js';
+import { createToken } from '../core/io/founding/index.js';
 
 export default class Token extends BaseCommand {
   static override readonly effect = 'reads';

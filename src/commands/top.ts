@@ -4,7 +4,7 @@ import { durationFlag } from '../cli/base/flags.js';
 import { openPastEvents } from '../cli/views/read-past-events.js';
 import { StatusWatch } from '../cli/views/status-watch.js';
 import { TopRun } from '../cli/views/top-run.js';
-import { findMembers, watchCluster } from '../core/admin/index.js';
+import { findMembers, watchCluster } from '../core/management/admin/index.js';
 
 const DEFAULT_INTERVAL_MS = 500;
 

@@ -4,8 +4,8 @@ import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/ver
 import { argument } from '../cli/syntax/fields.js';
 import type { Word } from '../cli/syntax/line-syntax.js';
 import { TRANSACTION } from '../cli/verbs/transaction.js';
-import { OmnikvError } from '../core/errors.js';
-import { formatBytes } from '../core/text.js';
+import { OmnikvError } from '../core/base/errors.js';
+import { formatBytes } from '../core/base/text.js';
 
 export default class Transaction extends VerbCommand {
   static override summary = 'Run several statements together or not at all (alias: txn).';

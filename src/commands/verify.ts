@@ -13,8 +13,8 @@ import { LogCommand, type LogTarget } from '../cli/log-command.js';
 import type { JsonObject } from '../cli/terminal/output.js';
 import { renderVerify, verifyError, verifyToJson } from '../cli/views/render-verify.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { verifyCluster } from '../core/admin/index.js';
-import { OmnikvError } from '../core/errors.js';
+import { verifyCluster } from '../core/management/admin/index.js';
+import { OmnikvError } from '../core/base/errors.js';
 
 export default class Verify extends LogCommand {
   static override readonly effect = 'reads';
@@ -66,7 +66,7 @@ export default class Verify extends LogCommand {
   }
 
   async #verifyLog(target: LogTarget): Promise<{ answer: JsonObject; error?: OmnikvError }> {
-    const { verifyFiles } = await import('../core/backup/index.js');
+    const { verifyFiles } = await import('../core/tools/backup/index.js');
     const { pid, isRunning } = target;
     try {
       const found = verifyFiles(target.files);

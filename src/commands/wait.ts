@@ -7,7 +7,7 @@ import {
   collectOverview,
   parseWaitCondition,
   waitFor,
-} from '../core/admin/index.js';
+} from '../core/management/admin/index.js';
 
 export default class Wait extends ClusterCommand {
   static override readonly effect = 'reads';

@@ -4,7 +4,7 @@ import { durationFlag, indexFlag, timeoutFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
 import { printChanges, selectorOf } from '../cli/operations/print-changes.js';
-import { EXIT } from '../core/errors.js';
+import { EXIT } from '../core/base/errors.js';
 
 export default class Watch extends StoreCommand {
   static override readonly effect = 'reads';

@@ -17,9 +17,9 @@ import {
   refusedWrites,
   withFailureRemedies,
   type ClusterExplanation,
-} from '../core/admin/index.js';
-import { dataDirectoryOf } from '../core/cluster/index.js';
-import { OmnikvError } from '../core/errors.js';
+} from '../core/management/admin/index.js';
+import { dataDirectoryOf } from '../core/management/cluster/index.js';
+import { OmnikvError } from '../core/base/errors.js';
 
 const SHOWN_PAST = 6;
 const MOVED =

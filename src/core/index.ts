@@ -5,19 +5,23 @@
  * Anything that this file does not export is internal and may change in any version.
  */
 
-export { connect } from './api/main-connect.js';
-export type { Kv } from './client/kv/kv.js';
-export type { Client, Value } from './compat/client-types.js';
-export type { LegacyMessage, Message, MessageBody } from './compat/messages.js';
-export type { OmniPaxosStatus } from './compat/protocol-status.js';
-export type { BuildOptions } from './config/omnipaxos-config.js';
-export type { OmniPaxosConfigOptions } from './config/config-options.js';
-export { issueCredentials } from './embedded/issue-credentials.js';
-export { replicate } from './embedded/replicate.js';
-export type { NodeLogger, ReplicatedNode, ReplicateOptions } from './embedded/replicated-node.js';
-export type { CallOptions } from './client/options.js';
-export { defineMachine, type ApplyContext, type Machine } from './machine/machine.js';
-export { OmniPaxos, OmniPaxosConfig } from './library/omnipaxos.js';
+export { connect } from './entry-points/api/main-connect.js';
+export type { Kv } from './runtime/client/kv/kv.js';
+export type { Client, Value } from './entry-points/compat/client-types.js';
+export type { LegacyMessage, Message, MessageBody } from './entry-points/compat/messages.js';
+export type { OmniPaxosStatus } from './entry-points/compat/protocol-status.js';
+export type { BuildOptions } from './io/config/omnipaxos-config.js';
+export type { OmniPaxosConfigOptions } from './io/config/config-options.js';
+export { issueCredentials } from './runtime/embedded/issue-credentials.js';
+export { replicate } from './runtime/embedded/replicate.js';
+export type {
+  NodeLogger,
+  ReplicatedNode,
+  ReplicateOptions,
+} from './runtime/embedded/replicated-node.js';
+export type { CallOptions } from './runtime/client/options.js';
+export { defineMachine, type ApplyContext, type Machine } from './logic/machine/machine.js';
+export { OmniPaxos, OmniPaxosConfig } from './entry-points/library/omnipaxos.js';
 export {
   describeError,
   ERROR_IDS,
@@ -30,17 +34,17 @@ export {
   type ExitStatus,
   type OmnikvErrorOptions,
   type UnknownOutcomeErrorOptions,
-} from './errors.js';
-export type { Configuration, FlexibleQuorum, Membership } from './membership.js';
-export { encodeMessage, MessageReader } from './library/message-stream.js';
-export { PersistentStorage } from './library/library.js';
+} from './base/errors.js';
+export type { Configuration, FlexibleQuorum, Membership } from './base/membership.js';
+export { encodeMessage, MessageReader } from './entry-points/library/message-stream.js';
+export { PersistentStorage } from './entry-points/library/library.js';
 export type {
   Ballot,
   ConfigurationId,
   LogIndex,
   Pid,
   StoragePosition,
-} from './omnipaxos/model/ballot.js';
+} from './logic/omnipaxos/model/ballot.js';
 export type {
   Accepted,
   AcceptDecide,
@@ -62,7 +66,7 @@ export type {
   ReadRequest,
   SnapshotInfo,
   SnapshotOffer,
-} from './omnipaxos/model/messages.js';
+} from './logic/omnipaxos/model/messages.js';
 export type {
   ElectionStatus,
   LogRead,
@@ -71,9 +75,9 @@ export type {
   ProtocolEvent,
   ReadFailure,
   ReadOutcome,
-} from './omnipaxos/omnipaxos.js';
-export type { NextMembers } from './omnipaxos/reconfiguration.js';
-export type { StopSign, StopSigns } from './omnipaxos/model/stop-sign.js';
+} from './logic/omnipaxos/omnipaxos.js';
+export type { NextMembers } from './logic/omnipaxos/reconfiguration.js';
+export type { StopSign, StopSigns } from './logic/omnipaxos/model/stop-sign.js';
 export type {
   FlushOutcome,
   ReportedState as StoredState,
@@ -81,7 +85,7 @@ export type {
   Sharing,
   StorageBatch,
   StorageOperation,
-} from './omnipaxos/model/storage-port.js';
+} from './logic/omnipaxos/model/storage-port.js';
 export {
   bytesCodec,
   jsonCodec,
@@ -96,4 +100,4 @@ export {
   type PersistentStorageSettings,
   type SavedSnapshot,
   type StorageIdentity,
-} from './storage/index.js';
+} from './io/storage/index.js';

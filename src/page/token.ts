@@ -6,7 +6,7 @@
  * single-use code instead, and exchanges it for the token.
  */
 
-import type { CodeRequest, TokenResponse } from '../core/dashboard/scene.js';
+import type { CodeRequest, TokenResponse } from '../core/services/dashboard/scene.js';
 
 const KEPT_AS = 'omnikv.token';
 const CODE = /^code=(.+)$/;

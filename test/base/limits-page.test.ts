@@ -1,13 +1,16 @@
 /** Every number in the tables of limits in docs/reference/limits.md equals its value in the code. */
 
 import { expect, it } from 'vitest';
-import * as format from '../src/core/kv/model/format-constants.js';
-import { MAX_U64 } from '../src/core/kv/model/value.js';
-import * as limits from '../src/core/limits.js';
-import { gatewayShareOf } from '../src/core/platform/node/memory-limits.js';
-import { memoryLimitsFor } from '../src/core/redis/model/memory-limits.js';
-import { connectionLimits, tlsHandshakeLimit } from '../src/core/transport/connection-limits.js';
-import { readRoot, sourceFiles } from './style/sources.js';
+import * as format from '../../src/core/logic/kv/model/format-constants.js';
+import { MAX_U64 } from '../../src/core/logic/kv/model/value.js';
+import * as limits from '../../src/core/base/limits.js';
+import { gatewayShareOf } from '../../src/core/io/platform/node/memory-limits.js';
+import { memoryLimitsFor } from '../../src/core/services/redis-gateway/model/memory-limits.js';
+import {
+  connectionLimits,
+  tlsHandshakeLimit,
+} from '../../src/core/io/transport/connection-limits.js';
+import { readRoot, sourceFiles } from '../style/sources.js';
 
 const MiB = 2 ** 20;
 const UNITS: Readonly<Record<string, number>> = {

@@ -1,7 +1,12 @@
 import { describe, expect, it } from 'vitest';
 
-import { describeError, ERROR_IDS, type ErrorId } from '../src/core/errors.js';
-import { fitSuggestions, fitText, SUPERVISORS, type Supervision } from '../src/core/supervision.js';
+import { describeError, ERROR_IDS, type ErrorId } from '../../src/core/base/errors.js';
+import {
+  fitSuggestions,
+  fitText,
+  SUPERVISORS,
+  type Supervision,
+} from '../../src/core/base/supervision.js';
 
 const SYSTEMD: Supervision = { supervisor: 'systemd', name: 'omnikv', hasMembers: false, pid: 2 };
 const POD: Supervision = { supervisor: 'kubernetes', name: 'kv-1', hasMembers: true, pid: 2 };

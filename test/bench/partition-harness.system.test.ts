@@ -11,8 +11,8 @@ import { EtcdProxy, senderOf } from '../../bench/partitions/etcd-proxy.js';
 import { linksFileOf, roundOf } from '../../bench/partitions/links-file.js';
 import { renumbered, SharedHistory } from '../../bench/partitions/shared-history.js';
 import { freePorts } from '../../bench/processes.js';
-import { parseLinksFile } from '../../src/core/config/links-file.js';
-import { CUT, NO_FAULT } from '../../src/core/wire/link-fault.js';
+import { parseLinksFile } from '../../src/core/io/config/links-file.js';
+import { CUT, NO_FAULT } from '../../src/core/logic/wire/link-fault.js';
 
 it('writes the links file as the nodes read it', () => {
   const text = linksFileOf([

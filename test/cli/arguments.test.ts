@@ -7,8 +7,8 @@ import { givenDirectory, prepareArguments, wantsJson } from '../../src/cli/base/
 import { describe as describeUnknown } from '../../src/cli/command-not-found.js';
 import { parseDuration } from '../../src/cli/base/units.js';
 import { parseWholeNumber } from '../../src/cli/base/value-argument.js';
-import { editDistance, nearest } from '../../src/core/text.js';
-import { commandLine, formatDuration } from '../../src/core/text.js';
+import { editDistance, nearest } from '../../src/core/base/text.js';
+import { commandLine, formatDuration } from '../../src/core/base/text.js';
 
 describe('raw arguments', () => {
   it('may have --dir and --json before the command', () => {

@@ -5,7 +5,7 @@ import { drawCluster } from '../../src/cli/views/draw-cluster.js';
 import { findEntry, readGlossary, toLookupKey } from '../../src/cli/glossary.js';
 import { detailTable } from '../../src/cli/views/render-status.js';
 import { SCREEN_WIDTH } from '../../src/cli/terminal/wrap-text.js';
-import { isErrorId } from '../../src/core/errors.js';
+import { isErrorId } from '../../src/core/base/errors.js';
 import { labPicture, labStatus, type Lab } from '../support/lab-status.js';
 
 const entries = readGlossary();

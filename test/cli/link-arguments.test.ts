@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 
 import { parseByteRate, parsePercent } from '../../src/cli/base/units.js';
 import { shapeOf } from '../../src/cli/link-shape.js';
-import { formatByteRate, formatPercent } from '../../src/core/text.js';
+import { formatByteRate, formatPercent } from '../../src/core/base/text.js';
 
 describe('a percentage', () => {
   it.each([

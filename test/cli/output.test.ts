@@ -5,9 +5,9 @@
 import { execFileSync } from 'node:child_process';
 import { EventEmitter } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { OmnikvError } from '../../src/core/errors.js';
+import { OmnikvError } from '../../src/core/base/errors.js';
 import { Output, quoteForMessage, renderTable, toJson } from '../../src/cli/terminal/output.js';
-import { printable, shellQuote } from '../../src/core/text.js';
+import { printable, shellQuote } from '../../src/core/base/text.js';
 import { scanLine, writeValue, valueToJson } from '../../src/cli/terminal/render-value.js';
 import { wrapText } from '../../src/cli/terminal/wrap-text.js';
 import { memoryOutput } from '../support/memory-output.js';

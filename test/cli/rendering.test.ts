@@ -2,7 +2,11 @@
  * Status, reports, progress and log lines, as people and programs read them.
  */
 
-import { statusToJson, type ClusterStatus, type NodeView } from '../../src/core/admin/index.js';
+import {
+  statusToJson,
+  type ClusterStatus,
+  type NodeView,
+} from '../../src/core/management/admin/index.js';
 import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,10 +18,10 @@ import { logLineToText, parseLogLine, sortByTime } from '../../src/cli/views/ren
 import { renderRecover, renderStop } from '../../src/cli/views/render-report.js';
 import { detailTable, healthError, statusNotes } from '../../src/cli/views/render-status.js';
 import { toOmnikvError } from '../../src/cli/base/to-omnikv-error.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import type { InspectedItem } from '../../src/core/storage/index.js';
-import { toFailure } from '../../src/core/server/fatal.js';
-import { ioError } from '../../src/core/storage/format/storage-errors.js';
+import { OmnikvError } from '../../src/core/base/errors.js';
+import type { InspectedItem } from '../../src/core/io/storage/index.js';
+import { toFailure } from '../../src/core/runtime/server/fatal.js';
+import { ioError } from '../../src/core/io/storage/format/storage-errors.js';
 import { labStatus, type Lab } from '../support/lab-status.js';
 import { memoryOutput } from '../support/memory-output.js';
 

@@ -13,11 +13,11 @@ import { drawTop } from '../../src/cli/views/draw-top.js';
 import type { TimedLine } from '../../src/cli/views/event-lines.js';
 import { renderWhy } from '../../src/cli/views/render-why.js';
 import { wrapText } from '../../src/cli/terminal/wrap-text.js';
-import { eventsBetween } from '../../src/core/admin/events/cluster-events.js';
-import { describeEvent } from '../../src/core/admin/events/describe-events.js';
-import type { ClusterOverview } from '../../src/core/admin/status/cluster-overview.js';
-import { explainLeader } from '../../src/core/admin/diagnosis/why-leader.js';
-import { explainStuck } from '../../src/core/admin/diagnosis/why-stuck.js';
+import { eventsBetween } from '../../src/core/management/admin/events/cluster-events.js';
+import { describeEvent } from '../../src/core/management/admin/events/describe-events.js';
+import type { ClusterOverview } from '../../src/core/management/admin/status/cluster-overview.js';
+import { explainLeader } from '../../src/core/management/admin/diagnosis/why-leader.js';
+import { explainStuck } from '../../src/core/management/admin/diagnosis/why-stuck.js';
 import { labPicture, type Lab } from '../support/lab-status.js';
 
 const SIZES = [

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { describeTally, tallyToJson } from '../../src/cli/proof/render-simulation.js';
 import { SimulationTally } from '../../src/cli/proof/simulation-tally.js';
-import type { SimulationReport } from '../../src/core/simulator/index.js';
+import type { SimulationReport } from '../../src/core/tools/simulator/index.js';
 
 function report(change: Partial<SimulationReport> = {}): SimulationReport {
   return {

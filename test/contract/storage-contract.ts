@@ -8,8 +8,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Ballot } from '../../src/core/omnipaxos/model/ballot.js';
-import type { FlushOutcome, Storage } from '../../src/core/omnipaxos/model/storage-port.js';
+import type { Ballot } from '../../src/core/logic/omnipaxos/model/ballot.js';
+import type { FlushOutcome, Storage } from '../../src/core/logic/omnipaxos/model/storage-port.js';
 
 export interface StorageSubject<T> {
   readonly storage: Storage<T>;

@@ -6,8 +6,8 @@
 
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../src/core/errors.js';
-import { verifyLog } from '../../src/core/storage/index.js';
+import { OmnikvError } from '../../src/core/base/errors.js';
+import { verifyLog } from '../../src/core/io/storage/index.js';
 import { IS_LONG, TIMEOUT_MS } from '../support/crash-checks.js';
 import { DamageOracle, type Expectation } from '../support/damage-oracle.js';
 import { append, ballot, LogRun, snapshot } from '../support/log-run.js';

@@ -7,7 +7,7 @@
 
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../src/core/errors.js';
+import { OmnikvError } from '../../src/core/base/errors.js';
 import { exactly, openAfter, StateCount, TIMEOUT_MS } from '../support/crash-checks.js';
 import { crashStates, worstCase } from '../support/crash-states.js';
 import { WORKLOAD_NAMES, WORKLOADS, type Workload } from '../support/crash-workloads.js';

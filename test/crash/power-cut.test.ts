@@ -5,7 +5,7 @@
 
 import { afterAll, describe, expect, it } from 'vitest';
 
-import type { OmnikvError } from '../../src/core/errors.js';
+import type { OmnikvError } from '../../src/core/base/errors.js';
 import {
   exactly,
   goOn,

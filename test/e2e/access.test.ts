@@ -7,9 +7,9 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import { afterAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
-import { parseInvitation } from '../../src/core/certificates/index.js';
-import { readAddressesFile } from '../../src/core/config/addresses-file.js';
-import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
+import { parseInvitation } from '../../src/core/io/certificates/index.js';
+import { readAddressesFile } from '../../src/core/io/config/addresses-file.js';
+import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 

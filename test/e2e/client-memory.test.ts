@@ -9,8 +9,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { MAX_RECEIVING_BYTES, MAX_UNREAD_ANSWER_BYTES } from '../../src/core/limits.js';
-import { encodeClientRequest, encodeHello, PROTOCOL_VERSIONS } from '../../src/core/wire/index.js';
+import { MAX_RECEIVING_BYTES, MAX_UNREAD_ANSWER_BYTES } from '../../src/core/base/limits.js';
+import {
+  encodeClientRequest,
+  encodeHello,
+  PROTOCOL_VERSIONS,
+} from '../../src/core/logic/wire/index.js';
 import { ServerCluster } from '../support/server-process.js';
 import type { Client } from '../support/handle.js';
 

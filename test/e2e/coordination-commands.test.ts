@@ -1,7 +1,7 @@
 /** The commands for expiry, transactions and the quota, on a real cluster. */
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { HIGHEST_LEVEL } from '../../src/core/kv/model/format-constants.js';
+import { HIGHEST_LEVEL } from '../../src/core/logic/kv/model/format-constants.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 

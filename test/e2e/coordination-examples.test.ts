@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { execaNode } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { startCluster, type TestCluster } from '../../src/core/testing/index.js';
+import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.js';
 import { ROOT } from '../style/sources.js';
 import { until } from '../support/until.js';
 

@@ -4,8 +4,8 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
-import { connect, type Kv } from '../../src/core/api/index.js';
-import { follow, track } from '../api/virtual-cluster.js';
+import { connect, type Kv } from '../../src/core/entry-points/api/index.js';
+import { follow, track } from '../entry-points/api/virtual-cluster.js';
 import { readRoot, ROOT } from '../style/sources.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { Examples } from '../support/examples.js';

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
-import type { ScenesAnswer } from '../../src/core/dashboard/scene.js';
+import type { ScenesAnswer } from '../../src/core/services/dashboard/scene.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { until } from '../support/until.js';

@@ -2,9 +2,9 @@
 
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Client } from '../../src/core/client/client.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import { startCluster } from '../../src/core/testing/index.js';
+import { Client } from '../../src/core/runtime/client/client.js';
+import { OmnikvError } from '../../src/core/base/errors.js';
+import { startCluster } from '../../src/core/entry-points/testing/index.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 

@@ -9,7 +9,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../bench/processes.js';
-import { HISTORY_HEADER } from '../../src/core/checker/index.js';
+import { HISTORY_HEADER } from '../../src/core/tools/checker/index.js';
 import { RUN_JS, cliEnvironment } from '../support/cli.js';
 import { countingEntries, writeBackup } from '../support/state-files.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';

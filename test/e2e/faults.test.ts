@@ -5,7 +5,7 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { parseBallot } from '../../src/core/omnipaxos/model/ballot.js';
+import { parseBallot } from '../../src/core/logic/omnipaxos/model/ballot.js';
 import { RUN_JS, cliEnvironment } from '../support/cli.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';

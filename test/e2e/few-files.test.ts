@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { ERROR_IDS } from '../../src/core/errors.js';
+import { ERROR_IDS } from '../../src/core/base/errors.js';
 import { ServerCluster, type ServerProcess } from '../support/server-process.js';
 
 const GREEDY = fileURLToPath(new URL('../support/greedy-clients.js', import.meta.url));

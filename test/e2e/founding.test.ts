@@ -5,12 +5,12 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
-import { parseTcpEndpoint } from '../../src/core/endpoint.js';
-import { answerCodec, keyOfToken } from '../../src/core/founding/index.js';
-import { silentLogger } from '../../src/core/platform/node/file-logger.js';
-import { nodeClock } from '../../src/core/platform/node/node-clock.js';
-import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
-import { TlsListener } from '../../src/core/transport/port/tls-listener.js';
+import { parseTcpEndpoint } from '../../src/core/base/endpoint.js';
+import { answerCodec, keyOfToken } from '../../src/core/io/founding/index.js';
+import { silentLogger } from '../../src/core/io/platform/node/file-logger.js';
+import { nodeClock } from '../../src/core/io/platform/node/node-clock.js';
+import { nodeScheduler } from '../../src/core/io/platform/node/node-scheduler.js';
+import { TlsListener } from '../../src/core/io/transport/port/tls-listener.js';
 import { RunProcess } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';

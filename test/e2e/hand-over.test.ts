@@ -120,7 +120,7 @@ describe('stop', () => {
       }
     });
     // A stopping leader waits only briefly, so on a busy machine some stops end in an election.
-    // test/replica/hand-over.test.ts covers the hand-over itself in virtual time.
+    // test/runtime/replica/hand-over.test.ts covers the hand-over itself in virtual time.
     expect(countOf('took-over')).toBeGreaterThan(before);
   });
 

@@ -16,8 +16,8 @@ import {
 } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { parseRunFile } from '../../src/core/config/run-file.js';
-import { systemKind } from '../../src/core/platform/system.js';
+import { parseRunFile } from '../../src/core/io/config/run-file.js';
+import { systemKind } from '../../src/core/io/platform/system.js';
 import { RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
 

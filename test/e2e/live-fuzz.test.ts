@@ -11,8 +11,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { encodeHello, FRAME_KIND } from '../../src/core/wire/index.js';
+import { Prng } from '../../src/core/tools/simulator/base/prng.js';
+import { encodeHello, FRAME_KIND } from '../../src/core/logic/wire/index.js';
 import { ByteEditor } from '../fuzz/byte-editor.js';
 import { createCorpus, type Sample } from '../fuzz/corpus.js';
 import { seal } from '../fuzz/frame-damage.js';

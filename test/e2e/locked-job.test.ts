@@ -6,9 +6,9 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
-import { connect, type Kv } from '../../src/core/api/index.js';
+import { connect, type Kv } from '../../src/core/entry-points/api/index.js';
 import { sendSignal } from '../../src/cli/job/job-processes.js';
-import { machine } from '../../src/core/platform/machine.js';
+import { machine } from '../../src/core/io/platform/machine.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { codeBlocks } from '../support/console-examples.js';
 import { TempCluster } from '../support/temp-cluster.js';

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { findCluster } from '../../src/core/cluster/index.js';
+import { findCluster } from '../../src/core/management/cluster/index.js';
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';

@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { NODE_ARGUMENTS } from '../../src/core/cluster/processes/spawn-node.js';
+import { NODE_ARGUMENTS } from '../../src/core/management/cluster/processes/spawn-node.js';
 import { ROOT } from '../style/sources.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';

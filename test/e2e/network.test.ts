@@ -13,14 +13,14 @@ import { createServer } from 'node:net';
 import { afterAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
-import { bytesOfHex } from '../../src/core/bytes.js';
-import { ensureNodeCredentials, readCredentials } from '../../src/core/certificates/index.js';
-import { ClusterLayout } from '../../src/core/config/cluster-layout.js';
-import { tcpEndpoint } from '../../src/core/endpoint.js';
-import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
+import { bytesOfHex } from '../../src/core/base/bytes.js';
+import { ensureNodeCredentials, readCredentials } from '../../src/core/io/certificates/index.js';
+import { ClusterLayout } from '../../src/core/io/config/cluster-layout.js';
+import { tcpEndpoint } from '../../src/core/base/endpoint.js';
+import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
-import { TlsWorld } from '../transport/tls-fixtures.js';
+import { TlsWorld } from '../io/transport/tls-fixtures.js';
 
 /** No other test uses this loopback address, so none can take a port between two steps. */
 const HOST = '127.0.0.43';

@@ -7,7 +7,7 @@ import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
-import { createAuthority, issueServerCertificate } from '../../src/core/certificates/index.js';
+import { createAuthority, issueServerCertificate } from '../../src/core/io/certificates/index.js';
 import { RunProcess } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';

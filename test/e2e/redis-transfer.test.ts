@@ -11,8 +11,8 @@ import {
   SAMPLE_KEY_COUNT,
   sampleCommands,
   type DumpedKey,
-} from '../transfer/sample-data.js';
-import { HAS_REDIS, SourceRedis } from '../transfer/source-redis.js';
+} from '../tools/redis-transfer/sample-data.js';
+import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.js';
 
 const HAS_OPENSSL = spawnSync('openssl', ['version']).status === 0;
 const PASSWORD = 'p@ss/wörd';

@@ -6,10 +6,10 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
-import { COMMAND_PLACES } from '../../src/core/command-places.js';
-import { connect } from '../../src/core/api/connect.js';
-import type { ActionRecord, ScenesAnswer } from '../../src/core/dashboard/scene.js';
-import { packagePath } from '../../src/core/package-path.js';
+import { COMMAND_PLACES } from '../../src/core/base/command-places.js';
+import { connect } from '../../src/core/entry-points/api/connect.js';
+import type { ActionRecord, ScenesAnswer } from '../../src/core/services/dashboard/scene.js';
+import { packagePath } from '../../src/core/base/package-path.js';
 import { cliEnvironment, envelopeOf, outputOf, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { systemKind } from '../../src/core/platform/system.js';
+import { systemKind } from '../../src/core/io/platform/system.js';
 import { envelopeOf } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
 

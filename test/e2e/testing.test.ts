@@ -12,14 +12,14 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 
-import { parseHistory } from '../../src/core/checker/index.js';
-import { discardCluster, findCluster } from '../../src/core/cluster/index.js';
-import { OmnikvError } from '../../src/core/errors.js';
+import { parseHistory } from '../../src/core/tools/checker/index.js';
+import { discardCluster, findCluster } from '../../src/core/management/cluster/index.js';
+import { OmnikvError } from '../../src/core/base/errors.js';
 import {
   startCluster,
   type StartClusterOptions,
   type TestCluster,
-} from '../../src/core/testing/index.js';
+} from '../../src/core/entry-points/testing/index.js';
 import { cliEnvironment } from '../support/cli.js';
 import { sweep } from '../support/sweep.js';
 import { until } from '../support/until.js';

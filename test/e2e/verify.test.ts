@@ -4,11 +4,11 @@
 
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { readSnapshot } from '../../src/core/backup/index.js';
-import { findCluster } from '../../src/core/cluster/index.js';
-import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
-import { snapshotFile } from '../../src/core/storage/index.js';
-import { SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
+import { readSnapshot } from '../../src/core/tools/backup/index.js';
+import { findCluster } from '../../src/core/management/cluster/index.js';
+import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
+import { snapshotFile } from '../../src/core/io/storage/index.js';
+import { SnapshotEncoder } from '../../src/core/logic/wire/snapshot-codec.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 import { connectToCluster, type Client } from '../support/handle.js';

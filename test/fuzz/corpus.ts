@@ -6,8 +6,8 @@ import {
   MAX_CLIENT_FRAME_BYTES,
   MAX_HANDSHAKE_BYTES,
   MAX_PEER_FRAME_BYTES,
-} from '../../src/core/limits.js';
-import type { Decoded } from '../../src/core/wire/index.js';
+} from '../../src/core/base/limits.js';
+import type { Decoded } from '../../src/core/logic/wire/index.js';
 import {
   decodeClientRequest,
   decodeCommand,
@@ -24,11 +24,14 @@ import {
   encodeRelay,
   encodeServerReply,
   FRAME_KIND,
-} from '../../src/core/wire/index.js';
-import { decodeAnnouncement, encodeAnnouncement } from '../../src/core/wire/announcement-codec.js';
-import { announcement } from '../wire/access-arbitraries.js';
-import * as arbitrary from '../wire/arbitraries.js';
-import { bodyOf } from '../wire/frames.js';
+} from '../../src/core/logic/wire/index.js';
+import {
+  decodeAnnouncement,
+  encodeAnnouncement,
+} from '../../src/core/logic/wire/announcement-codec.js';
+import { announcement } from '../logic/wire/access-arbitraries.js';
+import * as arbitrary from '../logic/wire/arbitraries.js';
+import { bodyOf } from '../logic/wire/frames.js';
 import { fieldsOf, type Field } from './field-spans.js';
 
 const SAMPLES = 250;

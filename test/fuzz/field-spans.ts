@@ -5,8 +5,8 @@
  * covered without a second description, which could be wrong or outdated.
  */
 
-import { ByteReader } from '../../src/core/codec/byte-reader.js';
-import type { Decoded } from '../../src/core/wire/index.js';
+import { ByteReader } from '../../src/core/base/codec/byte-reader.js';
+import type { Decoded } from '../../src/core/logic/wire/index.js';
 
 export type FieldKind = 'u8' | 'uint' | 'fixed' | 'text';
 

@@ -6,9 +6,9 @@
  * is untested.
  */
 
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import type { Decoded, FrameResult } from '../../src/core/wire/index.js';
-import { FRAME_KIND, FrameReader, peekPeerSender } from '../../src/core/wire/index.js';
+import { Prng } from '../../src/core/tools/simulator/base/prng.js';
+import type { Decoded, FrameResult } from '../../src/core/logic/wire/index.js';
+import { FRAME_KIND, FrameReader, peekPeerSender } from '../../src/core/logic/wire/index.js';
 import { ByteEditor } from './byte-editor.js';
 import { createCorpus, type Codec, type Sample } from './corpus.js';
 import { damageFrame, seal } from './frame-damage.js';

@@ -4,7 +4,7 @@
  * blind mutations.
  */
 
-import type { Prng } from '../../src/core/simulator/base/prng.js';
+import type { Prng } from '../../src/core/tools/simulator/base/prng.js';
 import type { ByteEditor } from './byte-editor.js';
 import type { Sample } from './corpus.js';
 import type { Field, FieldKind } from './field-spans.js';

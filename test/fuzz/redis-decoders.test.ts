@@ -2,25 +2,25 @@
 
 import { expect, it } from 'vitest';
 
-import { ByteWriter } from '../../src/core/codec/byte-writer.js';
-import { decodeAll } from '../../src/core/codec/decoded.js';
-import { readEffects } from '../../src/core/kv/redis/effect-codec.js';
+import { ByteWriter } from '../../src/core/base/codec/byte-writer.js';
+import { decodeAll } from '../../src/core/base/codec/decoded.js';
+import { readEffects } from '../../src/core/logic/kv/redis/effect-codec.js';
 import {
   loadRedisPart,
   readRedisPart,
   redisParts,
   writeRedisPart,
-} from '../../src/core/kv/redis/snapshot-parts.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
+} from '../../src/core/logic/kv/redis/snapshot-parts.js';
+import { Prng } from '../../src/core/tools/simulator/base/prng.js';
 import {
   chunksOf,
   encodeEffects,
   loadChunks,
   randomEffect,
   RedisState,
-} from '../kv/redis/redis-state.js';
+} from '../logic/kv/redis/redis-state.js';
 import { sweep } from '../support/sweep.js';
-import { mutate } from '../wire/mutation.js';
+import { mutate } from '../logic/wire/mutation.js';
 
 const MUTANTS = sweep({ part: 4_000, whole: 200_000 });
 const prng = new Prng(process.env.OMNIKV_FUZZ_SEED ?? '1');

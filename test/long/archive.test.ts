@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { startCluster, type TestCluster } from '../../src/core/testing/index.js';
+import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until, wallClockMs } from '../support/until.js';

@@ -6,17 +6,17 @@ import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
-import { backoff } from '../../src/core/backoff.js';
-import { bytesOfHex } from '../../src/core/bytes.js';
-import { readCredentials } from '../../src/core/certificates/index.js';
-import { tcpEndpoint } from '../../src/core/endpoint.js';
-import { packagePath } from '../../src/core/package-path.js';
-import { epochMs, sleep } from '../../src/core/platform/node/real-time.js';
-import { Prng, seededRandom } from '../../src/core/simulator/base/prng.js';
+import { backoff } from '../../src/core/base/backoff.js';
+import { bytesOfHex } from '../../src/core/base/bytes.js';
+import { readCredentials } from '../../src/core/io/certificates/index.js';
+import { tcpEndpoint } from '../../src/core/base/endpoint.js';
+import { packagePath } from '../../src/core/base/package-path.js';
+import { epochMs, sleep } from '../../src/core/io/platform/node/real-time.js';
+import { Prng, seededRandom } from '../../src/core/tools/simulator/base/prng.js';
 import { Hosts, lacksHosts, type Host } from '../support/hosts.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
-import { TlsWorld } from '../transport/tls-fixtures.js';
+import { TlsWorld } from '../io/transport/tls-fixtures.js';
 
 const CUT_MS = 30_000;
 const ELECTION_TIMEOUT_MS = 300;

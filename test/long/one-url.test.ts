@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { packagePath } from '../../src/core/package-path.js';
+import { packagePath } from '../../src/core/base/package-path.js';
 import { RUN_JS } from '../support/cli.js';
 import { Hosts, lacksHosts, type Host } from '../support/hosts.js';
 import { until } from '../support/until.js';

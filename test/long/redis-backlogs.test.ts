@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { startCluster, type TestCluster } from '../../src/core/testing/index.js';
+import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.js';
 
 const JOB_COUNT = 500_000;
 const FILL_COUNT = 10_000;

@@ -1,4 +1,4 @@
 /** Runs the comparisons with a real Redis at the size of a whole sweep. */
 
-import '../keyspace/differential.system.test.js';
-import '../redis/differential.system.test.js';
+import '../logic/redis-commands/differential.system.test.js';
+import '../services/redis-gateway/differential.system.test.js';

@@ -10,7 +10,7 @@ import { execa, execaSync } from 'execa';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { startCluster, type TestCluster } from '../../src/core/testing/index.js';
+import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.js';
 import { until } from '../support/until.js';
 
 const TRAEFIK = process.env.OMNIKV_TRAEFIK ?? 'traefik';

@@ -7,10 +7,10 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { connectToCluster } from '../../src/core/cluster/directory/connect-to-cluster.js';
-import { locateCluster } from '../../src/core/cluster/directory/find-cluster.js';
-import { startCluster, type TestCluster } from '../../src/core/testing/index.js';
-import { encodeCommand } from '../redis/resp-streams.js';
+import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.js';
+import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.js';
+import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.js';
+import { encodeCommand } from '../services/redis-gateway/resp-streams.js';
 import { until } from '../support/until.js';
 
 const MiB = 1024 * 1024;

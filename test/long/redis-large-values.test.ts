@@ -13,7 +13,7 @@ import { Hosts, lacksHosts, type Host } from '../support/hosts.js';
 import { OMNIKV } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
-import { HAS_REDIS, SourceRedis } from '../transfer/source-redis.js';
+import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.js';
 
 const MiB = 2 ** 20;
 const SIZE = 64 * MiB;

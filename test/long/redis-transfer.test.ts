@@ -4,8 +4,8 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import { sweep } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { firstDifference, manyKeys, type DumpedKey } from '../transfer/sample-data.js';
-import { HAS_REDIS, SourceRedis } from '../transfer/source-redis.js';
+import { firstDifference, manyKeys, type DumpedKey } from '../tools/redis-transfer/sample-data.js';
+import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.js';
 
 const KEY_COUNT = sweep({ part: 20_000, whole: 1_000_000 });
 const TIMEOUT_MS = 3_000_000;

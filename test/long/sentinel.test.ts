@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { packagePath } from '../../src/core/package-path.js';
+import { packagePath } from '../../src/core/base/package-path.js';
 import { HostCluster } from '../support/host-cluster.js';
 import { lacksHosts, type Host, type HostProcess } from '../support/hosts.js';
 import { until } from '../support/until.js';

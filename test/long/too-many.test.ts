@@ -11,8 +11,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import { ERROR_IDS } from '../../src/core/errors.js';
-import { MAX_CLIENT_CONNECTIONS, MAX_PENDING_HANDSHAKES } from '../../src/core/limits.js';
+import { ERROR_IDS } from '../../src/core/base/errors.js';
+import { MAX_CLIENT_CONNECTIONS, MAX_PENDING_HANDSHAKES } from '../../src/core/base/limits.js';
 import { ServerCluster } from '../support/server-process.js';
 import type { Client } from '../support/handle.js';
 

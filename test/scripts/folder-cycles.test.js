@@ -25,8 +25,8 @@ describe('the check for folder cycles', () => {
 
   it("accepts the library's entry point beside the shared files", () => {
     const modules = [
-      file('src/core/index.ts', 'src/core/kv/table.ts'),
-      file('src/core/kv/table.ts', 'src/core/errors.ts', 'src/core/kv/row.ts'),
+      file('src/core/index.ts', 'src/core/logic/kv/table.ts'),
+      file('src/core/logic/kv/table.ts', 'src/core/base/errors.ts', 'src/core/logic/kv/row.ts'),
     ];
     expect(folderCycles(modules)).toEqual([]);
   });

@@ -2,16 +2,16 @@
 
 import assert from 'node:assert/strict';
 
-import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import type { Offer } from '../../src/core/kv/model/access.js';
-import type { AccessChange } from '../../src/core/kv/operations/access.js';
-import { decodeCommand, encodeCommand } from '../../src/core/kv/operations/command-codec.js';
+import { KvStateMachine } from '../../src/core/logic/kv/kv-state-machine.js';
+import type { Offer } from '../../src/core/logic/kv/model/access.js';
+import type { AccessChange } from '../../src/core/logic/kv/operations/access.js';
+import { decodeCommand, encodeCommand } from '../../src/core/logic/kv/operations/command-codec.js';
 import type {
   Command,
   CommandReply,
   OperationReply,
-} from '../../src/core/kv/operations/command.js';
-import type { Configuration } from '../../src/core/membership.js';
+} from '../../src/core/logic/kv/operations/command.js';
+import type { Configuration } from '../../src/core/base/membership.js';
 
 export const EXPIRES_AT_MS = 1_000;
 

@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-import { readCatalog } from '../../src/core/archive/catalog.js';
+import { readCatalog } from '../../src/core/tools/archive/catalog.js';
 import { cliEnvironment, RUN_JS } from './cli.js';
 import { until } from './until.js';
 

@@ -7,12 +7,12 @@
  */
 
 import { checkedTick } from './checked-tick.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import type { Configuration } from '../../src/core/membership.js';
-import type { Ballot } from '../../src/core/omnipaxos/model/ballot.js';
-import type { StopSign, StopSigns } from '../../src/core/omnipaxos/model/stop-sign.js';
-import { EventQueue } from '../../src/core/simulator/base/event-queue.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
+import { OmnikvError } from '../../src/core/base/errors.js';
+import type { Configuration } from '../../src/core/base/membership.js';
+import type { Ballot } from '../../src/core/logic/omnipaxos/model/ballot.js';
+import type { StopSign, StopSigns } from '../../src/core/logic/omnipaxos/model/stop-sign.js';
+import { EventQueue } from '../../src/core/tools/simulator/base/event-queue.js';
+import { Prng } from '../../src/core/tools/simulator/base/prng.js';
 import { ClusterNode, type NodeHooks } from './cluster-node.js';
 import { Invariants, InvariantViolation, type DecidingQuorum } from './invariants.js';
 import { GOOD_LINK, Network, type Range } from './network.js';

@@ -2,7 +2,7 @@
  * Ticks of a test cluster, with a check of `quietTicks`.
  */
 
-import type { OmniPaxos } from '../../src/core/omnipaxos/omnipaxos.js';
+import type { OmniPaxos } from '../../src/core/logic/omnipaxos/omnipaxos.js';
 import { InvariantViolation } from './invariants.js';
 
 /**

@@ -6,14 +6,14 @@
  * is never called again (D17).
  */
 
-import { OmnikvError } from '../../src/core/errors.js';
+import { OmnikvError } from '../../src/core/base/errors.js';
 import {
   OmniPaxos,
   type OmniPaxosOptions,
   type ProtocolEvent,
   type ReadOutcome,
-} from '../../src/core/omnipaxos/omnipaxos.js';
-import type { Message } from '../../src/core/omnipaxos/model/messages.js';
+} from '../../src/core/logic/omnipaxos/omnipaxos.js';
+import type { Message } from '../../src/core/logic/omnipaxos/model/messages.js';
 import { ControlledStorage, Disk } from './controlled-storage.js';
 import { snapshotInfo } from './snapshots.js';
 

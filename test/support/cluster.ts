@@ -6,15 +6,15 @@
  */
 
 import { checkedTick } from './checked-tick.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import { TICK_MS } from '../../src/core/limits.js';
-import { formatBallot } from '../../src/core/omnipaxos/model/ballot.js';
-import type { OmniPaxosOptions, ProtocolEvent } from '../../src/core/omnipaxos/omnipaxos.js';
+import { OmnikvError } from '../../src/core/base/errors.js';
+import { TICK_MS } from '../../src/core/base/limits.js';
+import { formatBallot } from '../../src/core/logic/omnipaxos/model/ballot.js';
+import type { OmniPaxosOptions, ProtocolEvent } from '../../src/core/logic/omnipaxos/omnipaxos.js';
 import { ClusterNode, type NodeHooks } from './cluster-node.js';
-import { EventQueue } from '../../src/core/simulator/base/event-queue.js';
+import { EventQueue } from '../../src/core/tools/simulator/base/event-queue.js';
 import { Invariants } from './invariants.js';
 import { GOOD_LINK, Network, type LinkBehaviour, type Range } from './network.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
+import { Prng } from '../../src/core/tools/simulator/base/prng.js';
 import { Snapshots } from './snapshots.js';
 
 const TICK_US = TICK_MS * 1000;

@@ -6,8 +6,8 @@
  * acknowledgements count once.
  */
 
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { crc32 } from '../../src/core/codec/checksum.js';
+import { Prng } from '../../src/core/tools/simulator/base/prng.js';
+import { crc32 } from '../../src/core/base/codec/checksum.js';
 import { MemoryFileSystem } from './memory-file-system.js';
 import type { DirectoryNode } from './memory-tree.js';
 import { PowerLossModel, type Fate, type Unit } from './power-loss.js';

@@ -4,8 +4,8 @@
  * It is derived from the undamaged log and the rules (D21, D24), not from the recovery code.
  */
 
-import { inspectLog, type InspectedItem } from '../../src/core/storage/index.js';
-import { SEGMENT_HEADER_BYTES } from '../../src/core/storage/format/segment-header.js';
+import { inspectLog, type InspectedItem } from '../../src/core/io/storage/index.js';
+import { SEGMENT_HEADER_BYTES } from '../../src/core/io/storage/format/segment-header.js';
 import type { MemoryFileSystem } from './memory-file-system.js';
 import { DATA_PATH, texts } from './storage-bench.js';
 

@@ -6,9 +6,9 @@
  * exit.
  */
 
-import { openHandle } from '../../build/src/core/client/index.js';
-import { LegacyHandle } from '../../build/src/core/compat/client-handle.js';
-import { unixEndpoint } from '../../build/src/core/endpoint.js';
+import { openHandle } from '../../build/src/core/runtime/client/index.js';
+import { LegacyHandle } from '../../build/src/core/entry-points/compat/client-handle.js';
+import { unixEndpoint } from '../../build/src/core/base/endpoint.js';
 
 const [clusterId, pid, path, count] = process.argv.slice(2);
 const DEADLINE_MS = 8_000;

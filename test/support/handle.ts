@@ -1,8 +1,8 @@
 /** Handles with one method per call, which keeps tests short. They also have `send`. */
 
-import * as clients from '../../src/core/client/index.js';
-import * as clusters from '../../src/core/cluster/directory/connect-to-cluster.js';
-import { LegacyHandle } from '../../src/core/compat/client-handle.js';
+import * as clients from '../../src/core/runtime/client/index.js';
+import * as clusters from '../../src/core/management/cluster/directory/connect-to-cluster.js';
+import { LegacyHandle } from '../../src/core/entry-points/compat/client-handle.js';
 
 export type Client = LegacyHandle;
 

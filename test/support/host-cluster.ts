@@ -3,7 +3,10 @@
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 
-import { planScenario, type SCENARIOS } from '../../src/core/admin/faults/scenario-plan.js';
+import {
+  planScenario,
+  type SCENARIOS,
+} from '../../src/core/management/admin/faults/scenario-plan.js';
 import { outputOf, type CliResult } from './cli.js';
 import { Hosts, type Host, type HostProcess } from './hosts.js';
 import { sweep } from './sweep.js';

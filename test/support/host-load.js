@@ -12,16 +12,16 @@ import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { startRecording } from '../../build/src/core/checker/recording.js';
-import { scanAll } from '../../build/src/core/client/index.js';
-import { connectToCluster } from '../../build/src/core/cluster/directory/connect-to-cluster.js';
+import { startRecording } from '../../build/src/core/tools/checker/recording.js';
+import { scanAll } from '../../build/src/core/runtime/client/index.js';
+import { connectToCluster } from '../../build/src/core/management/cluster/directory/connect-to-cluster.js';
 import {
   chooseCluster,
   locateCluster,
-} from '../../build/src/core/cluster/directory/find-cluster.js';
-import { OmnikvError } from '../../build/src/core/errors.js';
-import { RecordedWorkload } from '../../build/src/core/load/recorded-workload.js';
-import { nodeRandom } from '../../build/src/core/platform/node/node-random.js';
+} from '../../build/src/core/management/cluster/directory/find-cluster.js';
+import { OmnikvError } from '../../build/src/core/base/errors.js';
+import { RecordedWorkload } from '../../build/src/core/tools/load/recorded-workload.js';
+import { nodeRandom } from '../../build/src/core/io/platform/node/node-random.js';
 
 const CALLERS = 4;
 /** The pause of a caller between two requests. */

@@ -16,9 +16,9 @@ import {
   FIRST_N,
   formatBallot,
   type Ballot,
-} from '../../src/core/omnipaxos/model/ballot.js';
-import type { Message } from '../../src/core/omnipaxos/model/messages.js';
-import type { OmniPaxos } from '../../src/core/omnipaxos/omnipaxos.js';
+} from '../../src/core/logic/omnipaxos/model/ballot.js';
+import type { Message } from '../../src/core/logic/omnipaxos/model/messages.js';
+import type { OmniPaxos } from '../../src/core/logic/omnipaxos/omnipaxos.js';
 import type { ControlledStorage, Disk } from './controlled-storage.js';
 
 /** What the checks need to see of a node. */

@@ -3,16 +3,26 @@
  * faults were set. Which nodes hear each other follows from what is down, paused and cut.
  */
 
-import type { ClusterStatus, NodeView } from '../../src/core/admin/status/cluster-status.js';
-import type { NodeState } from '../../src/core/admin/nodes/managed-cluster.js';
-import { overviewOf, type ClusterOverview } from '../../src/core/admin/status/cluster-overview.js';
+import type {
+  ClusterStatus,
+  NodeView,
+} from '../../src/core/management/admin/status/cluster-status.js';
+import type { NodeState } from '../../src/core/management/admin/nodes/managed-cluster.js';
+import {
+  overviewOf,
+  type ClusterOverview,
+} from '../../src/core/management/admin/status/cluster-overview.js';
 import {
   CUT,
   NO_FAULT,
   type DirectedFault,
   type LinkFault,
-} from '../../src/core/wire/link-fault.js';
-import type { HeartbeatStatus, LinkStatus, NodeStatus } from '../../src/core/wire/node-status.js';
+} from '../../src/core/logic/wire/link-fault.js';
+import type {
+  HeartbeatStatus,
+  LinkStatus,
+  NodeStatus,
+} from '../../src/core/logic/wire/node-status.js';
 
 export interface Lab {
   readonly nodes: number;

@@ -7,16 +7,16 @@
  * present, and none is partial.
  */
 
-import { errorIdOf } from '../../src/core/errors.js';
-import type { StorageOperation } from '../../src/core/omnipaxos/model/storage-port.js';
-import type { FlushOutcome } from '../../src/core/omnipaxos/model/storage-port.js';
-import type { Scheduler } from '../../src/core/platform/ports/index.js';
-import { snapshotFileName } from '../../src/core/storage/directory/data-directory.js';
+import { errorIdOf } from '../../src/core/base/errors.js';
+import type { StorageOperation } from '../../src/core/logic/omnipaxos/model/storage-port.js';
+import type { FlushOutcome } from '../../src/core/logic/omnipaxos/model/storage-port.js';
+import type { Scheduler } from '../../src/core/io/platform/ports/index.js';
+import { snapshotFileName } from '../../src/core/io/storage/directory/data-directory.js';
 import {
   createDataDirectory,
   PersistentStorage,
   type SnapshotDone,
-} from '../../src/core/storage/index.js';
+} from '../../src/core/io/storage/index.js';
 import { MemoryFileSystem } from './memory-file-system.js';
 import { CountingRandom, DATA_PATH, entry, StorageBench, texts } from './storage-bench.js';
 import { snapshotChunks } from './write-snapshot.js';

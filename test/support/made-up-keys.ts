@@ -5,7 +5,7 @@ import type {
   KeyRow,
   RedisRow,
   ValuePreview,
-} from '../../src/core/dashboard/key-listing.js';
+} from '../../src/core/services/dashboard/key-listing.js';
 
 export const MARKUP = '<img src=x onerror="document.title=1">';
 

@@ -3,13 +3,13 @@
  * cannot drift from what nodes report.
  */
 
-import { Scenes } from '../../src/core/dashboard/scenes.js';
+import { Scenes } from '../../src/core/services/dashboard/scenes.js';
 import type {
   ActionRecord,
   Scene,
   WriterOutcome,
   WriterStatus,
-} from '../../src/core/dashboard/scene.js';
+} from '../../src/core/services/dashboard/scene.js';
 import { labPicture, type Lab } from './lab-status.js';
 
 /** A cluster state and how long it lasted. */

@@ -5,7 +5,7 @@
  * written before it was *called*. The test controls when writes and syncs complete.
  */
 
-import type { FileHandle, FileStatus, FileSystem } from '../../src/core/platform/ports/index.js';
+import type { FileHandle, FileStatus, FileSystem } from '../../src/core/io/platform/ports/index.js';
 import { fileSystemError, type Call } from './disk-faults.js';
 import {
   applyChange,

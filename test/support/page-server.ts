@@ -7,8 +7,8 @@ import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { keyOf, RUN_PATH } from '../../src/core/dashboard/guard.js';
-import type { ActionRecord, Scene } from '../../src/core/dashboard/scene.js';
+import { keyOf, RUN_PATH } from '../../src/core/services/dashboard/guard.js';
+import type { ActionRecord, Scene } from '../../src/core/services/dashboard/scene.js';
 import { LISTING } from './made-up-keys.js';
 import { actionOf } from './made-up-scenes.js';
 

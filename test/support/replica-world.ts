@@ -3,17 +3,20 @@
  * clock, disks and links.
  */
 
-import type { DiskRoom } from '../../src/core/storage/directory/disk-reserve.js';
-import { KvStateMachine } from '../../src/core/kv/index.js';
-import type { Operation } from '../../src/core/kv/operations/index.js';
-import { MAX_PEER_FRAME_BYTES } from '../../src/core/limits.js';
-import type { Message } from '../../src/core/omnipaxos/model/messages.js';
-import { OmniPaxos } from '../../src/core/omnipaxos/omnipaxos.js';
-import { silentLogger } from '../../src/core/platform/node/file-logger.js';
-import { Replica } from '../../src/core/replica/replica.js';
-import type { ReplySink } from '../../src/core/replica/requests/request.js';
-import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/client-messages.js';
-import { isReplicaRequest } from '../../src/core/wire/client-request-codec.js';
+import type { DiskRoom } from '../../src/core/io/storage/directory/disk-reserve.js';
+import { KvStateMachine } from '../../src/core/logic/kv/index.js';
+import type { Operation } from '../../src/core/logic/kv/operations/index.js';
+import { MAX_PEER_FRAME_BYTES } from '../../src/core/base/limits.js';
+import type { Message } from '../../src/core/logic/omnipaxos/model/messages.js';
+import { OmniPaxos } from '../../src/core/logic/omnipaxos/omnipaxos.js';
+import { silentLogger } from '../../src/core/io/platform/node/file-logger.js';
+import { Replica } from '../../src/core/runtime/replica/replica.js';
+import type { ReplySink } from '../../src/core/runtime/replica/requests/request.js';
+import type {
+  ClientRequestBody,
+  ServerReplyBody,
+} from '../../src/core/logic/wire/client-messages.js';
+import { isReplicaRequest } from '../../src/core/logic/wire/client-request-codec.js';
 import {
   commandStopSigns,
   decodePeerMessage,
@@ -23,12 +26,12 @@ import {
   FrameReader,
   isRelayFrameKind,
   type SideMessage,
-} from '../../src/core/wire/index.js';
-import { DEFAULT_DISTANCES } from '../../src/core/replica/snapshot/snapshotter.js';
+} from '../../src/core/logic/wire/index.js';
+import { DEFAULT_DISTANCES } from '../../src/core/runtime/replica/snapshot/snapshotter.js';
 import { ManualDisk } from './manual-disk.js';
 import { ManualScheduler } from './manual-scheduler.js';
 import { MemorySnapshots } from './memory-snapshots.js';
-import type { ReplicaOptions } from '../../src/core/replica/replica-options.js';
+import type { ReplicaOptions } from '../../src/core/runtime/replica/replica-options.js';
 
 const TICK_MS = 10;
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';

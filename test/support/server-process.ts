@@ -6,12 +6,12 @@ import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { vi } from 'vitest';
 
-import { ClusterLayout } from '../../src/core/config/cluster-layout.js';
-import { parseFailureFile, parseRunFile } from '../../src/core/config/run-file.js';
-import type { FailureFile, RunFile } from '../../src/core/config/run-file.js';
-import { unixEndpoint } from '../../src/core/endpoint.js';
-import { initCluster } from '../../src/core/cluster/index.js';
-import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
+import { ClusterLayout } from '../../src/core/io/config/cluster-layout.js';
+import { parseFailureFile, parseRunFile } from '../../src/core/io/config/run-file.js';
+import type { FailureFile, RunFile } from '../../src/core/io/config/run-file.js';
+import { unixEndpoint } from '../../src/core/base/endpoint.js';
+import { initCluster } from '../../src/core/management/cluster/index.js';
+import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
 import { openHandle, type Client } from './handle.js';
 
 const ENTRY = fileURLToPath(new URL('../../dist/core/server/main.bundle.cjs', import.meta.url));

@@ -5,11 +5,11 @@
  * takes time, during which either side may crash, lose its link or remove the file.
  */
 
-import type { Configuration } from '../../src/core/membership.js';
-import type { SnapshotInfo, SnapshotOffer } from '../../src/core/omnipaxos/model/messages.js';
-import type { EventQueue } from '../../src/core/simulator/base/event-queue.js';
-import type { Prng } from '../../src/core/simulator/base/prng.js';
-import { crc32 } from '../../src/core/codec/checksum.js';
+import type { Configuration } from '../../src/core/base/membership.js';
+import type { SnapshotInfo, SnapshotOffer } from '../../src/core/logic/omnipaxos/model/messages.js';
+import type { EventQueue } from '../../src/core/tools/simulator/base/event-queue.js';
+import type { Prng } from '../../src/core/tools/simulator/base/prng.js';
+import { crc32 } from '../../src/core/base/codec/checksum.js';
 import type { ClusterNode } from './cluster-node.js';
 
 export function snapshotInfo(content: readonly string[]): SnapshotInfo {

@@ -5,17 +5,17 @@
  * passes unless the test asks for it. Heartbeats are kept apart from the other messages.
  */
 
-import { ZERO_BALLOT, type Ballot } from '../../src/core/omnipaxos/model/ballot.js';
+import { ZERO_BALLOT, type Ballot } from '../../src/core/logic/omnipaxos/model/ballot.js';
 import type {
   Message,
   MessageBody,
   PromiseMessage,
-} from '../../src/core/omnipaxos/model/messages.js';
+} from '../../src/core/logic/omnipaxos/model/messages.js';
 import {
   OmniPaxos,
   type OmniPaxosOptions,
   type ProtocolEvent,
-} from '../../src/core/omnipaxos/omnipaxos.js';
+} from '../../src/core/logic/omnipaxos/omnipaxos.js';
 import { ControlledStorage, Disk } from './controlled-storage.js';
 
 export type BodyKind = MessageBody<string>['kind'];

@@ -2,14 +2,14 @@
  * A persistent log on a disk in memory, with everything in the hands of the test.
  */
 
-import type { AsyncFiles } from '../../src/core/platform/ports/async-files.js';
-import type { Random, Scheduler, SyncPace } from '../../src/core/platform/ports/index.js';
-import { bytesCodec, PersistentStorage } from '../../src/core/storage/index.js';
+import type { AsyncFiles } from '../../src/core/io/platform/ports/async-files.js';
+import type { Random, Scheduler, SyncPace } from '../../src/core/io/platform/ports/index.js';
+import { bytesCodec, PersistentStorage } from '../../src/core/io/storage/index.js';
 import type {
   LogOptionFields,
   PersistentStorageOptions,
   StorageIdentity,
-} from '../../src/core/storage/index.js';
+} from '../../src/core/io/storage/index.js';
 import { MemoryFileSystem } from './memory-file-system.js';
 import { MemoryGuard } from './memory-guard.js';
 

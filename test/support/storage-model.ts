@@ -4,8 +4,11 @@
  * The entries are kept by reference, so a position costs an array of references.
  */
 
-import type { StorageBatch, StoredState } from '../../src/core/omnipaxos/model/storage-port.js';
-import { applyBatch, EMPTY_STATE } from '../../src/core/storage/format/stored-state.js';
+import type {
+  StorageBatch,
+  StoredState,
+} from '../../src/core/logic/omnipaxos/model/storage-port.js';
+import { applyBatch, EMPTY_STATE } from '../../src/core/io/storage/format/stored-state.js';
 
 export interface LogState {
   readonly state: StoredState;

@@ -6,17 +6,17 @@
  * durable. `wrap` breaks the file system on purpose, and such a run must fail.
  */
 
-import { OmnikvError } from '../../src/core/errors.js';
-import type { Ballot } from '../../src/core/omnipaxos/model/ballot.js';
-import type { StorageOperation } from '../../src/core/omnipaxos/model/storage-port.js';
-import type { FileSystem } from '../../src/core/platform/ports/index.js';
-import { SimulatedDisk } from '../../src/core/simulator/disk/simulated-disk.js';
-import type { DiskEvent } from '../../src/core/simulator/disk/faults.js';
-import { EventQueue } from '../../src/core/simulator/base/event-queue.js';
-import type { DiskPlan } from '../../src/core/simulator/base/plan.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { createDataDirectory, type PersistentStorage } from '../../src/core/storage/index.js';
-import { isDataAbsent } from '../../src/core/storage/directory/data-directory.js';
+import { OmnikvError } from '../../src/core/base/errors.js';
+import type { Ballot } from '../../src/core/logic/omnipaxos/model/ballot.js';
+import type { StorageOperation } from '../../src/core/logic/omnipaxos/model/storage-port.js';
+import type { FileSystem } from '../../src/core/io/platform/ports/index.js';
+import { SimulatedDisk } from '../../src/core/tools/simulator/disk/simulated-disk.js';
+import type { DiskEvent } from '../../src/core/tools/simulator/disk/faults.js';
+import { EventQueue } from '../../src/core/tools/simulator/base/event-queue.js';
+import type { DiskPlan } from '../../src/core/tools/simulator/base/plan.js';
+import { Prng } from '../../src/core/tools/simulator/base/prng.js';
+import { createDataDirectory, type PersistentStorage } from '../../src/core/io/storage/index.js';
+import { isDataAbsent } from '../../src/core/io/storage/directory/data-directory.js';
 import { beforeEveryCall } from './broken-file-systems.js';
 import { drawDiskPlan } from './disk-bench.js';
 import { IDENTITY, openStorage } from './open-storage.js';

@@ -5,9 +5,9 @@
  * heartbeats are shown only on request.
  */
 
-import type { Message, MessageBody } from '../../src/core/omnipaxos/model/messages.js';
-import type { ProtocolEvent } from '../../src/core/omnipaxos/omnipaxos.js';
-import { describeMessage } from '../../src/core/simulator/base/describe-message.js';
+import type { Message, MessageBody } from '../../src/core/logic/omnipaxos/model/messages.js';
+import type { ProtocolEvent } from '../../src/core/logic/omnipaxos/omnipaxos.js';
+import { describeMessage } from '../../src/core/tools/simulator/base/describe-message.js';
 import type { Cluster } from './cluster.js';
 
 /** An event has no receivers, and may belong to several nodes. */

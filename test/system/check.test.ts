@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { HISTORY_HEADER } from '../../src/core/checker/index.js';
+import { HISTORY_HEADER } from '../../src/core/tools/checker/index.js';
 import { envelopeOf, runCli, type CliResult } from '../support/cli.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-check-'));

@@ -5,7 +5,7 @@
 import { mkdirSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { connect } from '../../src/core/api/index.js';
+import { connect } from '../../src/core/entry-points/api/index.js';
 import { Examples } from '../support/examples.js';
 import { TempCluster } from '../support/temp-cluster.js';
 

@@ -4,7 +4,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { readGlossary } from '../../src/cli/glossary.js';
-import { ERROR_IDS } from '../../src/core/errors.js';
+import { ERROR_IDS } from '../../src/core/base/errors.js';
 import { envelopeOf, runCli, type CliResult } from '../support/cli.js';
 
 async function explain(...args: readonly string[]): Promise<CliResult> {

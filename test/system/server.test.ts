@@ -14,8 +14,8 @@ import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import type { Value } from '../../src/core/kv/model/value.js';
-import { systemKind } from '../../src/core/platform/system.js';
+import type { Value } from '../../src/core/logic/kv/model/value.js';
+import { systemKind } from '../../src/core/io/platform/system.js';
 import { ServerCluster } from '../support/server-process.js';
 
 let directory = '';

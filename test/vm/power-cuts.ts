@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 
-import { Prng } from '../../src/core/simulator/base/prng.js';
+import { Prng } from '../../src/core/tools/simulator/base/prng.js';
 import type { Deployment } from './deployment.js';
 import type { Ledger } from './ledger.js';
 

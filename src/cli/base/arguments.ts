@@ -5,7 +5,7 @@
  */
 
 import { withCurrentName } from './old-names.js';
-import { OmnikvError } from '../../core/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 
 /**
  * Rewrites `omnikv help put` as `omnikv put --help`, replaces deprecated command names, and moves a

@@ -10,7 +10,7 @@
 
 import { Command } from '@oclif/core/command';
 import { boolean, string } from '@oclif/core/flags';
-import { EXIT, OmnikvError } from '../../core/errors.js';
+import { EXIT, OmnikvError } from '../../core/base/errors.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { givenDirectory, givenUrl, wantsJson } from './arguments.js';
 import { commandBegins } from '../terminal/end-process.js';

@@ -3,7 +3,7 @@
  * to have. oclif reads `del a --json=true` as `del a --json true`, which deletes the key "true".
  */
 
-import { OmnikvError } from '../../core/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { quoteForMessage } from '../terminal/output.js';
 
 interface FlagSyntax {

@@ -18,14 +18,14 @@ import {
   type Cluster,
   type LocalCluster,
   type ReachedCluster,
-} from '../../core/cluster/index.js';
-import { describeFailures, findDeadNodes, whoRuns } from '../../core/admin/index.js';
-import { OmnikvError } from '../../core/errors.js';
+} from '../../core/management/cluster/index.js';
+import { describeFailures, findDeadNodes, whoRuns } from '../../core/management/admin/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { givenDirectory } from './arguments.js';
-import { COMMAND_PLACES } from '../../core/command-places.js';
+import { COMMAND_PLACES } from '../../core/base/command-places.js';
 import { withHostAdvice } from './unavailable-error.js';
 import { BaseCommand } from './base-command.js';
-import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.js';
+import { describeTooFew } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 
 /** The flags that name a cluster, as oclif parses them. `dir` includes `OMNIKV_DIR`. */
 export interface DirectoryFlags {

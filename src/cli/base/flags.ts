@@ -1,12 +1,12 @@
 /** Flags that several commands share. */
 
 import { boolean, custom } from '@oclif/core/flags';
-import { OmnikvError } from '../../core/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,
   DEFAULT_SNAPSHOT_TIMEOUT_MS,
   DEFAULT_START_TIMEOUT_MS,
-} from '../../core/limits.js';
+} from '../../core/base/limits.js';
 import { parseDuration } from './units.js';
 import { parseWholeNumber } from './value-argument.js';
 

@@ -3,8 +3,8 @@
 import { statSync } from 'node:fs';
 
 import { custom } from '@oclif/core/flags';
-import type { Moment } from '../../core/archive/index.js';
-import { OmnikvError } from '../../core/errors.js';
+import type { Moment } from '../../core/tools/archive/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { quoteForMessage } from '../terminal/output.js';
 import { indexFlag } from './flags.js';
 import { usageError } from './to-omnikv-error.js';

@@ -1,11 +1,11 @@
 /** Reads a node's configuration. The import is lazy because it loads the TOML parser and zod. */
 
-import type { Cluster } from '../../core/cluster/index.js';
-import type { NodeConfig } from '../../core/config/node-config.js';
-import { OmnikvError } from '../../core/errors.js';
+import type { Cluster } from '../../core/management/cluster/index.js';
+import type { NodeConfig } from '../../core/io/config/node-config.js';
+import { OmnikvError } from '../../core/base/errors.js';
 
 export async function readNodeConfig(cluster: Cluster, pid: number): Promise<NodeConfig> {
-  const { loadNodeConfig } = await import('../../core/config/node-config.js');
+  const { loadNodeConfig } = await import('../../core/io/config/node-config.js');
   return loadNodeConfig({ fileSystem: cluster.fileSystem, layout: cluster.layout, pid });
 }
 

@@ -6,13 +6,13 @@
  * else is a bug and is reported as OMNIKV_INTERNAL, without a stack trace.
  */
 
-import { OmnikvError } from '../../core/errors.js';
-import { systemError } from '../../core/system-error.js';
-import { nearest } from '../../core/text.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { systemError } from '../../core/base/system-error.js';
+import { nearest } from '../../core/base/text.js';
 import { OTHER_FLAGS } from './other-words.js';
-import { printable } from '../../core/text.js';
+import { printable } from '../../core/base/text.js';
 import { quoteForMessage } from '../terminal/output.js';
-import { withOwnerAdvice } from '../../core/platform/node/ownership.js';
+import { withOwnerAdvice } from '../../core/io/platform/node/ownership.js';
 
 /** Describes the command whose arguments were invalid. */
 export interface CommandFacts {

@@ -5,16 +5,16 @@
 
 import { existsSync } from 'node:fs';
 
-import { isRemote, manage, type ClusterLocation } from '../../core/cluster/index.js';
+import { isRemote, manage, type ClusterLocation } from '../../core/management/cluster/index.js';
 import {
   describeFailures,
   findDeadNodes,
   whoRuns,
   withFailureRemedies,
-} from '../../core/admin/index.js';
-import { OmnikvError, type ErrorId } from '../../core/errors.js';
+} from '../../core/management/admin/index.js';
+import { OmnikvError, type ErrorId } from '../../core/base/errors.js';
 import { AnsweredError } from '../terminal/answered-error.js';
-import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.js';
+import { describeTooFew } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 
 const UNAVAILABLE: readonly ErrorId[] = [
   'OMNIKV_NO_QUORUM',

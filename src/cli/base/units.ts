@@ -3,8 +3,8 @@
  * would be a guess.
  */
 
-import { OmnikvError } from '../../core/errors.js';
-import { MAX_TTL_MS } from '../../core/kv/model/format-constants.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { MAX_TTL_MS } from '../../core/logic/kv/model/format-constants.js';
 import { quoteForMessage } from '../terminal/output.js';
 
 type Units = Readonly<Record<string, number>>;

@@ -6,10 +6,10 @@
  * malformed or too large is rejected here, before anything is sent (R5).
  */
 
-import { MAX_U64, checkValue, parseU64 } from '../../core/client/index.js';
-import type { Value } from '../../core/client/index.js';
-import { OmnikvError } from '../../core/errors.js';
-import { MAX_PID } from '../../core/limits.js';
+import { MAX_U64, checkValue, parseU64 } from '../../core/runtime/client/index.js';
+import type { Value } from '../../core/runtime/client/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { MAX_PID } from '../../core/base/limits.js';
 import { quoteForMessage } from '../terminal/output.js';
 
 /** A canonical decimal integer. Leading zeros are excluded because they would not read back. */

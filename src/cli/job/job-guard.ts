@@ -10,7 +10,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-import { packagePath } from '../../core/package-path.js';
+import { packagePath } from '../../core/base/package-path.js';
 import type { Job } from './job-processes.js';
 
 /** The paths are variables, so that `pkill -f omnikv` does not match the shell. */

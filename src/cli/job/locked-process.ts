@@ -11,11 +11,11 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 
-import { Alarm } from '../../core/client/coordination/alarm.js';
-import type { Lock } from '../../core/client/kv/kv.js';
-import { realPorts } from '../../core/client/real-ports.js';
-import { machine } from '../../core/platform/machine.js';
-import { systemError } from '../../core/system-error.js';
+import { Alarm } from '../../core/runtime/client/coordination/alarm.js';
+import type { Lock } from '../../core/runtime/client/kv/kv.js';
+import { realPorts } from '../../core/runtime/client/real-ports.js';
+import { machine } from '../../core/io/platform/machine.js';
+import { systemError } from '../../core/base/system-error.js';
 import { GroupWitness } from './group-witness.js';
 import { spawnGuard, type JobGuard } from './job-guard.js';
 import { JobProcesses, JOBS_VARIABLE, sendSignal, type Job } from './job-processes.js';

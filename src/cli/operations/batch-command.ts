@@ -7,9 +7,9 @@
  * the others are reported as not sent.
  */
 
-import { OmnikvError } from '../../core/errors.js';
-import { rejectOtherKind, type Input } from '../../core/files/index.js';
-import { MAX_CLIENT_SESSIONS } from '../../core/limits.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { rejectOtherKind, type Input } from '../../core/tools/files/index.js';
+import { MAX_CLIENT_SESSIONS } from '../../core/base/limits.js';
 import { countFlag, timeoutFlag } from '../base/flags.js';
 import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.js';
 import { BatchRun, type BatchLine } from './batch-run.js';

@@ -9,9 +9,9 @@
  * results are all bounded (R1), which applies backpressure to the input.
  */
 
-import { EXIT, OmnikvError } from '../../core/errors.js';
-import { valueSizeBytes } from '../../core/kv/model/value.js';
-import { MAX_VALUE_BYTES } from '../../core/limits.js';
+import { EXIT, OmnikvError } from '../../core/base/errors.js';
+import { valueSizeBytes } from '../../core/logic/kv/model/value.js';
+import { MAX_VALUE_BYTES } from '../../core/base/limits.js';
 import type { ParsedOperation } from '../verbs/operation-line.js';
 import { outcomeToJson } from './operation-outcome.js';
 import type { Outcome } from './operation-outcome.js';

@@ -5,9 +5,9 @@
  * deleted. Deleting a key again is harmless.
  */
 
-import { checkKey, expectReply, scanPages, type Client } from '../../core/client/index.js';
-import { OmnikvError, reasonOf, UnknownOutcomeError } from '../../core/errors.js';
-import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../core/limits.js';
+import { checkKey, expectReply, scanPages, type Client } from '../../core/runtime/client/index.js';
+import { OmnikvError, reasonOf, UnknownOutcomeError } from '../../core/base/errors.js';
+import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../core/base/limits.js';
 import { readLines, type ReadLinesOptions } from './line-reader.js';
 import { quoteForMessage } from '../terminal/output.js';
 import { scanKey, scanLine } from '../terminal/render-value.js';

@@ -3,13 +3,13 @@
  * value is any JSON, and the summary line that ends the output of `export --json`.
  */
 
-import { OmnikvError } from '../../core/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import {
   FormatError,
   readJsonLine,
   RedisRecordError,
   type KeyRecord,
-} from '../../core/formats/index.js';
+} from '../../core/tools/formats/index.js';
 import type { KeyOperation } from '../verbs/index.js';
 import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.js';
 

@@ -3,8 +3,8 @@
  * what cannot be copied before anything is written, and then to copy. Neither pass keeps the data.
  */
 
-import { MAX_REDIS_KEY_BYTES } from '../../core/kv/model/format-constants.js';
-import { printable } from '../../core/text.js';
+import { MAX_REDIS_KEY_BYTES } from '../../core/logic/kv/model/format-constants.js';
+import { printable } from '../../core/base/text.js';
 import {
   describeKey,
   workOf,
@@ -12,7 +12,7 @@ import {
   type KeyPiece,
   type KeyWriter,
   type Unfinished,
-} from '../../core/transfer/index.js';
+} from '../../core/tools/redis-transfer/index.js';
 import { counted } from '../terminal/counted.js';
 
 export interface RedisImportOptions {

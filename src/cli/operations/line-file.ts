@@ -9,7 +9,7 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 
-import { isStandardOutput } from '../../core/files/index.js';
+import { isStandardOutput } from '../../core/tools/files/index.js';
 
 const BUFFER_LENGTH = 64 * 1024;
 const STANDARD_OUTPUT = 1;

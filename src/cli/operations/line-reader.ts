@@ -6,7 +6,7 @@
  */
 
 import type { Readable } from 'node:stream';
-import { OmnikvError } from '../../core/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { utf8Of } from './utf8-input.js';
 
 export type NumberedLine =

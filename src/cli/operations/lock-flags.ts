@@ -1,13 +1,13 @@
 /** The flags of `omnikv lock`, and the lock that they describe. */
 
 import { string } from '@oclif/core/flags';
-import type { Client } from '../../core/client/index.js';
-import { MIN_LOCK_TTL_MS } from '../../core/client/kv/call-check.js';
-import { KvHandle } from '../../core/client/kv/kv-handle.js';
-import type { Lock } from '../../core/client/kv/kv.js';
-import { DEFAULT_LOCK_TTL_MS } from '../../core/client/kv/locks.js';
-import { OmnikvError } from '../../core/errors.js';
-import { MAX_TICKETS } from '../../core/kv/model/format-constants.js';
+import type { Client } from '../../core/runtime/client/index.js';
+import { MIN_LOCK_TTL_MS } from '../../core/runtime/client/kv/call-check.js';
+import { KvHandle } from '../../core/runtime/client/kv/kv-handle.js';
+import type { Lock } from '../../core/runtime/client/kv/kv.js';
+import { DEFAULT_LOCK_TTL_MS } from '../../core/runtime/client/kv/locks.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { MAX_TICKETS } from '../../core/logic/kv/model/format-constants.js';
 import { byDefault, countFlag, durationFlag } from '../base/flags.js';
 import { parseDuration } from '../base/units.js';
 

@@ -8,8 +8,8 @@
  * errors that are not an operation's outcome are thrown.
  */
 
-import type { Client } from '../../core/client/index.js';
-import { OmnikvError, UnknownOutcomeError } from '../../core/errors.js';
+import type { Client } from '../../core/runtime/client/index.js';
+import { OmnikvError, UnknownOutcomeError } from '../../core/base/errors.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { formatOperation, verbOf } from '../verbs/index.js';

@@ -7,7 +7,7 @@
  * status 1.
  */
 
-import { OmnikvError } from '../../core/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import type { Outcome } from './operation-outcome.js';
 import type { JsonObject } from '../terminal/output.js';
 

@@ -1,14 +1,17 @@
 /** Runs a watch and prints its events. */
 
-import { checkQuery } from '../../core/client/callback-client.js';
-import { Alarm } from '../../core/client/coordination/alarm.js';
-import type { WatchEvent, WatchRequest } from '../../core/client/coordination/watch-stream.js';
-import { Watches } from '../../core/client/coordination/watches.js';
-import type { Client } from '../../core/client/index.js';
-import { realPorts } from '../../core/client/real-ports.js';
-import { OmnikvError } from '../../core/errors.js';
-import type { KeySelector } from '../../core/kv/model/change.js';
-import { refuse } from '../../core/kv/model/validate.js';
+import { checkQuery } from '../../core/runtime/client/callback-client.js';
+import { Alarm } from '../../core/runtime/client/coordination/alarm.js';
+import type {
+  WatchEvent,
+  WatchRequest,
+} from '../../core/runtime/client/coordination/watch-stream.js';
+import { Watches } from '../../core/runtime/client/coordination/watches.js';
+import type { Client } from '../../core/runtime/client/index.js';
+import { realPorts } from '../../core/runtime/client/real-ports.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import type { KeySelector } from '../../core/logic/kv/model/change.js';
+import { refuse } from '../../core/logic/kv/model/validate.js';
 import { toJson, type Output } from '../terminal/output.js';
 import { changeToJson, changeToLine } from '../views/render-changes.js';
 

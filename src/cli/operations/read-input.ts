@@ -1,8 +1,8 @@
 /** Reads a value from a file or from standard input, up to the maximum value size. */
 
-import { OmnikvError } from '../../core/errors.js';
-import { openRawInput, readError } from '../../core/files/index.js';
-import { MAX_VALUE_BYTES } from '../../core/limits.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { openRawInput, readError } from '../../core/tools/files/index.js';
+import { MAX_VALUE_BYTES } from '../../core/base/limits.js';
 
 /** `-` is standard input. A gzip file is a value like any other, and is not decompressed. */
 export async function readInput(path: string, flag = '--file'): Promise<Uint8Array> {

@@ -1,7 +1,7 @@
 /** Connects to the running Redis that `omnikv import` is to copy. */
 
-import { OmnikvError } from '../../core/errors.js';
-import { openRawInput, readError } from '../../core/files/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { openRawInput, readError } from '../../core/tools/files/index.js';
 import {
   parseRedisUrl,
   SourceConnection,
@@ -9,7 +9,7 @@ import {
   writesBetween,
   type Finding,
   type ImportSource,
-} from '../../core/transfer/index.js';
+} from '../../core/tools/redis-transfer/index.js';
 
 export interface ServerOptions {
   readonly passwordFile: string | undefined;

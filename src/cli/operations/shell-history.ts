@@ -9,7 +9,7 @@ import { appendFileSync, chmodSync, mkdirSync, readFileSync, renameSync } from '
 import { writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join } from 'node:path';
-import { reasonOf } from '../../core/errors.js';
+import { reasonOf } from '../../core/base/errors.js';
 
 export const MAX_HISTORY_LINES = 1_000;
 const PRIVATE = 0o600;

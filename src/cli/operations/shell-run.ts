@@ -6,8 +6,8 @@
  * cluster could mistake a new id with an old index for an expired one (K7).
  */
 
-import { scanAll, type Client } from '../../core/client/index.js';
-import { EXIT, OmnikvError } from '../../core/errors.js';
+import { scanAll, type Client } from '../../core/runtime/client/index.js';
+import { EXIT, OmnikvError } from '../../core/base/errors.js';
 import { parseOperation, splitOperations } from '../verbs/operation-line.js';
 import type { Statement } from '../syntax/line-syntax.js';
 import { outcomeToJson, runOperation } from './operation-outcome.js';

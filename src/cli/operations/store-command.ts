@@ -7,13 +7,13 @@
  * is no such command for a write without a request id, or with an expired one.
  */
 
-import type { Client } from '../../core/client/index.js';
-import { connectToCluster, type ClusterLocation } from '../../core/cluster/index.js';
-import { EXIT, OmnikvError, UnknownOutcomeError } from '../../core/errors.js';
+import type { Client } from '../../core/runtime/client/index.js';
+import { connectToCluster, type ClusterLocation } from '../../core/management/cluster/index.js';
+import { EXIT, OmnikvError, UnknownOutcomeError } from '../../core/base/errors.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { ClusterCommand } from '../base/cluster-command.js';
 import type { DirectoryFlags } from '../base/cluster-command.js';
-import { commandLine } from '../../core/text.js';
+import { commandLine } from '../../core/base/text.js';
 import { withNextStep } from '../base/unavailable-error.js';
 import { verbOf } from '../verbs/index.js';
 import type { Answer, KeyOperation } from '../syntax/verb.js';

@@ -6,8 +6,8 @@
  */
 
 import { TextDecoder } from 'node:util';
-import { encodingOf } from '../../core/config/file-text.js';
-import { OmnikvError } from '../../core/errors.js';
+import { encodingOf } from '../../core/io/config/file-text.js';
+import { OmnikvError } from '../../core/base/errors.js';
 
 const UTF8_MARK = Buffer.from([0xef, 0xbb, 0xbf]);
 

@@ -6,7 +6,7 @@
 import { string } from '@oclif/core/args';
 import { boolean, custom } from '@oclif/core/flags';
 import type { Arg, Flag } from '@oclif/core/interfaces';
-import type { Value } from '../../core/client/index.js';
+import type { Value } from '../../core/runtime/client/index.js';
 import { timeoutFlag } from '../base/flags.js';
 import { argument, toFlag, WORD_READERS, type Field } from '../syntax/fields.js';
 import { VERBS } from '../verbs/index.js';

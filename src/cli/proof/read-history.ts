@@ -6,9 +6,9 @@
  * operation whose result was in that line then has an unknown outcome.
  */
 
-import { HistoryParser, type HistoryEntry } from '../../core/checker/index.js';
-import { OmnikvError } from '../../core/errors.js';
-import { Input, nameOfInput, rejectOtherKind } from '../../core/files/index.js';
+import { HistoryParser, type HistoryEntry } from '../../core/tools/checker/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { Input, nameOfInput, rejectOtherKind } from '../../core/tools/files/index.js';
 import { utf8Of } from '../operations/utf8-input.js';
 
 export interface ReadHistory {

@@ -1,8 +1,8 @@
 /** Renders the results of `simulate`, for one run or many, as text and as JSON. */
 
-import type { SimulationReport } from '../../core/simulator/index.js';
+import type { SimulationReport } from '../../core/tools/simulator/index.js';
 import { counted } from '../terminal/counted.js';
-import { formatDuration } from '../../core/text.js';
+import { formatDuration } from '../../core/base/text.js';
 import { renderTable, type JsonObject } from '../terminal/output.js';
 import { formatSeed } from './seeds.js';
 import type { SimulationTally } from './simulation-tally.js';

@@ -11,10 +11,10 @@ import {
   type HistoryResult,
   type HistoryStatement,
   type Verdict,
-} from '../../core/checker/index.js';
-import type { Value } from '../../core/client/index.js';
-import { OmnikvError } from '../../core/errors.js';
-import { printable } from '../../core/text.js';
+} from '../../core/tools/checker/index.js';
+import type { Value } from '../../core/runtime/client/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { printable } from '../../core/base/text.js';
 import { quoteForMessage, renderTable, type JsonObject } from '../terminal/output.js';
 import { isValue } from '../terminal/render-value.js';
 

@@ -4,9 +4,9 @@
  */
 
 import { custom } from '@oclif/core/flags';
-import { OmnikvError } from '../../core/errors.js';
-import { nodeRandom } from '../../core/platform/node/node-random.js';
-import { formatSeed, parseSeed, randomOf } from '../../core/simulator/base/seed.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { nodeRandom } from '../../core/io/platform/node/node-random.js';
+import { formatSeed, parseSeed, randomOf } from '../../core/tools/simulator/base/seed.js';
 import { quoteForMessage } from '../terminal/output.js';
 
 export function seedFlag(options: { readonly name: string; readonly description: string }) {

@@ -7,7 +7,7 @@
  */
 
 import { Worker } from 'node:worker_threads';
-import { packagePath } from '../../core/package-path.js';
+import { packagePath } from '../../core/base/package-path.js';
 import type { SeedJob, SeedResult } from './simulation-worker.js';
 
 export interface PoolOptions {

@@ -5,7 +5,7 @@
  * The totals do not depend on the order in which runs finish, and failures are sorted by seed.
  */
 
-import type { SimulationReport } from '../../core/simulator/index.js';
+import type { SimulationReport } from '../../core/tools/simulator/index.js';
 import type { SeedResult } from './simulation-worker.js';
 
 export interface SimulationFailure {

@@ -5,7 +5,7 @@
  */
 
 import { parentPort } from 'node:worker_threads';
-import { simulate, type SimulationReport } from '../../core/simulator/index.js';
+import { simulate, type SimulationReport } from '../../core/tools/simulator/index.js';
 
 export interface SeedJob {
   readonly seed: bigint;

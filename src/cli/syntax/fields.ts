@@ -3,8 +3,8 @@
  * operation such as `put`, and its fields are its arguments and flags.
  */
 
-import { checkKey, type Value } from '../../core/client/index.js';
-import { OmnikvError } from '../../core/errors.js';
+import { checkKey, type Value } from '../../core/runtime/client/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import {
   checked,
   numberArgument,

@@ -3,7 +3,7 @@
  * it is an operation that users can type.
  */
 
-import type { Value } from '../../core/client/index.js';
+import type { Value } from '../../core/runtime/client/index.js';
 import { formatSize, formatTtl } from '../base/units.js';
 import { toJson } from '../terminal/output.js';
 import { isValue, valueToJson } from '../terminal/render-value.js';

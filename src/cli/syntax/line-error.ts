@@ -1,7 +1,7 @@
 /** A syntax or validation error in a line of operations, with its position. */
 
-import { OmnikvError } from '../../core/errors.js';
-import type { ErrorId } from '../../core/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import type { ErrorId } from '../../core/base/errors.js';
 
 export class LineError extends OmnikvError {
   override readonly name = 'LineError';

@@ -8,7 +8,7 @@
  */
 
 import { LineError } from './line-error.js';
-import { escapeControls } from '../../core/text.js';
+import { escapeControls } from '../../core/base/text.js';
 
 export interface Word {
   readonly text: string;

@@ -6,8 +6,8 @@
  * responses. A bare string is rejected, because "5" could mean the number or the text.
  */
 
-import type { Value } from '../../core/client/index.js';
-import { nearest } from '../../core/text.js';
+import type { Value } from '../../core/runtime/client/index.js';
+import { nearest } from '../../core/base/text.js';
 import { parseSize, parseTtl } from '../base/units.js';
 import { checked, numberArgument, parsePid } from '../base/value-argument.js';
 import { quoteForMessage, type JsonObject } from '../terminal/output.js';

@@ -3,7 +3,7 @@
  * `shell`: arguments and flags, as the command of the same name accepts them.
  */
 
-import { nearest } from '../../core/text.js';
+import { nearest } from '../../core/base/text.js';
 import { quoteForMessage } from '../terminal/output.js';
 import { toFlag } from './fields.js';
 import { LineError } from './line-error.js';

@@ -10,9 +10,9 @@ import type {
   Operation,
   Value,
   VersionedValue,
-} from '../../core/client/index.js';
-import { keysOf as keysOfWrite } from '../../core/kv/operations/index.js';
-import { commandLine } from '../../core/text.js';
+} from '../../core/runtime/client/index.js';
+import { keysOf as keysOfWrite } from '../../core/logic/kv/operations/index.js';
+import { commandLine } from '../../core/base/text.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { versionedToJson, writeValue } from '../terminal/render-value.js';
 import {

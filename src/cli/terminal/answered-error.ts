@@ -5,7 +5,7 @@
  * Under --json, the result's fields appear next to `error` in the printed object.
  */
 
-import type { OmnikvError } from '../../core/errors.js';
+import type { OmnikvError } from '../../core/base/errors.js';
 import type { JsonObject } from './output.js';
 
 export class AnsweredError extends Error {

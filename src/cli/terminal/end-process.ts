@@ -15,8 +15,8 @@ import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
-import { EXIT, OmnikvError } from '../../core/errors.js';
-import { writeFullySync } from '../../core/platform/node/write-fully.js';
+import { EXIT, OmnikvError } from '../../core/base/errors.js';
+import { writeFullySync } from '../../core/io/platform/node/write-fully.js';
 import { Output } from './output.js';
 
 export type Effect = 'reads' | 'changes';

@@ -7,7 +7,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { OmnikvError } from '../../core/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { answerLoss, outputFailureListeners } from './end-process.js';
 
 const SIGNALS = ['SIGTERM', 'SIGHUP'] as const;

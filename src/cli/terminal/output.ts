@@ -8,10 +8,10 @@
  * strings in JSON. Colour never carries information on its own, and is used only on a terminal.
  */
 
-import { parseClusterUrl } from '../../core/cluster-url.js';
-import type { OmnikvError } from '../../core/errors.js';
-import { fitSuggestions, fitText, type Supervision } from '../../core/supervision.js';
-import { escapeControls, printable, shellQuote } from '../../core/text.js';
+import { parseClusterUrl } from '../../core/base/cluster-url.js';
+import type { OmnikvError } from '../../core/base/errors.js';
+import { fitSuggestions, fitText, type Supervision } from '../../core/base/supervision.js';
+import { escapeControls, printable, shellQuote } from '../../core/base/text.js';
 import { QUOTED, withClusterFlag } from './advice.js';
 import { wrapText } from './wrap-text.js';
 

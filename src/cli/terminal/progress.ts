@@ -6,7 +6,7 @@
  * and is off under --json.
  */
 
-import { formatDuration } from '../../core/text.js';
+import { formatDuration } from '../../core/base/text.js';
 import type { Output } from './output.js';
 
 const SHOW_AFTER_MS = 500;

@@ -6,8 +6,8 @@
  * base64.
  */
 
-import type { VersionedValue, Value } from '../../core/kv/model/value.js';
-import { escapeControls, printable } from '../../core/text.js';
+import type { VersionedValue, Value } from '../../core/logic/kv/model/value.js';
+import { escapeControls, printable } from '../../core/base/text.js';
 import type { JsonObject, Output } from './output.js';
 
 /**

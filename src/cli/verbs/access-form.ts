@@ -3,7 +3,7 @@
  * and node addresses. Users cannot type one as a line.
  */
 
-import type { Access, AccessChange } from '../../core/kv/operations/access.js';
+import type { Access, AccessChange } from '../../core/logic/kv/operations/access.js';
 import type { PrintedForm, WriteRequest } from '../syntax/verb.js';
 
 export const ACCESS: PrintedForm<WriteRequest & { readonly operation: Access }> = {

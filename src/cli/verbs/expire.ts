@@ -1,4 +1,4 @@
-import { OmnikvError } from '../../core/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { looksLikeTtl } from '../base/units.js';
 import { LineError } from '../syntax/line-error.js';
 import type { Word } from '../syntax/line-syntax.js';

@@ -1,7 +1,7 @@
-import type { Client, VersionedValue } from '../../core/client/index.js';
-import { errorIdOf, OmnikvError } from '../../core/errors.js';
-import { formatDuration } from '../../core/text.js';
-import type { ValueWithTtl } from '../../core/wire/client-messages.js';
+import type { Client, VersionedValue } from '../../core/runtime/client/index.js';
+import { errorIdOf, OmnikvError } from '../../core/base/errors.js';
+import { formatDuration } from '../../core/base/text.js';
+import type { ValueWithTtl } from '../../core/logic/wire/client-messages.js';
 import { renderTable } from '../terminal/output.js';
 import { valueToLine, versionedToJson } from '../terminal/render-value.js';
 import {

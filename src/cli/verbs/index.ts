@@ -1,7 +1,7 @@
 /** The table of all verbs: the operations that users can type, such as `put` and `scan`. */
 
-import { assert } from '../../core/assert.js';
-import type { Operation } from '../../core/kv/operations/index.js';
+import { assert } from '../../core/base/assert.js';
+import type { Operation } from '../../core/logic/kv/operations/index.js';
 import { ACCESS } from './access-form.js';
 import { EXPIRE } from './expire.js';
 import { formatRequest } from '../syntax/format-request.js';

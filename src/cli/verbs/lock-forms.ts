@@ -2,7 +2,7 @@
  * How `omnikv entries` prints the operations on locks. Only `omnikv lock` and clients send them.
  */
 
-import type { Acquire, Release, Renew } from '../../core/kv/operations/locks.js';
+import type { Acquire, Release, Renew } from '../../core/logic/kv/operations/locks.js';
 import type { PrintedForm, WriteRequest } from '../syntax/verb.js';
 
 type RequestOf<O> = WriteRequest & { readonly operation: O };

@@ -3,8 +3,8 @@
  * with `defineMachine`, and of the Redis gateway. Users cannot type them.
  */
 
-import type { Apply, Enroll } from '../../core/kv/operations/machine.js';
-import type { RedisBatch } from '../../core/kv/operations/redis.js';
+import type { Apply, Enroll } from '../../core/logic/kv/operations/machine.js';
+import type { RedisBatch } from '../../core/logic/kv/operations/redis.js';
 import type { PrintedForm, WriteRequest } from '../syntax/verb.js';
 
 export const APPLY: PrintedForm<WriteRequest & { readonly operation: Apply }> = {

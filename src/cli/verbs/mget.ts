@@ -1,5 +1,5 @@
-import { OmnikvError } from '../../core/errors.js';
-import { MAX_KEYS_PER_READ } from '../../core/limits.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { MAX_KEYS_PER_READ } from '../../core/base/limits.js';
 import { scanKey, valueToLine, versionedToJson } from '../terminal/render-value.js';
 import { defineVerb, READ_FLAGS, type GetManyRequest } from '../syntax/verb.js';
 

@@ -3,14 +3,14 @@
  * object.
  */
 
-import type { OmnikvError } from '../../core/errors.js';
+import type { OmnikvError } from '../../core/base/errors.js';
 import { LineError } from '../syntax/line-error.js';
 import { columnOf, splitLine } from '../syntax/line-syntax.js';
 import type { Statement } from '../syntax/line-syntax.js';
 import { isObjectLine, readObject } from '../syntax/read-object.js';
 import { backslashWarning, readStatement } from '../syntax/read-statement.js';
 import { VERBS, VERB_NAMES, type KeyOperation } from './index.js';
-import { nearest } from '../../core/text.js';
+import { nearest } from '../../core/base/text.js';
 import { COMMAND_GROUPS } from '../base/command-groups.js';
 import { OTHER_WORDS } from '../base/other-words.js';
 import { quoteForMessage } from '../terminal/output.js';

@@ -3,16 +3,16 @@ import {
   describeUsage,
   quotaWarning,
   type Usage,
-} from '../../core/admin/status/store-usage.js';
-import type { Client, NodeStatus } from '../../core/client/index.js';
-import { OmnikvError } from '../../core/errors.js';
+} from '../../core/management/admin/status/store-usage.js';
+import type { Client, NodeStatus } from '../../core/runtime/client/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import {
   EVICTION_POLICIES,
   isEvictionPolicy,
   type PolicyChange,
-} from '../../core/kv/model/eviction.js';
-import { REDIS_DATABASES } from '../../core/kv/model/format-constants.js';
-import type { SetQuota } from '../../core/kv/operations/set-quota.js';
+} from '../../core/logic/kv/model/eviction.js';
+import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
+import type { SetQuota } from '../../core/logic/kv/operations/set-quota.js';
 import { defineVerb, type Answer, type UsageRequest, type WriteRequest } from '../syntax/verb.js';
 import { foreignReplyError } from './write-errors.js';
 import { REQUEST_FLAGS, sendWrite } from './write-verb.js';

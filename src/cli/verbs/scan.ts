@@ -1,4 +1,4 @@
-import { scanPages, type ScanItem } from '../../core/client/index.js';
+import { scanPages, type ScanItem } from '../../core/runtime/client/index.js';
 import { itemToJson, scanLine } from '../terminal/render-value.js';
 import { defineVerb, READ_FLAGS, type Answer, type ScanRequest } from '../syntax/verb.js';
 

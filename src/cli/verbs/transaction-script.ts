@@ -3,11 +3,11 @@
  * Each line has any number of these separated by `;`, or one JSON object, as in `shell`.
  */
 
-import { OmnikvError } from '../../core/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import {
   MAX_TRANSACTION_CHECKS,
   MAX_TRANSACTION_KEYS,
-} from '../../core/kv/model/format-constants.js';
+} from '../../core/logic/kv/model/format-constants.js';
 import {
   checkOperation,
   type Check,
@@ -15,9 +15,9 @@ import {
   type BasicStatement,
   type Statement,
   type Transaction,
-} from '../../core/kv/operations/index.js';
-import type { Guard } from '../../core/kv/old-logs/guard.js';
-import type { Read } from '../../core/kv/operations/statements.js';
+} from '../../core/logic/kv/operations/index.js';
+import type { Guard } from '../../core/logic/kv/old-logs/guard.js';
+import type { Read } from '../../core/logic/kv/operations/statements.js';
 import { quoteForMessage } from '../terminal/output.js';
 import { valueToLine } from '../terminal/render-value.js';
 import { EXPIRE } from './expire.js';

@@ -1,16 +1,16 @@
 /** The operation `transaction` as users type it, and how its replies are shown. */
 
-import type { Client, OperationReply, VersionedValue } from '../../core/client/index.js';
-import { OmnikvError } from '../../core/errors.js';
-import { MAX_TRANSACTION_REPLY_BYTES } from '../../core/kv/model/format-constants.js';
+import type { Client, OperationReply, VersionedValue } from '../../core/runtime/client/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { MAX_TRANSACTION_REPLY_BYTES } from '../../core/logic/kv/model/format-constants.js';
 import {
   keysOf,
   type Check,
   type ReplyTo,
   type BasicStatement,
   type Transaction,
-} from '../../core/kv/operations/index.js';
-import { formatBytes } from '../../core/text.js';
+} from '../../core/logic/kv/operations/index.js';
+import { formatBytes } from '../../core/base/text.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { valueToLine, versionedToJson } from '../terminal/render-value.js';
 import {

@@ -1,8 +1,13 @@
 /** The errors for writes that the state machine rejected. None of them changed anything. */
 
-import type { Condition, OperationReply, Value, VersionedValue } from '../../core/client/index.js';
-import { OmnikvError, type ErrorId } from '../../core/errors.js';
-import type { KeyOperation } from '../../core/kv/operations/index.js';
+import type {
+  Condition,
+  OperationReply,
+  Value,
+  VersionedValue,
+} from '../../core/runtime/client/index.js';
+import { OmnikvError, type ErrorId } from '../../core/base/errors.js';
+import type { KeyOperation } from '../../core/logic/kv/operations/index.js';
 import { AnsweredError } from '../terminal/answered-error.js';
 import { valueToLine, versionedToJson } from '../terminal/render-value.js';
 import { keyCommand } from '../syntax/verb.js';

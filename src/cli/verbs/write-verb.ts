@@ -3,8 +3,8 @@
  * that users can type, such as `put`.
  */
 
-import type { Client, Condition, OperationReply } from '../../core/client/index.js';
-import type { KeyOperation, ReplyTo } from '../../core/kv/operations/index.js';
+import type { Client, Condition, OperationReply } from '../../core/runtime/client/index.js';
+import type { KeyOperation, ReplyTo } from '../../core/logic/kv/operations/index.js';
 import type { Fields, ValuesOf } from '../syntax/fields.js';
 import {
   NODE,

@@ -1,6 +1,6 @@
 /** The basic writes: their fields, the operation that they send, and how its reply is shown. */
 
-import { OmnikvError } from '../../core/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { KEY, valueAnswer } from '../syntax/verb.js';
 import {
   CONDITION_FLAGS,

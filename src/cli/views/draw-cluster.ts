@@ -10,12 +10,12 @@ import type {
   ClusterOverview,
   NodeOverview,
   NonMemberOverview,
-} from '../../core/admin/status/cluster-overview.js';
-import type { LinkOverview } from '../../core/admin/status/link-overview.js';
-import { isStalled } from '../../core/admin/status/symptoms.js';
-import { diagnose } from '../../core/admin/diagnosis/diagnosis.js';
-import type { LinkFault } from '../../core/wire/link-fault.js';
-import { describeDiagnosis } from '../../core/admin/diagnosis/describe-diagnosis.js';
+} from '../../core/management/admin/status/cluster-overview.js';
+import type { LinkOverview } from '../../core/management/admin/status/link-overview.js';
+import { isStalled } from '../../core/management/admin/status/symptoms.js';
+import { diagnose } from '../../core/management/admin/diagnosis/diagnosis.js';
+import type { LinkFault } from '../../core/logic/wire/link-fault.js';
+import { describeDiagnosis } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import { renderTable, type Colour, type Drawing, type Paint } from '../terminal/output.js';
 import { wrapText } from '../terminal/wrap-text.js';
 

@@ -6,13 +6,13 @@
  * then to the matrix even if all links work.
  */
 
-import { decidedPerSecond } from '../../core/admin/events/cluster-events.js';
-import type { ClusterOverview } from '../../core/admin/status/cluster-overview.js';
-import { describeGateway } from '../../core/admin/status/gateway-overview.js';
+import { decidedPerSecond } from '../../core/management/admin/events/cluster-events.js';
+import type { ClusterOverview } from '../../core/management/admin/status/cluster-overview.js';
+import { describeGateway } from '../../core/management/admin/status/gateway-overview.js';
 import { counted } from '../terminal/counted.js';
 import { AGO_INDENT, agoLine, type TimedLine } from './event-lines.js';
 import { drawCluster, hasOddLink } from './draw-cluster.js';
-import { formatDuration, printable } from '../../core/text.js';
+import { formatDuration, printable } from '../../core/base/text.js';
 import type { Drawing } from '../terminal/output.js';
 import { wrapText } from '../terminal/wrap-text.js';
 

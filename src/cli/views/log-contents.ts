@@ -5,7 +5,7 @@
  * recovery (D23).
  */
 
-import type { InspectedItem, LogProblem } from '../../core/storage/index.js';
+import type { InspectedItem, LogProblem } from '../../core/io/storage/index.js';
 import type { LogEntry } from './log-entry.js';
 
 type Inspected<Kind extends InspectedItem['kind']> = Extract<InspectedItem, { kind: Kind }>;

@@ -5,9 +5,9 @@
  * as bytes; validating the log is left to the storage module.
  */
 
-import type { Command } from '../../core/kv/operations/command.js';
-import type { Operation } from '../../core/kv/operations/index.js';
-import { decodeCommand } from '../../core/wire/index.js';
+import type { Command } from '../../core/logic/kv/operations/command.js';
+import type { Operation } from '../../core/logic/kv/operations/index.js';
+import { decodeCommand } from '../../core/logic/wire/index.js';
 import { formatOperation } from '../verbs/index.js';
 import type { JsonObject } from '../terminal/output.js';
 import { describeEffects, effectsToJson } from './redis-effects.js';

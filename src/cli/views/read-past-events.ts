@@ -1,10 +1,10 @@
 /** Reads a cluster's past events from the ends of its nodes' logs. */
 
-import { isRemote, type ReachedCluster } from '../../core/cluster/index.js';
+import { isRemote, type ReachedCluster } from '../../core/management/cluster/index.js';
 import { LogTail } from './log-tail.js';
 import { loggerFileOf } from '../base/node-config-file.js';
-import { pastEventsOf, type Past } from '../../core/admin/events/past-events.js';
-import { fetchRemoteLines } from '../../core/admin/events/remote-events.js';
+import { pastEventsOf, type Past } from '../../core/management/admin/events/past-events.js';
+import { fetchRemoteLines } from '../../core/management/admin/events/remote-events.js';
 import { parseLogLine } from './render-log-line.js';
 
 /** The default number of lines to read from the log of each node on this host. */

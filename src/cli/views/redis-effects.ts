@@ -1,9 +1,9 @@
 /** Renders the effects of Redis commands in a log entry, for `omnikv entries`. */
 
-import { textOfBytes, type ByteString } from '../../core/codec/byte-string.js';
-import { DecodeFailure } from '../../core/codec/decode-failure.js';
-import { readEffects } from '../../core/kv/redis/effect-codec.js';
-import type { Effect } from '../../core/kv/redis/effect.js';
+import { textOfBytes, type ByteString } from '../../core/base/codec/byte-string.js';
+import { DecodeFailure } from '../../core/base/codec/decode-failure.js';
+import { readEffects } from '../../core/logic/kv/redis/effect-codec.js';
+import type { Effect } from '../../core/logic/kv/redis/model/effect.js';
 
 const MAX_DESCRIBED = 8;
 const MAX_NAME_LENGTH = 64;

@@ -1,16 +1,16 @@
 /** The output of `invite`, `join`, `access password` and `access list`. */
 
-import { stateOfInvitation, type CreatedInvitation } from '../../core/admin/index.js';
-import type { JoinReport } from '../../core/cluster/index.js';
-import { DEFAULT_PORT } from '../../core/endpoint.js';
+import { stateOfInvitation, type CreatedInvitation } from '../../core/management/admin/index.js';
+import type { JoinReport } from '../../core/management/cluster/index.js';
+import { DEFAULT_PORT } from '../../core/base/endpoint.js';
 import type {
   CertificateAccess,
   Invitation,
   Offer,
   User,
   UserOffer,
-} from '../../core/kv/model/access.js';
-import { shellQuote } from '../../core/text.js';
+} from '../../core/logic/kv/model/access.js';
+import { shellQuote } from '../../core/base/text.js';
 import { renderTable, type JsonObject, type Output } from '../terminal/output.js';
 import { keyToWord } from './render-changes.js';
 

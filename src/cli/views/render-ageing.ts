@@ -1,7 +1,7 @@
 /** What `restore` and `export` say about the TTLs in a backup. */
 
-import type { Ageing } from '../../core/backup/ageing.js';
-import { formatDuration } from '../../core/text.js';
+import type { Ageing } from '../../core/tools/backup/ageing.js';
+import { formatDuration } from '../../core/base/text.js';
 import { counted } from '../terminal/counted.js';
 import type { Output } from '../terminal/output.js';
 

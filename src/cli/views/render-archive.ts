@@ -10,9 +10,9 @@ import {
   type ArchiveEvent,
   type ArchiveSource,
   type Catalog,
-} from '../../core/archive/index.js';
-import { OmnikvError } from '../../core/errors.js';
-import { formatBytes, printable } from '../../core/text.js';
+} from '../../core/tools/archive/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { formatBytes, printable } from '../../core/base/text.js';
 import { counted } from '../terminal/counted.js';
 import { quoteForMessage, type JsonObject, type Output } from '../terminal/output.js';
 

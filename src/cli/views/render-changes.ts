@@ -1,6 +1,6 @@
 /** The events of a watch, as lines and as JSON. */
 
-import type { WatchEvent } from '../../core/client/coordination/watch-stream.js';
+import type { WatchEvent } from '../../core/runtime/client/coordination/watch-stream.js';
 import type { JsonObject } from '../terminal/output.js';
 import { scanKey, valueToJson, valueToLine } from '../terminal/render-value.js';
 

@@ -1,7 +1,7 @@
 /** Renders the actions and the final report of `chaos`. */
 
-import type { ChaosAction, ChaosReport } from '../../core/cluster/index.js';
-import { formatDuration } from '../../core/text.js';
+import type { ChaosAction, ChaosReport } from '../../core/management/cluster/index.js';
+import { formatDuration } from '../../core/base/text.js';
 import { describeCatchUp } from './render-report.js';
 import type { JsonObject } from '../terminal/output.js';
 

@@ -5,8 +5,8 @@
  * healed.
  */
 
-import { diskFaultToJson, type DisksReport } from '../../core/admin/index.js';
-import type { NodeDiskFault } from '../../core/wire/disk-fault.js';
+import { diskFaultToJson, type DisksReport } from '../../core/management/admin/index.js';
+import type { NodeDiskFault } from '../../core/logic/wire/disk-fault.js';
 import type { Output } from '../terminal/output.js';
 import { diskFaultLines, healedDiskLines } from './render-faults.js';
 import { noteUnreached, startOfFault } from './render-links.js';

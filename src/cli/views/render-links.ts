@@ -10,7 +10,7 @@ import {
   type LinksReport,
   type ScenarioReport,
   faultToJson,
-} from '../../core/admin/index.js';
+} from '../../core/management/admin/index.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 import { faultLines, healedDiskLines, healedLines } from './render-faults.js';
 

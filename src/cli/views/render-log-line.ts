@@ -5,7 +5,7 @@
  * dying process may print anything.
  */
 
-import { printable } from '../../core/text.js';
+import { printable } from '../../core/base/text.js';
 import { toJson } from '../terminal/output.js';
 import type { JsonObject } from '../terminal/output.js';
 

@@ -1,9 +1,9 @@
 /** Renders the members of a cluster, and the result of a membership change. */
 
-import type { ClusterStatus, MemberReport } from '../../core/admin/index.js';
-import { overviewOf } from '../../core/admin/status/cluster-overview.js';
-import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.js';
-import type { Configuration } from '../../core/membership.js';
+import type { ClusterStatus, MemberReport } from '../../core/management/admin/index.js';
+import { overviewOf } from '../../core/management/admin/status/cluster-overview.js';
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
+import type { Configuration } from '../../core/base/membership.js';
 import { counted } from '../terminal/counted.js';
 import { renderTable, type Output } from '../terminal/output.js';
 import { describeNonMember } from './draw-cluster.js';

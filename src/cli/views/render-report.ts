@@ -9,9 +9,9 @@ import type {
   ResumeReport,
   StartReport,
   StopReport,
-} from '../../core/cluster/index.js';
+} from '../../core/management/cluster/index.js';
 import { counted } from '../terminal/counted.js';
-import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.js';
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 
 /**

@@ -1,6 +1,6 @@
 /** Tells which clients a restored cluster still admits, and what the others must do. */
 
-import type { AccessState, User } from '../../core/kv/model/access.js';
+import type { AccessState, User } from '../../core/logic/kv/model/access.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 
 export interface RestoredAccess {

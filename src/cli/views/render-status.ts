@@ -4,27 +4,37 @@
  * The exit status reflects health: 0 healthy, 3 degraded, 69 no quorum, 1 states differ.
  */
 
-import { candidatesOf, overviewOf, sickNodesOf } from '../../core/admin/status/cluster-overview.js';
-import type { ClusterStatus, NodeState } from '../../core/admin/index.js';
-import { lacksDiskSpace } from '../../core/admin/status/cluster-status.js';
-import { describeDifference } from '../../core/admin/status/compare-states.js';
+import {
+  candidatesOf,
+  overviewOf,
+  sickNodesOf,
+} from '../../core/management/admin/status/cluster-overview.js';
+import type { ClusterStatus, NodeState } from '../../core/management/admin/index.js';
+import { lacksDiskSpace } from '../../core/management/admin/status/cluster-status.js';
+import { describeDifference } from '../../core/management/admin/status/compare-states.js';
 import {
   describeEviction,
   describeUsage,
   quotaWarning,
   storeOf,
-} from '../../core/admin/status/store-usage.js';
-import { cutLinks, linkNames } from '../../core/admin/diagnosis/diagnosis.js';
-import { OmnikvError } from '../../core/errors.js';
-import type { DirectedFault } from '../../core/wire/link-fault.js';
-import { formatDiskSpace, nodeList } from '../../core/admin/diagnosis/describe-diagnosis.js';
-import { formatDuration, shellQuote } from '../../core/text.js';
+} from '../../core/management/admin/status/store-usage.js';
+import { cutLinks, linkNames } from '../../core/management/admin/diagnosis/diagnosis.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import type { DirectedFault } from '../../core/logic/wire/link-fault.js';
+import {
+  formatDiskSpace,
+  nodeList,
+} from '../../core/management/admin/diagnosis/describe-diagnosis.js';
+import { formatDuration, shellQuote } from '../../core/base/text.js';
 import { counted } from '../terminal/counted.js';
 import { renderTable } from '../terminal/output.js';
-import { describeFailures, withFailureRemedies } from '../../core/admin/diagnosis/failures.js';
-import { adviceOn } from '../../core/admin/diagnosis/describe-symptoms.js';
-import { isStalled } from '../../core/admin/status/symptoms.js';
-import { isFault } from '../../core/admin/status/link-overview.js';
+import {
+  describeFailures,
+  withFailureRemedies,
+} from '../../core/management/admin/diagnosis/failures.js';
+import { adviceOn } from '../../core/management/admin/diagnosis/describe-symptoms.js';
+import { isStalled } from '../../core/management/admin/status/symptoms.js';
+import { isFault } from '../../core/management/admin/status/link-overview.js';
 
 const DETAIL_HEADER = ['NODE', 'PROCESS', 'UPTIME', 'RELEASE', 'BALLOT', 'DISK'] as const;
 

@@ -2,8 +2,8 @@
  * Renders the result of `verify`: one line if all states are equal, otherwise one line per node.
  */
 
-import type { VerifyReport } from '../../core/admin/index.js';
-import { OmnikvError } from '../../core/errors.js';
+import type { VerifyReport } from '../../core/management/admin/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import type { JsonObject, Output } from '../terminal/output.js';
 
 export function renderVerify(output: Output, report: VerifyReport): void {

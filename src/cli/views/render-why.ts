@@ -1,26 +1,36 @@
 /** Renders the result of `why` as text and as JSON. */
 
-import type { ClusterExplanation } from '../../core/admin/index.js';
-import type { Remedy, RemedySet, SmallestRemedies } from '../../core/admin/diagnosis/remedies.js';
+import type { ClusterExplanation } from '../../core/management/admin/index.js';
+import type {
+  Remedy,
+  RemedySet,
+  SmallestRemedies,
+} from '../../core/management/admin/diagnosis/remedies.js';
 import type {
   Answer,
   LeaderExplanation,
   NoLeaderExplanation,
   PeerAnswer,
   Restraint,
-} from '../../core/admin/diagnosis/why-leader.js';
-import type { StuckExplanation } from '../../core/admin/diagnosis/why-stuck.js';
+} from '../../core/management/admin/diagnosis/why-leader.js';
+import type { StuckExplanation } from '../../core/management/admin/diagnosis/why-stuck.js';
 import {
   describeCandidates,
   describeRemark,
   inBallot,
   nodeList,
-} from '../../core/admin/diagnosis/describe-diagnosis.js';
-import { describeConnections } from '../../core/admin/diagnosis/connections.js';
-import { adviceOn, describeSymptom } from '../../core/admin/diagnosis/describe-symptoms.js';
-import { printable } from '../../core/text.js';
+} from '../../core/management/admin/diagnosis/describe-diagnosis.js';
+import { describeConnections } from '../../core/management/admin/diagnosis/connections.js';
+import {
+  adviceOn,
+  describeSymptom,
+} from '../../core/management/admin/diagnosis/describe-symptoms.js';
+import { printable } from '../../core/base/text.js';
 import type { JsonObject } from '../terminal/output.js';
-import { describeFailures, withFailureRemedies } from '../../core/admin/diagnosis/failures.js';
+import {
+  describeFailures,
+  withFailureRemedies,
+} from '../../core/management/admin/diagnosis/failures.js';
 
 /** Explains why the cluster is stuck, or else why the leader leads and what problems remain. */
 export function renderWhy(why: ClusterExplanation): string[] {

@@ -6,7 +6,7 @@
  * fields of both formats, and a change without an event becomes an event of kind `status`.
  */
 
-import { statusToJson, type ClusterSample } from '../../core/admin/index.js';
+import { statusToJson, type ClusterSample } from '../../core/management/admin/index.js';
 import type { JsonObject } from '../terminal/output.js';
 
 export class StatusWatch {

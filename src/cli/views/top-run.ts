@@ -5,14 +5,18 @@
  * object under --json.
  */
 
-import { decidedPerSecond } from '../../core/admin/events/cluster-events.js';
-import type { OmnikvError } from '../../core/errors.js';
-import type { ClusterSample } from '../../core/admin/index.js';
-import { describePastEvent } from '../../core/admin/events/describe-events.js';
-import { refusedWrites } from '../../core/admin/diagnosis/describe-diagnosis.js';
-import type { Past } from '../../core/admin/events/past-events.js';
-import { diagnose } from '../../core/admin/diagnosis/diagnosis.js';
-import { Scenes, type DescribedEvent, type DetailedScene } from '../../core/dashboard/scenes.js';
+import { decidedPerSecond } from '../../core/management/admin/events/cluster-events.js';
+import type { OmnikvError } from '../../core/base/errors.js';
+import type { ClusterSample } from '../../core/management/admin/index.js';
+import { describePastEvent } from '../../core/management/admin/events/describe-events.js';
+import { refusedWrites } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
+import type { Past } from '../../core/management/admin/events/past-events.js';
+import { diagnose } from '../../core/management/admin/diagnosis/diagnosis.js';
+import {
+  Scenes,
+  type DescribedEvent,
+  type DetailedScene,
+} from '../../core/services/dashboard/scenes.js';
 import { drawTop, type Sample } from './draw-top.js';
 import { timedLine, type TimedLine } from './event-lines.js';
 import type { StatusWatch } from './status-watch.js';

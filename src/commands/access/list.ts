@@ -1,7 +1,7 @@
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { renderAccess } from '../../cli/views/render-access.js';
-import { listUsers } from '../../core/admin/index.js';
+import { listUsers } from '../../core/management/admin/index.js';
 
 export default class AccessList extends StoreCommand {
   static override readonly effect = 'reads';

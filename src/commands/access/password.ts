@@ -5,8 +5,8 @@ import { usageError } from '../../cli/base/to-omnikv-error.js';
 import { readInput } from '../../cli/operations/read-input.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { renderPassword } from '../../cli/views/render-access.js';
-import { createUser, createUserWithPassword } from '../../core/admin/index.js';
-import { textOfFile } from '../../core/config/file-text.js';
+import { createUser, createUserWithPassword } from '../../core/management/admin/index.js';
+import { textOfFile } from '../../core/io/config/file-text.js';
 
 export default class AccessPassword extends StoreCommand {
   static override summary = 'Create a Redis user with a random or a chosen password.';

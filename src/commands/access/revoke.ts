@@ -1,7 +1,7 @@
 import { string } from '@oclif/core/args';
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
-import { revokeAccess } from '../../core/admin/index.js';
+import { revokeAccess } from '../../core/management/admin/index.js';
 
 export default class AccessRevoke extends StoreCommand {
   static override summary = "Revoke a client's credential, a Redis user, or an invitation.";

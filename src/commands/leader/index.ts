@@ -5,8 +5,8 @@
 
 import { ClusterCommand } from '../../cli/base/cluster-command.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
-import { collectStatus } from '../../core/admin/index.js';
-import { OmnikvError } from '../../core/errors.js';
+import { collectStatus } from '../../core/management/admin/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
 
 export default class Leader extends ClusterCommand {
   static override readonly effect = 'reads';

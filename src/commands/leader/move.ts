@@ -1,8 +1,8 @@
 import { string } from '@oclif/core/args';
 import { ClusterCommand } from '../../cli/base/cluster-command.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
-import { moveLeader, resolveSelectors } from '../../core/admin/index.js';
-import { OmnikvError } from '../../core/errors.js';
+import { moveLeader, resolveSelectors } from '../../core/management/admin/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
 
 export default class LeaderMove extends ClusterCommand {
   static override summary = 'Transfer leadership to another node without downtime.';

@@ -4,7 +4,7 @@ import { prepareJob } from '../../cli/job/locked-process.js';
 import { lockFlags, openLocks, type Lock, type Locker } from '../../cli/operations/lock-flags.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { quoteForMessage } from '../../cli/terminal/output.js';
-import { OmnikvError } from '../../core/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 
 /** The exit statuses that a shell uses for a command that is not found or not executable. */
 const NOT_FOUND_STATUS = 127;

@@ -4,8 +4,8 @@ import { StoreCommand } from '../../cli/operations/store-command.js';
 import { renderTable } from '../../cli/terminal/output.js';
 import { scanKey } from '../../cli/terminal/render-value.js';
 import { keyToWord } from '../../cli/views/render-changes.js';
-import { formatDuration } from '../../core/text.js';
-import type { ListedTicket } from '../../core/wire/client-messages.js';
+import { formatDuration } from '../../core/base/text.js';
+import type { ListedTicket } from '../../core/logic/wire/client-messages.js';
 
 const HEADER = ['LOCK', 'STATE', 'TICKET', 'FENCE', 'LIMIT', 'EXPIRES', 'LABEL'];
 

@@ -1,6 +1,6 @@
 import { countFlag } from '../../cli/base/flags.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
-import { MAX_INIT_NODES } from '../../core/limits.js';
+import { MAX_INIT_NODES } from '../../core/base/limits.js';
 
 export default class MemberAdd extends MemberCommand {
   static override summary = 'Add new nodes to the cluster while clients work.';

@@ -1,8 +1,8 @@
 import { ClusterCommand } from '../../cli/base/cluster-command.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { memberTable } from '../../cli/views/render-members.js';
-import { collectStatus, statusToJson } from '../../core/admin/index.js';
-import { OmnikvError } from '../../core/errors.js';
+import { collectStatus, statusToJson } from '../../core/management/admin/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
 
 export default class MemberList extends ClusterCommand {
   static override readonly effect = 'reads';

@@ -1,10 +1,10 @@
 import { nodesArgument } from '../../cli/base/cluster-command.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
 import { renderInvitation } from '../../cli/views/render-access.js';
-import { createInvitation } from '../../core/admin/index.js';
-import type { ReachedCluster } from '../../core/cluster/index.js';
-import { OmnikvError } from '../../core/errors.js';
-import { DEFAULT_INVITATION_MS } from '../../core/limits.js';
+import { createInvitation } from '../../core/management/admin/index.js';
+import type { ReachedCluster } from '../../core/management/cluster/index.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { DEFAULT_INVITATION_MS } from '../../core/base/limits.js';
 
 export default class MemberReplace extends MemberCommand {
   static override summary = 'Replace nodes with new ones, for example after a lost disk.';

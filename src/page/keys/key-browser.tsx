@@ -3,7 +3,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 
-import type { KeyListing, KeyQuery } from '../../core/dashboard/key-listing.js';
+import type { KeyListing, KeyQuery } from '../../core/services/dashboard/key-listing.js';
 import { asSentence, timeText } from '../draw/format.js';
 import { UserText } from '../draw/user-text.js';
 import type { Server } from '../state/server.js';

@@ -2,7 +2,12 @@
 
 import type { JSX } from 'preact';
 
-import type { KeyListing, KeyQuery, LockRow, RedisRow } from '../../core/dashboard/key-listing.js';
+import type {
+  KeyListing,
+  KeyQuery,
+  LockRow,
+  RedisRow,
+} from '../../core/services/dashboard/key-listing.js';
 import { countdownText, countText } from '../draw/format.js';
 import { UserText } from '../draw/user-text.js';
 import { Elements, Preview } from './previews.js';

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'preact';
 
-import type { RedisRow, ValuePreview } from '../../core/dashboard/key-listing.js';
+import type { RedisRow, ValuePreview } from '../../core/services/dashboard/key-listing.js';
 import { bytesText, countText } from '../draw/format.js';
 import { UserText } from '../draw/user-text.js';
 

@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from 'preact/hooks';
 
-import type { KeyListing, KeyQuery } from '../../core/dashboard/key-listing.js';
+import type { KeyListing, KeyQuery } from '../../core/services/dashboard/key-listing.js';
 import { ResponseError, type Server } from '../state/server.js';
 
 export interface PolledListing {

@@ -1,6 +1,6 @@
 /** The page's HTTP client for the dashboard server. */
 
-import type { KeyListing, KeyQuery } from '../../core/dashboard/key-listing.js';
+import type { KeyListing, KeyQuery } from '../../core/services/dashboard/key-listing.js';
 import type {
   ActionRecord,
   ActionRequest,
@@ -8,7 +8,7 @@ import type {
   RunResponse,
   ScenesAnswer,
   WritersRequest,
-} from '../../core/dashboard/scene.js';
+} from '../../core/services/dashboard/scene.js';
 
 /** An error response from the server. A network failure is the browser's `TypeError` instead. */
 export class ResponseError extends Error {

@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 
-import type * as CatalogModule from '../../../src/core/archive/catalog.js';
-import type * as FormatModule from '../../../src/core/archive/format.js';
-import type * as WorldModule from '../../archive/archived-world.js';
+import type * as CatalogModule from '../../../src/core/tools/archive/catalog.js';
+import type * as FormatModule from '../../../src/core/tools/archive/format.js';
+import type * as WorldModule from '../../tools/archive/archived-world.js';
 import type { Mutant } from '../mutant.js';
 
-const WORLD = 'test/archive/archived-world.ts';
+const WORLD = 'test/tools/archive/archived-world.ts';
 const NO_ARCHIVE = 'the simulated archive checks the pages of the log, but neither times nor files';
 
 export const ARCHIVE_MUTANTS: readonly Mutant[] = [
@@ -18,7 +18,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y1',
     edits: [
       {
-        file: 'src/core/replica/time/stamps.ts',
+        file: 'src/core/runtime/replica/time/stamps.ts',
         find: 'Math.max(readMs, this.#last.stampMs, stateMachine.stampMs)',
         replace: 'Math.max(readMs, this.#last.stampMs)',
       },
@@ -42,7 +42,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y4',
     edits: [
       {
-        file: 'src/core/archive/replay.ts',
+        file: 'src/core/tools/archive/replay.ts',
         find: 'throw this.#lacking(describeStop(name, next.value));',
         replace: 'return;',
       },
@@ -50,8 +50,8 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: NO_ARCHIVE,
     async kill(load) {
       const { ArchivedWorld, restored } = await load<typeof WorldModule>(WORLD);
-      const { readCatalog } = await load<typeof CatalogModule>('src/core/archive/catalog.ts');
-      const { pathOf } = await load<typeof FormatModule>('src/core/archive/format.ts');
+      const { readCatalog } = await load<typeof CatalogModule>('src/core/tools/archive/catalog.ts');
+      const { pathOf } = await load<typeof FormatModule>('src/core/tools/archive/format.ts');
       const cluster = new ArchivedWorld();
       try {
         await cluster.follow(() => cluster.put('a', '1'));

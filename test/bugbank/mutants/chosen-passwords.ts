@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 
-import type * as Passwords from '../../../src/core/replica/redis/chosen-passwords.js';
+import type * as Passwords from '../../../src/core/runtime/replica/redis/chosen-passwords.js';
 import type { Mutant } from '../mutant.js';
 
-const FILE = 'src/core/replica/redis/chosen-passwords.ts';
+const FILE = 'src/core/runtime/replica/redis/chosen-passwords.ts';
 
 export const CHOSEN_PASSWORD_MUTANTS: readonly Mutant[] = [
   {

@@ -2,21 +2,21 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Kv from '../../../src/core/kv/index.js';
-import { decodeChanges } from '../../../src/core/kv/model/change.js';
-import type { Operation, Statement } from '../../../src/core/kv/operations/index.js';
-import type * as NativePollsModule from '../../../src/core/replica/watch/native-polls.js';
-import type { ServerReplyBody } from '../../../src/core/wire/client-messages.js';
+import type * as Kv from '../../../src/core/logic/kv/index.js';
+import { decodeChanges } from '../../../src/core/logic/kv/model/change.js';
+import type { Operation, Statement } from '../../../src/core/logic/kv/operations/index.js';
+import type * as NativePollsModule from '../../../src/core/runtime/replica/watch/native-polls.js';
+import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
 import type * as ReplicaWorldModule from '../../support/replica-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const LOG_CLOCK = 'src/core/replica/requests/log-clock.ts';
-const LOCKS = 'src/core/kv/locks.ts';
-const EXECUTOR = 'src/core/kv/operation-executor.ts';
-const HISTORY = 'src/core/replica/watch/change-history.ts';
-const HISTORY_PASS = 'src/core/replica/watch/history-pass.ts';
-const NATIVE_POLLS = 'src/core/replica/watch/native-polls.ts';
-const WATCH_POLLS = 'src/core/replica/watch/watch-polls.ts';
+const LOG_CLOCK = 'src/core/runtime/replica/requests/log-clock.ts';
+const LOCKS = 'src/core/logic/kv/locks.ts';
+const EXECUTOR = 'src/core/logic/kv/operation-executor.ts';
+const HISTORY = 'src/core/runtime/replica/watch/change-history.ts';
+const HISTORY_PASS = 'src/core/runtime/replica/watch/history-pass.ts';
+const NATIVE_POLLS = 'src/core/runtime/replica/watch/native-polls.ts';
+const WATCH_POLLS = 'src/core/runtime/replica/watch/watch-polls.ts';
 
 const ONE = { kind: 'u64', value: 1n } as const;
 const ALL_KEYS = { key: '', isPrefix: true };
@@ -33,7 +33,7 @@ const put = (key: string, ttlMs?: number) =>
   ({ kind: 'put', key, value: ONE, condition: undefined, ttlMs }) as const;
 
 async function machineOf(load: Load) {
-  const { KvStateMachine } = await load<typeof Kv>('src/core/kv/index.ts');
+  const { KvStateMachine } = await load<typeof Kv>('src/core/logic/kv/index.ts');
   const machine = new KvStateMachine();
   machine.apply(0, { kind: 'configure', sessionLimit: 8, oneShotLimit: 64 });
   machine.apply(1, { kind: 'level', level: 2 });
@@ -99,7 +99,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule V2',
     edits: [
       {
-        file: 'src/core/kv/kv-state-machine.ts',
+        file: 'src/core/logic/kv/kv-state-machine.ts',
         find: 'this.#nowMs = Math.max(this.#nowMs, command.logMs);',
         replace: `this.#application.advance({ nowMs: this.#nowMs, wallMs: this.#wallMs }, index);
         this.#nowMs = Math.max(this.#nowMs, command.logMs);`,
@@ -165,7 +165,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule V8',
     edits: [
       {
-        file: 'src/core/kv/table/rows.ts',
+        file: 'src/core/logic/kv/table/rows.ts',
         find: `expiry: Expiry): void {
     this.#keep(row);`,
         replace: 'expiry: Expiry): void {',
@@ -269,7 +269,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule O7',
     edits: [
       {
-        file: 'src/core/replica/requests/feature-levels.ts',
+        file: 'src/core/runtime/replica/requests/feature-levels.ts',
         find: 'if (level <= this.#options.stateMachine.level)',
         replace: 'if (level <= HIGHEST_LEVEL)',
       },

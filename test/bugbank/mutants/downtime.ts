@@ -2,15 +2,17 @@
 
 import assert from 'node:assert/strict';
 
-import { FIRST_OUTAGE_SEED } from '../../../src/core/simulator/base/plan.js';
-import type * as WorldModule from '../../replica/downtime-world.js';
+import { FIRST_OUTAGE_SEED } from '../../../src/core/tools/simulator/base/plan.js';
+import type * as WorldModule from '../../runtime/replica/downtime-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const DOWNTIME = 'src/core/replica/time/downtime.ts';
-const LOG_CLOCK = 'src/core/replica/requests/log-clock.ts';
+const DOWNTIME = 'src/core/runtime/replica/time/downtime.ts';
+const LOG_CLOCK = 'src/core/runtime/replica/requests/log-clock.ts';
 
 async function clusterOf(load: Load): Promise<WorldModule.DowntimeWorld> {
-  const { DowntimeWorld } = await load<typeof WorldModule>('test/replica/downtime-world.ts');
+  const { DowntimeWorld } = await load<typeof WorldModule>(
+    'test/runtime/replica/downtime-world.ts',
+  );
   return new DowntimeWorld();
 }
 

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 
-import type * as MembershipModule from '../../../src/core/membership.js';
-import type { PromiseMessage } from '../../../src/core/omnipaxos/model/messages.js';
+import type * as MembershipModule from '../../../src/core/base/membership.js';
+import type { PromiseMessage } from '../../../src/core/logic/omnipaxos/model/messages.js';
 import type { Mutant } from '../mutant.js';
 import { loadSteps } from './load-steps.js';
 
-const WAITS_FOR = 'src/core/omnipaxos/model/waits-for.ts';
+const WAITS_FOR = 'src/core/logic/omnipaxos/model/waits-for.ts';
 
 export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
@@ -57,7 +57,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'etcd #14370',
     edits: [
       {
-        file: 'src/core/omnipaxos/roles/leader.ts',
+        file: 'src/core/logic/omnipaxos/roles/leader.ts',
         find: `this.#context.log.append(entries, this.#context.log.decidedIdx);`,
         replace: `this.#context.log.append(entries, this.#context.log.decidedIdx);
     this.handleAccepted(this.#context.pid, this.ballot, this.#context.log.acceptedIdx);`,
@@ -80,7 +80,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'P4: between them stands a log under a round it was not accepted in',
     edits: [
       {
-        file: 'src/core/omnipaxos/log/replicated-log.ts',
+        file: 'src/core/logic/omnipaxos/log/replicated-log.ts',
         find: `    this.#submit([
       { kind: 'appendOnPrefix', fromIdx: sync.cutIdx, entries: sync.entries },
       { kind: 'setAcceptedRound', ballot: round },`,
@@ -108,7 +108,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
       'the storage clamps a decided index to the stored entries (P6), so the bug has no effect',
     edits: [
       {
-        file: 'src/core/omnipaxos/log/replicated-log.ts',
+        file: 'src/core/logic/omnipaxos/log/replicated-log.ts',
         find: `this.#submit([{ kind: 'appendOnPrefix', fromIdx, entries }, this.#decidedOperation()]);`,
         replace: `this.#submit([this.#decidedOperation()]);
     this.#submit([{ kind: 'appendOnPrefix', fromIdx, entries }]);`,
@@ -133,7 +133,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
       'not found in 500 seeds: it needs a crash between two chunks, and a leader that then trusts the first',
     edits: [
       {
-        file: 'src/core/omnipaxos/roles/leader.ts',
+        file: 'src/core/logic/omnipaxos/roles/leader.ts',
         find: `const endIdx = Math.max(firstIdx, this.#adopted.length);`,
         replace: `const endIdx = Math.min(firstIdx + 1, Math.max(firstIdx, this.#adopted.length));`,
       },
@@ -160,7 +160,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'P0: who wrote nothing still waits for what others wrote',
     edits: [
       {
-        file: 'src/core/omnipaxos/roles/outbox.ts',
+        file: 'src/core/logic/omnipaxos/roles/outbox.ts',
         find: `const after = this.#positionOf(WAITS_FOR[body.kind]);`,
         replace: `const isRepeated = this.#held.some(({ message }) => message.body.kind === 'promise');
     const after = isRepeated ? 0 : this.#positionOf(WAITS_FOR[body.kind]);`,
@@ -180,14 +180,15 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'omnikv 0.1, as its users tried it (M12)',
     edits: [
       {
-        file: 'src/core/membership.ts',
+        file: 'src/core/base/membership.ts',
         find: `const keys = ['configuration_id', 'members', 'flexible_quorum'] as const;`,
         replace: `const keys = ['configuration_id', 'members'] as const;`,
       },
     ],
     async kill(load) {
-      const { differenceOf, membershipOf } =
-        await load<typeof MembershipModule>('src/core/membership.ts');
+      const { differenceOf, membershipOf } = await load<typeof MembershipModule>(
+        'src/core/base/membership.ts',
+      );
       const three = { configurationId: 1, pid: 1, peers: [2, 3] };
       const flexibleQuorum = { readQuorumSize: 3, writeQuorumSize: 1 };
       const edited = membershipOf({ ...three, flexibleQuorum });

@@ -8,8 +8,8 @@ import type * as ClusterModule from '../../support/cluster.js';
 import type { Load, Mutant } from '../mutant.js';
 import { loadSteps } from './load-steps.js';
 
-const PARTICIPANT = 'src/core/omnipaxos/roles/participant.ts';
-const READS = 'src/core/omnipaxos/roles/reads.ts';
+const PARTICIPANT = 'src/core/logic/omnipaxos/roles/participant.ts';
+const READS = 'src/core/logic/omnipaxos/roles/reads.ts';
 
 /** A leader that adopted two entries which no quorum has accepted under it yet. */
 async function assertReadWaitsForReadiness(load: Load): Promise<void> {
@@ -53,7 +53,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
     takenFrom: 'omnipaxos issue #1',
     edits: [
       {
-        file: 'src/core/omnipaxos/roles/heartbeats.ts',
+        file: 'src/core/logic/omnipaxos/roles/heartbeats.ts',
         find: `ballot: election.ballot,`,
         replace: `ballot: election.followed.n > election.ballot.n ? election.followed : election.ballot,`,
       },
@@ -74,7 +74,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
     takenFrom: 'Q4; etcd-io/raft guards it',
     edits: [
       {
-        file: 'src/core/omnipaxos/roles/leader.ts',
+        file: 'src/core/logic/omnipaxos/roles/leader.ts',
         find: `return this.#isReady;`,
         replace: `return this.#phase === 'accept';`,
       },
@@ -89,7 +89,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
     takenFrom: 'omnipaxos, util.rs quorums',
     edits: [
       {
-        file: 'src/core/omnipaxos/roles/leader.ts',
+        file: 'src/core/logic/omnipaxos/roles/leader.ts',
         find: `if (!members.isPrepareQuorum(promiseCount)) return;`,
         replace: `if (!members.isAcceptQuorum(promiseCount)) return;`,
       },
@@ -121,7 +121,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
     }`,
       },
       {
-        file: 'src/core/omnipaxos/roles/leader-reads.ts',
+        file: 'src/core/logic/omnipaxos/roles/leader-reads.ts',
         find: `  resend(): void {`,
         replace: `  heard(from: Pid): void {
     this.#rounds.confirm(from, this.#rounds.openRound ?? 0);

@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 
-import type * as CacheWorldModule from '../../replica/cache-world.js';
+import type * as CacheWorldModule from '../../runtime/replica/cache-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const PAGE = 'x'.repeat(900);
 
 /** Returns a full store with two pages in database 1, which have a TTL. */
 async function fullCacheOf(load: Load) {
-  const { CacheWorld } = await load<typeof CacheWorldModule>('test/replica/cache-world.ts');
+  const { CacheWorld } = await load<typeof CacheWorldModule>('test/runtime/replica/cache-world.ts');
   const world = new CacheWorld({}, 1);
   world.setPolicy('volatile-random', 1, 2_500);
   world.run(1, `SET a ${PAGE} EX 100`, `SET b ${PAGE} EX 100`);
@@ -23,7 +23,7 @@ export const EVICTION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G36',
     edits: [
       {
-        file: 'src/core/keyspace/eviction/victims.ts',
+        file: 'src/core/logic/redis-commands/eviction/victims.ts',
         find: 'if (expiry === NO_EXPIRY && isVolatile(policies.get(db)!)) return undefined;',
         replace: '',
       },
@@ -41,7 +41,7 @@ export const EVICTION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G37',
     edits: [
       {
-        file: 'src/core/keyspace/eviction/round-evictor.ts',
+        file: 'src/core/logic/redis-commands/eviction/round-evictor.ts',
         find: 'if (victim === undefined) return false;',
         replace: 'if (victim === undefined) break;',
       },

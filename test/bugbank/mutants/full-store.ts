@@ -2,17 +2,17 @@
 
 import assert from 'node:assert/strict';
 
-import type * as LocalRedisModule from '../../keyspace/local-redis.js';
-import type * as RedisWorldModule from '../../replica/redis-world.js';
+import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.js';
+import type * as RedisWorldModule from '../../runtime/replica/redis-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const RESERVE = 'src/core/keyspace/space/reserve.ts';
+const RESERVE = 'src/core/logic/redis-commands/space/reserve.ts';
 const NO_WORKERS = 'no simulated client records the elements that it pops';
 
 /** Returns a function that runs a command in a store whose reserve has 1 MiB. */
 async function fullStoreOf(load: Load, elements: readonly string[]) {
   const { RedisWorld, repliesOf } = await load<typeof RedisWorldModule>(
-    'test/replica/redis-world.ts',
+    'test/runtime/replica/redis-world.ts',
   );
   const world = new RedisWorld({}, 1);
   for (const element of elements) world.write(`RPUSH jobs ${element}`);
@@ -27,14 +27,16 @@ export const FULL_STORE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule V16',
     edits: [
       {
-        file: 'src/core/kv/store.ts',
+        file: 'src/core/logic/kv/store.ts',
         find: 'if (unixMs > 0 || this.#rows.unixTimeCount > 0)',
         replace: 'if (unixMs > 0)',
       },
     ],
     unseenBySimulator: 'simulated clients read no absolute times',
     async kill(load) {
-      const { LocalRedis } = await load<typeof LocalRedisModule>('test/keyspace/local-redis.ts');
+      const { LocalRedis } = await load<typeof LocalRedisModule>(
+        'test/logic/redis-commands/local-redis.ts',
+      );
       const redis = new LocalRedis();
       redis.run('SET', 'a', '1', 'PXAT', String(redis.wallMs + 9_000));
       redis.run('PEXPIRE', 'a', '50');
@@ -78,7 +80,7 @@ export const FULL_STORE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G26',
     edits: [
       {
-        file: 'src/core/replica/redis/space-limits.ts',
+        file: 'src/core/runtime/replica/redis/space-limits.ts',
         find: 'else if (limitBytes !== this.#limitBytes) {',
         replace: 'else {',
       },

@@ -2,21 +2,23 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Errors from '../../../src/core/errors.js';
-import type * as Simulated from '../../redis/simulated-gateway.js';
+import type * as Errors from '../../../src/core/base/errors.js';
+import type * as Simulated from '../../services/redis-gateway/simulated-gateway.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const NO_GATEWAY = "the simulator's Redis clients send their batches without a gateway";
 
 async function gatewayOf(load: Load) {
-  const { SimulatedCluster } = await load<typeof Simulated>('test/redis/simulated-gateway.ts');
+  const { SimulatedCluster } = await load<typeof Simulated>(
+    'test/services/redis-gateway/simulated-gateway.ts',
+  );
   const cluster = new SimulatedCluster('mutants');
   return { cluster, gateway: cluster.startGateway() };
 }
 
 /** Sends a command while every request fails with `code` for a moment. */
 async function replyDespite(load: Load, code: Errors.OmnikvError['code'], command: string) {
-  const { OmnikvError } = await load<typeof Errors>('src/core/errors.ts');
+  const { OmnikvError } = await load<typeof Errors>('src/core/base/errors.ts');
   const { cluster, gateway } = await gatewayOf(load);
   gateway.intercept = () => new OmnikvError(code, 'injected');
   const replies = gateway.connect().send(command);
@@ -32,7 +34,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G30',
     edits: [
       {
-        file: 'src/core/redis/requests/failures.ts',
+        file: 'src/core/services/redis-gateway/requests/failures.ts',
         find: "return code === 'OMNIKV_TIMEOUT' || code",
         replace: 'return code',
       },
@@ -46,7 +48,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G31',
     edits: [
       {
-        file: 'src/core/redis/requests/outage-policy.ts',
+        file: 'src/core/services/redis-gateway/requests/outage-policy.ts',
         find: 'if (commands.some(isWorkerCommand)) return true;',
         replace: '',
       },
@@ -62,7 +64,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G32',
     edits: [
       {
-        file: 'src/core/keyspace/commands/pattern-count.ts',
+        file: 'src/core/logic/redis-commands/commands/pattern-count.ts',
         find: 'if (error !== EXHAUSTED) throw error;',
         replace: 'context.charge(Number.MAX_SAFE_INTEGER);',
       },

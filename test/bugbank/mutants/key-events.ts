@@ -2,13 +2,15 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Simulated from '../../redis/simulated-gateway.js';
+import type * as Simulated from '../../services/redis-gateway/simulated-gateway.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const NO_GATEWAY = "the simulator's Redis clients send their batches without a gateway";
 
 async function gatewayOf(load: Load) {
-  const { SimulatedCluster } = await load<typeof Simulated>('test/redis/simulated-gateway.ts');
+  const { SimulatedCluster } = await load<typeof Simulated>(
+    'test/services/redis-gateway/simulated-gateway.ts',
+  );
   const cluster = new SimulatedCluster('mutants');
   return { cluster, gateway: cluster.startGateway() };
 }
@@ -20,7 +22,7 @@ export const KEY_EVENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G34',
     edits: [
       {
-        file: 'src/core/redis/events/subscriptions.ts',
+        file: 'src/core/services/redis-gateway/events/subscriptions.ts',
         find: 'mayWatch(login, db, key)',
         replace: 'true',
       },
@@ -42,7 +44,7 @@ export const KEY_EVENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G35',
     edits: [
       {
-        file: 'src/core/redis/tracking/tracking.ts',
+        file: 'src/core/services/redis-gateway/tracking/tracking.ts',
         find: 'if (this.#mayHaveChanged(key, sinceIdx))',
         replace: 'if (false)',
       },

@@ -1,15 +1,15 @@
 /** Mutants of the Redis commands that span several entries (G20 to G22). */
 
-import type * as Scenarios from '../../replica/large-command-scenarios.js';
+import type * as Scenarios from '../../runtime/replica/large-command-scenarios.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const STATE_MACHINE = 'src/core/kv/kv-state-machine.ts';
-const ROUNDS = 'src/core/replica/redis/rounds.ts';
+const STATE_MACHINE = 'src/core/logic/kv/kv-state-machine.ts';
+const ROUNDS = 'src/core/runtime/replica/redis/rounds.ts';
 /** `FIRST_PARTS_SEED`, repeated because the hunt loads this file without the simulator. */
 const firstSeed = 2_501n;
 
 const scenariosOf = (load: Load) =>
-  load<typeof Scenarios>('test/replica/large-command-scenarios.ts');
+  load<typeof Scenarios>('test/runtime/replica/large-command-scenarios.ts');
 
 export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
   {
@@ -40,12 +40,12 @@ export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G21',
     edits: [
       {
-        file: 'src/core/replica/requests/reader.ts',
+        file: 'src/core/runtime/replica/requests/reader.ts',
         find: ' && this.#options.stateMachine.isReadable;',
         replace: ';',
       },
       {
-        file: 'src/core/replica/replica-parts.ts',
+        file: 'src/core/runtime/replica/replica-parts.ts',
         find: ' && this.options.stateMachine.isReadable;',
         replace: ';',
       },
@@ -59,12 +59,12 @@ export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G22',
     edits: [
       {
-        file: 'src/core/replica/snapshot/snapshotter.ts',
+        file: 'src/core/runtime/replica/snapshot/snapshotter.ts',
         find: ' || this.#options.stateMachine.hasParts',
         replace: '',
       },
       {
-        file: 'src/core/replica/snapshot/snapshotter.ts',
+        file: 'src/core/runtime/replica/snapshot/snapshotter.ts',
         find: 'stateMachine.hasParts || ',
         replace: '',
       },
@@ -86,7 +86,7 @@ export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rules G18 and G20',
     edits: [
       {
-        file: 'src/core/replica/redis/large-write.ts',
+        file: 'src/core/runtime/replica/redis/large-write.ts',
         find: 'resultsAt(index,',
         replace: 'resultsAt(this.#options.index,',
       },

@@ -2,17 +2,17 @@
 
 import assert from 'node:assert/strict';
 
-import type * as RedisWorldModule from '../../replica/redis-world.js';
+import type * as RedisWorldModule from '../../runtime/replica/redis-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const CLOCK_HOLD = 'src/core/replica/redis/clock-hold.ts';
+const CLOCK_HOLD = 'src/core/runtime/replica/redis/clock-hold.ts';
 /** This script needs a little more than a trial's work. */
 const LONG = "EVAL return#string.rep('x',2e7) 0";
 const SHORT_NOTICES =
   'the simulator lowers work_limit, so its notices end within its liveness bound';
 
 async function worldOf(load: Load) {
-  const { RedisWorld } = await load<typeof RedisWorldModule>('test/replica/redis-world.ts');
+  const { RedisWorld } = await load<typeof RedisWorldModule>('test/runtime/replica/redis-world.ts');
   const world = new RedisWorld();
   const { leader } = world;
   const followers = world.followers(leader);

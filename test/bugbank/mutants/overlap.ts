@@ -2,15 +2,16 @@
 
 import assert from 'node:assert/strict';
 
-import type * as RedisStateModule from '../../kv/redis/redis-state.js';
-import type * as Scenarios from '../../replica/overlap-scenarios.js';
+import type * as RedisStateModule from '../../logic/kv/redis/redis-state.js';
+import type * as Scenarios from '../../runtime/replica/overlap-scenarios.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const OVERLAP = 'src/core/replica/redis/overlap.ts';
+const OVERLAP = 'src/core/runtime/replica/redis/overlap.ts';
 /** `FIRST_REDIS_SEED`, repeated because the hunt loads this file without the simulator. */
 const firstSeed = 1_001n;
 
-const scenariosOf = (load: Load) => load<typeof Scenarios>('test/replica/overlap-scenarios.ts');
+const scenariosOf = (load: Load) =>
+  load<typeof Scenarios>('test/runtime/replica/overlap-scenarios.ts');
 
 export const OVERLAP_MUTANTS: readonly Mutant[] = [
   {
@@ -48,7 +49,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G10',
     edits: [
       {
-        file: 'src/core/replica/redis/rounds.ts',
+        file: 'src/core/runtime/replica/redis/rounds.ts',
         find: ' || earlier?.sessions.has(sessionId) === true',
         replace: '',
       },
@@ -63,7 +64,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule D38',
     edits: [
       {
-        file: 'src/core/kv/redis/directory/frozen-keys.ts',
+        file: 'src/core/logic/kv/redis/directory/frozen-keys.ts',
         find: 'this.#saved.add(key, live.storedAt(position));',
         replace: '',
       },
@@ -71,7 +72,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     firstSeed,
     async kill(load) {
       const { add, chunksOf, loadChunks, RedisState } = await load<typeof RedisStateModule>(
-        'test/kv/redis/redis-state.ts',
+        'test/logic/kv/redis/redis-state.ts',
       );
       const state = new RedisState();
       state.run([add('a', 'old')]);

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 
-import type { Effect } from '../../../src/core/kv/redis/effect.js';
-import type * as FeedModule from '../../../src/core/replica/redis/event-feed.js';
-import type * as LocalRedisModule from '../../keyspace/local-redis.js';
+import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.js';
+import type * as FeedModule from '../../../src/core/runtime/replica/redis/event-feed.js';
+import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const FEED = 'src/core/replica/redis/event-feed.ts';
+const FEED = 'src/core/runtime/replica/redis/event-feed.ts';
 /** `FIRST_REDIS_SEED`, repeated because the hunt loads this file without the simulator. */
 const firstSeed = 1_001n;
 
@@ -62,14 +62,16 @@ export const REDIS_QUEUE_MUTANTS: readonly Mutant[] = [
     takenFrom: "the manual of Redis's XREADGROUP",
     edits: [
       {
-        file: 'src/core/keyspace/commands/streams/read.ts',
+        file: 'src/core/logic/redis-commands/commands/streams/read.ts',
         find: 'group.advance(lastId, readCount);',
         replace: '',
       },
     ],
     firstSeed,
     async kill(load) {
-      const { LocalRedis } = await load<typeof LocalRedisModule>('test/keyspace/local-redis.ts');
+      const { LocalRedis } = await load<typeof LocalRedisModule>(
+        'test/logic/redis-commands/local-redis.ts',
+      );
       const redis = new LocalRedis();
       const run = (line: string) => redis.run(...line.split(' '));
       run('XADD jobs 1-0 job a');

@@ -2,21 +2,21 @@
 
 import assert from 'node:assert/strict';
 
-import type { Unit } from '../../../src/core/keyspace/batch/batch.js';
-import type * as StateMachineModule from '../../../src/core/kv/kv-state-machine.js';
-import type * as LocalRedisModule from '../../keyspace/local-redis.js';
-import type * as RedisWorldModule from '../../replica/redis-world.js';
+import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
+import type * as StateMachineModule from '../../../src/core/logic/kv/kv-state-machine.js';
+import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.js';
+import type * as RedisWorldModule from '../../runtime/replica/redis-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const STATE_MACHINE = 'src/core/kv/kv-state-machine.ts';
-const ROUNDS = 'src/core/replica/redis/rounds.ts';
-const EXECUTION = 'src/core/keyspace/execution';
+const STATE_MACHINE = 'src/core/logic/kv/kv-state-machine.ts';
+const ROUNDS = 'src/core/runtime/replica/redis/rounds.ts';
+const EXECUTION = 'src/core/logic/redis-commands/execution';
 /** `FIRST_REDIS_SEED`, repeated because the hunt loads this file without the simulator. */
 const firstSeed = 1_001n;
 
 async function localOf(load: Load) {
   const { LocalRedis, unitOf } = await load<typeof LocalRedisModule>(
-    'test/keyspace/local-redis.ts',
+    'test/logic/redis-commands/local-redis.ts',
   );
   const unit = (line: string, more?: Partial<Unit>) => unitOf([line.split(' ')], more);
   return { redis: new LocalRedis(), unit };
@@ -24,7 +24,7 @@ async function localOf(load: Load) {
 
 async function worldOf(load: Load) {
   const { RedisWorld, repliesOf, batchOf } = await load<typeof RedisWorldModule>(
-    'test/replica/redis-world.ts',
+    'test/runtime/replica/redis-world.ts',
   );
   return { world: new RedisWorld(), repliesOf, batchOf };
 }
@@ -111,7 +111,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rules G11 and Q1',
     edits: [
       {
-        file: 'src/core/replica/requests/reader.ts',
+        file: 'src/core/runtime/replica/requests/reader.ts',
         find: 'else if (isForLeader(read.body))',
         replace: "else if (read.body.kind !== 'redisRead' && isForLeader(read.body))",
       },
@@ -232,7 +232,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G14',
     edits: [
       {
-        file: 'src/core/replica/redis/sweeper.ts',
+        file: 'src/core/runtime/replica/redis/sweeper.ts',
         find: 'if (this.found.keys.length === 0) return outcome;',
         replace: 'return outcome;',
       },

@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Ballots from '../../../src/core/omnipaxos/model/ballot.js';
+import type * as Ballots from '../../../src/core/logic/omnipaxos/model/ballot.js';
 import type { Mutant } from '../mutant.js';
 import { loadSteps } from './load-steps.js';
 
-const FOLLOWER = 'src/core/omnipaxos/roles/follower.ts';
-const PARTICIPANT = 'src/core/omnipaxos/roles/participant.ts';
-const REPLICATED_LOG = 'src/core/omnipaxos/log/replicated-log.ts';
+const FOLLOWER = 'src/core/logic/omnipaxos/roles/follower.ts';
+const PARTICIPANT = 'src/core/logic/omnipaxos/roles/participant.ts';
+const REPLICATED_LOG = 'src/core/logic/omnipaxos/log/replicated-log.ts';
 
 export const REPLICATION_MUTANTS: readonly Mutant[] = [
   {
@@ -237,7 +237,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'the bug costs only an extra election, and no invariant counts elections',
     edits: [
       {
-        file: 'src/core/omnipaxos/roles/decided-transfer.ts',
+        file: 'src/core/logic/omnipaxos/roles/decided-transfer.ts',
         find: `const { decidedIdx, decidedRound } = log;
   const maxBytes`,
         replace: `const { decidedIdx, promise: decidedRound } = log;
@@ -261,13 +261,15 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'one configuration is all that this version has',
     edits: [
       {
-        file: 'src/core/omnipaxos/model/ballot.ts',
+        file: 'src/core/logic/omnipaxos/model/ballot.ts',
         find: `a.configurationId - b.configurationId || a.n - b.n`,
         replace: `a.n - b.n`,
       },
     ],
     async kill(load) {
-      const { compareBallots } = await load<typeof Ballots>('src/core/omnipaxos/model/ballot.ts');
+      const { compareBallots } = await load<typeof Ballots>(
+        'src/core/logic/omnipaxos/model/ballot.ts',
+      );
       const older = { configurationId: 1, n: 7, priority: 0, pid: 1 };
       const newer = { configurationId: 2, n: 1, priority: 0, pid: 1 };
       assert.ok(compareBallots(newer, older) > 0);

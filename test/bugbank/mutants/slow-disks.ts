@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict';
 
-import type * as RenewalsModule from '../../../src/core/client/coordination/renewals.js';
-import type { Sender } from '../../../src/core/client/client.js';
-import { FIRST_SLOW_DISK_SEED } from '../../../src/core/simulator/base/plan.js';
+import type * as RenewalsModule from '../../../src/core/runtime/client/coordination/renewals.js';
+import type { Sender } from '../../../src/core/runtime/client/client.js';
+import { FIRST_SLOW_DISK_SEED } from '../../../src/core/tools/simulator/base/plan.js';
 import type * as SchedulerModule from '../../support/manual-scheduler.js';
 import type * as WorldModule from '../../support/replica-world.js';
 import type { Load, Mutant } from '../mutant.js';
 import { loadSteps } from './load-steps.js';
 
-const ELECTION = 'src/core/omnipaxos/roles/leader-election.ts';
+const ELECTION = 'src/core/logic/omnipaxos/roles/leader-election.ts';
 const IS_BETTER = `BETTER_DISK_FACTOR * flushTicksOf(pid) <= flushAgeTicks`;
 
 /** Whether a leader is happy after its flush has hung, and its followers' for `followerTicks`. */
@@ -71,7 +71,7 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
     firstSeed: FIRST_SLOW_DISK_SEED,
     edits: [
       {
-        file: 'src/core/replica/requests/slow-disks.ts',
+        file: 'src/core/runtime/replica/requests/slow-disks.ts',
         find: `if (this.#flushTime.ageTicks < SLOW_FLUSH_TICKS) return false;`,
         replace: `if (this.#flushTime.ageTicks < Infinity) return false;`,
       },
@@ -95,14 +95,14 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
     firstSeed: FIRST_SLOW_DISK_SEED,
     edits: [
       {
-        file: 'src/core/client/coordination/renewals.ts',
+        file: 'src/core/runtime/client/coordination/renewals.ts',
         find: `this.#extraAlarm.setAfter(SLOW_ROUND_MS);`,
         replace: ``,
       },
     ],
     async kill(load) {
       const { Renewals } = await load<typeof RenewalsModule>(
-        'src/core/client/coordination/renewals.ts',
+        'src/core/runtime/client/coordination/renewals.ts',
       );
       const { ManualScheduler } = await load<typeof SchedulerModule>(
         'test/support/manual-scheduler.ts',

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Kv from '../../../src/core/kv/index.js';
-import type { Command } from '../../../src/core/kv/operations/command.js';
-import type { Operation } from '../../../src/core/kv/operations/index.js';
+import type * as Kv from '../../../src/core/logic/kv/index.js';
+import type { Command } from '../../../src/core/logic/kv/operations/command.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
 import type * as CrashStates from '../../support/crash-states.js';
 import type * as Replicas from '../../support/replica-world.js';
 import type * as Bench from '../../support/storage-bench.js';
@@ -55,7 +55,7 @@ async function copyOf(
   before: readonly Command[],
   during: readonly Command[] = [],
 ): Promise<{ readonly copy: Kv.KvStateMachine; readonly digest: string }> {
-  const { KvStateMachine } = await load<typeof Kv>('src/core/kv/index.ts');
+  const { KvStateMachine } = await load<typeof Kv>('src/core/logic/kv/index.ts');
   const [machine, copy] = [new KvStateMachine(), new KvStateMachine()];
   before.forEach((command, idx) => machine.apply(idx, command));
   const digest = machine.digest();
@@ -75,7 +75,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
       'not found in dozens of seeds: none restarts from a log that was truncated right at its snapshot',
     edits: [
       {
-        file: 'src/core/storage/format/stored-state.ts',
+        file: 'src/core/io/storage/format/stored-state.ts',
         find: `state.acceptedIdx = operation.fromIdx + operation.entryCount;`,
         replace: `state.acceptedIdx = Math.max(
         operation.fromIdx + operation.entryCount,
@@ -100,12 +100,12 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'etcd; raft-wal, ALICE',
     edits: [
       {
-        file: 'src/core/storage/snapshot/snapshot-writer.ts',
+        file: 'src/core/io/storage/snapshot/snapshot-writer.ts',
         find: `yield (done) => written.sync(done);`,
         replace: `void written;`,
       },
       {
-        file: 'src/core/storage/snapshot/buffered-large-file.ts',
+        file: 'src/core/io/storage/snapshot/buffered-large-file.ts',
         find: `if (error === undefined && !this.#isHalted()) this.#handle.sync(done);
       else done(error);`,
         replace: `done(error);`,
@@ -130,7 +130,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'no caller names a snapshot too early: this is the second guard',
     edits: [
       {
-        file: 'src/core/storage/snapshot/snapshot-keeper.ts',
+        file: 'src/core/io/storage/snapshot/snapshot-keeper.ts',
         find: `assert(this.has(snapshotIdx), 'a snapshot is on the disk before the log names it');`,
         replace: ``,
       },
@@ -146,7 +146,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'K1',
     edits: [
       {
-        file: 'src/core/kv/frozen-state.ts',
+        file: 'src/core/logic/kv/frozen-state.ts',
         find: `for (const some of slicesOf(sessions, (session) => replySizeBytes(session.lastReply))) {`,
         replace: `for (const some of slicesOf(sessions.slice(0, 0), (session) => replySizeBytes(session.lastReply))) {`,
       },
@@ -162,7 +162,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'camunda #4451',
     edits: [
       {
-        file: 'src/core/omnipaxos/roles/decided-transfer.ts',
+        file: 'src/core/logic/omnipaxos/roles/decided-transfer.ts',
         find: `if (snapshot === undefined) return undefined;`,
         replace: `if (snapshot === undefined || isAnswer) return undefined;`,
       },
@@ -183,7 +183,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'K1: entries behind it would count as executed',
     edits: [
       {
-        file: 'src/core/kv/kv-state-machine.ts',
+        file: 'src/core/logic/kv/kv-state-machine.ts',
         find: `Array.from(sessions.sessions(), (session) => ({ ...session }))`,
         replace: `[...sessions.sessions()]`,
       },
@@ -199,7 +199,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'D25',
     edits: [
       {
-        file: 'src/core/kv/table/rows.ts',
+        file: 'src/core/logic/kv/table/rows.ts',
         find: `const row = this.#firstFree;
     this.#keep(row);`,
         replace: `const row = this.#firstFree;`,
@@ -218,7 +218,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'D33',
     edits: [
       {
-        file: 'src/core/storage/snapshot/log-trimmer.ts',
+        file: 'src/core/io/storage/snapshot/log-trimmer.ts',
         find: `this.#isBusy || trim.position > this.#provenPosition`,
         replace: `this.#isBusy`,
       },
@@ -249,7 +249,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'the entries are lost only if every other disk that has them is lost too',
     edits: [
       {
-        file: 'src/core/omnipaxos/log/replicated-log.ts',
+        file: 'src/core/logic/omnipaxos/log/replicated-log.ts',
         find: `    if (snapshotIdx >= this.#acceptedIdx) {`,
         replace: `    if (snapshotIdx < this.#acceptedIdx) {
       this.#submit([{ kind: 'appendOnPrefix', fromIdx: snapshotIdx, entries: [] }]);
@@ -278,7 +278,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
       'the simulated clients keep writing, and a node keeps log below its own snapshots (L7)',
     edits: [
       {
-        file: 'src/core/omnipaxos/roles/leader.ts',
+        file: 'src/core/logic/omnipaxos/roles/leader.ts',
         find: `      offerSnapshot(this.#context, pid);`,
         replace: `      if (log.compactedIdx < log.acceptedIdx) offerSnapshot(this.#context, pid);`,
       },
@@ -300,10 +300,10 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     title: 'a node sends its damaged snapshot again and again, and a lagging node never catches up',
     takenFrom: 'D42',
     unseenBySimulator:
-      'the damage must hit a snapshot that a peer then fetches; test/simulator/snapshots.test.ts scripts that',
+      'the damage must hit a snapshot that a peer then fetches; test/tools/simulator/snapshots.test.ts scripts that',
     edits: [
       {
-        file: 'src/core/replica/snapshot/stored-snapshot.ts',
+        file: 'src/core/runtime/replica/snapshot/stored-snapshot.ts',
         find: `else if (isIntactChunk(bytes, info.snapshotIdx, number)) done(bytes);`,
         replace: `else if (bytes.length > 0) done(bytes);`,
       },

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Rule from '../../../src/core/embedded/admission-rule.js';
-import type * as Check from '../../../src/core/simulator/invariants/machine-check.js';
+import type * as Rule from '../../../src/core/runtime/embedded/admission-rule.js';
+import type * as Check from '../../../src/core/tools/simulator/invariants/machine-check.js';
 import type { Mutant } from '../mutant.js';
 
 export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
@@ -13,7 +13,7 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule F2',
     edits: [
       {
-        file: 'src/core/machine/machine-state.ts',
+        file: 'src/core/logic/machine/machine-state.ts',
         find: '      this.#rollBack();\n',
         replace: '',
       },
@@ -21,7 +21,7 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'the hunt runs only the store; with a machine, invariant 31 notices it',
     async kill(load) {
       const { MachineCheck } = await load<typeof Check>(
-        'src/core/simulator/invariants/machine-check.ts',
+        'src/core/tools/simulator/invariants/machine-check.ts',
       );
       const machine = {
         name: 'half/1',
@@ -54,14 +54,16 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rules F3 and P10',
     edits: [
       {
-        file: 'src/core/embedded/admission-rule.ts',
+        file: 'src/core/runtime/embedded/admission-rule.ts',
         find: 'if (founders[pid] === dirId)',
         replace: 'if (pid in founders)',
       },
     ],
     unseenBySimulator: 'the simulator never starts a node on an empty disk under an old id',
     async kill(load) {
-      const { decideAdmission } = await load<typeof Rule>('src/core/embedded/admission-rule.ts');
+      const { decideAdmission } = await load<typeof Rule>(
+        'src/core/runtime/embedded/admission-rule.ts',
+      );
       const own = { machineName: 'bank/1', dirId: 'new', pids: [1, 2] };
       const peer = { ...own, dirId: 'b', founders: { 1: 'old', 2: 'b' } };
       assert.throws(() => decideAdmission(1, own, new Map([[2, peer]])), /has lost its data/);

@@ -9,7 +9,7 @@ import { keysOf } from '../../../src/cli/verbs/index.js';
 import type { KeyOperation } from '../../../src/cli/verbs/index.js';
 import { parseOperationLine } from '../../../src/cli/verbs/operation-line.js';
 import type { Outcome } from '../../../src/cli/operations/operation-outcome.js';
-import { OmnikvError, UnknownOutcomeError } from '../../../src/core/errors.js';
+import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.js';
 
 const DONE: Outcome = { kind: 'ok', answer: { json: { version: 1 } } };
 const UNKNOWN: Outcome = { kind: 'unknown', error: new UnknownOutcomeError('?'), facts: {} };

@@ -3,13 +3,13 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ShellRun } from '../../../src/cli/operations/shell-run.js';
 import { entryToJson, entryToLine } from '../../../src/cli/views/log-entry.js';
-import { storeOf, quotaWarning } from '../../../src/core/admin/status/store-usage.js';
-import type { Client, Operation, Request } from '../../../src/core/client/index.js';
-import { OmnikvError } from '../../../src/core/errors.js';
-import { KvStateMachine } from '../../../src/core/kv/kv-state-machine.js';
-import { timeLeftMs } from '../../../src/core/kv/model/expiry.js';
-import { encodeCommand } from '../../../src/core/kv/operations/command-codec.js';
-import { nonceOf } from '../../kv/arbitraries.js';
+import { storeOf, quotaWarning } from '../../../src/core/management/admin/status/store-usage.js';
+import type { Client, Operation, Request } from '../../../src/core/runtime/client/index.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { timeLeftMs } from '../../../src/core/logic/kv/model/expiry.js';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
+import { nonceOf } from '../../logic/kv/arbitraries.js';
 import { memoryOutput } from '../../support/memory-output.js';
 
 let state: KvStateMachine;

@@ -2,9 +2,9 @@
 
 import { describe, expect, it } from 'vitest';
 import { deleteKeys, keysWithPrefix, readKeys } from '../../../src/cli/operations/delete-keys.js';
-import type { Client } from '../../../src/core/client/index.js';
-import { UnknownOutcomeError } from '../../../src/core/errors.js';
-import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../../src/core/limits.js';
+import type { Client } from '../../../src/core/runtime/client/index.js';
+import { UnknownOutcomeError } from '../../../src/core/base/errors.js';
+import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../../src/core/base/limits.js';
 
 const options = { deadlineMs: 1_000 };
 const many = Array.from({ length: 2 * MAX_KEYS_PER_DELETE + 3 }, (_, at) => `key ${at}`);

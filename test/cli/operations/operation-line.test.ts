@@ -7,8 +7,8 @@ import { describe, expect, it } from 'vitest';
 import { formatOperation, VERB_NAMES, type KeyOperation } from '../../../src/cli/verbs/index.js';
 import { isOperation } from '../../../src/cli/operations/import-lines.js';
 import { parseOperationLine } from '../../../src/cli/verbs/operation-line.js';
-import type { Operation, Value } from '../../../src/core/client/index.js';
-import { MAX_U64 } from '../../../src/core/client/index.js';
+import type { Operation, Value } from '../../../src/core/runtime/client/index.js';
+import { MAX_U64 } from '../../../src/core/runtime/client/index.js';
 import { sweep } from '../../support/sweep.js';
 
 function operationOf(line: string): KeyOperation {

@@ -3,8 +3,8 @@
 import { expect, it } from 'vitest';
 
 import { ShellRun } from '../../../src/cli/operations/shell-run.js';
-import type { Client, Request } from '../../../src/core/client/index.js';
-import { OmnikvError, UnknownOutcomeError } from '../../../src/core/errors.js';
+import type { Client, Request } from '../../../src/core/runtime/client/index.js';
+import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.js';
 import { memoryOutput } from '../../support/memory-output.js';
 
 /** Each get waits until the client is closed, and each put has an unknown outcome. */

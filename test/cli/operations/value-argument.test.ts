@@ -6,8 +6,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { argument } from '../../../src/cli/syntax/fields.js';
 import { decodeText, numberArgument, typedValue } from '../../../src/cli/base/value-argument.js';
-import { OmnikvError } from '../../../src/core/errors.js';
-import { MAX_U64 } from '../../../src/core/client/index.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { MAX_U64 } from '../../../src/core/runtime/client/index.js';
 
 function errorOf(work: () => unknown): OmnikvError {
   try {

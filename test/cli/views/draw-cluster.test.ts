@@ -9,8 +9,8 @@ import {
   hasOddLink,
   shortFault,
 } from '../../../src/cli/views/draw-cluster.js';
-import { overviewOf } from '../../../src/core/admin/status/cluster-overview.js';
-import { NO_FAULT } from '../../../src/core/wire/link-fault.js';
+import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.js';
+import { NO_FAULT } from '../../../src/core/logic/wire/link-fault.js';
 import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
 
 function draw(lab: Lab): string {

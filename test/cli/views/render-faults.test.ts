@@ -1,6 +1,6 @@
 /** Faults as text, for commands and for status. */
 
-import { faultToJson } from '../../../src/core/admin/index.js';
+import { faultToJson } from '../../../src/core/management/admin/index.js';
 import { describe, expect, it } from 'vitest';
 
 import { faultLines, healedLines, renderFaults } from '../../../src/cli/views/render-faults.js';
@@ -14,7 +14,7 @@ import {
   NO_FAULT,
   type DirectedFault,
   type LinkFault,
-} from '../../../src/core/wire/link-fault.js';
+} from '../../../src/core/logic/wire/link-fault.js';
 import { memoryOutput } from '../../support/memory-output.js';
 
 const NOW = 1_000_000;

@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { Screen } from '../../../src/cli/terminal/screen.js';
 import { TopRun } from '../../../src/cli/views/top-run.js';
-import type { ClusterSample } from '../../../src/core/admin/index.js';
+import type { ClusterSample } from '../../../src/core/management/admin/index.js';
 import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
 import { memoryOutput } from '../../support/memory-output.js';
 

@@ -2,10 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Kv, OmnikvError, StandardSchema } from '../../src/core/api/index.js';
-import { KvHandle } from '../../src/core/client/kv/kv-handle.js';
-import { MAX_SCAN_LIMIT } from '../../src/core/limits.js';
-import { FakeCluster } from '../client/fake-cluster.js';
+import type { Kv, OmnikvError, StandardSchema } from '../../../src/core/entry-points/api/index.js';
+import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.js';
+import { MAX_SCAN_LIMIT } from '../../../src/core/base/limits.js';
+import { FakeCluster } from '../../runtime/client/fake-cluster.js';
 
 function opened() {
   const cluster = new FakeCluster();

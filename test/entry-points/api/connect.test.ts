@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
-import { connect, type ConnectOptions } from '../../src/core/api/index.js';
-import { initCluster } from '../../src/core/cluster/index.js';
-import * as library from '../../src/core/index.js';
+import { connect, type ConnectOptions } from '../../../src/core/entry-points/api/index.js';
+import { initCluster } from '../../../src/core/management/cluster/index.js';
+import * as library from '../../../src/core/index.js';
 
 let root: string;
 

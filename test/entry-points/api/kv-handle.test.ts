@@ -4,10 +4,13 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { ConditionFailedError, UnknownOutcomeError } from '../../src/core/api/index.js';
-import type { Kv } from '../../src/core/api/index.js';
-import { KvHandle } from '../../src/core/client/kv/kv-handle.js';
-import { FakeCluster, inTurn } from '../client/fake-cluster.js';
+import {
+  ConditionFailedError,
+  UnknownOutcomeError,
+} from '../../../src/core/entry-points/api/index.js';
+import type { Kv } from '../../../src/core/entry-points/api/index.js';
+import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.js';
+import { FakeCluster, inTurn } from '../../runtime/client/fake-cluster.js';
 
 function opened(): { readonly cluster: FakeCluster; readonly kv: Kv } {
   const cluster = new FakeCluster();

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Lock } from '../../src/core/api/index.js';
+import type { Lock } from '../../../src/core/entry-points/api/index.js';
 import { kindOf, track, VirtualCluster, Wire } from './virtual-cluster.js';
 
 const SHORT = { ttlMs: 1_000 };

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { batchOf } from '../replica/redis-world.js';
+import { batchOf } from '../../runtime/replica/redis-world.js';
 import { follow, VirtualCluster, Wire } from './virtual-cluster.js';
 
 /** A cluster in which the key `jobs` holds a list. */

@@ -3,9 +3,9 @@
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
 
-import type { Kv, Space, StandardSchema } from '../../src/core/api/index.js';
-import { KvHandle } from '../../src/core/client/kv/kv-handle.js';
-import { FakeCluster } from '../client/fake-cluster.js';
+import type { Kv, Space, StandardSchema } from '../../../src/core/entry-points/api/index.js';
+import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.js';
+import { FakeCluster } from '../../runtime/client/fake-cluster.js';
 
 function opened(): {
   readonly kv: Kv;

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { ConditionFailedError, type Kv } from '../../src/core/api/index.js';
+import { ConditionFailedError, type Kv } from '../../../src/core/entry-points/api/index.js';
 import { VirtualCluster, Wire } from './virtual-cluster.js';
 
 function opened() {

@@ -1,24 +1,27 @@
 /** Real `Kv` handles on real replicas, in virtual time. */
 
-import type { Kv } from '../../src/core/api/index.js';
+import type { Kv } from '../../../src/core/entry-points/api/index.js';
 import {
   openHandle,
   type ConnectionHandlers,
   type Connector,
-} from '../../src/core/client/index.js';
-import { KvHandle } from '../../src/core/client/kv/kv-handle.js';
-import { unixEndpoint } from '../../src/core/endpoint.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import type { SnapshotDistances } from '../../src/core/replica/snapshot/snapshotter.js';
-import type { HistorySizes } from '../../src/core/replica/watch/change-history.js';
+} from '../../../src/core/runtime/client/index.js';
+import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.js';
+import { unixEndpoint } from '../../../src/core/base/endpoint.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.js';
+import type { HistorySizes } from '../../../src/core/runtime/replica/watch/change-history.js';
 import type {
   ClientRequest,
   ClientRequestBody,
   ServerReplyBody,
-} from '../../src/core/wire/client-messages.js';
-import { encodeClientRequest, isReplicaRequest } from '../../src/core/wire/client-request-codec.js';
-import { PROTOCOL_VERSIONS } from '../../src/core/wire/index.js';
-import { ReplicaWorld } from '../support/replica-world.js';
+} from '../../../src/core/logic/wire/client-messages.js';
+import {
+  encodeClientRequest,
+  isReplicaRequest,
+} from '../../../src/core/logic/wire/client-request-codec.js';
+import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.js';
+import { ReplicaWorld } from '../../support/replica-world.js';
 
 const TICK_MS = 10;
 

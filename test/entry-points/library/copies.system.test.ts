@@ -15,7 +15,7 @@ import {
   type EntryCodec,
   type Message,
   type Storage,
-} from '../../src/core/index.js';
+} from '../../../src/core/index.js';
 import { Servers } from './servers.js';
 
 const BALLOT = Object.freeze({ configurationId: 1, n: 1, priority: 0, pid: 1 });

@@ -10,8 +10,8 @@ import {
   MessageReader,
   OmniPaxosConfig,
   type OmniPaxos,
-} from '../src/core/index.js';
-import { peerMessage } from './wire/arbitraries.js';
+} from '../../../src/core/index.js';
+import { peerMessage } from '../../logic/wire/arbitraries.js';
 
 interface KeyValue {
   readonly key: string;

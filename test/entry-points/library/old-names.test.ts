@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryStorage, type Message } from '../../src/core/index.js';
+import { MemoryStorage, type Message } from '../../../src/core/index.js';
 import { Servers } from './servers.js';
 
 function newServers(): Servers<unknown> {

@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { identityOfCertificate } from '../../src/core/certificates/certificate-fields.js';
+import { identityOfCertificate } from '../../../src/core/io/certificates/certificate-fields.js';
 import {
   authorityFiles,
   createKey,
@@ -24,9 +24,9 @@ import {
   readAuthority,
   readCredentials,
   readNodeCredentials,
-} from '../../src/core/certificates/index.js';
-import { ClusterLayout } from '../../src/core/config/cluster-layout.js';
-import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
+} from '../../../src/core/io/certificates/index.js';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
 
 const clusterId = 'ab'.repeat(16);
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-certificates-'));

@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { readClusterConfig } from '../../src/core/config/cluster-config.js';
-import { ClusterLayout } from '../../src/core/config/cluster-layout.js';
-import { nextNetwork, parseNetwork } from '../../src/core/config/network-config.js';
-import { loadNodeConfig, type NodeConfig } from '../../src/core/config/node-config.js';
-import { OmniPaxosConfig } from '../../src/core/config/omnipaxos-config.js';
-import { renderClusterFile, renderNodeFile } from '../../src/core/config/templates.js';
-import { nodeFileSystem as fileSystem } from '../../src/core/platform/node/node-file-system.js';
+import { readClusterConfig } from '../../../src/core/io/config/cluster-config.js';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
+import { nextNetwork, parseNetwork } from '../../../src/core/io/config/network-config.js';
+import { loadNodeConfig, type NodeConfig } from '../../../src/core/io/config/node-config.js';
+import { OmniPaxosConfig } from '../../../src/core/io/config/omnipaxos-config.js';
+import { renderClusterFile, renderNodeFile } from '../../../src/core/io/config/templates.js';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
 
 let directory: string;
 let layout: ClusterLayout;

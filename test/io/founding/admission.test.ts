@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest';
 
-import { admitByAddress, isFounding } from '../../src/core/server/access/founding-admission.js';
+import {
+  admitByAddress,
+  isFounding,
+} from '../../../src/core/runtime/server/access/founding-admission.js';
 
 const LISTED = ['a:1', 'b:1', 'c:1'];
 

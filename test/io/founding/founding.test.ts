@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { formatEndpoint } from '../../src/core/endpoint.js';
+import { formatEndpoint } from '../../../src/core/base/endpoint.js';
 import {
   answerWithData,
   answerWithoutData,
@@ -11,9 +11,9 @@ import {
   findOwnEntry,
   keyOfToken,
   parseMemberList,
-} from '../../src/core/founding/index.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { sweep } from '../support/sweep.js';
+} from '../../../src/core/io/founding/index.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { sweep } from '../../support/sweep.js';
 import { Model, type State } from './model.js';
 
 const LONG = { timeout: 1_800_000 };

@@ -11,8 +11,11 @@ import {
   nextStep,
   wait,
   type Answer,
-} from '../../src/core/founding/index.js';
-import { admitByAddress, isFounding } from '../../src/core/server/access/founding-admission.js';
+} from '../../../src/core/io/founding/index.js';
+import {
+  admitByAddress,
+  isFounding,
+} from '../../../src/core/runtime/server/access/founding-admission.js';
 
 interface Identity {
   readonly cluster: number;

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { FileLogger } from '../../src/core/platform/node/file-logger.js';
+import { FileLogger } from '../../../src/core/io/platform/node/file-logger.js';
 
 let directory = '';
 

@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { LOOP_SYNC_LIMIT_MS, QUICK_SYNC_LEAD } from '../../src/core/limits.js';
-import { MeasuredSyncPace } from '../../src/core/platform/node/measured-sync-pace.js';
+import { LOOP_SYNC_LIMIT_MS, QUICK_SYNC_LEAD } from '../../../src/core/base/limits.js';
+import { MeasuredSyncPace } from '../../../src/core/io/platform/node/measured-sync-pace.js';
 
 class Disk {
   nowMs = 0;

@@ -7,10 +7,10 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { linuxProcesses, parseProcessStat } from '../../src/core/platform/linux/processes.js';
-import { parseRows, PortableProcesses } from '../../src/core/platform/portable/processes.js';
-import type { ProcessIdentity } from '../../src/core/platform/ports/processes.js';
-import { until } from '../support/until.js';
+import { linuxProcesses, parseProcessStat } from '../../../src/core/io/platform/linux/processes.js';
+import { parseRows, PortableProcesses } from '../../../src/core/io/platform/portable/processes.js';
+import type { ProcessIdentity } from '../../../src/core/io/platform/ports/processes.js';
+import { until } from '../../support/until.js';
 
 const children: ChildProcess[] = [];
 

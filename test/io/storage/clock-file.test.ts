@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { silentLogger } from '../../src/core/platform/node/file-logger.js';
-import { ClockFile, type ClockStamp } from '../../src/core/storage/directory/clock-file.js';
-import { MemoryFileSystem } from '../support/memory-file-system.js';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import { ClockFile, type ClockStamp } from '../../../src/core/io/storage/directory/clock-file.js';
+import { MemoryFileSystem } from '../../support/memory-file-system.js';
 
 const stampAt = (logMs: number): ClockStamp => ({
   reading: { ballot: { configurationId: 1, n: 2, priority: 0, pid: 3 }, logMs },

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { membershipOf } from '../../src/core/membership.js';
+import { membershipOf } from '../../../src/core/base/membership.js';
 import {
   createDataDirectory,
   createJoiningDirectory,
@@ -11,8 +11,8 @@ import {
   PersistentStorageConfig,
   readIdentity,
   readMembershipFile,
-} from '../../src/core/storage/index.js';
-import { CLUSTER_ID, CountingRandom, entry, StorageBench } from '../support/storage-bench.js';
+} from '../../../src/core/io/storage/index.js';
+import { CLUSTER_ID, CountingRandom, entry, StorageBench } from '../../support/storage-bench.js';
 
 const random = new CountingRandom();
 const identity = { clusterId: CLUSTER_ID, pid: 2 };

@@ -5,9 +5,9 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { PersistentStorage } from '../../src/core/storage/index.js';
-import type { Call } from '../support/disk-faults.js';
-import { entry, StorageBench } from '../support/storage-bench.js';
+import type { PersistentStorage } from '../../../src/core/io/storage/index.js';
+import type { Call } from '../../support/disk-faults.js';
+import { entry, StorageBench } from '../../support/storage-bench.js';
 
 type Log = PersistentStorage<Uint8Array>;
 

@@ -5,15 +5,15 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MARK_DELAY_MS } from '../../src/core/limits.js';
-import type { FlushOutcome } from '../../src/core/omnipaxos/model/storage-port.js';
+import { MARK_DELAY_MS } from '../../../src/core/base/limits.js';
+import type { FlushOutcome } from '../../../src/core/logic/omnipaxos/model/storage-port.js';
 import {
   inspectLog,
   type InspectedItem,
   type PersistentStorage,
-} from '../../src/core/storage/index.js';
-import type { Change } from '../support/memory-tree.js';
-import { entry, StorageBench, texts, type BenchOptions } from '../support/storage-bench.js';
+} from '../../../src/core/io/storage/index.js';
+import type { Change } from '../../support/memory-tree.js';
+import { entry, StorageBench, texts, type BenchOptions } from '../../support/storage-bench.js';
 
 type Log = PersistentStorage<Uint8Array>;
 

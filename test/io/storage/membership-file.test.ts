@@ -2,10 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { FlexibleQuorum } from '../../src/core/membership.js';
-import { OmniPaxos } from '../../src/core/omnipaxos/omnipaxos.js';
-import { adoptMembershipFile } from '../../src/core/storage/index.js';
-import { DATA_PATH, StorageBench } from '../support/storage-bench.js';
+import type { FlexibleQuorum } from '../../../src/core/base/membership.js';
+import { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.js';
+import { adoptMembershipFile } from '../../../src/core/io/storage/index.js';
+import { DATA_PATH, StorageBench } from '../../support/storage-bench.js';
 
 const FILE = `${DATA_PATH}/members.json`;
 

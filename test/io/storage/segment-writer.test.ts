@@ -5,10 +5,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { FlushOutcome } from '../../src/core/omnipaxos/model/storage-port.js';
-import type { PersistentStorage } from '../../src/core/storage/index.js';
-import type { Change } from '../support/memory-tree.js';
-import { entry, StorageBench } from '../support/storage-bench.js';
+import type { FlushOutcome } from '../../../src/core/logic/omnipaxos/model/storage-port.js';
+import type { PersistentStorage } from '../../../src/core/io/storage/index.js';
+import type { Change } from '../../support/memory-tree.js';
+import { entry, StorageBench } from '../../support/storage-bench.js';
 
 type Log = PersistentStorage<Uint8Array>;
 

@@ -5,15 +5,20 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { DISK_RESERVE_SEGMENTS } from '../../src/core/limits.js';
-import { verifyLog, type PersistentStorage } from '../../src/core/storage/index.js';
-import { encodeIdentity } from '../../src/core/storage/format/identity.js';
-import { writeU32 } from '../../src/core/storage/format/little-endian.js';
-import { crc32 } from '../../src/core/codec/checksum.js';
-import { crashStates } from '../support/crash-states.js';
-import type { Call } from '../support/disk-faults.js';
-import { entry, StorageBench } from '../support/storage-bench.js';
-import { ended, readSnapshot, snapshotChunks, writeSnapshot } from '../support/write-snapshot.js';
+import { DISK_RESERVE_SEGMENTS } from '../../../src/core/base/limits.js';
+import { verifyLog, type PersistentStorage } from '../../../src/core/io/storage/index.js';
+import { encodeIdentity } from '../../../src/core/io/storage/format/identity.js';
+import { writeU32 } from '../../../src/core/io/storage/format/little-endian.js';
+import { crc32 } from '../../../src/core/base/codec/checksum.js';
+import { crashStates } from '../../support/crash-states.js';
+import type { Call } from '../../support/disk-faults.js';
+import { entry, StorageBench } from '../../support/storage-bench.js';
+import {
+  ended,
+  readSnapshot,
+  snapshotChunks,
+  writeSnapshot,
+} from '../../support/write-snapshot.js';
 
 const NAMED = '/data/snap/0000000000000003.snap';
 

@@ -5,10 +5,14 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { inspectLog, verifyLog, type PersistentStorage } from '../../src/core/storage/index.js';
-import { worstCase } from '../support/crash-states.js';
-import { entry, StorageBench, texts } from '../support/storage-bench.js';
-import { writeSnapshot } from '../support/write-snapshot.js';
+import {
+  inspectLog,
+  verifyLog,
+  type PersistentStorage,
+} from '../../../src/core/io/storage/index.js';
+import { worstCase } from '../../support/crash-states.js';
+import { entry, StorageBench, texts } from '../../support/storage-bench.js';
+import { writeSnapshot } from '../../support/write-snapshot.js';
 
 const promise = { configurationId: 1, n: 4, priority: 0, pid: 1 };
 

@@ -4,10 +4,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Host } from '../../src/core/transport/check-hello.js';
-import { PROTOCOL_VERSIONS } from '../../src/core/wire/index.js';
-import { checkHello } from '../../src/core/transport/check-hello.js';
-import type { Hello } from '../../src/core/wire/index.js';
+import type { Host } from '../../../src/core/io/transport/check-hello.js';
+import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.js';
+import { checkHello } from '../../../src/core/io/transport/check-hello.js';
+import type { Hello } from '../../../src/core/logic/wire/index.js';
 import { CLUSTER, hello, OTHER_CLUSTER } from './fixtures.js';
 
 const host: Host = {

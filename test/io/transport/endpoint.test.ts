@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { parseClusterUrl } from '../../src/core/cluster-url.js';
-import { formatEndpoint, parseEndpoint, tcpEndpoint } from '../../src/core/endpoint.js';
+import { parseClusterUrl } from '../../../src/core/base/cluster-url.js';
+import { formatEndpoint, parseEndpoint, tcpEndpoint } from '../../../src/core/base/endpoint.js';
 
 describe('an endpoint', () => {
   it.each([

@@ -8,24 +8,24 @@ import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { membershipOf, type Membership } from '../../src/core/membership.js';
-import { nodeClock } from '../../src/core/platform/node/node-clock.js';
-import { nodeRandom } from '../../src/core/platform/node/node-random.js';
-import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
-import type { Logger, Scheduler } from '../../src/core/platform/ports/index.js';
-import { nodeSocketFiles } from '../../src/core/platform/node/socket-file.js';
-import type { AcceptedClient } from '../../src/core/transport/accepted-client.js';
+import { membershipOf, type Membership } from '../../../src/core/base/membership.js';
+import { nodeClock } from '../../../src/core/io/platform/node/node-clock.js';
+import { nodeRandom } from '../../../src/core/io/platform/node/node-random.js';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
+import type { Logger, Scheduler } from '../../../src/core/io/platform/ports/index.js';
+import { nodeSocketFiles } from '../../../src/core/io/platform/node/socket-file.js';
+import type { AcceptedClient } from '../../../src/core/io/transport/accepted-client.js';
 import {
   connectionLimits,
   type ConnectionLimits,
-} from '../../src/core/transport/connection-limits.js';
-import { PeerLinks } from '../../src/core/transport/peer-links.js';
-import { SocketServer } from '../../src/core/transport/socket-server.js';
-import type { Hello } from '../../src/core/wire/index.js';
-import { encodePeerMessage, PROTOCOL_VERSIONS } from '../../src/core/wire/index.js';
-import { unixEndpoint, type Endpoint } from '../../src/core/endpoint.js';
-import type { Credentials } from '../../src/core/identity.js';
-import type { AccessGate } from '../../src/core/transport/access-gate.js';
+} from '../../../src/core/io/transport/connection-limits.js';
+import { PeerLinks } from '../../../src/core/io/transport/peer-links.js';
+import { SocketServer } from '../../../src/core/io/transport/socket-server.js';
+import type { Hello } from '../../../src/core/logic/wire/index.js';
+import { encodePeerMessage, PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.js';
+import { unixEndpoint, type Endpoint } from '../../../src/core/base/endpoint.js';
+import type { Credentials } from '../../../src/core/base/identity.js';
+import type { AccessGate } from '../../../src/core/io/transport/access-gate.js';
 
 export const CLUSTER = new Uint8Array(16).fill(7);
 export const OTHER_CLUSTER = new Uint8Array(16).fill(8);

@@ -5,9 +5,9 @@
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import type { ActiveFault } from '../../src/core/transport/link-faults.js';
-import { CUT, NO_FAULT } from '../../src/core/wire/link-fault.js';
-import { until } from '../support/until.js';
+import type { ActiveFault } from '../../../src/core/io/transport/link-faults.js';
+import { CUT, NO_FAULT } from '../../../src/core/logic/wire/link-fault.js';
+import { until } from '../../support/until.js';
 import { peerFrame, World, type TestNode } from './fixtures.js';
 
 let world: World;

@@ -5,15 +5,15 @@
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { RECONNECT_BACKOFF_MAX_MS, STABLE_LINK_MS } from '../../src/core/limits.js';
-import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
-import type { Scheduler } from '../../src/core/platform/ports/index.js';
-import { LogThrottle } from '../../src/core/transport/log-throttle.js';
-import { PeerLink } from '../../src/core/transport/peer-link.js';
-import { until } from '../support/until.js';
+import { RECONNECT_BACKOFF_MAX_MS, STABLE_LINK_MS } from '../../../src/core/base/limits.js';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
+import type { Scheduler } from '../../../src/core/io/platform/ports/index.js';
+import { LogThrottle } from '../../../src/core/io/transport/log-throttle.js';
+import { PeerLink } from '../../../src/core/io/transport/peer-link.js';
+import { until } from '../../support/until.js';
 import type { LogLine } from './fixtures.js';
 import { hello, memoryLogger, THREE, World } from './fixtures.js';
-import { unixEndpoint } from '../../src/core/endpoint.js';
+import { unixEndpoint } from '../../../src/core/base/endpoint.js';
 
 const HANDSHAKE_MS = 2_000;
 

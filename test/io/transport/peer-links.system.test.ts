@@ -8,17 +8,17 @@ import { symlinkSync } from 'node:fs';
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { membershipOf } from '../../src/core/membership.js';
-import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
-import type { Scheduler } from '../../src/core/platform/ports/index.js';
+import { membershipOf } from '../../../src/core/base/membership.js';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
+import type { Scheduler } from '../../../src/core/io/platform/ports/index.js';
 import {
   decodePeerMessage,
   encodeHello,
   encodeHelloReply,
   peekPeerSender,
-} from '../../src/core/wire/index.js';
-import { forge, join, valueOf } from '../wire/frames.js';
-import { until, untilListening } from '../support/until.js';
+} from '../../../src/core/logic/wire/index.js';
+import { forge, join, valueOf } from '../../logic/wire/frames.js';
+import { until, untilListening } from '../../support/until.js';
 import type { TestNode } from './fixtures.js';
 import { CLUSTER, hello, largePeerFrame, OTHER_CLUSTER } from './fixtures.js';
 import { peerFrame, World } from './fixtures.js';

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { nodeSocketFiles } from '../../src/core/platform/node/socket-file.js';
-import { listenAt } from '../../src/core/transport/socket-listener.js';
-import { until } from '../support/until.js';
+import { nodeSocketFiles } from '../../../src/core/io/platform/node/socket-file.js';
+import { listenAt } from '../../../src/core/io/transport/socket-listener.js';
+import { until } from '../../support/until.js';
 import { World } from './fixtures.js';
 
 let world: World;

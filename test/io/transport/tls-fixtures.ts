@@ -4,24 +4,24 @@ import { once } from 'node:events';
 import { createConnection, createServer, type AddressInfo, type Socket } from 'node:net';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 
-import { hexOf } from '../../src/core/bytes.js';
+import { hexOf } from '../../../src/core/base/bytes.js';
 import {
   createAuthority,
   createKey,
   issueCertificates,
   parseCredentials,
-} from '../../src/core/certificates/index.js';
-import { tcpEndpoint, type TcpEndpoint } from '../../src/core/endpoint.js';
-import type { OmnikvError } from '../../src/core/errors.js';
-import type { Credentials, Identity } from '../../src/core/identity.js';
-import { nodeClock } from '../../src/core/platform/node/node-clock.js';
-import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
-import { ClientConnection } from '../../src/core/transport/client-connection.js';
-import type { Detour } from '../../src/core/transport/dial-or-forward.js';
-import type { ForwarderOptions } from '../../src/core/transport/port/forwarder.js';
-import type { PskService } from '../../src/core/transport/port/psk-service.js';
-import { TlsListener } from '../../src/core/transport/port/tls-listener.js';
-import type { NodeHello } from '../../src/core/wire/connection-handlers.js';
+} from '../../../src/core/io/certificates/index.js';
+import { tcpEndpoint, type TcpEndpoint } from '../../../src/core/base/endpoint.js';
+import type { OmnikvError } from '../../../src/core/base/errors.js';
+import type { Credentials, Identity } from '../../../src/core/base/identity.js';
+import { nodeClock } from '../../../src/core/io/platform/node/node-clock.js';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
+import { ClientConnection } from '../../../src/core/io/transport/client-connection.js';
+import type { Detour } from '../../../src/core/io/transport/dial-or-forward.js';
+import type { ForwarderOptions } from '../../../src/core/io/transport/port/forwarder.js';
+import type { PskService } from '../../../src/core/io/transport/port/psk-service.js';
+import { TlsListener } from '../../../src/core/io/transport/port/tls-listener.js';
+import type { NodeHello } from '../../../src/core/logic/wire/connection-handlers.js';
 import { CLUSTER, memoryLogger, OTHER_CLUSTER, World, type TestNode } from './fixtures.js';
 
 const clusterId = hexOf(CLUSTER);

@@ -1,26 +1,26 @@
 import { once } from 'node:events';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
-import { tcpEndpoint } from '../../src/core/endpoint.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import { nodeClock } from '../../src/core/platform/node/node-clock.js';
-import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
-import type { Scheduler } from '../../src/core/platform/ports/index.js';
-import type { GateDecision } from '../../src/core/transport/access-gate.js';
-import { dial } from '../../src/core/transport/dial.js';
-import { callWithPsk } from '../../src/core/transport/port/psk-call.js';
-import type { PskService } from '../../src/core/transport/port/psk-service.js';
-import { TlsListener } from '../../src/core/transport/port/tls-listener.js';
-import { HostResolver } from '../../src/core/transport/tls/host-resolver.js';
+import { tcpEndpoint } from '../../../src/core/base/endpoint.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { nodeClock } from '../../../src/core/io/platform/node/node-clock.js';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
+import type { Scheduler } from '../../../src/core/io/platform/ports/index.js';
+import type { GateDecision } from '../../../src/core/io/transport/access-gate.js';
+import { dial } from '../../../src/core/io/transport/dial.js';
+import { callWithPsk } from '../../../src/core/io/transport/port/psk-call.js';
+import type { PskService } from '../../../src/core/io/transport/port/psk-service.js';
+import { TlsListener } from '../../../src/core/io/transport/port/tls-listener.js';
+import { HostResolver } from '../../../src/core/io/transport/tls/host-resolver.js';
 import {
   decodeHelloReply,
   encodeClientRequest,
   encodeHello,
   FrameReader,
-} from '../../src/core/wire/index.js';
-import { encodePskRequest } from '../../src/core/wire/psk-codec.js';
-import { ManualScheduler } from '../support/manual-scheduler.js';
-import { until } from '../support/until.js';
+} from '../../../src/core/logic/wire/index.js';
+import { encodePskRequest } from '../../../src/core/logic/wire/psk-codec.js';
+import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { until } from '../../support/until.js';
 import { hello, largePeerFrame, memoryLogger, OTHER_CLUSTER, peerFrame } from './fixtures.js';
 import {
   talk,

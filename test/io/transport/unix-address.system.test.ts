@@ -9,13 +9,13 @@ import { join } from 'node:path';
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { nodeSocketFiles } from '../../src/core/platform/node/socket-file.js';
-import { checkSocketPath } from '../../src/core/transport/unix-address.js';
-import { dial } from '../../src/core/transport/dial.js';
-import { listenAt } from '../../src/core/transport/socket-listener.js';
-import { nodeScheduler } from '../../src/core/platform/node/node-scheduler.js';
+import { nodeSocketFiles } from '../../../src/core/io/platform/node/socket-file.js';
+import { checkSocketPath } from '../../../src/core/io/transport/unix-address.js';
+import { dial } from '../../../src/core/io/transport/dial.js';
+import { listenAt } from '../../../src/core/io/transport/socket-listener.js';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
 import { hello, World } from './fixtures.js';
-import { unixEndpoint } from '../../src/core/endpoint.js';
+import { unixEndpoint } from '../../../src/core/base/endpoint.js';
 
 let world: World;
 beforeEach(() => {

@@ -2,14 +2,14 @@
 
 import fc from 'fast-check';
 
-import type { Condition } from '../../src/core/kv/model/condition.js';
-import type { Value } from '../../src/core/kv/model/value.js';
+import type { Condition } from '../../../src/core/logic/kv/model/condition.js';
+import type { Value } from '../../../src/core/logic/kv/model/value.js';
 import type {
   Check,
   KeyOperation,
   Operation,
   Statement,
-} from '../../src/core/kv/operations/index.js';
+} from '../../../src/core/logic/kv/operations/index.js';
 
 const aKey = fc.constantFrom('a', 'b', 'é', 'a key that does not fit its record', '鍵');
 const aTtl = fc.integer({ min: 1, max: 60 });

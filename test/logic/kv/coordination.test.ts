@@ -3,31 +3,34 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { ByteWriter } from '../../src/core/codec/byte-writer.js';
-import { decodeAll } from '../../src/core/codec/decoded.js';
-import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
+import { decodeAll } from '../../../src/core/base/codec/decoded.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
 import {
   MAX_EXPIRED_PER_ENTRY,
   MAX_SESSION_REPLY_BYTES,
   MAX_TICKETS,
   MAX_TRANSACTION_KEYS,
-} from '../../src/core/kv/model/format-constants.js';
-import { NO_OBSERVER } from '../../src/core/kv/state-observer.js';
-import { MAX_U64, type Value } from '../../src/core/kv/model/value.js';
-import { decodeCommand, encodeCommand } from '../../src/core/kv/operations/command-codec.js';
-import type { Command, OperationReply } from '../../src/core/kv/operations/command.js';
+} from '../../../src/core/logic/kv/model/format-constants.js';
+import { NO_OBSERVER } from '../../../src/core/logic/kv/state-observer.js';
+import { MAX_U64, type Value } from '../../../src/core/logic/kv/model/value.js';
+import {
+  decodeCommand,
+  encodeCommand,
+} from '../../../src/core/logic/kv/operations/command-codec.js';
+import type { Command, OperationReply } from '../../../src/core/logic/kv/operations/command.js';
 import {
   checkOperation,
   levelOf,
   type Check,
   type Operation,
   type Statement,
-} from '../../src/core/kv/operations/index.js';
-import { operationReply } from '../../src/core/kv/operations/reply-codec.js';
-import { MAX_VALUE_BYTES } from '../../src/core/limits.js';
-import { SnapshotDecoder, SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
+} from '../../../src/core/logic/kv/operations/index.js';
+import { operationReply } from '../../../src/core/logic/kv/operations/reply-codec.js';
+import { MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
+import { SnapshotDecoder, SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
 import { aCoordinationOperation } from './coordination-arbitraries.js';
-import { sweep } from '../support/sweep.js';
+import { sweep } from '../../support/sweep.js';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });
 const text = (value: string): Value => ({ kind: 'text', value });

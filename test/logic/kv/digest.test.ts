@@ -2,11 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Command, CommandReply } from '../../src/core/kv/operations/command.js';
-import type { Operation } from '../../src/core/kv/operations/index.js';
-import { Digest } from '../../src/core/kv/digest.js';
-import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import type { Value } from '../../src/core/kv/model/value.js';
+import type { Command, CommandReply } from '../../../src/core/logic/kv/operations/command.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import { Digest } from '../../../src/core/logic/kv/digest.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import type { Value } from '../../../src/core/logic/kv/model/value.js';
 import { nonceOf } from './arbitraries.js';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });

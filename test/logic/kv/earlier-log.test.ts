@@ -6,9 +6,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 
-import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { decodeCommand, encodeCommand } from '../../src/core/kv/operations/command-codec.js';
-import { ROOT } from '../style/sources.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import {
+  decodeCommand,
+  encodeCommand,
+} from '../../../src/core/logic/kv/operations/command-codec.js';
+import { ROOT } from '../../style/sources.js';
 
 it.each(['0.1.0'])('the log of version %s gives the same answers and the same state', (version) => {
   const file = join(ROOT, `test/fixtures/log-${version}.txt`);

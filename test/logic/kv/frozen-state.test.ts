@@ -6,20 +6,20 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { hasEqualBytes } from '../../src/core/bytes.js';
-import type { Command } from '../../src/core/kv/operations/command.js';
-import type { FrozenState } from '../../src/core/kv/frozen-state.js';
-import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import type { Value } from '../../src/core/kv/model/value.js';
-import { SNAPSHOT_CHUNK_BYTES } from '../../src/core/limits.js';
+import { hasEqualBytes } from '../../../src/core/base/bytes.js';
+import type { Command } from '../../../src/core/logic/kv/operations/command.js';
+import type { FrozenState } from '../../../src/core/logic/kv/frozen-state.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import type { Value } from '../../../src/core/logic/kv/model/value.js';
+import { SNAPSHOT_CHUNK_BYTES } from '../../../src/core/base/limits.js';
 import {
   crc32OfChunk,
   decodeChunk,
   SnapshotEncoder,
   type SnapshotPart,
-} from '../../src/core/wire/snapshot-codec.js';
-import { crc32, crc32OfRange } from '../../src/core/codec/checksum.js';
-import { readU32, writeU32 } from '../../src/core/storage/format/little-endian.js';
+} from '../../../src/core/logic/wire/snapshot-codec.js';
+import { crc32, crc32OfRange } from '../../../src/core/base/codec/checksum.js';
+import { readU32, writeU32 } from '../../../src/core/io/storage/format/little-endian.js';
 import { aCommand, nonceOf } from './arbitraries.js';
 
 const CLUSTER = { clusterId: '0123456789abcdef0123456789abcdef', loggedBytes: 7 };

@@ -6,13 +6,13 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import type { Command, CommandReply } from '../../src/core/kv/operations/command.js';
-import type { Operation } from '../../src/core/kv/operations/index.js';
-import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { MAX_ONE_SHOT_REPLY_BYTES } from '../../src/core/kv/model/format-constants.js';
-import { MAX_VALUE_BYTES } from '../../src/core/limits.js';
+import type { Command, CommandReply } from '../../../src/core/logic/kv/operations/command.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { MAX_ONE_SHOT_REPLY_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
+import { MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
 import { aCommand, nonceOf } from './arbitraries.js';
-import { sweep } from '../support/sweep.js';
+import { sweep } from '../../support/sweep.js';
 
 const CONFIGURE: Command = { kind: 'configure', sessionLimit: 3, oneShotLimit: 3 };
 const add = (key: string): Operation => ({ kind: 'increment', key, by: 1n });

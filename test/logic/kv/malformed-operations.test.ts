@@ -2,11 +2,11 @@
 
 import { expect, it } from 'vitest';
 
-import { ByteReader } from '../../src/core/codec/byte-reader.js';
-import { ByteWriter } from '../../src/core/codec/byte-writer.js';
-import { readExpiry } from '../../src/core/kv/model/expiry.js';
-import { readOperation, writeOperation } from '../../src/core/kv/operations/index.js';
-import { operationReply } from '../../src/core/kv/operations/reply-codec.js';
+import { ByteReader } from '../../../src/core/base/codec/byte-reader.js';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
+import { readExpiry } from '../../../src/core/logic/kv/model/expiry.js';
+import { readOperation, writeOperation } from '../../../src/core/logic/kv/operations/index.js';
+import { operationReply } from '../../../src/core/logic/kv/operations/reply-codec.js';
 
 function encoded<T>(write: (writer: ByteWriter, value: T) => void, value: T): number[] {
   const writer = new ByteWriter(new Uint8Array(256));

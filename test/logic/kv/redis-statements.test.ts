@@ -2,24 +2,27 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { hexOf } from '../../src/core/bytes.js';
-import { ByteWriter } from '../../src/core/codec/byte-writer.js';
-import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { MAX_TTL_MS } from '../../src/core/kv/model/format-constants.js';
-import type { Value } from '../../src/core/kv/model/value.js';
-import { decodeCommand, encodeCommand } from '../../src/core/kv/operations/command-codec.js';
-import type { Command } from '../../src/core/kv/operations/command.js';
-import type { GuardTest } from '../../src/core/kv/old-logs/guard.js';
+import { hexOf } from '../../../src/core/base/bytes.js';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { MAX_TTL_MS } from '../../../src/core/logic/kv/model/format-constants.js';
+import type { Value } from '../../../src/core/logic/kv/model/value.js';
+import {
+  decodeCommand,
+  encodeCommand,
+} from '../../../src/core/logic/kv/operations/command-codec.js';
+import type { Command } from '../../../src/core/logic/kv/operations/command.js';
+import type { GuardTest } from '../../../src/core/logic/kv/old-logs/guard.js';
 import {
   checkOperation,
   levelOf,
   reachOf,
   type Statement,
   type Transaction,
-} from '../../src/core/kv/operations/index.js';
-import { writeCommandReply } from '../../src/core/kv/operations/reply-codec.js';
-import { MAX_ROWS_PER_PAGE, MAX_VALUE_BYTES } from '../../src/core/limits.js';
-import { readRoot } from '../style/sources.js';
+} from '../../../src/core/logic/kv/operations/index.js';
+import { writeCommandReply } from '../../../src/core/logic/kv/operations/reply-codec.js';
+import { MAX_ROWS_PER_PAGE, MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
+import { readRoot } from '../../style/sources.js';
 import { nonceOf } from './arbitraries.js';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });

@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { RowBlock } from '../../src/core/kv/table/row-block.js';
+import { RowBlock } from '../../../src/core/logic/kv/table/row-block.js';
 
 const CAPACITY = 1_024;
 

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 
-import { Rows } from '../../src/core/kv/table/rows.js';
-import { utf8SizeBytes } from '../../src/core/codec/utf8.js';
-import type { Value } from '../../src/core/kv/model/value.js';
+import { Rows } from '../../../src/core/logic/kv/table/rows.js';
+import { utf8SizeBytes } from '../../../src/core/base/codec/utf8.js';
+import type { Value } from '../../../src/core/logic/kv/model/value.js';
 import { aValue } from './arbitraries.js';
 
 const aKey = fc.oneof(

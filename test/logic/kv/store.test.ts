@@ -5,12 +5,16 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { OperationReply } from '../../src/core/kv/operations/command.js';
-import { type VersionedValue, MAX_U64, type Value } from '../../src/core/kv/model/value.js';
-import { executeStatement } from '../../src/core/kv/execute/execute-statement.js';
-import { Store } from '../../src/core/kv/store.js';
-import type { ScanRange } from '../../src/core/kv/model/scan.js';
-import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT, MAX_VALUE_BYTES } from '../../src/core/limits.js';
+import type { OperationReply } from '../../../src/core/logic/kv/operations/command.js';
+import {
+  type VersionedValue,
+  MAX_U64,
+  type Value,
+} from '../../../src/core/logic/kv/model/value.js';
+import { executeStatement } from '../../../src/core/logic/kv/execute/execute-statement.js';
+import { Store } from '../../../src/core/logic/kv/store.js';
+import type { ScanRange } from '../../../src/core/logic/kv/model/scan.js';
+import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT, MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
 import { anOperation, KEYS, type BaseOperation as Operation } from './arbitraries.js';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });

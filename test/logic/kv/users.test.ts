@@ -3,28 +3,31 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
-import { bytesOfHex, hexOf } from '../../src/core/bytes.js';
-import { ByteReader } from '../../src/core/codec/byte-reader.js';
-import { ByteWriter } from '../../src/core/codec/byte-writer.js';
-import { ALL_RIGHTS, commonRights } from '../../src/core/keyspace/model/rights.js';
-import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
+import { bytesOfHex, hexOf } from '../../../src/core/base/bytes.js';
+import { ByteReader } from '../../../src/core/base/codec/byte-reader.js';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
+import { ALL_RIGHTS, commonRights } from '../../../src/core/logic/redis-commands/model/rights.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
 import {
   accessStateField,
   type ClientOffer,
   type UserOffer,
-} from '../../src/core/kv/model/access.js';
+} from '../../../src/core/logic/kv/model/access.js';
 import {
   LARGE_DATA_LEVEL,
   MAX_USERS,
   REDIS_LEVEL,
-} from '../../src/core/kv/model/format-constants.js';
-import { decodeCommand } from '../../src/core/kv/operations/command-codec.js';
-import { levelOf } from '../../src/core/kv/operations/index.js';
-import { Authorizer } from '../../src/core/replica/access/authorizer.js';
-import { BatchRunner, type BatchRunnerOptions } from '../../src/core/replica/redis/batch-runner.js';
-import { decodeChunk } from '../../src/core/wire/snapshot-codec.js';
-import { LocalRedis } from '../keyspace/local-redis.js';
-import { AccessLog } from '../support/access-state.js';
+} from '../../../src/core/logic/kv/model/format-constants.js';
+import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
+import { levelOf } from '../../../src/core/logic/kv/operations/index.js';
+import { Authorizer } from '../../../src/core/runtime/replica/access/authorizer.js';
+import {
+  BatchRunner,
+  type BatchRunnerOptions,
+} from '../../../src/core/runtime/replica/redis/batch-runner.js';
+import { decodeChunk } from '../../../src/core/logic/wire/snapshot-codec.js';
+import { LocalRedis } from '../redis-commands/local-redis.js';
+import { AccessLog } from '../../support/access-state.js';
 
 const SHOP: UserOffer = { role: 'writer', name: 'shop', prefix: 'shop:', db: 3 };
 const denied = (reason: string) => ({ kind: 'accessDenied', reason });
@@ -73,7 +76,7 @@ it('a chosen password needs level 5, and its salt follows the users in the recor
 });
 
 it('the recorded log and snapshot with users keep their meaning', () => {
-  const text = readFileSync(new URL('../fixtures/users-4.txt', import.meta.url), 'utf8');
+  const text = readFileSync(new URL('../../fixtures/users-4.txt', import.meta.url), 'utf8');
   const [fromLog, fromSnapshot] = [new KvStateMachine(), new KvStateMachine()];
   const rows = text
     .trim()

@@ -4,10 +4,18 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { checkOperation, type Operation } from '../../src/core/kv/operations/index.js';
-import { checkKey, checkScanBounds, checkValue } from '../../src/core/kv/model/validate.js';
-import { MAX_U64, type Value } from '../../src/core/kv/model/value.js';
-import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE, MAX_VALUE_BYTES } from '../../src/core/limits.js';
+import { checkOperation, type Operation } from '../../../src/core/logic/kv/operations/index.js';
+import {
+  checkKey,
+  checkScanBounds,
+  checkValue,
+} from '../../../src/core/logic/kv/model/validate.js';
+import { MAX_U64, type Value } from '../../../src/core/logic/kv/model/value.js';
+import {
+  MAX_KEY_BYTES,
+  MAX_KEYS_PER_DELETE,
+  MAX_VALUE_BYTES,
+} from '../../../src/core/base/limits.js';
 
 const five: Value = { kind: 'u64', value: 5n };
 const bytes = (sizeBytes: number): Value => ({ kind: 'bytes', value: new Uint8Array(sizeBytes) });

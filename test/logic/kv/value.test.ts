@@ -5,7 +5,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { isEqualValue, MAX_U64, parseU64, valueSizeBytes } from '../../src/core/kv/model/value.js';
+import {
+  isEqualValue,
+  MAX_U64,
+  parseU64,
+  valueSizeBytes,
+} from '../../../src/core/logic/kv/model/value.js';
 
 describe('parseU64', () => {
   it('reads every number of 64 bits as it is printed', () => {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 
-import { compile, readOnlyTableOf } from '../../src/core/lua/index.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { sweep } from '../support/sweep.js';
+import { compile, readOnlyTableOf } from '../../../src/core/logic/lua/index.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { sweep } from '../../support/sweep.js';
 import { HOSTILE_SCRIPTS } from './hostile-scripts.js';
 import { mutated, randomProgram } from './programs.js';
 import { CountingMeter, OverBudget, run, sandbox } from './run.js';

@@ -3,9 +3,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { runQuery } from '../../src/core/embedded/calls.js';
-import { decodeData, encodeData, type Purpose } from '../../src/core/machine/data-codec.js';
-import { NotData } from '../../src/core/machine/not-data.js';
+import { runQuery } from '../../../src/core/runtime/embedded/calls.js';
+import {
+  decodeData,
+  encodeData,
+  type Purpose,
+} from '../../../src/core/logic/machine/data-codec.js';
+import { NotData } from '../../../src/core/logic/machine/not-data.js';
 
 const copyOf = <T>(value: T): T => decodeData(encodeData(value)) as T;
 

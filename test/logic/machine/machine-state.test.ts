@@ -2,13 +2,13 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { decideAdmission } from '../../src/core/embedded/admission-rule.js';
-import { defineMachine, OmnikvError } from '../../src/core/index.js';
-import { KvStateMachine } from '../../src/core/kv/index.js';
-import { decodeData, encodeData } from '../../src/core/machine/data-codec.js';
-import { MachineApplication } from '../../src/core/machine/machine-application.js';
-import { MachineState } from '../../src/core/machine/machine-state.js';
-import type { AnyMachine } from '../../src/core/machine/machine.js';
+import { decideAdmission } from '../../../src/core/runtime/embedded/admission-rule.js';
+import { defineMachine, OmnikvError } from '../../../src/core/index.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
+import { decodeData, encodeData } from '../../../src/core/logic/machine/data-codec.js';
+import { MachineApplication } from '../../../src/core/logic/machine/machine-application.js';
+import { MachineState } from '../../../src/core/logic/machine/machine-state.js';
+import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
 import { bank, notes } from './machines.js';
 
 const CONTEXT = { index: 1, nowMs: 0, wallMs: 0 };

@@ -1,7 +1,7 @@
 /** Machines that several tests share. */
 
-import { defineMachine } from '../../src/core/index.js';
-import type { SeededRandom } from '../../src/core/testing/index.js';
+import { defineMachine } from '../../../src/core/index.js';
+import type { SeededRandom } from '../../../src/core/entry-points/testing/index.js';
 
 export interface Transfer {
   readonly from: string;

@@ -13,16 +13,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { freePorts } from '../../bench/processes.js';
+import { freePorts } from '../../../bench/processes.js';
 import {
   issueCredentials,
   replicate,
   type ReplicatedNode,
   type ReplicateOptions,
-} from '../../src/core/index.js';
-import { Replica } from '../../src/core/replica/replica.js';
-import { ROOT } from '../style/sources.js';
-import { until } from '../support/until.js';
+} from '../../../src/core/index.js';
+import { Replica } from '../../../src/core/runtime/replica/replica.js';
+import { ROOT } from '../../style/sources.js';
+import { until } from '../../support/until.js';
 import { bank, notes, type Notes, type NotesCommand } from './machines.js';
 
 type Node = ReplicatedNode<Notes, NotesCommand, unknown>;

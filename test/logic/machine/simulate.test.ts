@@ -3,9 +3,13 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 
-import { defineMachine, type Machine } from '../../src/core/index.js';
-import { simulate, SimulationError, type SeededRandom } from '../../src/core/testing/index.js';
-import { sweep } from '../support/sweep.js';
+import { defineMachine, type Machine } from '../../../src/core/index.js';
+import {
+  simulate,
+  SimulationError,
+  type SeededRandom,
+} from '../../../src/core/entry-points/testing/index.js';
+import { sweep } from '../../support/sweep.js';
 import { bank, randomTransfer, TOTAL } from './machines.js';
 
 interface Orders {

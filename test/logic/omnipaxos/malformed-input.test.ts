@@ -6,10 +6,10 @@
 import { inspect } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it, test } from 'vitest';
-import { OmnikvError } from '../../src/core/errors.js';
-import { malformedField } from '../../src/core/omnipaxos/model/message-check.js';
-import type { Message, MessageBody } from '../../src/core/omnipaxos/model/messages.js';
-import { StepNode, ballot } from '../support/step-node.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { malformedField } from '../../../src/core/logic/omnipaxos/model/message-check.js';
+import type { Message, MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
+import { StepNode, ballot } from '../../support/step-node.js';
 import { peerMessage } from '../wire/arbitraries.js';
 
 const n = ballot(1, 1);

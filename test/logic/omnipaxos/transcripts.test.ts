@@ -1,15 +1,15 @@
 /**
  * Writes readable transcripts of the protocol, message by message:
- * test/omnipaxos/transcripts/*.txt.
+ * test/logic/omnipaxos/transcripts/*.txt.
  *
- * `npx vitest run --project pure test/omnipaxos/transcripts.test.ts -u` rewrites them. Review the
+ * `npx vitest run --project pure test/logic/omnipaxos/transcripts.test.ts -u` rewrites them. Review the
  * diff, and check that the explanations between the lines are still true.
  */
 
 import { expect, it } from 'vitest';
-import { Cluster, ELECTION_TIMEOUT_MS } from '../support/cluster.js';
-import { cutAllButHub } from '../support/scenarios.js';
-import { Transcript } from '../support/transcript.js';
+import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.js';
+import { cutAllButHub } from '../../support/scenarios.js';
+import { Transcript } from '../../support/transcript.js';
 
 it('an election: the first node that hears a majority leads', async () => {
   const cluster = steadyCluster('election', 3);

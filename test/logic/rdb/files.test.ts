@@ -2,12 +2,12 @@
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { writeRdb } from '../../src/core/formats/index.js';
-import { encodeLength, encodeString, littleEndian } from '../../src/core/rdb/encode.js';
-import { encodeListpack, LISTPACK_FORMS } from '../../src/core/rdb/packed.js';
-import { parseAnswer } from '../../src/core/transfer/exchange.js';
-import type { KeyPiece } from '../../src/core/transfer/index.js';
-import { LocalRedis } from '../keyspace/local-redis.js';
+import { writeRdb } from '../../../src/core/tools/formats/index.js';
+import { encodeLength, encodeString, littleEndian } from '../../../src/core/logic/rdb/encode.js';
+import { encodeListpack, LISTPACK_FORMS } from '../../../src/core/logic/rdb/packed.js';
+import { parseAnswer } from '../../../src/core/tools/redis-transfer/exchange.js';
+import type { KeyPiece } from '../../../src/core/tools/redis-transfer/index.js';
+import { LocalRedis } from '../redis-commands/local-redis.js';
 import {
   exchangeOf,
   exportFile,

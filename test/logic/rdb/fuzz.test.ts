@@ -6,13 +6,13 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { OmnikvError } from '../../src/core/errors.js';
-import { UNMETERED } from '../../src/core/rdb/format.js';
-import { FileReader, sealPayload } from '../../src/core/rdb/index.js';
-import { parseAnswer } from '../../src/core/transfer/exchange.js';
-import { RdbSource } from '../../src/core/transfer/index.js';
-import { LocalRedis } from '../keyspace/local-redis.js';
-import { sweep } from '../support/sweep.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { UNMETERED } from '../../../src/core/logic/rdb/format.js';
+import { FileReader, sealPayload } from '../../../src/core/logic/rdb/index.js';
+import { parseAnswer } from '../../../src/core/tools/redis-transfer/exchange.js';
+import { RdbSource } from '../../../src/core/tools/redis-transfer/index.js';
+import { LocalRedis } from '../redis-commands/local-redis.js';
+import { sweep } from '../../support/sweep.js';
 import { fileOf, fixture, fixtureNames, importFile } from './local-files.js';
 
 const RUNS = { numRuns: sweep({ part: 500, whole: 50_000 }) };

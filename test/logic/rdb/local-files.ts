@@ -2,19 +2,19 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 
-import { RedisImport } from '../../src/cli/operations/import-redis.js';
-import { writeRdb } from '../../src/core/formats/index.js';
-import { sealFile, type ListpackForm } from '../../src/core/rdb/index.js';
-import { parseAnswer } from '../../src/core/transfer/exchange.js';
+import { RedisImport } from '../../../src/cli/operations/import-redis.js';
+import { writeRdb } from '../../../src/core/tools/formats/index.js';
+import { sealFile, type ListpackForm } from '../../../src/core/logic/rdb/index.js';
+import { parseAnswer } from '../../../src/core/tools/redis-transfer/exchange.js';
 import {
   KeyWriter,
   RdbSource,
   RedisSource,
   type Exchange,
   type KeyPiece,
-} from '../../src/core/transfer/index.js';
-import type { LocalRedis } from '../keyspace/local-redis.js';
-import { localClient } from '../transfer/local-client.js';
+} from '../../../src/core/tools/redis-transfer/index.js';
+import type { LocalRedis } from '../redis-commands/local-redis.js';
+import { localClient } from '../../tools/redis-transfer/local-client.js';
 
 /** Each RDB file was written by the server in its name. `servers.system.test.ts` records them. */
 export const FIXTURES = new URL('fixtures/', import.meta.url);

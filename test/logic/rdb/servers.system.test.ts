@@ -9,10 +9,10 @@ import { delimiter } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import type { ListpackForm } from '../../src/core/rdb/index.js';
-import { parseRedisUrl, SourceConnection } from '../../src/core/transfer/index.js';
-import { LocalRedis } from '../keyspace/local-redis.js';
-import { HAS_REDIS, SourceRedis } from '../transfer/source-redis.js';
+import type { ListpackForm } from '../../../src/core/logic/rdb/index.js';
+import { parseRedisUrl, SourceConnection } from '../../../src/core/tools/redis-transfer/index.js';
+import { LocalRedis } from '../redis-commands/local-redis.js';
+import { HAS_REDIS, SourceRedis } from '../../tools/redis-transfer/source-redis.js';
 import { exchangeOf, exportFile, FIXTURES, importFile } from './local-files.js';
 import { EXTRA_COMMANDS, sampleCommands, summarize } from './sample.js';
 

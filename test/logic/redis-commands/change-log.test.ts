@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 
-import { ChangeLog } from '../../src/core/keyspace/execution/change-log.js';
+import { ChangeLog } from '../../../src/core/logic/redis-commands/execution/change-log.js';
 
 const UNLIMITED = { charge: () => undefined, allocate: () => undefined };
 

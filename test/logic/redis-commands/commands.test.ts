@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from 'vitest';
 
-import { formatDouble } from '../../src/core/keyspace/model/double.js';
-import { Glob } from '../../src/core/keyspace/model/glob.js';
-import { sweep } from '../support/sweep.js';
+import { formatDouble } from '../../../src/core/logic/redis-commands/model/double.js';
+import { Glob } from '../../../src/core/logic/redis-commands/model/glob.js';
+import { sweep } from '../../support/sweep.js';
 import { parseReplies, type WireReply } from './differential/exchange.js';
 import { LocalRedis, unitOf } from './local-redis.js';
 

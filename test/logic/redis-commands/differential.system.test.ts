@@ -1,7 +1,7 @@
 import { describe, test } from 'vitest';
 
-import type { ProtocolVersion } from '../../src/core/keyspace/model/reply.js';
-import { sweep } from '../support/sweep.js';
+import type { ProtocolVersion } from '../../../src/core/logic/redis-commands/model/reply.js';
+import { sweep } from '../../support/sweep.js';
 import { KEYS, type Command } from './differential/choices.js';
 import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
 import { eventsOfRedis, localEvents, withEarlyExpiry } from './differential/events.js';

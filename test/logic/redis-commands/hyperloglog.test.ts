@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 
-import { REDIS_LEVEL } from '../../src/core/kv/model/format-constants.js';
+import { REDIS_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
 import { LocalRedis } from './local-redis.js';
 
 const DENSE_REPLY = ':12304\r\n';

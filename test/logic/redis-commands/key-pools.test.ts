@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { Prng } from '../../src/core/simulator/base/prng.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import { LocalRedis } from './local-redis.js';
 
 const KEYS = ['a', 'b', 'c', 'a key that does not fit its record'];

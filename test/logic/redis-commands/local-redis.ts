@@ -1,20 +1,26 @@
 /** Runs Redis commands through the real executor and the real state, without a cluster. */
 
-import { encodeBatch, type Unit } from '../../src/core/keyspace/batch/batch.js';
-import { decodeResults, type BatchResult } from '../../src/core/keyspace/batch/results.js';
-import type { BudgetLimits } from '../../src/core/keyspace/execution/budget.js';
-import { ChangeLog } from '../../src/core/keyspace/execution/change-log.js';
-import { Draft } from '../../src/core/keyspace/execution/draft.js';
-import { BatchExecutor } from '../../src/core/keyspace/execution/batch-executor.js';
-import type { FreeSpace } from '../../src/core/keyspace/execution/space-check.js';
-import { ALL_RIGHTS, type Rights } from '../../src/core/keyspace/model/rights.js';
-import { findCommand } from '../../src/core/keyspace/commands/table.js';
-import { ReplyWriter } from '../../src/core/keyspace/model/reply-writer.js';
-import { KvApplication } from '../../src/core/kv/kv-application.js';
-import { HIGHEST_LEVEL } from '../../src/core/kv/model/format-constants.js';
-import { NO_OBSERVER } from '../../src/core/kv/state-observer.js';
-import { hashKey } from '../../src/core/kv/table/key-hash.js';
-import { DEFAULT_REDIS_WORK_LIMIT, MAX_REDIS_ALLOCATED_BYTES } from '../../src/core/limits.js';
+import { encodeBatch, type Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
+import {
+  decodeResults,
+  type BatchResult,
+} from '../../../src/core/logic/redis-commands/batch/results.js';
+import type { BudgetLimits } from '../../../src/core/logic/redis-commands/execution/budget.js';
+import { ChangeLog } from '../../../src/core/logic/redis-commands/execution/change-log.js';
+import { Draft } from '../../../src/core/logic/redis-commands/execution/draft.js';
+import { BatchExecutor } from '../../../src/core/logic/redis-commands/execution/batch-executor.js';
+import type { FreeSpace } from '../../../src/core/logic/redis-commands/execution/space-check.js';
+import { ALL_RIGHTS, type Rights } from '../../../src/core/logic/redis-commands/model/rights.js';
+import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
+import { ReplyWriter } from '../../../src/core/logic/redis-commands/model/reply-writer.js';
+import { KvApplication } from '../../../src/core/logic/kv/kv-application.js';
+import { HIGHEST_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
+import { NO_OBSERVER } from '../../../src/core/logic/kv/state-observer.js';
+import { hashKey } from '../../../src/core/logic/kv/table/key-hash.js';
+import {
+  DEFAULT_REDIS_WORK_LIMIT,
+  MAX_REDIS_ALLOCATED_BYTES,
+} from '../../../src/core/base/limits.js';
 
 export function unitOf(commands: readonly (readonly string[])[], more: Partial<Unit> = {}): Unit {
   const isTransaction = commands.length > 1;

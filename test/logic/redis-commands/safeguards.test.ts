@@ -2,10 +2,10 @@
 
 import { expect, onTestFinished, test, vi } from 'vitest';
 
-import { findCommand } from '../../src/core/keyspace/commands/table.js';
-import type { Edit } from '../../src/core/kv/redis/effect.js';
-import { MIN_ID } from '../../src/core/kv/redis/stream/id.js';
-import { typeOfEdit } from '../../src/core/kv/redis/values.js';
+import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
+import type { Edit } from '../../../src/core/logic/kv/redis/model/effect.js';
+import { MIN_ID } from '../../../src/core/logic/kv/redis/stream/id.js';
+import { typeOfEdit } from '../../../src/core/logic/kv/redis/model/values.js';
 import { LocalRedis } from './local-redis.js';
 
 const OUT_OF_WORK = /^-ERR .*units of work/;

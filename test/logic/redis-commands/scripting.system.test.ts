@@ -2,11 +2,11 @@
 
 import { describe, expect, test } from 'vitest';
 
-import type { Arguments } from '../../src/core/keyspace/model/command.js';
-import type { ProtocolVersion } from '../../src/core/keyspace/model/reply.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
+import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.js';
+import type { ProtocolVersion } from '../../../src/core/logic/redis-commands/model/reply.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import { mutated, randomProgram } from '../lua/programs.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
+import { IS_WHOLE_SWEEP } from '../../support/sweep.js';
 import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
 import type { Exchange } from './differential/exchange.js';
 import { localExchange } from './differential/local-exchange.js';

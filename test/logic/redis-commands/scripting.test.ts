@@ -2,9 +2,12 @@ import { createHash } from 'node:crypto';
 
 import { describe, expect, test } from 'vitest';
 
-import { checkScript, compileScript } from '../../src/core/keyspace/scripting/script.js';
-import { CompiledScripts } from '../../src/core/keyspace/scripting/compiled-scripts.js';
-import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../src/core/limits.js';
+import {
+  checkScript,
+  compileScript,
+} from '../../../src/core/logic/redis-commands/scripting/script.js';
+import { CompiledScripts } from '../../../src/core/logic/redis-commands/scripting/compiled-scripts.js';
+import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../../src/core/base/limits.js';
 import { LocalRedis, unitOf } from './local-redis.js';
 
 const sha1 = (text: string): string => createHash('sha1').update(text, 'latin1').digest('hex');

@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_STREAM_ENTRY_BYTES } from '../../src/core/kv/model/format-constants.js';
-import { MAX_VALUE_BYTES } from '../../src/core/limits.js';
+import { MAX_STREAM_ENTRY_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
+import { MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
 import { LocalRedis, unitOf } from './local-redis.js';
 
 const words = (text: string) => text.split(' ');

@@ -1,25 +1,25 @@
 import { describe, expect, test } from 'vitest';
 
-import { ByteReader } from '../../src/core/codec/byte-reader.js';
-import { ByteWriter } from '../../src/core/codec/byte-writer.js';
-import { ttlOfText } from '../../src/core/formats/record.js';
-import { Digest } from '../../src/core/kv/digest.js';
-import { splitPart } from '../../src/core/kv/frozen-state.js';
-import type { KvApplication } from '../../src/core/kv/kv-application.js';
+import { ByteReader } from '../../../src/core/base/codec/byte-reader.js';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
+import { ttlOfText } from '../../../src/core/tools/formats/record.js';
+import { Digest } from '../../../src/core/logic/kv/digest.js';
+import { splitPart } from '../../../src/core/logic/kv/frozen-state.js';
+import type { KvApplication } from '../../../src/core/logic/kv/kv-application.js';
 import {
   LARGE_DATA_LEVEL,
   MAX_LONG_TTL_MS,
   MAX_TTL_MS,
   REDIS_LEVEL,
-} from '../../src/core/kv/model/format-constants.js';
+} from '../../../src/core/logic/kv/model/format-constants.js';
 import {
   checkOperation,
   levelOf,
   readOperation,
   writeOperation,
   type Statement,
-} from '../../src/core/kv/operations/index.js';
-import { decodeChunk, SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
+} from '../../../src/core/logic/kv/operations/index.js';
+import { decodeChunk, SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
 import { LocalRedis } from './local-redis.js';
 
 const AT = 1_800_000_600_123;

@@ -2,8 +2,8 @@
 
 import { describe, test } from 'vitest';
 
-import type { ProtocolVersion } from '../../src/core/keyspace/model/reply.js';
-import { sweep } from '../support/sweep.js';
+import type { ProtocolVersion } from '../../../src/core/logic/redis-commands/model/reply.js';
+import { sweep } from '../../support/sweep.js';
 import type { Generator } from './differential/choices.js';
 import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
 import { eventsOfRedis, localEvents } from './differential/events.js';

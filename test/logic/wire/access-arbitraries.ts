@@ -2,15 +2,15 @@
 
 import fc from 'fast-check';
 
-import type { Offer } from '../../src/core/kv/model/access.js';
-import type { AccessChange } from '../../src/core/kv/operations/access.js';
-import type { OperationReply } from '../../src/core/kv/operations/replies.js';
-import type { Announcement } from '../../src/core/wire/announcement-codec.js';
+import type { Offer } from '../../../src/core/logic/kv/model/access.js';
+import type { AccessChange } from '../../../src/core/logic/kv/operations/access.js';
+import type { OperationReply } from '../../../src/core/logic/kv/operations/replies.js';
+import type { Announcement } from '../../../src/core/logic/wire/announcement-codec.js';
 import {
   BACKUP_KINDS,
   type ClientRequestBody,
   type ServerReplyBody,
-} from '../../src/core/wire/client-messages.js';
+} from '../../../src/core/logic/wire/client-messages.js';
 
 const uint = fc.maxSafeNat();
 const pid = fc.integer({ min: 1, max: 2 ** 32 - 1 });

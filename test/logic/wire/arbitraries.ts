@@ -6,14 +6,14 @@ import type {
   Command,
   CommandReply,
   OperationReply,
-} from '../../src/core/kv/operations/command.js';
-import type { Operation } from '../../src/core/kv/operations/index.js';
-import type { VersionedValue, Value } from '../../src/core/kv/model/value.js';
-import type { Membership } from '../../src/core/membership.js';
-import { MAX_KEY_BYTES, MAX_PID, MAX_SCAN_LIMIT } from '../../src/core/limits.js';
-import type { Ballot } from '../../src/core/omnipaxos/model/ballot.js';
-import type { Message, MessageBody } from '../../src/core/omnipaxos/model/messages.js';
-import { ERROR_IDS } from '../../src/core/errors.js';
+} from '../../../src/core/logic/kv/operations/command.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import type { VersionedValue, Value } from '../../../src/core/logic/kv/model/value.js';
+import type { Membership } from '../../../src/core/base/membership.js';
+import { MAX_KEY_BYTES, MAX_PID, MAX_SCAN_LIMIT } from '../../../src/core/base/limits.js';
+import type { Ballot } from '../../../src/core/logic/omnipaxos/model/ballot.js';
+import type { Message, MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
+import { ERROR_IDS } from '../../../src/core/base/errors.js';
 import type {
   ClientRequest,
   ClientRequestBody,
@@ -24,7 +24,7 @@ import type {
   ScanRange,
   ServerReply,
   ServerReplyBody,
-} from '../../src/core/wire/index.js';
+} from '../../../src/core/logic/wire/index.js';
 import { accessReply, accessRequest, accessResponse } from './access-arbitraries.js';
 
 export const bytes = (constraints?: fc.IntArrayConstraints): fc.Arbitrary<Uint8Array> =>

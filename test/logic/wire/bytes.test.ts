@@ -8,14 +8,14 @@ import { crc32 as nativeCrc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { ByteReader } from '../../src/core/wire/index.js';
+import type { ByteReader } from '../../../src/core/logic/wire/index.js';
 import {
   ByteWriter,
   checkChecksum,
   crc32,
   crc32OfRange,
   decodeAll,
-} from '../../src/core/wire/index.js';
+} from '../../../src/core/logic/wire/index.js';
 import { bytes, text, u64, uint } from './arbitraries.js';
 import { valueOf } from './frames.js';
 

@@ -22,11 +22,11 @@ import {
   encodePeerMessage,
   encodeServerReply,
   WrittenEntries,
-} from '../../src/core/wire/index.js';
-import type { Decoded } from '../../src/core/wire/index.js';
+} from '../../../src/core/logic/wire/index.js';
+import type { Decoded } from '../../../src/core/logic/wire/index.js';
 import * as arbitrary from './arbitraries.js';
 import { bodyOf, valueOf } from './frames.js';
-import { sweep } from '../support/sweep.js';
+import { sweep } from '../../support/sweep.js';
 
 const RUNS = sweep({ part: 150, whole: 400 });
 

@@ -6,7 +6,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { MAX_CLIENT_FRAME_BYTES } from '../../src/core/limits.js';
+import { MAX_CLIENT_FRAME_BYTES } from '../../../src/core/base/limits.js';
 import {
   clientRequestBatch,
   decodeClientRequests,
@@ -15,7 +15,7 @@ import {
   FrameReader,
   MAX_ITEMS_PER_FRAME,
   type ClientRequest,
-} from '../../src/core/wire/index.js';
+} from '../../../src/core/logic/wire/index.js';
 import { clientRequest } from './arbitraries.js';
 import { bodyOf, forge, join, readAll } from './frames.js';
 

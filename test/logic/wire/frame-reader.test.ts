@@ -6,7 +6,7 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 
-import { encodePeerMessage, FrameReader } from '../../src/core/wire/index.js';
+import { encodePeerMessage, FrameReader } from '../../../src/core/logic/wire/index.js';
 import { peerMessage } from './arbitraries.js';
 import type { ForgedHeader } from './frames.js';
 import { bodyOf, cut, forge, join, readAll } from './frames.js';

@@ -5,15 +5,15 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Command } from '../../src/core/kv/operations/command.js';
-import type { Operation } from '../../src/core/kv/operations/index.js';
-import type { Value } from '../../src/core/kv/model/value.js';
+import type { Command } from '../../../src/core/logic/kv/operations/command.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import type { Value } from '../../../src/core/logic/kv/model/value.js';
 import {
   MAX_CLIENT_FRAME_BYTES,
   MAX_KEY_BYTES,
   MAX_KEYS_PER_DELETE,
   MAX_VALUE_BYTES,
-} from '../../src/core/limits.js';
+} from '../../../src/core/base/limits.js';
 import {
   decodeClientRequest,
   decodeClientRequests,
@@ -26,9 +26,9 @@ import {
   encodeServerReply,
   FrameReader,
   peekPeerSender,
-} from '../../src/core/wire/index.js';
-import { ByteWriter } from '../../src/core/codec/byte-writer.js';
-import { writeRequest } from '../../src/core/wire/client-request-codec.js';
+} from '../../../src/core/logic/wire/index.js';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
+import { writeRequest } from '../../../src/core/logic/wire/client-request-codec.js';
 import { bodyOf, join, readAll, valueOf } from './frames.js';
 
 const request = (

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../src/core/errors.js';
-import { decodeAlive, encodeAlive } from '../../src/core/wire/alive-codec.js';
-import { FRAME_HEADER_BYTES, FRAME_TRAILER_BYTES } from '../../src/core/wire/frame.js';
-import { decodePskReply, encodePskReply } from '../../src/core/wire/psk-codec.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { decodeAlive, encodeAlive } from '../../../src/core/logic/wire/alive-codec.js';
+import { FRAME_HEADER_BYTES, FRAME_TRAILER_BYTES } from '../../../src/core/logic/wire/frame.js';
+import { decodePskReply, encodePskReply } from '../../../src/core/logic/wire/psk-codec.js';
 
 const bodyOf = (frame: Uint8Array): Uint8Array =>
   frame.slice(FRAME_HEADER_BYTES, -FRAME_TRAILER_BYTES);

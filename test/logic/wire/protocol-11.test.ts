@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { ByteWriter } from '../../src/core/codec/byte-writer.js';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
 import {
   allowHeldReply,
   BatchReader,
@@ -10,14 +10,14 @@ import {
   uploadIdOf,
   uploadReference,
   type Unit,
-} from '../../src/core/keyspace/batch/batch.js';
-import { decodeEvents, writeEvent } from '../../src/core/keyspace/batch/events.js';
-import * as results from '../../src/core/keyspace/batch/results.js';
-import { busyNoticeIn, busyNoticeReply } from '../../src/core/wire/client-busy-notice.js';
-import type { ClockMessage } from '../../src/core/wire/clock-codec.js';
-import * as wire from '../../src/core/wire/index.js';
-import { packEntries } from '../../src/core/wire/packed-entries.js';
-import { readRoot } from '../style/sources.js';
+} from '../../../src/core/logic/redis-commands/batch/batch.js';
+import { decodeEvents, writeEvent } from '../../../src/core/logic/redis-commands/batch/events.js';
+import * as results from '../../../src/core/logic/redis-commands/batch/results.js';
+import { busyNoticeIn, busyNoticeReply } from '../../../src/core/logic/wire/client-busy-notice.js';
+import type { ClockMessage } from '../../../src/core/logic/wire/clock-codec.js';
+import * as wire from '../../../src/core/logic/wire/index.js';
+import { packEntries } from '../../../src/core/logic/wire/packed-entries.js';
+import { readRoot } from '../../style/sources.js';
 import { bodyOf, valueOf } from './frames.js';
 
 /** A value, the bytes that this version encodes for it, and its decoder. */

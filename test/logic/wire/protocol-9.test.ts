@@ -2,9 +2,12 @@
 
 import { expect, it } from 'vitest';
 
-import { decodeAnnouncement, encodeAnnouncement } from '../../src/core/wire/announcement-codec.js';
-import * as wire from '../../src/core/wire/index.js';
-import { readRoot } from '../style/sources.js';
+import {
+  decodeAnnouncement,
+  encodeAnnouncement,
+} from '../../../src/core/logic/wire/announcement-codec.js';
+import * as wire from '../../../src/core/logic/wire/index.js';
+import { readRoot } from '../../style/sources.js';
 import { bodyOf, valueOf } from './frames.js';
 
 const { FRAME_KIND } = wire;

@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
 
-const ROOT = join(import.meta.dirname, '../..');
-const MESSAGES = 'wire/client-messages.ts';
-const TABLE = 'wire/requests.ts';
-const REPLIES = 'wire/server-reply-codec.ts';
-const SERVICE = 'server/client-service.ts';
-const READER = 'replica/requests/reader.ts';
-const REPLICA = 'replica/replica.ts';
+const ROOT = join(import.meta.dirname, '../../..');
+const MESSAGES = 'logic/wire/client-messages.ts';
+const TABLE = 'logic/wire/requests.ts';
+const REPLIES = 'logic/wire/server-reply-codec.ts';
+const SERVICE = 'runtime/server/client-service.ts';
+const READER = 'runtime/replica/requests/reader.ts';
+const REPLICA = 'runtime/replica/replica.ts';
 const CHECKED = [TABLE, REPLIES, SERVICE, READER, REPLICA];
 
 /** Inserts `text` after `anchor` in a file below src/core. */

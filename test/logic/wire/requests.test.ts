@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 
-import { DECLARATIONS } from '../../src/core/kv/operations/index.js';
-import { PROTOCOL_VERSIONS } from '../../src/core/wire/handshake-codec.js';
-import { REQUESTS } from '../../src/core/wire/requests.js';
-import { REPLIES } from '../../src/core/wire/server-reply-codec.js';
+import { DECLARATIONS } from '../../../src/core/logic/kv/operations/index.js';
+import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.js';
+import { REQUESTS } from '../../../src/core/logic/wire/requests.js';
+import { REPLIES } from '../../../src/core/logic/wire/server-reply-codec.js';
 
 const RELAY_MARKER = 8;
 

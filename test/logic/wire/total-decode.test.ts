@@ -5,8 +5,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { decodePeerMessage, encodePeerMessage } from '../../src/core/wire/index.js';
-import { fuzzFrames } from '../fuzz/fuzz-frames.js';
+import { decodePeerMessage, encodePeerMessage } from '../../../src/core/logic/wire/index.js';
+import { fuzzFrames } from '../../fuzz/fuzz-frames.js';
 import { bodyOf, join } from './frames.js';
 
 describe('decoding is total', () => {

@@ -1,11 +1,14 @@
 /** The events between two polls of a cluster, as the lines that `top` prints. */
 
 import { describe, expect, it } from 'vitest';
-import { timedLine } from '../../src/cli/views/event-lines.js';
-import { describeEvent } from '../../src/core/admin/events/describe-events.js';
-import { drawTop, sparkline } from '../../src/cli/views/draw-top.js';
-import { decidedPerSecond, eventsBetween } from '../../src/core/admin/events/cluster-events.js';
-import { labPicture, type Lab } from '../support/lab-status.js';
+import { timedLine } from '../../../src/cli/views/event-lines.js';
+import { describeEvent } from '../../../src/core/management/admin/events/describe-events.js';
+import { drawTop, sparkline } from '../../../src/cli/views/draw-top.js';
+import {
+  decidedPerSecond,
+  eventsBetween,
+} from '../../../src/core/management/admin/events/cluster-events.js';
+import { labPicture, type Lab } from '../../support/lab-status.js';
 
 function events(before: Lab, after: Lab): string[] {
   return eventsBetween(labPicture(before), labPicture(after)).map(describeEvent);

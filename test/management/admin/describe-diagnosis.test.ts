@@ -1,9 +1,9 @@
 /** The one-sentence diagnosis of a cluster, with a test for each case of the table. */
 
 import { describe, expect, it } from 'vitest';
-import { describeDiagnosis } from '../../src/core/admin/diagnosis/describe-diagnosis.js';
-import { diagnose } from '../../src/core/admin/diagnosis/diagnosis.js';
-import { labPicture, type Lab } from '../support/lab-status.js';
+import { describeDiagnosis } from '../../../src/core/management/admin/diagnosis/describe-diagnosis.js';
+import { diagnose } from '../../../src/core/management/admin/diagnosis/diagnosis.js';
+import { labPicture, type Lab } from '../../support/lab-status.js';
 
 const fiveStar = ['1-2', '1-3', '1-5', '2-3', '2-5', '3-5'];
 

@@ -10,9 +10,12 @@ import {
   parseLinkSpec,
   parseLinkSpecs,
   type DirectedLink,
-} from '../../src/core/admin/faults/link-spec.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import { parseScenario, planScenario } from '../../src/core/admin/faults/scenario-plan.js';
+} from '../../../src/core/management/admin/faults/link-spec.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import {
+  parseScenario,
+  planScenario,
+} from '../../../src/core/management/admin/faults/scenario-plan.js';
 
 function keys(links: readonly DirectedLink[]): string {
   return links.map(linkKey).join(' ');

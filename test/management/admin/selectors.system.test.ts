@@ -3,11 +3,11 @@
 import { setTimeout } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 
-import type { ManagedCluster } from '../../src/core/admin/nodes/managed-cluster.js';
-import { resolveSelectors } from '../../src/core/admin/nodes/selectors.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import { membershipOf } from '../../src/core/membership.js';
-import { labStatus, type Lab } from '../support/lab-status.js';
+import type { ManagedCluster } from '../../../src/core/management/admin/nodes/managed-cluster.js';
+import { resolveSelectors } from '../../../src/core/management/admin/nodes/selectors.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { membershipOf } from '../../../src/core/base/membership.js';
+import { labStatus, type Lab } from '../../support/lab-status.js';
 
 /** Each node lets its first request time out, and then reports the state of `lab`. */
 function slowCluster(lab: Lab): ManagedCluster {

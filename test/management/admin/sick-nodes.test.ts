@@ -2,19 +2,25 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { renderWhy } from '../../src/cli/views/render-why.js';
-import { refusedWrites } from '../../src/core/admin/diagnosis/describe-diagnosis.js';
-import { diagnose } from '../../src/core/admin/diagnosis/diagnosis.js';
-import { sentenceOn, statusToJson } from '../../src/core/admin/diagnosis/status-json.js';
-import { explainLeader } from '../../src/core/admin/diagnosis/why-leader.js';
-import { explainStuck } from '../../src/core/admin/diagnosis/why-stuck.js';
-import { eventsBetween } from '../../src/core/admin/events/cluster-events.js';
-import { describeEvent, describePastEvent } from '../../src/core/admin/events/describe-events.js';
-import { pastEventsOf } from '../../src/core/admin/events/past-events.js';
-import { sickNodesOf } from '../../src/core/admin/status/cluster-overview.js';
-import type { ClusterStatus } from '../../src/core/admin/status/cluster-status.js';
-import type { LinkStatus, Symptom } from '../../src/core/wire/node-status.js';
-import { labPicture, labStatus, type Lab } from '../support/lab-status.js';
+import { renderWhy } from '../../../src/cli/views/render-why.js';
+import { refusedWrites } from '../../../src/core/management/admin/diagnosis/describe-diagnosis.js';
+import { diagnose } from '../../../src/core/management/admin/diagnosis/diagnosis.js';
+import {
+  sentenceOn,
+  statusToJson,
+} from '../../../src/core/management/admin/diagnosis/status-json.js';
+import { explainLeader } from '../../../src/core/management/admin/diagnosis/why-leader.js';
+import { explainStuck } from '../../../src/core/management/admin/diagnosis/why-stuck.js';
+import { eventsBetween } from '../../../src/core/management/admin/events/cluster-events.js';
+import {
+  describeEvent,
+  describePastEvent,
+} from '../../../src/core/management/admin/events/describe-events.js';
+import { pastEventsOf } from '../../../src/core/management/admin/events/past-events.js';
+import { sickNodesOf } from '../../../src/core/management/admin/status/cluster-overview.js';
+import type { ClusterStatus } from '../../../src/core/management/admin/status/cluster-status.js';
+import type { LinkStatus, Symptom } from '../../../src/core/logic/wire/node-status.js';
+import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
 
 const says = (kind: Symptom['kind'], durationMs: number) => ({ symptoms: [{ kind, durationMs }] });
 const STALLED = says('stalledDisk', 8_100);

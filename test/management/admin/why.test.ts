@@ -10,11 +10,11 @@ import {
   renderWhyStuck,
   whyToJson,
   whyStuckToJson,
-} from '../../src/cli/views/render-why.js';
-import { smallestRemedies } from '../../src/core/admin/diagnosis/remedies.js';
-import { explainLeader } from '../../src/core/admin/diagnosis/why-leader.js';
-import { explainStuck } from '../../src/core/admin/diagnosis/why-stuck.js';
-import { labPicture, type Lab } from '../support/lab-status.js';
+} from '../../../src/cli/views/render-why.js';
+import { smallestRemedies } from '../../../src/core/management/admin/diagnosis/remedies.js';
+import { explainLeader } from '../../../src/core/management/admin/diagnosis/why-leader.js';
+import { explainStuck } from '../../../src/core/management/admin/diagnosis/why-stuck.js';
+import { labPicture, type Lab } from '../../support/lab-status.js';
 
 const whyLeader = (lab: Lab) => renderWhyLeader(explainLeader(labPicture(lab)));
 const whyStuck = (lab: Lab) => renderWhyStuck(explainStuck(labPicture(lab)));

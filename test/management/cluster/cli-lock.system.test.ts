@@ -3,10 +3,13 @@
 import { existsSync, mkdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { LOCK_STALE_MS, withCliLock } from '../../src/core/cluster/directory/cli-lock.js';
-import { machine } from '../../src/core/platform/machine.js';
-import { FakeCluster } from '../support/fake-cluster.js';
-import { until } from '../support/until.js';
+import {
+  LOCK_STALE_MS,
+  withCliLock,
+} from '../../../src/core/management/cluster/directory/cli-lock.js';
+import { machine } from '../../../src/core/io/platform/machine.js';
+import { FakeCluster } from '../../support/fake-cluster.js';
+import { until } from '../../support/until.js';
 
 let fake: FakeCluster;
 

@@ -5,9 +5,9 @@ import { expect, it } from 'vitest';
 import {
   ensureDirectory,
   writeFileAtomically,
-} from '../../src/core/cluster/directory/cluster-files.js';
-import { crashStates, worstCase } from '../support/crash-states.js';
-import { MemoryFileSystem } from '../support/memory-file-system.js';
+} from '../../../src/core/management/cluster/directory/cluster-files.js';
+import { crashStates, worstCase } from '../../support/crash-states.js';
+import { MemoryFileSystem } from '../../support/memory-file-system.js';
 
 it('a new directory and its parents survive a power cut', () => {
   const fileSystem = new MemoryFileSystem();

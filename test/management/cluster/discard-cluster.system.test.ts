@@ -6,11 +6,19 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { discardCluster, pauseNodes, startNodes } from '../../src/core/cluster/index.js';
-import { inspectNode } from '../../src/core/cluster/processes/node-process.js';
-import { processesStartedIn } from '../../src/core/cluster/processes/process-search.js';
-import { FakeCluster, type Behaviour, type FakeClusterOptions } from '../support/fake-cluster.js';
-import { until } from '../support/until.js';
+import {
+  discardCluster,
+  pauseNodes,
+  startNodes,
+} from '../../../src/core/management/cluster/index.js';
+import { inspectNode } from '../../../src/core/management/cluster/processes/node-process.js';
+import { processesStartedIn } from '../../../src/core/management/cluster/processes/process-search.js';
+import {
+  FakeCluster,
+  type Behaviour,
+  type FakeClusterOptions,
+} from '../../support/fake-cluster.js';
+import { until } from '../../support/until.js';
 
 const made: FakeCluster[] = [];
 

@@ -2,7 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { exitCauseOf, type ExitTraces } from '../../src/core/cluster/processes/exit-cause.js';
+import {
+  exitCauseOf,
+  type ExitTraces,
+} from '../../../src/core/management/cluster/processes/exit-cause.js';
 
 const STARTED = '{"level":"info","event":"started"}';
 const WARNING = '(node:7) ExperimentalWarning: something';

@@ -2,8 +2,8 @@
 
 import { afterEach, expect, it, vi } from 'vitest';
 
-import { gatewaySettings } from '../../src/core/cluster/redis/gateway-settings.js';
-import type { RedisConfig } from '../../src/core/config/redis-config.js';
+import { gatewaySettings } from '../../../src/core/management/cluster/redis/gateway-settings.js';
+import type { RedisConfig } from '../../../src/core/io/config/redis-config.js';
 
 afterEach(() => vi.unstubAllEnvs());
 

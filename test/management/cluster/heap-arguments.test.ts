@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { heapArguments } from '../../src/core/cluster/processes/spawn-node.js';
+import { heapArguments } from '../../../src/core/management/cluster/processes/spawn-node.js';
 
 const GiB = 2 ** 30;
 const LARGE = { heapBytes: 4 * GiB, machineBytes: 24 * GiB };

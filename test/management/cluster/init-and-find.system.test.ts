@@ -19,10 +19,10 @@ import {
   initCluster,
   startNodes,
   validateCluster,
-} from '../../src/core/cluster/index.js';
-import { nodeFileSystem as fileSystem } from '../../src/core/platform/node/node-file-system.js';
-import { readIdentity } from '../../src/core/storage/index.js';
-import { FAKE_ENVIRONMENT, FakeCluster } from '../support/fake-cluster.js';
+} from '../../../src/core/management/cluster/index.js';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
+import { readIdentity } from '../../../src/core/io/storage/index.js';
+import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.js';
 
 const environment = FAKE_ENVIRONMENT;
 const made: FakeCluster[] = [];

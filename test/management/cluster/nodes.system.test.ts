@@ -14,14 +14,18 @@ import {
   startNodes,
   stopNodes,
   type Cluster,
-} from '../../src/core/cluster/index.js';
-import { collectStatus, resolveSelectors, waitFor } from '../../src/core/admin/index.js';
-import { inspectNode } from '../../src/core/cluster/processes/node-process.js';
-import { linuxProcesses, readProcessStat } from '../../src/core/platform/linux/processes.js';
-import { machine } from '../../src/core/platform/machine.js';
-import { FakeCluster } from '../support/fake-cluster.js';
-import { until } from '../support/until.js';
-import { manage } from '../../src/core/cluster/processes/local-cluster.js';
+} from '../../../src/core/management/cluster/index.js';
+import {
+  collectStatus,
+  resolveSelectors,
+  waitFor,
+} from '../../../src/core/management/admin/index.js';
+import { inspectNode } from '../../../src/core/management/cluster/processes/node-process.js';
+import { linuxProcesses, readProcessStat } from '../../../src/core/io/platform/linux/processes.js';
+import { machine } from '../../../src/core/io/platform/machine.js';
+import { FakeCluster } from '../../support/fake-cluster.js';
+import { until } from '../../support/until.js';
+import { manage } from '../../../src/core/management/cluster/processes/local-cluster.js';
 
 const made: FakeCluster[] = [];
 

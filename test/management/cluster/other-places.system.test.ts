@@ -26,12 +26,12 @@ import {
   findCluster,
   initCluster,
   startNodes,
-} from '../../src/core/cluster/index.js';
-import { inspectNode } from '../../src/core/cluster/processes/node-process.js';
-import { nodeFileSystem as fileSystem } from '../../src/core/platform/node/node-file-system.js';
-import { readIdentity } from '../../src/core/storage/index.js';
-import { FAKE_ENVIRONMENT, FakeCluster } from '../support/fake-cluster.js';
-import { until } from '../support/until.js';
+} from '../../../src/core/management/cluster/index.js';
+import { inspectNode } from '../../../src/core/management/cluster/processes/node-process.js';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
+import { readIdentity } from '../../../src/core/io/storage/index.js';
+import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.js';
+import { until } from '../../support/until.js';
 
 const isRoot = process.getuid?.() === 0;
 

@@ -12,11 +12,15 @@ import {
   startNodes,
   stopNodes,
   type LocalCluster,
-} from '../../src/core/cluster/index.js';
-import { collectStatus, resolveSelectors, waitFor } from '../../src/core/admin/index.js';
-import { inspectNode } from '../../src/core/cluster/processes/node-process.js';
-import { FakeCluster } from '../support/fake-cluster.js';
-import { until } from '../support/until.js';
+} from '../../../src/core/management/cluster/index.js';
+import {
+  collectStatus,
+  resolveSelectors,
+  waitFor,
+} from '../../../src/core/management/admin/index.js';
+import { inspectNode } from '../../../src/core/management/cluster/processes/node-process.js';
+import { FakeCluster } from '../../support/fake-cluster.js';
+import { until } from '../../support/until.js';
 
 const made: FakeCluster[] = [];
 

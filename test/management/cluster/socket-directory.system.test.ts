@@ -19,9 +19,13 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { destroyCluster, openCluster, type LocalCluster } from '../../src/core/cluster/index.js';
-import { prepareSocketDirectory } from '../../src/core/cluster/directory/socket-directory.js';
-import { FAKE_ENVIRONMENT, FakeCluster } from '../support/fake-cluster.js';
+import {
+  destroyCluster,
+  openCluster,
+  type LocalCluster,
+} from '../../../src/core/management/cluster/index.js';
+import { prepareSocketDirectory } from '../../../src/core/management/cluster/directory/socket-directory.js';
+import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.js';
 
 let runtimeDirectory: string;
 let fake: FakeCluster;

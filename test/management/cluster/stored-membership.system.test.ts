@@ -1,12 +1,15 @@
 /** The membership comes from the nodes, or from the files if no node responds. */
 
 import { afterEach, expect, it } from 'vitest';
-import { createNode, retireNode } from '../../src/core/cluster/local-members.js';
-import type { Configuration } from '../../src/core/membership.js';
-import type { NodeStatus } from '../../src/core/wire/node-status.js';
-import { FakeCluster } from '../support/fake-cluster.js';
-import { newestConfiguration, standingOf } from '../../src/core/admin/nodes/current-members.js';
-import { membersByFiles } from '../../src/core/cluster/directory/stored-membership.js';
+import { createNode, retireNode } from '../../../src/core/management/cluster/local-members.js';
+import type { Configuration } from '../../../src/core/base/membership.js';
+import type { NodeStatus } from '../../../src/core/logic/wire/node-status.js';
+import { FakeCluster } from '../../support/fake-cluster.js';
+import {
+  newestConfiguration,
+  standingOf,
+} from '../../../src/core/management/admin/nodes/current-members.js';
+import { membersByFiles } from '../../../src/core/management/cluster/directory/stored-membership.js';
 
 let fake: FakeCluster | undefined;
 afterEach(async () => {

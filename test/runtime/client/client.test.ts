@@ -4,10 +4,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { ConditionFailedError } from '../../src/core/client/index.js';
-import { errorIdOf } from '../../src/core/errors.js';
-import type { Operation } from '../../src/core/compat/client-types.js';
-import type { ClientRequestBody } from '../../src/core/wire/client-messages.js';
+import { ConditionFailedError } from '../../../src/core/runtime/client/index.js';
+import { errorIdOf } from '../../../src/core/base/errors.js';
+import type { Operation } from '../../../src/core/entry-points/compat/client-types.js';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
 import { always, answerOf, FakeCluster, inTurn, refused } from './fake-cluster.js';
 
 const text = (value: string) => ({ kind: 'text', value }) as const;

@@ -3,18 +3,22 @@
  * can be down, unresponsive or slow, or can lose its responses.
  */
 
-import type { ConnectionHandlers, Connector, HandleOptions } from '../../src/core/client/index.js';
-import { OmnikvError, type ErrorId } from '../../src/core/errors.js';
-import { KvStateMachine } from '../../src/core/kv/index.js';
-import { busyNoticeReply } from '../../src/core/wire/client-busy-notice.js';
+import type {
+  ConnectionHandlers,
+  Connector,
+  HandleOptions,
+} from '../../../src/core/runtime/client/index.js';
+import { OmnikvError, type ErrorId } from '../../../src/core/base/errors.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
+import { busyNoticeReply } from '../../../src/core/logic/wire/client-busy-notice.js';
 import type {
   ClientRequest,
   ClientRequestBody,
   ServerReplyBody,
-} from '../../src/core/wire/client-messages.js';
+} from '../../../src/core/logic/wire/client-messages.js';
 import { CountingRandom, VirtualTime } from './virtual-time.js';
-import { unixEndpoint } from '../../src/core/endpoint.js';
-import { openHandle, type Client } from '../support/handle.js';
+import { unixEndpoint } from '../../../src/core/base/endpoint.js';
+import { openHandle, type Client } from '../../support/handle.js';
 
 /** What a node does with a request instead of serving it normally. */
 export type Fault =

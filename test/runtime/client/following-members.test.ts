@@ -2,11 +2,14 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { AddressBook, type MemberList } from '../../src/core/client/dispatch/address-book.js';
-import { MEMBERS_PERIOD_MS } from '../../src/core/client/dispatch/member-follower.js';
-import { openHandle, type Client, type Connector } from '../../src/core/client/index.js';
-import { formatEndpoint, tcpEndpoint } from '../../src/core/endpoint.js';
-import { OmnikvError } from '../../src/core/errors.js';
+import {
+  AddressBook,
+  type MemberList,
+} from '../../../src/core/runtime/client/dispatch/address-book.js';
+import { MEMBERS_PERIOD_MS } from '../../../src/core/runtime/client/dispatch/member-follower.js';
+import { openHandle, type Client, type Connector } from '../../../src/core/runtime/client/index.js';
+import { formatEndpoint, tcpEndpoint } from '../../../src/core/base/endpoint.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
 import { answerOf, FakeCluster } from './fake-cluster.js';
 import { CountingRandom } from './virtual-time.js';
 

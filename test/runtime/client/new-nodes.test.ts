@@ -1,7 +1,7 @@
 /** A running program discovers new nodes when the membership changes. */
 
 import { expect, it } from 'vitest';
-import { unixEndpoint, type Endpoint } from '../../src/core/endpoint.js';
+import { unixEndpoint, type Endpoint } from '../../../src/core/base/endpoint.js';
 import { FakeCluster } from './fake-cluster.js';
 
 it('a program whose nodes were all replaced continues with their replacements', async () => {

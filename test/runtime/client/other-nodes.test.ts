@@ -5,7 +5,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { UnknownOutcomeError } from '../../src/core/errors.js';
+import { UnknownOutcomeError } from '../../../src/core/base/errors.js';
 import { always, answerOf, FakeCluster, inTurn, refused, type Fault } from './fake-cluster.js';
 
 it('a write starts at the named node, and is redirected to the leader', async () => {

@@ -6,9 +6,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { UnknownOutcomeError } from '../../src/core/errors.js';
-import type { Command } from '../../src/core/kv/index.js';
-import type { ClientRequestBody } from '../../src/core/wire/client-messages.js';
+import { UnknownOutcomeError } from '../../../src/core/base/errors.js';
+import type { Command } from '../../../src/core/logic/kv/index.js';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
 import {
   always,
   answerOf,

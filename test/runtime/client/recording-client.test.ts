@@ -6,10 +6,10 @@ import {
   HistoryParser,
   parseHistory,
   type HistoryEntry,
-} from '../../src/core/checker/index.js';
-import { startRecording } from '../../src/core/checker/recording.js';
-import { recordHistory } from '../../src/core/compat/client.js';
-import type { Client } from '../../src/core/compat/client-types.js';
+} from '../../../src/core/tools/checker/index.js';
+import { startRecording } from '../../../src/core/tools/checker/recording.js';
+import { recordHistory } from '../../../src/core/entry-points/compat/client.js';
+import type { Client } from '../../../src/core/entry-points/compat/client-types.js';
 import { DrivenTime } from './driven-time.js';
 import { FakeCluster } from './fake-cluster.js';
 

@@ -3,7 +3,10 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { formatRequestId, parseRequestId } from '../../src/core/client/exchanges/request-id.js';
+import {
+  formatRequestId,
+  parseRequestId,
+} from '../../../src/core/runtime/client/exchanges/request-id.js';
 
 it('is read back as it was printed', () => {
   fc.assert(

@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { ReadIndex } from '../../src/core/client/coordination/read-index.js';
-import { SessionExchange } from '../../src/core/client/exchanges/session-exchange.js';
-import { SessionPool } from '../../src/core/client/exchanges/session-pool.js';
-import { OmnikvError } from '../../src/core/errors.js';
+import { ReadIndex } from '../../../src/core/runtime/client/coordination/read-index.js';
+import { SessionExchange } from '../../../src/core/runtime/client/exchanges/session-exchange.js';
+import { SessionPool } from '../../../src/core/runtime/client/exchanges/session-pool.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
 import { FakeCluster } from './fake-cluster.js';
 import { CountingRandom } from './virtual-time.js';
 

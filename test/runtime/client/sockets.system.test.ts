@@ -5,17 +5,17 @@
 
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { hasEqualBytes } from '../../src/core/bytes.js';
-import { KvStateMachine } from '../../src/core/kv/index.js';
-import type { AcceptedClient } from '../../src/core/transport/accepted-client.js';
-import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/index.js';
-import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
-import { ClientService } from '../../src/core/server/client-service.js';
-import { SnapshotDownload } from '../../src/core/server/snapshot-download.js';
+import { hasEqualBytes } from '../../../src/core/base/bytes.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
+import type { AcceptedClient } from '../../../src/core/io/transport/accepted-client.js';
+import type { ClientRequestBody, ServerReplyBody } from '../../../src/core/logic/wire/index.js';
+import { RequestMeter } from '../../../src/core/runtime/server/monitor/request-meter.js';
+import { ClientService } from '../../../src/core/runtime/server/client-service.js';
+import { SnapshotDownload } from '../../../src/core/runtime/server/snapshot-download.js';
 import { VirtualTime } from './virtual-time.js';
-import { World } from '../transport/fixtures.js';
-import { endpointsOf } from '../support/endpoints.js';
-import { openHandle, type Client } from '../support/handle.js';
+import { World } from '../../io/transport/fixtures.js';
+import { endpointsOf } from '../../support/endpoints.js';
+import { openHandle, type Client } from '../../support/handle.js';
 
 const CLUSTER_ID = '07'.repeat(16);
 const STATUS = { pid: 1, osPid: 4_711 };

@@ -1,11 +1,11 @@
 /** Replicas in virtual time, with the helpers that the tests of eviction share. */
 
-import type { Unit } from '../../src/core/keyspace/batch/batch.js';
-import type { EvictionPolicy } from '../../src/core/kv/model/eviction.js';
-import type { Operation } from '../../src/core/kv/operations/index.js';
-import { evictedKeyCountOf } from '../../src/core/kv/redis/eviction.js';
-import type { MemoryBudget } from '../../src/core/replica/requests/memory-guard.js';
-import { unitOf } from '../keyspace/local-redis.js';
+import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
+import type { EvictionPolicy } from '../../../src/core/logic/kv/model/eviction.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import { evictedKeyCountOf } from '../../../src/core/logic/kv/redis/eviction.js';
+import type { MemoryBudget } from '../../../src/core/runtime/replica/requests/memory-guard.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { RedisWorld, repliesOf } from './redis-world.js';
 
 export function range(count: number, from = 0): number[] {

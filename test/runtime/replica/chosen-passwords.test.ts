@@ -3,8 +3,8 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 
-import { decodeResults } from '../../src/core/keyspace/batch/results.js';
-import { scrypt } from '../../src/core/platform/node/scrypt.js';
+import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.js';
+import { scrypt } from '../../../src/core/io/platform/node/scrypt.js';
 import { batchOf, RedisWorld, repliesOf } from './redis-world.js';
 
 const digestOf = (n: number): string => n.toString(16).padStart(64, '0');

@@ -2,10 +2,10 @@
 
 import { onTestFinished, vi } from 'vitest';
 
-import type { Unit } from '../../src/core/keyspace/batch/batch.js';
-import { findCommand } from '../../src/core/keyspace/commands/table.js';
-import { unitOf } from '../keyspace/local-redis.js';
-import type { ReplicaNode } from '../support/replica-world.js';
+import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
+import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
+import type { ReplicaNode } from '../../support/replica-world.js';
 import { RedisWorld, type Line } from './redis-world.js';
 
 export interface Cost {

@@ -1,14 +1,17 @@
 /** Replicas in virtual time whose hosts have clocks, and keep a stamp of the leader's clock. */
 
-import type { Operation } from '../../src/core/kv/operations/index.js';
-import type { HostTime } from '../../src/core/platform/ports/index.js';
-import type { ReplicaOptions } from '../../src/core/replica/replica-options.js';
-import type { SnapshotDistances } from '../../src/core/replica/snapshot/snapshotter.js';
-import type { ClockStamp } from '../../src/core/storage/directory/clock-file.js';
-import type { ClientRequestBody, ServerReplyBody } from '../../src/core/wire/client-messages.js';
-import { REDIS_VERSION } from '../../src/core/wire/handshake-codec.js';
-import { PROTOCOL_VERSIONS } from '../../src/core/wire/index.js';
-import { ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import type { HostTime } from '../../../src/core/io/platform/ports/index.js';
+import type { ReplicaOptions } from '../../../src/core/runtime/replica/replica-options.js';
+import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.js';
+import type { ClockStamp } from '../../../src/core/io/storage/directory/clock-file.js';
+import type {
+  ClientRequestBody,
+  ServerReplyBody,
+} from '../../../src/core/logic/wire/client-messages.js';
+import { REDIS_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
+import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.js';
+import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
 
 export const DAY_MS = 86_400_000;
 

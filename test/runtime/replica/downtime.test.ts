@@ -2,10 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { decodeResults } from '../../src/core/keyspace/batch/results.js';
-import { RECORD_SUBSCRIBERS } from '../../src/core/keyspace/commands/pubsub.js';
-import { RENEWAL_GRACE_MS } from '../../src/core/limits.js';
-import { ReplicaWorld } from '../support/replica-world.js';
+import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.js';
+import { RECORD_SUBSCRIBERS } from '../../../src/core/logic/redis-commands/commands/pubsub.js';
+import { RENEWAL_GRACE_MS } from '../../../src/core/base/limits.js';
+import { ReplicaWorld } from '../../support/replica-world.js';
 import { DAY_MS, DowntimeWorld, expiring } from './downtime-world.js';
 import { batchOf, repliesOf } from './redis-world.js';
 

@@ -2,13 +2,13 @@
 
 import { describe, expect, it, vi } from 'vitest';
 
-import { Applier } from '../../src/core/replica/applier.js';
-import type { Consensus } from '../../src/core/replica/ports/consensus.js';
-import { PendingProposals } from '../../src/core/replica/requests/pending-proposals.js';
-import type { Proposal } from '../../src/core/replica/requests/request.js';
-import { KvStateMachine } from '../../src/core/kv/index.js';
-import { encodeCommand } from '../../src/core/wire/index.js';
-import { increment, put, ReplicaWorld } from '../support/replica-world.js';
+import { Applier } from '../../../src/core/runtime/replica/applier.js';
+import type { Consensus } from '../../../src/core/runtime/replica/ports/consensus.js';
+import { PendingProposals } from '../../../src/core/runtime/replica/requests/pending-proposals.js';
+import type { Proposal } from '../../../src/core/runtime/replica/requests/request.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
+import { encodeCommand } from '../../../src/core/logic/wire/index.js';
+import { increment, put, ReplicaWorld } from '../../support/replica-world.js';
 
 function logOf(entries: readonly Uint8Array[]): Consensus {
   const log: Pick<Consensus, 'getDecidedIdx' | 'readDecided'> = {

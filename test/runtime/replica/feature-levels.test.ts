@@ -2,10 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { HIGHEST_LEVEL } from '../../src/core/kv/model/format-constants.js';
-import type { Operation } from '../../src/core/kv/operations/index.js';
-import { PROTOCOL_VERSIONS } from '../../src/core/wire/index.js';
-import { put, ReplicaWorld } from '../support/replica-world.js';
+import { HIGHEST_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.js';
+import { put, ReplicaWorld } from '../../support/replica-world.js';
 
 const NEW_OPERATION: Operation = { kind: 'decrement', key: 'n', by: 1n };
 

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { decodeCommand } from '../../src/core/kv/operations/command-codec.js';
-import { encodeEffects, set } from '../kv/redis/redis-state.js';
-import { unitOf } from '../keyspace/local-redis.js';
-import { increment, type ReplicaNode } from '../support/replica-world.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
+import { encodeEffects, set } from '../../logic/kv/redis/redis-state.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
+import { increment, type ReplicaNode } from '../../support/replica-world.js';
 import { batchOf, RedisWorld, repliesOf } from './redis-world.js';
 
 const SMALL = { redisPartBytes: 64, redisSliceEffects: 2 };

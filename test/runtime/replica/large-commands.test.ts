@@ -6,11 +6,11 @@ import {
   LARGE_DATA_LEVEL,
   MAX_REDIS_VALUE_BYTES,
   REDIS_LEVEL,
-} from '../../src/core/kv/model/format-constants.js';
-import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../src/core/limits.js';
-import { REDIS_VERSION } from '../../src/core/wire/handshake-codec.js';
-import { unitOf } from '../keyspace/local-redis.js';
-import { chunksOf, loadChunks } from '../kv/redis/redis-state.js';
+} from '../../../src/core/logic/kv/model/format-constants.js';
+import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
+import { REDIS_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
+import { chunksOf, loadChunks } from '../../logic/kv/redis/redis-state.js';
 import * as scenarios from './large-command-scenarios.js';
 import { RedisWorld, repliesOf } from './redis-world.js';
 

@@ -2,10 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { ANNOUNCE_GATEWAY } from '../../src/core/keyspace/commands/gateways.js';
-import { DEFAULT_REDIS_WORK_LIMIT, REDIS_CEILING_MS } from '../../src/core/limits.js';
-import { unitOf } from '../keyspace/local-redis.js';
-import { increment } from '../support/replica-world.js';
+import { ANNOUNCE_GATEWAY } from '../../../src/core/logic/redis-commands/commands/gateways.js';
+import { DEFAULT_REDIS_WORK_LIMIT, REDIS_CEILING_MS } from '../../../src/core/base/limits.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
+import { increment } from '../../support/replica-world.js';
 import { costly, CostlyWorld, type Cost } from './costly-world.js';
 import { batchOf, repliesOf } from './redis-world.js';
 

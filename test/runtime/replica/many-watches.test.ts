@@ -3,10 +3,14 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { decodeChanges, type KeyChange, type KeySelector } from '../../src/core/kv/model/change.js';
-import type { Value } from '../../src/core/kv/model/value.js';
-import type { HistorySizes } from '../../src/core/replica/watch/change-history.js';
-import { NativePolls } from '../../src/core/replica/watch/native-polls.js';
+import {
+  decodeChanges,
+  type KeyChange,
+  type KeySelector,
+} from '../../../src/core/logic/kv/model/change.js';
+import type { Value } from '../../../src/core/logic/kv/model/value.js';
+import type { HistorySizes } from '../../../src/core/runtime/replica/watch/change-history.js';
+import { NativePolls } from '../../../src/core/runtime/replica/watch/native-polls.js';
 
 const ONE: Value = { kind: 'u64', value: 1n };
 

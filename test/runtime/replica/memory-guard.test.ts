@@ -4,9 +4,9 @@
 
 import { expect, it } from 'vitest';
 
-import type { Operation } from '../../src/core/kv/operations/index.js';
-import { memoryBudget } from '../../src/core/server/memory-budget.js';
-import { increment, put, ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import { memoryBudget } from '../../../src/core/runtime/server/memory-budget.js';
+import { increment, put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
 
 const BUDGET_BYTES = 200_000;
 const LARGE = 'x'.repeat(20_000);

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 
-import { unitOf } from '../keyspace/local-redis.js';
-import { put } from '../support/replica-world.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
+import { put } from '../../support/replica-world.js';
 import { RedisWorld, repliesOf, type Line } from './redis-world.js';
 
 /** Nothing is decided until `replies` is called. */

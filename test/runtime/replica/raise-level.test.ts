@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import { RAISE_LEVEL } from '../../src/core/keyspace/commands/feature-level.js';
-import { LARGE_DATA_VERSION, REDIS_VERSION } from '../../src/core/wire/handshake-codec.js';
-import { LocalRedis } from '../keyspace/local-redis.js';
+import { RAISE_LEVEL } from '../../../src/core/logic/redis-commands/commands/feature-level.js';
+import { LARGE_DATA_VERSION, REDIS_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
 import { RedisWorld, repliesOf } from './redis-world.js';
 
 /** A cluster with data at level 4, whose nodes report `versions.all` when they connect. */

@@ -5,11 +5,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Command, CommandReply } from '../../src/core/kv/operations/command.js';
-import type { ServerReplyBody } from '../../src/core/wire/client-messages.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { increment, ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';
-import { sweep } from '../support/sweep.js';
+import type { Command, CommandReply } from '../../../src/core/logic/kv/operations/command.js';
+import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { increment, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+import { sweep } from '../../support/sweep.js';
 
 const SEEDS = sweep({ part: 10, whole: 30 });
 const STEPS = 250;

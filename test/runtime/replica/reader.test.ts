@@ -5,21 +5,21 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { KvStateMachine } from '../../src/core/kv/index.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
 import {
   KEY_SORT_SLICE,
   SLICE_MS,
   IDLE_AFTER_TICKS,
   MAX_WAITING_REQUESTS,
   SCAN_SLICE,
-} from '../../src/core/limits.js';
-import type { Consensus } from '../../src/core/replica/ports/consensus.js';
-import { SERVE } from '../../src/core/replica/requests/leadership.js';
-import { Reader } from '../../src/core/replica/requests/reader.js';
-import { SHUTTING_DOWN } from '../../src/core/replica/requests/request.js';
-import type { RequestFor } from '../../src/core/wire/requests.js';
-import type { ServerReplyBody } from '../../src/core/wire/client-messages.js';
-import { ReplicaWorld } from '../support/replica-world.js';
+} from '../../../src/core/base/limits.js';
+import type { Consensus } from '../../../src/core/runtime/replica/ports/consensus.js';
+import { SERVE } from '../../../src/core/runtime/replica/requests/leadership.js';
+import { Reader } from '../../../src/core/runtime/replica/requests/reader.js';
+import { SHUTTING_DOWN } from '../../../src/core/runtime/replica/requests/request.js';
+import type { RequestFor } from '../../../src/core/logic/wire/requests.js';
+import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
+import { ReplicaWorld } from '../../support/replica-world.js';
 
 const KEY_COUNT = 3 * KEY_SORT_SLICE + 1;
 const SCAN: RequestFor<'reader'> = {

@@ -2,11 +2,14 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { decodeEvents, type RedisEvent } from '../../src/core/keyspace/batch/events.js';
-import { REDIS_MESSAGE_HISTORY_BYTES } from '../../src/core/limits.js';
-import { EventFeed } from '../../src/core/replica/redis/event-feed.js';
-import type { ServerReplyBody } from '../../src/core/wire/client-messages.js';
-import { bodyForVersion, versionOfRequest } from '../../src/core/wire/requests.js';
+import {
+  decodeEvents,
+  type RedisEvent,
+} from '../../../src/core/logic/redis-commands/batch/events.js';
+import { REDIS_MESSAGE_HISTORY_BYTES } from '../../../src/core/base/limits.js';
+import { EventFeed } from '../../../src/core/runtime/replica/redis/event-feed.js';
+import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
+import { bodyForVersion, versionOfRequest } from '../../../src/core/logic/wire/requests.js';
 
 const LONG_KEY = 'k'.repeat(60_000);
 const BURST_COUNT = Math.ceil((2 * REDIS_MESSAGE_HISTORY_BYTES) / LONG_KEY.length);

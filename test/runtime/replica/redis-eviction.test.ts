@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
-import type { EvictionPolicy } from '../../src/core/kv/model/eviction.js';
-import type { Operation } from '../../src/core/kv/operations/index.js';
-import { evictedKeyCountOf } from '../../src/core/kv/redis/eviction.js';
-import { unitOf } from '../keyspace/local-redis.js';
-import { exactLru, hitRateOf } from '../keyspace/skewed-load.js';
+import type { EvictionPolicy } from '../../../src/core/logic/kv/model/eviction.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import { evictedKeyCountOf } from '../../../src/core/logic/kv/redis/eviction.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
+import { exactLru, hitRateOf } from '../../logic/redis-commands/skewed-load.js';
 import { CacheWorld, inDb, range } from './cache-world.js';
 import { repliesOf } from './redis-world.js';
 import { replicaHitRate } from './skewed-cache.js';

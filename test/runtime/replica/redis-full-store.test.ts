@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { RESERVE_CREDIT_MS } from '../../src/core/limits.js';
-import { unitOf } from '../keyspace/local-redis.js';
+import { RESERVE_CREDIT_MS } from '../../../src/core/base/limits.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { RedisWorld, repliesOf, type Line } from './redis-world.js';
 
 const REJECTED = expect.stringMatching(/^(OOM|MISCONF) /) as string;

@@ -2,13 +2,20 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { decodeChanges } from '../../src/core/kv/model/change.js';
-import { encodeCommand } from '../../src/core/kv/operations/command-codec.js';
-import type { Command } from '../../src/core/kv/operations/command.js';
-import type { Check, Operation, Statement } from '../../src/core/kv/operations/index.js';
-import type { Effect } from '../../src/core/kv/redis/effect.js';
-import { add, chunksOf, encodeEffects, expire, loadChunks, set } from '../kv/redis/redis-state.js';
-import { increment, put, ReplicaWorld } from '../support/replica-world.js';
+import { decodeChanges } from '../../../src/core/logic/kv/model/change.js';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
+import type { Command } from '../../../src/core/logic/kv/operations/command.js';
+import type { Check, Operation, Statement } from '../../../src/core/logic/kv/operations/index.js';
+import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.js';
+import {
+  add,
+  chunksOf,
+  encodeEffects,
+  expire,
+  loadChunks,
+  set,
+} from '../../logic/kv/redis/redis-state.js';
+import { increment, put, ReplicaWorld } from '../../support/replica-world.js';
 
 const ONE = { kind: 'u64', value: 1n } as const;
 const DELETE: Statement = { kind: 'delete', keys: ['café'] };

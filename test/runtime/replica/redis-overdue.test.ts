@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { decodeResults } from '../../src/core/keyspace/batch/results.js';
-import { MAX_EXPIRED_PER_ENTRY } from '../../src/core/kv/model/format-constants.js';
-import { unitOf } from '../keyspace/local-redis.js';
+import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.js';
+import { MAX_EXPIRED_PER_ENTRY } from '../../../src/core/logic/kv/model/format-constants.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { batchOf, RedisWorld, repliesOf, type Line } from './redis-world.js';
 
 const LAST = 'last';

@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import { MAX_SESSION_REPLY_BYTES } from '../../src/core/kv/model/format-constants.js';
-import { encodeCommand } from '../../src/core/kv/operations/command-codec.js';
-import { increment } from '../support/replica-world.js';
+import { MAX_SESSION_REPLY_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
+import { increment } from '../../support/replica-world.js';
 import { RedisWorld, repliesOf } from './redis-world.js';
 
 const MiB = 2 ** 20;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
-import { encodeCommand } from '../../src/core/kv/operations/command-codec.js';
-import { REDIS_TRIAL_WORK } from '../../src/core/limits.js';
-import { unitOf } from '../keyspace/local-redis.js';
-import { increment, put } from '../support/replica-world.js';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
+import { REDIS_TRIAL_WORK } from '../../../src/core/base/limits.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
+import { increment, put } from '../../support/replica-world.js';
 import { RedisWorld, repliesOf, type Line } from './redis-world.js';
 
 const times = (count: number, line: string) => Array.from({ length: count }, () => line.split(' '));

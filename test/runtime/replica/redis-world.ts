@@ -1,11 +1,14 @@
 /** Sends batches of Redis commands to replicas in virtual time, as a gateway does. */
 
-import { encodeBatch, type Unit } from '../../src/core/keyspace/batch/batch.js';
-import { decodeEvents } from '../../src/core/keyspace/batch/events.js';
-import { decodeResults, type BatchResult } from '../../src/core/keyspace/batch/results.js';
-import { PROTOCOL_VERSIONS } from '../../src/core/wire/index.js';
-import { unitOf } from '../keyspace/local-redis.js';
-import { ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';
+import { encodeBatch, type Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
+import { decodeEvents } from '../../../src/core/logic/redis-commands/batch/events.js';
+import {
+  decodeResults,
+  type BatchResult,
+} from '../../../src/core/logic/redis-commands/batch/results.js';
+import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
+import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
 
 /** A string is one command, split at its spaces. */
 export type Line = string | Unit;

@@ -2,8 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../src/core/limits.js';
-import { RelayedRequests, type Relayed } from '../../src/core/replica/requests/relayed-requests.js';
+import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../../src/core/base/limits.js';
+import {
+  RelayedRequests,
+  type Relayed,
+} from '../../../src/core/runtime/replica/requests/relayed-requests.js';
 
 const MiB = 1024 * 1024;
 

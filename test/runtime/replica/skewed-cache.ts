@@ -2,9 +2,9 @@
 
 import { expect } from 'vitest';
 
-import type { EvictionPolicy } from '../../src/core/kv/model/eviction.js';
-import { KEY_OVERHEAD_BYTES } from '../../src/core/kv/model/format-constants.js';
-import { hitRateOf, type SkewedLoad } from '../keyspace/skewed-load.js';
+import type { EvictionPolicy } from '../../../src/core/logic/kv/model/eviction.js';
+import { KEY_OVERHEAD_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
+import { hitRateOf, type SkewedLoad } from '../../logic/redis-commands/skewed-load.js';
 import { CacheWorld, inDb, range } from './cache-world.js';
 import { repliesOf } from './redis-world.js';
 

@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Operation } from '../../src/core/kv/operations/index.js';
-import type { ReplicaNode } from '../support/replica-world.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import type { ReplicaNode } from '../../support/replica-world.js';
 import { batchOf, RedisWorld } from './redis-world.js';
 
 const WRITE: Operation = { kind: 'delete', keys: ['a'], condition: undefined };

@@ -2,17 +2,17 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { errorIdOf } from '../../src/core/errors.js';
-import { CHUNK_TIMEOUT_MS, CHUNKS_PER_SOURCE } from '../../src/core/limits.js';
-import { ZERO_BALLOT } from '../../src/core/omnipaxos/model/ballot.js';
-import type { SnapshotOffer } from '../../src/core/omnipaxos/model/messages.js';
-import type { Consensus } from '../../src/core/replica/ports/consensus.js';
-import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { silentLogger } from '../../src/core/platform/node/file-logger.js';
-import { SnapshotFetcher } from '../../src/core/replica/snapshot/snapshot-fetcher.js';
-import { Snapshots } from '../../src/core/replica/snapshot/snapshots.js';
-import { SNAPSHOT_LAYOUT, SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
-import type { SnapshotStore } from '../../src/core/storage/snapshot/snapshot-store.js';
+import { errorIdOf } from '../../../src/core/base/errors.js';
+import { CHUNK_TIMEOUT_MS, CHUNKS_PER_SOURCE } from '../../../src/core/base/limits.js';
+import { ZERO_BALLOT } from '../../../src/core/logic/omnipaxos/model/ballot.js';
+import type { SnapshotOffer } from '../../../src/core/logic/omnipaxos/model/messages.js';
+import type { Consensus } from '../../../src/core/runtime/replica/ports/consensus.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import { SnapshotFetcher } from '../../../src/core/runtime/replica/snapshot/snapshot-fetcher.js';
+import { Snapshots } from '../../../src/core/runtime/replica/snapshot/snapshots.js';
+import { SNAPSHOT_LAYOUT, SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
+import type { SnapshotStore } from '../../../src/core/io/storage/snapshot/snapshot-store.js';
 
 const STORE: SnapshotStore = {
   create: () => ({ write: () => undefined, finish: () => undefined, abandon: () => undefined }),

@@ -2,12 +2,12 @@
 
 import { expect, it, vi } from 'vitest';
 
-import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { SLICE_MS } from '../../src/core/limits.js';
-import { SnapshotLoader } from '../../src/core/replica/snapshot/snapshot-loader.js';
-import { HEAD, largeState, snapshotOf } from '../support/large-state.js';
-import { ManualScheduler } from '../support/manual-scheduler.js';
-import { MemorySnapshots } from '../support/memory-snapshots.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { SLICE_MS } from '../../../src/core/base/limits.js';
+import { SnapshotLoader } from '../../../src/core/runtime/replica/snapshot/snapshot-loader.js';
+import { HEAD, largeState, snapshotOf } from '../../support/large-state.js';
+import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { MemorySnapshots } from '../../support/memory-snapshots.js';
 
 const source = largeState();
 

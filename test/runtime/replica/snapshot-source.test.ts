@@ -2,12 +2,15 @@
 
 import { expect, it } from 'vitest';
 
-import { SERVED_SNAPSHOT_HOLD_MS, MAX_LOG_BEHIND_SERVED_BYTES } from '../../src/core/limits.js';
-import { SnapshotSource } from '../../src/core/replica/snapshot/snapshot-source.js';
-import type { ChunkMessage } from '../../src/core/wire/relay-codec.js';
-import { SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
-import { ManualScheduler } from '../support/manual-scheduler.js';
-import { MemorySnapshots } from '../support/memory-snapshots.js';
+import {
+  SERVED_SNAPSHOT_HOLD_MS,
+  MAX_LOG_BEHIND_SERVED_BYTES,
+} from '../../../src/core/base/limits.js';
+import { SnapshotSource } from '../../../src/core/runtime/replica/snapshot/snapshot-source.js';
+import type { ChunkMessage } from '../../../src/core/logic/wire/relay-codec.js';
+import { SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
+import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { MemorySnapshots } from '../../support/memory-snapshots.js';
 
 const encoder = new SnapshotEncoder(9);
 const CHUNKS = [encoder.encode({ kind: 'sessions', sessions: [] }).slice(), encoder.end().slice()];

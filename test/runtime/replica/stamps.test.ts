@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { LOG_PAGE_BYTES } from '../../src/core/limits.js';
-import { unpackEntries } from '../../src/core/wire/packed-entries.js';
-import { StampedWorld, START_MS } from '../archive/archived-world.js';
+import { LOG_PAGE_BYTES } from '../../../src/core/base/limits.js';
+import { unpackEntries } from '../../../src/core/logic/wire/packed-entries.js';
+import { StampedWorld, START_MS } from '../../tools/archive/archived-world.js';
 import { RedisWorld, repliesOf } from './redis-world.js';
 
 const READ = { kind: 'decidedLog', fromIdx: 0 } as const;

@@ -5,9 +5,12 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_TICKS_AT_ONCE } from '../../src/core/limits.js';
-import { TickDriver, type TickDriverOptions } from '../../src/core/replica/tick-driver.js';
-import { ManualScheduler } from '../support/manual-scheduler.js';
+import { MAX_TICKS_AT_ONCE } from '../../../src/core/base/limits.js';
+import {
+  TickDriver,
+  type TickDriverOptions,
+} from '../../../src/core/runtime/replica/tick-driver.js';
+import { ManualScheduler } from '../../support/manual-scheduler.js';
 
 function driven(options: Pick<TickDriverOptions, 'quietTicks'> = {}) {
   const scheduler = new ManualScheduler();

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { readAddressesFile } from '../../src/core/config/addresses-file.js';
-import { silentLogger } from '../../src/core/platform/node/file-logger.js';
-import { nodeAsyncFiles } from '../../src/core/platform/node/node-async-files.js';
-import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
-import { AddressesWriter } from '../../src/core/server/access/addresses-writer.js';
+import { readAddressesFile } from '../../../src/core/io/config/addresses-file.js';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import { nodeAsyncFiles } from '../../../src/core/io/platform/node/node-async-files.js';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
+import { AddressesWriter } from '../../../src/core/runtime/server/access/addresses-writer.js';
 
 const rosterAt = (idx: number) => ({ idx, lastPid: 3, nodes: [] });
 

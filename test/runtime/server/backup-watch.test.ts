@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { BackupWatch } from '../../src/core/server/monitor/backup-watch.js';
-import { Exposition } from '../../src/core/server/monitor/exposition.js';
+import { BackupWatch } from '../../../src/core/runtime/server/monitor/backup-watch.js';
+import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.js';
 
 function samplesOf(watch: BackupWatch): string[] {
   const out = new Exposition();

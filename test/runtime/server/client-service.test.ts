@@ -4,17 +4,21 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
-import { ClientService } from '../../src/core/server/client-service.js';
-import { SnapshotDownload } from '../../src/core/server/snapshot-download.js';
+import { RequestMeter } from '../../../src/core/runtime/server/monitor/request-meter.js';
+import { ClientService } from '../../../src/core/runtime/server/client-service.js';
+import { SnapshotDownload } from '../../../src/core/runtime/server/snapshot-download.js';
 import { VirtualTime } from '../client/virtual-time.js';
-import type { HandOverOutcome } from '../../src/core/replica/requests/hand-over.js';
-import type { ReplySink } from '../../src/core/replica/requests/request.js';
+import type { HandOverOutcome } from '../../../src/core/runtime/replica/requests/hand-over.js';
+import type { ReplySink } from '../../../src/core/runtime/replica/requests/request.js';
 import type {
   AcceptedClient,
   AcceptedClientHandlers,
-} from '../../src/core/transport/accepted-client.js';
-import type { ClientRequestBody, ReceivedRequest, ServerReply } from '../../src/core/wire/index.js';
+} from '../../../src/core/io/transport/accepted-client.js';
+import type {
+  ClientRequestBody,
+  ReceivedRequest,
+  ServerReply,
+} from '../../../src/core/logic/wire/index.js';
 
 class FakeConnection {
   readonly sent: ServerReply[] = [];

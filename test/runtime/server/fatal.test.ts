@@ -4,11 +4,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { systemError } from '../../src/core/system-error.js';
-import { AssertionError } from '../../src/core/assert.js';
-import type { FailureFile } from '../../src/core/config/run-file.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import { FatalHandler, toFailure } from '../../src/core/server/fatal.js';
+import { systemError } from '../../../src/core/base/system-error.js';
+import { AssertionError } from '../../../src/core/base/assert.js';
+import type { FailureFile } from '../../../src/core/io/config/run-file.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { FatalHandler, toFailure } from '../../../src/core/runtime/server/fatal.js';
 
 const EMFILE = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
 

@@ -2,13 +2,17 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { encodeLinksFile, NO_LINKS, type LinksFile } from '../../src/core/config/links-file.js';
-import { silentLogger } from '../../src/core/platform/node/file-logger.js';
-import type { FileSystem } from '../../src/core/platform/ports/index.js';
-import { FaultLoader } from '../../src/core/server/fault-loader.js';
-import { FaultyDisk } from '../../src/core/server/faulty-disk.js';
-import { CUT } from '../../src/core/wire/link-fault.js';
-import { ManualScheduler } from '../support/manual-scheduler.js';
+import {
+  encodeLinksFile,
+  NO_LINKS,
+  type LinksFile,
+} from '../../../src/core/io/config/links-file.js';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import type { FileSystem } from '../../../src/core/io/platform/ports/index.js';
+import { FaultLoader } from '../../../src/core/runtime/server/fault-loader.js';
+import { FaultyDisk } from '../../../src/core/runtime/server/faulty-disk.js';
+import { CUT } from '../../../src/core/logic/wire/link-fault.js';
+import { ManualScheduler } from '../../support/manual-scheduler.js';
 
 let file: Partial<LinksFile> | undefined;
 let scheduler: ManualScheduler;

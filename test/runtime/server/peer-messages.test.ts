@@ -5,15 +5,15 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Message } from '../../src/core/omnipaxos/model/messages.js';
-import { SNAPSHOT_CHUNK_BYTES } from '../../src/core/limits.js';
+import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.js';
+import { SNAPSHOT_CHUNK_BYTES } from '../../../src/core/base/limits.js';
 import {
   canRelayTo,
   canSendChunkTo,
   sendRelay,
   sendToPeers,
-} from '../../src/core/server/peer-messages.js';
-import { encodeRelay, type RelayMessage } from '../../src/core/wire/index.js';
+} from '../../../src/core/runtime/server/peer-messages.js';
+import { encodeRelay, type RelayMessage } from '../../../src/core/logic/wire/index.js';
 
 const ballot = { configurationId: 1, n: 4, priority: 0, pid: 1 };
 

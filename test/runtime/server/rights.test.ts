@@ -5,23 +5,26 @@
 
 import { beforeAll, describe, expect, it } from 'vitest';
 
-import type { Caller } from '../../src/core/identity.js';
-import type { ClientOffer } from '../../src/core/kv/model/access.js';
-import { decodeChanges } from '../../src/core/kv/model/change.js';
-import { ROLES, type Role } from '../../src/core/kv/model/rights.js';
-import type { AccessChange } from '../../src/core/kv/operations/access.js';
-import { DECLARATIONS, type Operation } from '../../src/core/kv/operations/index.js';
-import { ClientService } from '../../src/core/server/client-service.js';
-import { SnapshotDownload } from '../../src/core/server/snapshot-download.js';
+import type { Caller } from '../../../src/core/base/identity.js';
+import type { ClientOffer } from '../../../src/core/logic/kv/model/access.js';
+import { decodeChanges } from '../../../src/core/logic/kv/model/change.js';
+import { ROLES, type Role } from '../../../src/core/logic/kv/model/rights.js';
+import type { AccessChange } from '../../../src/core/logic/kv/operations/access.js';
+import { DECLARATIONS, type Operation } from '../../../src/core/logic/kv/operations/index.js';
+import { ClientService } from '../../../src/core/runtime/server/client-service.js';
+import { SnapshotDownload } from '../../../src/core/runtime/server/snapshot-download.js';
 import { VirtualTime } from '../client/virtual-time.js';
-import { RequestMeter } from '../../src/core/server/monitor/request-meter.js';
+import { RequestMeter } from '../../../src/core/runtime/server/monitor/request-meter.js';
 import type {
   AcceptedClient,
   AcceptedClientHandlers,
-} from '../../src/core/transport/accepted-client.js';
-import type { ClientRequestBody, ServerReply } from '../../src/core/wire/client-messages.js';
-import { REQUESTS, type RequestKind } from '../../src/core/wire/requests.js';
-import { put, ReplicaWorld, type ReplicaNode } from '../support/replica-world.js';
+} from '../../../src/core/io/transport/accepted-client.js';
+import type {
+  ClientRequestBody,
+  ServerReply,
+} from '../../../src/core/logic/wire/client-messages.js';
+import { REQUESTS, type RequestKind } from '../../../src/core/logic/wire/requests.js';
+import { put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
 
 const ONE = { kind: 'u64', value: 1n } as const;
 const NOT_ALLOWED = { kind: 'refused', code: 'OMNIKV_NOT_ALLOWED' };

@@ -5,10 +5,13 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { KnownRoster } from '../../src/core/config/addresses-file.js';
-import { AddressBook } from '../../src/core/server/access/address-book.js';
-import { admitInOrder, nextRosterChange } from '../../src/core/server/access/roster-plan.js';
-import { AccessLog } from '../support/access-state.js';
+import type { KnownRoster } from '../../../src/core/io/config/addresses-file.js';
+import { AddressBook } from '../../../src/core/runtime/server/access/address-book.js';
+import {
+  admitInOrder,
+  nextRosterChange,
+} from '../../../src/core/runtime/server/access/roster-plan.js';
+import { AccessLog } from '../../support/access-state.js';
 
 const nextChange = (log: AccessLog, addresses: Record<number, string> = {}) =>
   nextRosterChange(log.state, log.configuration, (pid) => addresses[pid]);

@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { downloadSnapshot } from '../../src/core/backup/download-snapshot.js';
-import type { Client } from '../../src/core/client/index.js';
+import { downloadSnapshot } from '../../../src/core/tools/backup/download-snapshot.js';
+import type { Client } from '../../../src/core/runtime/client/index.js';
 import {
   MAX_SNAPSHOT_PIECES_IN_FLIGHT,
   SNAPSHOT_DOWNLOAD_IDLE_MS,
   SNAPSHOT_PIECE_BYTES,
-} from '../../src/core/limits.js';
-import { SnapshotDownload } from '../../src/core/server/snapshot-download.js';
-import { snapshotFile } from '../../src/core/storage/index.js';
-import type { RequestOf } from '../../src/core/wire/requests.js';
+} from '../../../src/core/base/limits.js';
+import { SnapshotDownload } from '../../../src/core/runtime/server/snapshot-download.js';
+import { snapshotFile } from '../../../src/core/io/storage/index.js';
+import type { RequestOf } from '../../../src/core/logic/wire/requests.js';
 import { VirtualTime } from '../client/virtual-time.js';
 
 const SNAPSHOT_IDX = 7;

@@ -2,9 +2,9 @@
 
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 
-import { OmnikvError } from '../../src/core/errors.js';
-import { REDIS_UNANSWERED_BUDGET_BYTES } from '../../src/core/limits.js';
-import { sweep } from '../support/sweep.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { REDIS_UNANSWERED_BUDGET_BYTES } from '../../../src/core/base/limits.js';
+import { sweep } from '../../support/sweep.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,

@@ -5,10 +5,18 @@ import { join } from 'node:path';
 
 import { expect, test } from 'vitest';
 
-import { COMMAND_GROUPS } from '../../src/core/keyspace/model/command-groups.js';
-import { parseReplies, type Exchange, type WireReply } from '../keyspace/differential/exchange.js';
-import { withRealRedis } from '../keyspace/differential/real-redis.js';
-import { IS_RECORDING, readRecording, writeRecording } from '../keyspace/differential/recording.js';
+import { COMMAND_GROUPS } from '../../../src/core/logic/redis-commands/model/command-groups.js';
+import {
+  parseReplies,
+  type Exchange,
+  type WireReply,
+} from '../../logic/redis-commands/differential/exchange.js';
+import { withRealRedis } from '../../logic/redis-commands/differential/real-redis.js';
+import {
+  IS_RECORDING,
+  readRecording,
+  writeRecording,
+} from '../../logic/redis-commands/differential/recording.js';
 import { COMMAND_RIGHTS } from './command-rights.js';
 import { GatewayHarness } from './gateway-harness.js';
 import { encodeArguments } from './resp-streams.js';
@@ -106,7 +114,7 @@ test('the manual lists the commands of the table; npm run docs:redis updates it'
     return `| ${title} | ${names.join(' ')} |\n`;
   });
   const table = `| Group | Commands |\n|---|---|\n${rows.join('')}`;
-  const path = join(import.meta.dirname, '../../docs/reference/redis-commands.md');
+  const path = join(import.meta.dirname, '../../../docs/reference/redis-commands.md');
   const pattern = /^\| Group \| Commands \|\n(?:\|.*\n)+/m;
   if (IS_RECORDING) writeFileSync(path, readFileSync(path, 'utf8').replace(pattern, table));
   expect(pattern.exec(readFileSync(path, 'utf8'))?.[0]).toBe(table);

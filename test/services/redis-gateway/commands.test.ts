@@ -2,9 +2,9 @@
 
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 
-import { OmnikvError } from '../../src/core/errors.js';
-import { MAX_REDIS_VALUE_BYTES } from '../../src/core/kv/model/format-constants.js';
-import { MAX_FLUSHED_NATIVE_KEYS } from '../../src/core/limits.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { MAX_REDIS_VALUE_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
+import { MAX_FLUSHED_NATIVE_KEYS } from '../../../src/core/base/limits.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,

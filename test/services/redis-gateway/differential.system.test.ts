@@ -3,9 +3,13 @@ import { connect } from 'node:net';
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { withRealRedis } from '../keyspace/differential/real-redis.js';
-import { IS_RECORDING, readRecording, writeRecording } from '../keyspace/differential/recording.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { withRealRedis } from '../../logic/redis-commands/differential/real-redis.js';
+import {
+  IS_RECORDING,
+  readRecording,
+  writeRecording,
+} from '../../logic/redis-commands/differential/recording.js';
+import { TempCluster } from '../../support/temp-cluster.js';
 import { compareGateway } from './gateway-comparison.js';
 import { casesOf } from './library-scripts.js';
 

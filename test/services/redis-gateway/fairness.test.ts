@@ -2,10 +2,10 @@
 
 import { beforeAll, describe, expect, test } from 'vitest';
 
-import type { Request } from '../../src/core/client/index.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import { BatchReader } from '../../src/core/keyspace/batch/batch.js';
-import { DEFAULT_MEMORY_LIMITS } from '../../src/core/redis/model/memory-limits.js';
+import type { Request } from '../../../src/core/runtime/client/index.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { BatchReader } from '../../../src/core/logic/redis-commands/batch/batch.js';
+import { DEFAULT_MEMORY_LIMITS } from '../../../src/core/services/redis-gateway/model/memory-limits.js';
 import { GatewayHarness } from './gateway-harness.js';
 import { encodeArguments } from './resp-streams.js';
 import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';

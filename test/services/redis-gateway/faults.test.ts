@@ -4,8 +4,8 @@ import { setImmediate } from 'node:timers/promises';
 
 import { expect, test } from 'vitest';
 
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { sweep } from '../support/sweep.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { sweep } from '../../support/sweep.js';
 import { SimulatedCluster, type TestConnection } from './simulated-gateway.js';
 
 const NO_QUORUM = /^-(?:NOREPLICAS|MASTERDOWN) /;

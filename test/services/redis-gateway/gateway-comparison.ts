@@ -2,22 +2,25 @@
 
 import { realpathSync } from 'node:fs';
 
-import type { ProtocolVersion } from '../../src/core/keyspace/model/reply.js';
+import type { ProtocolVersion } from '../../../src/core/logic/redis-commands/model/reply.js';
 import {
   TIME_SLOT_MS,
   type Choices,
   type Command,
   type Generator,
   type Normalizer,
-} from '../keyspace/differential/choices.js';
-import { expectRepliesOfRedis } from '../keyspace/differential/compare.js';
-import { SocketExchange } from '../keyspace/differential/exchange.js';
-import { GENERATORS, GENERATORS_7_0 } from '../keyspace/differential/generators/index.js';
-import { slotOf } from '../keyspace/differential/generators/keys.js';
-import { withoutSpelling } from '../keyspace/differential/normalizers.js';
-import { randomDialogue } from '../keyspace/differential/random-dialogue.js';
-import type { RedisVersion } from '../keyspace/differential/real-redis.js';
-import type { TempCluster } from '../support/temp-cluster.js';
+} from '../../logic/redis-commands/differential/choices.js';
+import { expectRepliesOfRedis } from '../../logic/redis-commands/differential/compare.js';
+import { SocketExchange } from '../../logic/redis-commands/differential/exchange.js';
+import {
+  GENERATORS,
+  GENERATORS_7_0,
+} from '../../logic/redis-commands/differential/generators/index.js';
+import { slotOf } from '../../logic/redis-commands/differential/generators/keys.js';
+import { withoutSpelling } from '../../logic/redis-commands/differential/normalizers.js';
+import { randomDialogue } from '../../logic/redis-commands/differential/random-dialogue.js';
+import type { RedisVersion } from '../../logic/redis-commands/differential/real-redis.js';
+import type { TempCluster } from '../../support/temp-cluster.js';
 import type { ScriptCase } from './library-scripts.js';
 
 export interface GatewayComparison {

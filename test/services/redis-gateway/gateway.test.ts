@@ -4,10 +4,10 @@ import {
   CLIENT_READ_TIMEOUT_MS,
   MAX_GATEWAY_REPLY_BYTES,
   MAX_REDIS_WAITING_BYTES,
-} from '../../src/core/limits.js';
-import { DEFAULT_MEMORY_LIMITS } from '../../src/core/redis/model/memory-limits.js';
-import { sweep } from '../support/sweep.js';
-import { prng } from '../wire/mutation.js';
+} from '../../../src/core/base/limits.js';
+import { DEFAULT_MEMORY_LIMITS } from '../../../src/core/services/redis-gateway/model/memory-limits.js';
+import { sweep } from '../../support/sweep.js';
+import { prng } from '../../logic/wire/mutation.js';
 import { GatewayHarness } from './gateway-harness.js';
 import { encodeCommand, mutatedStream, randomChunks } from './resp-streams.js';
 

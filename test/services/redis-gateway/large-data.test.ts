@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import { REPLIES_DATABASE } from '../../src/core/kv/model/format-constants.js';
-import { HELD_REPLY_TTL_MS } from '../../src/core/limits.js';
-import { OmnikvError } from '../../src/core/errors.js';
+import { REPLIES_DATABASE } from '../../../src/core/logic/kv/model/format-constants.js';
+import { HELD_REPLY_TTL_MS } from '../../../src/core/base/limits.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
 import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
 
 const MiB = 2 ** 20;

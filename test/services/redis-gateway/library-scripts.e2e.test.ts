@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, test } from 'vitest';
 
-import { hasRedis7 } from '../keyspace/differential/real-redis.js';
-import { sweep } from '../support/sweep.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { hasRedis7 } from '../../logic/redis-commands/differential/real-redis.js';
+import { sweep } from '../../support/sweep.js';
+import { TempCluster } from '../../support/temp-cluster.js';
 import { compareGateway } from './gateway-comparison.js';
 import { libraryScripts } from './library-scripts.js';
 

@@ -15,7 +15,7 @@ export interface ScriptCase {
   readonly maxKeys: number;
 }
 
-const PACKAGES = new URL('../redis-clients/node_modules/', import.meta.url);
+const PACKAGES = new URL('../../redis-clients/node_modules/', import.meta.url);
 
 /** A source file, the parameters of its scripts in their order, and how many keys they take. */
 const SOURCES: readonly (readonly [string, readonly string[], number])[] = [

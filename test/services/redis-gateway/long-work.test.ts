@@ -2,10 +2,10 @@
 
 import { beforeAll, describe, expect, test } from 'vitest';
 
-import type { Request } from '../../src/core/client/index.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import { MAX_SCAN_LIMIT } from '../../src/core/limits.js';
-import type { ClientRequestBody } from '../../src/core/wire/client-messages.js';
+import type { Request } from '../../../src/core/runtime/client/index.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { MAX_SCAN_LIMIT } from '../../../src/core/base/limits.js';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,

@@ -2,8 +2,8 @@
 
 import { beforeAll, describe, expect, test } from 'vitest';
 
-import { MAX_REDIS_VALUE_BYTES } from '../../src/core/kv/model/format-constants.js';
-import { memoryLimitsFor } from '../../src/core/redis/model/memory-limits.js';
+import { MAX_REDIS_VALUE_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
+import { memoryLimitsFor } from '../../../src/core/services/redis-gateway/model/memory-limits.js';
 import { GatewayHarness } from './gateway-harness.js';
 import { encodeCommand } from './resp-streams.js';
 import { SimulatedCluster } from './simulated-gateway.js';

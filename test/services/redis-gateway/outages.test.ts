@@ -2,8 +2,8 @@
 
 import { beforeAll, describe, expect, test } from 'vitest';
 
-import { OmnikvError } from '../../src/core/errors.js';
-import { REDIS_SUBSCRIBERS_TTL_MS } from '../../src/core/limits.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { REDIS_SUBSCRIBERS_TTL_MS } from '../../../src/core/base/limits.js';
 import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
 
 const noQuorum = () => new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum');

@@ -2,8 +2,8 @@
 
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 
-import { OmnikvError } from '../../src/core/errors.js';
-import { CLIENT_READ_TIMEOUT_MS, REDIS_SUBSCRIBERS_TTL_MS } from '../../src/core/limits.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { CLIENT_READ_TIMEOUT_MS, REDIS_SUBSCRIBERS_TTL_MS } from '../../../src/core/base/limits.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,

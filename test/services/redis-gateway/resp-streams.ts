@@ -4,8 +4,8 @@ import {
   RequestParser,
   type Request,
   type RequestError,
-} from '../../src/core/redis/resp/request-parser.js';
-import { mutate } from '../wire/mutation.js';
+} from '../../../src/core/services/redis-gateway/resp/request-parser.js';
+import { mutate } from '../../logic/wire/mutation.js';
 
 export function encodeArguments(args: readonly string[]): string {
   return `*${args.length}\r\n${args.map((bytes) => `$${bytes.length}\r\n${bytes}\r\n`).join('')}`;

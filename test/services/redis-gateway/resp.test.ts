@@ -1,11 +1,16 @@
 import { describe, expect, it } from 'vitest';
 
-import { MAX_REDIS_INLINE_BYTES } from '../../src/core/limits.js';
-import { errorReply, NULL_ARRAY, OK, type Reply } from '../../src/core/keyspace/model/reply.js';
-import { ReplyWriter } from '../../src/core/keyspace/model/reply-writer.js';
-import { RequestParser } from '../../src/core/redis/resp/request-parser.js';
-import { sweep } from '../support/sweep.js';
-import { prng } from '../wire/mutation.js';
+import { MAX_REDIS_INLINE_BYTES } from '../../../src/core/base/limits.js';
+import {
+  errorReply,
+  NULL_ARRAY,
+  OK,
+  type Reply,
+} from '../../../src/core/logic/redis-commands/model/reply.js';
+import { ReplyWriter } from '../../../src/core/logic/redis-commands/model/reply-writer.js';
+import { RequestParser } from '../../../src/core/services/redis-gateway/resp/request-parser.js';
+import { sweep } from '../../support/sweep.js';
+import { prng } from '../../logic/wire/mutation.js';
 import {
   encodeArguments,
   encodeCommand,

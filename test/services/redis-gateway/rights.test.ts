@@ -2,7 +2,7 @@
 
 import { beforeAll, describe, expect, it } from 'vitest';
 
-import { findCommand } from '../../src/core/keyspace/commands/table.js';
+import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
 import { COMMAND_RIGHTS, SEED } from './command-rights.js';
 import {
   SimulatedCluster,

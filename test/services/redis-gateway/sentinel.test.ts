@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import type { Request } from '../../src/core/client/index.js';
-import { tcpEndpoint } from '../../src/core/endpoint.js';
-import { OmnikvError } from '../../src/core/errors.js';
+import type { Request } from '../../../src/core/runtime/client/index.js';
+import { tcpEndpoint } from '../../../src/core/base/endpoint.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
 import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
 
 const GET_MASTER = 'sentinel get-master-addr-by-name mymaster';

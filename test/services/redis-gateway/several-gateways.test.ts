@@ -2,8 +2,8 @@
 
 import { beforeEach, describe, expect, test } from 'vitest';
 
-import { OmnikvError } from '../../src/core/errors.js';
-import { sha1Of } from '../../src/core/redis/pipeline/script-bodies.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { sha1Of } from '../../../src/core/services/redis-gateway/pipeline/script-bodies.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { DEFAULT_MEMORY_LIMITS } from '../../src/core/redis/model/memory-limits.js';
+import { DEFAULT_MEMORY_LIMITS } from '../../../src/core/services/redis-gateway/model/memory-limits.js';
 import { GatewayHarness } from './gateway-harness.js';
 import { encodeCommand } from './resp-streams.js';
 

@@ -6,24 +6,24 @@
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 
-import { CallbackClient } from '../../src/core/client/callback-client.js';
-import { Client, type Request, type Sender } from '../../src/core/client/client.js';
-import type { Connector } from '../../src/core/client/dispatch/connector.js';
-import { createUser } from '../../src/core/admin/members/access.js';
-import type { OmnikvError } from '../../src/core/errors.js';
-import type { Arguments } from '../../src/core/keyspace/model/command.js';
-import type { UserOffer } from '../../src/core/kv/model/access.js';
-import { Gateway } from '../../src/core/redis/gateway/gateway.js';
+import { CallbackClient } from '../../../src/core/runtime/client/callback-client.js';
+import { Client, type Request, type Sender } from '../../../src/core/runtime/client/client.js';
+import type { Connector } from '../../../src/core/runtime/client/dispatch/connector.js';
+import { createUser } from '../../../src/core/management/admin/members/access.js';
+import type { OmnikvError } from '../../../src/core/base/errors.js';
+import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.js';
+import type { UserOffer } from '../../../src/core/logic/kv/model/access.js';
+import { Gateway } from '../../../src/core/services/redis-gateway/gateway/gateway.js';
 import {
   DEFAULT_MEMORY_LIMITS,
   type MemoryLimits,
-} from '../../src/core/redis/model/memory-limits.js';
-import type { ClusterPorts } from '../../src/core/redis/requests/cluster.js';
-import { Life } from '../../src/core/simulator/base/life.js';
-import { Prng, seededRandom } from '../../src/core/simulator/base/prng.js';
-import { World } from '../../src/core/simulator/world.js';
-import type { ClientRequestBody } from '../../src/core/wire/client-messages.js';
-import { calmPlan } from '../simulator/calm-cluster.js';
+} from '../../../src/core/services/redis-gateway/model/memory-limits.js';
+import type { ClusterPorts } from '../../../src/core/services/redis-gateway/requests/cluster.js';
+import { Life } from '../../../src/core/tools/simulator/base/life.js';
+import { Prng, seededRandom } from '../../../src/core/tools/simulator/base/prng.js';
+import { World } from '../../../src/core/tools/simulator/world.js';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
+import { calmPlan } from '../../tools/simulator/calm-cluster.js';
 import { TestSocket } from './gateway-harness.js';
 import { encodeArguments } from './resp-streams.js';
 

@@ -2,14 +2,21 @@
 
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 
-import { Recorder, type Discard } from '../../src/core/keyspace/execution/recorder.js';
-import { findCommand } from '../../src/core/keyspace/commands/table.js';
-import { ALL_RIGHTS } from '../../src/core/keyspace/model/rights.js';
-import { statisticsOf } from '../../src/core/keyspace/statistics/node-statistics.js';
-import { SlowLog } from '../../src/core/keyspace/statistics/slow-log.js';
-import { silentLogger } from '../../src/core/platform/node/file-logger.js';
-import { commandUnit, GATEWAY, transactionUnit } from '../../src/core/redis/model/units.js';
-import { DiscardLog } from '../../src/core/replica/redis/discard-log.js';
+import {
+  Recorder,
+  type Discard,
+} from '../../../src/core/logic/redis-commands/execution/recorder.js';
+import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
+import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.js';
+import { statisticsOf } from '../../../src/core/logic/redis-commands/statistics/node-statistics.js';
+import { SlowLog } from '../../../src/core/logic/redis-commands/statistics/slow-log.js';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import {
+  commandUnit,
+  GATEWAY,
+  transactionUnit,
+} from '../../../src/core/services/redis-gateway/model/units.js';
+import { DiscardLog } from '../../../src/core/runtime/replica/redis/discard-log.js';
 import { TestSocket } from './gateway-harness.js';
 import { encodeArguments } from './resp-streams.js';
 import {

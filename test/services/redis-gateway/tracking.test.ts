@@ -2,9 +2,9 @@
 
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../src/core/errors.js';
-import { REDIS_TRACKING_LEASE_MS } from '../../src/core/limits.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { REDIS_TRACKING_LEASE_MS } from '../../../src/core/base/limits.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,

@@ -13,14 +13,18 @@ import {
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { readCatalog } from '../../src/core/archive/catalog.js';
-import { pathOf } from '../../src/core/archive/format.js';
-import { checkArchive, findKeyChanges, latestUsers } from '../../src/core/archive/index.js';
-import { LogWriter } from '../../src/core/archive/log-writer.js';
-import { prune } from '../../src/core/archive/prune.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import { sweep } from '../support/sweep.js';
-import { until } from '../support/until.js';
+import { readCatalog } from '../../../src/core/tools/archive/catalog.js';
+import { pathOf } from '../../../src/core/tools/archive/format.js';
+import {
+  checkArchive,
+  findKeyChanges,
+  latestUsers,
+} from '../../../src/core/tools/archive/index.js';
+import { LogWriter } from '../../../src/core/tools/archive/log-writer.js';
+import { prune } from '../../../src/core/tools/archive/prune.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { sweep } from '../../support/sweep.js';
+import { until } from '../../support/until.js';
 import { ArchivedWorld, restored, START_MS } from './archived-world.js';
 
 const SMALL_LOG = { pointBytes: 4_096, keptBytes: 1_024 };

@@ -8,15 +8,19 @@ import {
   runArchiver,
   type ArchivedCluster,
   type ArchiveEvent,
-} from '../../src/core/archive/archiver.js';
-import { readCatalog } from '../../src/core/archive/catalog.js';
-import { archiveSource, openCatalog, type Moment } from '../../src/core/archive/open-archive.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import { KvStateMachine } from '../../src/core/kv/index.js';
-import { decodeCommand } from '../../src/core/kv/operations/command-codec.js';
-import type { ClientRequestBody } from '../../src/core/wire/client-messages.js';
-import { RedisWorld } from '../replica/redis-world.js';
-import { until } from '../support/until.js';
+} from '../../../src/core/tools/archive/archiver.js';
+import { readCatalog } from '../../../src/core/tools/archive/catalog.js';
+import {
+  archiveSource,
+  openCatalog,
+  type Moment,
+} from '../../../src/core/tools/archive/open-archive.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
+import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
+import { RedisWorld } from '../../runtime/replica/redis-world.js';
+import { until } from '../../support/until.js';
 
 export const START_MS = Date.parse('2026-01-01T00:00:00Z');
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';

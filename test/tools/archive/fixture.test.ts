@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { readCatalog } from '../../src/core/archive/catalog.js';
-import { pathOf } from '../../src/core/archive/format.js';
-import { checkArchive } from '../../src/core/archive/index.js';
-import { crc32 } from '../../src/core/codec/checksum.js';
+import { readCatalog } from '../../../src/core/tools/archive/catalog.js';
+import { pathOf } from '../../../src/core/tools/archive/format.js';
+import { checkArchive } from '../../../src/core/tools/archive/index.js';
+import { crc32 } from '../../../src/core/base/codec/checksum.js';
 import { restored, START_MS } from './archived-world.js';
 
-const FIXTURE = join(import.meta.dirname, '../fixtures/archive-1');
+const FIXTURE = join(import.meta.dirname, '../../fixtures/archive-1');
 
 it('reads an archive of version 1, with its gap', async () => {
   const catalog = readCatalog(FIXTURE);

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { backupSource, nodeSource } from '../../src/core/backup/index.js';
-import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { ROOT } from '../style/sources.js';
+import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { ROOT } from '../../style/sources.js';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-4');
 const DIGEST = '4adeead52ddbd02c';

@@ -12,26 +12,29 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { backupSource, nodeSource } from '../../src/core/backup/index.js';
-import { memorySource, type StateSource } from '../../src/core/backup/state-source.js';
-import { nextStepOf } from '../../src/core/keyspace/batch/results.js';
-import { KvStateMachine } from '../../src/core/kv/kv-state-machine.js';
-import { decodeCommand, encodeCommand } from '../../src/core/kv/operations/command-codec.js';
-import { readEffects } from '../../src/core/kv/redis/effect-codec.js';
-import type { Edit } from '../../src/core/kv/redis/effect.js';
-import { evictedKeyCountOf, policiesOf } from '../../src/core/kv/redis/eviction.js';
-import { storedSetting } from '../../src/core/kv/redis/settings.js';
-import { itemsOfEntry } from '../../src/core/kv/redis/stream/entry.js';
-import { silentLogger } from '../../src/core/platform/node/file-logger.js';
-import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
-import { scrypt } from '../../src/core/platform/node/scrypt.js';
-import { ClockFile } from '../../src/core/storage/directory/clock-file.js';
-import { inspectLog } from '../../src/core/storage/inspection.js';
-import { SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
-import { encodeEffects } from '../kv/redis/redis-state.js';
-import { ROOT } from '../style/sources.js';
-import { CLUSTER_ID } from '../support/state-files.js';
-import { valueOf } from '../wire/frames.js';
+import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.js';
+import { memorySource, type StateSource } from '../../../src/core/tools/backup/state-source.js';
+import { nextStepOf } from '../../../src/core/logic/redis-commands/batch/results.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import {
+  decodeCommand,
+  encodeCommand,
+} from '../../../src/core/logic/kv/operations/command-codec.js';
+import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
+import type { Edit } from '../../../src/core/logic/kv/redis/model/effect.js';
+import { evictedKeyCountOf, policiesOf } from '../../../src/core/logic/kv/redis/eviction.js';
+import { storedSetting } from '../../../src/core/logic/kv/redis/settings.js';
+import { itemsOfEntry } from '../../../src/core/logic/kv/redis/stream/entry.js';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
+import { scrypt } from '../../../src/core/io/platform/node/scrypt.js';
+import { ClockFile } from '../../../src/core/io/storage/directory/clock-file.js';
+import { inspectLog } from '../../../src/core/io/storage/inspection.js';
+import { SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
+import { encodeEffects } from '../../logic/kv/redis/redis-state.js';
+import { ROOT } from '../../style/sources.js';
+import { CLUSTER_ID } from '../../support/state-files.js';
+import { valueOf } from '../../logic/wire/frames.js';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-5');
 const SEGMENT = 'node1/log/0000000000000001-0000000000000000.seg';

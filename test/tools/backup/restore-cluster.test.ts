@@ -17,11 +17,11 @@ import {
   nodeSource,
   readSavedAuthority,
   restoreCluster,
-} from '../../src/core/backup/index.js';
-import type { StateSource } from '../../src/core/backup/state-source.js';
-import { initCluster } from '../../src/core/cluster/index.js';
-import { ROOT } from '../style/sources.js';
-import { countingEntries, writeBackup } from '../support/state-files.js';
+} from '../../../src/core/tools/backup/index.js';
+import type { StateSource } from '../../../src/core/tools/backup/state-source.js';
+import { initCluster } from '../../../src/core/management/cluster/index.js';
+import { ROOT } from '../../style/sources.js';
+import { countingEntries, writeBackup } from '../../support/state-files.js';
 
 let root: string;
 let directory: string;

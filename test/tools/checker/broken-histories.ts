@@ -5,9 +5,9 @@
  * undefined if the history has no suitable place.
  */
 
-import type { BasicEntry } from '../../src/core/checker/index.js';
-import type { Value } from '../../src/core/kv/index.js';
-import type { Prng } from '../../src/core/simulator/base/prng.js';
+import type { BasicEntry } from '../../../src/core/tools/checker/index.js';
+import type { Value } from '../../../src/core/logic/kv/index.js';
+import type { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import { COUNTER, text, u64, type GoodEntry } from './histories.js';
 
 export type Breakage = (

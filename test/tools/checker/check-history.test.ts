@@ -6,9 +6,9 @@ import {
   type BasicEntry,
   type BasicOperation,
   type BasicResult,
-} from '../../src/core/checker/index.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { sweep } from '../support/sweep.js';
+} from '../../../src/core/tools/checker/index.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { sweep } from '../../support/sweep.js';
 import { BREAKAGES } from './broken-histories.js';
 import { anySmallHistory, barrierHistory, COUNTER, goodHistory, text, u64 } from './histories.js';
 import { isOrderable } from './reference.js';

@@ -2,9 +2,13 @@
  * Generated histories: small arbitrary ones, and larger ones that are linearizable by construction.
  */
 
-import type { BasicEntry, BasicOperation, BasicResult } from '../../src/core/checker/index.js';
-import type { Value } from '../../src/core/kv/index.js';
-import { type Prng } from '../../src/core/simulator/base/prng.js';
+import type {
+  BasicEntry,
+  BasicOperation,
+  BasicResult,
+} from '../../../src/core/tools/checker/index.js';
+import type { Value } from '../../../src/core/logic/kv/index.js';
+import { type Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import { stepWithStore } from './reference.js';
 
 export const u64 = (value: number | bigint): Value => ({ kind: 'u64', value: BigInt(value) });

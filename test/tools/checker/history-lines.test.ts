@@ -12,9 +12,9 @@ import {
   type HistoryEntry,
   type HistoryOperation,
   type HistoryResult,
-} from '../../src/core/checker/index.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { readRoot } from '../style/sources.js';
+} from '../../../src/core/tools/checker/index.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { readRoot } from '../../style/sources.js';
 import { anySmallHistory, text, u64 } from './histories.js';
 
 const BYTES = { kind: 'bytes', value: Uint8Array.of(0, 15, 255) } as const;

@@ -14,17 +14,21 @@ import {
   type HistoryOperation,
   type HistoryResult,
   type HistoryStatement,
-} from '../../src/core/checker/index.js';
-import { KvStateMachine } from '../../src/core/kv/index.js';
-import type { GuardTest } from '../../src/core/kv/old-logs/guard.js';
-import type { Condition, KeyOperation, Statement } from '../../src/core/kv/operations/index.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
+} from '../../../src/core/tools/checker/index.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
+import type { GuardTest } from '../../../src/core/logic/kv/old-logs/guard.js';
+import type {
+  Condition,
+  KeyOperation,
+  Statement,
+} from '../../../src/core/logic/kv/operations/index.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import type {
   ClientOperation,
   ClientResponse,
-} from '../../src/core/simulator/clients/operation-mix.js';
-import { readRoot } from '../style/sources.js';
-import { sweep } from '../support/sweep.js';
+} from '../../../src/core/tools/simulator/clients/operation-mix.js';
+import { readRoot } from '../../style/sources.js';
+import { sweep } from '../../support/sweep.js';
 import { text, u64 } from './histories.js';
 
 function parsed(lines: string): readonly HistoryEntry[] {

@@ -6,17 +6,17 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
-import { isOperation, recordsOfLine } from '../../src/cli/operations/import-lines.js';
-import { Input } from '../../src/core/files/index.js';
+import { isOperation, recordsOfLine } from '../../../src/cli/operations/import-lines.js';
+import { Input } from '../../../src/core/tools/files/index.js';
 import {
   detectFormat,
   RecordSorter,
   stageImport,
   writeRecords,
   type KeyRecord,
-} from '../../src/core/formats/index.js';
-import type { StageOptions } from '../../src/core/formats/stage-import.js';
-import { sweep } from '../support/sweep.js';
+} from '../../../src/core/tools/formats/index.js';
+import type { StageOptions } from '../../../src/core/tools/formats/stage-import.js';
+import { sweep } from '../../support/sweep.js';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-formats-'));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -2,7 +2,7 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { LatencyRecorder } from '../../src/core/load/latency-recorder.js';
+import { LatencyRecorder } from '../../../src/core/tools/load/latency-recorder.js';
 
 describe('LatencyRecorder', () => {
   it('returns 0 if nothing was recorded', () => {

@@ -2,10 +2,14 @@
 
 import { expect, test } from 'vitest';
 
-import type { Client, SendOptions } from '../../src/core/client/index.js';
-import { ByteWriter } from '../../src/core/codec/byte-writer.js';
-import { beginResults, endResults, writeResult } from '../../src/core/keyspace/batch/results.js';
-import { clusterExchange } from '../../src/core/transfer/index.js';
+import type { Client, SendOptions } from '../../../src/core/runtime/client/index.js';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
+import {
+  beginResults,
+  endResults,
+  writeResult,
+} from '../../../src/core/logic/redis-commands/batch/results.js';
+import { clusterExchange } from '../../../src/core/tools/redis-transfer/index.js';
 
 function resultsOf(reply: string): Uint8Array {
   const writer = new ByteWriter(new Uint8Array(64));

@@ -1,8 +1,12 @@
-import type { Client, Request } from '../../src/core/client/index.js';
-import { ByteWriter } from '../../src/core/codec/byte-writer.js';
-import { BatchReader, type Unit } from '../../src/core/keyspace/batch/batch.js';
-import { beginResults, endResults, writeResult } from '../../src/core/keyspace/batch/results.js';
-import type { LocalRedis } from '../keyspace/local-redis.js';
+import type { Client, Request } from '../../../src/core/runtime/client/index.js';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
+import { BatchReader, type Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
+import {
+  beginResults,
+  endResults,
+  writeResult,
+} from '../../../src/core/logic/redis-commands/batch/results.js';
+import type { LocalRedis } from '../../logic/redis-commands/local-redis.js';
 
 /** Answers a `redis` or `redisRead` request from a `LocalRedis`. Like a busy leader, it runs few units. */
 export function answerBatch(redis: LocalRedis, request: Request): object {

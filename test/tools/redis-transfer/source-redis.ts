@@ -8,11 +8,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
 
-import { connectToCluster, findCluster } from '../../src/core/cluster/index.js';
-import type { Arguments } from '../../src/core/keyspace/model/command.js';
-import { clusterExchange, parseRedisUrl, SourceConnection } from '../../src/core/transfer/index.js';
-import { SocketExchange, type WireReply } from '../keyspace/differential/exchange.js';
-import { until, untilListening } from '../support/until.js';
+import { connectToCluster, findCluster } from '../../../src/core/management/cluster/index.js';
+import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.js';
+import {
+  clusterExchange,
+  parseRedisUrl,
+  SourceConnection,
+} from '../../../src/core/tools/redis-transfer/index.js';
+import {
+  SocketExchange,
+  type WireReply,
+} from '../../logic/redis-commands/differential/exchange.js';
+import { until, untilListening } from '../../support/until.js';
 import { dump, type DumpedKey } from './sample-data.js';
 
 /** The comparison needs the counters of streams, which Redis has since version 7.0. */

@@ -10,8 +10,8 @@ import {
   isUrl,
   writesBetween,
   type Exchange,
-} from '../../src/core/transfer/index.js';
-import { LocalRedis } from '../keyspace/local-redis.js';
+} from '../../../src/core/tools/redis-transfer/index.js';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
 import { localClient } from './local-client.js';
 
 /** A server that knows only the answers to the given commands, which are named by their first words. */

@@ -5,13 +5,13 @@
 
 import { describe, expect, test } from 'vitest';
 
-import { checkHistory } from '../../src/core/checker/index.js';
-import { requireConvergence } from '../../src/core/simulator/liveness.js';
-import { FAIR } from '../../src/core/simulator/network/path.js';
-import type { CutLink } from '../../src/core/simulator/network/partitions.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { World } from '../../src/core/simulator/world.js';
-import { sweep } from '../support/sweep.js';
+import { checkHistory } from '../../../src/core/tools/checker/index.js';
+import { requireConvergence } from '../../../src/core/tools/simulator/liveness.js';
+import { FAIR } from '../../../src/core/tools/simulator/network/path.js';
+import type { CutLink } from '../../../src/core/tools/simulator/network/partitions.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { World } from '../../../src/core/tools/simulator/world.js';
+import { sweep } from '../../support/sweep.js';
 import { calmPlan, decidedOf, leaderOf } from './calm-cluster.js';
 
 /** To run more seeds: `OMNIKV_SEEDS=200`. */

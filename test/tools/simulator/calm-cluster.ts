@@ -1,8 +1,8 @@
 /** A cluster without faults. A test injects the faults that it needs. */
 
-import { drawPlan, type RunPlan } from '../../src/core/simulator/base/plan.js';
-import type { Prng } from '../../src/core/simulator/base/prng.js';
-import type { World } from '../../src/core/simulator/world.js';
+import { drawPlan, type RunPlan } from '../../../src/core/tools/simulator/base/plan.js';
+import type { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import type { World } from '../../../src/core/tools/simulator/world.js';
 
 /** The link latencies are those of one machine. */
 export function calmPlan(prng: Prng, nodeCount: number): RunPlan {

@@ -7,14 +7,14 @@ import { tmpdir } from 'node:os';
 
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { nodeFileSystem } from '../../src/core/platform/node/node-file-system.js';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
 import type {
   FileHandle,
   FileSystem,
   FileSystemError,
-} from '../../src/core/platform/ports/index.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { bytesOf, DiskBench } from '../support/disk-bench.js';
+} from '../../../src/core/io/platform/ports/index.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { bytesOf, DiskBench } from '../../support/disk-bench.js';
 
 const NAMES = ['a', 'b', 'c'];
 const root = mkdtempSync(`${tmpdir()}/omnikv-disk-`);

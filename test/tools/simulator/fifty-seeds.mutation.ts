@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { simulate } from '../../src/core/simulator/index.js';
+import { simulate } from '../../../src/core/tools/simulator/index.js';
 
 const SAFETY_MS = 1_000;
 

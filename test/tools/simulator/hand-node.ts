@@ -4,22 +4,29 @@
  * It follows no protocol: it writes, decides and sends what the test tells it to.
  */
 
-import { KvStateMachine, type Command, type CommandReply } from '../../src/core/kv/index.js';
-import { membershipOf } from '../../src/core/membership.js';
-import type { Ballot } from '../../src/core/omnipaxos/model/ballot.js';
-import type { MessageBody } from '../../src/core/omnipaxos/model/messages.js';
-import type { StorageBatch, StoredState } from '../../src/core/omnipaxos/model/storage-port.js';
-import type { FileSystem } from '../../src/core/platform/ports/index.js';
-import type { AuditedLog } from '../../src/core/simulator/invariants/disk-audit.js';
-import { InvariantViolation } from '../../src/core/simulator/invariants/invariant-violation.js';
+import {
+  KvStateMachine,
+  type Command,
+  type CommandReply,
+} from '../../../src/core/logic/kv/index.js';
+import { membershipOf } from '../../../src/core/base/membership.js';
+import type { Ballot } from '../../../src/core/logic/omnipaxos/model/ballot.js';
+import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
+import type {
+  StorageBatch,
+  StoredState,
+} from '../../../src/core/logic/omnipaxos/model/storage-port.js';
+import type { FileSystem } from '../../../src/core/io/platform/ports/index.js';
+import type { AuditedLog } from '../../../src/core/tools/simulator/invariants/disk-audit.js';
+import { InvariantViolation } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
 import {
   Invariants,
   type InvariantsOptions,
-} from '../../src/core/simulator/invariants/invariants.js';
-import { NodeShadow } from '../../src/core/simulator/invariants/node-shadow.js';
-import type { ObservedNode } from '../../src/core/simulator/invariants/observed-node.js';
-import type { ShadowLog } from '../../src/core/simulator/invariants/shadow-log.js';
-import { encodeCommand } from '../../src/core/kv/operations/command-codec.js';
+} from '../../../src/core/tools/simulator/invariants/invariants.js';
+import { NodeShadow } from '../../../src/core/tools/simulator/invariants/node-shadow.js';
+import type { ObservedNode } from '../../../src/core/tools/simulator/invariants/observed-node.js';
+import type { ShadowLog } from '../../../src/core/tools/simulator/invariants/shadow-log.js';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
 
 export const CONFIGURE: Command = { kind: 'configure', sessionLimit: 4, oneShotLimit: 4 };
 export const REGISTER: Command = { kind: 'register', nonce: new Uint8Array(16).fill(7) };

@@ -2,13 +2,17 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Command } from '../../src/core/kv/index.js';
-import { membershipOf, type Configuration } from '../../src/core/membership.js';
-import type { Ballot } from '../../src/core/omnipaxos/model/ballot.js';
-import { INVARIANTS } from '../../src/core/simulator/invariants/invariant-violation.js';
-import { checkFetches, MAX_FETCHES, requireNewMember } from '../../src/core/simulator/liveness.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { World } from '../../src/core/simulator/world.js';
+import type { Command } from '../../../src/core/logic/kv/index.js';
+import { membershipOf, type Configuration } from '../../../src/core/base/membership.js';
+import type { Ballot } from '../../../src/core/logic/omnipaxos/model/ballot.js';
+import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
+import {
+  checkFetches,
+  MAX_FETCHES,
+  requireNewMember,
+} from '../../../src/core/tools/simulator/liveness.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { World } from '../../../src/core/tools/simulator/world.js';
 import { calmPlan } from './calm-cluster.js';
 import { ballot, brokenBy, CONFIGURE, HandCluster, increment, send } from './hand-node.js';
 

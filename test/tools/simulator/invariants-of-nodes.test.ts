@@ -2,13 +2,17 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { AssertionError } from '../../src/core/assert.js';
-import { OmnikvError } from '../../src/core/errors.js';
-import { KvStateMachine, type CommandReply } from '../../src/core/kv/index.js';
-import { MAX_CHUNK_BYTES, MAX_TRANSFER_BYTES, MAX_UNDECIDED_BYTES } from '../../src/core/limits.js';
-import { checkMessageSize } from '../../src/core/simulator/invariants/queue-limits.js';
-import type { MessageBody } from '../../src/core/omnipaxos/model/messages.js';
-import { INVARIANTS } from '../../src/core/simulator/invariants/invariant-violation.js';
+import { AssertionError } from '../../../src/core/base/assert.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { KvStateMachine, type CommandReply } from '../../../src/core/logic/kv/index.js';
+import {
+  MAX_CHUNK_BYTES,
+  MAX_TRANSFER_BYTES,
+  MAX_UNDECIDED_BYTES,
+} from '../../../src/core/base/limits.js';
+import { checkMessageSize } from '../../../src/core/tools/simulator/invariants/queue-limits.js';
+import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
+import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
 import {
   ballot,
   brokenBy,

@@ -2,13 +2,13 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../src/core/errors.js';
-import { KvStateMachine, type Command } from '../../src/core/kv/index.js';
-import { INVARIANTS } from '../../src/core/simulator/invariants/invariant-violation.js';
-import { NodeShadow } from '../../src/core/simulator/invariants/node-shadow.js';
-import { SnapshotFold } from '../../src/core/simulator/invariants/snapshot-fold.js';
-import { encodeCommand } from '../../src/core/kv/operations/command-codec.js';
-import { SnapshotEncoder } from '../../src/core/wire/snapshot-codec.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { KvStateMachine, type Command } from '../../../src/core/logic/kv/index.js';
+import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
+import { NodeShadow } from '../../../src/core/tools/simulator/invariants/node-shadow.js';
+import { SnapshotFold } from '../../../src/core/tools/simulator/invariants/snapshot-fold.js';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
+import { SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
 import {
   ballot,
   brokenBy,

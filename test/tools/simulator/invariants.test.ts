@@ -5,11 +5,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../src/core/errors.js';
-import type { MessageBody } from '../../src/core/omnipaxos/model/messages.js';
-import { INVARIANTS } from '../../src/core/simulator/invariants/invariant-violation.js';
-import { ObservedStorage } from '../../src/core/simulator/invariants/observed-storage.js';
-import { ManualDisk } from '../support/manual-disk.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
+import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
+import { ObservedStorage } from '../../../src/core/tools/simulator/invariants/observed-storage.js';
+import { ManualDisk } from '../../support/manual-disk.js';
 import {
   ballot,
   brokenBy,

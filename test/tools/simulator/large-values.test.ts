@@ -5,10 +5,10 @@
 
 import { expect, test } from 'vitest';
 
-import type { ClientPlan } from '../../src/core/simulator/clients/client-plan.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { World } from '../../src/core/simulator/world.js';
-import { sweep } from '../support/sweep.js';
+import type { ClientPlan } from '../../../src/core/tools/simulator/clients/client-plan.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { World } from '../../../src/core/tools/simulator/world.js';
+import { sweep } from '../../support/sweep.js';
 import { calmPlan, decidedOf, leaderOf } from './calm-cluster.js';
 
 const CALLERS = 16;

@@ -2,12 +2,12 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_NODES } from '../../src/core/simulator/base/plan.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { requireNewMember } from '../../src/core/simulator/liveness.js';
-import type { CutLink } from '../../src/core/simulator/network/partitions.js';
-import { World } from '../../src/core/simulator/world.js';
-import { sweep } from '../support/sweep.js';
+import { MAX_NODES } from '../../../src/core/tools/simulator/base/plan.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { requireNewMember } from '../../../src/core/tools/simulator/liveness.js';
+import type { CutLink } from '../../../src/core/tools/simulator/network/partitions.js';
+import { World } from '../../../src/core/tools/simulator/world.js';
+import { sweep } from '../../support/sweep.js';
 import { calmPlan } from './calm-cluster.js';
 
 const SEEDS = Array.from({ length: sweep({ part: 1, whole: 40 }) }, (_, seed) => seed);

@@ -16,14 +16,14 @@ import {
   PARTITIONS,
   quorumLoss,
   uniform,
-} from '../../src/core/simulator/network/partitions.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
+} from '../../../src/core/tools/simulator/network/partitions.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import {
   allBut,
   majority,
   quorumConnectedCore,
   quorumConnectedNodes,
-} from '../support/connectivity.js';
+} from '../../support/connectivity.js';
 
 const SIZES = [3, 4, 5, 6, 7].map((count) => Array.from({ length: count }, (_, i) => 10 * (i + 1)));
 

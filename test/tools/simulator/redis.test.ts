@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 
-import { REDIS_MARKS } from '../../src/core/simulator/base/marks.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { requireConvergence, requireExpiry } from '../../src/core/simulator/liveness.js';
-import { World } from '../../src/core/simulator/world.js';
+import { REDIS_MARKS } from '../../../src/core/tools/simulator/base/marks.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { requireConvergence, requireExpiry } from '../../../src/core/tools/simulator/liveness.js';
+import { World } from '../../../src/core/tools/simulator/world.js';
 import { calmPlan, leaderOf } from './calm-cluster.js';
 
 const REDIS = {

@@ -4,8 +4,8 @@ import {
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
   FIRST_SLOW_DISK_SEED,
-} from '../../src/core/simulator/base/plan.js';
-import { sweep } from '../support/sweep.js';
+} from '../../../src/core/tools/simulator/base/plan.js';
+import { sweep } from '../../support/sweep.js';
 import { describeSeeds } from './seeds.js';
 
 describeSeeds(1, sweep({ part: 20, whole: 1_000 }));

@@ -13,15 +13,15 @@ import {
   PART_MARKS,
   REDIS_MARKS,
   SLOW_DISK_MARKS,
-} from '../../src/core/simulator/base/marks.js';
+} from '../../../src/core/tools/simulator/base/marks.js';
 import {
   FIRST_ARCHIVE_SEED,
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
   FIRST_SLOW_DISK_SEED,
-} from '../../src/core/simulator/base/plan.js';
-import { MARKS, simulate } from '../../src/core/simulator/index.js';
+} from '../../../src/core/tools/simulator/base/plan.js';
+import { MARKS, simulate } from '../../../src/core/tools/simulator/index.js';
 
 const SEEDS_PER_TEST = 25;
 /** This many seeds hit every coverage mark. */
@@ -30,7 +30,7 @@ const ENOUGH_SEEDS = 50;
 const SAFETY_MS = 3_000;
 
 /**
- * These marks are hit once in several hundred seeds. snapshots.test.ts, here and in test/replica,
+ * These marks are hit once in several hundred seeds. snapshots.test.ts, here and in test/runtime/replica,
  * triggers them directly.
  */
 const RARE: ReadonlySet<string> = new Set([

@@ -5,16 +5,19 @@
 
 import { describe, expect, test } from 'vitest';
 
-import type { CallbackClient } from '../../src/core/client/callback-client.js';
-import type { NodeConnection } from '../../src/core/client/index.js';
-import { OmnikvError, UnknownOutcomeError } from '../../src/core/errors.js';
-import { Caller } from '../../src/core/simulator/clients/caller.js';
-import { drawClientPlan, type ClientPlan } from '../../src/core/simulator/clients/client-plan.js';
-import { INVARIANTS } from '../../src/core/simulator/invariants/invariant-violation.js';
-import { Life } from '../../src/core/simulator/base/life.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { World } from '../../src/core/simulator/world.js';
-import { sweep } from '../support/sweep.js';
+import type { CallbackClient } from '../../../src/core/runtime/client/callback-client.js';
+import type { NodeConnection } from '../../../src/core/runtime/client/index.js';
+import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.js';
+import { Caller } from '../../../src/core/tools/simulator/clients/caller.js';
+import {
+  drawClientPlan,
+  type ClientPlan,
+} from '../../../src/core/tools/simulator/clients/client-plan.js';
+import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
+import { Life } from '../../../src/core/tools/simulator/base/life.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { World } from '../../../src/core/tools/simulator/world.js';
+import { sweep } from '../../support/sweep.js';
 import { calmPlan, leaderOf } from './calm-cluster.js';
 
 const INCREMENTS: ClientPlan = {

@@ -5,11 +5,11 @@
 
 import { expect, test } from 'vitest';
 
-import { checkHistory } from '../../src/core/checker/index.js';
-import { requireConvergence } from '../../src/core/simulator/liveness.js';
-import type { CutLink } from '../../src/core/simulator/network/partitions.js';
-import { Prng } from '../../src/core/simulator/base/prng.js';
-import { World } from '../../src/core/simulator/world.js';
+import { checkHistory } from '../../../src/core/tools/checker/index.js';
+import { requireConvergence } from '../../../src/core/tools/simulator/liveness.js';
+import type { CutLink } from '../../../src/core/tools/simulator/network/partitions.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { World } from '../../../src/core/tools/simulator/world.js';
 import { calmPlan, leaderOf } from './calm-cluster.js';
 
 /** Enough callers that the entries which only the leader accepts reach beyond the next snapshot. */

@@ -1,11 +1,11 @@
 /** Locates a cluster as the command line does, and opens a handle on it. */
 
-import { connectToCluster } from '../cluster/directory/connect-to-cluster.js';
-import { chooseCluster, locateCluster } from '../cluster/directory/find-cluster.js';
-import { checkOptions } from '../client/kv/call-check.js';
-import type { DirectoryOptions, Kv } from '../client/kv/kv.js';
-import { KvHandle } from '../client/kv/kv-handle.js';
-import { throwForProgram } from '../client/kv/program-error.js';
+import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
+import { chooseCluster, locateCluster } from '../../management/cluster/directory/find-cluster.js';
+import { checkOptions } from '../../runtime/client/kv/call-check.js';
+import type { DirectoryOptions, Kv } from '../../runtime/client/kv/kv.js';
+import { KvHandle } from '../../runtime/client/kv/kv-handle.js';
+import { throwForProgram } from '../../runtime/client/kv/program-error.js';
 import { connect as connectToSockets } from '../compat/client.js';
 import type { Client, SocketOptions } from '../compat/client-types.js';
 

@@ -19,14 +19,14 @@ export type {
   Watch,
   WatchOptions,
   Writes,
-} from '../client/kv/kv.js';
+} from '../../runtime/client/kv/kv.js';
 export type {
   InputOf,
   OutputOf,
   SchemaIssue,
   SchemaResult,
   StandardSchema,
-} from '../client/kv/standard-schema.js';
+} from '../../runtime/client/kv/standard-schema.js';
 export type {
   CallOptions,
   Change,
@@ -36,8 +36,8 @@ export type {
   ScanOptions,
   StateChange,
   Written,
-} from '../client/options.js';
-export { ConditionFailedError } from '../client/results.js';
+} from '../../runtime/client/options.js';
+export { ConditionFailedError } from '../../runtime/client/results.js';
 export {
   OmnikvError,
   UnknownOutcomeError,
@@ -45,7 +45,7 @@ export {
   type ExitStatus,
   type OmnikvErrorOptions,
   type UnknownOutcomeErrorOptions,
-} from '../errors.js';
+} from '../../base/errors.js';
 
 export {
   checkKey,

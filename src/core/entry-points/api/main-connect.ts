@@ -1,4 +1,4 @@
-import type { DirectoryOptions, Kv } from '../client/kv/kv.js';
+import type { DirectoryOptions, Kv } from '../../runtime/client/kv/kv.js';
 import type { Client, SocketOptions } from '../compat/client-types.js';
 import { connect as connectClient, type ConnectOptions } from './connect.js';
 

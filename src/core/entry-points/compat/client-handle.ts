@@ -4,8 +4,8 @@
 
 import { types } from 'node:util';
 
-import { conditionOf, copyBytes } from '../client/arguments.js';
-import { Client, type Request, type ResponseTo, type Sender } from '../client/client.js';
+import { conditionOf, copyBytes } from '../../runtime/client/arguments.js';
+import { Client, type Request, type ResponseTo, type Sender } from '../../runtime/client/client.js';
 import type {
   CallOptions,
   PutOptions,
@@ -13,16 +13,16 @@ import type {
   ScanOptions,
   SendOptions,
   Written,
-} from '../client/options.js';
-import { ConditionFailedError, errorOfReply, nodeStatus } from '../client/results.js';
-import { scanAll, scanPages, type ScanPage } from '../client/scan-pages.js';
-import { OmnikvError } from '../errors.js';
-import type { Value } from '../kv/model/value.js';
-import { realClock } from '../platform/node/real-time.js';
-import type { Clock } from '../platform/ports/index.js';
-import type { NodeStatus } from '../wire/node-status.js';
+} from '../../runtime/client/options.js';
+import { ConditionFailedError, errorOfReply, nodeStatus } from '../../runtime/client/results.js';
+import { scanAll, scanPages, type ScanPage } from '../../runtime/client/scan-pages.js';
+import { OmnikvError } from '../../base/errors.js';
+import type { Value } from '../../logic/kv/model/value.js';
+import { realClock } from '../../io/platform/node/real-time.js';
+import type { Clock } from '../../io/platform/ports/index.js';
+import type { NodeStatus } from '../../logic/wire/node-status.js';
 import type * as Legacy from './client-types.js';
-import { keysOf } from '../kv/operations/index.js';
+import { keysOf } from '../../logic/kv/operations/index.js';
 
 export class LegacyHandle implements Legacy.Client {
   readonly sender: Sender;

@@ -3,22 +3,22 @@
  * exhaustive `switch` keeps compiling.
  */
 
-import type * as Dispatch from '../client/dispatch/connector.js';
-import type * as Ids from '../client/exchanges/request-id.js';
+import type * as Dispatch from '../../runtime/client/dispatch/connector.js';
+import type * as Ids from '../../runtime/client/exchanges/request-id.js';
 import type {
   CallOptions,
   PutOptions,
   ReadOptions,
   ScanOptions,
   Written,
-} from '../client/options.js';
-import type * as Scans from '../client/scan-pages.js';
-import type * as Model from '../kv/model/value.js';
-import type * as Commands from '../kv/operations/command.js';
-import type * as Operations from '../kv/operations/index.js';
-import type { Clock } from '../platform/ports/index.js';
-import type * as Messages from '../wire/client-messages.js';
-import type * as Status from '../wire/node-status.js';
+} from '../../runtime/client/options.js';
+import type * as Scans from '../../runtime/client/scan-pages.js';
+import type * as Model from '../../logic/kv/model/value.js';
+import type * as Commands from '../../logic/kv/operations/command.js';
+import type * as Operations from '../../logic/kv/operations/index.js';
+import type { Clock } from '../../io/platform/ports/index.js';
+import type * as Messages from '../../logic/wire/client-messages.js';
+import type * as Status from '../../logic/wire/node-status.js';
 
 /** @deprecated Use `Kv`, which `await connect({ dir })` returns. */
 export interface Client {

@@ -1,19 +1,19 @@
 /** The functions of the deprecated `Client` API, which `Kv` replaces. */
 
-import { startRecording } from '../checker/recording.js';
+import { startRecording } from '../../tools/checker/recording.js';
 import {
   Client as SendingClient,
   type Request,
   type ResponseTo,
   type Sender,
-} from '../client/client.js';
-import * as requestIds from '../client/exchanges/request-id.js';
-import { openHandle } from '../client/index.js';
-import type { CallOptions, SendOptions } from '../client/options.js';
-import { unixEndpoint } from '../endpoint.js';
-import type { OmnikvError } from '../errors.js';
-import * as validate from '../kv/model/validate.js';
-import * as values from '../kv/model/value.js';
+} from '../../runtime/client/client.js';
+import * as requestIds from '../../runtime/client/exchanges/request-id.js';
+import { openHandle } from '../../runtime/client/index.js';
+import type { CallOptions, SendOptions } from '../../runtime/client/options.js';
+import { unixEndpoint } from '../../base/endpoint.js';
+import type { OmnikvError } from '../../base/errors.js';
+import * as validate from '../../logic/kv/model/validate.js';
+import * as values from '../../logic/kv/model/value.js';
 import { LegacyHandle } from './client-handle.js';
 import type { Client, Operation, RecordHistoryOptions, SocketOptions } from './client-types.js';
 

@@ -6,8 +6,8 @@
  * nodes use the protocol directly and never run this code.
  */
 
-import type { Ballot } from '../omnipaxos/model/ballot.js';
-import type * as current from '../omnipaxos/model/messages.js';
+import type { Ballot } from '../../logic/omnipaxos/model/ballot.js';
+import type * as current from '../../logic/omnipaxos/model/messages.js';
 
 /** For each kind of message, the old name of each renamed field. */
 const OLD_NAMES = {

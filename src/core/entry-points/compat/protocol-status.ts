@@ -3,8 +3,8 @@
  * current ones.
  */
 
-import type { Ballot, Pid } from '../omnipaxos/model/ballot.js';
-import type * as current from '../omnipaxos/omnipaxos.js';
+import type { Ballot, Pid } from '../../logic/omnipaxos/model/ballot.js';
+import type * as current from '../../logic/omnipaxos/omnipaxos.js';
 
 interface OldElectionFields {
   /** @deprecated Use `followed`. */

@@ -11,8 +11,8 @@ import {
   type Message,
   type MessageBody,
 } from '../compat/messages.js';
-import type { Ballot } from '../omnipaxos/model/ballot.js';
-import { isPlainData } from '../storage/format/copy-value.js';
+import type { Ballot } from '../../logic/omnipaxos/model/ballot.js';
+import { isPlainData } from '../../io/storage/format/copy-value.js';
 import { copyOnRead, unreadEntries } from './unread-entries.js';
 
 export type Copy<T> = (entry: T) => T;

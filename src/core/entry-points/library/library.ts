@@ -3,10 +3,10 @@
  * itself depends only on ports, so that tests and the simulator can supply their own.
  */
 
-import { machine } from '../platform/machine.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { nodeRandom } from '../platform/node/node-random.js';
-import { nodeScheduler } from '../platform/node/node-scheduler.js';
+import { machine } from '../../io/platform/machine.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { nodeRandom } from '../../io/platform/node/node-random.js';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
 import {
   LogOptions,
   PersistentStorage as PortableStorage,
@@ -14,7 +14,7 @@ import {
   type PersistentStorageOptions,
   type PersistentStorageSettings,
   type StoragePorts,
-} from '../storage/index.js';
+} from '../../io/storage/index.js';
 
 const sharedPorts: StoragePorts = {
   fileSystem: nodeFileSystem,

@@ -5,13 +5,18 @@
  * frames (docs/internals/formats.md). The program's codec encodes the entries.
  */
 
-import { OmnikvError } from '../errors.js';
-import { MAX_PEER_FRAME_BYTES } from '../limits.js';
+import { OmnikvError } from '../../base/errors.js';
+import { MAX_PEER_FRAME_BYTES } from '../../base/limits.js';
 import type { Message } from '../compat/messages.js';
-import type { MessageBody } from '../omnipaxos/model/messages.js';
-import { copyBytes } from '../storage/format/copy-value.js';
-import type { EntryCodec } from '../storage/index.js';
-import { decodePeerMessage, encodePeerMessage, FRAME_KIND, FrameReader } from '../wire/index.js';
+import type { MessageBody } from '../../logic/omnipaxos/model/messages.js';
+import { copyBytes } from '../../io/storage/format/copy-value.js';
+import type { EntryCodec } from '../../io/storage/index.js';
+import {
+  decodePeerMessage,
+  encodePeerMessage,
+  FRAME_KIND,
+  FrameReader,
+} from '../../logic/wire/index.js';
 
 /** An upper bound on the framing bytes of one entry. */
 const ENTRY_OVERHEAD_BYTES = 8;

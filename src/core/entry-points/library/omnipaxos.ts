@@ -11,27 +11,27 @@
 
 import type { LegacyMessage, Message } from '../compat/messages.js';
 import { withOldStatusFields, type OmniPaxosStatus } from '../compat/protocol-status.js';
-import { readConfigFile } from '../config/config-file.js';
+import { readConfigFile } from '../../io/config/config-file.js';
 import {
   OmniPaxosConfig as ProtocolConfig,
   type BuildOptions,
-} from '../config/omnipaxos-config.js';
-import type { Configuration } from '../membership.js';
-import type { Ballot, LogIndex, Pid } from '../omnipaxos/model/ballot.js';
-import { areEntriesEqual } from '../omnipaxos/model/entry-equality.js';
-import type { SnapshotInfo, SnapshotOffer } from '../omnipaxos/model/messages.js';
-import type { Storage } from '../omnipaxos/model/storage-port.js';
+} from '../../io/config/omnipaxos-config.js';
+import type { Configuration } from '../../base/membership.js';
+import type { Ballot, LogIndex, Pid } from '../../logic/omnipaxos/model/ballot.js';
+import { areEntriesEqual } from '../../logic/omnipaxos/model/entry-equality.js';
+import type { SnapshotInfo, SnapshotOffer } from '../../logic/omnipaxos/model/messages.js';
+import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
 import {
   OmniPaxos as Protocol,
   type LogRead,
   type OmniPaxosOptions,
   type ProtocolEvent,
-} from '../omnipaxos/omnipaxos.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import type { FileSystem } from '../platform/ports/index.js';
-import { copyEntryValue, copyValue } from '../storage/format/copy-value.js';
-import { MemoryStorage } from '../storage/memory-storage.js';
-import { PersistentStorage } from '../storage/persistent-storage.js';
+} from '../../logic/omnipaxos/omnipaxos.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import type { FileSystem } from '../../io/platform/ports/index.js';
+import { copyEntryValue, copyValue } from '../../io/storage/format/copy-value.js';
+import { MemoryStorage } from '../../io/storage/memory-storage.js';
+import { PersistentStorage } from '../../io/storage/persistent-storage.js';
 import { copyEntries, copyMessage, type Copy, type EntryCopying } from './copy-message.js';
 
 /** Loading a configuration calls only these two methods. */

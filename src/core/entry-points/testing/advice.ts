@@ -3,7 +3,7 @@
  * them with calls of `TestCluster`.
  */
 
-import { OmnikvError, type ErrorId } from '../errors.js';
+import { OmnikvError, type ErrorId } from '../../base/errors.js';
 
 const NODES = "Nodes are named as on the command line: '2', '1,3', 'leader', 'followers', 'all'";
 const QUORUM = 'await cluster.recover(), .resume() or .heal(): a majority must reach one another';

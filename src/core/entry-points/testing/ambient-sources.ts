@@ -7,7 +7,7 @@
  * `watch`, and for all other code, the globals behave as usual.
  */
 
-import type { Prng } from '../simulator/index.js';
+import type { Prng } from '../../tools/simulator/index.js';
 
 type Callable = (...items: unknown[]) => unknown;
 

@@ -2,9 +2,9 @@
 
 import { inspect, isDeepStrictEqual } from 'node:util';
 
-import { reasonOf } from '../errors.js';
-import { decodeData } from '../machine/data-codec.js';
-import type { MachineFault, Observation } from '../simulator/invariants/machine-check.js';
+import { reasonOf } from '../../base/errors.js';
+import { decodeData } from '../../logic/machine/data-codec.js';
+import type { MachineFault, Observation } from '../../tools/simulator/invariants/machine-check.js';
 import { SimulationError } from './simulation-error.js';
 
 const MAX_SHOWN_LENGTH = 400;

@@ -3,15 +3,15 @@
  * suggestions for the author of a test, or undefined if the check passes.
  */
 
-import { assert } from '../assert.js';
+import { assert } from '../../base/assert.js';
 import {
   checkHistory,
   formatHistoryEntry,
   parseHistory,
   type CheckLimits,
-} from '../checker/index.js';
-import type { VerifyReport } from '../admin/index.js';
-import { OmnikvError } from '../errors.js';
+} from '../../tools/checker/index.js';
+import type { VerifyReport } from '../../management/admin/index.js';
+import { OmnikvError } from '../../base/errors.js';
 
 /** Returns undefined if all nodes are running and hold the same state. */
 export function judgeStates(report: VerifyReport): OmnikvError | undefined {

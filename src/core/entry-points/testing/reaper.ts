@@ -4,7 +4,7 @@
  * run.
  */
 
-import { discardCluster } from '../cluster/discard-cluster.js';
+import { discardCluster } from '../../management/cluster/discard-cluster.js';
 import { isTestDirectory } from './test-directory.js';
 
 const [, , directory = ''] = process.argv;

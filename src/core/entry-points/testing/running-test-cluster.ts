@@ -6,11 +6,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { nameOf } from '../client/kv/call-check.js';
+import { nameOf } from '../../runtime/client/kv/call-check.js';
 import type { Kv } from '../api/index.js';
-import { KvHandle } from '../client/kv/kv-handle.js';
-import { startRecording } from '../checker/recording.js';
-import type { Client } from '../client/index.js';
+import { KvHandle } from '../../runtime/client/kv/kv-handle.js';
+import { startRecording } from '../../tools/checker/recording.js';
+import type { Client } from '../../runtime/client/index.js';
 import {
   CHAOS_KINDS,
   connectToCluster,
@@ -26,7 +26,7 @@ import {
   runChaos,
   type Cluster,
   type LocalCluster,
-} from '../cluster/index.js';
+} from '../../management/cluster/index.js';
 import {
   breakDisks,
   breakLinks,
@@ -42,11 +42,11 @@ import {
   resolveSelectors,
   verifyCluster,
   waitFor,
-} from '../admin/index.js';
-import { OmnikvError } from '../errors.js';
-import { DEFAULT_SNAPSHOT_TIMEOUT_MS, DEFAULT_START_TIMEOUT_MS } from '../limits.js';
-import { nowMs, sleep } from '../platform/node/real-time.js';
-import { randomOf } from '../simulator/base/seed.js';
+} from '../../management/admin/index.js';
+import { OmnikvError } from '../../base/errors.js';
+import { DEFAULT_SNAPSHOT_TIMEOUT_MS, DEFAULT_START_TIMEOUT_MS } from '../../base/limits.js';
+import { nowMs, sleep } from '../../io/platform/node/real-time.js';
+import { randomOf } from '../../tools/simulator/base/seed.js';
 import { withTestSuggestions, refuse } from './advice.js';
 import { judgeHistory, judgeStates } from './judge.js';
 import type { Reaper } from './spawn-reaper.js';

@@ -2,15 +2,19 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-import { nameOf } from '../client/kv/call-check.js';
-import { wrongCall } from '../client/kv/program-error.js';
-import { encodeCommand } from '../embedded/calls.js';
-import { OmnikvError } from '../errors.js';
-import { checkMachineData } from '../kv/operations/machine.js';
-import { isThenable } from '../machine/machine-state.js';
-import { defineMachine, type AnyMachine, type Machine } from '../machine/machine.js';
-import { Prng, simulate as simulateSeed, type SimulationReport } from '../simulator/index.js';
-import { MachineCheck } from '../simulator/invariants/machine-check.js';
+import { nameOf } from '../../runtime/client/kv/call-check.js';
+import { wrongCall } from '../../runtime/client/kv/program-error.js';
+import { encodeCommand } from '../../runtime/embedded/calls.js';
+import { OmnikvError } from '../../base/errors.js';
+import { checkMachineData } from '../../logic/kv/operations/machine.js';
+import { isThenable } from '../../logic/machine/machine-state.js';
+import { defineMachine, type AnyMachine, type Machine } from '../../logic/machine/machine.js';
+import {
+  Prng,
+  simulate as simulateSeed,
+  type SimulationReport,
+} from '../../tools/simulator/index.js';
+import { MachineCheck } from '../../tools/simulator/invariants/machine-check.js';
 import { AmbientSources } from './ambient-sources.js';
 import { errorOfFault } from './describe-fault.js';
 import { SimulationError } from './simulation-error.js';

@@ -11,8 +11,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Socket } from 'node:net';
 
-import { packagePath } from '../package-path.js';
-import { systemError } from '../system-error.js';
+import { packagePath } from '../../base/package-path.js';
+import { systemError } from '../../base/system-error.js';
 
 const INHERITED = /^(?:PATH|LD_LIBRARY_PATH|OMNIKV_.*)$/;
 const SCRIPT = 'read -r line || exec "$@"';

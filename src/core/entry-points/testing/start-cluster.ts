@@ -14,8 +14,8 @@ import {
   startGateway,
   startNodes,
   type Cluster,
-} from '../cluster/index.js';
-import { MAX_INIT_NODES } from '../limits.js';
+} from '../../management/cluster/index.js';
+import { MAX_INIT_NODES } from '../../base/limits.js';
 import { withTestSuggestions, refuse } from './advice.js';
 import { RunningTestCluster } from './running-test-cluster.js';
 import { spawnReaper, type Reaper } from './spawn-reaper.js';

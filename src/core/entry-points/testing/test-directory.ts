@@ -9,7 +9,7 @@ import { mkdtempSync, realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 
-import { systemError } from '../system-error.js';
+import { systemError } from '../../base/system-error.js';
 
 const PREFIX = 'omnikv-testing-';
 

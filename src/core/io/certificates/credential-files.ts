@@ -14,10 +14,10 @@ import { existsSync, linkSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path';
 
 import type { ClusterLayout } from '../config/cluster-layout.js';
-import { OmnikvError, reasonOf } from '../errors.js';
-import type { Credentials } from '../identity.js';
+import { OmnikvError, reasonOf } from '../../base/errors.js';
+import type { Credentials } from '../../base/identity.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { systemError } from '../system-error.js';
+import { systemError } from '../../base/system-error.js';
 import { decode, pemBlocks, readCredentials, readPemFile, unusable } from './credentials.js';
 import { createAuthority, createKey, issueCertificates, type Authority } from './issue.js';
 

@@ -6,8 +6,8 @@
 import type { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 
-import { OmnikvError, reasonOf } from '../errors.js';
-import type { Credentials } from '../identity.js';
+import { OmnikvError, reasonOf } from '../../base/errors.js';
+import type { Credentials } from '../../base/identity.js';
 import { identityOfCertificate } from './certificate-fields.js';
 
 const MAX_PEM_FILE_BYTES = 64 * 1024;

@@ -8,9 +8,9 @@
 
 import { createPrivateKey, hkdfSync } from 'node:crypto';
 
-import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../endpoint.js';
-import { OmnikvError } from '../errors.js';
-import { INVITATION_ID_BYTES } from '../kv/model/access.js';
+import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
+import { OmnikvError } from '../../base/errors.js';
+import { INVITATION_ID_BYTES } from '../../logic/kv/model/access.js';
 import type { Authority } from './issue.js';
 
 export interface InvitationToken {

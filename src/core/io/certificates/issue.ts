@@ -8,11 +8,16 @@
 import { execFile } from 'node:child_process';
 import { createPublicKey, generateKeyPairSync, randomBytes } from 'node:crypto';
 
-import { assert } from '../assert.js';
-import { OmnikvError } from '../errors.js';
-import { describeIdentity, identityUri, parseIdentityUri, type Identity } from '../identity.js';
-import { packagePath } from '../package-path.js';
-import { systemError } from '../system-error.js';
+import { assert } from '../../base/assert.js';
+import { OmnikvError } from '../../base/errors.js';
+import {
+  describeIdentity,
+  identityUri,
+  parseIdentityUri,
+  type Identity,
+} from '../../base/identity.js';
+import { packagePath } from '../../base/package-path.js';
+import { systemError } from '../../base/system-error.js';
 import { formatSerialNumber } from './certificate-fields.js';
 import type { CertificateOrder, SigningOrder } from './signing-order.js';
 

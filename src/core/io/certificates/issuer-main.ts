@@ -12,7 +12,7 @@ import * as x509 from '@peculiar/x509';
 import { createPrivateKey, webcrypto } from 'node:crypto';
 import { json } from 'node:stream/consumers';
 
-import { reasonOf } from '../errors.js';
+import { reasonOf } from '../../base/errors.js';
 import type { CertificateOrder, SigningOrder } from './signing-order.js';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };

@@ -1,11 +1,11 @@
 /** Encodes the messages of hosts that have no certificate yet. Each begins with its format number. */
 
-import type { ByteReader } from '../codec/byte-reader.js';
-import { ByteWriter } from '../codec/byte-writer.js';
-import { DecodeFailure } from '../codec/decode-failure.js';
-import { decodeAll } from '../codec/decoded.js';
-import type { Field } from '../codec/fields.js';
-import { OmnikvError } from '../errors.js';
+import type { ByteReader } from '../../base/codec/byte-reader.js';
+import { ByteWriter } from '../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import { decodeAll } from '../../base/codec/decoded.js';
+import type { Field } from '../../base/codec/fields.js';
+import { OmnikvError } from '../../base/errors.js';
 
 const FORMAT = 1;
 

@@ -3,7 +3,7 @@
  * host sends a public key, and never a private one.
  */
 
-import { optional, pid, record, text, uint } from '../codec/fields.js';
+import { optional, pid, record, text, uint } from '../../base/codec/fields.js';
 import type { Timing } from '../config/templates.js';
 import {
   addressField,
@@ -11,7 +11,7 @@ import {
   ROSTER_FIELDS,
   type Offer,
   type Roster,
-} from '../kv/model/access.js';
+} from '../../logic/kv/model/access.js';
 import { messageCodec } from './message-codec.js';
 
 export interface RedeemRequest {

@@ -5,7 +5,7 @@
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 
-import { OmnikvError, reasonOf } from '../errors.js';
+import { OmnikvError, reasonOf } from '../../base/errors.js';
 import { decode, pemBlocks, readPemFile, unusable } from './credentials.js';
 import { createKey, issueHostCertificate, type Authority } from './issue.js';
 

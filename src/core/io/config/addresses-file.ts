@@ -3,8 +3,8 @@
  * needs them before it has applied the log, and commands need them to reach other hosts (N12).
  */
 
-import { readTcpEndpoint } from '../endpoint.js';
-import type { Roster, RosterNode } from '../kv/model/access.js';
+import { readTcpEndpoint } from '../../base/endpoint.js';
+import type { Roster, RosterNode } from '../../logic/kv/model/access.js';
 import type { FileSystem } from '../platform/ports/index.js';
 
 export interface KnownRoster extends Roster {

@@ -5,8 +5,8 @@
  * and should start quickly. Comments and whitespace are allowed; anything else is rejected.
  */
 
-import { readTcpEndpoint, type TcpEndpoint } from '../endpoint.js';
-import { OmnikvError } from '../errors.js';
+import { readTcpEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
+import { OmnikvError } from '../../base/errors.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import { textOfFile } from './file-text.js';
 

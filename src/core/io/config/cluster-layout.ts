@@ -6,11 +6,11 @@
  * `cluster/directory/socket-directory.ts` creates.
  */
 
-import { unixEndpoint, type Endpoints } from '../endpoint.js';
+import { unixEndpoint, type Endpoints } from '../../base/endpoint.js';
 import { join, resolve } from 'node:path';
 
-import { OmnikvError } from '../errors.js';
-import { MAX_PID, MAX_SOCKET_PATH_BYTES } from '../limits.js';
+import { OmnikvError } from '../../base/errors.js';
+import { MAX_PID, MAX_SOCKET_PATH_BYTES } from '../../base/limits.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import { readSocketPointer } from './socket-pointer.js';
 

@@ -14,7 +14,7 @@ import {
   REDIS_TRIAL_WORK,
   MAX_SEGMENT_BYTES,
   MIN_SEGMENT_BYTES,
-} from '../limits.js';
+} from '../../base/limits.js';
 import { ALLOWED_HTTP_ADDRESS } from './http-address.js';
 
 export const NESTED_TABLES = ['cluster_config', 'server_config'] as const;

@@ -31,7 +31,7 @@ import {
   type OptionProblem,
   type ServerOptions,
 } from './config-schema.js';
-import { nearest } from '../text.js';
+import { nearest } from '../../base/text.js';
 import {
   readTomlDocument,
   type ReadTomlOptions,

@@ -3,7 +3,7 @@
  * together.
  */
 
-import { OmnikvError } from '../errors.js';
+import { OmnikvError } from '../../base/errors.js';
 
 export interface ConfigProblem {
   /** Where the problem is, such as `config/node1.toml:3` or `OmniPaxosConfig`. */

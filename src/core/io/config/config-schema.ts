@@ -13,7 +13,7 @@ import {
   REDIS_TRIAL_WORK,
   MAX_SEGMENT_BYTES,
   MIN_SEGMENT_BYTES,
-} from '../limits.js';
+} from '../../base/limits.js';
 import { parseHttpAddress } from './http-address.js';
 import { readNetwork } from './network-config.js';
 

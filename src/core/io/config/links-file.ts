@@ -6,11 +6,11 @@
  * reads as empty. The counters in `resets` never decrease while the file is intact.
  */
 
-import { MAX_PID } from '../limits.js';
+import { MAX_PID } from '../../base/limits.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import { textOfFile } from './file-text.js';
-import type { NodeDiskFault } from '../wire/disk-fault.js';
-import { NO_FAULT, type DirectedFault, type LinkFault } from '../wire/link-fault.js';
+import type { NodeDiskFault } from '../../logic/wire/disk-fault.js';
+import { NO_FAULT, type DirectedFault, type LinkFault } from '../../logic/wire/link-fault.js';
 
 /** How many times node `from` was told to close its connection to node `to`. */
 export interface LinkReset {

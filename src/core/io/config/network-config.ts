@@ -7,8 +7,8 @@ import {
   readTcpEndpoint,
   tcpEndpoint,
   type TcpEndpoint,
-} from '../endpoint.js';
-import { OmnikvError } from '../errors.js';
+} from '../../base/endpoint.js';
+import { OmnikvError } from '../../base/errors.js';
 
 export interface NetworkConfig {
   /** Where the node accepts TLS connections. */

@@ -8,7 +8,7 @@
 import { join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
 
-import { DEFAULT_SEGMENT_BYTES, TICK_MS } from '../limits.js';
+import { DEFAULT_SEGMENT_BYTES, TICK_MS } from '../../base/limits.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import type { ClusterLayout } from './cluster-layout.js';
 import { readConfigFile } from './config-file.js';

@@ -16,18 +16,18 @@ import {
   DEFAULT_ELECTION_TICK_TIMEOUT,
   DEFAULT_FLUSH_BATCH_TICK_TIMEOUT,
   DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT,
-} from '../limits.js';
-import { membershipOf, type FlexibleQuorum, type Membership } from '../membership.js';
-import { OmniPaxos } from '../omnipaxos/omnipaxos.js';
-import type { StopSigns } from '../omnipaxos/model/stop-sign.js';
-import type { Storage } from '../omnipaxos/model/storage-port.js';
+} from '../../base/limits.js';
+import { membershipOf, type FlexibleQuorum, type Membership } from '../../base/membership.js';
+import { OmniPaxos } from '../../logic/omnipaxos/omnipaxos.js';
+import type { StopSigns } from '../../logic/omnipaxos/model/stop-sign.js';
+import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
 import { nodeFileSystem } from '../platform/node/node-file-system.js';
 import { CONFIG_FIELDS, fieldOfOption } from './config-fields.js';
 import { readConfigFile } from './config-file.js';
 import type { OmniPaxosConfigOptions } from './config-options.js';
 import { configError, shown } from './config-problem.js';
 import { checkProtocolOptions, valueAt, type OptionProblem } from './config-schema.js';
-import { nearest } from '../text.js';
+import { nearest } from '../../base/text.js';
 
 /** Additional options for `OmniPaxosConfig.build`. */
 export interface BuildOptions<T> {

@@ -2,8 +2,8 @@
 
 import { resolve } from 'node:path';
 
-import { isWildcard, readTcpEndpoint } from '../endpoint.js';
-import { OmnikvError } from '../errors.js';
+import { isWildcard, readTcpEndpoint } from '../../base/endpoint.js';
+import { OmnikvError } from '../../base/errors.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import type { ClusterLayout } from './cluster-layout.js';
 import { configError, shown, type ConfigProblem } from './config-problem.js';

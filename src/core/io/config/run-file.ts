@@ -6,10 +6,10 @@
  * treats the process as this node. The parsers never throw: a damaged file reads as absent.
  */
 
-import { EXIT, isErrorId } from '../errors.js';
-import type { ErrorId } from '../errors.js';
+import { EXIT, isErrorId } from '../../base/errors.js';
+import type { ErrorId } from '../../base/errors.js';
 import type { ProcessIdentity } from '../platform/ports/processes.js';
-import { SUPERVISORS, type Supervision } from '../supervision.js';
+import { SUPERVISORS, type Supervision } from '../../base/supervision.js';
 
 /** Identifies a node's process from its spawn until the node writes its own run file. */
 export interface SpawnFile {

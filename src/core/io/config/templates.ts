@@ -6,8 +6,8 @@
  * never leaves a gap in a user's file.
  */
 
-import { assert } from '../assert.js';
-import { formatEndpoint } from '../endpoint.js';
+import { assert } from '../../base/assert.js';
+import { formatEndpoint } from '../../base/endpoint.js';
 import {
   DEFAULT_BATCH_SIZE,
   DEFAULT_BUFFER_SIZE,
@@ -18,8 +18,8 @@ import {
   MAX_SEGMENT_BYTES,
   MIN_SEGMENT_BYTES,
   TICK_MS,
-} from '../limits.js';
-import { packagePath } from '../package-path.js';
+} from '../../base/limits.js';
+import { packagePath } from '../../base/package-path.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import type { NetworkConfig } from './network-config.js';
 import type { NodeConfig } from './node-config.js';

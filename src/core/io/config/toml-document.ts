@@ -8,9 +8,9 @@
 
 import toml from '@iarna/toml';
 
-import { OmnikvError } from '../errors.js';
+import { OmnikvError } from '../../base/errors.js';
 import type { FileSystem } from '../platform/ports/index.js';
-import { systemError } from '../system-error.js';
+import { systemError } from '../../base/system-error.js';
 import { configError } from './config-problem.js';
 import { textOfFile } from './file-text.js';
 import { scanTomlPositions, tomlPath, type TomlPosition } from './toml-positions.js';

@@ -1,8 +1,13 @@
 /** The value of `omnikv run --members`: the addresses of all nodes, in the same order on each. */
 
-import { formatEndpoint, readTcpEndpoint, tcpEndpoint, type TcpEndpoint } from '../endpoint.js';
-import { OmnikvError } from '../errors.js';
-import { MAX_INIT_NODES } from '../limits.js';
+import {
+  formatEndpoint,
+  readTcpEndpoint,
+  tcpEndpoint,
+  type TcpEndpoint,
+} from '../../base/endpoint.js';
+import { OmnikvError } from '../../base/errors.js';
+import { MAX_INIT_NODES } from '../../base/limits.js';
 
 /** Parses addresses that are separated by commas or spaces. Throws `OMNIKV_USAGE`. */
 export function parseMemberList(text: string): readonly TcpEndpoint[] {

@@ -5,7 +5,7 @@
 
 import { hkdfSync, randomBytes } from 'node:crypto';
 
-import { OmnikvError } from '../errors.js';
+import { OmnikvError } from '../../base/errors.js';
 
 /** The name under which the TLS handshake presents the key. */
 export const FOUNDING_PSK_NAME = 'founding';

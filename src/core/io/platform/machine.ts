@@ -8,7 +8,7 @@
 import { lstatSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-import { MAX_PORTABLE_SOCKET_PATH_BYTES, MAX_SOCKET_PATH_BYTES } from '../limits.js';
+import { MAX_PORTABLE_SOCKET_PATH_BYTES, MAX_SOCKET_PATH_BYTES } from '../../base/limits.js';
 import type { HeldDirectories } from './ports/held-directories.js';
 import { readCpuQuota } from './linux/cpu-quota.js';
 import { NodeDirectFiles } from './linux/direct-files.js';

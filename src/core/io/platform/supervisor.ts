@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 
-import type { Supervision } from '../supervision.js';
+import type { Supervision } from '../../base/supervision.js';
 import { readServiceUnit } from './linux/service-unit.js';
 
 export function detectSupervision(hasMembers: boolean, pid?: number): Supervision {

@@ -6,7 +6,7 @@
  * from the command that starts them.
  */
 
-import { OmnikvError } from '../errors.js';
+import { OmnikvError } from '../../base/errors.js';
 
 const FORCED = 'portable';
 

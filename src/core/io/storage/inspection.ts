@@ -7,8 +7,8 @@
  * log may look torn.
  */
 
-import { OmnikvError } from '../errors.js';
-import type { StorageOperation, StoredState } from '../omnipaxos/model/storage-port.js';
+import { OmnikvError } from '../../base/errors.js';
+import type { StorageOperation, StoredState } from '../../logic/omnipaxos/model/storage-port.js';
 import type { FileSystem, FileSystemError } from '../platform/ports/index.js';
 import { entryAt, skipEntries, type StoredOperation } from './format/batch-codec.js';
 import {

@@ -9,8 +9,8 @@ import type {
   Storage,
   StorageBatch,
   StoredState,
-} from '../omnipaxos/model/storage-port.js';
-import { utf8ByteLength } from '../text.js';
+} from '../../logic/omnipaxos/model/storage-port.js';
+import { utf8ByteLength } from '../../base/text.js';
 import { copyEntryValue, copyValue } from './format/copy-value.js';
 import { applyBatch, EMPTY_STATE, isUsedState } from './format/stored-state.js';
 

@@ -6,9 +6,9 @@
  * unchanged. Only `createData` creates a directory.
  */
 
-import type { StoredState } from '../omnipaxos/model/storage-port.js';
+import type { StoredState } from '../../logic/omnipaxos/model/storage-port.js';
 import type { HeldGuard } from '../platform/ports/index.js';
-import { crc32 } from '../codec/checksum.js';
+import { crc32 } from '../../base/codec/checksum.js';
 import {
   checkDirectory,
   cleanDirectory,

@@ -7,10 +7,10 @@
  * The server uses a chunked format instead, so that it can keep serving (wire/snapshot-codec.ts).
  */
 
-import { OmnikvError } from '../errors.js';
-import type { LogIndex } from '../omnipaxos/model/ballot.js';
-import type { SnapshotInfo } from '../omnipaxos/model/messages.js';
-import { crc32 } from '../codec/checksum.js';
+import { OmnikvError } from '../../base/errors.js';
+import type { LogIndex } from '../../logic/omnipaxos/model/ballot.js';
+import type { SnapshotInfo } from '../../logic/omnipaxos/model/messages.js';
+import { crc32 } from '../../base/codec/checksum.js';
 import { readU32, writeU32 } from './format/little-endian.js';
 import type { SnapshotDone, SnapshotStore } from './snapshot/snapshot-store.js';
 import { corruptData, unsupportedFormat } from './format/storage-errors.js';

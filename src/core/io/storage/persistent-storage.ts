@@ -7,21 +7,21 @@
  * the state of the file is then unknown (D17).
  */
 
-import { assert } from '../assert.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../errors.js';
+import { assert } from '../../base/assert.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import type { DiskCall } from './snapshot/background-calls.js';
-import { LOG_TAIL_CACHE_BYTES, MAX_RECORD_BYTES } from '../limits.js';
-import type { Membership } from '../membership.js';
-import type { LogIndex } from '../omnipaxos/model/ballot.js';
-import type { SnapshotInfo } from '../omnipaxos/model/messages.js';
+import { LOG_TAIL_CACHE_BYTES, MAX_RECORD_BYTES } from '../../base/limits.js';
+import type { Membership } from '../../base/membership.js';
+import type { LogIndex } from '../../logic/omnipaxos/model/ballot.js';
+import type { SnapshotInfo } from '../../logic/omnipaxos/model/messages.js';
 import type {
   FlushOutcome,
   Storage,
   StorageBatch,
   StorageOperation,
   StoredState,
-} from '../omnipaxos/model/storage-port.js';
+} from '../../logic/omnipaxos/model/storage-port.js';
 import {
   batchBodyBytes,
   ENTRY_PREFIX_BYTES,

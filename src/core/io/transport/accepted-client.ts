@@ -9,7 +9,7 @@
  * frames as possible.
  */
 
-import type { Caller } from '../identity.js';
+import type { Caller } from '../../base/identity.js';
 import {
   CLIENT_READ_TIMEOUT_MS,
   CLIENT_SEND_TIMEOUT_MS,
@@ -18,16 +18,16 @@ import {
   MAX_CLIENT_SEND_BUFFER_BYTES,
   MAX_REDIS_FRAME_BYTES,
   MAX_REDIS_SEND_BUFFER_BYTES,
-} from '../limits.js';
+} from '../../base/limits.js';
 import type { Clock, Scheduler } from '../platform/ports/index.js';
-import type { ReceivedRequest, ServerReply } from '../wire/index.js';
-import { decodeClientRequests, FRAME_KIND, serverReplyBatch } from '../wire/index.js';
+import type { ReceivedRequest, ServerReply } from '../../logic/wire/index.js';
+import { decodeClientRequests, FRAME_KIND, serverReplyBatch } from '../../logic/wire/index.js';
 import type { FrameSocket } from './frame-socket.js';
 import { StallTimer } from './stall-timer.js';
 import type { Reservation, ReceiveBudget } from './receive-budget.js';
 import type { UnreadAnswers } from './unread-answers.js';
-import { REDIS_VERSION } from '../wire/handshake-codec.js';
-import { isHandledBy } from '../wire/requests.js';
+import { REDIS_VERSION } from '../../logic/wire/handshake-codec.js';
+import { isHandledBy } from '../../logic/wire/requests.js';
 
 /** More than the kernel buffers. Above this backlog, progress depends on the client reading. */
 const UNREAD_BYTES = 256 * 1024;

@@ -6,27 +6,27 @@
  * the handshake completed, because no request can have been sent before that (C4).
  */
 
-import { OmnikvError, type ErrorId } from '../errors.js';
+import { OmnikvError, type ErrorId } from '../../base/errors.js';
 import {
   CLIENT_HIGH_WATER_BYTES,
   MAX_REDIS_FRAME_BYTES,
   MAX_CLIENT_REQUEST_BUFFER_BYTES,
-} from '../limits.js';
-import type { Pid } from '../omnipaxos/model/ballot.js';
+} from '../../base/limits.js';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
 import type { Scheduler } from '../platform/ports/index.js';
-import type { Acceptance, ClientRequest, RejectionReason } from '../wire/index.js';
-import type { ConnectionHandlers } from '../wire/connection-handlers.js';
+import type { Acceptance, ClientRequest, RejectionReason } from '../../logic/wire/index.js';
+import type { ConnectionHandlers } from '../../logic/wire/connection-handlers.js';
 import {
   clientRequestBatch,
   decodeServerReplies,
   FRAME_KIND,
   PROTOCOL_VERSIONS,
-} from '../wire/index.js';
+} from '../../logic/wire/index.js';
 import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
 import type { DialFailure, DialHandlers, DialOptions } from './dial.js';
-import { formatEndpoint, type Endpoint } from '../endpoint.js';
-import type { Credentials } from '../identity.js';
+import { formatEndpoint, type Endpoint } from '../../base/endpoint.js';
+import type { Credentials } from '../../base/identity.js';
 import { dial } from './dial.js';
 import { dialOrForward, type Detour } from './dial-or-forward.js';
 import type { FrameSocket } from './frame-socket.js';

@@ -3,7 +3,7 @@
  * The first connection that opens is used.
  */
 
-import { formatEndpoint, type TcpEndpoint } from '../endpoint.js';
+import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
 import { dial, type DialFailure, type DialHandlers, type DialOptions } from './dial.js';
 
 /** A direct dial that takes longer may be facing a firewall. */

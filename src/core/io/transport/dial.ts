@@ -13,19 +13,19 @@
 import { createConnection, type Socket } from 'node:net';
 import type { SecureContext, TLSSocket } from 'node:tls';
 
-import { hasEqualBytes, hexOf } from '../bytes.js';
-import { reasonOf } from '../errors.js';
-import { describeIdentity, type Credentials } from '../identity.js';
+import { hasEqualBytes, hexOf } from '../../base/bytes.js';
+import { reasonOf } from '../../base/errors.js';
+import { describeIdentity, type Credentials } from '../../base/identity.js';
 import {
   HANDSHAKE_TIMEOUT_MS,
   MAX_HANDSHAKE_BYTES,
   NETWORK_HANDSHAKE_TIMEOUT_MS,
-} from '../limits.js';
-import { differenceOf, type Membership } from '../membership.js';
+} from '../../base/limits.js';
+import { differenceOf, type Membership } from '../../base/membership.js';
 import type { Scheduler } from '../platform/ports/index.js';
-import type { Acceptance, Hello, HelloReply, RejectionReason } from '../wire/index.js';
-import { decodeHelloReply, encodeHello, FRAME_KIND } from '../wire/index.js';
-import type { Endpoint, TcpEndpoint } from '../endpoint.js';
+import type { Acceptance, Hello, HelloReply, RejectionReason } from '../../logic/wire/index.js';
+import { decodeHelloReply, encodeHello, FRAME_KIND } from '../../logic/wire/index.js';
+import type { Endpoint, TcpEndpoint } from '../../base/endpoint.js';
 import type { CloseReason } from './close-reason.js';
 import { FrameSocket } from './frame-socket.js';
 import type { HostResolver } from './tls/host-resolver.js';

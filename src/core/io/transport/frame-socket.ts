@@ -12,10 +12,10 @@
 
 import type { Socket } from 'node:net';
 
-import { CLOSE_TIMEOUT_MS } from '../limits.js';
+import { CLOSE_TIMEOUT_MS } from '../../base/limits.js';
 import type { Scheduler, Timer } from '../platform/ports/index.js';
-import type { FrameKind } from '../wire/index.js';
-import { FrameReader } from '../wire/index.js';
+import type { FrameKind } from '../../logic/wire/index.js';
+import { FrameReader } from '../../logic/wire/index.js';
 import type { CloseReason } from './close-reason.js';
 
 /**

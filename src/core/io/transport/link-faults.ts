@@ -7,9 +7,9 @@
  * duration expires automatically.
  */
 
-import type { Pid } from '../omnipaxos/model/ballot.js';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
 import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.js';
-import { NO_FAULT, type LinkFault } from '../wire/link-fault.js';
+import { NO_FAULT, type LinkFault } from '../../logic/wire/link-fault.js';
 import { FaultyDirection } from './faulty-direction.js';
 
 /** A fault of one of the node's own links. */

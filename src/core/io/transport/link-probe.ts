@@ -7,7 +7,7 @@
  */
 
 import type { Clock, Scheduler, Timer } from '../platform/ports/index.js';
-import { decodeAlive, encodeAlive } from '../wire/alive-codec.js';
+import { decodeAlive, encodeAlive } from '../../logic/wire/alive-codec.js';
 import type { FrameSocket } from './frame-socket.js';
 
 /** Silence is counted in intervals and not in time, so a pause of this process is not silence. */

@@ -5,7 +5,7 @@
  * A source is a pid or one of a few fixed names, never text from the wire, so the map stays small.
  */
 
-import { BAD_INPUT_LOG_INTERVAL_MS } from '../limits.js';
+import { BAD_INPUT_LOG_INTERVAL_MS } from '../../base/limits.js';
 import type { Clock, Logger } from '../platform/ports/index.js';
 
 interface Silence {

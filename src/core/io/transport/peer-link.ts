@@ -21,7 +21,7 @@
  * (N9).
  */
 
-import { backoff } from '../backoff.js';
+import { backoff } from '../../base/backoff.js';
 import {
   DEAD_LINK_MS,
   DEFAULT_ELECTION_TICK_TIMEOUT,
@@ -32,18 +32,18 @@ import {
   STABLE_LINK_MS,
   TCP_RETRY_MS,
   TICK_MS,
-} from '../limits.js';
-import type { Credentials } from '../identity.js';
-import type { Membership } from '../membership.js';
-import type { Pid } from '../omnipaxos/model/ballot.js';
+} from '../../base/limits.js';
+import type { Credentials } from '../../base/identity.js';
+import type { Membership } from '../../base/membership.js';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
 import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.js';
-import type { Hello, RejectionReason, RelayFrameKind } from '../wire/index.js';
-import { FRAME_KIND, isRelayFrameKind, peekPeerSender } from '../wire/index.js';
-import type { DialStatus } from '../wire/node-status.js';
+import type { Hello, RejectionReason, RelayFrameKind } from '../../logic/wire/index.js';
+import { FRAME_KIND, isRelayFrameKind, peekPeerSender } from '../../logic/wire/index.js';
+import type { DialStatus } from '../../logic/wire/node-status.js';
 import type { CloseReason } from './close-reason.js';
 import { describeCloseReason } from './close-reason.js';
 import type { DialFailure } from './dial.js';
-import { formatEndpoint, type Endpoint } from '../endpoint.js';
+import { formatEndpoint, type Endpoint } from '../../base/endpoint.js';
 import { dial } from './dial.js';
 import type { FrameSocket } from './frame-socket.js';
 import { LinkProbe, ProbeResponder } from './link-probe.js';

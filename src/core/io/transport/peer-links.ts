@@ -13,13 +13,13 @@
  * dialled back for as long as it stays connected.
  */
 
-import type { Endpoint } from '../endpoint.js';
-import type { Credentials } from '../identity.js';
-import type { Membership } from '../membership.js';
-import type { Pid } from '../omnipaxos/model/ballot.js';
+import type { Endpoint } from '../../base/endpoint.js';
+import type { Credentials } from '../../base/identity.js';
+import type { Membership } from '../../base/membership.js';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
 import type { Clock, Logger, Random, Scheduler } from '../platform/ports/index.js';
-import type { LinkFault, RejectionReason, RelayFrameKind } from '../wire/index.js';
-import { PROTOCOL_VERSIONS } from '../wire/index.js';
+import type { LinkFault, RejectionReason, RelayFrameKind } from '../../logic/wire/index.js';
+import { PROTOCOL_VERSIONS } from '../../logic/wire/index.js';
 import type { FrameSocket } from './frame-socket.js';
 import { LinkFaults, type ActiveFault } from './link-faults.js';
 import { LogThrottle } from './log-throttle.js';

@@ -15,9 +15,9 @@
 import type { Server } from 'node:net';
 import { createConnection } from 'node:net';
 
-import { OmnikvError } from '../errors.js';
+import { OmnikvError } from '../../base/errors.js';
 import type { SocketFiles } from '../platform/ports/index.js';
-import { systemError } from '../system-error.js';
+import { systemError } from '../../base/system-error.js';
 import { checkSocketPath } from './unix-address.js';
 
 const WRITABLE_BY_OTHERS = 0o022;

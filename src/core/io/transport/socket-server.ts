@@ -16,20 +16,20 @@
 import type { Server, Socket } from 'node:net';
 import { createServer } from 'node:net';
 
-import { hexOf } from '../bytes.js';
-import type { Caller, Identity } from '../identity.js';
+import { hexOf } from '../../base/bytes.js';
+import type { Caller, Identity } from '../../base/identity.js';
 import {
   ACCEPT_PAUSE_MS,
   HANDSHAKE_TIMEOUT_MS,
   IDLE_CLIENT_MS,
   MAX_HANDSHAKE_BYTES,
   REPLACEABLE_CLIENTS,
-} from '../limits.js';
-import type { Membership } from '../membership.js';
-import type { Pid } from '../omnipaxos/model/ballot.js';
+} from '../../base/limits.js';
+import type { Membership } from '../../base/membership.js';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
 import type { Clock, Logger, Scheduler, SocketFiles } from '../platform/ports/index.js';
-import type { Hello, Rejection } from '../wire/index.js';
-import { decodeHello, encodeHelloReply, FRAME_KIND } from '../wire/index.js';
+import type { Hello, Rejection } from '../../logic/wire/index.js';
+import { decodeHello, encodeHelloReply, FRAME_KIND } from '../../logic/wire/index.js';
 import { rejectionOf, type AccessGate } from './access-gate.js';
 import { AcceptedClient, type ClientHandshake } from './accepted-client.js';
 import type { CloseReason } from './close-reason.js';

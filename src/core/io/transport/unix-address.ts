@@ -3,8 +3,8 @@
  * bytes, and Node silently truncates a longer path, so two nodes could end up sharing one socket.
  */
 
-import { OmnikvError } from '../errors.js';
-import { MAX_SOCKET_PATH_BYTES } from '../limits.js';
+import { OmnikvError } from '../../base/errors.js';
+import { MAX_SOCKET_PATH_BYTES } from '../../base/limits.js';
 
 /** Throws `OMNIKV_PATH_TOO_LONG` if the path exceeds the limit. */
 export function checkSocketPath(path: string): void {

@@ -7,7 +7,7 @@
  * snapshot that it has loaded, so that all nodes agree (C2).
  */
 
-import { OmnikvError } from '../errors.js';
+import { OmnikvError } from '../../base/errors.js';
 import type { Digest } from './digest.js';
 import type { ContentPart, FrozenContent, StateHead } from './frozen-state.js';
 import type { MemoryUse } from './memory-use.js';

@@ -6,16 +6,16 @@
  * most once, and a key that exists before and after keeps its row.
  */
 
-import { ByteReader } from '../codec/byte-reader.js';
-import type { ByteString } from '../codec/byte-string.js';
+import { ByteReader } from '../../base/codec/byte-reader.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
 import { ENDLESS, type Lifetime } from './model/expiry.js';
 import type { Store } from './store.js';
 import { readEffect } from './redis/effect-codec.js';
-import type { Edit, Effect, KeyEffect } from './redis/effect.js';
+import type { Edit, Effect, KeyEffect } from './redis/model/effect.js';
 import { countEviction } from './redis/eviction.js';
 import { bytesOfValue, fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
 import type { RedisData } from './redis/redis-data.js';
-import { lifetimeOfEffect, patched } from './redis/values.js';
+import { lifetimeOfEffect, patched } from './redis/model/values.js';
 
 type NativeChange =
   /** `value` is undefined if only the expiry has changed. */

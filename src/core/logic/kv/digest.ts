@@ -6,8 +6,8 @@
  * accidental differences, but does not resist an adversary.
  */
 
-import { ByteWriter } from '../codec/byte-writer.js';
-import type { Field } from '../codec/fields.js';
+import { ByteWriter } from '../../base/codec/byte-writer.js';
+import type { Field } from '../../base/codec/fields.js';
 import { operationReply } from './operations/reply-codec.js';
 import type { CommandReply, OperationReply } from './operations/command.js';
 import type { VersionedValue, Value } from './model/value.js';

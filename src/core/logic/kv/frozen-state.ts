@@ -7,8 +7,8 @@
  * hold replies to requests whose effects the rows lack, and those writes would be lost.
  */
 
-import { MAX_SNAPSHOT_TABLE_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../limits.js';
-import type { Configuration } from '../membership.js';
+import { MAX_SNAPSHOT_TABLE_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../../base/limits.js';
+import type { Configuration } from '../../base/membership.js';
 import type { AccessState } from './model/access.js';
 import type { Ticket } from './model/ticket.js';
 import { replySizeBytes } from './operations/replies.js';

@@ -3,8 +3,8 @@
  * queries on them. A ticket is one client's place in a lock's queue, as a holder or a waiter.
  */
 
-import { assert } from '../assert.js';
-import { SlabCopies } from '../codec/slab-copies.js';
+import { assert } from '../../base/assert.js';
+import { SlabCopies } from '../../base/codec/slab-copies.js';
 import type { Application, LogTime } from './application.js';
 import type { Digest } from './digest.js';
 import { redisEntryOf, wrongTypeOf } from './execute/shared-key-space.js';

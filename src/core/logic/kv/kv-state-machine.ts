@@ -12,8 +12,8 @@
  * in the log that says which operations and formats all nodes support.
  */
 
-import { assert, unreachable } from '../assert.js';
-import type { Configuration } from '../membership.js';
+import { assert, unreachable } from '../../base/assert.js';
+import type { Configuration } from '../../base/membership.js';
 import {
   isOwnEffects,
   type Command,

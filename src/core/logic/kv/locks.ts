@@ -7,7 +7,7 @@
  * index of the entry at which its ticket began to hold (B1).
  */
 
-import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';
+import { compareKeys, utf8SizeBytes } from '../../base/codec/utf8.js';
 import { expiryOfTtl, isDue, NO_EXPIRY, type Expiry } from './model/expiry.js';
 import { MAX_TICKETS, TICKET_OVERHEAD_BYTES } from './model/format-constants.js';
 import { stateOfTicket, type Ticket, type TicketState } from './model/ticket.js';

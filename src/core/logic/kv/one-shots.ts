@@ -9,7 +9,7 @@
  * Otherwise it may have been, so the request is reported as expired and not executed (K7).
  */
 
-import { assert } from '../assert.js';
+import { assert } from '../../base/assert.js';
 import { MAX_ONE_SHOT_REPLY_BYTES } from './model/format-constants.js';
 import { replySizeBytes, type CommandReply, type OperationReply } from './operations/replies.js';
 

@@ -1,7 +1,7 @@
 /** Executes operations on the keys and locks, within the quota. */
 
-import { bytesOfText } from '../codec/byte-string.js';
-import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
+import { bytesOfText } from '../../base/codec/byte-string.js';
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../base/limits.js';
 import { executeStatement } from './execute/execute-statement.js';
 import { executeTransaction } from './execute/execute-transaction.js';
 import { StoreOverlay } from './execute/store-overlay.js';

@@ -9,7 +9,7 @@
  * affect that order.
  */
 
-import { assert } from '../assert.js';
+import { assert } from '../../base/assert.js';
 import { valueMemoryBytes } from './model/heap-size.js';
 import { replySizeBytes, type CommandReply } from './operations/replies.js';
 

@@ -1,4 +1,4 @@
-import type { Effect } from './redis/effect.js';
+import type { Effect } from './redis/model/effect.js';
 import type { Expiry } from './model/expiry.js';
 import type { Value } from './model/value.js';
 

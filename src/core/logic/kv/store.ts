@@ -6,7 +6,7 @@
  * that it is given, and never changes a value that it has returned.
  */
 
-import { MAX_ROWS_PER_PAGE, MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../limits.js';
+import { MAX_ROWS_PER_PAGE, MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../../base/limits.js';
 import { valueSizeBytes, type Value, type VersionedValue } from './model/value.js';
 import type { RowsPart } from './table/frozen-rows.js';
 import type { StateHead } from './frozen-state.js';
@@ -14,8 +14,8 @@ import { KeyTable, NO_ROW } from './table/key-table.js';
 import { OrderedKeys } from './table/ordered-keys.js';
 import { poolOfAllRows, poolOfExpiringRows } from './table/row-pools.js';
 import { Rows } from './table/rows.js';
-import type { SlabCopies } from '../codec/slab-copies.js';
-import { compareKeys, utf8SizeBytes } from '../codec/utf8.js';
+import type { SlabCopies } from '../../base/codec/slab-copies.js';
+import { compareKeys, utf8SizeBytes } from '../../base/codec/utf8.js';
 import type { RowPage, RowRange, ScanRange, ScanResult, StoredItem } from './model/scan.js';
 import type { KeyPool } from './model/eviction.js';
 import type { KeySpace } from './model/key-space.js';

@@ -1,6 +1,6 @@
 /** Compiles scripts, and runs them among read-only globals. */
 
-import { assert } from '../assert.js';
+import { assert } from '../../base/assert.js';
 import { CJSON } from './codecs/cjson.js';
 import { CMSGPACK } from './codecs/cmsgpack.js';
 import { STRUCT } from './codecs/struct.js';

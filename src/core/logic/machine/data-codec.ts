@@ -23,7 +23,7 @@
  * a snapshot would behave differently from one that has not.
  */
 
-import { MAX_MACHINE_DATA_DEPTH } from '../limits.js';
+import { MAX_MACHINE_DATA_DEPTH } from '../../base/limits.js';
 import { isIndexOf, LossCheck } from './loss-check.js';
 import { NotData, stepOf } from './not-data.js';
 

@@ -8,7 +8,7 @@
  * time and the joined nodes, and then the state as data-codec.ts encodes it.
  */
 
-import { assert } from '../assert.js';
+import { assert } from '../../base/assert.js';
 import type { Application, LogTime } from '../kv/application.js';
 import type { Digest } from '../kv/digest.js';
 import type { ContentPart, FrozenContent } from '../kv/frozen-state.js';
@@ -16,7 +16,7 @@ import type { MemoryUse } from '../kv/memory-use.js';
 import type { Operation } from '../kv/operations/index.js';
 import type { Enroll } from '../kv/operations/machine.js';
 import type { OperationReply } from '../kv/operations/replies.js';
-import { SNAPSHOT_CHUNK_BYTES } from '../limits.js';
+import { SNAPSHOT_CHUNK_BYTES } from '../../base/limits.js';
 import { MachineState } from './machine-state.js';
 import type { AnyMachine } from './machine.js';
 

@@ -9,7 +9,7 @@
  * proportion to the size of the state.
  */
 
-import { OmnikvError, reasonOf } from '../errors.js';
+import { OmnikvError, reasonOf } from '../../base/errors.js';
 import { MAX_MACHINE_MESSAGE_LENGTH, checkMachineData } from '../kv/operations/machine.js';
 import type { OperationReply } from '../kv/operations/replies.js';
 import { decodeData, encodeData, type Purpose } from './data-codec.js';

@@ -1,6 +1,6 @@
 /** The definition of a user's state machine. */
 
-import { OmnikvError } from '../errors.js';
+import { OmnikvError } from '../../base/errors.js';
 import { isMachineName } from '../kv/operations/machine.js';
 
 /** What `apply` may know besides the state and the command. It is the same on every node. */

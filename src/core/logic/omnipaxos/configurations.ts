@@ -8,14 +8,14 @@
  * can be durable without it (M1, M4).
  */
 
-import { assert } from '../assert.js';
-import type { Configuration, Membership } from '../membership.js';
+import { assert } from '../../base/assert.js';
+import type { Configuration, Membership } from '../../base/membership.js';
 import {
   DEFAULT_BATCH_SIZE,
   DEFAULT_ELECTION_TICK_TIMEOUT,
   DEFAULT_FLUSH_BATCH_TICK_TIMEOUT,
   DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT,
-} from '../limits.js';
+} from '../../base/limits.js';
 import { FIRST_N, type ConfigurationId, type LogIndex, type Pid } from './model/ballot.js';
 import { isTransfer } from './roles/catch-up.js';
 import {

@@ -6,7 +6,7 @@
  * last change of leader or configuration.
  */
 
-import { KEPT_EVENTS } from '../limits.js';
+import { KEPT_EVENTS } from '../../base/limits.js';
 import type { ProtocolEvent } from './roles/protocol-context.js';
 
 export class EventQueue {

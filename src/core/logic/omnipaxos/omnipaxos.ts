@@ -11,8 +11,8 @@
  * further input and sends nothing (D17).
  */
 
-import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
-import { membershipOf, type Configuration } from '../membership.js';
+import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
+import { membershipOf, type Configuration } from '../../base/membership.js';
 import type { Ballot, LogIndex, Pid, StoragePosition } from './model/ballot.js';
 import { Configurations } from './configurations.js';
 import { EventQueue } from './event-queue.js';

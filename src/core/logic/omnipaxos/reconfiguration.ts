@@ -6,9 +6,9 @@
  * rejecting a change has its own error id.
  */
 
-import { OmnikvError, type ErrorId } from '../errors.js';
-import { MAX_PID } from '../limits.js';
-import { membershipOf, type Configuration, type FlexibleQuorum } from '../membership.js';
+import { OmnikvError, type ErrorId } from '../../base/errors.js';
+import { MAX_PID } from '../../base/limits.js';
+import { membershipOf, type Configuration, type FlexibleQuorum } from '../../base/membership.js';
 import type { LogIndex, Pid } from './model/ballot.js';
 import type { StopSign } from './model/stop-sign.js';
 

@@ -1,6 +1,6 @@
 /** The checksum of RDB: the reflected CRC-64 with the Jones polynomial, in two halves of 32 bits. */
 
-import type { ByteString } from '../codec/byte-string.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
 import { littleEndian } from './encode.js';
 
 const POLYNOMIAL_HIGH = 0x95ac9329;

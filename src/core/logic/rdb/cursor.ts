@@ -3,7 +3,12 @@
  * length is compared with the bytes that remain before anything is allocated for it.
  */
 
-import { arrayOfBytes, fastViewOf, readByteString, type ByteString } from '../codec/byte-string.js';
+import {
+  arrayOfBytes,
+  fastViewOf,
+  readByteString,
+  type ByteString,
+} from '../../base/codec/byte-string.js';
 import { check, type Meter } from './format.js';
 import { decompress } from './lzf.js';
 

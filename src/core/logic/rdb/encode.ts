@@ -1,6 +1,6 @@
 /** Encodes the numbers and strings of RDB. */
 
-import { readByteString, type ByteString } from '../codec/byte-string.js';
+import { readByteString, type ByteString } from '../../base/codec/byte-string.js';
 import { idOf, type StreamId } from '../kv/redis/stream/id.js';
 
 const SMALL_INTEGER = /^(?:0|-?[1-9]\d{0,9})$/;

@@ -1,6 +1,6 @@
 /** The containers in which Redis packs the elements of a small collection into one string. */
 
-import type { ByteString } from '../codec/byte-string.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
 import type { Cursor } from './cursor.js';
 import { byte, encodeInt64, littleEndian } from './encode.js';
 import { check, MalformedError } from './format.js';

@@ -1,6 +1,6 @@
 /** The payload of DUMP and RESTORE: a type, a value, the version of the format, and a checksum. */
 
-import { arrayOfBytes, type ByteString } from '../codec/byte-string.js';
+import { arrayOfBytes, type ByteString } from '../../base/codec/byte-string.js';
 import { Crc64 } from './crc64.js';
 import { Cursor } from './cursor.js';
 import { littleEndian } from './encode.js';

@@ -1,6 +1,6 @@
 /** Reads the records of an RDB file, such as Redis's dump.rdb. */
 
-import { readByteString, type ByteString } from '../codec/byte-string.js';
+import { readByteString, type ByteString } from '../../base/codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES } from '../kv/model/format-constants.js';
 import { Crc64 } from './crc64.js';
 import { Cursor, type ByteSource } from './cursor.js';

@@ -8,7 +8,7 @@
  * 5. Redis 8.8: the pending entries that XNACK has released.
  */
 
-import type { ByteString } from '../codec/byte-string.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
 import { MAX_STREAM_ENTRY_BYTES } from '../kv/model/format-constants.js';
 import type { Pending, StreamCounters, StreamEdit } from '../kv/redis/stream/edit.js';
 import { packEntry, type StreamEntry } from '../kv/redis/stream/entry.js';

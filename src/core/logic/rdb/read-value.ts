@@ -1,7 +1,7 @@
 /** Reads a value in any of Redis's encodings, as a string or as the edits that build a collection. */
 
-import type { ByteString } from '../codec/byte-string.js';
-import type { Edit } from '../kv/redis/effect.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
+import type { Edit } from '../kv/redis/model/effect.js';
 import type { Cursor } from './cursor.js';
 import { check, TYPE, UnknownEncodingError } from './format.js';
 import { skipModuleData } from './modules.js';

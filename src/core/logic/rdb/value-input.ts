@@ -1,6 +1,6 @@
 /** The state of reading one value: its bytes, and what omnikv cannot store of it. */
 
-import type { ByteString } from '../codec/byte-string.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
 import {
   MAX_REDIS_KEY_BYTES,
   MAX_REDIS_VALUE_BYTES,

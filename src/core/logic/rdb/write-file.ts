@@ -1,6 +1,6 @@
 /** Writes the records that surround the values in an RDB file. */
 
-import { arrayOfBytes, type ByteString } from '../codec/byte-string.js';
+import { arrayOfBytes, type ByteString } from '../../base/codec/byte-string.js';
 import { Crc64 } from './crc64.js';
 import { byte, encodeLength, encodeString, littleEndian } from './encode.js';
 import { OPCODE, WRITTEN_VERSION } from './format.js';

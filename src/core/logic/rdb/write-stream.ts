@@ -1,6 +1,6 @@
 /** Writes a stream in the encoding of Redis 7.0. */
 
-import type { ByteString } from '../codec/byte-string.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
 import type { Consumer, Group, StreamCounters, StreamEdit } from '../kv/redis/stream/edit.js';
 import { idOfEntry, itemsOfEntry, type StreamEntry } from '../kv/redis/stream/entry.js';
 import { MIN_ID, type StreamId } from '../kv/redis/stream/id.js';

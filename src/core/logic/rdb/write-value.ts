@@ -1,7 +1,7 @@
 /** Writes a value in the plainest encoding that Redis has for its type. Redis packs it when it loads it. */
 
-import type { ByteString } from '../codec/byte-string.js';
-import type { CollectionType } from '../kv/redis/effect.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
+import type { CollectionType } from '../kv/redis/model/effect.js';
 import type { StreamEdit } from '../kv/redis/stream/edit.js';
 import { byte, encodeDouble, encodeLength, encodeString } from './encode.js';
 import { TYPE } from './format.js';

@@ -4,7 +4,7 @@
  * that bytes are arriving.
  */
 
-import { decodeAll, type Decoded } from '../codec/decoded.js';
+import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 
 const MAX_BODY_BYTES = 8;

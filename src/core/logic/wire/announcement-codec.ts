@@ -6,10 +6,10 @@
  *     announcement: address | 1 if the sender reports that it has caught up, otherwise 0
  */
 
-import { decodeAll, type Decoded } from '../codec/decoded.js';
-import { bool, record } from '../codec/fields.js';
+import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
+import { bool, record } from '../../base/codec/fields.js';
 import { addressField } from '../kv/model/access.js';
-import { MAX_HANDSHAKE_BYTES } from '../limits.js';
+import { MAX_HANDSHAKE_BYTES } from '../../base/limits.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 
 export interface Announcement {

@@ -6,10 +6,10 @@
  * request.
  */
 
-import type { ErrorId } from '../errors.js';
+import type { ErrorId } from '../../base/errors.js';
 import type { ClientCommand, CommandReply } from '../kv/operations/command.js';
 import type { VersionedValue } from '../kv/model/value.js';
-import type { FlexibleQuorum } from '../membership.js';
+import type { FlexibleQuorum } from '../../base/membership.js';
 import type { CertificateAccess, Offer, User } from '../kv/model/access.js';
 import type { KeySelector } from '../kv/model/change.js';
 import type { RowPage, RowRange, ScanRange } from '../kv/model/scan.js';

@@ -10,13 +10,18 @@
  * certificate and encodes it again.
  */
 
-import type { ByteReader } from '../codec/byte-reader.js';
-import type { ByteWriter } from '../codec/byte-writer.js';
-import { DecodeFailure } from '../codec/decode-failure.js';
-import { decodeAll, decodeEach, type Decoded, type ProtocolError } from '../codec/decoded.js';
-import { isSlabSized, SLAB_VIEWS, SlabCopies } from '../codec/slab-copies.js';
-import { OmnikvError } from '../errors.js';
-import { MAX_CLIENT_FRAME_BYTES, MAX_REDIS_FRAME_BYTES } from '../limits.js';
+import type { ByteReader } from '../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import {
+  decodeAll,
+  decodeEach,
+  type Decoded,
+  type ProtocolError,
+} from '../../base/codec/decoded.js';
+import { isSlabSized, SLAB_VIEWS, SlabCopies } from '../../base/codec/slab-copies.js';
+import { OmnikvError } from '../../base/errors.js';
+import { MAX_CLIENT_FRAME_BYTES, MAX_REDIS_FRAME_BYTES } from '../../base/limits.js';
 import type { ClientRequest, ClientRequestBody } from './client-messages.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';

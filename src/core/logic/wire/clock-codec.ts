@@ -9,7 +9,7 @@
  *     cover:  decided index | 0, or 1 | log time | Unix time
  */
 
-import { bool, oneOf, optional, record, uint, type Field } from '../codec/fields.js';
+import { bool, oneOf, optional, record, uint, type Field } from '../../base/codec/fields.js';
 import type { Ballot } from '../omnipaxos/model/ballot.js';
 import { ballot } from './peer-codec.js';
 

@@ -3,7 +3,7 @@
  * published types do not depend on the transport.
  */
 
-import type { OmnikvError } from '../errors.js';
+import type { OmnikvError } from '../../base/errors.js';
 import type { ServerReply } from './client-messages.js';
 
 export interface NodeHello {

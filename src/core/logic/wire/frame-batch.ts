@@ -6,7 +6,7 @@
  * gets a frame of its own. If an item cannot be encoded, the items before it are not affected.
  */
 
-import type { ByteWriter } from '../codec/byte-writer.js';
+import type { ByteWriter } from '../../base/codec/byte-writer.js';
 import {
   beginFrame,
   endFrame,

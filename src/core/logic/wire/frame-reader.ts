@@ -11,10 +11,10 @@
  * linear even for one-byte chunks. Bytes that have been returned are never overwritten.
  */
 
-import { crc32OfRange } from '../codec/checksum.js';
-import { readU32 } from '../codec/fixed-width.js';
-import type { ProtocolError } from '../codec/decoded.js';
-import { protocolError } from '../codec/decoded.js';
+import { crc32OfRange } from '../../base/codec/checksum.js';
+import { readU32 } from '../../base/codec/fixed-width.js';
+import type { ProtocolError } from '../../base/codec/decoded.js';
+import { protocolError } from '../../base/codec/decoded.js';
 import type { FrameKind } from './frame.js';
 import {
   FRAME_HEADER_BYTES,

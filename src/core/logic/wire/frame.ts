@@ -11,10 +11,10 @@
  * `endFrame` fills in the header and the trailer.
  */
 
-import { assert } from '../assert.js';
-import { ByteWriter } from '../codec/byte-writer.js';
-import { writeU32 } from '../codec/fixed-width.js';
-import { crc32OfRange, joinCrc32 } from '../codec/checksum.js';
+import { assert } from '../../base/assert.js';
+import { ByteWriter } from '../../base/codec/byte-writer.js';
+import { writeU32 } from '../../base/codec/fixed-width.js';
+import { crc32OfRange, joinCrc32 } from '../../base/codec/checksum.js';
 
 export const FRAME_MAGIC = 0x4b4f; // "OK" in the stream
 export const FRAME_VERSION = 1;

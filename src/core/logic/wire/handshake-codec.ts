@@ -15,18 +15,18 @@
  * membership, but two peers dial each other, so both get to check it (M12).
  */
 
-import { assert } from '../assert.js';
-import { MAX_HANDSHAKE_BYTES, MAX_PID } from '../limits.js';
-import type { Membership } from '../membership.js';
+import { assert } from '../../base/assert.js';
+import { MAX_HANDSHAKE_BYTES, MAX_PID } from '../../base/limits.js';
+import type { Membership } from '../../base/membership.js';
 import type { ConfigurationId, LogIndex, Pid } from '../omnipaxos/model/ballot.js';
-import type { ByteReader } from '../codec/byte-reader.js';
-import type { ByteWriter } from '../codec/byte-writer.js';
-import { DecodeFailure } from '../codec/decode-failure.js';
-import type { Decoded } from '../codec/decoded.js';
-import { decodeAll } from '../codec/decoded.js';
-import { oneOf, pid, record, u8, uint, uintUpTo, type Field } from '../codec/fields.js';
+import type { ByteReader } from '../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import type { Decoded } from '../../base/codec/decoded.js';
+import { decodeAll } from '../../base/codec/decoded.js';
+import { oneOf, pid, record, u8, uint, uintUpTo, type Field } from '../../base/codec/fields.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
-import { MAX_MESSAGE_BYTES, writeMessage } from '../codec/message-text.js';
+import { MAX_MESSAGE_BYTES, writeMessage } from '../../base/codec/message-text.js';
 import {
   COORDINATION_LEVEL,
   LARGE_DATA_LEVEL,

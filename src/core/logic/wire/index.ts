@@ -6,9 +6,9 @@
  * bytes as a frame body and return a value or a typed error; they never throw (N10).
  */
 
-export type { ByteReader } from '../codec/byte-reader.js';
-export { ByteWriter } from '../codec/byte-writer.js';
-export { checkChecksum, crc32, crc32OfRange } from '../codec/checksum.js';
+export type { ByteReader } from '../../base/codec/byte-reader.js';
+export { ByteWriter } from '../../base/codec/byte-writer.js';
+export { checkChecksum, crc32, crc32OfRange } from '../../base/codec/checksum.js';
 export type {
   ClientRequest,
   ClientRequestBody,
@@ -24,8 +24,8 @@ export {
   encodeClientRequest,
 } from './client-request-codec.js';
 export { commandStopSigns, decodeCommand, encodeCommand } from '../kv/operations/command-codec.js';
-export type { Decoded } from '../codec/decoded.js';
-export { decodeAll } from '../codec/decoded.js';
+export type { Decoded } from '../../base/codec/decoded.js';
+export { decodeAll } from '../../base/codec/decoded.js';
 export type { FrameKind } from './frame.js';
 export { FRAME_KIND } from './frame.js';
 export { MAX_ITEMS_PER_FRAME } from './frame-batch.js';

@@ -3,7 +3,7 @@
  * may be added but never removed. Ballots are formatted as human-readable strings.
  */
 
-import type { Configuration } from '../membership.js';
+import type { Configuration } from '../../base/membership.js';
 import type { DiskFault } from './disk-fault.js';
 import type { LinkFault } from './link-fault.js';
 

@@ -18,14 +18,14 @@
  * of their message.
  */
 
-import { MAX_PEER_FRAME_BYTES, MAX_RECORD_BYTES } from '../limits.js';
+import { MAX_PEER_FRAME_BYTES, MAX_RECORD_BYTES } from '../../base/limits.js';
 import type { Ballot, Pid } from '../omnipaxos/model/ballot.js';
 import type { LogSlice, Message, MessageBody } from '../omnipaxos/model/messages.js';
-import type { ByteReader } from '../codec/byte-reader.js';
-import type { ByteWriter } from '../codec/byte-writer.js';
-import { crc32 } from '../codec/checksum.js';
-import { DecodeFailure } from '../codec/decode-failure.js';
-import { decodeAll, type Decoded } from '../codec/decoded.js';
+import type { ByteReader } from '../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../base/codec/byte-writer.js';
+import { crc32 } from '../../base/codec/checksum.js';
+import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
 import {
   bool,
   oneOf,
@@ -35,7 +35,7 @@ import {
   uint,
   type Field,
   type Fields,
-} from '../codec/fields.js';
+} from '../../base/codec/fields.js';
 import { beginFrame, endFrame, FRAME_KIND, type CheckedTail } from './frame.js';
 
 type Body = MessageBody<Uint8Array>;

@@ -6,12 +6,12 @@
  *              1 | error id | message | number of suggestions | suggestions
  */
 
-import type { ByteReader } from '../codec/byte-reader.js';
-import { DecodeFailure } from '../codec/decode-failure.js';
-import { decodeAll, type Decoded } from '../codec/decoded.js';
-import { MAX_MESSAGE_BYTES, writeMessage } from '../codec/message-text.js';
-import { isErrorId, OmnikvError } from '../errors.js';
-import { MAX_PSK_FRAME_BYTES } from '../limits.js';
+import type { ByteReader } from '../../base/codec/byte-reader.js';
+import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
+import { MAX_MESSAGE_BYTES, writeMessage } from '../../base/codec/message-text.js';
+import { isErrorId, OmnikvError } from '../../base/errors.js';
+import { MAX_PSK_FRAME_BYTES } from '../../base/limits.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 
 const REPLY = { payload: 0, error: 1 } as const;

@@ -16,10 +16,14 @@
  * valid client requests are relayed.
  */
 
-import { MAX_CLIENT_FRAME_BYTES, MAX_REDIS_FRAME_BYTES, MAX_SENT_CHUNK_BYTES } from '../limits.js';
+import {
+  MAX_CLIENT_FRAME_BYTES,
+  MAX_REDIS_FRAME_BYTES,
+  MAX_SENT_CHUNK_BYTES,
+} from '../../base/limits.js';
 import type { ClientRequest, ServerReply } from './client-messages.js';
-import type { ByteReader } from '../codec/byte-reader.js';
-import type { ByteWriter } from '../codec/byte-writer.js';
+import type { ByteReader } from '../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../base/codec/byte-writer.js';
 import {
   isReplicaRequest,
   readRequest,
@@ -27,8 +31,8 @@ import {
   type ReplicaRequest,
 } from './client-request-codec.js';
 import { clockMessageField, type ClockMessage } from './clock-codec.js';
-import { DecodeFailure } from '../codec/decode-failure.js';
-import { decodeAll, type Decoded } from '../codec/decoded.js';
+import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { REQUESTS } from './requests.js';
 import { readReply, writeReply } from './server-reply-codec.js';

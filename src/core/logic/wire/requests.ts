@@ -6,10 +6,10 @@
  * and for its implementation in the component that the entry names as `handler`.
  */
 
-import { assert } from '../assert.js';
-import type { ByteReader } from '../codec/byte-reader.js';
-import type { ByteWriter } from '../codec/byte-writer.js';
-import { DecodeFailure } from '../codec/decode-failure.js';
+import { assert } from '../../base/assert.js';
+import type { ByteReader } from '../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../base/codec/decode-failure.js';
 import {
   bool,
   list,
@@ -20,13 +20,13 @@ import {
   record,
   uint,
   type Field,
-} from '../codec/fields.js';
-import { OmnikvError } from '../errors.js';
+} from '../../base/codec/fields.js';
+import { OmnikvError } from '../../base/errors.js';
 import { keyField, readKey, writeKey } from '../kv/model/value-codec.js';
 import { members, readCommand, writeCommand } from '../kv/operations/command-codec.js';
-import { MAX_KEY_BYTES, MAX_KEYS_PER_READ, MAX_SCAN_LIMIT } from '../limits.js';
-import type { FlexibleQuorum } from '../membership.js';
-import { utf8ByteLength } from '../text.js';
+import { MAX_KEY_BYTES, MAX_KEYS_PER_READ, MAX_SCAN_LIMIT } from '../../base/limits.js';
+import type { FlexibleQuorum } from '../../base/membership.js';
+import { utf8ByteLength } from '../../base/text.js';
 import type {
   AnswerBody,
   BackupKind,

@@ -9,7 +9,7 @@
  * `hasMore`, like any scan that reaches a limit. Long error messages are shortened.
  */
 
-import { isErrorId } from '../errors.js';
+import { isErrorId } from '../../base/errors.js';
 import {
   MAX_CLIENT_FRAME_BYTES,
   MAX_KEYS_PER_READ,
@@ -18,9 +18,9 @@ import {
   MAX_REDIS_FRAME_BYTES,
   MAX_SCAN_LIMIT,
   SNAPSHOT_PIECE_BYTES,
-} from '../limits.js';
-import type { ByteReader } from '../codec/byte-reader.js';
-import type { ByteWriter } from '../codec/byte-writer.js';
+} from '../../base/limits.js';
+import type { ByteReader } from '../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../base/codec/byte-writer.js';
 import type {
   ListedTicket,
   MemberAddress,
@@ -29,13 +29,22 @@ import type {
   ServerReplyBody,
   ValueWithTtl,
 } from './client-messages.js';
-import { DecodeFailure } from '../codec/decode-failure.js';
-import type { Decoded } from '../codec/decoded.js';
-import { decodeAll, decodeEach, type ProtocolError } from '../codec/decoded.js';
-import { bool, list, noFields, optional, pid, record, uint, type Field } from '../codec/fields.js';
+import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import type { Decoded } from '../../base/codec/decoded.js';
+import { decodeAll, decodeEach, type ProtocolError } from '../../base/codec/decoded.js';
+import {
+  bool,
+  list,
+  noFields,
+  optional,
+  pid,
+  record,
+  uint,
+  type Field,
+} from '../../base/codec/fields.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';
-import { MAX_MESSAGE_BYTES, writeMessage } from '../codec/message-text.js';
+import { MAX_MESSAGE_BYTES, writeMessage } from '../../base/codec/message-text.js';
 import { readCommandReply, ticketState, writeCommandReply } from '../kv/operations/reply-codec.js';
 import {
   keyField,

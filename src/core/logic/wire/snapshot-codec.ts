@@ -39,23 +39,27 @@
  * identifies the format of the row records, and any change to that format needs a new number (D4).
  */
 
-import { bytesOfHex, hexOf } from '../bytes.js';
+import { bytesOfHex, hexOf } from '../../base/bytes.js';
 import type { BesideRecord, RowsPart } from '../kv/table/frozen-rows.js';
 import { RECORD_BYTES } from '../kv/model/record.js';
 import type { Coordination, StateHead, StatePart } from '../kv/frozen-state.js';
 import { NONCE_BYTES, nonceBytes, nonceKey } from '../kv/model/nonce.js';
 import type { EncodedValue } from '../kv/table/row-values.js';
-import { isUtf8 } from '../codec/utf8.js';
-import { MAX_SNAPSHOT_CHUNK_BYTES, MAX_SNAPSHOT_CHUNK_ITEMS, MAX_VALUE_BYTES } from '../limits.js';
-import type { ByteReader } from '../codec/byte-reader.js';
-import { ByteWriter } from '../codec/byte-writer.js';
-import { readU32, writeU32 } from '../codec/fixed-width.js';
-import { crc32, crc32OfRange, joinCrc32 } from '../codec/checksum.js';
+import { isUtf8 } from '../../base/codec/utf8.js';
+import {
+  MAX_SNAPSHOT_CHUNK_BYTES,
+  MAX_SNAPSHOT_CHUNK_ITEMS,
+  MAX_VALUE_BYTES,
+} from '../../base/limits.js';
+import type { ByteReader } from '../../base/codec/byte-reader.js';
+import { ByteWriter } from '../../base/codec/byte-writer.js';
+import { readU32, writeU32 } from '../../base/codec/fixed-width.js';
+import { crc32, crc32OfRange, joinCrc32 } from '../../base/codec/checksum.js';
 import { configuration } from '../kv/operations/command-codec.js';
 import { machineNameField } from '../kv/operations/machine.js';
-import { DecodeFailure } from '../codec/decode-failure.js';
-import { decodeAll, protocolError, type Decoded } from '../codec/decoded.js';
-import { optional, record, uint, uintUpTo } from '../codec/fields.js';
+import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import { decodeAll, protocolError, type Decoded } from '../../base/codec/decoded.js';
+import { optional, record, uint, uintUpTo } from '../../base/codec/fields.js';
 import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.js';
 import { readKey, VALUE_KIND, writeKey } from '../kv/model/value-codec.js';
 import { accessStateField } from '../kv/model/access.js';

@@ -23,7 +23,7 @@ export { describeFailures, findDeadNodes, withFailureRemedies } from './diagnosi
 export { diskFaultToJson, faultToJson, sentenceOn, statusToJson } from './diagnosis/status-json.js';
 export { parseWaitCondition, waitFor } from './diagnosis/wait-for.js';
 export { pastEventToJson } from './events/describe-events.js';
-export { MAX_FAULT_DELAY_MS } from '../config/links-file.js';
+export { MAX_FAULT_DELAY_MS } from '../../io/config/links-file.js';
 export {
   breakDisks,
   diskFaultsOf,

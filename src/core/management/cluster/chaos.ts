@@ -8,10 +8,10 @@
  * and reports it.
  */
 
-import { OmnikvError } from '../errors.js';
-import { DEFAULT_START_TIMEOUT_MS } from '../limits.js';
-import { nowMs, sleep } from '../platform/node/real-time.js';
-import type { DiskFault } from '../wire/disk-fault.js';
+import { OmnikvError } from '../../base/errors.js';
+import { DEFAULT_START_TIMEOUT_MS } from '../../base/limits.js';
+import { nowMs, sleep } from '../../io/platform/node/real-time.js';
+import type { DiskFault } from '../../logic/wire/disk-fault.js';
 import { breakDisks, healDisks } from '../admin/faults/disk-faults.js';
 import { injectConfirmed } from '../admin/faults/link-faults.js';
 import {

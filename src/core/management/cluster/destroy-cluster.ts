@@ -8,12 +8,12 @@
 
 import { existsSync } from 'node:fs';
 
-import { ClusterLayout } from '../config/cluster-layout.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
+import { ClusterLayout } from '../../io/config/cluster-layout.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { withCliLock } from './directory/cli-lock.js';
 import type { OnStep } from '../admin/nodes/managed-cluster.js';
 import { reading, removeIfEmpty } from './directory/cluster-files.js';
-import { OmnikvError } from '../errors.js';
+import { OmnikvError } from '../../base/errors.js';
 import { findCluster, type Cluster } from './directory/find-cluster.js';
 import { listSetAside } from './directory/move-aside.js';
 import { checkRemoval, planRemoval, removeAll } from './directory/removal-plan.js';

@@ -9,9 +9,9 @@
 
 import { rmSync } from 'node:fs';
 
-import { ClusterLayout } from '../config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
-import { systemError } from '../system-error.js';
+import { ClusterLayout } from '../../io/config/cluster-layout.js';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
+import { systemError } from '../../base/system-error.js';
 import { processesStartedIn } from './processes/process-search.js';
 import { removeSocketDirectory } from './directory/socket-directory.js';
 import { killProcesses } from './processes/stop-nodes.js';

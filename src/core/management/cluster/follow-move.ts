@@ -6,13 +6,13 @@
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 
-import { readAddressesFile } from '../config/addresses-file.js';
-import type { NetworkConfig } from '../config/network-config.js';
-import { loadNodeConfig } from '../config/node-config.js';
-import { withNetwork } from '../config/templates.js';
-import { formatEndpoint, isWildcard, type TcpEndpoint } from '../endpoint.js';
-import { requireOwner } from '../platform/node/ownership.js';
-import type { Logger } from '../platform/ports/index.js';
+import { readAddressesFile } from '../../io/config/addresses-file.js';
+import type { NetworkConfig } from '../../io/config/network-config.js';
+import { loadNodeConfig } from '../../io/config/node-config.js';
+import { withNetwork } from '../../io/config/templates.js';
+import { formatEndpoint, isWildcard, type TcpEndpoint } from '../../base/endpoint.js';
+import { requireOwner } from '../../io/platform/node/ownership.js';
+import type { Logger } from '../../io/platform/ports/index.js';
 import { reading, writeFileAtomically } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 

@@ -10,11 +10,11 @@
 
 import { existsSync } from 'node:fs';
 
-import { ClusterLayout } from '../config/cluster-layout.js';
-import type { HttpAddress } from '../config/http-address.js';
-import type { NetworkConfig } from '../config/network-config.js';
-import { formatEndpoint, type TcpEndpoint } from '../endpoint.js';
-import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
+import { ClusterLayout } from '../../io/config/cluster-layout.js';
+import type { HttpAddress } from '../../io/config/http-address.js';
+import type { NetworkConfig } from '../../io/config/network-config.js';
+import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
+import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
 import {
   answerCodec,
   answerWithoutData,
@@ -26,16 +26,16 @@ import {
   type Answer,
   type Question,
   type Step,
-} from '../founding/index.js';
-import { MAX_PENDING_HANDSHAKES } from '../limits.js';
-import { nodeClock } from '../platform/node/node-clock.js';
-import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
-import { realScheduler, sleep } from '../platform/node/real-time.js';
-import type { Logger } from '../platform/ports/index.js';
-import { serveHealth } from '../transport/port/health-server.js';
-import { callWithPsk } from '../transport/port/psk-call.js';
-import type { PskService } from '../transport/port/psk-service.js';
-import { TlsListener } from '../transport/port/tls-listener.js';
+} from '../../io/founding/index.js';
+import { MAX_PENDING_HANDSHAKES } from '../../base/limits.js';
+import { nodeClock } from '../../io/platform/node/node-clock.js';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
+import { realScheduler, sleep } from '../../io/platform/node/real-time.js';
+import type { Logger } from '../../io/platform/ports/index.js';
+import { serveHealth } from '../../io/transport/port/health-server.js';
+import { callWithPsk } from '../../io/transport/port/psk-call.js';
+import type { PskService } from '../../io/transport/port/psk-service.js';
+import { TlsListener } from '../../io/transport/port/tls-listener.js';
 import { ensureDirectory, removeIfThere, writeFileAtomically } from './directory/cluster-files.js';
 import { findCluster } from './directory/find-cluster.js';
 import { followMove } from './follow-move.js';

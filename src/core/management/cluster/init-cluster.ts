@@ -16,22 +16,22 @@ import {
   ensureNodeCredentials,
   installAuthority,
   type Authority,
-} from '../certificates/index.js';
-import { CLUSTER_FORMAT } from '../config/cluster-config.js';
-import { ClusterLayout } from '../config/cluster-layout.js';
-import { withPortOffset, type NetworkConfig } from '../config/network-config.js';
+} from '../../io/certificates/index.js';
+import { CLUSTER_FORMAT } from '../../io/config/cluster-config.js';
+import { ClusterLayout } from '../../io/config/cluster-layout.js';
+import { withPortOffset, type NetworkConfig } from '../../io/config/network-config.js';
 import {
   renderClusterFile,
   renderNodeFile,
   readTemplate,
   type StorageSettings,
-} from '../config/templates.js';
-import { OmnikvError } from '../errors.js';
-import { MAX_INIT_NODES } from '../limits.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { nodeRandom } from '../platform/node/node-random.js';
-import { socketSurroundings } from '../platform/surroundings.js';
-import { requireSystem } from '../platform/system.js';
+} from '../../io/config/templates.js';
+import { OmnikvError } from '../../base/errors.js';
+import { MAX_INIT_NODES } from '../../base/limits.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { nodeRandom } from '../../io/platform/node/node-random.js';
+import { socketSurroundings } from '../../io/platform/surroundings.js';
+import { requireSystem } from '../../io/platform/system.js';
 import { withCliLock } from './directory/cli-lock.js';
 import {
   ensureDirectory,
@@ -173,7 +173,7 @@ async function build(
   { storage, fill, network: first, authority, hasRedis }: InitClusterOptions,
 ): Promise<void> {
   const { layout, fileSystem, clusterId, pids } = cluster;
-  const { createDataDirectory } = await import('../storage/index.js');
+  const { createDataDirectory } = await import('../../io/storage/index.js');
   const directories = [layout.configDirectory, layout.dataDirectory, layout.logDirectory];
   for (const directory of directories) ensureDirectory(fileSystem, directory);
   await prepareSocketDirectory(cluster, { isAnyNodeRunning: false });

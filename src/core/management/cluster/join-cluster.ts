@@ -17,20 +17,20 @@ import {
   parseInvitation,
   publicKeyOf,
   type Welcome,
-} from '../certificates/index.js';
-import { encodeAddressesFile } from '../config/addresses-file.js';
-import { ClusterLayout } from '../config/cluster-layout.js';
-import type { NetworkConfig } from '../config/network-config.js';
-import { renderClusterFile, renderNodeFile } from '../config/templates.js';
-import { formatEndpoint, type TcpEndpoint } from '../endpoint.js';
-import { errorIdOf, OmnikvError } from '../errors.js';
-import type { Offer } from '../kv/model/access.js';
-import { DEFAULT_JOIN_TIMEOUT_MS } from '../limits.js';
-import { membershipOf } from '../membership.js';
-import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
-import { nodeRandom } from '../platform/node/node-random.js';
-import { socketSurroundings } from '../platform/surroundings.js';
-import { requireSystem } from '../platform/system.js';
+} from '../../io/certificates/index.js';
+import { encodeAddressesFile } from '../../io/config/addresses-file.js';
+import { ClusterLayout } from '../../io/config/cluster-layout.js';
+import type { NetworkConfig } from '../../io/config/network-config.js';
+import { renderClusterFile, renderNodeFile } from '../../io/config/templates.js';
+import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
+import { errorIdOf, OmnikvError } from '../../base/errors.js';
+import type { Offer } from '../../logic/kv/model/access.js';
+import { DEFAULT_JOIN_TIMEOUT_MS } from '../../base/limits.js';
+import { membershipOf } from '../../base/membership.js';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
+import { nodeRandom } from '../../io/platform/node/node-random.js';
+import { socketSurroundings } from '../../io/platform/surroundings.js';
+import { requireSystem } from '../../io/platform/system.js';
 import { withCliLock } from './directory/cli-lock.js';
 import {
   ensureDirectory,
@@ -47,7 +47,7 @@ import { prepareSocketDirectory } from './directory/socket-directory.js';
 import { findRemains, replaceExisting, requireNoneRunning } from './init-cluster.js';
 import { findFailure } from './processes/node-failure.js';
 import { forgetNode } from './processes/node-process.js';
-import { callWithPsk } from '../transport/port/psk-call.js';
+import { callWithPsk } from '../../io/transport/port/psk-call.js';
 import { redeemInvitation } from './redeem-invitation.js';
 
 export interface JoinOptions {
@@ -131,7 +131,7 @@ export async function rejoinIfPassedOver(cluster: Cluster): Promise<JoinReport |
   if (pid === undefined || others.length > 0 || !(await wasRemoved(cluster, pid))) return undefined;
   const path = layout.invitationFile(pid);
   if (!existsSync(path)) return undefined;
-  const { loadNodeConfig } = await import('../config/node-config.js');
+  const { loadNodeConfig } = await import('../../io/config/node-config.js');
   const { network } = loadNodeConfig({ fileSystem, layout, pid });
   const invitation = reading(path, () => readFileSync(path, 'utf8'));
   try {
@@ -231,7 +231,7 @@ async function install(
 }
 
 async function createData(cluster: Cluster, pid: number, peers: readonly number[]): Promise<void> {
-  const { createJoiningDirectory } = await import('../storage/index.js');
+  const { createJoiningDirectory } = await import('../../io/storage/index.js');
   const path = cluster.layout.nodeDataDirectory(pid);
   const identity = { clusterId: cluster.clusterId, pid };
   const membership = membershipOf({ configurationId: 1, pid, peers });

@@ -5,13 +5,13 @@
  * The data of a removed node is moved aside and never deleted (P10).
  */
 
-import { encodeAddressesFile, readAddressesFile } from '../config/addresses-file.js';
-import { nextNetwork } from '../config/network-config.js';
-import { loadNodeConfig } from '../config/node-config.js';
-import { renderNodeFile } from '../config/templates.js';
-import { membershipOf, type Configuration } from '../membership.js';
-import { nodeRandom } from '../platform/node/node-random.js';
-import { createJoiningDirectory, readMembershipFile } from '../storage/index.js';
+import { encodeAddressesFile, readAddressesFile } from '../../io/config/addresses-file.js';
+import { nextNetwork } from '../../io/config/network-config.js';
+import { loadNodeConfig } from '../../io/config/node-config.js';
+import { renderNodeFile } from '../../io/config/templates.js';
+import { membershipOf, type Configuration } from '../../base/membership.js';
+import { nodeRandom } from '../../io/platform/node/node-random.js';
+import { createJoiningDirectory, readMembershipFile } from '../../io/storage/index.js';
 import { listIfThere, writeFileAtomically, writing } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 import { moveAside } from './directory/move-aside.js';
@@ -19,12 +19,12 @@ import { forgetNode } from './processes/node-process.js';
 import { standingOf } from '../admin/nodes/current-members.js';
 import type { NodeProvisioner } from '../admin/members/change-members.js';
 import type { OnStep } from '../admin/nodes/managed-cluster.js';
-import { errorIdOf, OmnikvError } from '../errors.js';
-import { machine } from '../platform/machine.js';
+import { errorIdOf, OmnikvError } from '../../base/errors.js';
+import { machine } from '../../io/platform/machine.js';
 import { withCliLock } from './directory/cli-lock.js';
 import { failureOf, launchNodes } from './processes/launch-nodes.js';
 import { stopNodes } from './processes/stop-nodes.js';
-import { requireOwner } from '../platform/node/ownership.js';
+import { requireOwner } from '../../io/platform/node/ownership.js';
 
 /** Without a cluster directory, nodes can only be removed, and there are no files to move. */
 export const NO_PROVISIONER: NodeProvisioner = {

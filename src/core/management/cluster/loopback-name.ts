@@ -6,8 +6,8 @@
 import { lookup } from 'node:dns/promises';
 import { hostname } from 'node:os';
 
-import type { NetworkConfig } from '../config/network-config.js';
-import { formatEndpoint } from '../endpoint.js';
+import type { NetworkConfig } from '../../io/config/network-config.js';
+import { formatEndpoint } from '../../base/endpoint.js';
 
 export interface OwnName {
   readonly name: string;

@@ -1,10 +1,10 @@
 /** Opens a cluster for the commands that work from any host, with or without a node here. */
 
 import type { ManagedCluster } from '../admin/nodes/managed-cluster.js';
-import { assert } from '../assert.js';
-import { NO_LINKS } from '../config/links-file.js';
-import { formatEndpoint } from '../endpoint.js';
-import { membershipOf } from '../membership.js';
+import { assert } from '../../base/assert.js';
+import { NO_LINKS } from '../../io/config/links-file.js';
+import { formatEndpoint } from '../../base/endpoint.js';
+import { membershipOf } from '../../base/membership.js';
 import { addressBookOf } from './directory/cluster-addresses.js';
 import { knownMembership, networkOf } from './directory/cluster-network.js';
 import { connectToCluster } from './directory/connect-to-cluster.js';

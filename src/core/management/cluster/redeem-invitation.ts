@@ -10,10 +10,10 @@ import {
   type InvitationToken,
   type RedeemRequest,
   type Welcome,
-} from '../certificates/index.js';
-import { errorIdOf, OmnikvError, type ErrorId } from '../errors.js';
-import { nowMs, realScheduler, sleep } from '../platform/node/real-time.js';
-import type { callWithPsk } from '../transport/port/psk-call.js';
+} from '../../io/certificates/index.js';
+import { errorIdOf, OmnikvError, type ErrorId } from '../../base/errors.js';
+import { nowMs, realScheduler, sleep } from '../../io/platform/node/real-time.js';
+import type { callWithPsk } from '../../io/transport/port/psk-call.js';
 
 const RETRY_MS = 200;
 

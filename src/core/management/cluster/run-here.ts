@@ -8,12 +8,12 @@
 
 import { createRequire } from 'node:module';
 
-import type { RedisConfig } from '../config/redis-config.js';
-import { formatEndpoint } from '../endpoint.js';
-import { OmnikvError } from '../errors.js';
-import { requireOwner } from '../platform/node/ownership.js';
-import type { Logger } from '../platform/ports/index.js';
-import type { GatewayCompanion } from '../supervision.js';
+import type { RedisConfig } from '../../io/config/redis-config.js';
+import { formatEndpoint } from '../../base/endpoint.js';
+import { OmnikvError } from '../../base/errors.js';
+import { requireOwner } from '../../io/platform/node/ownership.js';
+import type { Logger } from '../../io/platform/ports/index.js';
+import type { GatewayCompanion } from '../../base/supervision.js';
 import { ensureDirectory } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 import { prepareSocketDirectory } from './directory/socket-directory.js';
@@ -98,7 +98,7 @@ function chooseNode({ pids, layout }: Cluster, pid: number | undefined): number 
 
 /** The file decides where a node listens, so a volume of another node must not go unnoticed. */
 async function requireAddress(cluster: Cluster, pid: number, address: string): Promise<void> {
-  const { loadNodeConfig } = await import('../config/node-config.js');
+  const { loadNodeConfig } = await import('../../io/config/node-config.js');
   const { network } = loadNodeConfig({
     fileSystem: cluster.fileSystem,
     layout: cluster.layout,

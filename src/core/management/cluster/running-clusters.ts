@@ -4,7 +4,7 @@
  * The search starts from the processes, so a deleted directory is listed as long as its nodes run.
  */
 
-import { OmnikvError } from '../errors.js';
+import { OmnikvError } from '../../base/errors.js';
 import { collectStatus } from '../admin/status/cluster-status.js';
 import type { StatusOptions } from '../admin/diagnosis/explain-cluster.js';
 import { findNodesByDirectory } from './processes/process-search.js';

@@ -3,9 +3,9 @@
  * again for every retry, so it must share no mutable memory with the caller.
  */
 
-import { SlabCopies } from '../codec/slab-copies.js';
-import type { Condition } from '../kv/operations/index.js';
-import { MAX_VALUE_BYTES } from '../limits.js';
+import { SlabCopies } from '../../base/codec/slab-copies.js';
+import type { Condition } from '../../logic/kv/operations/index.js';
+import { MAX_VALUE_BYTES } from '../../base/limits.js';
 import type { PutOptions } from './options.js';
 
 const copies = new SlabCopies();

@@ -7,18 +7,18 @@
  * failures. Each call invokes exactly one callback of its `Settle`.
  */
 
-import { OmnikvError } from '../errors.js';
-import type { OperationReply } from '../kv/operations/command.js';
-import { NONCE_BYTES } from '../kv/model/nonce.js';
-import { checkKey, type Violation } from '../kv/model/validate.js';
-import { checkOperation, type Operation } from '../kv/operations/index.js';
+import { OmnikvError } from '../../base/errors.js';
+import type { OperationReply } from '../../logic/kv/operations/command.js';
+import { NONCE_BYTES } from '../../logic/kv/model/nonce.js';
+import { checkKey, type Violation } from '../../logic/kv/model/validate.js';
+import { checkOperation, type Operation } from '../../logic/kv/operations/index.js';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,
   MAX_CLIENT_WAITING_CALLS,
   MAX_KEYS_PER_READ,
-} from '../limits.js';
-import type { ClientRequestBody } from '../wire/client-messages.js';
-import { isForLeader, isHandledBy, REQUESTS, type AnswerTo } from '../wire/requests.js';
+} from '../../base/limits.js';
+import type { ClientRequestBody } from '../../logic/wire/client-messages.js';
+import { isForLeader, isHandledBy, REQUESTS, type AnswerTo } from '../../logic/wire/requests.js';
 import type { CallLimits, CallRoute } from './dispatch/call.js';
 import type { Query, Request, ResponseTo, Sender } from './client.js';
 import { closedError, Dispatcher, type DispatcherOptions } from './dispatch/dispatcher.js';

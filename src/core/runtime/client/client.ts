@@ -1,5 +1,5 @@
-import type { Operation, ReplyTo } from '../kv/operations/index.js';
-import type { AnswerTo, RequestKind, RequestOf } from '../wire/requests.js';
+import type { Operation, ReplyTo } from '../../logic/kv/operations/index.js';
+import type { AnswerTo, RequestKind, RequestOf } from '../../logic/wire/requests.js';
 import type { Settle } from './exchanges/exchange.js';
 import type { SendOptions } from './options.js';
 

@@ -1,7 +1,7 @@
 /** The client for code inside omnikv. Programs use `omnikv/client`, whose entry point is api/. */
 
-import { OmnikvError } from '../errors.js';
-import { MAX_CLIENT_SESSIONS } from '../limits.js';
+import { OmnikvError } from '../../base/errors.js';
+import { MAX_CLIENT_SESSIONS } from '../../base/limits.js';
 import { CallbackClient } from './callback-client.js';
 import { Client } from './client.js';
 import { AddressBook } from './dispatch/address-book.js';
@@ -21,13 +21,13 @@ export type { CallOptions, HandleOptions, ScanOptions, SendOptions } from './opt
 export { ConditionFailedError, expectReply, nodeStatus } from './results.js';
 export { scanAll, scanPages, type ScanPage } from './scan-pages.js';
 export { formatRequestId, parseRequestId, type RequestId } from './exchanges/request-id.js';
-export { checkKey, checkValue } from '../kv/model/validate.js';
-export { MAX_U64, parseU64, type Value } from '../kv/model/value.js';
-export type { OperationReply } from '../kv/operations/command.js';
-export type { VersionedValue } from '../kv/model/value.js';
-export type { Condition, Operation } from '../kv/operations/index.js';
-export type { Consistency, ScanItem } from '../wire/client-messages.js';
-export type { NodeStatus } from '../wire/node-status.js';
+export { checkKey, checkValue } from '../../logic/kv/model/validate.js';
+export { MAX_U64, parseU64, type Value } from '../../logic/kv/model/value.js';
+export type { OperationReply } from '../../logic/kv/operations/command.js';
+export type { VersionedValue } from '../../logic/kv/model/value.js';
+export type { Condition, Operation } from '../../logic/kv/operations/index.js';
+export type { Consistency, ScanItem } from '../../logic/wire/client-messages.js';
+export type { NodeStatus } from '../../logic/wire/node-status.js';
 
 /**
  * Returns a client that connects on its first call. Throws OMNIKV_USAGE for invalid options.

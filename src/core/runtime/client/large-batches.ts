@@ -7,15 +7,24 @@
  * run after it (G10).
  */
 
-import { arrayOfBytes } from '../codec/byte-string.js';
-import { errorIdOf, OmnikvError, reasonOf, UnknownOutcomeError } from '../errors.js';
-import { allowHeldReply, encodeBatch, uploadReference } from '../keyspace/batch/batch.js';
-import { FETCH_REPLY, RELEASE_REPLY } from '../keyspace/batch/held-reply.js';
-import { decodeResults, nextStepOf, resultsAt, type HeldReply } from '../keyspace/batch/results.js';
-import { MAX_REDIS_ENTRY_BYTES } from '../kv/model/format-constants.js';
-import type { RedisBatch } from '../kv/operations/redis.js';
-import { REDIS_PART_BYTES } from '../limits.js';
-import type { RequestOf } from '../wire/requests.js';
+import { arrayOfBytes } from '../../base/codec/byte-string.js';
+import { errorIdOf, OmnikvError, reasonOf, UnknownOutcomeError } from '../../base/errors.js';
+import {
+  allowHeldReply,
+  encodeBatch,
+  uploadReference,
+} from '../../logic/redis-commands/batch/batch.js';
+import { FETCH_REPLY, RELEASE_REPLY } from '../../logic/redis-commands/batch/held-reply.js';
+import {
+  decodeResults,
+  nextStepOf,
+  resultsAt,
+  type HeldReply,
+} from '../../logic/redis-commands/batch/results.js';
+import { MAX_REDIS_ENTRY_BYTES } from '../../logic/kv/model/format-constants.js';
+import type { RedisBatch } from '../../logic/kv/operations/redis.js';
+import { REDIS_PART_BYTES } from '../../base/limits.js';
+import type { RequestOf } from '../../logic/wire/requests.js';
 import { Client, type Request, type ResponseTo, type Sender } from './client.js';
 import type { Settle } from './exchanges/exchange.js';
 import { joinParts } from './join-parts.js';

@@ -1,4 +1,4 @@
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../limits.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../base/limits.js';
 import type { SendOptions } from './options.js';
 
 /**

@@ -1,6 +1,6 @@
 /** The types of the options and results of client calls. */
 
-import type { Endpoints } from '../endpoint.js';
+import type { Endpoints } from '../../base/endpoint.js';
 import type { CallSignal } from './dispatch/cancellation.js';
 import type { ClientPorts, Connector } from './dispatch/connector.js';
 

@@ -1,9 +1,9 @@
 /** Converts responses into the results or errors of calls. */
 
-import { OmnikvError, type OmnikvErrorOptions } from '../errors.js';
-import type { OperationReply } from '../kv/operations/command.js';
-import type { Value } from '../kv/model/value.js';
-import type { NodeStatus } from '../wire/node-status.js';
+import { OmnikvError, type OmnikvErrorOptions } from '../../base/errors.js';
+import type { OperationReply } from '../../logic/kv/operations/command.js';
+import type { Value } from '../../logic/kv/model/value.js';
+import type { NodeStatus } from '../../logic/wire/node-status.js';
 import type { Client } from './client.js';
 import type { CallOptions } from './options.js';
 

@@ -3,10 +3,10 @@
  * snapshot: a key that changes during the scan appears as its page saw it.
  */
 
-import { OmnikvError } from '../errors.js';
-import { checkScanBounds } from '../kv/model/validate.js';
-import { MAX_SCAN_LIMIT } from '../limits.js';
-import type { ScanItem, ScanRange } from '../wire/client-messages.js';
+import { OmnikvError } from '../../base/errors.js';
+import { checkScanBounds } from '../../logic/kv/model/validate.js';
+import { MAX_SCAN_LIMIT } from '../../base/limits.js';
+import type { ScanItem, ScanRange } from '../../logic/wire/client-messages.js';
 import type { Client } from './client.js';
 import type { ScanOptions } from './options.js';
 

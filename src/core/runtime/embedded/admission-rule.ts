@@ -9,8 +9,8 @@
  * node and one that never started could found a second cluster while the third is away.
  */
 
-import { OmnikvError } from '../errors.js';
-import { wrongMachine } from '../kv/application.js';
+import { OmnikvError } from '../../base/errors.js';
+import { wrongMachine } from '../../logic/kv/application.js';
 import type { MachineStatus } from './node-contact.js';
 import { idsOf, lostData, type TextByNode } from './node-directory.js';
 

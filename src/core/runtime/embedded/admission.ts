@@ -1,16 +1,16 @@
 /** Brings a node with a new directory into a cluster, by the rule in admission-rule.ts. */
 
-import { formatEndpoint } from '../endpoint.js';
-import { OmnikvError } from '../errors.js';
-import { MAX_INIT_NODES } from '../limits.js';
-import { machine } from '../platform/machine.js';
-import { nodeClock } from '../platform/node/node-clock.js';
-import { nodeScheduler } from '../platform/node/node-scheduler.js';
-import { nodeSocketFiles } from '../platform/node/socket-file.js';
-import { connectionLimits } from '../transport/connection-limits.js';
-import { SocketServer } from '../transport/socket-server.js';
-import type { ServerReplyBody } from '../wire/client-messages.js';
-import { NETWORK_VERSION } from '../wire/handshake-codec.js';
+import { formatEndpoint } from '../../base/endpoint.js';
+import { OmnikvError } from '../../base/errors.js';
+import { MAX_INIT_NODES } from '../../base/limits.js';
+import { machine } from '../../io/platform/machine.js';
+import { nodeClock } from '../../io/platform/node/node-clock.js';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
+import { nodeSocketFiles } from '../../io/platform/node/socket-file.js';
+import { connectionLimits } from '../../io/transport/connection-limits.js';
+import { SocketServer } from '../../io/transport/socket-server.js';
+import type { ServerReplyBody } from '../../logic/wire/client-messages.js';
+import { NETWORK_VERSION } from '../../logic/wire/handshake-codec.js';
 import { decideAdmission, type Answers } from './admission-rule.js';
 import {
   acceptNodes,

@@ -1,11 +1,11 @@
 /** Converts the arguments, results and errors of `submit` and `read` at the user's boundary. */
 
 import { wrongCall } from '../client/kv/program-error.js';
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../errors.js';
-import { decodeData, encodeData, type Purpose } from '../machine/data-codec.js';
-import { isThenable } from '../machine/machine-state.js';
-import { NotData } from '../machine/not-data.js';
-import { readOnlyView } from '../machine/read-only-view.js';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../base/errors.js';
+import { decodeData, encodeData, type Purpose } from '../../logic/machine/data-codec.js';
+import { isThenable } from '../../logic/machine/machine-state.js';
+import { NotData } from '../../logic/machine/not-data.js';
+import { readOnlyView } from '../../logic/machine/read-only-view.js';
 
 const WAIT_FOR_MAJORITY = 'Call again once a majority of the nodes runs.';
 

@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Connector } from '../client/dispatch/connector.js';
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../errors.js';
-import type { Configuration } from '../membership.js';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../base/errors.js';
+import type { Configuration } from '../../base/membership.js';
 import { askOnce, askStatus } from './node-contact.js';
 
 export interface MemberChange {

@@ -2,13 +2,13 @@ import { randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { decode, pemBlocks, readPemFile, unusable } from '../certificates/credentials.js';
+import { decode, pemBlocks, readPemFile, unusable } from '../../io/certificates/credentials.js';
 import {
   createAuthority,
   createKey,
   createKeyFile,
   issueCertificates,
-} from '../certificates/index.js';
+} from '../../io/certificates/index.js';
 import { checkArgument } from '../client/kv/call-check.js';
 import { wrongCall } from '../client/kv/program-error.js';
 import { isNodeId } from './settings.js';

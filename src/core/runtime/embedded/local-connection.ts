@@ -3,8 +3,8 @@
 import type { ConnectionHandlers, NodeConnection } from '../client/dispatch/connector.js';
 import type { Replica } from '../replica/replica.js';
 import type { ReplySink } from '../replica/requests/request.js';
-import type { ClientRequest, ServerReply } from '../wire/client-messages.js';
-import { isReplicaRequest } from '../wire/client-request-codec.js';
+import type { ClientRequest, ServerReply } from '../../logic/wire/client-messages.js';
+import { isReplicaRequest } from '../../logic/wire/client-request-codec.js';
 
 export class LocalConnection implements NodeConnection, ReplySink {
   readonly #replica: Replica;

@@ -11,14 +11,18 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { OmnikvError } from '../errors.js';
-import { wrongMachine } from '../kv/application.js';
-import { machine } from '../platform/machine.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
+import { OmnikvError } from '../../base/errors.js';
+import { wrongMachine } from '../../logic/kv/application.js';
+import { machine } from '../../io/platform/machine.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { storageOptionsOf } from '../server/node-storage.js';
-import { IDENTITY_FILE, isDataAbsent, replaceFile } from '../storage/directory/data-directory.js';
-import { corruptData, withIo } from '../storage/format/storage-errors.js';
-import { PersistentStorage } from '../storage/index.js';
+import {
+  IDENTITY_FILE,
+  isDataAbsent,
+  replaceFile,
+} from '../../io/storage/directory/data-directory.js';
+import { corruptData, withIo } from '../../io/storage/format/storage-errors.js';
+import { PersistentStorage } from '../../io/storage/index.js';
 import { isNodeId, type Settings } from './settings.js';
 
 export type TextByNode = Readonly<Record<number, string>>;

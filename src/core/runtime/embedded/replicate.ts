@@ -1,5 +1,5 @@
-import { MachineApplication } from '../machine/machine-application.js';
-import { defineMachine, type Machine } from '../machine/machine.js';
+import { MachineApplication } from '../../logic/machine/machine-application.js';
+import { defineMachine, type Machine } from '../../logic/machine/machine.js';
 import { admit } from './admission.js';
 import { EmbeddedNode } from './embedded-node.js';
 import { openNodeDirectory } from './node-directory.js';

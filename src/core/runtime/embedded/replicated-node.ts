@@ -1,7 +1,7 @@
 /** The public types of `replicate`. */
 
 import type { CallOptions } from '../client/options.js';
-import type { OmnikvError } from '../errors.js';
+import type { OmnikvError } from '../../base/errors.js';
 
 /** Receives a node's events, such as elections and lost connections. `console` is one. */
 export interface NodeLogger {

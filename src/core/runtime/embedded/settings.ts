@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 
-import { readCredentials, unusable } from '../certificates/credentials.js';
+import { readCredentials, unusable } from '../../io/certificates/credentials.js';
 import { checkArgument, nameOf } from '../client/kv/call-check.js';
 import { wrongCall } from '../client/kv/program-error.js';
 import {
@@ -13,16 +13,16 @@ import {
   readTcpEndpoint,
   unixEndpoint,
   type Endpoint,
-} from '../endpoint.js';
-import type { Credentials } from '../identity.js';
+} from '../../base/endpoint.js';
+import type { Credentials } from '../../base/identity.js';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,
   DEFAULT_ELECTION_TICK_TIMEOUT,
   MAX_PID,
   TICK_MS,
-} from '../limits.js';
-import type { Logger } from '../platform/ports/index.js';
-import { checkSocketPath } from '../transport/unix-address.js';
+} from '../../base/limits.js';
+import type { Logger } from '../../io/platform/ports/index.js';
+import { checkSocketPath } from '../../io/transport/unix-address.js';
 import type { ReplicateOptions } from './replicated-node.js';
 
 export interface Settings {

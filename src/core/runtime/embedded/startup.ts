@@ -3,9 +3,9 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { OmnikvError, UnknownOutcomeError } from '../errors.js';
-import { EXIT } from '../exit-status.js';
-import { nodeClock } from '../platform/node/node-clock.js';
+import { OmnikvError, UnknownOutcomeError } from '../../base/errors.js';
+import { EXIT } from '../../base/exit-status.js';
+import { nodeClock } from '../../io/platform/node/node-clock.js';
 import type { Settings } from './settings.js';
 
 const POLL_MS = 25;

@@ -6,13 +6,17 @@
  * make the state diverge from that of nodes which applied it (D4).
  */
 
-import { AssertionError } from '../assert.js';
-import { hasEqualBytes } from '../bytes.js';
-import { SLICE_MS } from '../limits.js';
-import type { Command, CommandReply, EffectsCommand } from '../kv/operations/command.js';
-import type { Clock } from '../platform/ports/index.js';
-import { decodeCommand, isClockEntry, isEffectsEntry } from '../kv/operations/command-codec.js';
-import { wrongTypeIn } from '../kv/operations/replies.js';
+import { AssertionError } from '../../base/assert.js';
+import { hasEqualBytes } from '../../base/bytes.js';
+import { SLICE_MS } from '../../base/limits.js';
+import type { Command, CommandReply, EffectsCommand } from '../../logic/kv/operations/command.js';
+import type { Clock } from '../../io/platform/ports/index.js';
+import {
+  decodeCommand,
+  isClockEntry,
+  isEffectsEntry,
+} from '../../logic/kv/operations/command-codec.js';
+import { wrongTypeIn } from '../../logic/kv/operations/replies.js';
 import type { Consensus } from './ports/consensus.js';
 import type { Proposal } from './requests/request.js';
 import type { Snapshots } from './snapshot/snapshots.js';

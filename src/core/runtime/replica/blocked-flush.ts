@@ -7,7 +7,7 @@
  * disk is no better. The follower therefore stops its protocol clock until the leader has recovered.
  */
 
-import { DEFAULT_ELECTION_TICK_TIMEOUT, TICK_MS } from '../limits.js';
+import { DEFAULT_ELECTION_TICK_TIMEOUT, TICK_MS } from '../../base/limits.js';
 import type { Consensus } from './ports/consensus.js';
 
 /** A shorter freeze does not outlast a heartbeat round. */

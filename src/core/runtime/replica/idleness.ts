@@ -1,6 +1,6 @@
 /** Detects that a node has nothing to do, and uses that time to sort its keys for scans. */
 
-import { IDLE_AFTER_TICKS } from '../limits.js';
+import { IDLE_AFTER_TICKS } from '../../base/limits.js';
 import type { ReplicaParts } from './replica-parts.js';
 
 export class Idleness {

@@ -3,8 +3,8 @@
  * because the protocol tolerates message loss (N9).
  */
 
-import type { Message } from '../omnipaxos/model/messages.js';
-import type { DiskRoom } from '../storage/directory/disk-reserve.js';
+import type { Message } from '../../logic/omnipaxos/model/messages.js';
+import type { DiskRoom } from '../../io/storage/directory/disk-reserve.js';
 import type { Consensus } from './ports/consensus.js';
 import type { Proposer } from './requests/proposer.js';
 

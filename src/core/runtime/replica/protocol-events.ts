@@ -1,6 +1,6 @@
 /** What a change of the leader, the quorum or the members means for a replica's pending writes. */
 
-import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
+import type { ProtocolEvent } from '../../logic/omnipaxos/omnipaxos.js';
 import type { ReplicaParts } from './replica-parts.js';
 
 /** Handles the protocol's new events, and passes them to the host. Returns false if there are none. */

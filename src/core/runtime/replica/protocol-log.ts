@@ -1,8 +1,8 @@
 /** Writes protocol events to the node's diagnostic log. */
 
-import { formatBallot } from '../omnipaxos/model/ballot.js';
-import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
-import type { Logger } from '../platform/ports/index.js';
+import { formatBallot } from '../../logic/omnipaxos/model/ballot.js';
+import type { ProtocolEvent } from '../../logic/omnipaxos/omnipaxos.js';
+import type { Logger } from '../../io/platform/ports/index.js';
 import type { ReplicaPorts } from './ports/replica-ports.js';
 
 type BallotEvent = Extract<ProtocolEvent, { readonly ballot: unknown }>;

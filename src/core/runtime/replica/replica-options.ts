@@ -1,10 +1,10 @@
 /** The options of a replica, and the callbacks through which it reports to its host. */
 
-import type { Message } from '../omnipaxos/model/messages.js';
-import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
-import type { Storage } from '../omnipaxos/model/storage-port.js';
-import type { DiskRoom } from '../storage/directory/disk-reserve.js';
-import type { SideMessage } from '../wire/relay-codec.js';
+import type { Message } from '../../logic/omnipaxos/model/messages.js';
+import type { ProtocolEvent } from '../../logic/omnipaxos/omnipaxos.js';
+import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
+import type { DiskRoom } from '../../io/storage/directory/disk-reserve.js';
+import type { SideMessage } from '../../logic/wire/relay-codec.js';
 import type { Consensus } from './ports/consensus.js';
 import type { SpareDisk } from './redis/capacity.js';
 import type { Scrypt } from './redis/chosen-passwords.js';

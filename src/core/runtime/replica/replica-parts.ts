@@ -10,10 +10,10 @@ import {
   REDIS_PART_BYTES,
   REDIS_SLICE_EFFECTS,
   TICK_MS,
-} from '../limits.js';
-import type { DiskRoom } from '../storage/directory/disk-reserve.js';
-import type { ReplicaRequest } from '../wire/client-request-codec.js';
-import type { ClockMessage } from '../wire/clock-codec.js';
+} from '../../base/limits.js';
+import type { DiskRoom } from '../../io/storage/directory/disk-reserve.js';
+import type { ReplicaRequest } from '../../logic/wire/client-request-codec.js';
+import type { ClockMessage } from '../../logic/wire/clock-codec.js';
 import { Authorizer } from './access/authorizer.js';
 import { Applier } from './applier.js';
 import { BlockedFlush } from './blocked-flush.js';

@@ -8,17 +8,21 @@
  * accepts no input and sends nothing (D17).
  */
 
-import { OmnikvError } from '../errors.js';
-import { encodeCommand } from '../kv/operations/command-codec.js';
-import { DEADLINE_CHECK_TICKS, HAND_OVER_ROUND_TRIPS, SHUTDOWN_HAND_OVER_MS } from '../limits.js';
-import type { Configuration } from '../membership.js';
-import type { Message } from '../omnipaxos/model/messages.js';
-import { systemError } from '../system-error.js';
-import type { ClientRequest, Reconfiguration } from '../wire/client-messages.js';
-import type { ReplicaRequest } from '../wire/client-request-codec.js';
-import { isClockMessage } from '../wire/clock-codec.js';
-import type { ReceivedSideMessage } from '../wire/relay-codec.js';
-import { isForLeader, isHandledBy, isRedisRequest } from '../wire/requests.js';
+import { OmnikvError } from '../../base/errors.js';
+import { encodeCommand } from '../../logic/kv/operations/command-codec.js';
+import {
+  DEADLINE_CHECK_TICKS,
+  HAND_OVER_ROUND_TRIPS,
+  SHUTDOWN_HAND_OVER_MS,
+} from '../../base/limits.js';
+import type { Configuration } from '../../base/membership.js';
+import type { Message } from '../../logic/omnipaxos/model/messages.js';
+import { systemError } from '../../base/system-error.js';
+import type { ClientRequest, Reconfiguration } from '../../logic/wire/client-messages.js';
+import type { ReplicaRequest } from '../../logic/wire/client-request-codec.js';
+import { isClockMessage } from '../../logic/wire/clock-codec.js';
+import type { ReceivedSideMessage } from '../../logic/wire/relay-codec.js';
+import { isForLeader, isHandledBy, isRedisRequest } from '../../logic/wire/requests.js';
 import type { Authorizer } from './access/authorizer.js';
 import { stampWrites } from './admission.js';
 import { Idleness } from './idleness.js';

@@ -11,8 +11,8 @@
  * input. Sleeping delays nothing.
  */
 
-import { MAX_TICKS_AT_ONCE } from '../limits.js';
-import type { Clock, Scheduler, Timer } from '../platform/ports/index.js';
+import { MAX_TICKS_AT_ONCE } from '../../base/limits.js';
+import type { Clock, Scheduler, Timer } from '../../io/platform/ports/index.js';
 
 export interface TickDriverOptions {
   readonly tickMs: number;

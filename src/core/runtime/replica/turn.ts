@@ -4,7 +4,7 @@
  * gets its result only after its entry is decided and applied (P8).
  */
 
-import type { StoragePosition } from '../omnipaxos/model/ballot.js';
+import type { StoragePosition } from '../../logic/omnipaxos/model/ballot.js';
 import { admitRequests } from './admission.js';
 import { handleEvents } from './protocol-events.js';
 import type { PartsOwner, ReplicaParts } from './replica-parts.js';

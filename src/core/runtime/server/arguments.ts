@@ -8,9 +8,9 @@
 
 import { parseArgs } from 'node:util';
 
-import { requireHttpAddress, type HttpAddress } from '../config/http-address.js';
-import { OmnikvError } from '../errors.js';
-import { MAX_PID } from '../limits.js';
+import { requireHttpAddress, type HttpAddress } from '../../io/config/http-address.js';
+import { OmnikvError } from '../../base/errors.js';
+import { MAX_PID } from '../../base/limits.js';
 
 export interface ServerArguments {
   /** The cluster directory. */

@@ -1,9 +1,9 @@
 /** Passes the leader's busy notices on to this node's clients, so that they wait for it (G13). */
 
-import type { Clock } from '../platform/ports/index.js';
-import type { AcceptedClient } from '../transport/accepted-client.js';
-import { busyNoticeReply } from '../wire/client-busy-notice.js';
-import { LARGE_DATA_VERSION } from '../wire/handshake-codec.js';
+import type { Clock } from '../../io/platform/ports/index.js';
+import type { AcceptedClient } from '../../io/transport/accepted-client.js';
+import { busyNoticeReply } from '../../logic/wire/client-busy-notice.js';
+import { LARGE_DATA_VERSION } from '../../logic/wire/handshake-codec.js';
 
 export class BusyNotices {
   readonly #clock: Clock;

@@ -7,31 +7,36 @@
  * requests in flight.
  */
 
-import { unreachable } from '../assert.js';
-import { valueSizeBytes } from '../kv/model/value.js';
-import { HAND_OVER_TIMEOUT_MS } from '../limits.js';
-import { nodeClock } from '../platform/node/node-clock.js';
+import { unreachable } from '../../base/assert.js';
+import { valueSizeBytes } from '../../logic/kv/model/value.js';
+import { HAND_OVER_TIMEOUT_MS } from '../../base/limits.js';
+import { nodeClock } from '../../io/platform/node/node-clock.js';
 import type { Replica } from '../replica/replica.js';
 import type { Refusal, ReplySink } from '../replica/requests/request.js';
-import { fitText, hasAdviceInMessage, type Supervision } from '../supervision.js';
-import type { AcceptedClient } from '../transport/accepted-client.js';
+import { fitText, hasAdviceInMessage, type Supervision } from '../../base/supervision.js';
+import type { AcceptedClient } from '../../io/transport/accepted-client.js';
 import type {
   BackupKind,
   NewInvitation,
   Reconfiguration,
   ServerReplyBody,
-} from '../wire/client-messages.js';
-import { isReplicaRequest, type ReceivedRequest } from '../wire/client-request-codec.js';
-import { isHandledBy, type AnswerTo, type RequestFor, type RequestOf } from '../wire/requests.js';
-import type { Operation } from '../kv/operations/index.js';
-import { COORDINATION_VERSION } from '../wire/handshake-codec.js';
+} from '../../logic/wire/client-messages.js';
+import { isReplicaRequest, type ReceivedRequest } from '../../logic/wire/client-request-codec.js';
+import {
+  isHandledBy,
+  type AnswerTo,
+  type RequestFor,
+  type RequestOf,
+} from '../../logic/wire/requests.js';
+import type { Operation } from '../../logic/kv/operations/index.js';
+import { COORDINATION_VERSION } from '../../logic/wire/handshake-codec.js';
 import type { Invited } from './access/invitations.js';
 import { refusalOf } from './access/own-requests.js';
 import { BusyNotices } from './busy-notices.js';
 import type { RequestMeter } from './monitor/request-meter.js';
 import { forOlderClient, forOlderGateway, OVER_QUOTA } from './older-clients.js';
 import type { SnapshotDownload } from './snapshot-download.js';
-import { ticketBytes } from '../kv/locks.js';
+import { ticketBytes } from '../../logic/kv/locks.js';
 
 export interface ClientServiceOptions {
   readonly replica: Pick<Replica, 'submit' | 'handOver' | 'checkRights' | 'grantOf'>;

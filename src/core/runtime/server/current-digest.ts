@@ -7,9 +7,13 @@
  * a thousandth of its time.
  */
 
-import type { KvStateMachine } from '../kv/kv-state-machine.js';
-import type { Clock } from '../platform/ports/index.js';
-import { DIGEST_VALUE_LENGTH, MAX_DIGEST_KEYS, MAX_DIGEST_KEYS_AT_WORK } from '../limits.js';
+import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
+import type { Clock } from '../../io/platform/ports/index.js';
+import {
+  DIGEST_VALUE_LENGTH,
+  MAX_DIGEST_KEYS,
+  MAX_DIGEST_KEYS_AT_WORK,
+} from '../../base/limits.js';
 
 type State = Pick<KvStateMachine, 'appliedIdx' | 'digest' | 'isReadable'> & {
   readonly store: Pick<KvStateMachine['store'], 'keyCount' | 'valueLength'> & {

@@ -7,11 +7,11 @@
 
 import { realpathSync } from 'node:fs';
 
-import { AssertionError } from '../assert.js';
-import { EXIT, OmnikvError, reasonOf } from '../errors.js';
-import { systemError } from '../system-error.js';
-import type { FailureFile } from '../config/run-file.js';
-import { withOwnerAdvice } from '../platform/node/ownership.js';
+import { AssertionError } from '../../base/assert.js';
+import { EXIT, OmnikvError, reasonOf } from '../../base/errors.js';
+import { systemError } from '../../base/system-error.js';
+import type { FailureFile } from '../../io/config/run-file.js';
+import { withOwnerAdvice } from '../../io/platform/node/ownership.js';
 
 /** Matches the error codes of system calls; see errno(3). */
 const ERRNO = /^E[A-Z0-9]+$/;

@@ -8,9 +8,9 @@
  * fault injection must never stop a node.
  */
 
-import { readLinksFile, type LinksFile } from '../config/links-file.js';
-import type { FileSystem, Logger } from '../platform/ports/index.js';
-import type { PeerLinks } from '../transport/peer-links.js';
+import { readLinksFile, type LinksFile } from '../../io/config/links-file.js';
+import type { FileSystem, Logger } from '../../io/platform/ports/index.js';
+import type { PeerLinks } from '../../io/transport/peer-links.js';
 import type { FaultyDisk } from './faulty-disk.js';
 
 export interface FaultLoaderOptions {

@@ -7,35 +7,35 @@
  * parent's channel closing, or an error, which stops the process immediately (D17).
  */
 
-import { parseSeeds, readClusterConfig } from '../config/cluster-config.js';
-import { ClusterLayout } from '../config/cluster-layout.js';
-import { loadNodeConfig } from '../config/node-config.js';
-import { parseTcpEndpoint } from '../endpoint.js';
-import { EXIT, OmnikvError } from '../errors.js';
-import { keyOfToken } from '../founding/index.js';
-import { MIN_OPEN_FILES, SHUTDOWN_GRACE_MS } from '../limits.js';
-import { FileLogger } from '../platform/node/file-logger.js';
-import { machine } from '../platform/machine.js';
-import { nodeClock } from '../platform/node/node-clock.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { nodeScheduler } from '../platform/node/node-scheduler.js';
-import { detectSupervision } from '../platform/supervisor.js';
+import { parseSeeds, readClusterConfig } from '../../io/config/cluster-config.js';
+import { ClusterLayout } from '../../io/config/cluster-layout.js';
+import { loadNodeConfig } from '../../io/config/node-config.js';
+import { parseTcpEndpoint } from '../../base/endpoint.js';
+import { EXIT, OmnikvError } from '../../base/errors.js';
+import { keyOfToken } from '../../io/founding/index.js';
+import { MIN_OPEN_FILES, SHUTDOWN_GRACE_MS } from '../../base/limits.js';
+import { FileLogger } from '../../io/platform/node/file-logger.js';
+import { machine } from '../../io/platform/machine.js';
+import { nodeClock } from '../../io/platform/node/node-clock.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
+import { detectSupervision } from '../../io/platform/supervisor.js';
 import {
   fitSuggestions,
   fitText,
   type GatewayCompanion,
   type Supervision,
-} from '../supervision.js';
+} from '../../base/supervision.js';
 import { parseServerArguments } from './arguments.js';
 import { FatalHandler } from './fatal.js';
-import { serveHealth } from '../transport/port/health-server.js';
+import { serveHealth } from '../../io/transport/port/health-server.js';
 import type { FoundingSettings } from './access/founding-service.js';
 import { notifyWhenReady } from './monitor/systemd.js';
 import { RecentEvents } from './recent-events.js';
 import { RunDirectory } from './run-directory.js';
 import { ServerNode } from './server-node.js';
-import { readVersion } from '../package-path.js';
-import { requireOwner } from '../platform/node/ownership.js';
+import { readVersion } from '../../base/package-path.js';
+import { requireOwner } from '../../io/platform/node/ownership.js';
 
 /** Undefined unless this process is `omnikv run`. */
 let supervision: Supervision | undefined;

@@ -4,7 +4,7 @@ import {
   gatewayShareOf,
   readProcessMemory,
   type ProcessMemory,
-} from '../platform/node/memory-limits.js';
+} from '../../io/platform/node/memory-limits.js';
 import type { MemoryBudget } from '../replica/requests/memory-guard.js';
 
 const MiB = 1_024 * 1_024;

@@ -7,35 +7,35 @@
  * overlaps with its replacement (D20, N3). The owner also decides where `socketServer` listens.
  */
 
-import type { OmniPaxosConfig } from '../config/omnipaxos-config.js';
-import type { Endpoint } from '../endpoint.js';
-import type { Credentials } from '../identity.js';
-import type { KvStateMachine } from '../kv/index.js';
-import { MAX_INIT_NODES, SHUTDOWN_DRAIN_MS } from '../limits.js';
-import type { Membership } from '../membership.js';
-import type { ProtocolEvent } from '../omnipaxos/omnipaxos.js';
-import { hostTimeReader } from '../platform/host-time.js';
-import { machine } from '../platform/machine.js';
-import { nodeClock } from '../platform/node/node-clock.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { nodeRandom } from '../platform/node/node-random.js';
-import { nodeScheduler } from '../platform/node/node-scheduler.js';
-import { scrypt } from '../platform/node/scrypt.js';
-import { nodeSocketFiles } from '../platform/node/socket-file.js';
-import type { Logger } from '../platform/ports/index.js';
+import type { OmniPaxosConfig } from '../../io/config/omnipaxos-config.js';
+import type { Endpoint } from '../../base/endpoint.js';
+import type { Credentials } from '../../base/identity.js';
+import type { KvStateMachine } from '../../logic/kv/index.js';
+import { MAX_INIT_NODES, SHUTDOWN_DRAIN_MS } from '../../base/limits.js';
+import type { Membership } from '../../base/membership.js';
+import type { ProtocolEvent } from '../../logic/omnipaxos/omnipaxos.js';
+import { hostTimeReader } from '../../io/platform/host-time.js';
+import { machine } from '../../io/platform/machine.js';
+import { nodeClock } from '../../io/platform/node/node-clock.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { nodeRandom } from '../../io/platform/node/node-random.js';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
+import { scrypt } from '../../io/platform/node/scrypt.js';
+import { nodeSocketFiles } from '../../io/platform/node/socket-file.js';
+import type { Logger } from '../../io/platform/ports/index.js';
 import type { ReplicaOptions } from '../replica/replica-options.js';
 import { Replica } from '../replica/replica.js';
 import type { Refusal } from '../replica/requests/request.js';
 import { TickDriver } from '../replica/tick-driver.js';
-import { ClockFile } from '../storage/directory/clock-file.js';
-import type { PersistentStorage } from '../storage/index.js';
-import type { AccessGate } from '../transport/access-gate.js';
-import { connectionLimits, tlsHandshakeLimit } from '../transport/connection-limits.js';
-import { PeerLinks, type PeerLinksHandlers } from '../transport/peer-links.js';
-import { SocketServer } from '../transport/socket-server.js';
-import type { Reconfiguration } from '../wire/client-messages.js';
-import { versionOfLevel } from '../wire/handshake-codec.js';
-import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../wire/index.js';
+import { ClockFile } from '../../io/storage/directory/clock-file.js';
+import type { PersistentStorage } from '../../io/storage/index.js';
+import type { AccessGate } from '../../io/transport/access-gate.js';
+import { connectionLimits, tlsHandshakeLimit } from '../../io/transport/connection-limits.js';
+import { PeerLinks, type PeerLinksHandlers } from '../../io/transport/peer-links.js';
+import { SocketServer } from '../../io/transport/socket-server.js';
+import type { Reconfiguration } from '../../logic/wire/client-messages.js';
+import { versionOfLevel } from '../../logic/wire/handshake-codec.js';
+import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../../logic/wire/index.js';
 import { ClientService, type ClientServiceOptions } from './client-service.js';
 import {
   canRelayTo,

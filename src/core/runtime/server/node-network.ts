@@ -9,21 +9,21 @@ import {
   ensureAuthority,
   ensureNodeCredentials,
   readNodeCredentials,
-} from '../certificates/index.js';
-import type { ClusterLayout } from '../config/cluster-layout.js';
-import type { NetworkConfig } from '../config/network-config.js';
-import { formatEndpoint } from '../endpoint.js';
-import { reasonOf } from '../errors.js';
-import type { Credentials } from '../identity.js';
-import { CREDENTIALS_CHECK_MS } from '../limits.js';
-import { nodeClock } from '../platform/node/node-clock.js';
-import { nodeScheduler } from '../platform/node/node-scheduler.js';
-import type { Logger, Timer } from '../platform/ports/index.js';
-import type { SocketServer } from '../transport/socket-server.js';
-import type { ForwarderOptions } from '../transport/port/forwarder.js';
-import type { PskService } from '../transport/port/psk-service.js';
-import { contextOf } from '../transport/tls/tls-connect.js';
-import { TlsListener, type TlsListenerCounters } from '../transport/port/tls-listener.js';
+} from '../../io/certificates/index.js';
+import type { ClusterLayout } from '../../io/config/cluster-layout.js';
+import type { NetworkConfig } from '../../io/config/network-config.js';
+import { formatEndpoint } from '../../base/endpoint.js';
+import { reasonOf } from '../../base/errors.js';
+import type { Credentials } from '../../base/identity.js';
+import { CREDENTIALS_CHECK_MS } from '../../base/limits.js';
+import { nodeClock } from '../../io/platform/node/node-clock.js';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
+import type { Logger, Timer } from '../../io/platform/ports/index.js';
+import type { SocketServer } from '../../io/transport/socket-server.js';
+import type { ForwarderOptions } from '../../io/transport/port/forwarder.js';
+import type { PskService } from '../../io/transport/port/psk-service.js';
+import { contextOf } from '../../io/transport/tls/tls-connect.js';
+import { TlsListener, type TlsListenerCounters } from '../../io/transport/port/tls-listener.js';
 
 export interface NodeNetworkOptions {
   readonly layout: ClusterLayout;

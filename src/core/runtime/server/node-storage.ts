@@ -3,17 +3,17 @@
  * lost its data must not restart with an empty log (P10, D3).
  */
 
-import type { ClusterLayout } from '../config/cluster-layout.js';
-import type { NodeConfig } from '../config/node-config.js';
-import { OmnikvError } from '../errors.js';
-import { machine } from '../platform/machine.js';
-import { nodeAsyncFiles } from '../platform/node/node-async-files.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { nodeRandom } from '../platform/node/node-random.js';
-import { nodeScheduler } from '../platform/node/node-scheduler.js';
-import { MeasuredSyncPace, type SyncObserver } from '../platform/node/measured-sync-pace.js';
-import { nodeClock } from '../platform/node/node-clock.js';
-import type { Logger } from '../platform/ports/index.js';
+import type { ClusterLayout } from '../../io/config/cluster-layout.js';
+import type { NodeConfig } from '../../io/config/node-config.js';
+import { OmnikvError } from '../../base/errors.js';
+import { machine } from '../../io/platform/machine.js';
+import { nodeAsyncFiles } from '../../io/platform/node/node-async-files.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { nodeRandom } from '../../io/platform/node/node-random.js';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
+import { MeasuredSyncPace, type SyncObserver } from '../../io/platform/node/measured-sync-pace.js';
+import { nodeClock } from '../../io/platform/node/node-clock.js';
+import type { Logger } from '../../io/platform/ports/index.js';
 import {
   adoptMembershipFile,
   bytesCodec,
@@ -21,7 +21,7 @@ import {
   PersistentStorage,
   type PersistentStorageOptions,
   type StorageIdentity,
-} from '../storage/index.js';
+} from '../../io/storage/index.js';
 import type { FaultyDisk } from './faulty-disk.js';
 
 export interface OpenNodeStorageOptions {

@@ -5,8 +5,8 @@
  */
 
 import type { ReplySink } from '../replica/requests/request.js';
-import type { ClientRequestBody, ServerReplyBody } from '../wire/client-messages.js';
-import { NETWORK_VERSION } from '../wire/handshake-codec.js';
+import type { ClientRequestBody, ServerReplyBody } from '../../logic/wire/client-messages.js';
+import { NETWORK_VERSION } from '../../logic/wire/handshake-codec.js';
 
 /** Older clients know this id as "there is no space, and nothing was changed". */
 export const OVER_QUOTA: ServerReplyBody = {

@@ -5,10 +5,10 @@
  * decoded closes its connection, and never reaches the replica (N5).
  */
 
-import type { Message } from '../omnipaxos/model/messages.js';
-import { MAX_PEER_SEND_BUFFER_BYTES, SNAPSHOT_CHUNK_BYTES } from '../limits.js';
+import type { Message } from '../../logic/omnipaxos/model/messages.js';
+import { MAX_PEER_SEND_BUFFER_BYTES, SNAPSHOT_CHUNK_BYTES } from '../../base/limits.js';
 import type { Replica } from '../replica/replica.js';
-import type { PeerLinks } from '../transport/peer-links.js';
+import type { PeerLinks } from '../../io/transport/peer-links.js';
 import {
   decodePeerMessage,
   decodeRelay,
@@ -21,10 +21,10 @@ import {
   type RelayFrameKind,
   type RelayMessage,
   type SideMessage,
-} from '../wire/index.js';
-import { isClockMessage } from '../wire/clock-codec.js';
-import { LARGE_DATA_VERSION, REDIS_VERSION } from '../wire/handshake-codec.js';
-import { versionOfRequest } from '../wire/requests.js';
+} from '../../logic/wire/index.js';
+import { isClockMessage } from '../../logic/wire/clock-codec.js';
+import { LARGE_DATA_VERSION, REDIS_VERSION } from '../../logic/wire/handshake-codec.js';
+import { versionOfRequest } from '../../logic/wire/requests.js';
 
 type Links = Pick<
   PeerLinks,

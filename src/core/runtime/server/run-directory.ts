@@ -9,10 +9,14 @@
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 
-import type { ClusterLayout } from '../config/cluster-layout.js';
-import { encodeRunDirectoryFile, type FailureFile, type RunFile } from '../config/run-file.js';
-import { encodeSocketPointer, type SocketPointer } from '../config/socket-pointer.js';
-import type { Supervision } from '../supervision.js';
+import type { ClusterLayout } from '../../io/config/cluster-layout.js';
+import {
+  encodeRunDirectoryFile,
+  type FailureFile,
+  type RunFile,
+} from '../../io/config/run-file.js';
+import { encodeSocketPointer, type SocketPointer } from '../../io/config/socket-pointer.js';
+import type { Supervision } from '../../base/supervision.js';
 
 export class RunDirectory {
   readonly #layout: ClusterLayout;

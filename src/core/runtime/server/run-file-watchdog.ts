@@ -14,13 +14,13 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { type ClusterLayout, socketName } from '../config/cluster-layout.js';
-import { unixEndpoint, type UnixEndpoint } from '../endpoint.js';
-import { OmnikvError } from '../errors.js';
-import { RUN_FILE_CHECK_MS } from '../limits.js';
-import { tryPrivateDirectory } from '../platform/node/private-directory.js';
-import type { FileSystem, Logger, Scheduler, Timer } from '../platform/ports/index.js';
-import type { SocketServer } from '../transport/socket-server.js';
+import { type ClusterLayout, socketName } from '../../io/config/cluster-layout.js';
+import { unixEndpoint, type UnixEndpoint } from '../../base/endpoint.js';
+import { OmnikvError } from '../../base/errors.js';
+import { RUN_FILE_CHECK_MS } from '../../base/limits.js';
+import { tryPrivateDirectory } from '../../io/platform/node/private-directory.js';
+import type { FileSystem, Logger, Scheduler, Timer } from '../../io/platform/ports/index.js';
+import type { SocketServer } from '../../io/transport/socket-server.js';
 import type { RunDirectory } from './run-directory.js';
 
 export interface RunFileWatchdogOptions {

@@ -8,24 +8,24 @@
  * releases the lock last (D20), so that a stopping node never overlaps with its replacement (N3).
  */
 
-import type { ClusterLayout } from '../config/cluster-layout.js';
-import type { NodeConfig } from '../config/node-config.js';
-import type { TcpEndpoint } from '../endpoint.js';
-import { OmnikvError } from '../errors.js';
-import { KvStateMachine } from '../kv/index.js';
-import { evictedKeyCountOf, policiesOf } from '../kv/redis/eviction.js';
-import { machine } from '../platform/machine.js';
-import { nodeClock } from '../platform/node/node-clock.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { nodeRandom } from '../platform/node/node-random.js';
-import { nodeScheduler } from '../platform/node/node-scheduler.js';
+import type { ClusterLayout } from '../../io/config/cluster-layout.js';
+import type { NodeConfig } from '../../io/config/node-config.js';
+import type { TcpEndpoint } from '../../base/endpoint.js';
+import { OmnikvError } from '../../base/errors.js';
+import { KvStateMachine } from '../../logic/kv/index.js';
+import { evictedKeyCountOf, policiesOf } from '../../logic/kv/redis/eviction.js';
+import { machine } from '../../io/platform/machine.js';
+import { nodeClock } from '../../io/platform/node/node-clock.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { nodeRandom } from '../../io/platform/node/node-random.js';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
 import { LoopDelay } from '../replica/loop-delay.js';
 import type { Replica } from '../replica/replica.js';
-import { readMembershipFile, type PersistentStorage } from '../storage/index.js';
-import { fitText, type Supervision } from '../supervision.js';
-import { tlsHandshakeLimit } from '../transport/connection-limits.js';
-import type { PskService } from '../transport/port/psk-service.js';
-import type { NodeStatus, RecoveredStatus, StoreStatus } from '../wire/node-status.js';
+import { readMembershipFile, type PersistentStorage } from '../../io/storage/index.js';
+import { fitText, type Supervision } from '../../base/supervision.js';
+import { tlsHandshakeLimit } from '../../io/transport/connection-limits.js';
+import type { PskService } from '../../io/transport/port/psk-service.js';
+import type { NodeStatus, RecoveredStatus, StoreStatus } from '../../logic/wire/node-status.js';
 import { NodeAccess } from './access/node-access.js';
 import { admitByAddress } from './access/founding-admission.js';
 import { FoundingService, type FoundingSettings } from './access/founding-service.js';

@@ -7,16 +7,16 @@
 
 import { open, type FileHandle } from 'node:fs/promises';
 
-import { reasonOf } from '../errors.js';
+import { reasonOf } from '../../base/errors.js';
 import {
   MAX_SNAPSHOT_PIECES_IN_FLIGHT,
   SNAPSHOT_DOWNLOAD_IDLE_MS,
   SNAPSHOT_PIECE_BYTES,
-} from '../limits.js';
-import type { Scheduler, Timer } from '../platform/ports/index.js';
-import { snapshotFile } from '../storage/index.js';
-import type { ServerReplyBody } from '../wire/client-messages.js';
-import type { RequestOf } from '../wire/requests.js';
+} from '../../base/limits.js';
+import type { Scheduler, Timer } from '../../io/platform/ports/index.js';
+import { snapshotFile } from '../../io/storage/index.js';
+import type { ServerReplyBody } from '../../logic/wire/client-messages.js';
+import type { RequestOf } from '../../logic/wire/requests.js';
 
 const GONE: ServerReplyBody = { kind: 'snapshotBytes', sizeBytes: 0, bytes: new Uint8Array() };
 

@@ -1,9 +1,9 @@
 /** Builds a node's response to `status`. This code is not on the hot path. */
 
-import { formatBallot } from '../omnipaxos/model/ballot.js';
-import type { ElectionStatus, OmniPaxosStatus } from '../omnipaxos/omnipaxos.js';
-import type { PeerLinks } from '../transport/peer-links.js';
-import type { DialStatus, HeartbeatStatus, LinkStatus } from '../wire/node-status.js';
+import { formatBallot } from '../../logic/omnipaxos/model/ballot.js';
+import type { ElectionStatus, OmniPaxosStatus } from '../../logic/omnipaxos/omnipaxos.js';
+import type { PeerLinks } from '../../io/transport/peer-links.js';
+import type { DialStatus, HeartbeatStatus, LinkStatus } from '../../logic/wire/node-status.js';
 import type { PeerWatch } from './monitor/peer-watch.js';
 
 type Links = Pick<PeerLinks, 'isUp' | 'faultTo' | 'failedDial'>;

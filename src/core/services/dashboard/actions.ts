@@ -7,8 +7,8 @@
  * accepts a file name or destroys a node's data.
  */
 
-import { isErrorId, OmnikvError } from '../errors.js';
-import { commandLine } from '../text.js';
+import { isErrorId, OmnikvError } from '../../base/errors.js';
+import { commandLine } from '../../base/text.js';
 import type { ActionRecord } from './scene.js';
 
 const FOR = '--for';

@@ -12,14 +12,14 @@ import type { Server } from 'node:http';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
-import { openHandle, type Client } from '../client/index.js';
-import { hasCode } from '../cluster/directory/cluster-files.js';
-import { addressBookOf } from '../cluster/directory/cluster-addresses.js';
-import { isRemote, type ReachedCluster } from '../cluster/index.js';
-import { allPids, watchCluster } from '../admin/index.js';
-import type { Past } from '../admin/events/past-events.js';
-import { formatEndpoint } from '../endpoint.js';
-import { OmnikvError } from '../errors.js';
+import { openHandle, type Client } from '../../runtime/client/index.js';
+import { hasCode } from '../../management/cluster/directory/cluster-files.js';
+import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
+import { isRemote, type ReachedCluster } from '../../management/cluster/index.js';
+import { allPids, watchCluster } from '../../management/admin/index.js';
+import type { Past } from '../../management/admin/events/past-events.js';
+import { formatEndpoint } from '../../base/endpoint.js';
+import { OmnikvError } from '../../base/errors.js';
 import { ActionRunner } from './actions.js';
 import { Guard, newSecret, RUN_PATH, TOKEN_PATH } from './guard.js';
 import {

@@ -8,7 +8,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { OmnikvError, reasonOf } from '../errors.js';
+import { OmnikvError, reasonOf } from '../../base/errors.js';
 import type { Guard } from './guard.js';
 import type { ErrorResponse } from './scene.js';
 

@@ -8,9 +8,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { Client, ResponseTo, ScanItem, Value } from '../client/index.js';
-import { OmnikvError } from '../errors.js';
-import { clusterExchange, RejectionError } from '../transfer/index.js';
+import type { Client, ResponseTo, ScanItem, Value } from '../../runtime/client/index.js';
+import { OmnikvError } from '../../base/errors.js';
+import { clusterExchange, RejectionError } from '../../tools/redis-transfer/index.js';
 import type {
   KeyListing,
   KeyQuery,

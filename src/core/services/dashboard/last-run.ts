@@ -10,12 +10,12 @@ import {
   ensureDirectory,
   readIfThere,
   writeFileAtomically,
-} from '../cluster/directory/cluster-files.js';
-import type { ReachedCluster } from '../cluster/index.js';
-import { machine } from '../platform/machine.js';
-import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
-import type { ProcessIdentity } from '../platform/ports/processes.js';
-import { otherOwnerOf } from '../platform/node/ownership.js';
+} from '../../management/cluster/directory/cluster-files.js';
+import type { ReachedCluster } from '../../management/cluster/index.js';
+import { machine } from '../../io/platform/machine.js';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
+import type { ProcessIdentity } from '../../io/platform/ports/processes.js';
+import { otherOwnerOf } from '../../io/platform/node/ownership.js';
 
 export interface LastRun {
   readonly port: number;

@@ -4,8 +4,8 @@
  * the sizes of their collections.
  */
 
-import { bytesOfText, textOfBytes, type ByteString } from '../codec/byte-string.js';
-import { REDIS_DATABASES } from '../kv/model/format-constants.js';
+import { bytesOfText, textOfBytes, type ByteString } from '../../base/codec/byte-string.js';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import {
   bytesIn,
   DatabaseReader,
@@ -15,7 +15,7 @@ import {
   type Exchange,
   type KeyFacts,
   type KeyType,
-} from '../transfer/index.js';
+} from '../../tools/redis-transfer/index.js';
 import type {
   KeyQuery,
   RedisListing,

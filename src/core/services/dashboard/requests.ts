@@ -3,10 +3,10 @@
  * key-listing.ts.
  */
 
-import { OmnikvError } from '../errors.js';
-import { REDIS_DATABASES } from '../kv/model/format-constants.js';
-import { MAX_KEY_BYTES } from '../limits.js';
-import { utf8ByteLength } from '../text.js';
+import { OmnikvError } from '../../base/errors.js';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
+import { MAX_KEY_BYTES } from '../../base/limits.js';
+import { utf8ByteLength } from '../../base/text.js';
 import type { KeyQuery } from './key-listing.js';
 
 export function readWords(body: unknown): readonly string[] {

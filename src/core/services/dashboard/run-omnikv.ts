@@ -8,7 +8,7 @@
 
 import { execa } from 'execa';
 
-import { isRemote, type ClusterLocation } from '../cluster/index.js';
+import { isRemote, type ClusterLocation } from '../../management/cluster/index.js';
 import type { CommandResult } from './actions.js';
 
 /** Longer than the timeout of any command that a page may run. */

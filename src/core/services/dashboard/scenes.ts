@@ -6,13 +6,16 @@
  * `omnikv top` and the dashboard both draw scenes, so they cannot disagree.
  */
 
-import { decidedPerSecond, eventsBetween } from '../admin/events/cluster-events.js';
-import type { ClusterEvent } from '../admin/events/cluster-events.js';
-import type { ClusterOverview } from '../admin/status/cluster-overview.js';
-import { describeEvent } from '../admin/events/describe-events.js';
-import { describeDiagnosis, refusedWrites } from '../admin/diagnosis/describe-diagnosis.js';
-import type { Past } from '../admin/events/past-events.js';
-import { diagnose, type Diagnosis } from '../admin/diagnosis/diagnosis.js';
+import { decidedPerSecond, eventsBetween } from '../../management/admin/events/cluster-events.js';
+import type { ClusterEvent } from '../../management/admin/events/cluster-events.js';
+import type { ClusterOverview } from '../../management/admin/status/cluster-overview.js';
+import { describeEvent } from '../../management/admin/events/describe-events.js';
+import {
+  describeDiagnosis,
+  refusedWrites,
+} from '../../management/admin/diagnosis/describe-diagnosis.js';
+import type { Past } from '../../management/admin/events/past-events.js';
+import { diagnose, type Diagnosis } from '../../management/admin/diagnosis/diagnosis.js';
 import type { Scene, WriterStatus } from './scene.js';
 
 export interface ScenesOptions {

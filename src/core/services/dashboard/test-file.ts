@@ -6,7 +6,7 @@
  * running are omitted.
  */
 
-import { parseU64 } from '../client/index.js';
+import { parseU64 } from '../../runtime/client/index.js';
 import type { ActionRecord } from './scene.js';
 
 export const TEST_FILE_NAME = 'omnikv.test.ts';

@@ -9,8 +9,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { expectReply, type Client } from '../client/index.js';
-import { OmnikvError, UnknownOutcomeError } from '../errors.js';
+import { expectReply, type Client } from '../../runtime/client/index.js';
+import { OmnikvError, UnknownOutcomeError } from '../../base/errors.js';
 import type { WriterOutcome, WriterStatus } from './scene.js';
 
 const PERIOD_MS = 200;

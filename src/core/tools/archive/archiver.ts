@@ -10,12 +10,12 @@ import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
-import { LOG_PAGE_BYTES } from '../limits.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { withIo } from '../storage/format/storage-errors.js';
-import { formatDuration } from '../text.js';
-import type { AnswerTo } from '../wire/requests.js';
+import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
+import { LOG_PAGE_BYTES } from '../../base/limits.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { withIo } from '../../io/storage/format/storage-errors.js';
+import { formatDuration } from '../../base/text.js';
+import type { AnswerTo } from '../../logic/wire/requests.js';
 import { formatTime, readCatalog, type Catalog } from './catalog.js';
 import { checkFiles } from './check-files.js';
 import { claimDirectory, INCOMING_SNAPSHOT } from './claim-directory.js';

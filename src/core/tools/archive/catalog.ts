@@ -6,9 +6,9 @@
 import { readdirSync, statSync } from 'node:fs';
 
 import { readSnapshot } from '../backup/read-snapshot.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../errors.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { withIo } from '../storage/format/storage-errors.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { withIo } from '../../io/storage/format/storage-errors.js';
 import { decodeLogEnd, parseName, pathOf, readRecord, type LogEnd } from './format.js';
 import { describeStop, readIfThere, scanLog } from './read-log.js';
 

@@ -2,8 +2,8 @@
 
 import { nextTurn } from '../backup/ended.js';
 import { readSnapshot } from '../backup/read-snapshot.js';
-import { errorIdOf, reasonOf } from '../errors.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
+import { errorIdOf, reasonOf } from '../../base/errors.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { lostFiles, type Catalog } from './catalog.js';
 import { pathOf } from './format.js';
 import { describeStop, scanLog } from './read-log.js';

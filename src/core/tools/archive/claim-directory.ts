@@ -9,8 +9,8 @@ import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { OmnikvError } from '../errors.js';
-import { ioError, withIo } from '../storage/format/storage-errors.js';
+import { OmnikvError } from '../../base/errors.js';
+import { ioError, withIo } from '../../io/storage/format/storage-errors.js';
 import { readCatalog } from './catalog.js';
 import { parseName } from './format.js';
 

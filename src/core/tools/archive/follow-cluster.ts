@@ -2,9 +2,9 @@
 
 import { reportBackup } from '../backup/report-backup.js';
 import { takeBackup } from '../backup/take-backup.js';
-import { addressBookOf } from '../cluster/directory/cluster-addresses.js';
-import { connectToCluster } from '../cluster/directory/connect-to-cluster.js';
-import type { ClusterLocation } from '../cluster/directory/find-cluster.js';
+import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
+import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
+import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { runArchiver, type ArchivedCluster, type ArchiverOptions } from './archiver.js';
 
 export interface FollowOptions extends ArchiverOptions {

@@ -9,15 +9,15 @@
 
 import { join } from 'node:path';
 
-import { bytesOfHex, hexOf } from '../bytes.js';
-import type { ByteReader } from '../codec/byte-reader.js';
-import { ByteWriter } from '../codec/byte-writer.js';
-import { crc32, crc32OfRange } from '../codec/checksum.js';
-import { decodeAll } from '../codec/decoded.js';
-import { bool, record, uint, type Field } from '../codec/fields.js';
-import { readU32, writeU32 } from '../codec/fixed-width.js';
-import { MAX_REDIS_FRAME_BYTES } from '../limits.js';
-import { unsupportedFormat } from '../storage/format/storage-errors.js';
+import { bytesOfHex, hexOf } from '../../base/bytes.js';
+import type { ByteReader } from '../../base/codec/byte-reader.js';
+import { ByteWriter } from '../../base/codec/byte-writer.js';
+import { crc32, crc32OfRange } from '../../base/codec/checksum.js';
+import { decodeAll } from '../../base/codec/decoded.js';
+import { bool, record, uint, type Field } from '../../base/codec/fields.js';
+import { readU32, writeU32 } from '../../base/codec/fixed-width.js';
+import { MAX_REDIS_FRAME_BYTES } from '../../base/limits.js';
+import { unsupportedFormat } from '../../io/storage/format/storage-errors.js';
 
 export const ARCHIVE_VERSION = 1;
 

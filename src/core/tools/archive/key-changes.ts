@@ -1,9 +1,9 @@
 /** Finds the entries of an archive that changed one key. A flush names no key, so the log is replayed. */
 
-import { bytesOfText } from '../codec/byte-string.js';
-import { REDIS_DATABASES } from '../kv/model/format-constants.js';
-import type { Effect } from '../kv/redis/effect.js';
-import { NO_OBSERVER } from '../kv/state-observer.js';
+import { bytesOfText } from '../../base/codec/byte-string.js';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
+import type { Effect } from '../../logic/kv/redis/model/effect.js';
+import { NO_OBSERVER } from '../../logic/kv/state-observer.js';
 import type { Catalog } from './catalog.js';
 import { Replay } from './replay.js';
 

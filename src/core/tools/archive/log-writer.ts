@@ -13,11 +13,11 @@ import {
   writeSync,
 } from 'node:fs';
 
-import { OmnikvError } from '../errors.js';
-import { wallTimeOf } from '../kv/operations/command-codec.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { withIo } from '../storage/format/storage-errors.js';
-import { unpackEntries } from '../wire/packed-entries.js';
+import { OmnikvError } from '../../base/errors.js';
+import { wallTimeOf } from '../../logic/kv/operations/command-codec.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { withIo } from '../../io/storage/format/storage-errors.js';
+import { unpackEntries } from '../../logic/wire/packed-entries.js';
 import type { Segment } from './catalog.js';
 import { encodeBlock, encodeLogEnd, encodeLogHead, pathOf, type LogEnd } from './format.js';
 

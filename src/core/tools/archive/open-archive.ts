@@ -5,11 +5,11 @@ import { resolve } from 'node:path';
 import { nextTurn } from '../backup/ended.js';
 import type { OpenBackup } from '../backup/open-backup.js';
 import { memorySource, type StateSource } from '../backup/state-source.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../errors.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
 import { adviceForDirectory, TemporaryFile } from '../files/index.js';
-import type { StoredUser } from '../kv/model/access.js';
-import { fragmentsOf } from '../kv/redis/snapshot-fragments.js';
-import { SnapshotEncoder } from '../wire/snapshot-codec.js';
+import type { StoredUser } from '../../logic/kv/model/access.js';
+import { fragmentsOf } from '../../logic/kv/redis/snapshot-fragments.js';
+import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.js';
 import { formatTime, lostFiles, readCatalog, type Catalog, type Range } from './catalog.js';
 import { damaged, Replay, type ReplayLimit } from './replay.js';
 

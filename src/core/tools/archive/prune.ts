@@ -3,7 +3,7 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { withIo } from '../storage/format/storage-errors.js';
+import { withIo } from '../../io/storage/format/storage-errors.js';
 import { readCatalog } from './catalog.js';
 import { checkSnapshot } from './check-files.js';
 import { parseName, pathOf } from './format.js';

@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 
-import { ioError } from '../storage/format/storage-errors.js';
-import { unpackEntries } from '../wire/packed-entries.js';
+import { ioError } from '../../io/storage/format/storage-errors.js';
+import { unpackEntries } from '../../logic/wire/packed-entries.js';
 import { decodeBlock, decodeLogHead, pathOf, readRecord } from './format.js';
 
 export interface ReadBlock {

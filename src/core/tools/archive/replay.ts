@@ -2,11 +2,11 @@
 
 import { nextTurn } from '../backup/ended.js';
 import { readSnapshot } from '../backup/read-snapshot.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../errors.js';
-import { KvStateMachine } from '../kv/kv-state-machine.js';
-import { decodeCommand, wallTimeOf } from '../kv/operations/command-codec.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { unsupportedFormat } from '../storage/format/storage-errors.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
+import { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
+import { decodeCommand, wallTimeOf } from '../../logic/kv/operations/command-codec.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { unsupportedFormat } from '../../io/storage/format/storage-errors.js';
 import { formatTime, type ArchivedSnapshot, type Catalog } from './catalog.js';
 import { pathOf } from './format.js';
 import { describeStop, readLog } from './read-log.js';

@@ -6,7 +6,7 @@
  * starts, and becomes a deadline, at the first clock entry after its write.
  */
 
-import type { Coordination } from '../kv/frozen-state.js';
+import type { Coordination } from '../../logic/kv/frozen-state.js';
 
 export interface Ageing {
   /** The wall time since the last clock entry, or 0 if the deadlines are kept. */

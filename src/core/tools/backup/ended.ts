@@ -4,7 +4,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 
-import { OmnikvError } from '../errors.js';
+import { OmnikvError } from '../../base/errors.js';
 
 export function ended(call: (done: (error: Error | undefined) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {

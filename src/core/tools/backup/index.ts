@@ -1,6 +1,6 @@
 /** Backups, restores and the state behind an export. */
 
-export { readSavedAuthority } from '../certificates/index.js';
+export { readSavedAuthority } from '../../io/certificates/index.js';
 export { openNewSnapshot } from './new-snapshot.js';
 export { nodeSource, type NodeSource } from './node-source.js';
 export { openBackup } from './open-backup.js';

@@ -6,14 +6,14 @@
  * deletes or replaces it. The caller verifies the content.
  */
 
-import { addressBookOf } from '../cluster/directory/cluster-addresses.js';
-import { connectToCluster } from '../cluster/directory/connect-to-cluster.js';
-import { hasCode } from '../cluster/directory/cluster-files.js';
-import { isRemote, type ClusterLocation } from '../cluster/directory/find-cluster.js';
-import type { CallOptions, Client } from '../client/index.js';
-import { errorIdOf, OmnikvError } from '../errors.js';
-import { snapshotFile } from '../storage/index.js';
-import { ioError } from '../storage/format/storage-errors.js';
+import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
+import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
+import { hasCode } from '../../management/cluster/directory/cluster-files.js';
+import { isRemote, type ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
+import type { CallOptions, Client } from '../../runtime/client/index.js';
+import { errorIdOf, OmnikvError } from '../../base/errors.js';
+import { snapshotFile } from '../../io/storage/index.js';
+import { ioError } from '../../io/storage/format/storage-errors.js';
 import { downloadSnapshot } from './download-snapshot.js';
 import type { OpenBackup } from './open-backup.js';
 

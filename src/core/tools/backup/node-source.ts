@@ -8,18 +8,18 @@
 
 import { dirname, join } from 'node:path';
 
-import { errorIdOf, OmnikvError } from '../errors.js';
+import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { adviceForDirectory } from '../files/index.js';
-import { KvStateMachine } from '../kv/kv-state-machine.js';
-import { machine } from '../platform/machine.js';
-import { nodeFileSystem as fileSystem } from '../platform/node/node-file-system.js';
-import { compareLogs } from '../omnipaxos/model/ballot.js';
-import { readIdentity, readMembershipFile, snapshotFile } from '../storage/index.js';
-import type { DirectoryIdentity } from '../storage/format/identity.js';
-import { inspectLog, type InspectedItem } from '../storage/inspection.js';
-import { withIo } from '../storage/format/storage-errors.js';
-import { EMPTY_STATE } from '../storage/format/stored-state.js';
-import { decodeCommand } from '../kv/operations/command-codec.js';
+import { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
+import { machine } from '../../io/platform/machine.js';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
+import { compareLogs } from '../../logic/omnipaxos/model/ballot.js';
+import { readIdentity, readMembershipFile, snapshotFile } from '../../io/storage/index.js';
+import type { DirectoryIdentity } from '../../io/storage/format/identity.js';
+import { inspectLog, type InspectedItem } from '../../io/storage/inspection.js';
+import { withIo } from '../../io/storage/format/storage-errors.js';
+import { EMPTY_STATE } from '../../io/storage/format/stored-state.js';
+import { decodeCommand } from '../../logic/kv/operations/command-codec.js';
 import { nextTurn } from './ended.js';
 import { readSnapshot } from './read-snapshot.js';
 import { memorySource, type StateSource } from './state-source.js';

@@ -6,9 +6,9 @@
 import { resolve } from 'node:path';
 
 import { Input, kindOfInput, rejectOtherKind, TemporaryFile } from '../files/index.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import type { FileHandle } from '../platform/ports/index.js';
-import { withIo } from '../storage/format/storage-errors.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import type { FileHandle } from '../../io/platform/ports/index.js';
+import { withIo } from '../../io/storage/format/storage-errors.js';
 
 export interface OpenBackup {
   /** The name of the file in messages. */

@@ -3,15 +3,15 @@
  * one chunk of the file, such as the head or a batch of keys.
  */
 
-import { OmnikvError } from '../errors.js';
-import type { FileHandle, FileSystem } from '../platform/ports/index.js';
-import { unsupportedFormat, withIo } from '../storage/format/storage-errors.js';
+import { OmnikvError } from '../../base/errors.js';
+import type { FileHandle, FileSystem } from '../../io/platform/ports/index.js';
+import { unsupportedFormat, withIo } from '../../io/storage/format/storage-errors.js';
 import {
   CHUNK_HEADER_BYTES,
   readChunkHeader,
   SnapshotDecoder,
   type SnapshotPart,
-} from '../wire/snapshot-codec.js';
+} from '../../logic/wire/snapshot-codec.js';
 
 /** A decoded part, its encoded bytes, and the index of the snapshot that it belongs to. */
 export interface ReadPart {

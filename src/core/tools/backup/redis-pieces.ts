@@ -1,10 +1,10 @@
 /** Turns the Redis keys of a snapshot into the pieces that an export holds. */
 
-import type { Expiry } from '../kv/model/expiry.js';
-import { REDIS_DATABASES } from '../kv/model/format-constants.js';
-import { piecesOf, type RedisKeysPart } from '../kv/redis/snapshot-parts.js';
-import type { KeyPiece } from '../transfer/key-piece.js';
-import { contentOf } from '../transfer/piece-edits.js';
+import type { Expiry } from '../../logic/kv/model/expiry.js';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
+import { piecesOf, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.js';
+import type { KeyPiece } from '../redis-transfer/key-piece.js';
+import { contentOf } from '../redis-transfer/piece-edits.js';
 
 /** `expiry` is that of the whole key. */
 export type SnapshotPiece = Omit<KeyPiece, 'ttlMs'> & { readonly expiry: Expiry };

@@ -1,7 +1,7 @@
 /** Tells the nodes that a backup exists, so that their metrics show its age. */
 
-import type { Client } from '../client/index.js';
-import type { BackupKind } from '../wire/client-messages.js';
+import type { Client } from '../../runtime/client/index.js';
+import type { BackupKind } from '../../logic/wire/client-messages.js';
 
 const REPORT_TIMEOUT_MS = 1_000;
 

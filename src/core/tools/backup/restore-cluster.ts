@@ -7,23 +7,23 @@
  * every earlier restore of the same backup (D39).
  */
 
-import type { Authority } from '../certificates/index.js';
-import type { Cluster } from '../cluster/directory/find-cluster.js';
-import { initCluster, type InitReport } from '../cluster/init-cluster.js';
-import type { NetworkConfig } from '../config/network-config.js';
-import type { StoredUser } from '../kv/model/access.js';
-import { membershipOf } from '../membership.js';
-import { ZERO_BALLOT } from '../omnipaxos/model/ballot.js';
-import { hostTimeReader } from '../platform/host-time.js';
-import { machine } from '../platform/machine.js';
-import { silentLogger } from '../platform/node/file-logger.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { nodeRandom } from '../platform/node/node-random.js';
-import { nodeScheduler } from '../platform/node/node-scheduler.js';
-import { ClockFile } from '../storage/directory/clock-file.js';
-import { bytesCodec, PersistentStorage } from '../storage/index.js';
-import { fragmentsOf } from '../kv/redis/snapshot-fragments.js';
-import { SnapshotEncoder } from '../wire/snapshot-codec.js';
+import type { Authority } from '../../io/certificates/index.js';
+import type { Cluster } from '../../management/cluster/directory/find-cluster.js';
+import { initCluster, type InitReport } from '../../management/cluster/init-cluster.js';
+import type { NetworkConfig } from '../../io/config/network-config.js';
+import type { StoredUser } from '../../logic/kv/model/access.js';
+import { membershipOf } from '../../base/membership.js';
+import { ZERO_BALLOT } from '../../logic/omnipaxos/model/ballot.js';
+import { hostTimeReader } from '../../io/platform/host-time.js';
+import { machine } from '../../io/platform/machine.js';
+import { silentLogger } from '../../io/platform/node/file-logger.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { nodeRandom } from '../../io/platform/node/node-random.js';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
+import { ClockFile } from '../../io/storage/directory/clock-file.js';
+import { bytesCodec, PersistentStorage } from '../../io/storage/index.js';
+import { fragmentsOf } from '../../logic/kv/redis/snapshot-fragments.js';
+import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.js';
 import { ended, stopIfAborted } from './ended.js';
 import { RestoredState } from './restored-state.js';
 import type { StateSource } from './state-source.js';

@@ -8,12 +8,12 @@
  * cluster.
  */
 
-import type { Coordination } from '../kv/frozen-state.js';
-import { levelOfUser, NO_ACCESS, type StoredUser } from '../kv/model/access.js';
-import { isDue, NO_EXPIRY, type Expiry } from '../kv/model/expiry.js';
-import { REDIS_DATABASES, SETTINGS_DATABASE } from '../kv/model/format-constants.js';
-import type { CommandReply } from '../kv/operations/replies.js';
-import { expiriesOf } from '../kv/redis/snapshot-parts.js';
+import type { Coordination } from '../../logic/kv/frozen-state.js';
+import { levelOfUser, NO_ACCESS, type StoredUser } from '../../logic/kv/model/access.js';
+import { isDue, NO_EXPIRY, type Expiry } from '../../logic/kv/model/expiry.js';
+import { REDIS_DATABASES, SETTINGS_DATABASE } from '../../logic/kv/model/format-constants.js';
+import type { CommandReply } from '../../logic/kv/operations/replies.js';
+import { expiriesOf } from '../../logic/kv/redis/snapshot-parts.js';
 import { ageingOf, NO_AGEING, type Ageing } from './ageing.js';
 import type { StatePart } from './state-source.js';
 

@@ -1,10 +1,10 @@
 /** Sorts the keys and values of a snapshot by key, without holding the whole state in memory. */
 
 import { PieceSorter, RecordSorter, type KeyRecord } from '../formats/index.js';
-import { isDue, NO_EXPIRY, timeLeftMs } from '../kv/model/expiry.js';
-import type { RowsPart } from '../kv/table/frozen-rows.js';
-import { Rows } from '../kv/table/rows.js';
-import type { FileHandle } from '../platform/ports/index.js';
+import { isDue, NO_EXPIRY, timeLeftMs } from '../../logic/kv/model/expiry.js';
+import type { RowsPart } from '../../logic/kv/table/frozen-rows.js';
+import { Rows } from '../../logic/kv/table/rows.js';
+import type { FileHandle } from '../../io/platform/ports/index.js';
 import { ageingOf, NO_AGEING, type Ageing } from './ageing.js';
 import { nextTurn } from './ended.js';
 import { readOpenSnapshot } from './read-snapshot.js';

@@ -1,9 +1,9 @@
 /** A source of the complete state from which a cluster is restored. */
 
-import type { KvStateMachine } from '../kv/kv-state-machine.js';
-import type { StoredUser } from '../kv/model/access.js';
-import { FragmentJoiner } from '../kv/redis/snapshot-fragments.js';
-import type { SnapshotEnd, SnapshotPart } from '../wire/snapshot-codec.js';
+import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
+import type { StoredUser } from '../../logic/kv/model/access.js';
+import { FragmentJoiner } from '../../logic/kv/redis/snapshot-fragments.js';
+import type { SnapshotEnd, SnapshotPart } from '../../logic/wire/snapshot-codec.js';
 import { nextTurn } from './ended.js';
 import { openBackup } from './open-backup.js';
 import { readOpenSnapshot } from './read-snapshot.js';

@@ -7,13 +7,13 @@
  * backup.
  */
 
-import type { ClusterLocation } from '../cluster/directory/find-cluster.js';
-import { errorIdOf } from '../errors.js';
+import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
+import { errorIdOf } from '../../base/errors.js';
 import { writeOutput } from '../files/index.js';
-import { REDIS_DATABASES } from '../kv/model/format-constants.js';
-import { countKeys } from '../kv/model/record.js';
-import { expiriesOf } from '../kv/redis/snapshot-parts.js';
-import type { SnapshotPart } from '../wire/snapshot-codec.js';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
+import { countKeys } from '../../logic/kv/model/record.js';
+import { expiriesOf } from '../../logic/kv/redis/snapshot-parts.js';
+import type { SnapshotPart } from '../../logic/wire/snapshot-codec.js';
 import { stopIfAborted } from './ended.js';
 import { openNewSnapshot } from './new-snapshot.js';
 import { readOpenSnapshot } from './read-snapshot.js';

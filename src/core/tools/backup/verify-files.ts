@@ -3,15 +3,15 @@
  * snapshot that the log refers to. Nothing is modified (D31).
  */
 
-import { OmnikvError } from '../errors.js';
-import { readIdentity, snapshotFile } from '../storage/index.js';
+import { OmnikvError } from '../../base/errors.js';
+import { readIdentity, snapshotFile } from '../../io/storage/index.js';
 import {
   problemOf,
   verifyLog,
   type InspectionOptions,
   type LogVerification,
-} from '../storage/inspection.js';
-import { corruptData, missingSnapshot } from '../storage/format/storage-errors.js';
+} from '../../io/storage/inspection.js';
+import { corruptData, missingSnapshot } from '../../io/storage/format/storage-errors.js';
 import { readSnapshot } from './read-snapshot.js';
 
 /**

@@ -7,7 +7,7 @@
  * `invalid` is always proven, and is reported even if another key was not decided.
  */
 
-import { assert } from '../assert.js';
+import { assert } from '../../base/assert.js';
 import type { BasicEntry, CheckLimits, HistoryEntry, Verdict } from './data/history.js';
 import { addTo, statementsOf } from './data/statements.js';
 import { isBasicOperation } from './models/index.js';

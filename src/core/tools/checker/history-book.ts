@@ -6,7 +6,7 @@
  * outcome. A recorder that crashes therefore leaves a history that can be checked.
  */
 
-import { assert } from '../assert.js';
+import { assert } from '../../base/assert.js';
 import type { HistoryEntry, HistoryEvent } from './data/history.js';
 
 export class HistoryBook {

@@ -5,8 +5,8 @@
  * 64-bit integers are decimal strings, and bytes are hex. All input is validated.
  */
 
-import { hexOf } from '../bytes.js';
-import type { Value } from '../kv/model/value.js';
+import { hexOf } from '../../base/bytes.js';
+import type { Value } from '../../logic/kv/model/value.js';
 import type {
   BasicOperation,
   HeldValue,

@@ -7,12 +7,12 @@
  * retries by request id, because they may have taken effect before their call.
  */
 
-import { Client, type Request, type ResponseTo, type Sender } from '../client/client.js';
-import type { Settle } from '../client/exchanges/exchange.js';
-import { EXIT, OmnikvError } from '../errors.js';
-import { realClock } from '../platform/node/real-time.js';
-import type { Clock } from '../platform/ports/index.js';
-import { systemError } from '../system-error.js';
+import { Client, type Request, type ResponseTo, type Sender } from '../../runtime/client/client.js';
+import type { Settle } from '../../runtime/client/exchanges/exchange.js';
+import { EXIT, OmnikvError } from '../../base/errors.js';
+import { realClock } from '../../io/platform/node/real-time.js';
+import type { Clock } from '../../io/platform/ports/index.js';
+import { systemError } from '../../base/system-error.js';
 import { formatHistoryEvent, HISTORY_HEADER } from './history-lines.js';
 import { HistoryRecorder } from './history-recorder.js';
 import { recordCall } from './store-history.js';

@@ -3,15 +3,15 @@
  * is the input of the linearizability checker.
  */
 
-import type { Request, ResponseTo } from '../client/client.js';
-import type { VersionedValue } from '../kv/model/value.js';
+import type { Request, ResponseTo } from '../../runtime/client/client.js';
+import type { VersionedValue } from '../../logic/kv/model/value.js';
 import {
   checkOperation,
   type Condition,
   type Statement,
   type Transaction,
-} from '../kv/operations/index.js';
-import type { OperationReply, StatementReply } from '../kv/operations/replies.js';
+} from '../../logic/kv/operations/index.js';
+import type { OperationReply, StatementReply } from '../../logic/kv/operations/replies.js';
 import type {
   Conditions,
   HeldValue,

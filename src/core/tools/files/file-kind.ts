@@ -3,8 +3,8 @@
  * name the command that reads it.
  */
 
-import { OmnikvError, type ErrorId } from '../errors.js';
-import { shellQuote } from '../text.js';
+import { OmnikvError, type ErrorId } from '../../base/errors.js';
+import { shellQuote } from '../../base/text.js';
 import { APPEND_ONLY_ADVICE, nameOfInput, type Input } from './input.js';
 
 interface KindEntry {

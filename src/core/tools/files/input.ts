@@ -16,8 +16,8 @@ import { join } from 'node:path';
 import { pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 
-import { isError, OmnikvError, reasonOf, type ErrorId } from '../errors.js';
-import { shellQuote } from '../text.js';
+import { isError, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
+import { shellQuote } from '../../base/text.js';
 
 const STANDARD_INPUT: ReadonlySet<string> = new Set(['-', '/dev/stdin', '/dev/fd/0']);
 const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);

@@ -17,9 +17,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { createGzip } from 'node:zlib';
 
-import { isError, OmnikvError } from '../errors.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { isOutOfSpace, systemError } from '../system-error.js';
+import { isError, OmnikvError } from '../../base/errors.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { isOutOfSpace, systemError } from '../../base/system-error.js';
 
 export interface WriteOutputOptions {
   /** Binary data is not written to a terminal. */

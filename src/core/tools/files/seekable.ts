@@ -1,5 +1,5 @@
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { systemError } from '../system-error.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
+import { systemError } from '../../base/system-error.js';
 import { nameOfInput, type Input } from './input.js';
 import { TemporaryFile } from './temporary-file.js';
 

@@ -4,7 +4,7 @@
 
 import { isUtf8 } from 'node:buffer';
 
-import type { Value } from '../kv/model/value.js';
+import type { Value } from '../../logic/kv/model/value.js';
 import type { JsonMember, JsonNode } from './json-parser.js';
 import { isKind, valueOfKind, valueOfText } from './record.js';
 

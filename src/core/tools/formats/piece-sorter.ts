@@ -1,7 +1,7 @@
 import { deserialize, serialize } from 'node:v8';
 
 import { TemporaryFile } from '../files/index.js';
-import { bytesIn, type Content, type KeyPiece } from '../transfer/key-piece.js';
+import { bytesIn, type Content, type KeyPiece } from '../redis-transfer/key-piece.js';
 import { RecordSorter } from './record-sorter.js';
 
 type PieceHead = Omit<KeyPiece, 'content'>;

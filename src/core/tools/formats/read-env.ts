@@ -10,7 +10,7 @@
  * would read differently gets a note.
  */
 
-import type { Value } from '../kv/model/value.js';
+import type { Value } from '../../logic/kv/model/value.js';
 import { valueOfBytes } from './json-value.js';
 import { FormatError, MAX_RECORD_LENGTH, quoted, valueOfText, type RecordSink } from './record.js';
 import { forEachLine, type TextChunks } from './text-input.js';

@@ -5,7 +5,7 @@
 
 import { isUtf8 } from 'node:buffer';
 
-import type { Value } from '../kv/model/value.js';
+import type { Value } from '../../logic/kv/model/value.js';
 import { Base64Hint } from './base64-hint.js';
 import { JsonParser, type JsonHandler, type JsonMember, type JsonNode } from './json-parser.js';
 import { fieldOf, plainOfMembers, valueOfBytes, valueOfJson } from './json-value.js';

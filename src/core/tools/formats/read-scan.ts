@@ -2,7 +2,7 @@
  * Reads the text output of `omnikv scan`: a key, a tab, and a number, a JSON string or base64.
  */
 
-import type { Value } from '../kv/model/value.js';
+import type { Value } from '../../logic/kv/model/value.js';
 import { FormatError, valueOfKind, type RecordSink } from './record.js';
 import { forEachLine, type TextChunks } from './text-input.js';
 

@@ -5,9 +5,9 @@
  * The sort is stable, so records with the same key keep the order in which they were added.
  */
 
-import { compareKeys } from '../codec/utf8.js';
+import { compareKeys } from '../../base/codec/utf8.js';
 import { TemporaryFile } from '../files/index.js';
-import type { Value } from '../kv/model/value.js';
+import type { Value } from '../../logic/kv/model/value.js';
 import { textOfValue, type KeyRecord } from './record.js';
 
 /** A record with everything but its key serialised. */

@@ -3,9 +3,9 @@
  * (u64, text or bytes).
  */
 
-import { MAX_LONG_TTL_MS, MAX_REDIS_VALUE_BYTES } from '../kv/model/format-constants.js';
-import { parseU64, type Value } from '../kv/model/value.js';
-import type { KeyPiece } from '../transfer/key-piece.js';
+import { MAX_LONG_TTL_MS, MAX_REDIS_VALUE_BYTES } from '../../logic/kv/model/format-constants.js';
+import { parseU64, type Value } from '../../logic/kv/model/value.js';
+import type { KeyPiece } from '../redis-transfer/key-piece.js';
 
 export interface KeyRecord {
   readonly key: string;

@@ -7,10 +7,10 @@
 
 import * as z from 'zod/mini';
 
-import { bytesOfText, textOfBytes, type ByteString } from '../codec/byte-string.js';
-import { REDIS_DATABASES } from '../kv/model/format-constants.js';
-import { utf8ByteLength } from '../text.js';
-import { bytesIn, type Content, type KeyPiece } from '../transfer/key-piece.js';
+import { bytesOfText, textOfBytes, type ByteString } from '../../base/codec/byte-string.js';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
+import { utf8ByteLength } from '../../base/text.js';
+import { bytesIn, type Content, type KeyPiece } from '../redis-transfer/key-piece.js';
 import { FormatError, MAX_RECORD_LENGTH } from './record.js';
 
 /** JSON needs six characters for each of these. */

@@ -6,11 +6,11 @@
  * once.
  */
 
-import { bytesOfText } from '../codec/byte-string.js';
-import { OmnikvError } from '../errors.js';
+import { bytesOfText } from '../../base/codec/byte-string.js';
+import { OmnikvError } from '../../base/errors.js';
 import { nameOfInput, type Input } from '../files/index.js';
-import { checkKey, checkValue } from '../kv/model/validate.js';
-import { describeKey, exceededLimit, workOf, type KeyPiece } from '../transfer/key-piece.js';
+import { checkKey, checkValue } from '../../logic/kv/model/validate.js';
+import { describeKey, exceededLimit, workOf, type KeyPiece } from '../redis-transfer/key-piece.js';
 import { detectLayout, type CsvChoice } from './csv-layout.js';
 import { readSample, type DetectedFormat, type ImportFormat } from './detect-format.js';
 import { PieceSequence } from './piece-sequence.js';

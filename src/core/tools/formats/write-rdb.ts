@@ -1,8 +1,8 @@
 /** Writes an export as an RDB file, which Redis and Valkey load. */
 
-import { arrayOfBytes, bytesOfText, type ByteString } from '../codec/byte-string.js';
+import { arrayOfBytes, bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
 import { TemporaryFile } from '../files/index.js';
-import { bytesOfValue } from '../kv/redis/native-keys.js';
+import { bytesOfValue } from '../../logic/kv/redis/native-keys.js';
 import {
   databaseRecord,
   expiryRecord,
@@ -10,9 +10,9 @@ import {
   sealFile,
   ValueWriter,
   type ListpackForm,
-} from '../rdb/index.js';
-import type { KeyPiece } from '../transfer/key-piece.js';
-import { editsOf } from '../transfer/piece-edits.js';
+} from '../../logic/rdb/index.js';
+import type { KeyPiece } from '../redis-transfer/key-piece.js';
+import { editsOf } from '../redis-transfer/piece-edits.js';
 import type { KeyRecord } from './record.js';
 
 const CHUNK_BYTES = 64 * 1_024;

@@ -2,7 +2,7 @@
  * The formats of `omnikv export`.
  */
 
-import type { KeyPiece } from '../transfer/key-piece.js';
+import type { KeyPiece } from '../redis-transfer/key-piece.js';
 import { escapeFormulas } from './formula-escape.js';
 import { textOfValue, type KeyRecord } from './record.js';
 import { lineOfPiece } from './redis-record.js';

@@ -6,8 +6,8 @@
  * registering sessions are not measured. If that call fails, its error is still counted.
  */
 
-import type { ClientPorts } from '../client/index.js';
-import { UnknownOutcomeError, type OmnikvError } from '../errors.js';
+import type { ClientPorts } from '../../runtime/client/index.js';
+import { UnknownOutcomeError, type OmnikvError } from '../../base/errors.js';
 import { LatencyRecorder } from './latency-recorder.js';
 import {
   RecordedWorkload,

@@ -6,10 +6,10 @@
  * closed-loop.ts counts rejections and unknown outcomes. A failed condition is a normal response.
  */
 
-import type { Client, Value } from '../client/index.js';
-import { unreachable } from '../assert.js';
-import { hexOf } from '../bytes.js';
-import type { Random } from '../platform/ports/index.js';
+import type { Client, Value } from '../../runtime/client/index.js';
+import { unreachable } from '../../base/assert.js';
+import { hexOf } from '../../base/bytes.js';
+import type { Random } from '../../io/platform/ports/index.js';
 import { increment, isCallFailure, type LoadOperation } from './workload.js';
 
 export interface RecordedWorkloadOptions {

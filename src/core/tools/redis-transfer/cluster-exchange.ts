@@ -1,12 +1,12 @@
 /** Runs Redis commands at a cluster's leader, without a gateway. */
 
-import { Client } from '../client/client.js';
-import type { SendOptions } from '../client/index.js';
-import { LargeBatches, readWhole } from '../client/large-batches.js';
-import { encodeBatch, type Unit } from '../keyspace/batch/batch.js';
-import { decodeResults, type UnitResult } from '../keyspace/batch/results.js';
-import { FIRST_HASH_CURSOR } from '../keyspace/execution/redis-overlay.js';
-import type { Arguments } from '../keyspace/model/command.js';
+import { Client } from '../../runtime/client/client.js';
+import type { SendOptions } from '../../runtime/client/index.js';
+import { LargeBatches, readWhole } from '../../runtime/client/large-batches.js';
+import { encodeBatch, type Unit } from '../../logic/redis-commands/batch/batch.js';
+import { decodeResults, type UnitResult } from '../../logic/redis-commands/batch/results.js';
+import { FIRST_HASH_CURSOR } from '../../logic/redis-commands/execution/redis-overlay.js';
+import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import { parseAnswer, RejectionError, type Answer, type Exchange } from './exchange.js';
 
 type Sender = Pick<Client, 'send'>;

@@ -3,9 +3,9 @@
  * trip, so code that reads one key step by step can run for many keys at once.
  */
 
-import type { ByteString } from '../codec/byte-string.js';
-import { MAX_LONG_TTL_MS } from '../kv/model/format-constants.js';
-import type { Arguments } from '../keyspace/model/command.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
+import { MAX_LONG_TTL_MS } from '../../logic/kv/model/format-constants.js';
+import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import { RejectionError, type Answer, type Exchange } from './exchange.js';
 
 export interface KeyFacts {

@@ -1,7 +1,7 @@
 /** How this module talks to a Redis server or to omnikv's leader. */
 
-import type { ByteString } from '../codec/byte-string.js';
-import type { Arguments } from '../keyspace/model/command.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
+import type { Arguments } from '../../logic/redis-commands/model/command.js';
 
 /** The server answered a command with an error. The message begins with a code, such as `ERR`. */
 export class RejectionError extends Error {}

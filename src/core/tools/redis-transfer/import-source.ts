@@ -1,6 +1,6 @@
 /** What `omnikv import` needs from a running Redis, and from an RDB file. */
 
-import type { ByteString } from '../codec/byte-string.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
 import type { KeyPiece } from './key-piece.js';
 
 /** A key that gets no last piece. It follows the pieces of the key that were already read. */

@@ -3,12 +3,12 @@
  * so no step has to hold it whole.
  */
 
-import { textOfBytes, type ByteString } from '../codec/byte-string.js';
+import { textOfBytes, type ByteString } from '../../base/codec/byte-string.js';
 import {
   MAX_REDIS_KEY_BYTES,
   MAX_REDIS_VALUE_BYTES,
   MAX_STREAM_ENTRY_BYTES,
-} from '../kv/model/format-constants.js';
+} from '../../logic/kv/model/format-constants.js';
 
 export interface KeyPiece {
   readonly db: number;

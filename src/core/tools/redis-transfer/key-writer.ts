@@ -1,10 +1,10 @@
 /** Writes Redis keys to a cluster in batches. One batch is in flight while the next one fills. */
 
-import type { Client, SendOptions } from '../client/index.js';
-import { textOfBytes } from '../codec/byte-string.js';
-import { OmnikvError, type ErrorId } from '../errors.js';
-import { unitBytes, type Unit } from '../keyspace/batch/batch.js';
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../limits.js';
+import type { Client, SendOptions } from '../../runtime/client/index.js';
+import { textOfBytes } from '../../base/codec/byte-string.js';
+import { OmnikvError, type ErrorId } from '../../base/errors.js';
+import { unitBytes, type Unit } from '../../logic/redis-commands/batch/batch.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../base/limits.js';
 import { runWrites, unitOf } from './cluster-exchange.js';
 import { RejectionError } from './exchange.js';
 import { describeKey, workOf, type KeyPiece } from './key-piece.js';

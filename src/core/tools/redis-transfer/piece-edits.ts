@@ -1,10 +1,10 @@
 /** Converts between the content of a piece and the edits that build a collection. */
 
-import type { ByteString } from '../codec/byte-string.js';
-import type { Edit } from '../kv/redis/effect.js';
-import { itemsOfEntry, packEntry } from '../kv/redis/stream/entry.js';
-import { formatId, idOf, type StreamId } from '../kv/redis/stream/id.js';
-import { typeOfEdit } from '../kv/redis/values.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
+import type { Edit } from '../../logic/kv/redis/model/effect.js';
+import { itemsOfEntry, packEntry } from '../../logic/kv/redis/stream/entry.js';
+import { formatId, idOf, type StreamId } from '../../logic/kv/redis/stream/id.js';
+import { typeOfEdit } from '../../logic/kv/redis/model/values.js';
 import type { Content, Pair, StreamItem } from './key-piece.js';
 
 /** Takes a string, or at least one edit. */

@@ -2,11 +2,11 @@
 
 import { setImmediate } from 'node:timers/promises';
 
-import { readByteString } from '../codec/byte-string.js';
-import { OmnikvError } from '../errors.js';
+import { readByteString } from '../../base/codec/byte-string.js';
+import { OmnikvError } from '../../base/errors.js';
 import { APPEND_ONLY_ADVICE, type SeekableFile } from '../files/index.js';
-import { MAX_LONG_TTL_MS, REDIS_DATABASES } from '../kv/model/format-constants.js';
-import type { Edit } from '../kv/redis/effect.js';
+import { MAX_LONG_TTL_MS, REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
+import type { Edit } from '../../logic/kv/redis/model/effect.js';
 import {
   ENDS_EARLY,
   FileReader,
@@ -15,7 +15,7 @@ import {
   verifyChecksum,
   type FileRecord,
   type KeyRecord,
-} from '../rdb/index.js';
+} from '../../logic/rdb/index.js';
 import type { Finding, ImportSource } from './import-source.js';
 import { bytesIn, describeKey, type KeyPiece } from './key-piece.js';
 import { contentOf } from './piece-edits.js';

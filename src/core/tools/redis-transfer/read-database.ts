@@ -1,6 +1,6 @@
 /** Reads all keys of one database of a running server, in bounded memory. */
 
-import type { ByteString } from '../codec/byte-string.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
 import type { DatabaseReader, KeyFacts } from './database-reader.js';
 import { RejectionError } from './exchange.js';
 import type { KeyFinding } from './import-source.js';

@@ -1,7 +1,7 @@
 /** Reads one Redis key of any size in pages, with commands that Redis 5 and omnikv both have. */
 
-import type { ByteString } from '../codec/byte-string.js';
-import { MAX_REDIS_VALUE_BYTES } from '../kv/model/format-constants.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
+import { MAX_REDIS_VALUE_BYTES } from '../../logic/kv/model/format-constants.js';
 import type { DatabaseReader, KeyFacts } from './database-reader.js';
 import type { Answer } from './exchange.js';
 import {

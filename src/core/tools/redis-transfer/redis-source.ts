@@ -1,8 +1,8 @@
 /** A running Redis as the source of an import: what it holds, and what of that cannot be copied. */
 
-import type { ByteString } from '../codec/byte-string.js';
-import { OmnikvError } from '../errors.js';
-import { REDIS_DATABASES } from '../kv/model/format-constants.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
+import { OmnikvError } from '../../base/errors.js';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { DatabaseReader } from './database-reader.js';
 import { RejectionError, type Exchange } from './exchange.js';
 import type { KeyFinding } from './import-source.js';

@@ -4,8 +4,8 @@ import { isIP } from 'node:net';
 
 import type { Redis } from 'ioredis';
 
-import { arrayOfBytes, readByteString, type ByteString } from '../codec/byte-string.js';
-import { isError, OmnikvError, reasonOf } from '../errors.js';
+import { arrayOfBytes, readByteString, type ByteString } from '../../base/codec/byte-string.js';
+import { isError, OmnikvError, reasonOf } from '../../base/errors.js';
 import { RejectionError, type Answer, type Exchange } from './exchange.js';
 import type { RedisAddress } from './redis-address.js';
 

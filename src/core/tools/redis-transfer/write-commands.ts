@@ -1,7 +1,7 @@
 /** Turns a piece of a key into the ordinary Redis commands that write it. */
 
-import type { ByteString } from '../codec/byte-string.js';
-import type { Arguments } from '../keyspace/model/command.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
+import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import { bytesIn, rankOfId, type KeyPiece, type Pair, type StreamItem } from './key-piece.js';
 
 /** A transaction stays far below the limits on its effects, each of which repeats the key. */

@@ -8,8 +8,8 @@
  * connections and logs. Otherwise the run fails as it would for a broken invariant.
  */
 
-import { HANDSHAKE_TIMEOUT_MS, RECONNECT_BACKOFF_MAX_MS } from '../limits.js';
-import { differenceOf } from '../membership.js';
+import { HANDSHAKE_TIMEOUT_MS, RECONNECT_BACKOFF_MAX_MS } from '../../base/limits.js';
+import { differenceOf } from '../../base/membership.js';
 import { MAX_KEY_COUNT, type ClientPlan } from './clients/client-plan.js';
 import { ACCOUNTS, COORDINATION_KEYS } from './clients/coordination-mix.js';
 import { keyName } from './clients/operation-mix.js';

@@ -5,8 +5,8 @@
  * below an entry that was decided before the request. An archive would take that for a rollback.
  */
 
-import type { ServerReplyBody } from '../wire/client-messages.js';
-import { unpackEntries } from '../wire/packed-entries.js';
+import type { ServerReplyBody } from '../../logic/wire/client-messages.js';
+import { unpackEntries } from '../../logic/wire/packed-entries.js';
 import type { Prng } from './base/prng.js';
 import { areBytesEqual } from './invariants/entry-bytes.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';

@@ -3,11 +3,11 @@
  * situations the runs have reached.
  */
 
-import type { Message } from '../omnipaxos/model/messages.js';
+import type { Message } from '../../logic/omnipaxos/model/messages.js';
 import type { ConfigurationHistory } from './invariants/configuration-history.js';
 import type { CrashSummary } from './disk/crash.js';
 import type { DiskEvent } from './disk/faults.js';
-import type { SideMessage, ServerReplyBody } from '../wire/index.js';
+import type { SideMessage, ServerReplyBody } from '../../logic/wire/index.js';
 import type { NetworkEvent } from './network/frame-fate.js';
 import type { LinkWeather } from './network/path.js';
 import type { NamedSnapshot } from './invariants/observed-storage.js';

@@ -8,7 +8,7 @@
  * still broken. Data is corrupted on so few nodes that the others can always form a quorum.
  */
 
-import type { FlexibleQuorum } from '../membership.js';
+import type { FlexibleQuorum } from '../../base/membership.js';
 import type { EventQueue } from './base/event-queue.js';
 import { MemberChanges } from './member-changes.js';
 import { PARTITIONS, type CutLink, type PartitionKind } from './network/partitions.js';

@@ -6,10 +6,10 @@
  * the first read after an outage finds no key whose time had passed in it (38).
  */
 
-import type { Operation } from '../kv/operations/index.js';
-import { OUTAGE_MS } from '../limits.js';
-import type { ClientRequestBody, ServerReplyBody } from '../wire/client-messages.js';
-import { isReplicaRequest } from '../wire/client-request-codec.js';
+import type { Operation } from '../../logic/kv/operations/index.js';
+import { OUTAGE_MS } from '../../base/limits.js';
+import type { ClientRequestBody, ServerReplyBody } from '../../logic/wire/client-messages.js';
+import { isReplicaRequest } from '../../logic/wire/client-request-codec.js';
 import { MAX_CLOCK_DRIFT, type OutagePlan } from './base/plan.js';
 import type { Prng } from './base/prng.js';
 import { InvariantViolation, violationIn } from './invariants/invariant-violation.js';

@@ -7,9 +7,9 @@
  * leader must let its clients go (E13).
  */
 
-import { Claims } from '../client/coordination/claims.js';
-import type { OmnikvError } from '../errors.js';
-import { ballotsEqual, formatBallot, type Ballot } from '../omnipaxos/model/ballot.js';
+import { Claims } from '../../runtime/client/coordination/claims.js';
+import type { OmnikvError } from '../../base/errors.js';
+import { ballotsEqual, formatBallot, type Ballot } from '../../logic/omnipaxos/model/ballot.js';
 import type { RunPlan, SlowDiskPlan } from './base/plan.js';
 import type { Actor, ClientProcess } from './clients/simulated-client.js';
 import { PROBE_PLAN } from './liveness.js';

@@ -7,12 +7,17 @@
  * thrown.
  */
 
-import { OmnikvError, reasonOf } from '../errors.js';
-import { isPartEntry } from '../kv/operations/command-codec.js';
-import { HAND_OVER_TIMEOUT_MS } from '../limits.js';
-import { differenceOf, membershipOf, type Configuration, type Membership } from '../membership.js';
-import { parseBallot } from '../omnipaxos/model/ballot.js';
-import type { Message } from '../omnipaxos/model/messages.js';
+import { OmnikvError, reasonOf } from '../../base/errors.js';
+import { isPartEntry } from '../../logic/kv/operations/command-codec.js';
+import { HAND_OVER_TIMEOUT_MS } from '../../base/limits.js';
+import {
+  differenceOf,
+  membershipOf,
+  type Configuration,
+  type Membership,
+} from '../../base/membership.js';
+import { parseBallot } from '../../logic/omnipaxos/model/ballot.js';
+import type { Message } from '../../logic/omnipaxos/model/messages.js';
 import { ClientNetwork, type AnswerListener } from './clients/client-network.js';
 import { drawClientPlan, type ClientPlan } from './clients/client-plan.js';
 import { CoordinationMix } from './clients/coordination-mix.js';
@@ -57,9 +62,9 @@ import {
   encodeRelay,
   type ClientRequest,
   type SideMessage,
-} from '../wire/index.js';
-import { decodeChunk } from '../wire/snapshot-codec.js';
-import type { Reconfiguration } from '../wire/client-messages.js';
+} from '../../logic/wire/index.js';
+import { decodeChunk } from '../../logic/wire/snapshot-codec.js';
+import type { Reconfiguration } from '../../logic/wire/client-messages.js';
 
 export interface WorldOptions {
   readonly plan: RunPlan;

@@ -2,8 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { linuxDirectoryGuard } from '../../../src/core/platform/linux/directory-guard.js';
-import { parseGuards, readAbstractGuards } from '../../../src/core/platform/linux/guard-holders.js';
+import { linuxDirectoryGuard } from '../../../../src/core/io/platform/linux/directory-guard.js';
+import {
+  parseGuards,
+  readAbstractGuards,
+} from '../../../../src/core/io/platform/linux/guard-holders.js';
 
 describe('the holders of guards', () => {
   it('are listed while they hold a guard', async () => {

@@ -2,11 +2,19 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Page } from '../../../src/core/kv/redis/collections/collection.js';
-import type { CollectionOf, CollectionType, Edit } from '../../../src/core/kv/redis/effect.js';
-import { applyEdit, createCollection, patched } from '../../../src/core/kv/redis/values.js';
-import { Prng } from '../../../src/core/simulator/base/prng.js';
-import { sweep } from '../../support/sweep.js';
+import type { Page } from '../../../../src/core/logic/kv/redis/collections/collection.js';
+import type {
+  CollectionOf,
+  CollectionType,
+  Edit,
+} from '../../../../src/core/logic/kv/redis/model/effect.js';
+import {
+  applyEdit,
+  createCollection,
+  patched,
+} from '../../../../src/core/logic/kv/redis/model/values.js';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
+import { sweep } from '../../../support/sweep.js';
 
 const SEEDS = Array.from({ length: sweep({ part: 1, whole: 30 }) }, (_, seed) => seed);
 

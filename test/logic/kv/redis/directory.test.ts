@@ -1,18 +1,18 @@
 import { expect, it } from 'vitest';
 
-import { compareNamed } from '../../../src/core/kv/redis/collections/name-index.js';
-import { FrozenKeys } from '../../../src/core/kv/redis/directory/frozen-keys.js';
+import { compareNamed } from '../../../../src/core/logic/kv/redis/collections/name-index.js';
+import { FrozenKeys } from '../../../../src/core/logic/kv/redis/directory/frozen-keys.js';
 import {
   KeyDirectory,
   type StoredKey,
-} from '../../../src/core/kv/redis/directory/key-directory.js';
+} from '../../../../src/core/logic/kv/redis/directory/key-directory.js';
 import {
   entryOfRecord,
   keyOfRecord,
   type StoredEntry,
-} from '../../../src/core/kv/redis/directory/record.js';
-import { Prng } from '../../../src/core/simulator/base/prng.js';
-import { sweep } from '../../support/sweep.js';
+} from '../../../../src/core/logic/kv/redis/directory/record.js';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
+import { sweep } from '../../../support/sweep.js';
 
 const SEEDS = Array.from({ length: sweep({ part: 3, whole: 40 }) }, (_, seed) => seed);
 

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 
-import { DecodeFailure } from '../../../src/core/codec/decode-failure.js';
-import { MAX_EXPIRED_PER_ENTRY } from '../../../src/core/kv/model/format-constants.js';
-import { NO_OBSERVER } from '../../../src/core/kv/state-observer.js';
-import { readEffects } from '../../../src/core/kv/redis/effect-codec.js';
-import type { Effect } from '../../../src/core/kv/redis/effect.js';
-import { usageOf } from '../../../src/core/kv/redis/values.js';
-import { MAX_REDIS_VALUE_BYTES } from '../../../src/core/kv/model/format-constants.js';
-import { Prng } from '../../../src/core/simulator/base/prng.js';
+import { DecodeFailure } from '../../../../src/core/base/codec/decode-failure.js';
+import { MAX_EXPIRED_PER_ENTRY } from '../../../../src/core/logic/kv/model/format-constants.js';
+import { NO_OBSERVER } from '../../../../src/core/logic/kv/state-observer.js';
+import { readEffects } from '../../../../src/core/logic/kv/redis/effect-codec.js';
+import type { Effect } from '../../../../src/core/logic/kv/redis/model/effect.js';
+import { usageOf } from '../../../../src/core/logic/kv/redis/model/values.js';
+import { MAX_REDIS_VALUE_BYTES } from '../../../../src/core/logic/kv/model/format-constants.js';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
 import { add, encodeEffects, expire, randomEffect, RedisState, set } from './redis-state.js';
 
 function observed(): { state: RedisState; events: string[] } {

@@ -5,10 +5,10 @@ import {
   itemOf,
   LeafFormat,
   type Item,
-} from '../../../src/core/kv/redis/collections/leaf.js';
-import { PackedTree } from '../../../src/core/kv/redis/collections/packed-tree.js';
-import { Prng } from '../../../src/core/simulator/base/prng.js';
-import { sweep } from '../../support/sweep.js';
+} from '../../../../src/core/logic/kv/redis/collections/leaf.js';
+import { PackedTree } from '../../../../src/core/logic/kv/redis/collections/packed-tree.js';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
+import { sweep } from '../../../support/sweep.js';
 
 const SEEDS = Array.from({ length: sweep({ part: 2, whole: 30 }) }, (_, seed) => seed);
 const FIELDS = new LeafFormat({ hasValue: true, hasScore: true, hasHash: true });

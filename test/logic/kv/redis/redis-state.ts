@@ -1,16 +1,19 @@
 /** A state machine at feature level 4, to which a test applies effects. */
 
-import { ByteWriter } from '../../../src/core/codec/byte-writer.js';
-import { splitPart, type FrozenState } from '../../../src/core/kv/frozen-state.js';
-import { KvStateMachine } from '../../../src/core/kv/kv-state-machine.js';
-import { REDIS_LEVEL } from '../../../src/core/kv/model/format-constants.js';
-import type { Command, CommandReply } from '../../../src/core/kv/operations/command.js';
-import { writeEffect } from '../../../src/core/kv/redis/effect-codec.js';
-import type { Edit, Effect } from '../../../src/core/kv/redis/effect.js';
-import { packEntry } from '../../../src/core/kv/redis/stream/entry.js';
-import { idOf } from '../../../src/core/kv/redis/stream/id.js';
-import type { Prng } from '../../../src/core/simulator/base/prng.js';
-import { SnapshotDecoder, SnapshotEncoder } from '../../../src/core/wire/snapshot-codec.js';
+import { ByteWriter } from '../../../../src/core/base/codec/byte-writer.js';
+import { splitPart, type FrozenState } from '../../../../src/core/logic/kv/frozen-state.js';
+import { KvStateMachine } from '../../../../src/core/logic/kv/kv-state-machine.js';
+import { REDIS_LEVEL } from '../../../../src/core/logic/kv/model/format-constants.js';
+import type { Command, CommandReply } from '../../../../src/core/logic/kv/operations/command.js';
+import { writeEffect } from '../../../../src/core/logic/kv/redis/effect-codec.js';
+import type { Edit, Effect } from '../../../../src/core/logic/kv/redis/model/effect.js';
+import { packEntry } from '../../../../src/core/logic/kv/redis/stream/entry.js';
+import { idOf } from '../../../../src/core/logic/kv/redis/stream/id.js';
+import type { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
+import {
+  SnapshotDecoder,
+  SnapshotEncoder,
+} from '../../../../src/core/logic/wire/snapshot-codec.js';
 
 const SESSION_ID = 2;
 

@@ -6,11 +6,11 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import type { Ballot } from '../../../src/core/omnipaxos/model/ballot.js';
-import { ReplicatedLog } from '../../../src/core/omnipaxos/log/replicated-log.js';
-import { plainStopSigns } from '../../../src/core/omnipaxos/model/stop-sign.js';
-import { ControlledStorage, Disk } from '../../support/controlled-storage.js';
-import { ballot } from '../../support/step-node.js';
+import type { Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
+import { ReplicatedLog } from '../../../../src/core/logic/omnipaxos/log/replicated-log.js';
+import { plainStopSigns } from '../../../../src/core/logic/omnipaxos/model/stop-sign.js';
+import { ControlledStorage, Disk } from '../../../support/controlled-storage.js';
+import { ballot } from '../../../support/step-node.js';
 
 const n1 = ballot(1, 1);
 const n5 = ballot(5, 3);

@@ -5,8 +5,8 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { ZERO_BALLOT } from '../../../src/core/omnipaxos/model/ballot.js';
-import { Disk } from '../../support/controlled-storage.js';
+import { ZERO_BALLOT } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
+import { Disk } from '../../../support/controlled-storage.js';
 import {
   acceptDecide,
   acceptSync,
@@ -16,7 +16,7 @@ import {
   prepare,
   promise,
   StepNode,
-} from '../../support/step-node.js';
+} from '../../../support/step-node.js';
 
 const n1 = ballot(1, 1);
 const n2 = ballot(2, 3);

@@ -15,7 +15,7 @@ import {
   ELECTION_TICKS,
   RESEND_TICKS,
   StepNode,
-} from '../../support/step-node.js';
+} from '../../../support/step-node.js';
 
 const n1 = ballot(1, 1);
 const n2 = ballot(2, 3);

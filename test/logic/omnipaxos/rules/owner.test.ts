@@ -4,8 +4,14 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { formatBallot } from '../../../src/core/omnipaxos/model/ballot.js';
-import { acceptSync, ballot, ELECTION_TICKS, prepare, StepNode } from '../../support/step-node.js';
+import { formatBallot } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
+import {
+  acceptSync,
+  ballot,
+  ELECTION_TICKS,
+  prepare,
+  StepNode,
+} from '../../../support/step-node.js';
 
 const n1 = ballot(1, 1);
 const MiB = 1024 * 1024;

@@ -1,6 +1,6 @@
 /** Seeded random arguments over a few keys, with edge cases and invalid ones among them. */
 
-import type { Prng } from '../../../src/core/simulator/base/prng.js';
+import type { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
 import type { WireReply } from './exchange.js';
 
 export type Command = readonly string[];

@@ -1,6 +1,6 @@
 /** Sends the same commands to omnikv and to Redis, or to a recording of Redis, and compares the replies. */
 
-import type { ProtocolVersion } from '../../../src/core/keyspace/model/reply.js';
+import type { ProtocolVersion } from '../../../../src/core/logic/redis-commands/model/reply.js';
 import type { Command } from './choices.js';
 import type { Exchange, WireReply } from './exchange.js';
 import { withRealRedis, type RedisVersion } from './real-redis.js';

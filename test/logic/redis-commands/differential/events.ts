@@ -1,6 +1,6 @@
 /** Exchanges that return the key-space events of each command in place of its reply. */
 
-import { SET_NOTIFY_FLAGS } from '../../../src/core/keyspace/commands/notification-setting.js';
+import { SET_NOTIFY_FLAGS } from '../../../../src/core/logic/redis-commands/commands/notification-setting.js';
 import type { LocalRedis } from '../local-redis.js';
 import type { Command } from './choices.js';
 import { SocketExchange, type Exchange, type WireReply } from './exchange.js';

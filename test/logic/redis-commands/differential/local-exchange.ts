@@ -1,7 +1,7 @@
 /** Gives a `LocalRedis` as much of a connection's state as the random commands need. */
 
-import { findCommand } from '../../../src/core/keyspace/commands/table.js';
-import { checkSignature } from '../../../src/core/keyspace/model/signature.js';
+import { findCommand } from '../../../../src/core/logic/redis-commands/commands/table.js';
+import { checkSignature } from '../../../../src/core/logic/redis-commands/model/signature.js';
 import type { LocalRedis } from '../local-redis.js';
 import type { Command } from './choices.js';
 import { parseReplies, type Exchange } from './exchange.js';

@@ -1,6 +1,6 @@
 /** Seeded random commands, in batches that each end with a dump of all keys. */
 
-import { Prng } from '../../../src/core/simulator/base/prng.js';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
 import { Choices, KEYS, type Command, type Generator } from './choices.js';
 import type { Dialogue } from './compare.js';
 import type { WireReply } from './exchange.js';

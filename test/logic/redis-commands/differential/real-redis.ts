@@ -7,8 +7,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 
-import type { ProtocolVersion } from '../../../src/core/keyspace/model/reply.js';
-import { untilListening } from '../../support/until.js';
+import type { ProtocolVersion } from '../../../../src/core/logic/redis-commands/model/reply.js';
+import { untilListening } from '../../../support/until.js';
 import { SocketExchange, type Exchange } from './exchange.js';
 
 /** omnikv has the commands of 7.2, but spells scores and words errors as 7.0 does. */

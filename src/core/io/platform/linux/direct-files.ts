@@ -9,8 +9,8 @@
 
 import * as fs from 'node:fs';
 
-import { assert } from '../../assert.js';
-import { FILL_BYTES } from '../../limits.js';
+import { assert } from '../../../base/assert.js';
+import { FILL_BYTES } from '../../../base/limits.js';
 import { alignedMemory } from '../node/aligned-memory.js';
 import { NodeFileHandle } from '../node/node-file-system.js';
 import type { DirectFiles, FileHandle, LogFile } from '../ports/index.js';

@@ -12,8 +12,8 @@
 
 import { createServer, type Server } from 'node:net';
 
-import { OmnikvError } from '../../errors.js';
-import { systemError } from '../../system-error.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { systemError } from '../../../base/system-error.js';
 import { NamedDirectoryGuard } from '../portable/directory-guard.js';
 import type { DirectoryGuard, HeldGuard } from '../ports/index.js';
 import { countAbstractGuards, GUARD_NAME } from './guard-holders.js';

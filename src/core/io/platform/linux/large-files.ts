@@ -8,8 +8,8 @@
 
 import * as fs from 'node:fs';
 
-import { assert } from '../../assert.js';
-import { SNAPSHOT_RUN_BYTES } from '../../limits.js';
+import { assert } from '../../../base/assert.js';
+import { SNAPSHOT_RUN_BYTES } from '../../../base/limits.js';
 import { alignedMemory } from '../node/aligned-memory.js';
 import type { LargeFile, LargeFiles, ReadDone } from '../ports/index.js';
 import { readFully, type ReadOnce } from '../node/read-fully.js';

@@ -10,7 +10,7 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 
-import { MAX_NODE_LOG_BYTES } from '../../limits.js';
+import { MAX_NODE_LOG_BYTES } from '../../../base/limits.js';
 import type { Logger } from '../ports/index.js';
 
 const MAX_WAITING_BYTES = 1024 * 1024;

@@ -6,7 +6,7 @@
  * the event loop only after many fast ones. A single slow sync moves them back.
  */
 
-import { LOOP_SYNC_LIMIT_MS, QUICK_SYNC_LEAD } from '../../limits.js';
+import { LOOP_SYNC_LIMIT_MS, QUICK_SYNC_LEAD } from '../../../base/limits.js';
 import type { Clock, SyncPace } from '../ports/index.js';
 
 /** Is told of each wait for the disk. There is one at a time. */

@@ -14,8 +14,8 @@ import { createHash } from 'node:crypto';
 import { existsSync, rmdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { OmnikvError } from '../../errors.js';
-import { systemError } from '../../system-error.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { systemError } from '../../../base/system-error.js';
 import { sleep } from '../node/real-time.js';
 import type { DirectoryGuard, HeldGuard } from '../ports/index.js';
 import { refusalOf, tryPrivateDirectory } from '../node/private-directory.js';

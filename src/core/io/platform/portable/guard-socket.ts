@@ -23,7 +23,7 @@ import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { MAX_PORTABLE_SOCKET_PATH_BYTES } from '../../limits.js';
+import { MAX_PORTABLE_SOCKET_PATH_BYTES } from '../../../base/limits.js';
 import { GUARD_FILE } from '../ports/index.js';
 import { ownStartTime } from './own-start-time.js';
 

@@ -9,7 +9,7 @@
 
 import { execFile } from 'node:child_process';
 
-import { systemError } from '../../system-error.js';
+import { systemError } from '../../../base/system-error.js';
 import { epochMs, realScheduler } from '../node/real-time.js';
 import type {
   LivingProcess,

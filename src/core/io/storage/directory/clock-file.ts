@@ -10,14 +10,14 @@
  * never stops the node. Earlier releases leave the file alone.
  */
 
-import { ByteWriter } from '../../codec/byte-writer.js';
-import { crc32 } from '../../codec/checksum.js';
-import { decodeAll } from '../../codec/decoded.js';
-import { optional, record, text, uint } from '../../codec/fields.js';
-import { reasonOf } from '../../errors.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { crc32 } from '../../../base/codec/checksum.js';
+import { decodeAll } from '../../../base/codec/decoded.js';
+import { optional, record, text, uint } from '../../../base/codec/fields.js';
+import { reasonOf } from '../../../base/errors.js';
 import type { FileHandle, FileSystem, HostTime, Logger } from '../../platform/ports/index.js';
-import { coverField, leaderReadingField } from '../../wire/clock-codec.js';
-import type { Cover, LeaderReading } from '../../wire/clock-codec.js';
+import { coverField, leaderReadingField } from '../../../logic/wire/clock-codec.js';
+import type { Cover, LeaderReading } from '../../../logic/wire/clock-codec.js';
 import { CLOCK_FILE } from './data-directory.js';
 
 /** A reading of the leader's clock, and the time on this host when it arrived. */

@@ -6,8 +6,8 @@
  * has forgotten its promises can lose acknowledged writes, while one that is down cannot (P10).
  */
 
-import { hexOf } from '../../bytes.js';
-import { OmnikvError } from '../../errors.js';
+import { hexOf } from '../../../base/bytes.js';
+import { OmnikvError } from '../../../base/errors.js';
 import {
   GUARD_FILE,
   type FileStatus,

@@ -8,7 +8,7 @@
  * reports a broken disk.
  */
 
-import { DISK_RESERVE_SEGMENTS, LOG_RESERVE_SEGMENTS } from '../../limits.js';
+import { DISK_RESERVE_SEGMENTS, LOG_RESERVE_SEGMENTS } from '../../../base/limits.js';
 import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import type { FileSystem, Logger, Scheduler, Timer } from '../../platform/ports/index.js';
 

@@ -7,13 +7,13 @@
  * later changes are recorded in the log.
  */
 
-import { OmnikvError } from '../../errors.js';
+import { OmnikvError } from '../../../base/errors.js';
 import {
   differenceOf,
   membershipOf,
   type Membership,
   type MembershipDifference,
-} from '../../membership.js';
+} from '../../../base/membership.js';
 import type { FileSystem } from '../../platform/ports/index.js';
 import {
   createDataDirectory,

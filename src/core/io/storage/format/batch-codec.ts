@@ -7,9 +7,9 @@
  * newer version may have written (D4).
  */
 
-import type { Ballot } from '../../omnipaxos/model/ballot.js';
-import type { StorageOperation, StoredState } from '../../omnipaxos/model/storage-port.js';
-import { MAX_PID } from '../../limits.js';
+import type { Ballot } from '../../../logic/omnipaxos/model/ballot.js';
+import type { StorageOperation, StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
+import { MAX_PID } from '../../../base/limits.js';
 import {
   configurationBytes,
   readConfiguration,

@@ -5,8 +5,8 @@
  * returns an equal entry. Caches share the encoded bytes and decoded entries, so never modify them.
  */
 
-import { OmnikvError } from '../../errors.js';
-import { MAX_DECODE_DEPTH } from '../../limits.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { MAX_DECODE_DEPTH } from '../../../base/limits.js';
 import { copyBytes } from './copy-value.js';
 
 /** Converts the entries of a log to bytes and back without loss. */

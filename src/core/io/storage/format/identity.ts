@@ -6,10 +6,10 @@
  * identity is never guessed: a directory without this file is not opened (D3).
  */
 
-import { bytesOfHex, hexOf } from '../../bytes.js';
-import { OmnikvError } from '../../errors.js';
-import { MAX_PID } from '../../limits.js';
-import { crc32 } from '../../codec/checksum.js';
+import { bytesOfHex, hexOf } from '../../../base/bytes.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { MAX_PID } from '../../../base/limits.js';
+import { crc32 } from '../../../base/codec/checksum.js';
 import { isZero, readU16, readU32, writeU16, writeU32 } from './little-endian.js';
 import type { StorageIdentity } from './persistent-storage-config.js';
 import { corruptData, identityMismatch, unsupportedFormat } from './storage-errors.js';

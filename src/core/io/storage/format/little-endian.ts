@@ -6,7 +6,7 @@
  * callers check lengths first.
  */
 
-import { readU32, writeU32 } from '../../codec/fixed-width.js';
+import { readU32, writeU32 } from '../../../base/codec/fixed-width.js';
 
 export { readU32, writeU32 };
 

@@ -4,8 +4,12 @@
  * Nothing here accesses the disk. The settings are validated when the storage is created or opened.
  */
 
-import { OmnikvError } from '../../errors.js';
-import { DEFAULT_SEGMENT_BYTES, MAX_SEGMENT_BYTES, MIN_SEGMENT_BYTES } from '../../limits.js';
+import { OmnikvError } from '../../../base/errors.js';
+import {
+  DEFAULT_SEGMENT_BYTES,
+  MAX_SEGMENT_BYTES,
+  MIN_SEGMENT_BYTES,
+} from '../../../base/limits.js';
 import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import type {
   DirectFiles,

@@ -7,8 +7,8 @@
  * zero, and an unknown version or flag is rejected (D4).
  */
 
-import { bytesOfHex, hexOf } from '../../bytes.js';
-import { crc32 } from '../../codec/checksum.js';
+import { bytesOfHex, hexOf } from '../../../base/bytes.js';
+import { crc32 } from '../../../base/codec/checksum.js';
 import { dirIdHash, FORMAT_VERSION, type DirectoryIdentity } from './identity.js';
 import {
   isZero,

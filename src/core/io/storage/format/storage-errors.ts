@@ -1,8 +1,8 @@
 /** Constructors for storage errors. Each message names the file, and the offset if there is one. */
 
-import { AssertionError } from '../../assert.js';
-import { OmnikvError } from '../../errors.js';
-import { systemError } from '../../system-error.js';
+import { AssertionError } from '../../../base/assert.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { systemError } from '../../../base/system-error.js';
 
 export function corruptData(file: string, offset: number, what: string): OmnikvError {
   return new OmnikvError('OMNIKV_CORRUPT_DATA', `${file} at offset ${offset}: ${what}`);

@@ -5,7 +5,7 @@
  * Invariant: nothing is written during an fdatasync, because that sync would not cover the write.
  */
 
-import { FILL_BYTES } from '../../limits.js';
+import { FILL_BYTES } from '../../../base/limits.js';
 import type { FileHandle, LogFile, Scheduler } from '../../platform/ports/index.js';
 
 type Done = (error: Error | undefined) => void;

@@ -13,8 +13,8 @@
  * it; an idle log instead writes a Mark, which is a record without data.
  */
 
-import { MARK_DELAY_MS } from '../../limits.js';
-import type { FlushOutcome, StoredState } from '../../omnipaxos/model/storage-port.js';
+import { MARK_DELAY_MS } from '../../../base/limits.js';
+import type { FlushOutcome, StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import { stateDraft, writeBatchBody, type EncodedOperation } from '../format/batch-codec.js';
 import type { RecordPlace } from './entry-index.js';

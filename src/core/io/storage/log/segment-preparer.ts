@@ -8,9 +8,9 @@
  * prepared again later (D19). Any other error stops the node (D17).
  */
 
-import { FILL_BYTES } from '../../limits.js';
+import { FILL_BYTES } from '../../../base/limits.js';
 import type { FileSystem, LogFile } from '../../platform/ports/index.js';
-import { isOutOfSpace } from '../../system-error.js';
+import { isOutOfSpace } from '../../../base/system-error.js';
 import type { LogFiles } from './log-files.js';
 import { NEXT_SEGMENT_FILE } from '../format/segment-header.js';
 

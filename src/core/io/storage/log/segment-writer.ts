@@ -12,7 +12,7 @@
  * on any error (D17).
  */
 
-import { SlabCopies } from '../../codec/slab-copies.js';
+import { SlabCopies } from '../../../base/codec/slab-copies.js';
 import type { FileSystem, LogFile, SyncPace } from '../../platform/ports/index.js';
 import type { DirectoryIdentity } from '../format/identity.js';
 import { recordSeed } from '../format/identity.js';

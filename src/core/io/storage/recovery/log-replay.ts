@@ -7,9 +7,9 @@
  * accepted round.
  */
 
-import { reasonOf } from '../../errors.js';
-import { ballotsEqual, compareBallots } from '../../omnipaxos/model/ballot.js';
-import type { StoredState } from '../../omnipaxos/model/storage-port.js';
+import { reasonOf } from '../../../base/errors.js';
+import { ballotsEqual, compareBallots } from '../../../logic/omnipaxos/model/ballot.js';
+import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
 import {
   readBatchBody,
   readStateBody,

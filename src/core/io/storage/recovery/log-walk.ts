@@ -6,7 +6,7 @@
  * state (D7, D33). Recovery and inspection share this code, so they reject the same logs.
  */
 
-import type { StoredState } from '../../omnipaxos/model/storage-port.js';
+import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
 import { readStateBody } from '../format/batch-codec.js';
 import { recordSeed, type DirectoryIdentity } from '../format/identity.js';
 import { bodyOf, LogReplay, type ReplayedRecord } from './log-replay.js';

@@ -7,7 +7,7 @@
  * disk (D18).
  */
 
-import type { StoredState } from '../../omnipaxos/model/storage-port.js';
+import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
 import type { FileSystem, Logger } from '../../platform/ports/index.js';
 import { logPathOf } from '../directory/data-directory.js';
 import { EntryIndex } from '../log/entry-index.js';

@@ -8,9 +8,9 @@
  * the rename leaves the old file.
  */
 
-import type { StoredState } from '../../omnipaxos/model/storage-port.js';
+import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
 import type { FileSystem } from '../../platform/ports/index.js';
-import { isOutOfSpace } from '../../system-error.js';
+import { isOutOfSpace } from '../../../base/system-error.js';
 import { stateDraft } from '../format/batch-codec.js';
 import { parentOf, writeNewFile } from '../directory/data-directory.js';
 import type { ScanPosition } from './log-scan.js';

@@ -6,9 +6,9 @@
  * other error of a read or a write stops the storage (D17).
  */
 
-import { assert } from '../../assert.js';
-import { SNAPSHOT_RUN_BYTES } from '../../limits.js';
-import type { LogIndex } from '../../omnipaxos/model/ballot.js';
+import { assert } from '../../../base/assert.js';
+import { SNAPSHOT_RUN_BYTES } from '../../../base/limits.js';
+import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
 import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import type { FileSystem, LargeFile, LargeFiles, Logger } from '../../platform/ports/index.js';
 import { removing, type BackgroundCalls, type DiskCall } from './background-calls.js';

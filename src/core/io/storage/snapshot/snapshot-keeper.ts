@@ -5,8 +5,8 @@
  * snapshot is removed until the log durably refers to the snapshot that replaces it (D33).
  */
 
-import { assert } from '../../assert.js';
-import type { LogIndex } from '../../omnipaxos/model/ballot.js';
+import { assert } from '../../../base/assert.js';
+import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
 import { BackgroundCalls } from './background-calls.js';
 import { logPathOf, requireSnapshots } from '../directory/data-directory.js';
 import type { DiskReserve } from '../directory/disk-reserve.js';

@@ -5,12 +5,12 @@
  * exception is a new copy of the log's current snapshot, which stays once it has been renamed.
  */
 
-import { assert } from '../../assert.js';
-import { OmnikvError } from '../../errors.js';
+import { assert } from '../../../base/assert.js';
+import { OmnikvError } from '../../../base/errors.js';
 import type { AsyncFiles } from '../../platform/ports/async-files.js';
 import type { FileSystem, LargeFile, Logger } from '../../platform/ports/index.js';
-import { isOutOfSpace } from '../../system-error.js';
-import { crc32 } from '../../codec/checksum.js';
+import { isOutOfSpace } from '../../../base/system-error.js';
+import { crc32 } from '../../../base/codec/checksum.js';
 import { removing, type BackgroundCalls, type DiskCall } from './background-calls.js';
 import { parentOf } from '../directory/data-directory.js';
 import type { SnapshotDone, SnapshotWriter } from './snapshot-store.js';

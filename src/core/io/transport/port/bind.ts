@@ -6,11 +6,11 @@
 import { once } from 'node:events';
 import { isIP, type AddressInfo, type Server } from 'node:net';
 
-import { formatEndpoint, tcpEndpoint, type TcpEndpoint } from '../../endpoint.js';
-import { isError, OmnikvError, reasonOf } from '../../errors.js';
+import { formatEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
+import { isError, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { realScheduler } from '../../platform/node/real-time.js';
 import type { Logger, Timer } from '../../platform/ports/index.js';
-import { systemError } from '../../system-error.js';
+import { systemError } from '../../../base/system-error.js';
 import type { Resolution } from '../tls/host-resolver.js';
 import { systemResolver } from '../tls/system-resolver.js';
 

@@ -9,10 +9,10 @@
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 
-import type { TcpEndpoint } from '../../endpoint.js';
-import { isError } from '../../errors.js';
-import type { Identity } from '../../identity.js';
-import { NETWORK_HANDSHAKE_TIMEOUT_MS } from '../../limits.js';
+import type { TcpEndpoint } from '../../../base/endpoint.js';
+import { isError } from '../../../base/errors.js';
+import type { Identity } from '../../../base/identity.js';
+import { NETWORK_HANDSHAKE_TIMEOUT_MS } from '../../../base/limits.js';
 import type { Scheduler } from '../../platform/ports/index.js';
 import { TcpConnect } from '../tls/tcp-connect.js';
 

@@ -11,7 +11,7 @@
 
 import type { Socket } from 'node:net';
 
-import { NETWORK_HANDSHAKE_TIMEOUT_MS } from '../../limits.js';
+import { NETWORK_HANDSHAKE_TIMEOUT_MS } from '../../../base/limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 
 const MAX_ACTIVE_HANDSHAKES = 4;

@@ -8,7 +8,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import { tcpEndpoint } from '../../endpoint.js';
+import { tcpEndpoint } from '../../../base/endpoint.js';
 import type { Logger } from '../../platform/ports/index.js';
 import { AddressWait, bind } from './bind.js';
 

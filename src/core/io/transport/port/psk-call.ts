@@ -2,12 +2,16 @@
 
 import type { TLSSocket } from 'node:tls';
 
-import { formatEndpoint, type TcpEndpoint } from '../../endpoint.js';
-import { OmnikvError } from '../../errors.js';
-import { MAX_PSK_FRAME_BYTES, NETWORK_HANDSHAKE_TIMEOUT_MS, PSK_TIMEOUT_MS } from '../../limits.js';
+import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
+import { OmnikvError } from '../../../base/errors.js';
+import {
+  MAX_PSK_FRAME_BYTES,
+  NETWORK_HANDSHAKE_TIMEOUT_MS,
+  PSK_TIMEOUT_MS,
+} from '../../../base/limits.js';
 import type { Scheduler } from '../../platform/ports/index.js';
-import { FRAME_KIND } from '../../wire/index.js';
-import { decodePskReply, encodePskRequest } from '../../wire/psk-codec.js';
+import { FRAME_KIND } from '../../../logic/wire/index.js';
+import { decodePskReply, encodePskRequest } from '../../../logic/wire/psk-codec.js';
 import { FrameSocket } from '../frame-socket.js';
 import { systemResolver } from '../tls/system-resolver.js';
 import type { TcpConnectOptions } from '../tls/tcp-connect.js';

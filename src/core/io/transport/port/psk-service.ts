@@ -6,11 +6,11 @@
 
 import type { Socket } from 'node:net';
 
-import { OmnikvError } from '../../errors.js';
-import { MAX_PSK_FRAME_BYTES } from '../../limits.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { MAX_PSK_FRAME_BYTES } from '../../../base/limits.js';
 import type { Logger, Scheduler } from '../../platform/ports/index.js';
-import { FRAME_KIND } from '../../wire/index.js';
-import { encodePskReply } from '../../wire/psk-codec.js';
+import { FRAME_KIND } from '../../../logic/wire/index.js';
+import { encodePskReply } from '../../../logic/wire/psk-codec.js';
 import { FrameSocket } from '../frame-socket.js';
 
 export interface PskService {

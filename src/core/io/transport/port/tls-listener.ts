@@ -11,12 +11,12 @@
 import { createServer, type Server } from 'node:net';
 import type { Server as TlsServer, TLSSocket } from 'node:tls';
 
-import type { TcpEndpoint } from '../../endpoint.js';
-import { errorIdOf } from '../../errors.js';
-import type { Credentials, Identity } from '../../identity.js';
-import { HANDSHAKE_TIMEOUT_MS, MAX_HANDSHAKE_BYTES, PSK_TIMEOUT_MS } from '../../limits.js';
+import type { TcpEndpoint } from '../../../base/endpoint.js';
+import { errorIdOf } from '../../../base/errors.js';
+import type { Credentials, Identity } from '../../../base/identity.js';
+import { HANDSHAKE_TIMEOUT_MS, MAX_HANDSHAKE_BYTES, PSK_TIMEOUT_MS } from '../../../base/limits.js';
 import type { Clock, Logger, Scheduler } from '../../platform/ports/index.js';
-import { encodeHelloReply } from '../../wire/index.js';
+import { encodeHelloReply } from '../../../logic/wire/index.js';
 import { FrameSocket } from '../frame-socket.js';
 import { LogThrottle } from '../log-throttle.js';
 import { AddressWait, bind } from './bind.js';

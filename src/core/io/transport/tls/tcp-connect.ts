@@ -9,8 +9,8 @@
 
 import { createConnection, isIP, type Socket } from 'node:net';
 
-import type { TcpEndpoint } from '../../endpoint.js';
-import { TCP_KEEP_ALIVE_MS, TCP_RETRY_MS } from '../../limits.js';
+import type { TcpEndpoint } from '../../../base/endpoint.js';
+import { TCP_KEEP_ALIVE_MS, TCP_RETRY_MS } from '../../../base/limits.js';
 import type { Scheduler, Timer } from '../../platform/ports/index.js';
 import type { HostResolver, Resolution } from './host-resolver.js';
 import { systemResolver } from './system-resolver.js';

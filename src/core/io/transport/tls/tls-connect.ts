@@ -3,8 +3,8 @@
 import type { Socket } from 'node:net';
 import type { ConnectionOptions, SecureContext, TLSSocket } from 'node:tls';
 
-import { isError } from '../../errors.js';
-import type { Credentials } from '../../identity.js';
+import { isError } from '../../../base/errors.js';
+import type { Credentials } from '../../../base/identity.js';
 import { TcpConnect, type TcpConnectOptions } from './tcp-connect.js';
 import { contextOptions, loadTls } from './tls-context.js';
 

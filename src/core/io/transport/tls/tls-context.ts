@@ -3,7 +3,7 @@
 import type * as Tls from 'node:tls';
 
 import { identityOfCertificate } from '../../certificates/certificate-fields.js';
-import { describeIdentity, type Credentials, type Identity } from '../../identity.js';
+import { describeIdentity, type Credentials, type Identity } from '../../../base/identity.js';
 
 /** Loads `node:tls` on first use, so that a process that uses no TCP never pays for it. */
 export function loadTls(): typeof Tls {

@@ -7,8 +7,8 @@
  * stays within its limit.
  */
 
-import { MAX_PID } from '../../limits.js';
-import type { Configuration } from '../../membership.js';
+import { MAX_PID } from '../../../base/limits.js';
+import type { Configuration } from '../../../base/membership.js';
 import type { AccessState, Denial, Invitation, Redemption, RosterNode } from '../model/access.js';
 import {
   MAX_GRANTS,

@@ -3,12 +3,12 @@
  * that holds a collection, but cannot read or write it.
  */
 
-import { bytesOfText } from '../../codec/byte-string.js';
+import { bytesOfText } from '../../../base/codec/byte-string.js';
 import type { Expiry, TtlChange } from '../model/expiry.js';
 import type { Value, VersionedValue } from '../model/value.js';
 import type { WrongType } from '../operations/replies.js';
 import type { RedisData, RedisEntry } from '../redis/redis-data.js';
-import { usageOf } from '../redis/values.js';
+import { usageOf } from '../redis/model/values.js';
 import type { KeySpace } from '../model/key-space.js';
 
 /** What a native key holds in the Redis data, instead of a value. */

@@ -1,6 +1,6 @@
 /** Collects changes on top of the store, so that they can be measured, discarded or committed. */
 
-import { utf8SizeBytes } from '../../codec/utf8.js';
+import { utf8SizeBytes } from '../../../base/codec/utf8.js';
 import { expiryOfTtl, type Expiry, type TtlChange } from '../model/expiry.js';
 import { KEY_OVERHEAD_BYTES } from '../model/format-constants.js';
 import { valueSizeBytes, type Value, type VersionedValue } from '../model/value.js';

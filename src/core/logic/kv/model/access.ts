@@ -6,8 +6,8 @@
  * neither the log nor a snapshot (N20). Of a user's password it has only a hash.
  */
 
-import { bytesOfHex, hexOf } from '../../bytes.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
+import { bytesOfHex, hexOf } from '../../../base/bytes.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import {
   list,
   oneOf,
@@ -19,8 +19,8 @@ import {
   uintUpTo,
   type Field,
   type Fields,
-} from '../../codec/fields.js';
-import { utf8SizeBytes } from '../../codec/utf8.js';
+} from '../../../base/codec/fields.js';
+import { utf8SizeBytes } from '../../../base/codec/utf8.js';
 import {
   MAX_ADDRESS_BYTES,
   MAX_GRANT_PREFIX_BYTES,

@@ -7,8 +7,8 @@
  *     change: index | 1 put, 2 delete, 3 expiry | key | the value of a put
  */
 
-import { decodeAll, type Decoded } from '../../codec/decoded.js';
-import { oneOf } from '../../codec/fields.js';
+import { decodeAll, type Decoded } from '../../../base/codec/decoded.js';
+import { oneOf } from '../../../base/codec/fields.js';
 import { readKey, readValue } from './value-codec.js';
 import type { Value } from './value.js';
 

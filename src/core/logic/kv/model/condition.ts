@@ -1,8 +1,8 @@
 /** Conditions on one key: their meaning, limits and encoding. */
 
-import type { ByteReader } from '../../codec/byte-reader.js';
-import type { ByteWriter } from '../../codec/byte-writer.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import { checkValue, type Violation } from './validate.js';
 import { readValue, writeValue } from './value-codec.js';
 import { isEqualValue, valueSizeBytes, type Value, type VersionedValue } from './value.js';

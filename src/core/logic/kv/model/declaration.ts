@@ -5,9 +5,9 @@
  * independent model, which follows the documented behaviour and not that code.
  */
 
-import type { ByteReader } from '../../codec/byte-reader.js';
-import type { ByteWriter } from '../../codec/byte-writer.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import type { Reach, Role } from './rights.js';
 import type { Violation } from './validate.js';
 

@@ -1,6 +1,6 @@
 /** The errors for access changes that had no effect. */
 
-import { OmnikvError, type ErrorId } from '../../errors.js';
+import { OmnikvError, type ErrorId } from '../../../base/errors.js';
 import type { Denial } from './access.js';
 import { MAX_GRANTS, MAX_INVITATIONS, MAX_ROSTER_NODES, MAX_USERS } from './format-constants.js';
 

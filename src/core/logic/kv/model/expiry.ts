@@ -7,9 +7,9 @@
  * write itself may be hours old.
  */
 
-import type { ByteReader } from '../../codec/byte-reader.js';
-import type { ByteWriter } from '../../codec/byte-writer.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import { MAX_LONG_TTL_MS, MAX_TTL_MS } from './format-constants.js';
 import type { Violation } from './validate.js';
 

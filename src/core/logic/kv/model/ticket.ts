@@ -3,7 +3,7 @@
  * of arrival. The first `limit` tickets hold the lock.
  */
 
-import { optional, uint, type Fields } from '../../codec/fields.js';
+import { optional, uint, type Fields } from '../../../base/codec/fields.js';
 import type { Expiry } from './expiry.js';
 import { MAX_LABEL_BYTES } from './format-constants.js';
 import { keyField } from './value-codec.js';

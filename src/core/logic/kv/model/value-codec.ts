@@ -12,11 +12,11 @@
 
 import type { VersionedValue, Value } from './value.js';
 import { checkKey, checkKeys, checkValue, refuse } from './validate.js';
-import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE, MAX_VALUE_BYTES } from '../../limits.js';
-import type { ByteReader } from '../../codec/byte-reader.js';
-import type { ByteWriter } from '../../codec/byte-writer.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
-import type { Field } from '../../codec/fields.js';
+import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE, MAX_VALUE_BYTES } from '../../../base/limits.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import type { Field } from '../../../base/codec/fields.js';
 
 export const VALUE_KIND = { u64: 1, text: 2, bytes: 3 } as const satisfies Record<
   Value['kind'],

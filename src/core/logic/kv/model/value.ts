@@ -5,8 +5,8 @@
  * `+1` and `1e3`, so that no input changes silently.
  */
 
-import { hasEqualBytes } from '../../bytes.js';
-import { utf8SizeBytes } from '../../codec/utf8.js';
+import { hasEqualBytes } from '../../../base/bytes.js';
+import { utf8SizeBytes } from '../../../base/codec/utf8.js';
 
 export type Value =
   /** An exact integer from 0 to 2^64 - 1. */

@@ -5,8 +5,8 @@
  * transaction. Only the Redis gateway of release 0.2.0 sends it.
  */
 
-import type { ByteReader } from '../../codec/byte-reader.js';
-import { oneOf, type Field } from '../../codec/fields.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.js';
+import { oneOf, type Field } from '../../../base/codec/fields.js';
 import { MAX_TRANSACTION_KEYS, MAX_TTL_MS, NETWORK_LEVEL } from '../model/format-constants.js';
 import { checkKey, checkValue, refuse, type Violation } from '../model/validate.js';
 import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.js';

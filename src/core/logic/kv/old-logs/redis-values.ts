@@ -3,7 +3,7 @@
  * same, and which count as signed 64-bit integers.
  */
 
-import { hasEqualBytes } from '../../bytes.js';
+import { hasEqualBytes } from '../../../base/bytes.js';
 import { isI64, parseI64 } from '../model/signed.js';
 import { isEqualValue, type Value } from '../model/value.js';
 

@@ -3,7 +3,15 @@
  * clock of the node that created the change, so applying it needs no clock.
  */
 
-import { list, oneOf, optional, pid, record, uint, type Field } from '../../codec/fields.js';
+import {
+  list,
+  oneOf,
+  optional,
+  pid,
+  record,
+  uint,
+  type Field,
+} from '../../../base/codec/fields.js';
 import {
   addressField,
   checkAddress,

@@ -23,18 +23,18 @@
  * they are never reused (D4).
  */
 
-import { assert } from '../../assert.js';
+import { assert } from '../../../base/assert.js';
 import type { Command, EffectsCommand, PartCommand } from './command.js';
 import { NONCE_BYTES } from '../model/nonce.js';
 import { readOperation, writeOperation } from './index.js';
 import { machineNameField } from './machine.js';
-import type { ByteReader } from '../../codec/byte-reader.js';
-import { ByteWriter } from '../../codec/byte-writer.js';
-import type { Configuration } from '../../membership.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
-import type { Decoded } from '../../codec/decoded.js';
-import { decodeAll } from '../../codec/decoded.js';
-import { pid, record, uint, type Field } from '../../codec/fields.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import type { Configuration } from '../../../base/membership.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import type { Decoded } from '../../../base/codec/decoded.js';
+import { decodeAll } from '../../../base/codec/decoded.js';
+import { pid, record, uint, type Field } from '../../../base/codec/fields.js';
 import type { StopSigns } from '../../omnipaxos/model/stop-sign.js';
 import {
   HIGHEST_LEVEL,

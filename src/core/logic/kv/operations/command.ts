@@ -5,7 +5,7 @@
  * is stale or has expired, because a server may still have entries to apply (C2).
  */
 
-import type { Configuration } from '../../membership.js';
+import type { Configuration } from '../../../base/membership.js';
 import type { Operation } from './index.js';
 
 export type { CommandReply, OperationReply } from './replies.js';

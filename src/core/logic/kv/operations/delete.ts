@@ -1,6 +1,6 @@
 /** delete removes keys atomically and counts those that existed. */
 
-import { DecodeFailure } from '../../codec/decode-failure.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import {
   checkCondition,
   readCondition,

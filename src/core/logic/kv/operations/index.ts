@@ -3,8 +3,8 @@
  * the table below; the compiler then reports each other table that lacks it.
  */
 
-import type { ByteReader } from '../../codec/byte-reader.js';
-import type { ByteWriter } from '../../codec/byte-writer.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../../base/codec/byte-writer.js';
 import type { Reach, Role } from '../model/rights.js';
 import type { Violation } from '../model/validate.js';
 import { access, type Access, type AccessReply } from './access.js';

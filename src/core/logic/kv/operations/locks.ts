@@ -3,9 +3,9 @@
  * A ticket is one client's place in a lock's queue, as a holder or a waiter.
  */
 
-import { DecodeFailure } from '../../codec/decode-failure.js';
-import { utf8SizeBytes } from '../../codec/utf8.js';
-import { MAX_KEY_BYTES } from '../../limits.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { utf8SizeBytes } from '../../../base/codec/utf8.js';
+import { MAX_KEY_BYTES } from '../../../base/limits.js';
 import { checkTtl } from '../model/expiry.js';
 import {
   COORDINATION_LEVEL,

@@ -3,9 +3,9 @@
  * results are text that only the machine interprets.
  */
 
-import { pid, record, text } from '../../codec/fields.js';
-import { MAX_VALUE_BYTES } from '../../limits.js';
-import { utf8ByteLength } from '../../text.js';
+import { pid, record, text } from '../../../base/codec/fields.js';
+import { MAX_VALUE_BYTES } from '../../../base/limits.js';
+import { utf8ByteLength } from '../../../base/text.js';
 import { NETWORK_LEVEL } from '../model/format-constants.js';
 import { refuse, type Violation } from '../model/validate.js';
 import type { Declaration } from '../model/declaration.js';

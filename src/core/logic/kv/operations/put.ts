@@ -1,6 +1,6 @@
 /** put stores a value, optionally with a TTL and only if a condition holds. */
 
-import { DecodeFailure } from '../../codec/decode-failure.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import {
   checkCondition,
   readCondition,

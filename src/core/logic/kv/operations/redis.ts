@@ -10,7 +10,7 @@ import type { Declaration } from '../model/declaration.js';
 
 export interface RedisBatch {
   readonly kind: 'redis';
-  /** See keyspace/batch/batch.ts. The client reads this property again for every attempt. */
+  /** See redis-commands/batch/batch.ts. The client reads this property again for every attempt. */
   readonly batch: Uint8Array;
 }
 

@@ -1,7 +1,7 @@
 /** The replies of the state machine. Sessions store them, so snapshots contain them too. */
 
 import type { Denial, Offer } from '../model/access.js';
-import { utf8ByteLength } from '../../text.js';
+import { utf8ByteLength } from '../../../base/text.js';
 import type { Expiry } from '../model/expiry.js';
 import type { TicketState } from '../model/ticket.js';
 import { valueSizeBytes, type VersionedValue } from '../model/value.js';

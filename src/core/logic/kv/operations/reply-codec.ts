@@ -3,10 +3,10 @@
  * A code is never reused, and equal replies have equal bytes.
  */
 
-import type { ByteReader } from '../../codec/byte-reader.js';
-import type { ByteWriter } from '../../codec/byte-writer.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
-import { list, type Field } from '../../codec/fields.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { list, type Field } from '../../../base/codec/fields.js';
 import { denialField, offerField } from '../model/access.js';
 import { readExpiry, readTtl, writeExpiry } from '../model/expiry.js';
 import {

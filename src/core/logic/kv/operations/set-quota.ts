@@ -3,7 +3,7 @@
  * a write fits is decided when its entry is applied, so all replicas agree (O14).
  */
 
-import { DecodeFailure } from '../../codec/decode-failure.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import { EVICTION_POLICIES, isEvictionPolicy, type PolicyChange } from '../model/eviction.js';
 import {
   COORDINATION_LEVEL,

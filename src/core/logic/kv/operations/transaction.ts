@@ -4,12 +4,12 @@
  * version.
  */
 
-import type { ByteReader } from '../../codec/byte-reader.js';
-import type { ByteWriter } from '../../codec/byte-writer.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
-import { oneOf } from '../../codec/fields.js';
-import { utf8SizeBytes } from '../../codec/utf8.js';
-import { MAX_KEY_BYTES } from '../../limits.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { oneOf } from '../../../base/codec/fields.js';
+import { utf8SizeBytes } from '../../../base/codec/utf8.js';
+import { MAX_KEY_BYTES } from '../../../base/limits.js';
 import {
   checkCondition,
   conditionSizeBytes,

@@ -1,6 +1,6 @@
 /** One Redis database: its keys, and an index of their expiries. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { KeyPool } from '../model/eviction.js';
 import { ENDLESS, NO_EXPIRY, type Expiry, type Lifetime } from '../model/expiry.js';
 import type { Page } from './collections/collection.js';
@@ -24,8 +24,8 @@ import {
   type RedisEntry,
   type StoredEntry,
 } from './directory/record.js';
-import type { Collection, CollectionType, Edit, RedisValue } from './effect.js';
-import { applyEdits, createCollection, isDroppedWhenEmpty, typeOfEdit } from './values.js';
+import type { Collection, CollectionType, Edit, RedisValue } from './model/effect.js';
+import { applyEdits, createCollection, isDroppedWhenEmpty, typeOfEdit } from './model/values.js';
 
 export interface RedisDatabase {
   readonly size: number;

@@ -4,10 +4,10 @@
  * earlier one, so the leader can rewind its writer to discard some.
  */
 
-import { ByteReader } from '../../codec/byte-reader.js';
-import type { ByteString } from '../../codec/byte-string.js';
-import type { ByteWriter } from '../../codec/byte-writer.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
+import { ByteReader } from '../../../base/codec/byte-reader.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import { readTtl, writeTtl } from '../model/expiry.js';
 import {
   MAX_EVENT_NAME_BYTES,
@@ -16,8 +16,8 @@ import {
   MAX_REDIS_VALUE_BYTES,
   SETTINGS_DATABASE,
 } from '../model/format-constants.js';
-import { formatOfEdit, formatOfTag, readElement } from './edit-codec.js';
-import type { Effect, KeyEffect } from './effect.js';
+import { formatOfEdit, formatOfTag, readElement } from './model/edit-codec.js';
+import type { Effect, KeyEffect } from './model/effect.js';
 
 /** An `edit` has the tag of its edit. */
 const TAGS = {

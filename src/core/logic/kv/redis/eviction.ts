@@ -3,7 +3,7 @@
 import { EVICTION_POLICIES, type EvictionPolicy, type PolicyChange } from '../model/eviction.js';
 import { ENDLESS } from '../model/expiry.js';
 import { REDIS_DATABASES, SETTINGS_DATABASE } from '../model/format-constants.js';
-import type { Effect } from './effect.js';
+import type { Effect } from './model/effect.js';
 import type { RedisData } from './redis-data.js';
 import { storedSetting } from './settings.js';
 

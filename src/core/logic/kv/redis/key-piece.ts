@@ -1,14 +1,14 @@
 /** The encoding of one Redis key in a snapshot, or of a piece of a large one. */
 
-import type { ByteReader } from '../../codec/byte-reader.js';
-import type { ByteString } from '../../codec/byte-string.js';
-import type { ByteWriter } from '../../codec/byte-writer.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import { NO_EXPIRY, readExpiry, writeExpiry, type Lifetime } from '../model/expiry.js';
-import { formatOfEdit, formatOfTag, readElement } from './edit-codec.js';
+import { formatOfEdit, formatOfTag, readElement } from './model/edit-codec.js';
 import { readRedisKey } from './effect-codec.js';
-import type { Edit } from './effect.js';
-import { typeOfEdit } from './values.js';
+import type { Edit } from './model/effect.js';
+import { typeOfEdit } from './model/values.js';
 
 /** A key with its string, or with some edits of its collection. */
 export interface KeyPiece extends Lifetime {

@@ -10,8 +10,8 @@ import {
   readByteString,
   textOfBytes,
   type ByteString,
-} from '../../codec/byte-string.js';
-import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../limits.js';
+} from '../../../base/codec/byte-string.js';
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../../base/limits.js';
 import { parseU64, type Value } from '../model/value.js';
 
 const DIGIT_0 = 0x30;

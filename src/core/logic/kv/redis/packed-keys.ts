@@ -6,9 +6,9 @@
  * small one, but the pieces that follow only add new items, and the collection sorts them when it grows.
  */
 
-import { ByteReader } from '../../codec/byte-reader.js';
-import type { ByteWriter } from '../../codec/byte-writer.js';
-import { copyBytes } from '../../codec/copy-bytes.js';
+import { ByteReader } from '../../../base/codec/byte-reader.js';
+import type { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { copyBytes } from '../../../base/codec/copy-bytes.js';
 import { MAX_SLOT_VALUE_BYTES } from '../table/row-values.js';
 import { isSmall, MAX_SMALL_SIZE } from './collections/leaf.js';
 import {
@@ -20,14 +20,14 @@ import {
   type RecordHead,
   type RecordType,
 } from './directory/record.js';
-import { EDIT_FORMATS, readScore } from './edit-codec.js';
+import { EDIT_FORMATS, readScore } from './model/edit-codec.js';
 import {
   readPieceKind,
   readPieceLifetime,
   writePieceKind,
   writePieceLifetime,
 } from './key-piece.js';
-import { smallFormatOf } from './values.js';
+import { smallFormatOf } from './model/values.js';
 
 type SmallType = Exclude<RecordType, 'string'>;
 

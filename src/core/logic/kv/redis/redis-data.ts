@@ -3,7 +3,7 @@
  * table, and a key is in at most one of the two.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { isDue } from '../model/expiry.js';
 import {
   MAX_EXPIRED_PER_ENTRY,

@@ -3,7 +3,7 @@
  * and `drop` effects change it, and snapshots and backups contain it like any other key.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { SETTINGS_DATABASE } from '../model/format-constants.js';
 import type { RedisData } from './redis-data.js';
 

@@ -3,10 +3,10 @@
  * enough to be written in one turn and sent in one frame.
  */
 
-import { ByteReader } from '../../codec/byte-reader.js';
-import { ByteWriter } from '../../codec/byte-writer.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
-import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../limits.js';
+import { ByteReader } from '../../../base/codec/byte-reader.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.js';
 import { MAX_REDIS_PARTS_BYTES } from '../model/format-constants.js';
 import { readRedisPart, writeRedisPart, type RedisKeysPart } from './snapshot-parts.js';
 

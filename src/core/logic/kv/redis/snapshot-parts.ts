@@ -4,15 +4,15 @@
  * same bytes (D38).
  */
 
-import { ByteReader } from '../../codec/byte-reader.js';
-import type { ByteString } from '../../codec/byte-string.js';
-import { ByteWriter } from '../../codec/byte-writer.js';
-import { MAX_SNAPSHOT_REDIS_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../../limits.js';
+import { ByteReader } from '../../../base/codec/byte-reader.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { MAX_SNAPSHOT_REDIS_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
 import type { StoredKey } from './directory/key-directory.js';
 import { entryOfRecord, keyOfRecord, readHead, type StoredEntry } from './directory/record.js';
 import { readDatabase } from './effect-codec.js';
-import type { Edit } from './effect.js';
+import type { Edit } from './model/effect.js';
 import { readPiece, writeEdit, writePiece, type KeyPiece } from './key-piece.js';
 import {
   contentBytesInPiece,

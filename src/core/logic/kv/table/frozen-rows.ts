@@ -9,7 +9,7 @@
  * nodes that freeze at the same index produce the same parts.
  */
 
-import { SNAPSHOT_CHUNK_BYTES } from '../../limits.js';
+import { SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.js';
 import { Arena } from './arena.js';
 import { RowValues, type EncodedValue } from './row-values.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';

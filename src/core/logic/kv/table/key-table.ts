@@ -7,7 +7,7 @@
  * next bit of the hash, so growth never moves more than one page at a time (R8). Pages never merge.
  */
 
-import { assert } from '../../assert.js';
+import { assert } from '../../../base/assert.js';
 import { hashKey } from './key-hash.js';
 import type { Rows } from './rows.js';
 

@@ -11,7 +11,7 @@
  * holds only rows that have a key, each once.
  */
 
-import { assert } from '../../assert.js';
+import { assert } from '../../../base/assert.js';
 import { KeySort, type SortSteps } from './key-sort.js';
 import { RowBlock } from './row-block.js';
 import type { Rows } from './rows.js';

@@ -12,9 +12,9 @@
  * not replicated state, and differs between nodes.
  */
 
-import { fastViewOf } from '../../codec/byte-string.js';
-import type { SlabCopies } from '../../codec/slab-copies.js';
-import { readUtf8, writeUtf8 } from '../../codec/utf8.js';
+import { fastViewOf } from '../../../base/codec/byte-string.js';
+import type { SlabCopies } from '../../../base/codec/slab-copies.js';
+import { readUtf8, writeUtf8 } from '../../../base/codec/utf8.js';
 import { stringHeapBytes } from '../model/heap-size.js';
 import { valueSizeBytes, type Value } from '../model/value.js';
 import { Arena } from './arena.js';

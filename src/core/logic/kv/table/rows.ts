@@ -16,7 +16,7 @@
  * layout is an on-disk format.
  */
 
-import { assert } from '../../assert.js';
+import { assert } from '../../../base/assert.js';
 import { stringHeapBytes } from '../model/heap-size.js';
 import type { VersionedValue, Value } from '../model/value.js';
 import { Arena } from './arena.js';
@@ -24,9 +24,9 @@ import { copyRecord, FrozenRows, type RowsPart, type RowSource } from './frozen-
 import { RECORD_BYTES, FREE, KEY_LENGTH_AT } from '../model/record.js';
 import { DEFAULT_HASH_SEED, hashKey, hashKeyBytes } from './key-hash.js';
 import { RowValues } from './row-values.js';
-import type { SlabCopies } from '../../codec/slab-copies.js';
-import { shortAscii } from '../../codec/short-ascii.js';
-import { compareKeys, utf8SizeBytes } from '../../codec/utf8.js';
+import type { SlabCopies } from '../../../base/codec/slab-copies.js';
+import { shortAscii } from '../../../base/codec/short-ascii.js';
+import { compareKeys, utf8SizeBytes } from '../../../base/codec/utf8.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
 
 const RECORD_WORDS = RECORD_BYTES / 8;

@@ -15,7 +15,7 @@ import {
 } from '../model/ballot.js';
 import type { LogSlice, Prepare } from '../model/messages.js';
 import type { ReplicatedLog } from './replicated-log.js';
-import { MAX_SYNC_BYTES } from '../../limits.js';
+import { MAX_SYNC_BYTES } from '../../../base/limits.js';
 
 /** The state of a server's log, as reported in its Promise. */
 export interface PromisedLog {

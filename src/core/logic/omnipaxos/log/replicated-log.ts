@@ -10,9 +10,9 @@
  * acceptedRound never decrease.
  */
 
-import { assert } from '../../assert.js';
-import { MAX_INFLIGHT_BYTES } from '../../limits.js';
-import type { Configuration } from '../../membership.js';
+import { assert } from '../../../base/assert.js';
+import { MAX_INFLIGHT_BYTES } from '../../../base/limits.js';
+import type { Configuration } from '../../../base/membership.js';
 import {
   ZERO_BALLOT,
   ballotsEqual,

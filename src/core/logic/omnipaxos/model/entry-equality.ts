@@ -7,7 +7,7 @@
  * equality function to `build`.
  */
 
-import { hasEqualBytes } from '../../bytes.js';
+import { hasEqualBytes } from '../../../base/bytes.js';
 
 /** The pairs of objects already visited. This ends the recursion for cyclic entries. */
 type Visited = Map<object, Set<object>>;

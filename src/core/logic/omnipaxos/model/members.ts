@@ -5,7 +5,7 @@
  * of servers).
  */
 
-import type { Membership } from '../../membership.js';
+import type { Membership } from '../../../base/membership.js';
 import type { ConfigurationId, Pid } from './ballot.js';
 
 export class Members {

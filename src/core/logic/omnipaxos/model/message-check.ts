@@ -5,7 +5,7 @@
  * kind and field, and the compiler reports a missing one.
  */
 
-import { MAX_PID } from '../../limits.js';
+import { MAX_PID } from '../../../base/limits.js';
 import type { Ballot, ConfigurationId } from './ballot.js';
 import type {
   Accepted,

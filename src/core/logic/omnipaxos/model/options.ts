@@ -1,4 +1,4 @@
-import type { FlexibleQuorum } from '../../membership.js';
+import type { FlexibleQuorum } from '../../../base/membership.js';
 import type { Pid } from './ballot.js';
 import type { StopSigns } from './stop-sign.js';
 

@@ -6,7 +6,7 @@
  * later configuration adopts it with the log, it does nothing (H23).
  */
 
-import type { Configuration } from '../../membership.js';
+import type { Configuration } from '../../../base/membership.js';
 import type { ConfigurationId } from './ballot.js';
 
 /** Ends a configuration and names the next one. */

@@ -10,7 +10,7 @@
  * Every implementation must pass `test/contract/storage-contract.ts`.
  */
 
-import type { Configuration, Membership } from '../../membership.js';
+import type { Configuration, Membership } from '../../../base/membership.js';
 import type { Ballot, LogIndex, Pid, StoragePosition } from './ballot.js';
 
 /** One change to a server's persistent state. */

@@ -7,7 +7,7 @@
  * to step down, and a follower must tell its leader where its log now ends.
  */
 
-import type { Configuration } from '../../membership.js';
+import type { Configuration } from '../../../base/membership.js';
 import { compareBallots, type Pid } from '../model/ballot.js';
 import { handleDecidedRequest, installChunk, requestDecided } from './decided-transfer.js';
 import type { Leader } from './leader.js';

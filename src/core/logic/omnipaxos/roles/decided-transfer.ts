@@ -18,7 +18,7 @@ import type {
 } from '../model/messages.js';
 import type { ProtocolContext } from './protocol-context.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
-import { MAX_TRANSFER_ENTRIES } from '../../limits.js';
+import { MAX_TRANSFER_ENTRIES } from '../../../base/limits.js';
 
 /**
  * Sends one chunk of decided entries starting at `fromIdx`, if there are any. If they are

@@ -6,7 +6,7 @@
  * exactly one outcome, which is queued here until the application collects it.
  */
 
-import { MAX_WAITING_READS } from '../../limits.js';
+import { MAX_WAITING_READS } from '../../../base/limits.js';
 import { ballotsEqual, type Pid } from '../model/ballot.js';
 import type { Leader } from './leader.js';
 import type { ReadConfirmation } from '../model/messages.js';

@@ -10,7 +10,7 @@
  * configuration or a restart does.
  */
 
-import { assert } from '../../assert.js';
+import { assert } from '../../../base/assert.js';
 import {
   ZERO_BALLOT,
   ballotsEqual,
@@ -31,7 +31,7 @@ import type { ProtocolContext } from './protocol-context.js';
 import type { MeasuredEntries } from '../log/replicated-log.js';
 import { Replication } from './replication.js';
 import { StepTime } from './step-time.js';
-import { MAX_SYNC_BYTES, MAX_UNDECIDED_BYTES } from '../../limits.js';
+import { MAX_SYNC_BYTES, MAX_UNDECIDED_BYTES } from '../../../base/limits.js';
 
 /** A follower's past flush counts as at most this many election timeouts: 6 s by default. */
 const MAX_REMEMBERED_FLUSH = 20;

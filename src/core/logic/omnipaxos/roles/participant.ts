@@ -6,7 +6,7 @@
  * Within a configuration, the role changes only on a takeover, a higher promise or a restart.
  */
 
-import { unreachable } from '../../assert.js';
+import { unreachable } from '../../../base/assert.js';
 import { ballotsEqual, compareBallots, type Ballot, type Pid } from '../model/ballot.js';
 import { CatchUp } from './catch-up.js';
 import { Follower } from './follower.js';

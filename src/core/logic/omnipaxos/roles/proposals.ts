@@ -6,8 +6,8 @@
  * must keep it until it is decided (H12).
  */
 
-import type { ErrorId } from '../../errors.js';
-import { MAX_BUFFERED_PROPOSAL_BYTES, MAX_UNDECIDED_BYTES } from '../../limits.js';
+import type { ErrorId } from '../../../base/errors.js';
+import { MAX_BUFFERED_PROPOSAL_BYTES, MAX_UNDECIDED_BYTES } from '../../../base/limits.js';
 import type { Pid } from '../model/ballot.js';
 import type { Leader } from './leader.js';
 import type { MeasuredEntries } from '../log/replicated-log.js';

@@ -1,6 +1,6 @@
 /** The state and event types that the roles of one server share. */
 
-import type { Configuration } from '../../membership.js';
+import type { Configuration } from '../../../base/membership.js';
 import type { Ballot, LogIndex, Pid } from '../model/ballot.js';
 import type { SnapshotOffer } from '../model/messages.js';
 import type { LeaderElection } from './leader-election.js';

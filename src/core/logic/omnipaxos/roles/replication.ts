@@ -13,7 +13,7 @@ import type { AcceptDecide, Decide, SnapshotOffer } from '../model/messages.js';
 import { reachedBy } from '../model/members.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import { maxDistanceTicks, type RoundTrips } from './round-trips.js';
-import { MAX_CHUNK_BYTES, MAX_INFLIGHT_BYTES, MIN_INFLIGHT_BYTES } from '../../limits.js';
+import { MAX_CHUNK_BYTES, MAX_INFLIGHT_BYTES, MIN_INFLIGHT_BYTES } from '../../../base/limits.js';
 
 interface InflightChunk {
   readonly endIdx: LogIndex;

@@ -10,7 +10,7 @@
  * the time that a chunk of the minimum size needs (E10).
  */
 
-import { MAX_TRANSFER_BYTES, MIN_TRANSFER_BYTES } from '../../limits.js';
+import { MAX_TRANSFER_BYTES, MIN_TRANSFER_BYTES } from '../../../base/limits.js';
 import type { LogIndex, Pid } from '../model/ballot.js';
 import { maxDistanceTicks } from './round-trips.js';
 

@@ -3,11 +3,11 @@
  * stored, so its encoding belongs to the protocol and not to the disk format.
  */
 
-import { ByteReader } from '../../codec/byte-reader.js';
-import { readByteString, type ByteString } from '../../codec/byte-string.js';
-import { ByteWriter } from '../../codec/byte-writer.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
-import { decodeAll } from '../../codec/decoded.js';
+import { ByteReader } from '../../../base/codec/byte-reader.js';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { decodeAll } from '../../../base/codec/decoded.js';
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import type { Arguments } from '../model/command.js';
 import type { ProtocolVersion } from '../model/reply.js';

@@ -6,10 +6,10 @@
  * to the protocol and not to the disk format.
  */
 
-import { ByteReader } from '../../codec/byte-reader.js';
-import { readByteString, type ByteString } from '../../codec/byte-string.js';
-import { ByteWriter } from '../../codec/byte-writer.js';
-import { oneOf } from '../../codec/fields.js';
+import { ByteReader } from '../../../base/codec/byte-reader.js';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { oneOf } from '../../../base/codec/fields.js';
 import type { Wait } from '../model/command.js';
 
 export type UnitResult = {

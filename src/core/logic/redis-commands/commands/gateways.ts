@@ -6,7 +6,7 @@
  * there before, so all gateways agree on which has served the longest.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {

@@ -1,6 +1,6 @@
 /** The commands on hashes. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Hash, HashField } from '../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import { readCommand, writeCommand, type Command, type Context } from '../model/command.js';

@@ -6,9 +6,9 @@
  * are not counted. They still get the message, because their gateway matches it again.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Hash } from '../../kv/redis/collections/collection.js';
-import { MAX_GATEWAY_MATCH_WORK } from '../../limits.js';
+import { MAX_GATEWAY_MATCH_WORK } from '../../../base/limits.js';
 import type { Context } from '../model/command.js';
 import { Glob } from '../model/glob.js';
 

@@ -4,7 +4,7 @@
  * under the key `KIND GATEWAY`, which maps names to counts.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Hash } from '../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';

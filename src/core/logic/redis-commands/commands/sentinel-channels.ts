@@ -3,7 +3,7 @@
  * only a gateway itself may publish on them, and every user may listen (G41).
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Meter } from '../model/command.js';
 import { Glob } from '../model/glob.js';
 

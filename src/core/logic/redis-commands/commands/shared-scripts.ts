@@ -8,7 +8,7 @@
  * EVAL have a pool of their own, because some programs generate a new one for every call.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Hash } from '../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';

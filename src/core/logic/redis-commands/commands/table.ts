@@ -1,6 +1,6 @@
 /** The commands that the leader executes. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { inGroup, type Grouped } from '../model/command-groups.js';
 import type { Command } from '../model/command.js';
 import { SCRIPT_COMMANDS } from '../scripting/commands.js';

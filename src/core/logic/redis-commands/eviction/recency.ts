@@ -7,7 +7,7 @@
  * the database, so a key keeps its age through MOVE and SWAPDB.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { hashKey } from '../../kv/table/key-hash.js';
 
 const MIN_SLOTS = 2 ** 14;

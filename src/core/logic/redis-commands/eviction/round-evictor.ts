@@ -6,7 +6,7 @@
  * only when the entries are applied, and the process's real memory much later.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Footprint } from '../../kv/model/eviction.js';
 import { isDue } from '../../kv/model/expiry.js';
 import type { Policies } from '../../kv/redis/eviction.js';

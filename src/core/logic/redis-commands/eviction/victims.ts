@@ -3,7 +3,7 @@
  * keys. Only the databases that have a policy offer any, so the hidden ones never do (G36).
  */
 
-import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
 import {
   isVolatile,
   type EvictionPolicy,
@@ -12,7 +12,7 @@ import {
 } from '../../kv/model/eviction.js';
 import { NO_EXPIRY, timeLeftMs, type Expiry } from '../../kv/model/expiry.js';
 import { sizesOfKey } from '../../kv/redis/directory/key-sizes.js';
-import type { RedisValue } from '../../kv/redis/effect.js';
+import type { RedisValue } from '../../kv/redis/model/effect.js';
 import type { Policies } from '../../kv/redis/eviction.js';
 import { valueOfBytes } from '../../kv/redis/native-keys.js';
 import { MAX_SLOT_VALUE_BYTES } from '../../kv/table/row-values.js';

@@ -6,15 +6,15 @@
  * of a command or of the interpreter is a reply too, so no command can stop a node (G13).
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { ByteWriter } from '../../codec/byte-writer.js';
-import { reasonOf } from '../../errors.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { reasonOf } from '../../../base/errors.js';
 import {
   MAX_REDIS_UNIT_BYTES,
   MAX_SHARED_READ_BYTES,
   REDIS_ROUND_BYTES,
   REDIS_ROUND_WORK,
-} from '../../limits.js';
+} from '../../../base/limits.js';
 import { BatchReader, type Unit } from '../batch/batch.js';
 import {
   beginResults,

@@ -6,9 +6,9 @@
  * only abort an EXEC, which clients expect and retry.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Effect } from '../../kv/redis/effect.js';
-import { REDIS_CHANGE_RECORDS } from '../../limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Effect } from '../../kv/redis/model/effect.js';
+import { REDIS_CHANGE_RECORDS } from '../../../base/limits.js';
 import type { Watch } from '../batch/batch.js';
 import type { Meter } from '../model/command.js';
 

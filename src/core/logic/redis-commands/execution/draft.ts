@@ -1,8 +1,8 @@
 /** The effects of one round: their encoding for the log, and the overlay that shows them. */
 
-import { ByteReader } from '../../codec/byte-reader.js';
-import { ByteWriter } from '../../codec/byte-writer.js';
-import type { Collection, Effect } from '../../kv/redis/effect.js';
+import { ByteReader } from '../../../base/codec/byte-reader.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import type { Collection, Effect } from '../../kv/redis/model/effect.js';
 import { readEffect, writeEffect } from '../../kv/redis/effect-codec.js';
 import { RedisOverlay, type State } from './redis-overlay.js';
 

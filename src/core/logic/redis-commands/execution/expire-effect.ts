@@ -1,9 +1,9 @@
 /** Turns the TTL of a command into an effect that every node of the cluster can read. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { isLongTtl } from '../../kv/model/expiry.js';
 import { LARGE_DATA_LEVEL, MAX_LONG_TTL_MS } from '../../kv/model/format-constants.js';
-import type { Effect } from '../../kv/redis/effect.js';
+import type { Effect } from '../../kv/redis/model/effect.js';
 import type { Ttl } from '../model/command.js';
 
 interface Levels {

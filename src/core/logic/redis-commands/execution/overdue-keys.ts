@@ -3,7 +3,7 @@
  * one attempt finds all of them, and its results are then thrown away (G14).
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Expiry } from '../../kv/model/expiry.js';
 
 export interface DatabaseKey {

@@ -5,7 +5,7 @@
  * clock is read once for each command of a client, and not for those that a script calls.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Unit } from '../batch/batch.js';
 import type { UnitResult } from '../batch/results.js';
 import { findCommand } from '../commands/table.js';

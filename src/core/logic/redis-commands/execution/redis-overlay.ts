@@ -6,7 +6,7 @@
  * The state must not change while an overlay is in use.
  */
 
-import { bytesOfText, textOfBytes, type ByteString } from '../../codec/byte-string.js';
+import { bytesOfText, textOfBytes, type ByteString } from '../../../base/codec/byte-string.js';
 import type { KvApplication } from '../../kv/kv-application.js';
 import type { KeyPool } from '../../kv/model/eviction.js';
 import { ENDLESS, NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
@@ -18,7 +18,7 @@ import {
 import { parseU64 } from '../../kv/model/value.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
 import { copiedBytesOf } from '../../kv/redis/directory/record.js';
-import type { Collection, Effect, KeyEffect, RedisValue } from '../../kv/redis/effect.js';
+import type { Collection, Effect, KeyEffect, RedisValue } from '../../kv/redis/model/effect.js';
 import { bytesOfValue, fitsNativeValue, nativeKeyOf } from '../../kv/redis/native-keys.js';
 import type { RedisDatabase, RedisEntry } from '../../kv/redis/redis-data.js';
 import {
@@ -29,8 +29,8 @@ import {
   patched,
   typeOfEdit,
   usageOf,
-} from '../../kv/redis/values.js';
-import { MAX_KEY_BYTES } from '../../limits.js';
+} from '../../kv/redis/model/values.js';
+import { MAX_KEY_BYTES } from '../../../base/limits.js';
 import { activeEventFlags, NOTIFY_SETTING } from '../model/notifications.js';
 
 /** The part of the state that commands read. */

@@ -6,7 +6,7 @@ import {
   MAX_REDIS_REPLY_BYTES,
   MAX_REDIS_UNIT_BYTES,
   MAX_VALUE_BYTES,
-} from '../../limits.js';
+} from '../../../base/limits.js';
 import { DiscardError } from '../model/errors.js';
 
 /** What the leader's memory and disk allow for one unit, with the copies that it causes. */

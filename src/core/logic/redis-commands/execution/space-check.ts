@@ -1,8 +1,8 @@
 /** Checks the effects of a unit against the quota, the memory and the disk (G12). */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
-import type { Effect } from '../../kv/redis/effect.js';
+import type { Effect } from '../../kv/redis/model/effect.js';
 import type { UnitResult } from '../batch/results.js';
 import { DiscardError } from '../model/errors.js';
 import type { KeyFacts } from '../space/footprint.js';

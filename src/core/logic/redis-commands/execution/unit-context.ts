@@ -1,6 +1,6 @@
 /** The `Context` of one unit: a command, a script or an EXEC, which takes effect atomically. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Expiry } from '../../kv/model/expiry.js';
 import {
   LARGE_DATA_LEVEL,
@@ -10,8 +10,8 @@ import {
   REPLIES_DATABASE,
   SETTINGS_DATABASE,
 } from '../../kv/model/format-constants.js';
-import type { Collection, Effect } from '../../kv/redis/effect.js';
-import { MAX_REDIS_UNIT_BYTES } from '../../limits.js';
+import type { Collection, Effect } from '../../kv/redis/model/effect.js';
+import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.js';
 import type { Unit } from '../batch/batch.js';
 import { findCommand } from '../commands/table.js';
 import { ArgumentCursor } from '../model/argument-cursor.js';

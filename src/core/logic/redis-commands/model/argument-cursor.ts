@@ -1,4 +1,4 @@
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { integerOf, optionOf } from './arguments.js';
 import { syntaxError } from './errors.js';
 

@@ -1,6 +1,6 @@
 /** Parses the integers and options among a command's arguments as Redis does. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { parseI64 } from '../../kv/model/signed.js';
 import { CommandError, NOT_AN_INTEGER } from './errors.js';
 

@@ -1,8 +1,13 @@
 /** What a Redis command declares, and what it can use while the leader executes it. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
-import type { CollectionOf, CollectionType, Edit, RedisValue } from '../../kv/redis/effect.js';
+import type {
+  CollectionOf,
+  CollectionType,
+  Edit,
+  RedisValue,
+} from '../../kv/redis/model/effect.js';
 import type { ArgumentCursor } from './argument-cursor.js';
 import type { EventClass } from './notifications.js';
 import type { Aggregate, ProtocolVersion, Reply } from './reply.js';

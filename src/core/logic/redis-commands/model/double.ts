@@ -1,6 +1,6 @@
 /** Reads and prints the doubles of Redis, such as scores, like C's `strtod` and `%.17g`. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { parseSmallInteger } from './arguments.js';
 import { asCString, CommandError } from './errors.js';
 import type { Reply } from './reply.js';

@@ -1,6 +1,6 @@
 /** The errors of commands. An error that Redis 7 also has uses the text of Redis. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { errorReply, type ErrorReply } from './reply.js';
 
 /** A command fails with this reply. The rest of its EXEC or script goes on, as in Redis. */

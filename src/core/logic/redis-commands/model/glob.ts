@@ -6,8 +6,8 @@
  * × subject length) steps. A regular expression could take exponential time.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { MAX_KEY_BYTES } from '../../limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { MAX_KEY_BYTES } from '../../../base/limits.js';
 import type { Meter } from './command.js';
 
 const STAR = 0x2a;

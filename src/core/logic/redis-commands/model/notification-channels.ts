@@ -1,6 +1,6 @@
 /** The channels of key-space notifications, and the subscriptions that may receive them. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES } from '../../kv/model/format-constants.js';
 import { Glob } from './glob.js';
 

@@ -1,6 +1,6 @@
 /** The classes of key-space notifications, and the setting that selects them. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 
 /** The name of the stored setting, whose value is a result of `formatEventFlags`. */
 export const NOTIFY_SETTING = 'notify-keyspace-events';

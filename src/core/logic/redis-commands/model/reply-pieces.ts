@@ -1,6 +1,6 @@
 /** Encodes a large reply piece by piece, so that no copy of the whole is ever held. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { LazyReply, ProtocolVersion, Reply } from './reply.js';
 import { headerOf, ReplyWriter } from './reply-writer.js';
 

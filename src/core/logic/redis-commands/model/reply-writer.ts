@@ -1,6 +1,6 @@
 /** Encodes replies as RESP2 or RESP3, and collects them so that one write can carry many. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Aggregate, ProtocolVersion, Reply } from './reply.js';
 
 export type { ProtocolVersion };

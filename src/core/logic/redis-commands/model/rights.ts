@@ -1,6 +1,6 @@
 /** What the user of a command may do. Scripts compute their keys, so each access is checked (G12). */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { DiscardError } from './errors.js';
 
 export interface Rights {

@@ -1,6 +1,6 @@
 /** EVAL, EVALSHA and their read-only forms. SCRIPT belongs to the gateway, which keeps the bodies. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { LuaTable, Sandbox, withMeter } from '../../lua/index.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import { countedKeys, type Command, type Context } from '../model/command.js';

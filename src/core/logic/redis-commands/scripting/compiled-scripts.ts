@@ -3,8 +3,8 @@
  * body and sends it again.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../../base/limits.js';
 import type { Script } from './script.js';
 import { evictUnused, type Evictable } from './second-chance.js';
 

@@ -1,6 +1,6 @@
 /** The table `redis`, through which a script calls commands, and Redis's variant of `pcall`. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import {
   beforeZero,
   formatNumber,

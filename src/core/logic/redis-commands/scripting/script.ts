@@ -1,7 +1,7 @@
 /** Turns the body of a script into something that can run: its shebang line and its Lua code. */
 
-import { arrayOfBytes, readByteString, type ByteString } from '../../codec/byte-string.js';
-import { MAX_COMPILED_SCRIPT_BYTES, MAX_SCRIPT_COMPILATION_WORK } from '../../limits.js';
+import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.js';
+import { MAX_COMPILED_SCRIPT_BYTES, MAX_SCRIPT_COMPILATION_WORK } from '../../../base/limits.js';
 import { compile, textOf, type LuaFunction } from '../../lua/index.js';
 import type { Meter } from '../model/command.js';
 import { asCString, CommandError, replyOfError } from '../model/errors.js';

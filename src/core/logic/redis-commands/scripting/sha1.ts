@@ -1,6 +1,6 @@
 /** SHA-1 (FIPS 180-4), which names scripts. This module is pure, so it cannot use `node:crypto`. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Meter } from '../model/command.js';
 
 const BLOCK_BYTES = 64;

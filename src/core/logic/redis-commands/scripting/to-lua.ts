@@ -1,6 +1,6 @@
 /** Converts the reply to a command into the value that `redis.call` returns. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { LuaTable, toNumber, type Value } from '../../lua/index.js';
 import type { Context } from '../model/command.js';
 import type { Aggregate, Reply } from '../model/reply.js';

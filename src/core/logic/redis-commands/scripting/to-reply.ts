@@ -1,7 +1,7 @@
 /** Converts what a script returns or raises into the reply to EVAL. Metatables are ignored. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { MAX_SCRIPT_REPLY_DEPTH } from '../../limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { MAX_SCRIPT_REPLY_DEPTH } from '../../../base/limits.js';
 import {
   beforeZero,
   fieldOf,

@@ -9,9 +9,9 @@
  * lets an element be taken that is larger than the reserve (G26).
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Effect } from '../../kv/redis/effect.js';
-import { RESERVE_CREDIT_BYTES } from '../../limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Effect } from '../../kv/redis/model/effect.js';
+import { RESERVE_CREDIT_BYTES } from '../../../base/limits.js';
 import type { Meter } from '../model/command.js';
 import { DiscardError } from '../model/errors.js';
 import {

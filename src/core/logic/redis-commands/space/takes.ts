@@ -7,8 +7,8 @@
  * Noting a take only keeps its replies, which are examined once the store is full.
  */
 
-import { readByteString, type ByteString } from '../../codec/byte-string.js';
-import { RESERVE_CREDIT_MS, RESERVE_CREDIT_BYTES } from '../../limits.js';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
+import { RESERVE_CREDIT_MS, RESERVE_CREDIT_BYTES } from '../../../base/limits.js';
 import { jobIdsOf, SEARCHED_BYTES } from './job-ids.js';
 
 export interface Take {

@@ -1,6 +1,6 @@
 /** The slow commands that this node has executed as the leader. They are kept only in its memory. */
 
-import { arrayOfBytes, readByteString, type ByteString } from '../../codec/byte-string.js';
+import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.js';
 import type { Arguments } from '../model/command.js';
 import type { Rights } from '../model/rights.js';
 

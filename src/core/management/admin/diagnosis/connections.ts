@@ -1,6 +1,6 @@
 /** Lists the connections between hosts that cannot be opened, with the address and the cause. */
 
-import type { DialStatus } from '../../wire/node-status.js';
+import type { DialStatus } from '../../../logic/wire/node-status.js';
 import type { NodeView } from '../status/cluster-status.js';
 
 export interface FailedDial extends DialStatus {

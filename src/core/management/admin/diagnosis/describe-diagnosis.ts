@@ -1,6 +1,6 @@
 /** Turns a diagnosis and its remarks into one sentence about the state of the cluster. */
 
-import { OmnikvError } from '../../errors.js';
+import { OmnikvError } from '../../../base/errors.js';
 import type { SnapshotStep } from '../status/cluster-overview.js';
 import { describeDifference } from '../status/compare-states.js';
 import { adviceOn, describeSymptom } from './describe-symptoms.js';

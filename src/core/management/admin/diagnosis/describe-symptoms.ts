@@ -1,6 +1,6 @@
 /** The wording for sick nodes, and the advice. */
 
-import { formatDuration } from '../../text.js';
+import { formatDuration } from '../../../base/text.js';
 import type { SickNode } from '../status/symptoms.js';
 
 export function describeSymptom(sick: SickNode): string {

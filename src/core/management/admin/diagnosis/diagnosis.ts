@@ -15,7 +15,7 @@
  * | none                          | some, or none        | noLeader, with candidates             |
  */
 
-import type { DiskSpace } from '../../wire/node-status.js';
+import type { DiskSpace } from '../../../logic/wire/node-status.js';
 import type { NodeState } from '../nodes/managed-cluster.js';
 import {
   candidatesOf,

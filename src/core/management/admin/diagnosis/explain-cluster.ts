@@ -4,7 +4,7 @@
  * Takes no lock and changes nothing.
  */
 
-import { sleep } from '../../platform/node/real-time.js';
+import { sleep } from '../../../io/platform/node/real-time.js';
 import {
   NEW_FOR_MS,
   overviewOf,

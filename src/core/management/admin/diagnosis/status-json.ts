@@ -1,7 +1,7 @@
 /** The output of `status` as one sentence and as JSON, for every front end that shows it. */
 
-import type { DirectedFault } from '../../wire/link-fault.js';
-import type { NodeDiskFault } from '../../wire/disk-fault.js';
+import type { DirectedFault } from '../../../logic/wire/link-fault.js';
+import type { NodeDiskFault } from '../../../logic/wire/disk-fault.js';
 import { overviewOf } from '../status/cluster-overview.js';
 import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
 import { gatewaysOf, gatewayToJson } from '../status/gateway-overview.js';

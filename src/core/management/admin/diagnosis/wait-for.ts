@@ -3,11 +3,11 @@
  * what is still missing.
  */
 
-import { errorIdOf, OmnikvError } from '../../errors.js';
-import { nowMs } from '../../platform/node/real-time.js';
+import { errorIdOf, OmnikvError } from '../../../base/errors.js';
+import { nowMs } from '../../../io/platform/node/real-time.js';
 import { askUntil, servingLeader } from '../nodes/node-contact.js';
 import { membersInForce, quorumSizeOf } from '../nodes/current-members.js';
-import type { Membership } from '../../membership.js';
+import type { Membership } from '../../../base/membership.js';
 import { overviewOf } from '../status/cluster-overview.js';
 import { describeAnswers } from '../status/cluster-status.js';
 import { diagnose } from './diagnosis.js';

@@ -3,7 +3,7 @@
  * This module is pure.
  */
 
-import { formatBallot, type Ballot } from '../../omnipaxos/model/ballot.js';
+import { formatBallot, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
 import {
   candidatesOf,
   claimantOf,

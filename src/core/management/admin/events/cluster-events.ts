@@ -7,8 +7,8 @@
  * change comes from the old leader's state in both overviews, and is never guessed.
  */
 
-import type { Ballot } from '../../omnipaxos/model/ballot.js';
-import type { LinkFault } from '../../wire/link-fault.js';
+import type { Ballot } from '../../../logic/omnipaxos/model/ballot.js';
+import type { LinkFault } from '../../../logic/wire/link-fault.js';
 import {
   compareShown,
   nodeIn,

@@ -1,6 +1,6 @@
 /** Formats cluster events as single lines of text and as JSON. */
 
-import { formatDuration } from '../../text.js';
+import { formatDuration } from '../../../base/text.js';
 import type { ClusterEvent, LeaderChangeReason } from './cluster-events.js';
 import { faultWords } from './describe-fault.js';
 import { inBallot, nodeList } from '../diagnosis/describe-diagnosis.js';

@@ -6,9 +6,9 @@
  * outage is reported only if the logs show when the leader was lost.
  */
 
-import { parseBallot } from '../../omnipaxos/model/ballot.js';
-import type { LinkFault } from '../../wire/link-fault.js';
-import type { Symptom, SYMPTOM_EVENTS } from '../../wire/node-status.js';
+import { parseBallot } from '../../../logic/omnipaxos/model/ballot.js';
+import type { LinkFault } from '../../../logic/wire/link-fault.js';
+import type { Symptom, SYMPTOM_EVENTS } from '../../../logic/wire/node-status.js';
 import type { SickNode } from '../status/symptoms.js';
 
 /** A line of a node's log. */

@@ -1,8 +1,8 @@
 /** Fetches the recent log lines of the nodes on other hosts. */
 
-import type { Client } from '../../client/index.js';
-import { errorIdOf } from '../../errors.js';
-import { epochMs } from '../../platform/node/real-time.js';
+import type { Client } from '../../../runtime/client/index.js';
+import { errorIdOf } from '../../../base/errors.js';
+import { epochMs } from '../../../io/platform/node/real-time.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
 import type { LoggedLine } from './past-events.js';
 

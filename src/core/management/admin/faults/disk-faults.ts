@@ -3,8 +3,8 @@
  * nodes in the same way. A disk has one fault and one expiry time, and a command replaces both.
  */
 
-import { epochMs } from '../../platform/node/real-time.js';
-import type { DiskFault, NodeDiskFault } from '../../wire/disk-fault.js';
+import { epochMs } from '../../../io/platform/node/real-time.js';
+import type { DiskFault, NodeDiskFault } from '../../../logic/wire/disk-fault.js';
 import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
 import { NodeContact } from '../nodes/node-contact.js';
 import { withoutExpired } from './link-changes.js';

@@ -10,8 +10,13 @@
  *     heal    removes the fault
  */
 
-import type { LinkReset, LinksFile } from '../../config/links-file.js';
-import { CUT, NO_FAULT, type DirectedFault, type LinkFault } from '../../wire/link-fault.js';
+import type { LinkReset, LinksFile } from '../../../io/config/links-file.js';
+import {
+  CUT,
+  NO_FAULT,
+  type DirectedFault,
+  type LinkFault,
+} from '../../../logic/wire/link-fault.js';
 import { linkKey, type DirectedLink } from './link-spec.js';
 
 export type LinkShape = Omit<LinkFault, 'isCut'>;

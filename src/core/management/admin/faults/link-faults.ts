@@ -5,10 +5,10 @@
  * it when it starts or resumes, and a killed command leaves either the old or the new faults.
  */
 
-import type { Client } from '../../client/index.js';
-import { OmnikvError } from '../../errors.js';
-import { epochMs } from '../../platform/node/real-time.js';
-import type { DirectedFault } from '../../wire/link-fault.js';
+import type { Client } from '../../../runtime/client/index.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { epochMs } from '../../../io/platform/node/real-time.js';
+import type { DirectedFault } from '../../../logic/wire/link-fault.js';
 import {
   faultsOf,
   withFaults,
@@ -19,7 +19,7 @@ import {
 } from './link-changes.js';
 import type { DirectedLink } from './link-spec.js';
 import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
-import type { LinksFile } from '../../config/links-file.js';
+import type { LinksFile } from '../../../io/config/links-file.js';
 
 export interface BreakLinksOptions {
   readonly links: readonly DirectedLink[];

@@ -6,7 +6,7 @@
  * This module is pure. resolve-links.ts resolves selectors such as `leader` to nodes.
  */
 
-import { OmnikvError } from '../../errors.js';
+import { OmnikvError } from '../../../base/errors.js';
 
 /** One direction of a link: the messages that `from` sends to `to`. */
 export interface DirectedLink {

@@ -6,8 +6,8 @@
  * followers stay connected.
  */
 
-import { nearest } from '../../text.js';
-import { OmnikvError } from '../../errors.js';
+import { nearest } from '../../../base/text.js';
+import { OmnikvError } from '../../../base/errors.js';
 import { linksOfSplit, type DirectedLink } from './link-spec.js';
 
 export const SCENARIOS = ['quorum-loss', 'constrained', 'chained'] as const;

@@ -9,7 +9,7 @@
  * scenario first cuts it off from the leader, so that its log is out of date.
  */
 
-import { nowMs, sleep } from '../../platform/node/real-time.js';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import { breakLinks, healLinks, type LinksReport } from './link-faults.js';
 import { NodeContact, requireRunning } from '../nodes/node-contact.js';
 import {

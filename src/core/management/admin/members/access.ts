@@ -5,10 +5,10 @@
 
 import { createHash } from 'node:crypto';
 
-import { assert } from '../../assert.js';
-import { hexOf } from '../../bytes.js';
-import type { Client, SendOptions } from '../../client/index.js';
-import { errorIdOf, OmnikvError } from '../../errors.js';
+import { assert } from '../../../base/assert.js';
+import { hexOf } from '../../../base/bytes.js';
+import type { Client, SendOptions } from '../../../runtime/client/index.js';
+import { errorIdOf, OmnikvError } from '../../../base/errors.js';
 import {
   checkOffer,
   checkUser,
@@ -19,12 +19,12 @@ import {
   type Offer,
   type User,
   type UserOffer,
-} from '../../kv/model/access.js';
-import { denialError } from '../../kv/model/denials.js';
-import type { AccessChange } from '../../kv/operations/access.js';
-import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../limits.js';
-import { nodeRandom } from '../../platform/node/node-random.js';
-import { scrypt } from '../../platform/node/scrypt.js';
+} from '../../../logic/kv/model/access.js';
+import { denialError } from '../../../logic/kv/model/denials.js';
+import type { AccessChange } from '../../../logic/kv/operations/access.js';
+import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../../base/limits.js';
+import { nodeRandom } from '../../../io/platform/node/node-random.js';
+import { scrypt } from '../../../io/platform/node/scrypt.js';
 
 export interface CreatedInvitation {
   readonly id: string;

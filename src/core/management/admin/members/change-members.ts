@@ -8,17 +8,17 @@
  * ones are created.
  */
 
-import { errorIdOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
-import { MAX_PID } from '../../limits.js';
-import type { Configuration, FlexibleQuorum } from '../../membership.js';
+import { errorIdOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
+import { MAX_PID } from '../../../base/limits.js';
+import type { Configuration, FlexibleQuorum } from '../../../base/membership.js';
 import { askUntil, servingLeader } from '../nodes/node-contact.js';
 import { moveLeader } from './move-leader.js';
 import { learnedOf, snapshotStepOf } from '../status/cluster-overview.js';
 import { describeRemark } from '../diagnosis/describe-diagnosis.js';
 import { ApplyWatch } from './apply-watch.js';
 import { newestConfiguration } from '../nodes/current-members.js';
-import type { Client } from '../../client/index.js';
-import { NETWORK_LEVEL } from '../../kv/model/format-constants.js';
+import type { Client } from '../../../runtime/client/index.js';
+import { NETWORK_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { abandonJoiningNodes, reserveNodeIds } from './access.js';
 import {
   allPids,

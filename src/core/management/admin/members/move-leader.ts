@@ -4,7 +4,7 @@
  * This takes no lock: no file changes, and to a concurrent command a handover is just an election.
  */
 
-import { nowMs } from '../../platform/node/real-time.js';
+import { nowMs } from '../../../io/platform/node/real-time.js';
 import { askUntil, requireRunning } from '../nodes/node-contact.js';
 import { findLeader } from '../nodes/selectors.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';

@@ -6,7 +6,7 @@
  * outdated set, and are used only if no node reports a configuration.
  */
 
-import type { Configuration, FlexibleQuorum, Membership } from '../../membership.js';
+import type { Configuration, FlexibleQuorum, Membership } from '../../../base/membership.js';
 import { NodeContact } from './node-contact.js';
 import type { ManagedCluster, NodeAnswer } from './managed-cluster.js';
 

@@ -3,10 +3,10 @@
  * both. `cluster/` implements it.
  */
 
-import type { Client, NodeStatus } from '../../client/index.js';
-import type { LinksFile } from '../../config/links-file.js';
-import { OmnikvError, type ErrorId } from '../../errors.js';
-import type { Membership } from '../../membership.js';
+import type { Client, NodeStatus } from '../../../runtime/client/index.js';
+import type { LinksFile } from '../../../io/config/links-file.js';
+import { OmnikvError, type ErrorId } from '../../../base/errors.js';
+import type { Membership } from '../../../base/membership.js';
 
 /** Receives the progress of a long command, as one line without a final period. */
 export type OnStep = (step: string) => void;

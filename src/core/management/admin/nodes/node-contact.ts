@@ -4,10 +4,10 @@
  * A running process may still be unresponsive (N4), so only a response proves that a node is up.
  */
 
-import type { Client } from '../../client/index.js';
-import { nodeStatus } from '../../client/results.js';
-import { errorIdOf, OmnikvError } from '../../errors.js';
-import { nowMs, realScheduler, sleep } from '../../platform/node/real-time.js';
+import type { Client } from '../../../runtime/client/index.js';
+import { nodeStatus } from '../../../runtime/client/results.js';
+import { errorIdOf, OmnikvError } from '../../../base/errors.js';
+import { nowMs, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
 import {
   allPids,
   type ManagedCluster,

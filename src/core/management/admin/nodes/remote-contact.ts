@@ -5,11 +5,11 @@
  * reported as unreachable immediately, and is pinged in the background until it responds again.
  */
 
-import type { Client } from '../../client/index.js';
-import { nodeStatus } from '../../client/results.js';
-import { errorIdOf, OmnikvError, type ErrorId } from '../../errors.js';
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
-import { nowMs } from '../../platform/node/real-time.js';
+import type { Client } from '../../../runtime/client/index.js';
+import { nodeStatus } from '../../../runtime/client/results.js';
+import { errorIdOf, OmnikvError, type ErrorId } from '../../../base/errors.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
+import { nowMs } from '../../../io/platform/node/real-time.js';
 import type { ManagedCluster, NodeAnswer } from './managed-cluster.js';
 
 /** How often a repeated poll also asks for the members. */

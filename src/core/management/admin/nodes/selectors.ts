@@ -3,9 +3,9 @@
  * to pids. The nodes are contacted only if a selector or the `cluster` scope requires it.
  */
 
-import { nearest } from '../../text.js';
-import { OmnikvError } from '../../errors.js';
-import { nowMs } from '../../platform/node/real-time.js';
+import { nearest } from '../../../base/text.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { nowMs } from '../../../io/platform/node/real-time.js';
 import { askUntil, nodesThatAre, servingLeader } from './node-contact.js';
 import { membersInForce, quorumSizeOf } from './current-members.js';
 import { allPids, notHere, type ManagedCluster, type NodeAnswer } from './managed-cluster.js';

@@ -11,8 +11,8 @@ import {
   parseBallot,
   ZERO_BALLOT,
   type Ballot,
-} from '../../omnipaxos/model/ballot.js';
-import type { DiskSpace, HeartbeatStatus, NodeStatus } from '../../wire/node-status.js';
+} from '../../../logic/omnipaxos/model/ballot.js';
+import type { DiskSpace, HeartbeatStatus, NodeStatus } from '../../../logic/wire/node-status.js';
 import type { Standing } from '../nodes/current-members.js';
 import { lacksDiskSpace, type ClusterStatus, type NodeView } from './cluster-status.js';
 import type { NodeState } from '../nodes/managed-cluster.js';
@@ -21,8 +21,8 @@ import { gatewaysOf, type GatewayOverview } from './gateway-overview.js';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
 import { storeOf } from './store-usage.js';
 import { isStalled, symptomsOf, type NodeSymptom, type SickNode } from './symptoms.js';
-import type { NodeDiskFault } from '../../wire/disk-fault.js';
-import type { FlexibleQuorum } from '../../membership.js';
+import type { NodeDiskFault } from '../../../logic/wire/disk-fault.js';
+import type { FlexibleQuorum } from '../../../base/membership.js';
 
 /**
  * A node that started less than this long ago may not have heard from its peers yet. This is about

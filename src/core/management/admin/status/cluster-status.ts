@@ -2,16 +2,16 @@
  * Collects the status of all nodes and derives the cluster's health, without locking or writing.
  */
 
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
-import { epochMs } from '../../platform/node/real-time.js';
-import type { NodeDiskFault } from '../../wire/disk-fault.js';
-import type { DirectedFault } from '../../wire/link-fault.js';
-import type { LinkStatus, NodeStatus } from '../../wire/node-status.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
+import { epochMs } from '../../../io/platform/node/real-time.js';
+import type { NodeDiskFault } from '../../../logic/wire/disk-fault.js';
+import type { DirectedFault } from '../../../logic/wire/link-fault.js';
+import type { LinkStatus, NodeStatus } from '../../../logic/wire/node-status.js';
 import { diskFaultsOf } from '../faults/disk-faults.js';
 import { linkFaultsOf } from '../faults/link-faults.js';
 import { NodeContact, servingLeader } from '../nodes/node-contact.js';
 import { leaderByHearsay } from '../nodes/remote-contact.js';
-import type { Configuration, FlexibleQuorum } from '../../membership.js';
+import type { Configuration, FlexibleQuorum } from '../../../base/membership.js';
 import {
   membersInForce,
   newestConfiguration,

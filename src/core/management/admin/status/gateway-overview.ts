@@ -1,6 +1,6 @@
 /** The Redis gateways of a cluster, as their nodes report them. This module is pure. */
 
-import type { GatewayReport, GatewayStatus } from '../../wire/node-status.js';
+import type { GatewayReport, GatewayStatus } from '../../../logic/wire/node-status.js';
 
 export interface GatewayOverview {
   /** The nodes that share the gateway's directory. */

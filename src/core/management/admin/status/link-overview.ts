@@ -6,8 +6,8 @@
  * heartbeats decide, and one successful round trip proves that both directions work.
  */
 
-import type { DirectedFault, LinkFault } from '../../wire/link-fault.js';
-import type { LinkStatus } from '../../wire/node-status.js';
+import type { DirectedFault, LinkFault } from '../../../logic/wire/link-fault.js';
+import type { LinkStatus } from '../../../logic/wire/node-status.js';
 import type { NodeView } from './cluster-status.js';
 
 /**

@@ -1,8 +1,8 @@
 /** How much the store holds, and how close that is to its quota. */
 
-import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import { formatBytes } from '../../text.js';
-import type { StoreStatus } from '../../wire/node-status.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import { formatBytes } from '../../../base/text.js';
+import type { StoreStatus } from '../../../logic/wire/node-status.js';
 import type { ClusterStatus } from './cluster-status.js';
 
 const WARNING_SHARE = 0.8;

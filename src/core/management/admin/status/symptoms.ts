@@ -5,8 +5,8 @@
  * is older, they are inferred from its process and from the reports of its peers.
  */
 
-import { HANDSHAKE_TIMEOUT_MS } from '../../limits.js';
-import type { NodeStatus, Symptom } from '../../wire/node-status.js';
+import { HANDSHAKE_TIMEOUT_MS } from '../../../base/limits.js';
+import type { NodeStatus, Symptom } from '../../../logic/wire/node-status.js';
 import type { NodeState, Unresponsiveness } from '../nodes/managed-cluster.js';
 
 export type NodeSymptom =

@@ -7,7 +7,7 @@
  * data, and its report lists the nodes that were not compared.
  */
 
-import { OmnikvError } from '../../errors.js';
+import { OmnikvError } from '../../../base/errors.js';
 import { askUntil } from '../nodes/node-contact.js';
 import {
   describeDifference,

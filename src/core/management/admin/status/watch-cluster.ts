@@ -3,7 +3,7 @@
  * unresponsive node delays a poll by at most a few seconds.
  */
 
-import { nowMs, sleep } from '../../platform/node/real-time.js';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import { overviewOf, type ClusterOverview } from './cluster-overview.js';
 import { describeAnswers, type ClusterStatus } from './cluster-status.js';
 import { NodeContact, pauseAfter } from '../nodes/node-contact.js';

@@ -10,11 +10,11 @@
 import { statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { encodeRunDirectoryFile, parseSpawnFile } from '../../config/run-file.js';
-import { OmnikvError } from '../../errors.js';
-import { machine } from '../../platform/machine.js';
-import { epochMs, nowMs, sleep } from '../../platform/node/real-time.js';
-import { isOutOfSpace, systemError } from '../../system-error.js';
+import { encodeRunDirectoryFile, parseSpawnFile } from '../../../io/config/run-file.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { machine } from '../../../io/platform/machine.js';
+import { epochMs, nowMs, sleep } from '../../../io/platform/node/real-time.js';
+import { isOutOfSpace, systemError } from '../../../base/system-error.js';
 import {
   ensureDirectory,
   hasCode,
@@ -25,7 +25,7 @@ import {
 } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
-import { otherOwnerOf, requireOwner } from '../../platform/node/ownership.js';
+import { otherOwnerOf, requireOwner } from '../../../io/platform/node/ownership.js';
 
 /** A lock that has not been renewed for this long is stale, even if its holder is alive. */
 export const LOCK_STALE_MS = 10_000;

@@ -3,12 +3,12 @@
  * and the members that were last seen. All clients of one `ClusterLocation` share a book.
  */
 
-import { readCredentials } from '../../certificates/credentials.js';
-import { AddressBook, type MemberList } from '../../client/dispatch/address-book.js';
-import type { ClusterLayout } from '../../config/cluster-layout.js';
-import { OmnikvError } from '../../errors.js';
-import type { Credentials } from '../../identity.js';
-import { nodeFileSystem as fileSystem } from '../../platform/node/node-file-system.js';
+import { readCredentials } from '../../../io/certificates/credentials.js';
+import { AddressBook, type MemberList } from '../../../runtime/client/dispatch/address-book.js';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { Credentials } from '../../../base/identity.js';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
 import {
   isRemote,
   type Cluster,

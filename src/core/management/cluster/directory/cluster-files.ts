@@ -7,9 +7,9 @@
 import { existsSync, lstatSync, realpathSync, rmdirSync, unlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-import { OmnikvError } from '../../errors.js';
-import type { FileSystem } from '../../platform/ports/index.js';
-import { systemError } from '../../system-error.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { FileSystem } from '../../../io/platform/ports/index.js';
+import { systemError } from '../../../base/system-error.js';
 
 /** Runs `action` and wraps a system error in `OMNIKV_IO`. An `OmnikvError` passes unchanged. */
 export function reading<Result>(path: string, action: () => Result): Result {

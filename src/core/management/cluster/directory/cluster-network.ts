@@ -1,7 +1,7 @@
 /** Presents a cluster's address book to the admin module. */
 
 import type { ClusterNetwork } from '../../admin/nodes/managed-cluster.js';
-import { membershipOf, type Membership } from '../../membership.js';
+import { membershipOf, type Membership } from '../../../base/membership.js';
 import { addressBookOf } from './cluster-addresses.js';
 import { isRemote, type ClusterLocation } from './find-cluster.js';
 

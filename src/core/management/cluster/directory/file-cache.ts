@@ -6,7 +6,7 @@
  * the file system reports no change time.
  */
 
-import type { NodeConfig } from '../../config/node-config.js';
+import type { NodeConfig } from '../../../io/config/node-config.js';
 import type { Cluster } from './find-cluster.js';
 
 interface CacheEntry {
@@ -43,7 +43,7 @@ export async function nodeConfigOf(
   pid: number,
 ): Promise<Pick<NodeConfig, 'omniPaxos' | 'digest'>> {
   const { fileSystem, layout } = cluster;
-  const { loadNodeConfig } = await import('../../config/node-config.js');
+  const { loadNodeConfig } = await import('../../../io/config/node-config.js');
   return untilChanged(cluster, layout.nodeConfigFile(pid), () => {
     return loadNodeConfig({ fileSystem, layout, pid });
   });

@@ -8,16 +8,16 @@
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 
-import { readCredentials } from '../../certificates/credentials.js';
-import { parseClusterUrl } from '../../cluster-url.js';
-import { parseSeeds, readClusterConfig } from '../../config/cluster-config.js';
-import { ClusterLayout } from '../../config/cluster-layout.js';
-import { formatEndpoint, type TcpEndpoint } from '../../endpoint.js';
-import { OmnikvError, type ErrorId } from '../../errors.js';
-import { nodeFileSystem } from '../../platform/node/node-file-system.js';
-import type { FileSystem } from '../../platform/ports/index.js';
-import { socketSurroundings, workingDirectory } from '../../platform/surroundings.js';
-import { requireSystem } from '../../platform/system.js';
+import { readCredentials } from '../../../io/certificates/credentials.js';
+import { parseClusterUrl } from '../../../base/cluster-url.js';
+import { parseSeeds, readClusterConfig } from '../../../io/config/cluster-config.js';
+import { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
+import { OmnikvError, type ErrorId } from '../../../base/errors.js';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
+import type { FileSystem } from '../../../io/platform/ports/index.js';
+import { socketSurroundings, workingDirectory } from '../../../io/platform/surroundings.js';
+import { requireSystem } from '../../../io/platform/system.js';
 import { hasCode, reading } from './cluster-files.js';
 
 /** The parts of the process's environment that affect a cluster. */

@@ -5,10 +5,10 @@
 
 import { dirname } from 'node:path';
 
-import { ClusterLayout } from '../../config/cluster-layout.js';
-import { renderGuestFile } from '../../config/templates.js';
-import { OmnikvError } from '../../errors.js';
-import { nodeFileSystem as fileSystem } from '../../platform/node/node-file-system.js';
+import { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import { renderGuestFile } from '../../../io/config/templates.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
 import { ensureDirectory, reading, removeIfThere, writeFileAtomically } from './cluster-files.js';
 
 export interface GuestDirectoryOptions {

@@ -4,13 +4,13 @@
  * that it still finds the cluster after its seed addresses have left.
  */
 
-import type { MemberList } from '../../client/dispatch/address-book.js';
-import { readAddressesFile } from '../../config/addresses-file.js';
-import type { ClusterLayout } from '../../config/cluster-layout.js';
-import { MAX_PID } from '../../limits.js';
-import { nodeFileSystem as fileSystem } from '../../platform/node/node-file-system.js';
-import { otherOwnerOf } from '../../platform/node/ownership.js';
-import type { MemberAddress } from '../../wire/client-messages.js';
+import type { MemberList } from '../../../runtime/client/dispatch/address-book.js';
+import { readAddressesFile } from '../../../io/config/addresses-file.js';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import { MAX_PID } from '../../../base/limits.js';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
+import { otherOwnerOf } from '../../../io/platform/node/ownership.js';
+import type { MemberAddress } from '../../../logic/wire/client-messages.js';
 import { ensureDirectory, writeFileAtomically } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
 

@@ -21,8 +21,8 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 
-import { OmnikvError, reasonOf } from '../../errors.js';
-import { nodeFileSystem } from '../../platform/node/node-file-system.js';
+import { OmnikvError, reasonOf } from '../../../base/errors.js';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import {
   ensureDirectory,
   hasCode,

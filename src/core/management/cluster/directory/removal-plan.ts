@@ -8,9 +8,9 @@
 import { accessSync, constants, lstatSync, realpathSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
-import { authorityFiles } from '../../certificates/index.js';
-import { OmnikvError } from '../../errors.js';
-import { machine } from '../../platform/machine.js';
+import { authorityFiles } from '../../../io/certificates/index.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { machine } from '../../../io/platform/machine.js';
 import {
   hasCode,
   listIfThere,
@@ -33,7 +33,7 @@ export interface RemovalPlan {
 }
 
 export async function planRemoval({ layout, fileSystem }: Remains): Promise<RemovalPlan> {
-  const { listDataDirectory } = await import('../../storage/index.js');
+  const { listDataDirectory } = await import('../../../io/storage/index.js');
   const { configDirectory, dataDirectory, logDirectory, runDirectory } = layout;
   const named = (directory: string, pattern: RegExp) => {
     const names = listIfThere(fileSystem, directory).filter((name) => pattern.test(name));

@@ -10,13 +10,13 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 
-import { socketName } from '../../config/cluster-layout.js';
-import { encodeSocketPointer, readSocketPointer } from '../../config/socket-pointer.js';
-import { OmnikvError } from '../../errors.js';
-import { MAX_PID } from '../../limits.js';
-import { machine } from '../../platform/machine.js';
-import { refusalOf, tryPrivateDirectory } from '../../platform/node/private-directory.js';
-import { socketRefusal } from '../../platform/node/socket-probe.js';
+import { socketName } from '../../../io/config/cluster-layout.js';
+import { encodeSocketPointer, readSocketPointer } from '../../../io/config/socket-pointer.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { MAX_PID } from '../../../base/limits.js';
+import { machine } from '../../../io/platform/machine.js';
+import { refusalOf, tryPrivateDirectory } from '../../../io/platform/node/private-directory.js';
+import { socketRefusal } from '../../../io/platform/node/socket-probe.js';
 import { listIfThere, removeIfEmpty, removeIfThere, writeFileAtomically } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
 

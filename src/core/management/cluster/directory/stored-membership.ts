@@ -1,4 +1,4 @@
-import { membershipOf, type Membership } from '../../membership.js';
+import { membershipOf, type Membership } from '../../../base/membership.js';
 import { nodeConfigOf, untilChanged } from './file-cache.js';
 import type { Cluster } from './find-cluster.js';
 
@@ -12,7 +12,7 @@ import type { Cluster } from './find-cluster.js';
  */
 export async function membersByFiles(cluster: Cluster): Promise<Membership> {
   const { fileSystem, layout, pids } = cluster;
-  const { readMembershipFile } = await import('../../storage/index.js');
+  const { readMembershipFile } = await import('../../../io/storage/index.js');
   const attempts = [
     ...pids.map((pid) => () => {
       const data = layout.nodeDataDirectory(pid);

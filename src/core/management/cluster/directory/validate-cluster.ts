@@ -6,9 +6,9 @@
  * because a node sees only its own file.
  */
 
-import { OmnikvError } from '../../errors.js';
-import type { NodeConfig } from '../../config/node-config.js';
-import { differenceOf } from '../../membership.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { NodeConfig } from '../../../io/config/node-config.js';
+import { differenceOf } from '../../../base/membership.js';
 import type { Cluster } from './find-cluster.js';
 
 export interface ConfigReport {
@@ -20,8 +20,8 @@ export interface ConfigReport {
 
 export async function validateCluster(cluster: Cluster): Promise<readonly ConfigReport[]> {
   const { fileSystem, layout, pids } = cluster;
-  const { loadNodeConfig } = await import('../../config/node-config.js');
-  const { readMembershipFile, membershipRefusal } = await import('../../storage/index.js');
+  const { loadNodeConfig } = await import('../../../io/config/node-config.js');
+  const { readMembershipFile, membershipRefusal } = await import('../../../io/storage/index.js');
   const attempts = pids.map((pid) => attempt(() => loadNodeConfig({ fileSystem, layout, pid })));
   const written = pids.map((pid) => {
     const stored = attempt(() => readMembershipFile(fileSystem, layout.nodeDataDirectory(pid)));

@@ -8,10 +8,15 @@
  * name the data directories of the original.
  */
 
-import { OmnikvError } from '../../errors.js';
-import type { Configuration } from '../../membership.js';
-import { compareBallots, compareLogs, FIRST_N, type Ballot } from '../../omnipaxos/model/ballot.js';
-import type { LogVerification } from '../../storage/index.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { Configuration } from '../../../base/membership.js';
+import {
+  compareBallots,
+  compareLogs,
+  FIRST_N,
+  type Ballot,
+} from '../../../logic/omnipaxos/model/ballot.js';
+import type { LogVerification } from '../../../io/storage/index.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { forgetRunFile, readRunFile } from './node-process.js';
 import { membersByFiles } from '../directory/stored-membership.js';
@@ -25,7 +30,7 @@ type StoredState = LogVerification['state'];
 export async function checkCopy(cluster: Cluster): Promise<void> {
   const copied = cluster.pids.filter((pid) => isCopied(cluster, pid));
   if (copied.length === 0) return;
-  const { verifyLog } = await import('../../storage/index.js');
+  const { verifyLog } = await import('../../../io/storage/index.js');
   const { fileSystem, layout } = cluster;
   const states = new Map<number, StoredState>();
   for (const pid of cluster.pids) {

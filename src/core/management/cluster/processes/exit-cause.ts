@@ -7,8 +7,8 @@
  */
 
 import type { NodeFailure } from '../../admin/nodes/managed-cluster.js';
-import { describeError, isErrorId } from '../../errors.js';
-import { printable } from '../../text.js';
+import { describeError, isErrorId } from '../../../base/errors.js';
+import { printable } from '../../../base/text.js';
 
 export interface ExitTraces {
   readonly pid: number;

@@ -8,7 +8,7 @@
 
 import { once } from 'node:events';
 
-import { OmnikvError } from '../../errors.js';
+import { OmnikvError } from '../../../base/errors.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { launchNodes, type LaunchedNode } from './launch-nodes.js';
 import { awaitReadiness } from './readiness.js';

@@ -6,8 +6,8 @@
  * spawns, whereas a missing data directory affects only its node (P10).
  */
 
-import { OmnikvError } from '../../errors.js';
-import type { ProcessIdentity } from '../../platform/ports/processes.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import { withCliLock } from '../directory/cli-lock.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import { ensureDirectory } from '../directory/cluster-files.js';
@@ -101,7 +101,7 @@ async function readLoggerFiles(
 ): Promise<ReadonlyMap<number, string>> {
   if (pids.length === 0) return new Map();
   await requireValid(cluster, pids);
-  const { loadNodeConfig } = await import('../../config/node-config.js');
+  const { loadNodeConfig } = await import('../../../io/config/node-config.js');
   const { fileSystem, layout } = cluster;
   return new Map(pids.map((pid) => [pid, loadNodeConfig({ fileSystem, layout, pid }).loggerFile]));
 }

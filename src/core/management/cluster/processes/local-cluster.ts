@@ -4,9 +4,9 @@
  */
 
 import type { ManagedCluster, NodeAnswer, NodeDetails } from '../../admin/nodes/managed-cluster.js';
-import { encodeLinksFile, readLinksFile, type LinksFile } from '../../config/links-file.js';
-import { OmnikvError } from '../../errors.js';
-import { machine } from '../../platform/machine.js';
+import { encodeLinksFile, readLinksFile, type LinksFile } from '../../../io/config/links-file.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { machine } from '../../../io/platform/machine.js';
 import { withCliLock } from '../directory/cli-lock.js';
 import { reading, writeFileAtomically } from '../directory/cluster-files.js';
 import { connectToCluster } from '../directory/connect-to-cluster.js';

@@ -15,9 +15,9 @@ import {
   parseFailureFile,
   parseSpawnRecord,
   type SpawnRecord,
-} from '../../config/run-file.js';
-import { describeError } from '../../errors.js';
-import { machine } from '../../platform/machine.js';
+} from '../../../io/config/run-file.js';
+import { describeError } from '../../../base/errors.js';
+import { machine } from '../../../io/platform/machine.js';
 import { readIfThere, writeFileAtomically } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { exitCauseOf } from './exit-cause.js';

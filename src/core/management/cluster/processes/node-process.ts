@@ -14,12 +14,12 @@ import {
   parseSpawnFile,
   parseSupervisorFile,
   type RunFile,
-} from '../../config/run-file.js';
-import { OmnikvError } from '../../errors.js';
-import { machine } from '../../platform/machine.js';
-import { nowMs, sleep } from '../../platform/node/real-time.js';
-import type { LivingProcess, ProcessIdentity } from '../../platform/ports/processes.js';
-import type { Supervision } from '../../supervision.js';
+} from '../../../io/config/run-file.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { machine } from '../../../io/platform/machine.js';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
+import type { LivingProcess, ProcessIdentity } from '../../../io/platform/ports/processes.js';
+import type { Supervision } from '../../../base/supervision.js';
 import { hasCode, readIfThere, removeIfThere } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { untilChanged } from '../directory/file-cache.js';
@@ -248,7 +248,7 @@ async function dataProblem(
   if (runFile.dataIdentity !== '' && status.identity !== runFile.dataIdentity) {
     return `process ${runFile.osPid} serves a directory other than ${path}`;
   }
-  const { readIdentity } = await import('../../storage/index.js');
+  const { readIdentity } = await import('../../../io/storage/index.js');
   const dirId = readDirId(() => {
     return untilChanged(
       cluster,

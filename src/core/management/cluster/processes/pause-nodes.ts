@@ -5,7 +5,7 @@
  * out of date (S3). Either all of the given nodes are paused, or none.
  */
 
-import { OmnikvError } from '../../errors.js';
+import { OmnikvError } from '../../../base/errors.js';
 import { withCliLock } from '../directory/cli-lock.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';

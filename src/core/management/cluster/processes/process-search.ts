@@ -8,9 +8,9 @@
 
 import { join } from 'node:path';
 
-import type { HeldDirectories } from '../../platform/ports/held-directories.js';
-import { machine } from '../../platform/machine.js';
-import type { NodeCommand, ProcessIdentity } from '../../platform/ports/processes.js';
+import type { HeldDirectories } from '../../../io/platform/ports/held-directories.js';
+import { machine } from '../../../io/platform/machine.js';
+import type { NodeCommand, ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import type { Cluster } from '../directory/find-cluster.js';
 
 type PlacedCluster = Pick<Cluster, 'layout' | 'fileSystem'>;

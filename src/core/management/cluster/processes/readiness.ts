@@ -6,10 +6,10 @@
  * quorum, the wait needs no leader, and the nodes need not catch up.
  */
 
-import { OmnikvError } from '../../errors.js';
-import { DEFAULT_START_TIMEOUT_MS } from '../../limits.js';
-import type { Membership } from '../../membership.js';
-import type { NodeStatus } from '../../wire/node-status.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { DEFAULT_START_TIMEOUT_MS } from '../../../base/limits.js';
+import type { Membership } from '../../../base/membership.js';
+import type { NodeStatus } from '../../../logic/wire/node-status.js';
 import type { OnStep, NodeAnswer } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { diskFaultsOf } from '../../admin/faults/disk-faults.js';

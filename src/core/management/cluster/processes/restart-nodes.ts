@@ -6,7 +6,7 @@
  * stops. If it is interrupted, it still restarts the node that it has stopped.
  */
 
-import { OmnikvError } from '../../errors.js';
+import { OmnikvError } from '../../../base/errors.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { collectStatus, type ClusterStatus } from '../../admin/status/cluster-status.js';
 import { isStalled, symptomsOf } from '../../admin/status/symptoms.js';

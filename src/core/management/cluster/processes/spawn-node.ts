@@ -11,12 +11,12 @@ import { spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { dirname, relative } from 'node:path';
 
-import { encodeRunDirectoryFile, type SpawnRecord } from '../../config/run-file.js';
-import { OmnikvError } from '../../errors.js';
-import { packagePath } from '../../package-path.js';
-import { machine } from '../../platform/machine.js';
-import { readProcessMemory } from '../../platform/node/memory-limits.js';
-import type { ProcessIdentity } from '../../platform/ports/processes.js';
+import { encodeRunDirectoryFile, type SpawnRecord } from '../../../io/config/run-file.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { packagePath } from '../../../base/package-path.js';
+import { machine } from '../../../io/platform/machine.js';
+import { readProcessMemory } from '../../../io/platform/node/memory-limits.js';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import {
   ensureDirectory,
   removeIfThere,

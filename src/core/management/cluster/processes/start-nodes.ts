@@ -3,7 +3,7 @@
  * that are already running are left alone.
  */
 
-import { OmnikvError } from '../../errors.js';
+import { OmnikvError } from '../../../base/errors.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { launchNodes, type LaunchedNode } from './launch-nodes.js';

@@ -6,8 +6,8 @@
  * graceful stop waits for the nodes to exit (S8).
  */
 
-import { OmnikvError } from '../../errors.js';
-import { SHUTDOWN_GRACE_MS } from '../../limits.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
 import { withCliLock } from '../directory/cli-lock.js';
 import type { OnStep } from '../../admin/nodes/managed-cluster.js';
 import type { Cluster } from '../directory/find-cluster.js';
@@ -21,7 +21,7 @@ import {
   waitUntilGone,
   type LiveProcess,
 } from './node-process.js';
-import type { ProcessIdentity } from '../../platform/ports/processes.js';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 
 export interface StopOptions {
   /** Node ids. The caller has already resolved selectors such as `leader`. */

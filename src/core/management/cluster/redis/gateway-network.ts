@@ -5,17 +5,17 @@ import { hostname } from 'node:os';
 import {
   readServerCertificate,
   type CertificateFiles,
-} from '../../certificates/server-certificate.js';
-import { loadNodeConfig } from '../../config/node-config.js';
-import { DEFAULT_REDIS_PORT, type RedisConfig } from '../../config/redis-config.js';
+} from '../../../io/certificates/server-certificate.js';
+import { loadNodeConfig } from '../../../io/config/node-config.js';
+import { DEFAULT_REDIS_PORT, type RedisConfig } from '../../../io/config/redis-config.js';
 import {
   formatEndpoint,
   isWildcard,
   parseTcpEndpoint,
   tcpEndpoint,
   type TcpEndpoint,
-} from '../../endpoint.js';
-import { OmnikvError } from '../../errors.js';
+} from '../../../base/endpoint.js';
+import { OmnikvError } from '../../../base/errors.js';
 import type { Cluster } from '../directory/find-cluster.js';
 
 export interface GatewayNetwork {

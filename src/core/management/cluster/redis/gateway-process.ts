@@ -8,12 +8,12 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 
-import type { FailureFile } from '../../config/run-file.js';
-import { OmnikvError } from '../../errors.js';
-import { DEFAULT_START_TIMEOUT_MS, SHUTDOWN_GRACE_MS } from '../../limits.js';
-import { packagePath } from '../../package-path.js';
-import { requireOwner } from '../../platform/node/ownership.js';
-import { realClock, realScheduler, sleep } from '../../platform/node/real-time.js';
+import type { FailureFile } from '../../../io/config/run-file.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { DEFAULT_START_TIMEOUT_MS, SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
+import { packagePath } from '../../../base/package-path.js';
+import { requireOwner } from '../../../io/platform/node/ownership.js';
+import { realClock, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
 import { ensureDirectory, writing } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { signalProcess, waitUntilGone } from '../processes/node-process.js';

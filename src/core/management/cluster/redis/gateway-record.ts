@@ -1,10 +1,10 @@
 /** `run/redis.json`, through which commands find the Redis gateway of a cluster directory. */
 
-import { parseObject, readProcessIdentity } from '../../config/run-file.js';
-import { machine } from '../../platform/machine.js';
-import { nodeFileSystem } from '../../platform/node/node-file-system.js';
-import { socketSurroundings } from '../../platform/surroundings.js';
-import type { ProcessIdentity } from '../../platform/ports/processes.js';
+import { parseObject, readProcessIdentity } from '../../../io/config/run-file.js';
+import { machine } from '../../../io/platform/machine.js';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
+import { socketSurroundings } from '../../../io/platform/surroundings.js';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import { readIfThere, removeIfThere, writeFileAtomically } from '../directory/cluster-files.js';
 import { isRemote, type Cluster, type ClusterLocation } from '../directory/find-cluster.js';
 

@@ -3,10 +3,10 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 
-import { textOfFile } from '../../config/file-text.js';
-import { readRedisConfig, type RedisConfig } from '../../config/redis-config.js';
-import { OmnikvError } from '../../errors.js';
-import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../limits.js';
+import { textOfFile } from '../../../io/config/file-text.js';
+import { readRedisConfig, type RedisConfig } from '../../../io/config/redis-config.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../../base/limits.js';
 import { reading } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { gatewayNetwork, isLoopback, type GatewayNetwork } from './gateway-network.js';

@@ -7,12 +7,12 @@
 import type { ChildProcess } from 'node:child_process';
 import { appendFile } from 'node:fs/promises';
 
-import type { RedisConfig } from '../../config/redis-config.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../../errors.js';
-import { SHUTDOWN_GRACE_MS } from '../../limits.js';
-import { realClock, realScheduler, sleep } from '../../platform/node/real-time.js';
-import type { Logger } from '../../platform/ports/index.js';
-import type { GatewayCompanion } from '../../supervision.js';
+import type { RedisConfig } from '../../../io/config/redis-config.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
+import { SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
+import { realClock, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
+import type { GatewayCompanion } from '../../../base/supervision.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { waitUntilGone } from '../processes/node-process.js';
 import { awaitReady, spawnGateway } from './gateway-process.js';

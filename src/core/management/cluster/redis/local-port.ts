@@ -5,12 +5,12 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 
-import { createKeyFile } from '../../certificates/index.js';
-import { DEFAULT_REDIS_PORT, readRedisConfig } from '../../config/redis-config.js';
-import { readTemplate } from '../../config/templates.js';
-import { tcpEndpoint } from '../../endpoint.js';
-import { requireOwner } from '../../platform/node/ownership.js';
-import { bind } from '../../transport/port/bind.js';
+import { createKeyFile } from '../../../io/certificates/index.js';
+import { DEFAULT_REDIS_PORT, readRedisConfig } from '../../../io/config/redis-config.js';
+import { readTemplate } from '../../../io/config/templates.js';
+import { tcpEndpoint } from '../../../base/endpoint.js';
+import { requireOwner } from '../../../io/platform/node/ownership.js';
+import { bind } from '../../../io/transport/port/bind.js';
 import { reading, writeFileAtomically } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { findGateway, type PlacedCluster } from './gateway-record.js';

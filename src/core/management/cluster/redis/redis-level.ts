@@ -3,11 +3,11 @@
  * 4, so a running one is not replaced until the cluster has it. Only some commands need level 5.
  */
 
-import type { Client } from '../../client/index.js';
-import { errorIdOf, OmnikvError } from '../../errors.js';
-import { encodeBatch } from '../../keyspace/batch/batch.js';
-import { decodeResults } from '../../keyspace/batch/results.js';
-import { RAISE_LEVEL } from '../../keyspace/commands/feature-level.js';
+import type { Client } from '../../../runtime/client/index.js';
+import { errorIdOf, OmnikvError } from '../../../base/errors.js';
+import { encodeBatch } from '../../../logic/redis-commands/batch/batch.js';
+import { decodeResults } from '../../../logic/redis-commands/batch/results.js';
+import { RAISE_LEVEL } from '../../../logic/redis-commands/commands/feature-level.js';
 import { connectToCluster } from '../directory/connect-to-cluster.js';
 import type { ClusterLocation } from '../directory/find-cluster.js';
 

@@ -1,4 +1,4 @@
-import type { Timer } from '../../platform/ports/index.js';
+import type { Timer } from '../../../io/platform/ports/index.js';
 import type { ClientPorts } from '../dispatch/connector.js';
 
 /** Node runs a timer at once if its delay does not fit 31 bits. */

@@ -4,12 +4,12 @@
  * unless it is renewed within its TTL.
  */
 
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
-import { MAX_TICKETS } from '../../kv/model/format-constants.js';
-import type { TicketState } from '../../kv/model/ticket.js';
-import type { ReplyTo } from '../../kv/operations/index.js';
-import type { Acquire } from '../../kv/operations/locks.js';
-import { MAX_LONG_POLL_MS } from '../../limits.js';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
+import { MAX_TICKETS } from '../../../logic/kv/model/format-constants.js';
+import type { TicketState } from '../../../logic/kv/model/ticket.js';
+import type { ReplyTo } from '../../../logic/kv/operations/index.js';
+import type { Acquire } from '../../../logic/kv/operations/locks.js';
+import { MAX_LONG_POLL_MS } from '../../../base/limits.js';
 import type { Sender } from '../client.js';
 import { Cancellation } from '../dispatch/cancellation.js';
 import type { ClientPorts } from '../dispatch/connector.js';

@@ -4,7 +4,7 @@
  * and injected time only.
  */
 
-import { OmnikvError } from '../../errors.js';
+import { OmnikvError } from '../../../base/errors.js';
 import type { Sender } from '../client.js';
 import { AbortWatch } from '../dispatch/abort-watch.js';
 import type { ClientPorts } from '../dispatch/connector.js';

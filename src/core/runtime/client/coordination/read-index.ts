@@ -1,6 +1,6 @@
 /** Asks the leader for its applied index, with one request for any number of watches. */
 
-import type { OmnikvError } from '../../errors.js';
+import type { OmnikvError } from '../../../base/errors.js';
 import type { Sender } from '../client.js';
 import { Cancellation } from '../dispatch/cancellation.js';
 import type { ClientPorts } from '../dispatch/connector.js';

@@ -3,7 +3,7 @@
  * flight, and otherwise in batches.
  */
 
-import { MAX_TICKETS_PER_OPERATION } from '../../kv/model/format-constants.js';
+import { MAX_TICKETS_PER_OPERATION } from '../../../logic/kv/model/format-constants.js';
 import type { Sender } from '../client.js';
 import { Cancellation } from '../dispatch/cancellation.js';
 

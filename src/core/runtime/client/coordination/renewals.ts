@@ -4,8 +4,8 @@
  * within its TTL.
  */
 
-import { MAX_TICKETS_PER_OPERATION } from '../../kv/model/format-constants.js';
-import type { TicketState } from '../../kv/model/ticket.js';
+import { MAX_TICKETS_PER_OPERATION } from '../../../logic/kv/model/format-constants.js';
+import type { TicketState } from '../../../logic/kv/model/ticket.js';
 import type { Sender } from '../client.js';
 import type { ClientPorts } from '../dispatch/connector.js';
 import { Alarm } from './alarm.js';

@@ -5,8 +5,8 @@
  * the same next cursor, and so keep sharing until one of them falls behind.
  */
 
-import type { OmnikvError } from '../../errors.js';
-import type { AnswerTo, RequestOf } from '../../wire/requests.js';
+import type { OmnikvError } from '../../../base/errors.js';
+import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.js';
 import type { Sender } from '../client.js';
 import { Cancellation } from '../dispatch/cancellation.js';
 import type { Settle } from '../exchanges/exchange.js';

@@ -8,14 +8,14 @@
  * brought up to that index.
  */
 
-import { jittered } from '../../backoff.js';
-import { compareKeys } from '../../codec/utf8.js';
-import { OmnikvError } from '../../errors.js';
-import { decodeChanges, type KeyChange, type KeySelector } from '../../kv/model/change.js';
-import type { Value } from '../../kv/model/value.js';
-import { MAX_LONG_POLL_MS } from '../../limits.js';
-import type { ScanItem } from '../../wire/client-messages.js';
-import type { AnswerTo } from '../../wire/requests.js';
+import { jittered } from '../../../base/backoff.js';
+import { compareKeys } from '../../../base/codec/utf8.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { decodeChanges, type KeyChange, type KeySelector } from '../../../logic/kv/model/change.js';
+import type { Value } from '../../../logic/kv/model/value.js';
+import { MAX_LONG_POLL_MS } from '../../../base/limits.js';
+import type { ScanItem } from '../../../logic/wire/client-messages.js';
+import type { AnswerTo } from '../../../logic/wire/requests.js';
 import type { Sender } from '../client.js';
 import { Cancellation } from '../dispatch/cancellation.js';
 import type { ClientPorts } from '../dispatch/connector.js';

@@ -1,7 +1,7 @@
 /** What a client knows from the nodes' busy notices (G13). */
 
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
-import type { ClientBusyNotice } from '../../wire/client-busy-notice.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
+import type { ClientBusyNotice } from '../../../logic/wire/client-busy-notice.js';
 import type { Call } from './call.js';
 
 /** A steady stream of long commands must not keep a call open indefinitely. */

@@ -7,7 +7,7 @@
  * be retried.
  */
 
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
 import type { Exchange } from '../exchanges/exchange.js';
 import type { CallSignal } from './cancellation.js';
 import type { NodeSearch } from './node-search.js';

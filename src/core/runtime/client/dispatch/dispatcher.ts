@@ -9,9 +9,9 @@
  * (watches and lock waiters, which a node holds for seconds) share a second, slower timer.
  */
 
-import { OmnikvError, UnknownOutcomeError } from '../../errors.js';
-import type { Timer } from '../../platform/ports/index.js';
-import type { ServerReplyBody } from '../../wire/client-messages.js';
+import { OmnikvError, UnknownOutcomeError } from '../../../base/errors.js';
+import type { Timer } from '../../../io/platform/ports/index.js';
+import type { ServerReplyBody } from '../../../logic/wire/client-messages.js';
 import { AbortWatch } from './abort-watch.js';
 import type { AddressBook } from './address-book.js';
 import { BusyLeader } from './busy-leader.js';

@@ -6,8 +6,8 @@
  * collections.
  */
 
-import { assert } from '../../assert.js';
-import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../limits.js';
+import { assert } from '../../../base/assert.js';
+import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../../base/limits.js';
 import type { Call } from './call.js';
 
 const CAPACITY = MAX_CLIENT_INFLIGHT_REQUESTS;

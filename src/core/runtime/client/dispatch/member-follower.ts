@@ -5,7 +5,7 @@
  * survives the replacement of all its seeds.
  */
 
-import type { Timer } from '../../platform/ports/index.js';
+import type { Timer } from '../../../io/platform/ports/index.js';
 import type { AddressBook } from './address-book.js';
 import type { ClientPorts } from './connector.js';
 

@@ -6,10 +6,10 @@
  * a ping, and closes if the ping is not answered either.
  */
 
-import { OmnikvError } from '../../errors.js';
-import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../limits.js';
-import { busyNoticeIn } from '../../wire/client-busy-notice.js';
-import type { ServerReply, ServerReplyBody } from '../../wire/client-messages.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../../base/limits.js';
+import { busyNoticeIn } from '../../../logic/wire/client-busy-notice.js';
+import type { ServerReply, ServerReplyBody } from '../../../logic/wire/client-messages.js';
 import type { BusyLeader } from './busy-leader.js';
 import type { Call } from './call.js';
 import { InFlightCalls } from './in-flight-calls.js';

@@ -6,7 +6,7 @@
  * rejection never fails it: it ends with a response, or with an unknown outcome.
  */
 
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
 import type { CallSignal } from './cancellation.js';
 
 export interface Refusal {

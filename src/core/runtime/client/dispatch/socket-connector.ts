@@ -1,18 +1,18 @@
 /** A `Connector` that reaches nodes through the transport's `ClientConnection`. */
 
-import { bytesOfHex } from '../../bytes.js';
-import type { Endpoint, Endpoints } from '../../endpoint.js';
-import { OmnikvError } from '../../errors.js';
-import type { Credentials } from '../../identity.js';
-import type { Scheduler } from '../../platform/ports/index.js';
-import { ClientConnection } from '../../transport/client-connection.js';
-import { COORDINATION_VERSION, RELAY_VERSION } from '../../wire/handshake-codec.js';
-import { bodyForVersion, versionOfRequest } from '../../wire/requests.js';
+import { bytesOfHex } from '../../../base/bytes.js';
+import type { Endpoint, Endpoints } from '../../../base/endpoint.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { Credentials } from '../../../base/identity.js';
+import type { Scheduler } from '../../../io/platform/ports/index.js';
+import { ClientConnection } from '../../../io/transport/client-connection.js';
+import { COORDINATION_VERSION, RELAY_VERSION } from '../../../logic/wire/handshake-codec.js';
+import { bodyForVersion, versionOfRequest } from '../../../logic/wire/requests.js';
 import { AddressBook } from './address-book.js';
 import type { ConnectionHandlers, Connector, NodeConnection } from './connector.js';
 import { REMOTE_CONNECT_TIMEOUT_MS } from './node-link.js';
-import type { Violation } from '../../kv/model/validate.js';
-import type { ClientRequestBody } from '../../wire/client-messages.js';
+import type { Violation } from '../../../logic/kv/model/validate.js';
+import type { ClientRequestBody } from '../../../logic/wire/client-messages.js';
 
 export interface SocketConnectorOptions {
   readonly clusterId: string;

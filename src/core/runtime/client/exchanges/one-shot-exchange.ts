@@ -12,10 +12,10 @@
  * not executed, the exchange fetches a newer floor with a read, and resends under a new nonce.
  */
 
-import { UnknownOutcomeError, type OmnikvError } from '../../errors.js';
-import type { OperationReply } from '../../kv/operations/command.js';
-import { keysOf, type Operation } from '../../kv/operations/index.js';
-import type { AnswerBody, ClientRequestBody } from '../../wire/client-messages.js';
+import { UnknownOutcomeError, type OmnikvError } from '../../../base/errors.js';
+import type { OperationReply } from '../../../logic/kv/operations/command.js';
+import { keysOf, type Operation } from '../../../logic/kv/operations/index.js';
+import type { AnswerBody, ClientRequestBody } from '../../../logic/wire/client-messages.js';
 import type { Exchange, ExchangeStep, Settle } from './exchange.js';
 import { formatRequestId, type RequestId } from './request-id.js';
 

@@ -4,9 +4,14 @@
  * of times.
  */
 
-import { UnknownOutcomeError, type OmnikvError } from '../../errors.js';
-import type { AnswerBody, ClientRequestBody } from '../../wire/client-messages.js';
-import { isForLeader, REQUESTS, type AnswerTo, type RequestKind } from '../../wire/requests.js';
+import { UnknownOutcomeError, type OmnikvError } from '../../../base/errors.js';
+import type { AnswerBody, ClientRequestBody } from '../../../logic/wire/client-messages.js';
+import {
+  isForLeader,
+  REQUESTS,
+  type AnswerTo,
+  type RequestKind,
+} from '../../../logic/wire/requests.js';
 import type { Exchange, ExchangeStep, Settle } from './exchange.js';
 
 export class ReadExchange<Kind extends RequestKind> implements Exchange {

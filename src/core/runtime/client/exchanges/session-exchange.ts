@@ -7,10 +7,10 @@
  * it ends.
  */
 
-import type { OmnikvError } from '../../errors.js';
-import type { OperationReply } from '../../kv/operations/command.js';
-import type { Operation } from '../../kv/operations/index.js';
-import type { AnswerBody, ClientRequestBody } from '../../wire/client-messages.js';
+import type { OmnikvError } from '../../../base/errors.js';
+import type { OperationReply } from '../../../logic/kv/operations/command.js';
+import type { Operation } from '../../../logic/kv/operations/index.js';
+import type { AnswerBody, ClientRequestBody } from '../../../logic/wire/client-messages.js';
 import type { Exchange, ExchangeStep, Settle } from './exchange.js';
 import type { Session } from './session.js';
 import type { SessionPool, SessionUser } from './session-pool.js';

@@ -7,7 +7,7 @@
  * An unusable session is dropped, and a new one is created on demand.
  */
 
-import { assert } from '../../assert.js';
+import { assert } from '../../../base/assert.js';
 import { Session } from './session.js';
 
 /** A call that needs a session. */

@@ -10,9 +10,13 @@
  * and a session whose request ended with an unknown outcome is never used again.
  */
 
-import { assert } from '../../assert.js';
-import type { Command, CommandReply, OperationReply } from '../../kv/operations/command.js';
-import type { Operation } from '../../kv/operations/index.js';
+import { assert } from '../../../base/assert.js';
+import type {
+  Command,
+  CommandReply,
+  OperationReply,
+} from '../../../logic/kv/operations/command.js';
+import type { Operation } from '../../../logic/kv/operations/index.js';
 
 export type SessionCommand = Extract<Command, { kind: 'register' | 'request' }>;
 

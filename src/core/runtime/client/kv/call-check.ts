@@ -3,8 +3,8 @@
  * and JavaScript callers have no types.
  */
 
-import { OmnikvError } from '../../errors.js';
-import { MAX_TTL_MS } from '../../kv/model/format-constants.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { MAX_TTL_MS } from '../../../logic/kv/model/format-constants.js';
 import type { PutOptions } from '../options.js';
 import { invalidValue, wrongCall } from './program-error.js';
 

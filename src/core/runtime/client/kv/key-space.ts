@@ -5,10 +5,10 @@
  * `throwForProgram`, so that their stack trace includes the caller.
  */
 
-import { refuse } from '../../kv/model/validate.js';
-import type { Statement } from '../../kv/operations/index.js';
-import type { Value, VersionedValue } from '../../kv/model/value.js';
-import type { AnswerTo } from '../../wire/requests.js';
+import { refuse } from '../../../logic/kv/model/validate.js';
+import type { Statement } from '../../../logic/kv/operations/index.js';
+import type { Value, VersionedValue } from '../../../logic/kv/model/value.js';
+import type { AnswerTo } from '../../../logic/wire/requests.js';
 import { conditionOf } from '../arguments.js';
 import { checkQuery } from '../callback-client.js';
 import type { Client } from '../client.js';

@@ -1,6 +1,6 @@
 /** Implements `Kv`, the public handle, on top of the internal `Client`. */
 
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../limits.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
 import { Client } from '../client.js';
 import { Watches } from '../coordination/watches.js';
 import type { ClientPorts } from '../dispatch/connector.js';

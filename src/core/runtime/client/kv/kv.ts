@@ -6,7 +6,7 @@
  * may or may not take effect.
  */
 
-import type { OmnikvError } from '../../errors.js';
+import type { OmnikvError } from '../../../base/errors.js';
 import type {
   CallOptions,
   Change,

@@ -2,7 +2,7 @@
 
 import { hostname } from 'node:os';
 
-import { errorIdOf, isError, OmnikvError } from '../../errors.js';
+import { errorIdOf, isError, OmnikvError } from '../../../base/errors.js';
 import type { Claim, ClaimRequest } from '../coordination/claim.js';
 import { Claims } from '../coordination/claims.js';
 import { AbortWatch } from '../dispatch/abort-watch.js';

@@ -6,7 +6,7 @@
  * distinguish errors by `code`, because a process may load two copies of this module.
  */
 
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
 import { ConditionFailedError } from '../results.js';
 
 /** Replaces the suggestions that the error registry words for the command line. */

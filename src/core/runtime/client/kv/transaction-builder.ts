@@ -2,15 +2,15 @@
  * Collects the checks and statements of a transaction, and turns its reply into a result or error.
  */
 
-import { OmnikvError } from '../../errors.js';
-import type { StatementReply } from '../../kv/operations/replies.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { StatementReply } from '../../../logic/kv/operations/replies.js';
 import type {
   Check,
   Condition,
   ReplyTo,
   Statement,
   Transaction as Operation,
-} from '../../kv/operations/index.js';
+} from '../../../logic/kv/operations/index.js';
 import type { Client } from '../client.js';
 import type { CallOptions, PutOptions } from '../options.js';
 import { ConditionFailedError, errorOfReply } from '../results.js';

@@ -1,8 +1,8 @@
 /** Optimistic read-modify-write: read some keys, and commit only if none of them has changed. */
 
-import { OmnikvError } from '../../errors.js';
-import type { Check, Statement } from '../../kv/operations/index.js';
-import type { ValueWithTtl } from '../../wire/client-messages.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { Check, Statement } from '../../../logic/kv/operations/index.js';
+import type { ValueWithTtl } from '../../../logic/wire/client-messages.js';
 import type { CallOptions, Written } from '../options.js';
 import { expectReply } from '../results.js';
 import type { HandleContext } from './handle-context.js';

@@ -7,8 +7,8 @@
 
 import { TextDecoder, types } from 'node:util';
 
-import { reasonOf } from '../../errors.js';
-import type { Value } from '../../kv/model/value.js';
+import { reasonOf } from '../../../base/errors.js';
+import type { Value } from '../../../logic/kv/model/value.js';
 import { copyBytes } from '../arguments.js';
 import { nameOf } from './call-check.js';
 import type { KvValue } from './kv.js';

@@ -1,6 +1,6 @@
 /** A watch as an async iterator. It buffers at most one response. */
 
-import type { OmnikvError } from '../../errors.js';
+import type { OmnikvError } from '../../../base/errors.js';
 import type { WatchEvent, WatchHandlers, WatchStream } from '../coordination/watch-stream.js';
 import type { Watch } from './kv.js';
 import { throwForProgram } from './program-error.js';

@@ -10,14 +10,14 @@
  * even if it lags behind the leader.
  */
 
-import { bytesOfHex } from '../../bytes.js';
-import { Digest } from '../../kv/digest.js';
-import type { AccessState, Grant } from '../../kv/model/access.js';
-import { NONCE_BYTES, nonceKey } from '../../kv/model/nonce.js';
-import { includesRole } from '../../kv/model/rights.js';
-import type { ClientCommand } from '../../kv/operations/command.js';
-import type { ClientRequestBody } from '../../wire/client-messages.js';
-import { reachOfRequest, roleOfRequest } from '../../wire/requests.js';
+import { bytesOfHex } from '../../../base/bytes.js';
+import { Digest } from '../../../logic/kv/digest.js';
+import type { AccessState, Grant } from '../../../logic/kv/model/access.js';
+import { NONCE_BYTES, nonceKey } from '../../../logic/kv/model/nonce.js';
+import { includesRole } from '../../../logic/kv/model/rights.js';
+import type { ClientCommand } from '../../../logic/kv/operations/command.js';
+import type { ClientRequestBody } from '../../../logic/wire/client-messages.js';
+import { reachOfRequest, roleOfRequest } from '../../../logic/wire/requests.js';
 import type { StateMachine } from '../ports/state-machine.js';
 
 /** `later` means that this node has not applied the entries that it needs in order to decide. */

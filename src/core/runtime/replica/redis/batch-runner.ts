@@ -8,23 +8,30 @@
  * attempts that are thrown away therefore cost at most about one fixed budget.
  */
 
-import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
-import { reasonOf } from '../../errors.js';
-import type { BudgetLimits, Ceiling } from '../../keyspace/execution/budget.js';
-import type { ChangeLog } from '../../keyspace/execution/change-log.js';
-import { Draft, type EarlierEffects } from '../../keyspace/execution/draft.js';
-import { BatchExecutor, type BatchOutcome } from '../../keyspace/execution/batch-executor.js';
-import type { OverdueKeys } from '../../keyspace/execution/overdue-keys.js';
-import { Recorder } from '../../keyspace/execution/recorder.js';
-import type { FreeSpace } from '../../keyspace/execution/space-check.js';
-import { ALL_RIGHTS, commonRights, type Rights } from '../../keyspace/model/rights.js';
-import type { Capacity } from '../../keyspace/execution/size-limits.js';
-import type { Scope } from '../../keyspace/execution/unit-context.js';
-import { MAX_LENGTH, SLOWER_THAN } from '../../keyspace/statistics/slow-log.js';
-import { includesRole } from '../../kv/model/rights.js';
-import { storedSetting } from '../../kv/redis/settings.js';
-import { hashKey } from '../../kv/table/key-hash.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { reasonOf } from '../../../base/errors.js';
+import type { BudgetLimits, Ceiling } from '../../../logic/redis-commands/execution/budget.js';
+import type { ChangeLog } from '../../../logic/redis-commands/execution/change-log.js';
+import { Draft, type EarlierEffects } from '../../../logic/redis-commands/execution/draft.js';
+import {
+  BatchExecutor,
+  type BatchOutcome,
+} from '../../../logic/redis-commands/execution/batch-executor.js';
+import type { OverdueKeys } from '../../../logic/redis-commands/execution/overdue-keys.js';
+import { Recorder } from '../../../logic/redis-commands/execution/recorder.js';
+import type { FreeSpace } from '../../../logic/redis-commands/execution/space-check.js';
+import {
+  ALL_RIGHTS,
+  commonRights,
+  type Rights,
+} from '../../../logic/redis-commands/model/rights.js';
+import type { Capacity } from '../../../logic/redis-commands/execution/size-limits.js';
+import type { Scope } from '../../../logic/redis-commands/execution/unit-context.js';
+import { MAX_LENGTH, SLOWER_THAN } from '../../../logic/redis-commands/statistics/slow-log.js';
+import { includesRole } from '../../../logic/kv/model/rights.js';
+import { storedSetting } from '../../../logic/kv/redis/settings.js';
+import { hashKey } from '../../../logic/kv/table/key-hash.js';
 import {
   DEFAULT_REDIS_WORK_LIMIT,
   MAX_REDIS_ALLOCATED_BYTES,
@@ -34,9 +41,9 @@ import {
   REDIS_CEILING_MS,
   REDIS_ROUND_BYTES,
   REDIS_TRIAL_WORK,
-} from '../../limits.js';
-import type { Clock, Logger } from '../../platform/ports/index.js';
-import { LARGE_DATA_VERSION } from '../../wire/handshake-codec.js';
+} from '../../../base/limits.js';
+import type { Clock, Logger } from '../../../io/platform/ports/index.js';
+import { LARGE_DATA_VERSION } from '../../../logic/wire/handshake-codec.js';
 import type { Authorizer } from '../access/authorizer.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { FeatureLevels } from '../requests/feature-levels.js';

@@ -1,7 +1,7 @@
 /** Derives the limits on one large Redis command from the leader's memory and disk (G12). */
 
-import type { Capacity } from '../../keyspace/execution/size-limits.js';
-import { MAX_REDIS_UNIT_BYTES } from '../../limits.js';
+import type { Capacity } from '../../../logic/redis-commands/execution/size-limits.js';
+import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { MemoryBudget } from '../requests/memory-guard.js';

@@ -8,9 +8,9 @@
  * to the leader, or with the leadership.
  */
 
-import { MAX_BUSY_NOTICE_MS } from '../../limits.js';
-import type { Clock } from '../../platform/ports/index.js';
-import type { BusyNotice } from '../../wire/relay-codec.js';
+import { MAX_BUSY_NOTICE_MS } from '../../../base/limits.js';
+import type { Clock } from '../../../io/platform/ports/index.js';
+import type { BusyNotice } from '../../../logic/wire/relay-codec.js';
 import type { Consensus } from '../ports/consensus.js';
 
 /** An announcement that no command uses within this many ticks is withdrawn. */

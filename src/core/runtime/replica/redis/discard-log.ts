@@ -1,7 +1,7 @@
 /** Writes a line to the node's log for each discarded Redis command, without its keys and values. */
 
-import type { Discard } from '../../keyspace/execution/recorder.js';
-import type { Clock, Logger } from '../../platform/ports/index.js';
+import type { Discard } from '../../../logic/redis-commands/execution/recorder.js';
+import type { Clock, Logger } from '../../../io/platform/ports/index.js';
 
 /** A full store can discard thousands of commands a second, which must not flood the log (N5). */
 const BURST_LINES = 100;

@@ -7,17 +7,17 @@
  * may have changed. One that has missed messages gets an error, and disconnects its subscribers.
  */
 
-import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
-import { ByteWriter } from '../../codec/byte-writer.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import {
   writeEvent,
   type MoreMessages,
   type Notification,
   type RedisEvent,
-} from '../../keyspace/batch/events.js';
-import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import type { Edit, Effect, KeyEffect } from '../../kv/redis/effect.js';
-import { mayWakeReaders } from '../../kv/redis/stream/edit.js';
+} from '../../../logic/redis-commands/batch/events.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import type { Edit, Effect, KeyEffect } from '../../../logic/kv/redis/model/effect.js';
+import { mayWakeReaders } from '../../../logic/kv/redis/stream/edit.js';
 import {
   LARGE_MESSAGE_HISTORY_MS,
   MAX_LONG_POLL_MS,
@@ -28,8 +28,8 @@ import {
   REDIS_MESSAGE_HISTORY_BYTES,
   REDIS_WRITE_HISTORY_BYTES,
   WATCH_RESPONSE_BYTES,
-} from '../../limits.js';
-import type { RequestOf } from '../../wire/requests.js';
+} from '../../../base/limits.js';
+import type { RequestOf } from '../../../logic/wire/requests.js';
 import {
   hasWaitEnded,
   refuse,

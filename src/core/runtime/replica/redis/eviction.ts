@@ -7,20 +7,23 @@
  * ends with an entry of evictions, and the writes that it has cleared follow in the same turn (G38).
  */
 
-import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
-import { maxGrowthOf, NativeGrowth } from '../../keyspace/eviction/native-growth.js';
-import { Recency } from '../../keyspace/eviction/recency.js';
-import { RoundEvictor, type Headroom } from '../../keyspace/eviction/round-evictor.js';
-import type { Draft, DraftMark } from '../../keyspace/execution/draft.js';
-import type { BatchExecutor } from '../../keyspace/execution/batch-executor.js';
-import { SETTINGS_DATABASE } from '../../kv/model/format-constants.js';
-import type { Operation } from '../../kv/operations/index.js';
-import type { Effect } from '../../kv/redis/effect.js';
-import { policiesOf, type Policies } from '../../kv/redis/eviction.js';
-import { REDIS_ROUND_BYTES } from '../../limits.js';
-import { ballotsEqual, type Ballot } from '../../omnipaxos/model/ballot.js';
-import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
-import type { ClientRequest } from '../../wire/client-messages.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
+import { maxGrowthOf, NativeGrowth } from '../../../logic/redis-commands/eviction/native-growth.js';
+import { Recency } from '../../../logic/redis-commands/eviction/recency.js';
+import {
+  RoundEvictor,
+  type Headroom,
+} from '../../../logic/redis-commands/eviction/round-evictor.js';
+import type { Draft, DraftMark } from '../../../logic/redis-commands/execution/draft.js';
+import type { BatchExecutor } from '../../../logic/redis-commands/execution/batch-executor.js';
+import { SETTINGS_DATABASE } from '../../../logic/kv/model/format-constants.js';
+import type { Operation } from '../../../logic/kv/operations/index.js';
+import type { Effect } from '../../../logic/kv/redis/model/effect.js';
+import { policiesOf, type Policies } from '../../../logic/kv/redis/eviction.js';
+import { REDIS_ROUND_BYTES } from '../../../base/limits.js';
+import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
+import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
+import type { ClientRequest } from '../../../logic/wire/client-messages.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { MemoryBudget } from '../requests/memory-guard.js';

@@ -3,10 +3,10 @@
  * both the effect and the deletion. A clock entry reports only one of them for each key.
  */
 
-import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
-import type { NodeStatistics } from '../../keyspace/statistics/node-statistics.js';
-import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import type { Effect } from '../../kv/redis/effect.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
+import type { NodeStatistics } from '../../../logic/redis-commands/statistics/node-statistics.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import type { Effect } from '../../../logic/kv/redis/model/effect.js';
 
 export class ExpiryCounter {
   readonly #statistics: NodeStatistics;

@@ -6,15 +6,19 @@
  * parts then change nothing, and the gateway sends the batch again.
  */
 
-import { readByteString, type ByteString } from '../../codec/byte-string.js';
-import { ByteWriter } from '../../codec/byte-writer.js';
-import { REPLY_PIECE_BYTES } from '../../keyspace/batch/held-reply.js';
-import { bodyOfResults, heldResults, resultsAt } from '../../keyspace/batch/results.js';
-import { REPLIES_DATABASE } from '../../kv/model/format-constants.js';
-import { encodeCommand } from '../../kv/operations/command-codec.js';
-import { writeEffect } from '../../kv/redis/effect-codec.js';
-import type { Effect } from '../../kv/redis/effect.js';
-import { HELD_REPLY_TTL_MS } from '../../limits.js';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { REPLY_PIECE_BYTES } from '../../../logic/redis-commands/batch/held-reply.js';
+import {
+  bodyOfResults,
+  heldResults,
+  resultsAt,
+} from '../../../logic/redis-commands/batch/results.js';
+import { REPLIES_DATABASE } from '../../../logic/kv/model/format-constants.js';
+import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
+import { writeEffect } from '../../../logic/kv/redis/effect-codec.js';
+import type { Effect } from '../../../logic/kv/redis/model/effect.js';
+import { HELD_REPLY_TTL_MS } from '../../../base/limits.js';
 import type { Consensus } from '../ports/consensus.js';
 
 export interface LargeWriteOptions {

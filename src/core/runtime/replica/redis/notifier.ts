@@ -4,8 +4,8 @@
  * events from the entry and the stored setting, and all nodes arrive at the same sequence.
  */
 
-import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
-import type { Notification } from '../../keyspace/batch/events.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
+import type { Notification } from '../../../logic/redis-commands/batch/events.js';
 import {
   activeEventFlags,
   EVENT_CLASSES,
@@ -13,12 +13,12 @@ import {
   KEYSPACE_FLAG,
   NOTIFY_SETTING,
   type EventClass,
-} from '../../keyspace/model/notifications.js';
-import { NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
-import { REDIS_DATABASES, SETTINGS_DATABASE } from '../../kv/model/format-constants.js';
-import type { Effect } from '../../kv/redis/effect.js';
-import type { RedisData } from '../../kv/redis/redis-data.js';
-import { storedSetting } from '../../kv/redis/settings.js';
+} from '../../../logic/redis-commands/model/notifications.js';
+import { NO_EXPIRY, type Expiry } from '../../../logic/kv/model/expiry.js';
+import { REDIS_DATABASES, SETTINGS_DATABASE } from '../../../logic/kv/model/format-constants.js';
+import type { Effect } from '../../../logic/kv/redis/model/effect.js';
+import type { RedisData } from '../../../logic/kv/redis/redis-data.js';
+import { storedSetting } from '../../../logic/kv/redis/settings.js';
 
 export class Notifier {
   readonly #store: { readonly redis: RedisData };

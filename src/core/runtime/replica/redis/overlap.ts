@@ -7,11 +7,11 @@
  * may hold only that round, stamps, and clock entries that remove no key.
  */
 
-import type { Draft, EarlierEffects } from '../../keyspace/execution/draft.js';
-import type { FreeSpace } from '../../keyspace/execution/space-check.js';
-import { SETTINGS_DATABASE } from '../../kv/model/format-constants.js';
-import { decodeCommand } from '../../kv/operations/command-codec.js';
-import { REDIS_ROUND_BYTES } from '../../limits.js';
+import type { Draft, EarlierEffects } from '../../../logic/redis-commands/execution/draft.js';
+import type { FreeSpace } from '../../../logic/redis-commands/execution/space-check.js';
+import { SETTINGS_DATABASE } from '../../../logic/kv/model/format-constants.js';
+import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
+import { REDIS_ROUND_BYTES } from '../../../base/limits.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { LogClock } from '../requests/log-clock.js';

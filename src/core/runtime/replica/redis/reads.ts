@@ -8,10 +8,10 @@
  * further large reads wait (G29).
  */
 
-import { arrayOfBytes } from '../../codec/byte-string.js';
-import type { Executed } from '../../keyspace/execution/batch-executor.js';
-import { heldBytesOf, piecesOf } from '../../keyspace/model/reply-pieces.js';
-import { MAX_UNREAD_ANSWER_BYTES } from '../../limits.js';
+import { arrayOfBytes } from '../../../base/codec/byte-string.js';
+import type { Executed } from '../../../logic/redis-commands/execution/batch-executor.js';
+import { heldBytesOf, piecesOf } from '../../../logic/redis-commands/model/reply-pieces.js';
+import { MAX_UNREAD_ANSWER_BYTES } from '../../../base/limits.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { DEADLINE_PASSED, refuse, type Read, type Refusal } from '../requests/request.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';

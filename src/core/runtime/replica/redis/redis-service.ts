@@ -1,10 +1,10 @@
 /** The parts of a replica that serve Redis gateways. */
 
-import { bytesOfText } from '../../codec/byte-string.js';
-import { ChangeLog } from '../../keyspace/execution/change-log.js';
-import type { Capacity } from '../../keyspace/execution/size-limits.js';
-import { statisticsOf } from '../../keyspace/statistics/node-statistics.js';
-import type { StateObserver } from '../../kv/state-observer.js';
+import { bytesOfText } from '../../../base/codec/byte-string.js';
+import { ChangeLog } from '../../../logic/redis-commands/execution/change-log.js';
+import type { Capacity } from '../../../logic/redis-commands/execution/size-limits.js';
+import { statisticsOf } from '../../../logic/redis-commands/statistics/node-statistics.js';
+import type { StateObserver } from '../../../logic/kv/state-observer.js';
 import { refuse, type Read, type Refusal } from '../requests/request.js';
 import { BatchRunner, type BatchRunnerOptions } from './batch-runner.js';
 import { capacityOf, type CapacitySources } from './capacity.js';

@@ -11,31 +11,38 @@
  * A batch with large effects or results ends its round. Its entries follow in later turns (G20).
  */
 
-import { ByteWriter } from '../../codec/byte-writer.js';
-import { takesHeldReply } from '../../keyspace/batch/batch.js';
-import { beginResults, endResults, needsUploadResults } from '../../keyspace/batch/results.js';
-import type { Draft } from '../../keyspace/execution/draft.js';
-import type { Executed, BatchExecutor } from '../../keyspace/execution/batch-executor.js';
-import type { Capacity } from '../../keyspace/execution/size-limits.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { takesHeldReply } from '../../../logic/redis-commands/batch/batch.js';
+import {
+  beginResults,
+  endResults,
+  needsUploadResults,
+} from '../../../logic/redis-commands/batch/results.js';
+import type { Draft } from '../../../logic/redis-commands/execution/draft.js';
+import type {
+  Executed,
+  BatchExecutor,
+} from '../../../logic/redis-commands/execution/batch-executor.js';
+import type { Capacity } from '../../../logic/redis-commands/execution/size-limits.js';
 import {
   LARGE_DATA_LEVEL,
   REDIS_LEVEL,
   REPLIES_DATABASE,
-} from '../../kv/model/format-constants.js';
+} from '../../../logic/kv/model/format-constants.js';
 import {
   ownEffects,
   type ClientCommand,
   type CommandReply,
   type EffectsCommand,
-} from '../../kv/operations/command.js';
-import { encodeCommand } from '../../kv/operations/command-codec.js';
+} from '../../../logic/kv/operations/command.js';
+import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import {
   MAX_REDIS_CHANGE_BYTES,
   MAX_REDIS_FRAME_BYTES,
   MAX_WAITING_REQUESTS,
-} from '../../limits.js';
-import { ballotsEqual, type Ballot } from '../../omnipaxos/model/ballot.js';
-import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
+} from '../../../base/limits.js';
+import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
+import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { FeatureLevels } from '../requests/feature-levels.js';

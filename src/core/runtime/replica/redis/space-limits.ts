@@ -1,23 +1,23 @@
 /** Tells each round how far the state may grow under the quota, the memory guard and the disk guard. */
 
-import { arrayOfBytes, bytesOfText, type ByteString } from '../../codec/byte-string.js';
-import type { Capacity } from '../../keyspace/execution/size-limits.js';
-import type { Evictor, FreeSpace } from '../../keyspace/execution/space-check.js';
-import { takenCountOf } from '../../keyspace/space/footprint.js';
-import { SEARCHED_BYTES } from '../../keyspace/space/job-ids.js';
-import { Reserve, type Spent } from '../../keyspace/space/reserve.js';
-import { Takes, type Taken } from '../../keyspace/space/takes.js';
-import { REPLIES_DATABASE } from '../../kv/model/format-constants.js';
-import type { CommandReply } from '../../kv/operations/command.js';
-import type { Effect } from '../../kv/redis/effect.js';
+import { arrayOfBytes, bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
+import type { Capacity } from '../../../logic/redis-commands/execution/size-limits.js';
+import type { Evictor, FreeSpace } from '../../../logic/redis-commands/execution/space-check.js';
+import { takenCountOf } from '../../../logic/redis-commands/space/footprint.js';
+import { SEARCHED_BYTES } from '../../../logic/redis-commands/space/job-ids.js';
+import { Reserve, type Spent } from '../../../logic/redis-commands/space/reserve.js';
+import { Takes, type Taken } from '../../../logic/redis-commands/space/takes.js';
+import { REPLIES_DATABASE } from '../../../logic/kv/model/format-constants.js';
+import type { CommandReply } from '../../../logic/kv/operations/command.js';
+import type { Effect } from '../../../logic/kv/redis/model/effect.js';
 import {
   MAX_REDIS_UNIT_BYTES,
   MAX_RESERVE_BYTES,
   MIN_RESERVE_BYTES,
   RESERVE_CREDIT_MS,
-} from '../../limits.js';
-import type { Clock } from '../../platform/ports/index.js';
-import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
+} from '../../../base/limits.js';
+import type { Clock } from '../../../io/platform/ports/index.js';
+import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { MemoryBudget, MemoryGuard } from '../requests/memory-guard.js';
 import { DISK_FULL } from '../requests/proposer.js';

@@ -8,13 +8,17 @@
  * That needs no right of the reader, and nothing that an older gateway or node lacks.
  */
 
-import { encodeBatch, type Unit } from '../../keyspace/batch/batch.js';
-import { SWEEP } from '../../keyspace/commands/keys/expiry.js';
-import { countOf, OverdueKeys, type DatabaseKey } from '../../keyspace/execution/overdue-keys.js';
-import { RedisOverlay } from '../../keyspace/execution/redis-overlay.js';
-import { isDue, type Expiry } from '../../kv/model/expiry.js';
-import { NONCE_BYTES } from '../../kv/model/nonce.js';
-import type { ClientCommand, ServerReplyBody } from '../../wire/client-messages.js';
+import { encodeBatch, type Unit } from '../../../logic/redis-commands/batch/batch.js';
+import { SWEEP } from '../../../logic/redis-commands/commands/keys/expiry.js';
+import {
+  countOf,
+  OverdueKeys,
+  type DatabaseKey,
+} from '../../../logic/redis-commands/execution/overdue-keys.js';
+import { RedisOverlay } from '../../../logic/redis-commands/execution/redis-overlay.js';
+import { isDue, type Expiry } from '../../../logic/kv/model/expiry.js';
+import { NONCE_BYTES } from '../../../logic/kv/model/nonce.js';
+import type { ClientCommand, ServerReplyBody } from '../../../logic/wire/client-messages.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { LogClock } from '../requests/log-clock.js';
 import type { Refusal, ReplySink } from '../requests/request.js';

@@ -4,9 +4,9 @@
  * it lacks one, and the gateway sends it again.
  */
 
-import { uploadIdOf } from '../../keyspace/batch/batch.js';
-import { MAX_REDIS_BATCH_BYTES } from '../../limits.js';
-import type { RequestOf } from '../../wire/requests.js';
+import { uploadIdOf } from '../../../logic/redis-commands/batch/batch.js';
+import { MAX_REDIS_BATCH_BYTES } from '../../../base/limits.js';
+import type { RequestOf } from '../../../logic/wire/requests.js';
 import { refuse, type Read, type Refusal } from '../requests/request.js';
 
 interface Upload {

@@ -1,10 +1,10 @@
 /** Finds the Redis users of the applied state, by serial number or by name and password. */
 
-import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
-import type { Login } from '../../keyspace/model/command.js';
-import { DiscardError } from '../../keyspace/model/errors.js';
-import type { Rights } from '../../keyspace/model/rights.js';
-import type { AccessState, StoredUser } from '../../kv/model/access.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
+import type { Login } from '../../../logic/redis-commands/model/command.js';
+import { DiscardError } from '../../../logic/redis-commands/model/errors.js';
+import type { Rights } from '../../../logic/redis-commands/model/rights.js';
+import type { AccessState, StoredUser } from '../../../logic/kv/model/access.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { isSameHash, type ChosenPasswords } from './chosen-passwords.js';
 

@@ -6,10 +6,10 @@
  * a gateway keeps itself running go before all others.
  */
 
-import { headOfBatch } from '../../keyspace/batch/batch.js';
-import { FEW_KEYS } from '../../keyspace/commands/keys/listing.js';
-import { findCommand } from '../../keyspace/commands/table.js';
-import { DEFAULT_REDIS_WORK_LIMIT } from '../../limits.js';
+import { headOfBatch } from '../../../logic/redis-commands/batch/batch.js';
+import { FEW_KEYS } from '../../../logic/redis-commands/commands/keys/listing.js';
+import { findCommand } from '../../../logic/redis-commands/commands/table.js';
+import { DEFAULT_REDIS_WORK_LIMIT } from '../../../base/limits.js';
 
 const HALF_LIFE_MS = 10_000;
 /** Accounts decay in steps, which keeps the arithmetic off the path of a command. */

@@ -8,10 +8,10 @@
  * a feature of the new release is used (O8).
  */
 
-import { HIGHEST_LEVEL } from '../../kv/model/format-constants.js';
-import { encodeCommand } from '../../kv/operations/command-codec.js';
-import { ballotsEqual, type Ballot } from '../../omnipaxos/model/ballot.js';
-import { versionOfLevel } from '../../wire/handshake-codec.js';
+import { HIGHEST_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
+import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
+import { versionOfLevel } from '../../../logic/wire/handshake-codec.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { Refusal } from './request.js';

@@ -6,7 +6,7 @@
  * the time is up. This node keeps serving until then, so a failed hand-over costs nothing.
  */
 
-import { HAND_OVER_ATTEMPT_MS } from '../../limits.js';
+import { HAND_OVER_ATTEMPT_MS } from '../../../base/limits.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Refusal } from './request.js';
 

@@ -3,11 +3,11 @@
  * clock (V7).
  */
 
-import { valueSizeBytes, type Value } from '../../kv/model/value.js';
-import type { WrongType } from '../../kv/operations/replies.js';
-import { MAX_LISTED_TICKETS, MAX_READ_BYTES, MAX_VALUE_BYTES } from '../../limits.js';
-import type { ServerReplyBody, ValueWithTtl } from '../../wire/client-messages.js';
-import type { RequestOf } from '../../wire/requests.js';
+import { valueSizeBytes, type Value } from '../../../logic/kv/model/value.js';
+import type { WrongType } from '../../../logic/kv/operations/replies.js';
+import { MAX_LISTED_TICKETS, MAX_READ_BYTES, MAX_VALUE_BYTES } from '../../../base/limits.js';
+import type { ServerReplyBody, ValueWithTtl } from '../../../logic/wire/client-messages.js';
+import type { RequestOf } from '../../../logic/wire/requests.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { LogClock } from './log-clock.js';
 

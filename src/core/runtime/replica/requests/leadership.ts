@@ -19,7 +19,7 @@
  * its disk has left behind waits only briefly, because the others may not need it to go on (E13).
  */
 
-import { ELECTION_WAIT_MS, LEADER_LINK_WAIT_MS, QUORUM_WAIT_MS } from '../../limits.js';
+import { ELECTION_WAIT_MS, LEADER_LINK_WAIT_MS, QUORUM_WAIT_MS } from '../../../base/limits.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Refusal } from './request.js';
 

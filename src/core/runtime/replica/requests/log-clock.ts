@@ -12,13 +12,13 @@
  * Otherwise it starts from the applied log time, and runs only while the leader accepts renewals.
  */
 
-import { isDue, timeLeftMs } from '../../kv/model/expiry.js';
-import { MAX_EXPIRED_PER_ENTRY } from '../../kv/model/format-constants.js';
-import { encodeCommand } from '../../kv/operations/command-codec.js';
-import { MAX_TICKS_AT_ONCE, OUTAGE_MS, TICK_MS } from '../../limits.js';
-import { ballotsEqual, type Ballot } from '../../omnipaxos/model/ballot.js';
-import type { Clock } from '../../platform/ports/index.js';
-import type { ClockMessage } from '../../wire/clock-codec.js';
+import { isDue, timeLeftMs } from '../../../logic/kv/model/expiry.js';
+import { MAX_EXPIRED_PER_ENTRY } from '../../../logic/kv/model/format-constants.js';
+import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
+import { MAX_TICKS_AT_ONCE, OUTAGE_MS, TICK_MS } from '../../../base/limits.js';
+import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
+import type { Clock } from '../../../io/platform/ports/index.js';
+import type { ClockMessage } from '../../../logic/wire/clock-codec.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { Downtime } from '../time/downtime.js';

@@ -4,11 +4,11 @@
  * The node keeps nothing for the archive, so a slow one cannot hold back compaction (Y2).
  */
 
-import { LARGE_DATA_LEVEL } from '../../kv/model/format-constants.js';
-import { LOG_PAGE_BYTES } from '../../limits.js';
-import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
-import type { ServerReplyBody } from '../../wire/client-messages.js';
-import { packEntries } from '../../wire/packed-entries.js';
+import { LARGE_DATA_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import { LOG_PAGE_BYTES } from '../../../base/limits.js';
+import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
+import type { ServerReplyBody } from '../../../logic/wire/client-messages.js';
+import { packEntries } from '../../../logic/wire/packed-entries.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { Stamps } from '../time/stamps.js';

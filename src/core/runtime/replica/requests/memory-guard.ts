@@ -8,12 +8,17 @@
  * further writes wait for the outcome. Reservations are grouped by turn of the event loop.
  */
 
-import { valueMemoryBytes } from '../../kv/model/heap-size.js';
-import { keysOf, mayGrow, type Operation, type Statement } from '../../kv/operations/index.js';
+import { valueMemoryBytes } from '../../../logic/kv/model/heap-size.js';
+import {
+  keysOf,
+  mayGrow,
+  type Operation,
+  type Statement,
+} from '../../../logic/kv/operations/index.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { Proposal, Refusal } from './request.js';
-import { MAX_TRANSACTION_BYTES } from '../../kv/model/format-constants.js';
+import { MAX_TRANSACTION_BYTES } from '../../../logic/kv/model/format-constants.js';
 
 /** A generous bound for a key's fixed-size record and the headers of its key and value. */
 const WRITE_OVERHEAD_BYTES = 192;

@@ -8,11 +8,11 @@
  * proposal.
  */
 
-import type { Command } from '../../kv/operations/command.js';
-import { nonceKey } from '../../kv/model/nonce.js';
-import { hasEqualBytes } from '../../bytes.js';
-import { MAX_WAITING_REQUESTS } from '../../limits.js';
-import type { ClientCommand } from '../../wire/client-messages.js';
+import type { Command } from '../../../logic/kv/operations/command.js';
+import { nonceKey } from '../../../logic/kv/model/nonce.js';
+import { hasEqualBytes } from '../../../base/bytes.js';
+import { MAX_WAITING_REQUESTS } from '../../../base/limits.js';
+import type { ClientCommand } from '../../../logic/wire/client-messages.js';
 import type { Proposal, Waiter } from './request.js';
 
 /**

@@ -8,7 +8,7 @@
  * batches that fit a frame and do not saturate a link (R10); the rest wait here.
  */
 
-import type { ErrorId } from '../../errors.js';
+import type { ErrorId } from '../../../base/errors.js';
 import {
   DEFAULT_ONE_SHOT_LIMIT,
   DEFAULT_SESSION_LIMIT,
@@ -16,15 +16,15 @@ import {
   MAX_CHUNK_BYTES,
   MAX_WAITING_REQUEST_BYTES,
   MAX_WAITING_REQUESTS,
-} from '../../limits.js';
-import type { Command, CommandReply } from '../../kv/operations/command.js';
-import { encodeCommand } from '../../kv/operations/command-codec.js';
-import { wrongTypeIn } from '../../kv/operations/replies.js';
-import type { ClientCommand, ServerReplyBody } from '../../wire/client-messages.js';
+} from '../../../base/limits.js';
+import type { Command, CommandReply } from '../../../logic/kv/operations/command.js';
+import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
+import { wrongTypeIn } from '../../../logic/kv/operations/replies.js';
+import type { ClientCommand, ServerReplyBody } from '../../../logic/wire/client-messages.js';
 import type { Consensus } from '../ports/consensus.js';
 import { rejectWrongType } from './key-reads.js';
 import type { Disposition } from './leadership.js';
-import type { DiskRoom } from '../../storage/directory/disk-reserve.js';
+import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
 import type { MemoryGuard } from './memory-guard.js';
 import { PendingProposals, waitersOf } from './pending-proposals.js';
 import {
@@ -36,9 +36,14 @@ import {
   type Waiter,
 } from './request.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import { levelOf, mayGrow, ttlCountOf, type Operation } from '../../kv/operations/index.js';
-import { readsClock } from '../../kv/operations/statements.js';
-import { isMachineOperation } from '../../kv/operations/machine.js';
+import {
+  levelOf,
+  mayGrow,
+  ttlCountOf,
+  type Operation,
+} from '../../../logic/kv/operations/index.js';
+import { readsClock } from '../../../logic/kv/operations/statements.js';
+import { isMachineOperation } from '../../../logic/kv/operations/machine.js';
 import type { FeatureLevels } from './feature-levels.js';
 
 export interface ProposerOptions {

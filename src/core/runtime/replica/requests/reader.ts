@@ -11,7 +11,7 @@
  * answers scans up to a limit of items. A scan that has waited sees the state at a later index.
  */
 
-import { unreachable } from '../../assert.js';
+import { unreachable } from '../../../base/assert.js';
 import {
   KEY_SORT_SLICE,
   MAX_WAITING_REQUEST_BYTES,
@@ -19,11 +19,11 @@ import {
   OVERDUE_READ_WAIT_MS,
   SCAN_SLICE,
   SLICE_MS,
-} from '../../limits.js';
-import type { ReadOutcome } from '../../omnipaxos/omnipaxos.js';
-import type { Clock } from '../../platform/ports/index.js';
-import type { ServerReplyBody } from '../../wire/client-messages.js';
-import { isForLeader } from '../../wire/requests.js';
+} from '../../../base/limits.js';
+import type { ReadOutcome } from '../../../logic/omnipaxos/omnipaxos.js';
+import type { Clock } from '../../../io/platform/ports/index.js';
+import type { ServerReplyBody } from '../../../logic/wire/client-messages.js';
+import { isForLeader } from '../../../logic/wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Disposition } from './leadership.js';
 import { DEADLINE_PASSED, keyBytesOf, refuse, type Read, type Refusal } from './request.js';

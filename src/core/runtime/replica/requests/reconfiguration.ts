@@ -1,7 +1,7 @@
 /** Proposes a change of the members, and turns the protocol's objections into a rejection (M6). */
 
-import { errorIdOf, reasonOf, type ErrorId } from '../../errors.js';
-import type { Reconfiguration } from '../../wire/client-messages.js';
+import { errorIdOf, reasonOf, type ErrorId } from '../../../base/errors.js';
+import type { Reconfiguration } from '../../../logic/wire/client-messages.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Refusal } from './request.js';
 

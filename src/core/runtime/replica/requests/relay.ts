@@ -14,11 +14,11 @@
  * the client retries (C4).
  */
 
-import { RELAY_FOR_OTHERS_MS, RELAY_TIMEOUT_MS, RELAY_SUSPICION_MS } from '../../limits.js';
-import type { ServerReply, ServerReplyBody } from '../../wire/client-messages.js';
-import type { ReplicaRequest } from '../../wire/client-request-codec.js';
-import type { ReceivedRelay, RelayMessage } from '../../wire/relay-codec.js';
-import { isForLeader, REQUESTS } from '../../wire/requests.js';
+import { RELAY_FOR_OTHERS_MS, RELAY_TIMEOUT_MS, RELAY_SUSPICION_MS } from '../../../base/limits.js';
+import type { ServerReply, ServerReplyBody } from '../../../logic/wire/client-messages.js';
+import type { ReplicaRequest } from '../../../logic/wire/client-request-codec.js';
+import type { ReceivedRelay, RelayMessage } from '../../../logic/wire/relay-codec.js';
+import { isForLeader, REQUESTS } from '../../../logic/wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
 import { RelayedRequests, type Relayed } from './relayed-requests.js';
 import {

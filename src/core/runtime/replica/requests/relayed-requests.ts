@@ -3,8 +3,8 @@
  * is bounded in count and in bytes (R1).
  */
 
-import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../limits.js';
-import type { ReplicaRequest } from '../../wire/client-request-codec.js';
+import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../../base/limits.js';
+import type { ReplicaRequest } from '../../../logic/wire/client-request-codec.js';
 import { keyBytesOf, type Waiter } from './request.js';
 
 /** A request that this node is relaying. */

@@ -6,13 +6,13 @@
  * certainly not applied") or unknown (C4).
  */
 
-import type { ErrorId } from '../../errors.js';
+import type { ErrorId } from '../../../base/errors.js';
 import type {
   ClientCommand,
   ClientRequestBody,
   ServerReplyBody,
-} from '../../wire/client-messages.js';
-import type { RequestFor } from '../../wire/requests.js';
+} from '../../../logic/wire/client-messages.js';
+import type { RequestFor } from '../../../logic/wire/requests.js';
 
 /**
  * Sends responses to the source of a request: a client, a peer that relayed it, or this node

@@ -3,8 +3,8 @@
  * several times a second, and each offer could start an attempt.
  */
 
-import { FETCH_RETRY_MS } from '../../limits.js';
-import type { SnapshotInfo } from '../../omnipaxos/model/messages.js';
+import { FETCH_RETRY_MS } from '../../../base/limits.js';
+import type { SnapshotInfo } from '../../../logic/omnipaxos/model/messages.js';
 
 const FIRST_DELAY_MS = 100;
 

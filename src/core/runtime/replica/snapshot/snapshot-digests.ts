@@ -5,10 +5,14 @@
  * writing a file, because checking a suspect state must not replace the last good snapshot.
  */
 
-import type { FrozenState } from '../../kv/frozen-state.js';
-import { KEPT_DIGESTS, SLICE_MS } from '../../limits.js';
-import type { SnapshotDigest, SnapshotDigestsStatus } from '../../wire/node-status.js';
-import { DIGEST_FORMAT, SnapshotEncoder, type SnapshotHead } from '../../wire/snapshot-codec.js';
+import type { FrozenState } from '../../../logic/kv/frozen-state.js';
+import { KEPT_DIGESTS, SLICE_MS } from '../../../base/limits.js';
+import type { SnapshotDigest, SnapshotDigestsStatus } from '../../../logic/wire/node-status.js';
+import {
+  DIGEST_FORMAT,
+  SnapshotEncoder,
+  type SnapshotHead,
+} from '../../../logic/wire/snapshot-codec.js';
 import type { ReplicaPorts } from '../ports/replica-ports.js';
 import type { StateMachine } from '../ports/state-machine.js';
 

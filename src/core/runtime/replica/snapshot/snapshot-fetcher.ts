@@ -9,13 +9,17 @@
  * as starting over each time might never end. A restart discards a partial transfer (D27).
  */
 
-import { OmnikvError } from '../../errors.js';
-import { CHUNK_TIMEOUT_MS, MAX_CHUNK_TIMEOUT_MS, MAX_CHUNKS_UNDER_WAY } from '../../limits.js';
-import type { Configuration } from '../../membership.js';
-import type { SnapshotOffer } from '../../omnipaxos/model/messages.js';
-import type { SnapshotStore, SnapshotWriter } from '../../storage/snapshot/snapshot-store.js';
-import type { ChunkMessage, ChunkRequest } from '../../wire/relay-codec.js';
-import { decodeChunk, nextDigest, readChunkHeader } from '../../wire/snapshot-codec.js';
+import { OmnikvError } from '../../../base/errors.js';
+import {
+  CHUNK_TIMEOUT_MS,
+  MAX_CHUNK_TIMEOUT_MS,
+  MAX_CHUNKS_UNDER_WAY,
+} from '../../../base/limits.js';
+import type { Configuration } from '../../../base/membership.js';
+import type { SnapshotOffer } from '../../../logic/omnipaxos/model/messages.js';
+import type { SnapshotStore, SnapshotWriter } from '../../../io/storage/snapshot/snapshot-store.js';
+import type { ChunkMessage, ChunkRequest } from '../../../logic/wire/relay-codec.js';
+import { decodeChunk, nextDigest, readChunkHeader } from '../../../logic/wire/snapshot-codec.js';
 import { ChunkRun } from './chunk-run.js';
 import { FetchWindows } from './fetch-windows.js';
 import { isIntactChunk } from './stored-snapshot.js';

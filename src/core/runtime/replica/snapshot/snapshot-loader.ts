@@ -4,10 +4,10 @@
  * be read until the last chunk is loaded (D26).
  */
 
-import { splitPart, type StatePart } from '../../kv/frozen-state.js';
-import { SLICE_MS } from '../../limits.js';
-import { corruptData } from '../../storage/format/storage-errors.js';
-import type { SnapshotReader, SnapshotStore } from '../../storage/snapshot/snapshot-store.js';
+import { splitPart, type StatePart } from '../../../logic/kv/frozen-state.js';
+import { SLICE_MS } from '../../../base/limits.js';
+import { corruptData } from '../../../io/storage/format/storage-errors.js';
+import type { SnapshotReader, SnapshotStore } from '../../../io/storage/snapshot/snapshot-store.js';
 import {
   CHUNK_HEADER_BYTES,
   readChunkHeader,
@@ -15,7 +15,7 @@ import {
   SnapshotDecoder,
   type SnapshotEnd,
   type SnapshotPart,
-} from '../../wire/snapshot-codec.js';
+} from '../../../logic/wire/snapshot-codec.js';
 import type { ReplicaPorts } from '../ports/replica-ports.js';
 import type { FinishedSnapshot } from './snapshotter.js';
 import type { StateMachine } from '../ports/state-machine.js';

@@ -3,8 +3,8 @@
  * can replace a damaged file from memory; after a restart it is too late.
  */
 
-import { SNAPSHOT_PAUSE_MS } from '../../limits.js';
-import type { Scheduler, Timer } from '../../platform/ports/index.js';
+import { SNAPSHOT_PAUSE_MS } from '../../../base/limits.js';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
 import type { FinishedSnapshot } from './snapshotter.js';
 import { StoredSnapshot, type StoredSnapshotOptions } from './stored-snapshot.js';
 

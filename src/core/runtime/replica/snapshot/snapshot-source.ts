@@ -7,8 +7,8 @@
  * would have to start over again and again (X9).
  */
 
-import { MAX_LOG_BEHIND_SERVED_BYTES, SERVED_SNAPSHOT_HOLD_MS } from '../../limits.js';
-import type { ChunkMessage, ChunkRequest } from '../../wire/relay-codec.js';
+import { MAX_LOG_BEHIND_SERVED_BYTES, SERVED_SNAPSHOT_HOLD_MS } from '../../../base/limits.js';
+import type { ChunkMessage, ChunkRequest } from '../../../logic/wire/relay-codec.js';
 import type { FinishedSnapshot } from './snapshotter.js';
 import { StoredSnapshot, type StoredSnapshotOptions } from './stored-snapshot.js';
 

@@ -5,16 +5,16 @@
  * newest snapshot. While `isLoading` is true, the state must not be read.
  */
 
-import { errorIdOf } from '../../errors.js';
-import { LOG_PROGRESS_TIMEOUT_MS } from '../../limits.js';
-import type { SnapshotInfo, SnapshotOffer } from '../../omnipaxos/model/messages.js';
-import type { ProtocolEvent } from '../../omnipaxos/omnipaxos.js';
-import type { StoredState } from '../../omnipaxos/model/storage-port.js';
-import type { SnapshotStore } from '../../storage/snapshot/snapshot-store.js';
-import type { ChunkMessage, ChunkRequest } from '../../wire/relay-codec.js';
+import { errorIdOf } from '../../../base/errors.js';
+import { LOG_PROGRESS_TIMEOUT_MS } from '../../../base/limits.js';
+import type { SnapshotInfo, SnapshotOffer } from '../../../logic/omnipaxos/model/messages.js';
+import type { ProtocolEvent } from '../../../logic/omnipaxos/omnipaxos.js';
+import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
+import type { SnapshotStore } from '../../../io/storage/snapshot/snapshot-store.js';
+import type { ChunkMessage, ChunkRequest } from '../../../logic/wire/relay-codec.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { ReplicaPorts } from '../ports/replica-ports.js';
-import { SNAPSHOT_LAYOUT } from '../../wire/snapshot-codec.js';
+import { SNAPSHOT_LAYOUT } from '../../../logic/wire/snapshot-codec.js';
 import { FetchBackoff } from './fetch-backoff.js';
 import { PeerResponses } from './peer-responses.js';
 import { SnapshotDigests } from './snapshot-digests.js';

@@ -15,7 +15,7 @@
  * urgent snapshot writes several. A full disk aborts the snapshot but not the node (D35).
  */
 
-import { errorIdOf } from '../../errors.js';
+import { errorIdOf } from '../../../base/errors.js';
 import {
   KEPT_LOG_BYTES,
   LARGE_SNAPSHOT_BYTES,
@@ -25,11 +25,11 @@ import {
   SNAPSHOT_PAUSE_MS,
   SNAPSHOT_POINT_BYTES,
   SNAPSHOT_RETRY_MS,
-} from '../../limits.js';
-import type { FrozenState } from '../../kv/frozen-state.js';
-import type { SnapshotInfo } from '../../omnipaxos/model/messages.js';
-import type { SnapshotStore, SnapshotWriter } from '../../storage/snapshot/snapshot-store.js';
-import { SNAPSHOT_LAYOUT, SnapshotEncoder } from '../../wire/snapshot-codec.js';
+} from '../../../base/limits.js';
+import type { FrozenState } from '../../../logic/kv/frozen-state.js';
+import type { SnapshotInfo } from '../../../logic/omnipaxos/model/messages.js';
+import type { SnapshotStore, SnapshotWriter } from '../../../io/storage/snapshot/snapshot-store.js';
+import { SNAPSHOT_LAYOUT, SnapshotEncoder } from '../../../logic/wire/snapshot-codec.js';
 import { ChunkRun } from './chunk-run.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { ReplicaPorts } from '../ports/replica-ports.js';

@@ -3,10 +3,10 @@
  * when it was written, but it can rot, shrink or disappear while the node runs.
  */
 
-import { crc32OfRange } from '../../codec/checksum.js';
-import { errorIdOf } from '../../errors.js';
-import type { SnapshotReader, SnapshotStore } from '../../storage/snapshot/snapshot-store.js';
-import { CHUNK_HEADER_BYTES, readChunkHeader } from '../../wire/snapshot-codec.js';
+import { crc32OfRange } from '../../../base/codec/checksum.js';
+import { errorIdOf } from '../../../base/errors.js';
+import type { SnapshotReader, SnapshotStore } from '../../../io/storage/snapshot/snapshot-store.js';
+import { CHUNK_HEADER_BYTES, readChunkHeader } from '../../../logic/wire/snapshot-codec.js';
 import type { FinishedSnapshot } from './snapshotter.js';
 
 export interface StoredSnapshotOptions {

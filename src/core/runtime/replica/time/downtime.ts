@@ -9,11 +9,11 @@
  * restart may come from a wall clock, so it counts only as far as a prepare quorum confirms it (V14).
  */
 
-import { OUTAGE_MS } from '../../limits.js';
-import { compareBallots, type Ballot } from '../../omnipaxos/model/ballot.js';
-import type { Logger } from '../../platform/ports/index.js';
-import type { AgedReading, ClockMessage, Cover } from '../../wire/clock-codec.js';
-import { LARGE_DATA_VERSION } from '../../wire/handshake-codec.js';
+import { OUTAGE_MS } from '../../../base/limits.js';
+import { compareBallots, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
+import type { AgedReading, ClockMessage, Cover } from '../../../logic/wire/clock-codec.js';
+import { LARGE_DATA_VERSION } from '../../../logic/wire/handshake-codec.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { LastReading, STAMP_TOLERANCE_MS, type LastReadingOptions } from './last-reading.js';
 

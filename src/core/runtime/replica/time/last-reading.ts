@@ -9,13 +9,13 @@
  * Each reading therefore has a cover, which names the clock entries that no later leader wrote (V13).
  */
 
-import { decodeCommand, isClockEntry } from '../../kv/operations/command-codec.js';
-import { ballotsEqual, compareBallots, maxBallot } from '../../omnipaxos/model/ballot.js';
-import type { Ballot } from '../../omnipaxos/model/ballot.js';
-import type { Storage } from '../../omnipaxos/model/storage-port.js';
-import type { Clock, HostTime } from '../../platform/ports/index.js';
-import type { ClockStamp, StampStore } from '../../storage/directory/clock-file.js';
-import type { AgedReading, Cover, LeaderReading } from '../../wire/clock-codec.js';
+import { decodeCommand, isClockEntry } from '../../../logic/kv/operations/command-codec.js';
+import { ballotsEqual, compareBallots, maxBallot } from '../../../logic/omnipaxos/model/ballot.js';
+import type { Ballot } from '../../../logic/omnipaxos/model/ballot.js';
+import type { Storage } from '../../../logic/omnipaxos/model/storage-port.js';
+import type { Clock, HostTime } from '../../../io/platform/ports/index.js';
+import type { ClockStamp, StampStore } from '../../../io/storage/directory/clock-file.js';
+import type { AgedReading, Cover, LeaderReading } from '../../../logic/wire/clock-codec.js';
 import type { Consensus } from '../ports/consensus.js';
 
 /** The stored stamp is replaced once it misjudges the leader's clock by more than this. */

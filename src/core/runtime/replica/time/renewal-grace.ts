@@ -8,8 +8,8 @@
  * time instead would not do, because the later jump would cut short the TTLs that it starts.
  */
 
-import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
-import { RENEWAL_GRACE_MS } from '../../limits.js';
+import { SUBSCRIPTIONS_DATABASE } from '../../../logic/kv/model/format-constants.js';
+import { RENEWAL_GRACE_MS } from '../../../base/limits.js';
 import type { StateMachine } from '../ports/state-machine.js';
 
 interface Stall {

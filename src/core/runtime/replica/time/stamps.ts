@@ -6,8 +6,8 @@
  * entries that an archive fetches after a pause have their times too.
  */
 
-import { encodeCommand } from '../../kv/operations/command-codec.js';
-import { STAMP_INTERVAL_MS } from '../../limits.js';
+import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
+import { STAMP_INTERVAL_MS } from '../../../base/limits.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 

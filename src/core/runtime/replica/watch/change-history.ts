@@ -15,13 +15,13 @@
  *             index | 0 | key | page of the value | offset | size
  */
 
-import { ByteReader } from '../../codec/byte-reader.js';
-import { ByteWriter } from '../../codec/byte-writer.js';
-import { CHANGE_CODE } from '../../kv/model/change.js';
-import { MAX_TRANSACTION_BYTES } from '../../kv/model/format-constants.js';
-import { readKey, VALUE_KIND, writeCheckedValue } from '../../kv/model/value-codec.js';
-import { valueSizeBytes, type Value } from '../../kv/model/value.js';
-import { HISTORY_BYTES, HISTORY_VALUE_BYTES, WATCH_RESPONSE_BYTES } from '../../limits.js';
+import { ByteReader } from '../../../base/codec/byte-reader.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { CHANGE_CODE } from '../../../logic/kv/model/change.js';
+import { MAX_TRANSACTION_BYTES } from '../../../logic/kv/model/format-constants.js';
+import { readKey, VALUE_KIND, writeCheckedValue } from '../../../logic/kv/model/value-codec.js';
+import { valueSizeBytes, type Value } from '../../../logic/kv/model/value.js';
+import { HISTORY_BYTES, HISTORY_VALUE_BYTES, WATCH_RESPONSE_BYTES } from '../../../base/limits.js';
 import { PageRing, type Page } from './page-ring.js';
 import type { SelectorIndex } from './selector-index.js';
 

@@ -6,7 +6,7 @@
  * thousands of watches before it had served them.
  */
 
-import type { KeySelector } from '../../kv/model/change.js';
+import type { KeySelector } from '../../../logic/kv/model/change.js';
 import type { ChangeHistory, ChangeRecord, Selection } from './change-history.js';
 import { SelectorIndex } from './selector-index.js';
 

@@ -8,10 +8,10 @@
  * A request is "due" when it must be examined, and "parked" while it waits for a change.
  */
 
-import type { StateObserver } from '../../kv/state-observer.js';
-import type { Value } from '../../kv/model/value.js';
-import { MAX_LONG_POLL_MS, MAX_LONG_POLLS } from '../../limits.js';
-import type { RequestOf } from '../../wire/requests.js';
+import type { StateObserver } from '../../../logic/kv/state-observer.js';
+import type { Value } from '../../../logic/kv/model/value.js';
+import { MAX_LONG_POLL_MS, MAX_LONG_POLLS } from '../../../base/limits.js';
+import type { RequestOf } from '../../../logic/wire/requests.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import {
   hasWaitEnded,

@@ -1,6 +1,6 @@
 /** An append-only buffer of bounded size that drops its oldest page when it is full. */
 
-import { ByteWriter } from '../../codec/byte-writer.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
 
 const PAGE_BYTES = 128 * 1_024;
 

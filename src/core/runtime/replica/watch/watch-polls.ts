@@ -6,7 +6,7 @@
  * which makes it due again.
  */
 
-import type { Value } from '../../kv/model/value.js';
+import type { Value } from '../../../logic/kv/model/value.js';
 import { hasWaitEnded, refuse, type LongPoll, type Refusal } from '../requests/request.js';
 import { ChangeHistory, type ChangeRecord, type HistorySizes } from './change-history.js';
 import { HistoryPass, type Cursor, type PassHandlers } from './history-pass.js';

@@ -7,8 +7,8 @@
  * certificate says which node answered.
  */
 
-import type { KnownRoster } from '../../config/addresses-file.js';
-import { NO_ACCESS, type Roster } from '../../kv/model/access.js';
+import type { KnownRoster } from '../../../io/config/addresses-file.js';
+import { NO_ACCESS, type Roster } from '../../../logic/kv/model/access.js';
 
 export interface OwnAddress {
   readonly pid: number;

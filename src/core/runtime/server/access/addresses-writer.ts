@@ -4,10 +4,10 @@
  * the waiting rosters is written. A failure is only logged, because the log can restore the file.
  */
 
-import { encodeAddressesFile, type KnownRoster } from '../../config/addresses-file.js';
-import { reasonOf } from '../../errors.js';
-import type { AsyncFiles } from '../../platform/ports/async-files.js';
-import type { Logger } from '../../platform/ports/index.js';
+import { encodeAddressesFile, type KnownRoster } from '../../../io/config/addresses-file.js';
+import { reasonOf } from '../../../base/errors.js';
+import type { AsyncFiles } from '../../../io/platform/ports/async-files.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
 
 export class AddressesWriter {
   readonly #files: Pick<AsyncFiles, 'replace'>;

@@ -1,6 +1,6 @@
 /** How the leader admits nodes if it was started with `omnikv run --members` (M14). Pure. */
 
-import { FOUNDER } from '../../founding/index.js';
+import { FOUNDER } from '../../../io/founding/index.js';
 import { admitInOrder, type AdmissionPolicy } from './roster-plan.js';
 
 /**

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 
-import { OmnikvError } from '../../errors.js';
+import { OmnikvError } from '../../../base/errors.js';
 import {
   answerCodec,
   answerWithData,
@@ -10,12 +10,12 @@ import {
   questionCodec,
   wait,
   type Answer,
-} from '../../founding/index.js';
-import { INVITATION_ID_BYTES } from '../../kv/model/access.js';
-import type { Logger } from '../../platform/ports/index.js';
+} from '../../../io/founding/index.js';
+import { INVITATION_ID_BYTES } from '../../../logic/kv/model/access.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
 import type { StateMachine } from '../../replica/ports/state-machine.js';
 import type { Replica } from '../../replica/replica.js';
-import type { PskService } from '../../transport/port/psk-service.js';
+import type { PskService } from '../../../io/transport/port/psk-service.js';
 import { isFounding } from './founding-admission.js';
 import type { NodeAccess } from './node-access.js';
 

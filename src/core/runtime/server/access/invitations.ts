@@ -7,7 +7,7 @@
 
 import { createHash } from 'node:crypto';
 
-import { assert } from '../../assert.js';
+import { assert } from '../../../base/assert.js';
 import {
   formatInvitation,
   idOfPskName,
@@ -19,18 +19,18 @@ import {
   type Authority,
   type RedeemRequest,
   type Welcome,
-} from '../../certificates/index.js';
-import type { Timing } from '../../config/templates.js';
-import { parseTcpEndpoint, type TcpEndpoint } from '../../endpoint.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../../errors.js';
-import { describeIdentity, type Identity } from '../../identity.js';
-import { executeAccess } from '../../kv/execute/execute-access.js';
-import { denialError } from '../../kv/model/denials.js';
-import { MAX_INVITATION_MS, MAX_INVITATION_SEEDS } from '../../limits.js';
-import type { Logger } from '../../platform/ports/index.js';
+} from '../../../io/certificates/index.js';
+import type { Timing } from '../../../io/config/templates.js';
+import { parseTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
+import { describeIdentity, type Identity } from '../../../base/identity.js';
+import { executeAccess } from '../../../logic/kv/execute/execute-access.js';
+import { denialError } from '../../../logic/kv/model/denials.js';
+import { MAX_INVITATION_MS, MAX_INVITATION_SEEDS } from '../../../base/limits.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
 import type { Replica } from '../../replica/replica.js';
-import type { PskService } from '../../transport/port/psk-service.js';
-import type { NewInvitation } from '../../wire/client-messages.js';
+import type { PskService } from '../../../io/transport/port/psk-service.js';
+import type { NewInvitation } from '../../../logic/wire/client-messages.js';
 import type { AddressBook } from './address-book.js';
 import type { OwnRequests } from './own-requests.js';
 

@@ -1,18 +1,18 @@
 /** Sends requests from inside the node, as if a client with full rights had sent them. */
 
-import { assert } from '../../assert.js';
-import { OmnikvError } from '../../errors.js';
-import type { AccessState } from '../../kv/model/access.js';
-import { denialError } from '../../kv/model/denials.js';
-import { NONCE_BYTES } from '../../kv/model/nonce.js';
-import type { AccessChange } from '../../kv/operations/access.js';
-import type { OperationReply } from '../../kv/operations/replies.js';
-import { ACCESS_CHANGE_TIMEOUT_MS } from '../../limits.js';
-import type { Random } from '../../platform/ports/index.js';
+import { assert } from '../../../base/assert.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { AccessState } from '../../../logic/kv/model/access.js';
+import { denialError } from '../../../logic/kv/model/denials.js';
+import { NONCE_BYTES } from '../../../logic/kv/model/nonce.js';
+import type { AccessChange } from '../../../logic/kv/operations/access.js';
+import type { OperationReply } from '../../../logic/kv/operations/replies.js';
+import { ACCESS_CHANGE_TIMEOUT_MS } from '../../../base/limits.js';
+import type { Random } from '../../../io/platform/ports/index.js';
 import type { Replica } from '../../replica/replica.js';
 import type { Refusal } from '../../replica/requests/request.js';
-import type { AnswerBody, ServerReplyBody } from '../../wire/client-messages.js';
-import type { ReplicaRequest } from '../../wire/client-request-codec.js';
+import type { AnswerBody, ServerReplyBody } from '../../../logic/wire/client-messages.js';
+import type { ReplicaRequest } from '../../../logic/wire/client-request-codec.js';
 
 /** A request was not served. `leader` is the node that may serve it, or 0. */
 class NotServedError extends OmnikvError {

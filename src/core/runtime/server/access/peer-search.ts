@@ -5,12 +5,12 @@
  * node is at each. It then connects to that node as a peer, and the two announce their addresses.
  */
 
-import { bytesOfHex } from '../../bytes.js';
-import { formatEndpoint, parseTcpEndpoint, type TcpEndpoint } from '../../endpoint.js';
-import type { Credentials } from '../../identity.js';
-import type { Scheduler, Timer } from '../../platform/ports/index.js';
-import { ClientConnection } from '../../transport/client-connection.js';
-import type { PeerLinks } from '../../transport/peer-links.js';
+import { bytesOfHex } from '../../../base/bytes.js';
+import { formatEndpoint, parseTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
+import type { Credentials } from '../../../base/identity.js';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
+import { ClientConnection } from '../../../io/transport/client-connection.js';
+import type { PeerLinks } from '../../../io/transport/peer-links.js';
 
 const SEARCH_EVERY_MS = 1_000;
 

@@ -7,15 +7,15 @@
  * have left (N18).
  */
 
-import { errorIdOf } from '../../errors.js';
-import { invitationOf, type AccessState } from '../../kv/model/access.js';
-import type { AccessChange } from '../../kv/operations/access.js';
-import { ANNOUNCE_EVERY_MS, CANDIDATE_SILENCE_MS } from '../../limits.js';
-import type { Configuration } from '../../membership.js';
-import type { Clock, Logger } from '../../platform/ports/index.js';
+import { errorIdOf } from '../../../base/errors.js';
+import { invitationOf, type AccessState } from '../../../logic/kv/model/access.js';
+import type { AccessChange } from '../../../logic/kv/operations/access.js';
+import { ANNOUNCE_EVERY_MS, CANDIDATE_SILENCE_MS } from '../../../base/limits.js';
+import type { Configuration } from '../../../base/membership.js';
+import type { Clock, Logger } from '../../../io/platform/ports/index.js';
 import type { StateMachine } from '../../replica/ports/state-machine.js';
 import type { Replica } from '../../replica/replica.js';
-import type { Announcement } from '../../wire/announcement-codec.js';
+import type { Announcement } from '../../../logic/wire/announcement-codec.js';
 import { loggedAddress, type AddressBook } from './address-book.js';
 import type { OwnRequests } from './own-requests.js';
 import { nextRosterChange, type AdmissionPolicy, type Candidate } from './roster-plan.js';

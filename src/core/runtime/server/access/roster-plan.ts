@@ -3,9 +3,9 @@
  * replicated list of nodes and their addresses).
  */
 
-import { invitationOf, type AccessState, type RosterNode } from '../../kv/model/access.js';
-import type { AccessChange } from '../../kv/operations/access.js';
-import type { Configuration } from '../../membership.js';
+import { invitationOf, type AccessState, type RosterNode } from '../../../logic/kv/model/access.js';
+import type { AccessChange } from '../../../logic/kv/operations/access.js';
+import type { Configuration } from '../../../base/membership.js';
 
 /** An invited node that runs and asks to be admitted. */
 export interface Candidate {

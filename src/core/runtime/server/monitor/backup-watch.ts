@@ -8,7 +8,7 @@
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 
-import { BACKUP_KINDS, type BackupKind } from '../../wire/client-messages.js';
+import { BACKUP_KINDS, type BackupKind } from '../../../logic/wire/client-messages.js';
 import type { Exposition } from './exposition.js';
 
 type Times = Partial<Record<BackupKind, number>>;

@@ -6,9 +6,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 
-import type { ClusterLayout } from '../../config/cluster-layout.js';
-import type { GatewayCompanion } from '../../supervision.js';
-import type { GatewayReport, GatewayStatus } from '../../wire/node-status.js';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import type { GatewayCompanion } from '../../../base/supervision.js';
+import type { GatewayReport, GatewayStatus } from '../../../logic/wire/node-status.js';
 import type { Exposition } from './exposition.js';
 
 /** A gateway reports every second. One that has been silent for this long counts as down. */

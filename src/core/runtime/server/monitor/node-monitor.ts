@@ -5,17 +5,17 @@
  * counters are updated as the node works. No label contains a key or identifies a client.
  */
 
-import type { KvStateMachine } from '../../kv/index.js';
-import { evictedKeyCountOf } from '../../kv/redis/eviction.js';
-import { ballotsEqual, ZERO_BALLOT, type Ballot } from '../../omnipaxos/model/ballot.js';
+import type { KvStateMachine } from '../../../logic/kv/index.js';
+import { evictedKeyCountOf } from '../../../logic/kv/redis/eviction.js';
+import { ballotsEqual, ZERO_BALLOT, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
 import type { Replica } from '../../replica/replica.js';
 import type { MemoryBudget } from '../../replica/requests/memory-guard.js';
-import type { PersistentStorage } from '../../storage/index.js';
-import type { HealthSource } from '../../transport/port/health-server.js';
-import type { PeerLinks } from '../../transport/peer-links.js';
-import type { TlsListenerCounters } from '../../transport/port/tls-listener.js';
-import type { SocketServer } from '../../transport/socket-server.js';
-import type { Symptom } from '../../wire/node-status.js';
+import type { PersistentStorage } from '../../../io/storage/index.js';
+import type { HealthSource } from '../../../io/transport/port/health-server.js';
+import type { PeerLinks } from '../../../io/transport/peer-links.js';
+import type { TlsListenerCounters } from '../../../io/transport/port/tls-listener.js';
+import type { SocketServer } from '../../../io/transport/socket-server.js';
+import type { Symptom } from '../../../logic/wire/node-status.js';
 import type { BackupWatch } from './backup-watch.js';
 import { Exposition, Histogram } from './exposition.js';
 import type { GatewayWatch } from './gateway-watch.js';

@@ -5,8 +5,8 @@
  * of a version that does not watch its own disk.
  */
 
-import type { OmniPaxosStatus } from '../../omnipaxos/omnipaxos.js';
-import type { LinkStatus } from '../../wire/node-status.js';
+import type { OmniPaxosStatus } from '../../../logic/omnipaxos/omnipaxos.js';
+import type { LinkStatus } from '../../../logic/wire/node-status.js';
 
 /** Shorter times are not reported, because a single late heartbeat round is no fault. */
 const MIN_REPORTED_MS = 1_000;

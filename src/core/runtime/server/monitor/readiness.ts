@@ -1,8 +1,8 @@
 /** Decides whether a node should get requests, which also paces a rolling upgrade. */
 
 import type { Replica } from '../../replica/replica.js';
-import { formatDuration } from '../../text.js';
-import type { Symptom } from '../../wire/node-status.js';
+import { formatDuration } from '../../../base/text.js';
+import type { Symptom } from '../../../logic/wire/node-status.js';
 
 export type ReadinessSource = Pick<
   Replica,

@@ -6,8 +6,8 @@
  * read and the first write of a turn are timed, and each counts for all of its kind in that turn.
  */
 
-import type { ErrorId } from '../../errors.js';
-import type { Clock } from '../../platform/ports/index.js';
+import type { ErrorId } from '../../../base/errors.js';
+import type { Clock } from '../../../io/platform/ports/index.js';
 import type { ReplySink } from '../../replica/requests/request.js';
 import { Histogram } from './exposition.js';
 

@@ -6,8 +6,8 @@
  * so it never wakes an idle node.
  */
 
-import type { Clock, Logger } from '../../platform/ports/index.js';
-import { SYMPTOM_EVENTS, type Symptom } from '../../wire/node-status.js';
+import type { Clock, Logger } from '../../../io/platform/ports/index.js';
+import { SYMPTOM_EVENTS, type Symptom } from '../../../logic/wire/node-status.js';
 import { ConditionLog } from './condition-log.js';
 import { CpuWatch } from './cpu-watch.js';
 import { NOTABLE_DELAY_MS, type DiskWatch } from './disk-watch.js';

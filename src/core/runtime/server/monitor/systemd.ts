@@ -5,8 +5,8 @@
  * `NotifyAccess=all` to accept the message from that child process.
  */
 
-import type { Logger, Scheduler } from '../../platform/ports/index.js';
-import type { HealthSource } from '../../transport/port/health-server.js';
+import type { Logger, Scheduler } from '../../../io/platform/ports/index.js';
+import type { HealthSource } from '../../../io/transport/port/health-server.js';
 
 const POLL_MS = 50;
 

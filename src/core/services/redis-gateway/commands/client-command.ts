@@ -3,12 +3,21 @@
  * shows the user's named connections to other gateways.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { integerOf } from '../../keyspace/model/arguments.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { asCString, CommandError, syntaxError } from '../../keyspace/model/errors.js';
-import { errorReply, OK, type ErrorReply, type Reply } from '../../keyspace/model/reply.js';
-import { MAX_REDIS_NAME_BYTES } from '../../limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { integerOf } from '../../../logic/redis-commands/model/arguments.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import {
+  asCString,
+  CommandError,
+  syntaxError,
+} from '../../../logic/redis-commands/model/errors.js';
+import {
+  errorReply,
+  OK,
+  type ErrorReply,
+  type Reply,
+} from '../../../logic/redis-commands/model/reply.js';
+import { MAX_REDIS_NAME_BYTES } from '../../../base/limits.js';
 import { Encoded, NO_REPLY, type Answer } from '../model/connection.js';
 import { encodeError, encodeReply } from '../model/encode-reply.js';
 import { copyOf } from '../model/units.js';

@@ -1,6 +1,6 @@
 /** The line that describes a connection in CLIENT LIST and CLIENT INFO. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { userNameOf, type ClientState } from './client-state.js';
 
 function flagsOf(client: ClientState): string {

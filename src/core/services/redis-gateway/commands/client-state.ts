@@ -1,9 +1,9 @@
 /** What the connection commands see of a connection and of the gateway that serves it. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Grouped } from '../../keyspace/model/command-groups.js';
-import type { ProtocolVersion } from '../../keyspace/model/reply.js';
-import type { CommandCounts } from '../../keyspace/statistics/command-counts.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Grouped } from '../../../logic/redis-commands/model/command-groups.js';
+import type { ProtocolVersion } from '../../../logic/redis-commands/model/reply.js';
+import type { CommandCounts } from '../../../logic/redis-commands/statistics/command-counts.js';
 import type { Discovery } from '../events/discovery.js';
 import type { Subscriber, Subscriptions } from '../events/subscriptions.js';
 import type { ConnectedUser, Users } from '../events/users.js';

@@ -1,12 +1,12 @@
 /** COMMAND, which describes the command table to clients and proxies. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { optionOf } from '../../keyspace/model/arguments.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { CommandError, syntaxError } from '../../keyspace/model/errors.js';
-import { Glob } from '../../keyspace/model/glob.js';
-import { errorReply, type Reply } from '../../keyspace/model/reply.js';
-import { MAX_GATEWAY_REPLY_BYTES, MAX_REDIS_REPLY_BYTES } from '../../limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { optionOf } from '../../../logic/redis-commands/model/arguments.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { CommandError, syntaxError } from '../../../logic/redis-commands/model/errors.js';
+import { Glob } from '../../../logic/redis-commands/model/glob.js';
+import { errorReply, type Reply } from '../../../logic/redis-commands/model/reply.js';
+import { MAX_GATEWAY_REPLY_BYTES, MAX_REDIS_REPLY_BYTES } from '../../../base/limits.js';
 import { describe, replyOf, statusSet, type Description } from '../description/description.js';
 import { keyFlagsOf, type KeyFlags } from '../description/hints.js';
 import { keysOf } from '../description/key-specs.js';

@@ -1,11 +1,11 @@
 /** CONFIG, which reports the Redis settings that come closest to what omnikv does. */
 
-import { OmnikvError } from '../../errors.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { asCString, wrongArity } from '../../keyspace/model/errors.js';
-import { Glob } from '../../keyspace/model/glob.js';
-import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
-import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { asCString, wrongArity } from '../../../logic/redis-commands/model/errors.js';
+import { Glob } from '../../../logic/redis-commands/model/glob.js';
+import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
 import { MatchMeter } from '../model/match-meter.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { resetCounters } from './counters.js';

@@ -1,10 +1,15 @@
 /** The commands that act on the connection itself. Their replies and errors follow Redis 7. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { errorReply, OK, type ErrorReply, type Reply } from '../../keyspace/model/reply.js';
-import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import { parseI64 } from '../../kv/model/signed.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import {
+  errorReply,
+  OK,
+  type ErrorReply,
+  type Reply,
+} from '../../../logic/redis-commands/model/reply.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import { parseI64 } from '../../../logic/kv/model/signed.js';
 import { isError } from '../model/encode-reply.js';
 import { copyOf } from '../model/units.js';
 import { checkName } from './client-command.js';

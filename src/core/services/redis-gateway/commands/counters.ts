@@ -1,8 +1,12 @@
 /** The counters of INFO that the leader keeps, because it executes the commands of all gateways. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { CALL_COUNTS, LOOKUP_COUNTS, RESET_COUNTS } from '../../keyspace/commands/statistics.js';
-import { CommandCounts } from '../../keyspace/statistics/command-counts.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import {
+  CALL_COUNTS,
+  LOOKUP_COUNTS,
+  RESET_COUNTS,
+} from '../../../logic/redis-commands/commands/statistics.js';
+import { CommandCounts } from '../../../logic/redis-commands/statistics/command-counts.js';
 import { commandUnit } from '../model/units.js';
 import { briefly, bulkOf, optionalReply } from '../requests/optional.js';
 import type { ClientState } from './client-state.js';

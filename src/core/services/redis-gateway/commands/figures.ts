@@ -1,12 +1,12 @@
 /** Reads the leader's figures for INFO and CONFIG, which must also answer while there is no leader. */
 
-import { DecodeFailure } from '../../codec/decode-failure.js';
-import { OmnikvError } from '../../errors.js';
-import { encodeBatch } from '../../keyspace/batch/batch.js';
-import { decodeResults, type UnitResult } from '../../keyspace/batch/results.js';
-import { EVICTION } from '../../keyspace/commands/eviction.js';
-import { KEY_COUNTS, USAGE } from '../../keyspace/commands/figures.js';
-import { EVICTION_POLICIES, type EvictionPolicy } from '../../kv/model/eviction.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { encodeBatch } from '../../../logic/redis-commands/batch/batch.js';
+import { decodeResults, type UnitResult } from '../../../logic/redis-commands/batch/results.js';
+import { EVICTION } from '../../../logic/redis-commands/commands/eviction.js';
+import { KEY_COUNTS, USAGE } from '../../../logic/redis-commands/commands/figures.js';
+import { EVICTION_POLICIES, type EvictionPolicy } from '../../../logic/kv/model/eviction.js';
 import { commandUnit } from '../model/units.js';
 import type { ClientState, GatewayState } from './client-state.js';
 

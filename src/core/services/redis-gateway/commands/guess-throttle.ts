@@ -4,7 +4,7 @@
  * is locked out, because a real client can share its address with one that guesses.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { ClusterPorts } from '../requests/cluster.js';
 
 const FREE_FAILURES = 5;

@@ -4,8 +4,8 @@
  * other users do.
  */
 
-import type { Arguments } from '../../keyspace/model/command.js';
-import type { Reply } from '../../keyspace/model/reply.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import type { Reply } from '../../../logic/redis-commands/model/reply.js';
 import { visibleClients, type ClientState, type GatewayState } from './client-state.js';
 import { readCommandFields, readLookupFields } from './counters.js';
 import { readFigures, type Figures } from './figures.js';

@@ -1,10 +1,10 @@
 /** MONITOR, which shows the commands that arrive at this gateway. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { CommandError } from '../../keyspace/model/errors.js';
-import { epochMs } from '../../platform/node/real-time.js';
-import type { Scheduler } from '../../platform/ports/index.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { CommandError } from '../../../logic/redis-commands/model/errors.js';
+import { epochMs } from '../../../io/platform/node/real-time.js';
+import type { Scheduler } from '../../../io/platform/ports/index.js';
 import type { Caller, Shown } from '../model/connection.js';
 import { OK_BYTES } from '../model/encode-reply.js';
 

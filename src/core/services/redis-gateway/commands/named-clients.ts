@@ -5,14 +5,14 @@
 
 import { Buffer } from 'node:buffer';
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import {
   LIST_CLIENTS,
   MAX_NAMED_CLIENT_BYTES,
   RECORD_CLIENTS,
-} from '../../keyspace/commands/named-clients.js';
-import { REDIS_BATCH_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../limits.js';
-import type { Timer } from '../../platform/ports/index.js';
+} from '../../../logic/redis-commands/commands/named-clients.js';
+import { REDIS_BATCH_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../../base/limits.js';
+import type { Timer } from '../../../io/platform/ports/index.js';
 import { commandUnit, GATEWAY } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { ClusterPorts } from '../requests/cluster.js';

@@ -1,13 +1,13 @@
 /** The setting `maxmemory-policy`. It shows the policy of one database, and sets those of all. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { OmnikvError } from '../../errors.js';
-import { CommandError } from '../../keyspace/model/errors.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { CommandError } from '../../../logic/redis-commands/model/errors.js';
 import {
   EVICTION_POLICIES,
   isEvictionPolicy,
   type EvictionPolicy,
-} from '../../kv/model/eviction.js';
+} from '../../../logic/kv/model/eviction.js';
 import { isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
 import type { ClientState } from './client-state.js';
 import { readFigures, type Figures } from './figures.js';

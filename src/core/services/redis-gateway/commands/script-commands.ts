@@ -1,8 +1,8 @@
 /** SCRIPT, which manages the scripts that the gateways share, and FUNCTION FLUSH. */
 
-import type { Arguments } from '../../keyspace/model/command.js';
-import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
-import { checkScript } from '../../keyspace/scripting/script.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
+import { checkScript } from '../../../logic/redis-commands/scripting/script.js';
 import { sha1Of } from '../pipeline/script-bodies.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { unsupported, withSubcommands } from './subcommands.js';

@@ -1,11 +1,11 @@
 /** The subcommands of SENTINEL with which clients find a gateway. */
 
-import { formatEndpoint, type TcpEndpoint } from '../../endpoint.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { CommandError } from '../../keyspace/model/errors.js';
-import { Glob } from '../../keyspace/model/glob.js';
-import { NULL_ARRAY, type Reply } from '../../keyspace/model/reply.js';
-import { REDIS_ANNOUNCEMENT_TTL_MS } from '../../limits.js';
+import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { CommandError } from '../../../logic/redis-commands/model/errors.js';
+import { Glob } from '../../../logic/redis-commands/model/glob.js';
+import { NULL_ARRAY, type Reply } from '../../../logic/redis-commands/model/reply.js';
+import { REDIS_ANNOUNCEMENT_TTL_MS } from '../../../base/limits.js';
 import { runIdOf, type GatewayGroup } from '../events/sentinel-events.js';
 import { MatchMeter } from '../model/match-meter.js';
 import type { ClientState, GatewayCommand } from './client-state.js';

@@ -1,8 +1,8 @@
 /** The commands that describe the server. */
 
-import type { Arguments } from '../../keyspace/model/command.js';
-import { errorReply, type Reply } from '../../keyspace/model/reply.js';
-import { epochMs } from '../../platform/node/real-time.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { errorReply, type Reply } from '../../../logic/redis-commands/model/reply.js';
+import { epochMs } from '../../../io/platform/node/real-time.js';
 import { NO_REPLY, type Answer } from '../model/connection.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { info } from './info.js';

@@ -1,21 +1,24 @@
 /** The settings of CONFIG that the cluster stores, so that they apply at every gateway and last. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { OmnikvError } from '../../errors.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { OmnikvError } from '../../../base/errors.js';
 import {
   GET_NOTIFY_FLAGS,
   SET_NOTIFY_FLAGS,
-} from '../../keyspace/commands/notification-setting.js';
-import { GET_SLOW_LOG_SETTING, SET_SLOW_LOG_SETTING } from '../../keyspace/commands/statistics.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { CommandError } from '../../keyspace/model/errors.js';
+} from '../../../logic/redis-commands/commands/notification-setting.js';
+import {
+  GET_SLOW_LOG_SETTING,
+  SET_SLOW_LOG_SETTING,
+} from '../../../logic/redis-commands/commands/statistics.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { CommandError } from '../../../logic/redis-commands/model/errors.js';
 import {
   formatEventFlags,
   NOTIFY_SETTING,
   parseEventFlags,
-} from '../../keyspace/model/notifications.js';
-import { SLOW_LOG_SETTINGS } from '../../keyspace/statistics/slow-log.js';
-import { parseI64 } from '../../kv/model/signed.js';
+} from '../../../logic/redis-commands/model/notifications.js';
+import { SLOW_LOG_SETTINGS } from '../../../logic/redis-commands/statistics/slow-log.js';
+import { parseI64 } from '../../../logic/kv/model/signed.js';
 import { bulkStringOf, commandUnit } from '../model/units.js';
 import { isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
 import type { ClientState } from './client-state.js';

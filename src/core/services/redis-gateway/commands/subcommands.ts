@@ -1,4 +1,4 @@
-import { errorReply, type Reply } from '../../keyspace/model/reply.js';
+import { errorReply, type Reply } from '../../../logic/redis-commands/model/reply.js';
 import type { GatewayCommand } from './client-state.js';
 
 interface Subcommand {

@@ -1,13 +1,13 @@
 /** SUBSCRIBE, UNSUBSCRIBE and their variants, which answer with one push message for each name. */
 
-import { CHECK_TOPICS, type TopicKind } from '../../keyspace/commands/pubsub.js';
-import { isSentinelPattern } from '../../keyspace/commands/sentinel-channels.js';
-import { ALL_KEYS, NO_KEYS, type Arguments } from '../../keyspace/model/command.js';
+import { CHECK_TOPICS, type TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
+import { isSentinelPattern } from '../../../logic/redis-commands/commands/sentinel-channels.js';
+import { ALL_KEYS, NO_KEYS, type Arguments } from '../../../logic/redis-commands/model/command.js';
 import {
   isFilteredTopic,
   mayGetNotifications,
-} from '../../keyspace/model/notification-channels.js';
-import { errorReply } from '../../keyspace/model/reply.js';
+} from '../../../logic/redis-commands/model/notification-channels.js';
+import { errorReply } from '../../../logic/redis-commands/model/reply.js';
 import { NO_REPLY, type Answer } from '../model/connection.js';
 import { commandUnit } from '../model/units.js';
 import type { ClientState, GatewayCommand } from './client-state.js';

@@ -1,6 +1,6 @@
 /** The commands that the gateway executes itself. */
 
-import { inGroup, type Grouped } from '../../keyspace/model/command-groups.js';
+import { inGroup, type Grouped } from '../../../logic/redis-commands/model/command-groups.js';
 import { CLIENT_COMMAND } from './client-command.js';
 import type { GatewayCommand } from './client-state.js';
 import { COMMAND_COMMAND } from './command-command.js';

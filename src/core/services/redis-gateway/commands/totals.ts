@@ -1,6 +1,6 @@
 /** The counters of one gateway that INFO reports and CONFIG RESETSTAT clears. */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { copyOf } from '../model/units.js';
 
 /** Scripts can invent error codes, so only this many are counted apart. */

@@ -1,11 +1,11 @@
 /** The subcommands of CLIENT for client-side caching. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { ArgumentCursor } from '../../keyspace/model/argument-cursor.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { asCString, CommandError } from '../../keyspace/model/errors.js';
-import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
-import { MAX_REDIS_NAME_BYTES, MAX_REDIS_TRACKED_PREFIXES } from '../../limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { ArgumentCursor } from '../../../logic/redis-commands/model/argument-cursor.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { asCString, CommandError } from '../../../logic/redis-commands/model/errors.js';
+import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
+import { MAX_REDIS_NAME_BYTES, MAX_REDIS_TRACKED_PREFIXES } from '../../../base/limits.js';
 import { checkCaching, Tracker, type TrackingMode } from '../tracking/tracker.js';
 import type { ClientState } from './client-state.js';
 

@@ -3,12 +3,12 @@
  * there is nothing to wait for. Both report that quorum without the leader as the replicas.
  */
 
-import { ArgumentCursor } from '../../keyspace/model/argument-cursor.js';
-import { countOf } from '../../keyspace/model/arguments.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { CommandError } from '../../keyspace/model/errors.js';
-import type { Reply } from '../../keyspace/model/reply.js';
-import type { NodeStatus } from '../../wire/node-status.js';
+import { ArgumentCursor } from '../../../logic/redis-commands/model/argument-cursor.js';
+import { countOf } from '../../../logic/redis-commands/model/arguments.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { CommandError } from '../../../logic/redis-commands/model/errors.js';
+import type { Reply } from '../../../logic/redis-commands/model/reply.js';
+import type { NodeStatus } from '../../../logic/wire/node-status.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 
 export const WAIT_COMMANDS: readonly GatewayCommand[] = [

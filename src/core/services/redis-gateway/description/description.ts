@@ -1,9 +1,12 @@
 /** Derives what COMMAND says about a command and its subcommands from their row in the table. */
 
-import { findCommand } from '../../keyspace/commands/table.js';
-import { COMMAND_GROUPS, type Grouped } from '../../keyspace/model/command-groups.js';
-import { NO_KEYS } from '../../keyspace/model/command.js';
-import type { Reply } from '../../keyspace/model/reply.js';
+import { findCommand } from '../../../logic/redis-commands/commands/table.js';
+import {
+  COMMAND_GROUPS,
+  type Grouped,
+} from '../../../logic/redis-commands/model/command-groups.js';
+import { NO_KEYS } from '../../../logic/redis-commands/model/command.js';
+import type { Reply } from '../../../logic/redis-commands/model/reply.js';
 import type { Command } from '../pipeline/command-table.js';
 import { FAST, NEEDS_MEMORY } from './hints.js';
 import { keySpecsOf, type KeyLayout, type KeySpec, type Search } from './key-specs.js';

@@ -1,7 +1,11 @@
 /** Where the keys of a command are, as key specifications for clients and for given arguments. */
 
-import { optionOf, parseSmallInteger } from '../../keyspace/model/arguments.js';
-import type { Arguments, KeyPositions, MovableKeys } from '../../keyspace/model/command.js';
+import { optionOf, parseSmallInteger } from '../../../logic/redis-commands/model/arguments.js';
+import type {
+  Arguments,
+  KeyPositions,
+  MovableKeys,
+} from '../../../logic/redis-commands/model/command.js';
 import { keyFlagsOf, type KeyFlags } from './hints.js';
 
 interface KeyLocations {

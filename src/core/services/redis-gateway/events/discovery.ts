@@ -10,13 +10,16 @@
  * write nothing until a client has asked one of them, so that an unused cluster stays idle.
  */
 
-import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../endpoint.js';
-import { OmnikvError } from '../../errors.js';
-import type { Unit } from '../../keyspace/batch/batch.js';
-import { ANNOUNCE_GATEWAY, LIST_GATEWAYS } from '../../keyspace/commands/gateways.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { REDIS_ANNOUNCE_MS, REDIS_ANNOUNCEMENT_TTL_MS } from '../../limits.js';
-import type { Timer } from '../../platform/ports/index.js';
+import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
+import {
+  ANNOUNCE_GATEWAY,
+  LIST_GATEWAYS,
+} from '../../../logic/redis-commands/commands/gateways.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { REDIS_ANNOUNCE_MS, REDIS_ANNOUNCEMENT_TTL_MS } from '../../../base/limits.js';
+import type { Timer } from '../../../io/platform/ports/index.js';
 import { commandUnit, GATEWAY, transactionUnit } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { ClusterPorts } from '../requests/cluster.js';

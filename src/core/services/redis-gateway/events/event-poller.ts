@@ -1,9 +1,9 @@
 /** Follows one kind of the log's events with long polls, each event once and in order. */
 
-import { persistentPoll } from '../../client/coordination/persistent.js';
-import { Cancellation } from '../../client/dispatch/cancellation.js';
-import { decodeEvents, type RedisEvent } from '../../keyspace/batch/events.js';
-import type { Timer } from '../../platform/ports/index.js';
+import { persistentPoll } from '../../../runtime/client/coordination/persistent.js';
+import { Cancellation } from '../../../runtime/client/dispatch/cancellation.js';
+import { decodeEvents, type RedisEvent } from '../../../logic/redis-commands/batch/events.js';
+import type { Timer } from '../../../io/platform/ports/index.js';
 import type { Cluster } from '../requests/cluster.js';
 import { isUnavailable } from '../requests/failures.js';
 

@@ -4,9 +4,9 @@
  * or an invalidation could be lost (G17, G35).
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { RedisEvent } from '../../keyspace/batch/events.js';
-import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { RedisEvent } from '../../../logic/redis-commands/batch/events.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
 import type { Cluster } from '../requests/cluster.js';
 import { EventPoller } from './event-poller.js';
 

@@ -6,9 +6,12 @@
  * gateway that restarts still knows a peer that died before.
  */
 
-import { ANNOUNCE_GATEWAY, LIST_GATEWAYS } from '../../keyspace/commands/gateways.js';
-import type { Unit } from '../../keyspace/batch/batch.js';
-import type { Clock } from '../../platform/ports/index.js';
+import {
+  ANNOUNCE_GATEWAY,
+  LIST_GATEWAYS,
+} from '../../../logic/redis-commands/commands/gateways.js';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
+import type { Clock } from '../../../io/platform/ports/index.js';
 import { commandUnit, GATEWAY, transactionUnit } from '../model/units.js';
 
 /** The addresses that the unit's last command has listed, or why there are none. */

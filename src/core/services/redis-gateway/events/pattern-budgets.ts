@@ -5,10 +5,10 @@
  * user's own reserve, which refills with time, so one user's patterns never fail another's.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Glob } from '../../keyspace/model/glob.js';
-import { MAX_GATEWAY_MATCH_WORK } from '../../limits.js';
-import type { Clock } from '../../platform/ports/index.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Glob } from '../../../logic/redis-commands/model/glob.js';
+import { MAX_GATEWAY_MATCH_WORK } from '../../../base/limits.js';
+import type { Clock } from '../../../io/platform/ports/index.js';
 import { freeWorkFor } from '../model/match-meter.js';
 
 /** What visiting a pattern costs, even if its first byte differs. */

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 
-import { formatEndpoint, type TcpEndpoint } from '../../endpoint.js';
+import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
 
 export interface GatewayGroup {
   readonly master: TcpEndpoint;

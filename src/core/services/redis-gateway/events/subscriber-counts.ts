@@ -5,15 +5,18 @@
 
 import { Buffer } from 'node:buffer';
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { OmnikvError } from '../../errors.js';
-import { RECORD_SUBSCRIBERS, type TopicKind } from '../../keyspace/commands/pubsub.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { OmnikvError } from '../../../base/errors.js';
+import {
+  RECORD_SUBSCRIBERS,
+  type TopicKind,
+} from '../../../logic/redis-commands/commands/pubsub.js';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,
   REDIS_BATCH_BYTES,
   REDIS_SUBSCRIBERS_TTL_MS,
-} from '../../limits.js';
-import type { Clock } from '../../platform/ports/index.js';
+} from '../../../base/limits.js';
+import type { Clock } from '../../../io/platform/ports/index.js';
 import { commandUnit, GATEWAY } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';

@@ -7,20 +7,20 @@
  * are being written, because the index of that entry is not known yet.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { OmnikvError } from '../../errors.js';
-import type { Notification, RedisEvent } from '../../keyspace/batch/events.js';
-import { shardChannelOf, type TopicKind } from '../../keyspace/commands/pubsub.js';
-import { isSentinelChannel } from '../../keyspace/commands/sentinel-channels.js';
-import { CommandError } from '../../keyspace/model/errors.js';
-import { Glob } from '../../keyspace/model/glob.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { OmnikvError } from '../../../base/errors.js';
+import type { Notification, RedisEvent } from '../../../logic/redis-commands/batch/events.js';
+import { shardChannelOf, type TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
+import { isSentinelChannel } from '../../../logic/redis-commands/commands/sentinel-channels.js';
+import { CommandError } from '../../../logic/redis-commands/model/errors.js';
+import { Glob } from '../../../logic/redis-commands/model/glob.js';
 import {
   keyeventChannel,
   keyspaceChannel,
   mayGetNotifications,
-} from '../../keyspace/model/notification-channels.js';
-import { MAX_REDIS_SUBSCRIPTION_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../limits.js';
-import type { Scheduler, Timer } from '../../platform/ports/index.js';
+} from '../../../logic/redis-commands/model/notification-channels.js';
+import { MAX_REDIS_SUBSCRIPTION_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../../base/limits.js';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
 import { copyOf } from '../model/units.js';
 import { memoryAdvice, type MemoryLimits } from '../model/memory-limits.js';
 import { Push } from '../model/push.js';

@@ -5,14 +5,14 @@
 
 import { createHash } from 'node:crypto';
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { OmnikvError } from '../../errors.js';
-import { LOG_IN } from '../../keyspace/commands/gateways.js';
-import { CHECK_TOPICS } from '../../keyspace/commands/pubsub.js';
-import { CommandError } from '../../keyspace/model/errors.js';
-import { checkName } from '../../kv/model/access.js';
-import { REDIS_USER_CHECK_MS } from '../../limits.js';
-import type { Scheduler, Timer } from '../../platform/ports/index.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { LOG_IN } from '../../../logic/redis-commands/commands/gateways.js';
+import { CHECK_TOPICS } from '../../../logic/redis-commands/commands/pubsub.js';
+import { CommandError } from '../../../logic/redis-commands/model/errors.js';
+import { checkName } from '../../../logic/kv/model/access.js';
+import { REDIS_USER_CHECK_MS } from '../../../base/limits.js';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
 import type { Caller } from '../model/connection.js';
 import { bulkStringOf, commandUnit, copyOf, GATEWAY } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';

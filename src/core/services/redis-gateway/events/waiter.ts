@@ -1,11 +1,11 @@
 /** One blocked command, which is tried again until it has a reply, times out or is cancelled. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { OmnikvError } from '../../errors.js';
-import { unitBytes, type Unit } from '../../keyspace/batch/batch.js';
-import type { BatchResult, UnitResult } from '../../keyspace/batch/results.js';
-import { NULL_ARRAY } from '../../keyspace/model/reply.js';
-import type { Scheduler, Timer } from '../../platform/ports/index.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { OmnikvError } from '../../../base/errors.js';
+import { unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.js';
+import type { BatchResult, UnitResult } from '../../../logic/redis-commands/batch/results.js';
+import { NULL_ARRAY } from '../../../logic/redis-commands/model/reply.js';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
 import { encodeError, encodeReply } from '../model/encode-reply.js';
 import { isNoOp, RESUBMIT_MS, type Batcher, type Run } from '../requests/batcher.js';
 import { isUnavailable, isUnknownOutcome, replyOfFailure } from '../requests/failures.js';

@@ -9,12 +9,12 @@
  * Invariant: a line rests only if an attempt has seen its key's latest known change (G17).
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Unit } from '../../keyspace/batch/batch.js';
-import { findCommand } from '../../keyspace/commands/table.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import type { Scheduler } from '../../platform/ports/index.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
+import { findCommand } from '../../../logic/redis-commands/commands/table.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import type { Scheduler } from '../../../io/platform/ports/index.js';
 import { copyOf } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';

@@ -11,12 +11,12 @@
 
 import type { Duplex } from 'node:stream';
 
-import { REDIS_SUBSCRIBER_BACKLOG_BYTES } from '../../limits.js';
-import type { Scheduler } from '../../platform/ports/index.js';
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import type { ProtocolVersion } from '../../keyspace/model/reply.js';
-import { fullNameOf } from '../../keyspace/model/signature.js';
+import { REDIS_SUBSCRIBER_BACKLOG_BYTES } from '../../../base/limits.js';
+import type { Scheduler } from '../../../io/platform/ports/index.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import type { ProtocolVersion } from '../../../logic/redis-commands/model/reply.js';
+import { fullNameOf } from '../../../logic/redis-commands/model/signature.js';
 import type { ClientState, GatewayState, ReplyMode } from '../commands/client-state.js';
 import { stopTracking } from '../commands/tracking-commands.js';
 import type { ConnectedUser } from '../events/users.js';

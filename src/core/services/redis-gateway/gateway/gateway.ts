@@ -3,12 +3,12 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 
-import type { Client } from '../../client/index.js';
-import type { TcpEndpoint } from '../../endpoint.js';
-import { CLOSE_TIMEOUT_MS } from '../../limits.js';
-import type { Clock, Logger, Random, Scheduler } from '../../platform/ports/index.js';
-import { LogThrottle } from '../../transport/log-throttle.js';
-import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
+import type { Client } from '../../../runtime/client/index.js';
+import type { TcpEndpoint } from '../../../base/endpoint.js';
+import { CLOSE_TIMEOUT_MS } from '../../../base/limits.js';
+import type { Clock, Logger, Random, Scheduler } from '../../../io/platform/ports/index.js';
+import { LogThrottle } from '../../../io/transport/log-throttle.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
 import type { GatewayState } from '../commands/client-state.js';
 import { GuessThrottle } from '../commands/guess-throttle.js';
 import { Monitors } from '../commands/monitors.js';

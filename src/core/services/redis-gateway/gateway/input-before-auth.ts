@@ -1,6 +1,9 @@
 /** Bounds what a client may send, since it connected or reset, while it is not authenticated. */
 
-import { MAX_REDIS_BYTES_BEFORE_AUTH, MAX_REDIS_COMMANDS_BEFORE_AUTH } from '../../limits.js';
+import {
+  MAX_REDIS_BYTES_BEFORE_AUTH,
+  MAX_REDIS_COMMANDS_BEFORE_AUTH,
+} from '../../../base/limits.js';
 
 export class InputBeforeAuth {
   sizeBytes = 0;

@@ -7,7 +7,7 @@
 
 import type { Writable } from 'node:stream';
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { SharedBytes } from '../model/push.js';
 import type { MemoryBudget } from './memory-budget.js';
 

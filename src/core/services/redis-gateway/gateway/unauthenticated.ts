@@ -1,8 +1,8 @@
 /** Bounds the number and the lifetime of the connections that have not authenticated. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { MAX_REDIS_CONNECTIONS_BEFORE_AUTH, REDIS_AUTH_TIMEOUT_MS } from '../../limits.js';
-import type { Scheduler, Timer } from '../../platform/ports/index.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { MAX_REDIS_CONNECTIONS_BEFORE_AUTH, REDIS_AUTH_TIMEOUT_MS } from '../../../base/limits.js';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
 
 interface Pending {
   readonly host: ByteString;

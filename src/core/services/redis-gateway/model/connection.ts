@@ -1,10 +1,14 @@
 /** What the command pipeline needs from a client connection, and the commands that act on one. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Unit } from '../../keyspace/batch/batch.js';
-import type { UnitResult } from '../../keyspace/batch/results.js';
-import type { Arguments, CommandSignature, KeyPositions } from '../../keyspace/model/command.js';
-import type { ProtocolVersion, Reply } from '../../keyspace/model/reply.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
+import type { UnitResult } from '../../../logic/redis-commands/batch/results.js';
+import type {
+  Arguments,
+  CommandSignature,
+  KeyPositions,
+} from '../../../logic/redis-commands/model/command.js';
+import type { ProtocolVersion, Reply } from '../../../logic/redis-commands/model/reply.js';
 
 /** The state of a connection that decides how the leader executes its commands. */
 export interface Caller {

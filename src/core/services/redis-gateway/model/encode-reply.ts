@@ -1,6 +1,10 @@
-import type { ByteString } from '../../codec/byte-string.js';
-import { ReplyWriter } from '../../keyspace/model/reply-writer.js';
-import { errorReply, type ProtocolVersion, type Reply } from '../../keyspace/model/reply.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { ReplyWriter } from '../../../logic/redis-commands/model/reply-writer.js';
+import {
+  errorReply,
+  type ProtocolVersion,
+  type Reply,
+} from '../../../logic/redis-commands/model/reply.js';
 
 export const OK_BYTES = '+OK\r\n';
 

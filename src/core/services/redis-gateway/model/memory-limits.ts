@@ -10,8 +10,8 @@ import {
   MAX_REDIS_UNREAD_BYTES,
   REDIS_RESERVED_BYTES,
   REDIS_UNANSWERED_BUDGET_BYTES,
-} from '../../limits.js';
-import { gatewayShareOf, type ProcessMemory } from '../../platform/node/memory-limits.js';
+} from '../../../base/limits.js';
+import { gatewayShareOf, type ProcessMemory } from '../../../io/platform/node/memory-limits.js';
 
 export interface MemoryLimits {
   /** The arguments of one command or transaction. */

@@ -2,8 +2,8 @@
 
 import { Buffer } from 'node:buffer';
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { ProtocolVersion, Reply } from '../../keyspace/model/reply.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ProtocolVersion, Reply } from '../../../logic/redis-commands/model/reply.js';
 import { encodeReply } from './encode-reply.js';
 
 /** Bytes that wait in the reply queues of several connections. */

@@ -2,10 +2,10 @@
 
 import { Buffer } from 'node:buffer';
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Unit, Watch } from '../../keyspace/batch/batch.js';
-import type { UnitResult } from '../../keyspace/batch/results.js';
-import type { Arguments } from '../../keyspace/model/command.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Unit, Watch } from '../../../logic/redis-commands/batch/batch.js';
+import type { UnitResult } from '../../../logic/redis-commands/batch/results.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import type { Caller } from './connection.js';
 import { ARGUMENT_OVERHEAD_BYTES } from './memory-limits.js';
 

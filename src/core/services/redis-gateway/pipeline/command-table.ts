@@ -1,7 +1,7 @@
 /** The commands that a client can send: those of the gateway, and those of the leader. */
 
-import { REDIS_COMMANDS } from '../../keyspace/commands/table.js';
-import { inGroup, type Grouped } from '../../keyspace/model/command-groups.js';
+import { REDIS_COMMANDS } from '../../../logic/redis-commands/commands/table.js';
+import { inGroup, type Grouped } from '../../../logic/redis-commands/model/command-groups.js';
 import {
   ALL_KEYS,
   NO_KEYS,
@@ -9,9 +9,9 @@ import {
   type Command as LeaderCommand,
   type CommandSignature,
   type KeyPositions,
-} from '../../keyspace/model/command.js';
-import { asCString } from '../../keyspace/model/errors.js';
-import { unknownCommand } from '../../keyspace/model/signature.js';
+} from '../../../logic/redis-commands/model/command.js';
+import { asCString } from '../../../logic/redis-commands/model/errors.js';
+import { unknownCommand } from '../../../logic/redis-commands/model/signature.js';
 import type { ConnectionCommand } from '../model/connection.js';
 
 /** These commands change the transaction state of their connection, which implements them. */

@@ -1,8 +1,8 @@
 /** Executes Redis commands on an omnikv cluster, for all connections of one gateway. */
 
-import type { Client } from '../../client/index.js';
-import type { Grouped } from '../../keyspace/model/command-groups.js';
-import { CommandCounts } from '../../keyspace/statistics/command-counts.js';
+import type { Client } from '../../../runtime/client/index.js';
+import type { Grouped } from '../../../logic/redis-commands/model/command-groups.js';
+import { CommandCounts } from '../../../logic/redis-commands/statistics/command-counts.js';
 import { Subscriptions } from '../events/subscriptions.js';
 import { Users } from '../events/users.js';
 import { Waiters } from '../events/waiters.js';

@@ -1,7 +1,7 @@
 /** The commands of one connection that have not been planned yet. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Arguments } from '../../keyspace/model/command.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { memoryOf } from '../model/units.js';
 
 /** A string is the error for a command that could not be read. */

@@ -7,13 +7,13 @@
  * for all of it.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { OmnikvError } from '../../errors.js';
-import { unitBytes, type Unit } from '../../keyspace/batch/batch.js';
-import type { BatchResult, UnitResult } from '../../keyspace/batch/results.js';
-import { findCommand } from '../../keyspace/commands/table.js';
-import { NULL_ARRAY } from '../../keyspace/model/reply.js';
-import { MAX_REDIS_WAITING_BYTES, REDIS_BATCH_BYTES } from '../../limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { OmnikvError } from '../../../base/errors.js';
+import { unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.js';
+import type { BatchResult, UnitResult } from '../../../logic/redis-commands/batch/results.js';
+import { findCommand } from '../../../logic/redis-commands/commands/table.js';
+import { NULL_ARRAY } from '../../../logic/redis-commands/model/reply.js';
+import { MAX_REDIS_WAITING_BYTES, REDIS_BATCH_BYTES } from '../../../base/limits.js';
 import type { Subscriptions } from '../events/subscriptions.js';
 import type { Waiter } from '../events/waiter.js';
 import type { Waiters } from '../events/waiters.js';

@@ -1,8 +1,8 @@
 /** What a command becomes before it is executed. */
 
-import { bytesOfText, type ByteString } from '../../codec/byte-string.js';
-import { OmnikvError } from '../../errors.js';
-import { unitBytes, type Unit } from '../../keyspace/batch/batch.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.js';
 import { encodeError, encodeReply } from '../model/encode-reply.js';
 import {
   Encoded,
@@ -11,7 +11,7 @@ import {
   type Caller,
   type ConnectionCommand,
 } from '../model/connection.js';
-import type { Arguments } from '../../keyspace/model/command.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { replyOfFailure } from '../requests/failures.js';
 import type { Bodies } from './script-bodies.js';
 

@@ -1,17 +1,17 @@
 /** Turns the commands of one connection into plans, in order, after the checks that Redis makes. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Unit } from '../../keyspace/batch/batch.js';
-import { integerOf, optionOf } from '../../keyspace/model/arguments.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { NULL_ARRAY } from '../../keyspace/model/reply.js';
-import { checkSignature, fullNameOf } from '../../keyspace/model/signature.js';
-import type { CommandCounts } from '../../keyspace/statistics/command-counts.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
+import { integerOf, optionOf } from '../../../logic/redis-commands/model/arguments.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { NULL_ARRAY } from '../../../logic/redis-commands/model/reply.js';
+import { checkSignature, fullNameOf } from '../../../logic/redis-commands/model/signature.js';
+import type { CommandCounts } from '../../../logic/redis-commands/statistics/command-counts.js';
 import {
   MAX_GATEWAY_ARGUMENTS,
   MAX_GATEWAY_COMMAND_BYTES,
   MAX_GATEWAY_REPLY_BYTES,
-} from '../../limits.js';
+} from '../../../base/limits.js';
 import type { Connection, ConnectionCommand } from '../model/connection.js';
 import { encodeError, encodeReply, isError, OK_BYTES } from '../model/encode-reply.js';
 import type { MemoryLimits } from '../model/memory-limits.js';

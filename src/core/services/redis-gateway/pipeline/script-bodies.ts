@@ -7,11 +7,14 @@
 
 import { createHash } from 'node:crypto';
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { findCommand } from '../../keyspace/commands/table.js';
-import type { Arguments, Command } from '../../keyspace/model/command.js';
-import { evictUnused, type Evictable } from '../../keyspace/scripting/second-chance.js';
-import { MAX_REDIS_SCRIPTS } from '../../limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { findCommand } from '../../../logic/redis-commands/commands/table.js';
+import type { Arguments, Command } from '../../../logic/redis-commands/model/command.js';
+import {
+  evictUnused,
+  type Evictable,
+} from '../../../logic/redis-commands/scripting/second-chance.js';
+import { MAX_REDIS_SCRIPTS } from '../../../base/limits.js';
 import { copyOf } from '../model/units.js';
 
 export interface CachedScript extends Evictable {

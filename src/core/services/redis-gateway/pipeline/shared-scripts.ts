@@ -6,8 +6,8 @@
  * this is optional: without it, a script still runs through the gateway that has loaded it.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { OmnikvError } from '../../errors.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { OmnikvError } from '../../../base/errors.js';
 import {
   COUNT_SCRIPT_FLUSHES,
   FETCH_SCRIPT,
@@ -16,11 +16,11 @@ import {
   MAX_SHARED_SCRIPT_BYTES,
   SHARE_SCRIPT,
   type ScriptPool,
-} from '../../keyspace/commands/shared-scripts.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { checkScript } from '../../keyspace/scripting/script.js';
-import { REDIS_BATCH_BYTES } from '../../limits.js';
-import type { Scheduler, Timer } from '../../platform/ports/index.js';
+} from '../../../logic/redis-commands/commands/shared-scripts.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { checkScript } from '../../../logic/redis-commands/scripting/script.js';
+import { REDIS_BATCH_BYTES } from '../../../base/limits.js';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
 import { commandUnit, GATEWAY, memoryOf, transactionUnit } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import { isUnavailable } from '../requests/failures.js';

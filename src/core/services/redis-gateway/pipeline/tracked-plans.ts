@@ -1,7 +1,7 @@
 /** Marks the plans of a connection that has client tracking on. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Arguments } from '../../keyspace/model/command.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import type { Connection, ReadTracker } from '../model/connection.js';
 import { encodeReply } from '../model/encode-reply.js';
 import type { Command } from './command-table.js';

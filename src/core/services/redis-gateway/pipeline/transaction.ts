@@ -1,9 +1,9 @@
 /** The state of one connection's MULTI and WATCH, from the first WATCH until EXEC or DISCARD. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import type { Watch } from '../../keyspace/batch/batch.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { CommandError } from '../../keyspace/model/errors.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { Watch } from '../../../logic/redis-commands/batch/batch.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { CommandError } from '../../../logic/redis-commands/model/errors.js';
 import type { Connection } from '../model/connection.js';
 import {
   ARGUMENT_OVERHEAD_BYTES,

@@ -7,23 +7,23 @@ import { lstatSync, symlinkSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { withCliLock } from '../../cluster/directory/cli-lock.js';
-import { removeIfThere } from '../../cluster/directory/cluster-files.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
-import { prepareSocketDirectory } from '../../cluster/directory/socket-directory.js';
+import { withCliLock } from '../../../management/cluster/directory/cli-lock.js';
+import { removeIfThere } from '../../../management/cluster/directory/cluster-files.js';
+import type { Cluster } from '../../../management/cluster/directory/find-cluster.js';
+import { prepareSocketDirectory } from '../../../management/cluster/directory/socket-directory.js';
 import {
   findGateway,
   forgetGateway,
   readGatewayRecord,
   writeGatewayRecord,
   type GatewayRecord,
-} from '../../cluster/redis/gateway-record.js';
-import { readClusterConfig } from '../../config/cluster-config.js';
-import { OmnikvError } from '../../errors.js';
-import { RUN_FILE_CHECK_MS } from '../../limits.js';
-import { machine } from '../../platform/machine.js';
-import { sleep } from '../../platform/node/real-time.js';
-import type { Logger } from '../../platform/ports/index.js';
+} from '../../../management/cluster/redis/gateway-record.js';
+import { readClusterConfig } from '../../../io/config/cluster-config.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { RUN_FILE_CHECK_MS } from '../../../base/limits.js';
+import { machine } from '../../../io/platform/machine.js';
+import { sleep } from '../../../io/platform/node/real-time.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
 import type { GatewayServer } from './gateway-server.js';
 
 export interface DirectoryGatewayOptions {

@@ -3,10 +3,10 @@
 import { constants } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 
-import type { Client } from '../../client/index.js';
-import { OmnikvError } from '../../errors.js';
-import { epochMs, realClock, sleep } from '../../platform/node/real-time.js';
-import type { GatewayReport } from '../../wire/node-status.js';
+import type { Client } from '../../../runtime/client/index.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { epochMs, realClock, sleep } from '../../../io/platform/node/real-time.js';
+import type { GatewayReport } from '../../../logic/wire/node-status.js';
 import { isDelayed } from '../requests/failures.js';
 import { Quorum } from '../requests/quorum.js';
 

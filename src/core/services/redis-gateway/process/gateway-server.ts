@@ -2,18 +2,18 @@
 
 import type { Server } from 'node:net';
 
-import type { Client } from '../../client/index.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
-import type { GatewaySettings } from '../../cluster/redis/gateway-settings.js';
-import { formatEndpoint, tcpEndpoint } from '../../endpoint.js';
-import { MAX_REDIS_CONNECTIONS, RESERVED_FILES, SHUTDOWN_GRACE_MS } from '../../limits.js';
-import { readVersion } from '../../package-path.js';
-import { machine } from '../../platform/machine.js';
-import { readProcessMemory } from '../../platform/node/memory-limits.js';
-import { nodeRandom } from '../../platform/node/node-random.js';
-import { realClock, realScheduler } from '../../platform/node/real-time.js';
-import { nodeSocketFiles } from '../../platform/node/socket-file.js';
-import type { Logger } from '../../platform/ports/index.js';
+import type { Client } from '../../../runtime/client/index.js';
+import type { Cluster } from '../../../management/cluster/directory/find-cluster.js';
+import type { GatewaySettings } from '../../../management/cluster/redis/gateway-settings.js';
+import { formatEndpoint, tcpEndpoint } from '../../../base/endpoint.js';
+import { MAX_REDIS_CONNECTIONS, RESERVED_FILES, SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
+import { readVersion } from '../../../base/package-path.js';
+import { machine } from '../../../io/platform/machine.js';
+import { readProcessMemory } from '../../../io/platform/node/memory-limits.js';
+import { nodeRandom } from '../../../io/platform/node/node-random.js';
+import { realClock, realScheduler } from '../../../io/platform/node/real-time.js';
+import { nodeSocketFiles } from '../../../io/platform/node/socket-file.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
 import { Gateway } from '../gateway/gateway.js';
 import { memoryLimitsFor } from '../model/memory-limits.js';
 import { keepReporting } from './gateway-reporter.js';

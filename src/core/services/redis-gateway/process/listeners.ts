@@ -3,13 +3,13 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
-import { formatEndpoint, tcpEndpoint } from '../../endpoint.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../../errors.js';
-import { nodeSocketFiles } from '../../platform/node/socket-file.js';
-import type { Logger } from '../../platform/ports/index.js';
-import { listenAt } from '../../transport/socket-listener.js';
+import { formatEndpoint, tcpEndpoint } from '../../../base/endpoint.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
+import { nodeSocketFiles } from '../../../io/platform/node/socket-file.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
+import { listenAt } from '../../../io/transport/socket-listener.js';
 import type { Gateway } from '../gateway/gateway.js';
-import { bytesOfText } from '../../codec/byte-string.js';
+import { bytesOfText } from '../../../base/codec/byte-string.js';
 
 /** Only the owner can open the socket, so its clients need no password. */
 export async function listenOnSocket(

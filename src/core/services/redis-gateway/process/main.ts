@@ -2,16 +2,16 @@
 
 import { once } from 'node:events';
 
-import { connectToCluster } from '../../cluster/directory/connect-to-cluster.js';
-import { locateCluster } from '../../cluster/directory/find-cluster.js';
+import { connectToCluster } from '../../../management/cluster/directory/connect-to-cluster.js';
+import { locateCluster } from '../../../management/cluster/directory/find-cluster.js';
 import type {
   GatewayReadyMessage,
   GatewayStartMessage,
-} from '../../cluster/redis/gateway-process.js';
-import { gatewayDirectoryOf } from '../../cluster/redis/gateway-record.js';
-import { EXIT, OmnikvError, reasonOf } from '../../errors.js';
-import { machine } from '../../platform/machine.js';
-import { FileLogger } from '../../platform/node/file-logger.js';
+} from '../../../management/cluster/redis/gateway-process.js';
+import { gatewayDirectoryOf } from '../../../management/cluster/redis/gateway-record.js';
+import { EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
+import { machine } from '../../../io/platform/machine.js';
+import { FileLogger } from '../../../io/platform/node/file-logger.js';
 import { serveDirectory } from './directory-gateway.js';
 import { GatewayServer } from './gateway-server.js';
 

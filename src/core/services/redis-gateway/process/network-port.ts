@@ -9,17 +9,20 @@ import {
   readAuthority,
   readServerCertificate,
   type ServerCertificate,
-} from '../../certificates/index.js';
-import type { Cluster } from '../../cluster/directory/find-cluster.js';
-import type { CertificateSource, GatewayNetwork } from '../../cluster/redis/gateway-network.js';
-import { formatEndpoint } from '../../endpoint.js';
-import { OmnikvError, reasonOf } from '../../errors.js';
-import { realClock, realScheduler } from '../../platform/node/real-time.js';
-import type { Logger } from '../../platform/ports/index.js';
-import { LogThrottle } from '../../transport/log-throttle.js';
-import { AddressWait, bind } from '../../transport/port/bind.js';
-import { HandshakeQueue } from '../../transport/port/handshake-queue.js';
-import { loadTls } from '../../transport/tls/tls-context.js';
+} from '../../../io/certificates/index.js';
+import type { Cluster } from '../../../management/cluster/directory/find-cluster.js';
+import type {
+  CertificateSource,
+  GatewayNetwork,
+} from '../../../management/cluster/redis/gateway-network.js';
+import { formatEndpoint } from '../../../base/endpoint.js';
+import { OmnikvError, reasonOf } from '../../../base/errors.js';
+import { realClock, realScheduler } from '../../../io/platform/node/real-time.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
+import { LogThrottle } from '../../../io/transport/log-throttle.js';
+import { AddressWait, bind } from '../../../io/transport/port/bind.js';
+import { HandshakeQueue } from '../../../io/transport/port/handshake-queue.js';
+import { loadTls } from '../../../io/transport/tls/tls-context.js';
 
 export interface NetworkPortOptions {
   readonly network: GatewayNetwork;

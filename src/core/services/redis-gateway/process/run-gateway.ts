@@ -3,19 +3,25 @@
 import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 
-import { ensureDirectory, writing } from '../../cluster/directory/cluster-files.js';
-import { connectToCluster } from '../../cluster/directory/connect-to-cluster.js';
-import type { Cluster, ClusterLocation } from '../../cluster/directory/find-cluster.js';
-import { gatewayDirectoryOf, type GatewayAddress } from '../../cluster/redis/gateway-record.js';
-import { gatewaySettings } from '../../cluster/redis/gateway-settings.js';
-import { REDIS_SOCKET_NAME } from '../../config/cluster-layout.js';
-import type { RedisConfig } from '../../config/redis-config.js';
-import { reasonOf } from '../../errors.js';
-import { FileLogger } from '../../platform/node/file-logger.js';
-import { nodeFileSystem as fileSystem } from '../../platform/node/node-file-system.js';
-import { requireOwner } from '../../platform/node/ownership.js';
-import type { Logger } from '../../platform/ports/index.js';
-import { workingDirectory } from '../../platform/surroundings.js';
+import { ensureDirectory, writing } from '../../../management/cluster/directory/cluster-files.js';
+import { connectToCluster } from '../../../management/cluster/directory/connect-to-cluster.js';
+import type {
+  Cluster,
+  ClusterLocation,
+} from '../../../management/cluster/directory/find-cluster.js';
+import {
+  gatewayDirectoryOf,
+  type GatewayAddress,
+} from '../../../management/cluster/redis/gateway-record.js';
+import { gatewaySettings } from '../../../management/cluster/redis/gateway-settings.js';
+import { REDIS_SOCKET_NAME } from '../../../io/config/cluster-layout.js';
+import type { RedisConfig } from '../../../io/config/redis-config.js';
+import { reasonOf } from '../../../base/errors.js';
+import { FileLogger } from '../../../io/platform/node/file-logger.js';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
+import { requireOwner } from '../../../io/platform/node/ownership.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
+import { workingDirectory } from '../../../io/platform/surroundings.js';
 import { serveDirectory } from './directory-gateway.js';
 import { GatewayServer } from './gateway-server.js';
 

@@ -6,11 +6,15 @@
  * a user still keep the order of `submit`, because blocked clients are served in that order.
  */
 
-import { longReadOptions } from '../../client/long-read.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
-import { OmnikvError } from '../../errors.js';
-import { encodeBatch, unitBytes, type Unit } from '../../keyspace/batch/batch.js';
-import { decodeResults, type BatchResult, type UnitResult } from '../../keyspace/batch/results.js';
+import { longReadOptions } from '../../../runtime/client/long-read.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { encodeBatch, unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.js';
+import {
+  decodeResults,
+  type BatchResult,
+  type UnitResult,
+} from '../../../logic/redis-commands/batch/results.js';
 import { SEND_OPTIONS, type Cluster } from './cluster.js';
 import { isDelayed, isUnavailable } from './failures.js';
 import { Lanes, OWN_LANE } from './lanes.js';

@@ -1,9 +1,9 @@
 /** Turns a failed request to the cluster into the error that Redis has for the same situation. */
 
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../errors.js';
-import { replyOfError } from '../../keyspace/model/errors.js';
-import { bytesOfText } from '../../codec/byte-string.js';
-import { errorReply, type ErrorReply } from '../../keyspace/model/reply.js';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
+import { replyOfError } from '../../../logic/redis-commands/model/errors.js';
+import { bytesOfText } from '../../../base/codec/byte-string.js';
+import { errorReply, type ErrorReply } from '../../../logic/redis-commands/model/reply.js';
 
 const UNAVAILABLE: ReadonlySet<ErrorId> = new Set([
   'OMNIKV_NO_QUORUM',

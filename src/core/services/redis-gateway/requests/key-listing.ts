@@ -4,12 +4,12 @@
  * has every key that exists throughout, and each key once.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { FEW_KEYS } from '../../keyspace/commands/keys/listing.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { CommandError } from '../../keyspace/model/errors.js';
-import { hashOfName } from '../../kv/redis/collections/name-index.js';
-import { MAX_REDIS_REPLY_BYTES, MAX_SCAN_LIMIT } from '../../limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { FEW_KEYS } from '../../../logic/redis-commands/commands/keys/listing.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { CommandError } from '../../../logic/redis-commands/model/errors.js';
+import { hashOfName } from '../../../logic/kv/redis/collections/name-index.js';
+import { MAX_REDIS_REPLY_BYTES, MAX_SCAN_LIMIT } from '../../../base/limits.js';
 import type { Caller } from '../model/connection.js';
 import { memoryAdvice } from '../model/memory-limits.js';
 import { commandUnit } from '../model/units.js';

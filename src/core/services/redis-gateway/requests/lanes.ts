@@ -7,8 +7,8 @@
  * the connections of a user take turns.
  */
 
-import { REDIS_BATCH_BYTES } from '../../limits.js';
-import type { Timer } from '../../platform/ports/index.js';
+import { REDIS_BATCH_BYTES } from '../../../base/limits.js';
+import type { Timer } from '../../../io/platform/ports/index.js';
 import type { ClusterPorts } from './cluster.js';
 
 /** The lane of the gateway's own commands, which never wait here. Users have their serial numbers. */

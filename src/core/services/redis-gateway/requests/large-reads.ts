@@ -2,9 +2,9 @@
 
 import { Buffer } from 'node:buffer';
 
-import { joinParts, type AnswerPart } from '../../client/join-parts.js';
-import { OmnikvError } from '../../errors.js';
-import { MAX_REDIS_REPLY_BYTES, REDIS_PARTIAL_REPLY_BYTES } from '../../limits.js';
+import { joinParts, type AnswerPart } from '../../../runtime/client/join-parts.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { MAX_REDIS_REPLY_BYTES, REDIS_PARTIAL_REPLY_BYTES } from '../../../base/limits.js';
 import { memoryAdvice } from '../model/memory-limits.js';
 import type { Cluster } from './cluster.js';
 

@@ -4,7 +4,7 @@
  * clients add keys.
  */
 
-import { MAX_KEYS_PER_DELETE, MAX_SCAN_LIMIT } from '../../limits.js';
+import { MAX_KEYS_PER_DELETE, MAX_SCAN_LIMIT } from '../../../base/limits.js';
 import type { Cluster } from './cluster.js';
 
 /** `onDeleted` gets the number of keys of each part, because a later part may fail. */

@@ -1,9 +1,9 @@
 /** Requests whose results a client can do without, if the leader is away or of an older release. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { OmnikvError } from '../../errors.js';
-import type { UnitResult } from '../../keyspace/batch/results.js';
-import type { Scheduler } from '../../platform/ports/index.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { UnitResult } from '../../../logic/redis-commands/batch/results.js';
+import type { Scheduler } from '../../../io/platform/ports/index.js';
 
 /** About as long as an election takes. */
 const WAIT_MS = 1_000;

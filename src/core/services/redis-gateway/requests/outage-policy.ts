@@ -6,11 +6,11 @@
  * wait. All other commands fail, so that a cache or a web request does not hang.
  */
 
-import type { Unit } from '../../keyspace/batch/batch.js';
-import { CHECK_TOPICS } from '../../keyspace/commands/pubsub.js';
-import { isSentinelChannel } from '../../keyspace/commands/sentinel-channels.js';
-import { findCommand } from '../../keyspace/commands/table.js';
-import type { Arguments } from '../../keyspace/model/command.js';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
+import { CHECK_TOPICS } from '../../../logic/redis-commands/commands/pubsub.js';
+import { isSentinelChannel } from '../../../logic/redis-commands/commands/sentinel-channels.js';
+import { findCommand } from '../../../logic/redis-commands/commands/table.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 
 /**
  * Celery and RQ keep their records with ordinary commands on any connection, so only the names of the

@@ -7,8 +7,8 @@
  * arrived (G2).
  */
 
-import { MAX_REDIS_INLINE_BYTES } from '../../limits.js';
-import type { ByteString } from '../../codec/byte-string.js';
+import { MAX_REDIS_INLINE_BYTES } from '../../../base/limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import {
   ARGUMENT_OVERHEAD_BYTES,
   DEFAULT_MEMORY_LIMITS,

@@ -1,10 +1,10 @@
 /** The tracking state of one connection: which of its reads count, and the messages that it gets. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { findCommand } from '../../keyspace/commands/table.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import { errorReply, OK, type Reply } from '../../keyspace/model/reply.js';
-import type { Scheduler } from '../../platform/ports/index.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { findCommand } from '../../../logic/redis-commands/commands/table.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
+import type { Scheduler } from '../../../io/platform/ports/index.js';
 import { keysOf } from '../description/key-specs.js';
 import type { KeyChange } from '../events/key-changes.js';
 import type { Subscriber } from '../events/subscriptions.js';

@@ -6,12 +6,12 @@
  * Whenever the gateway may have missed one, or cannot tell, it invalidates all keys.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { OmnikvError } from '../../errors.js';
-import { CommandError } from '../../keyspace/model/errors.js';
-import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import { REDIS_TRACKING_LEASE_MS } from '../../limits.js';
-import type { Timer } from '../../platform/ports/index.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { CommandError } from '../../../logic/redis-commands/model/errors.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import { REDIS_TRACKING_LEASE_MS } from '../../../base/limits.js';
+import type { Timer } from '../../../io/platform/ports/index.js';
 import { KeyChanges, type KeyChange } from '../events/key-changes.js';
 import type { Users } from '../events/users.js';
 import { commandUnit, copyOf, GATEWAY } from '../model/units.js';

@@ -4,7 +4,7 @@
  * store.
  */
 
-import type { Value } from '../../kv/model/value.js';
+import type { Value } from '../../../logic/kv/model/value.js';
 import type { Conditions, HeldValue, HistoryStatement, StatementResult } from '../data/history.js';
 import { nameOf } from '../data/value-table.js';
 

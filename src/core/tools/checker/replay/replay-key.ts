@@ -11,7 +11,7 @@
  */
 
 import type { HistoryEntry } from '../data/history.js';
-import type { Value } from '../../kv/model/value.js';
+import type { Value } from '../../../logic/kv/model/value.js';
 import { nameOf, ValueTable } from '../data/value-table.js';
 import type { StepBudget } from '../data/step-budget.js';
 import {

@@ -1,13 +1,13 @@
 /** Formats a protocol message or a client frame as one line of the trace. */
 
-import { formatBallot } from '../../omnipaxos/model/ballot.js';
-import type { LogSlice, Message } from '../../omnipaxos/model/messages.js';
+import { formatBallot } from '../../../logic/omnipaxos/model/ballot.js';
+import type { LogSlice, Message } from '../../../logic/omnipaxos/model/messages.js';
 import type {
   ClientRequest,
   ClientRequestBody,
   ServerReply,
   ServerReplyBody,
-} from '../../wire/index.js';
+} from '../../../logic/wire/index.js';
 
 export function describeMessage<T>({ body }: Message<T>): string {
   switch (body.kind) {

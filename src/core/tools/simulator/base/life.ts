@@ -6,7 +6,7 @@
  * then delivered in order when it resumes. Its clock may run slightly fast or slow.
  */
 
-import type { Clock, Scheduler, Timer } from '../../platform/ports/index.js';
+import type { Clock, Scheduler, Timer } from '../../../io/platform/ports/index.js';
 import type { EventQueue } from './event-queue.js';
 
 export interface LifeOptions {

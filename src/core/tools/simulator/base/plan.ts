@@ -7,9 +7,9 @@
  * stream.
  */
 
-import { WATCH_RESPONSE_BYTES } from '../../limits.js';
-import type { FlexibleQuorum } from '../../membership.js';
-import type { SnapshotDistances } from '../../replica/snapshot/snapshotter.js';
+import { WATCH_RESPONSE_BYTES } from '../../../base/limits.js';
+import type { FlexibleQuorum } from '../../../base/membership.js';
+import type { SnapshotDistances } from '../../../runtime/replica/snapshot/snapshotter.js';
 import type { Prng } from './prng.js';
 
 export type RunPlan = Readonly<ReturnType<typeof drawPlan>>;

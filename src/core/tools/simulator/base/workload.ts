@@ -1,4 +1,4 @@
-import { KvStateMachine } from '../../kv/kv-state-machine.js';
+import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
 import type { Prng } from './prng.js';
 
 /** Creates a replica's state machine. `replica` names the replica in a report. */

@@ -4,8 +4,8 @@
  * them, and repeat what another has already done.
  */
 
-import type { Offer } from '../../kv/model/access.js';
-import type { AccessChange } from '../../kv/operations/access.js';
+import type { Offer } from '../../../logic/kv/model/access.js';
+import type { AccessChange } from '../../../logic/kv/operations/access.js';
 import type { Prng } from '../base/prng.js';
 
 const IDS = ['0', '1', '2', '3'].map((digit) => digit.repeat(16));

@@ -7,13 +7,18 @@
  * that histories leave out quota and access changes, and the calls of a user's machine.
  */
 
-import { assert } from '../../assert.js';
+import { assert } from '../../../base/assert.js';
 import { recordCall, type HistoryRecorder, type RecordedCall } from '../../checker/index.js';
-import type { CallbackClient } from '../../client/callback-client.js';
-import type { Settle } from '../../client/exchanges/exchange.js';
-import { errorIdOf, UnknownOutcomeError, type ErrorId, type OmnikvError } from '../../errors.js';
-import type { OperationReply } from '../../kv/operations/command.js';
-import type { Operation } from '../../kv/operations/index.js';
+import type { CallbackClient } from '../../../runtime/client/callback-client.js';
+import type { Settle } from '../../../runtime/client/exchanges/exchange.js';
+import {
+  errorIdOf,
+  UnknownOutcomeError,
+  type ErrorId,
+  type OmnikvError,
+} from '../../../base/errors.js';
+import type { OperationReply } from '../../../logic/kv/operations/command.js';
+import type { Operation } from '../../../logic/kv/operations/index.js';
 import { InvariantViolation } from '../invariants/invariant-violation.js';
 import type { Life } from '../base/life.js';
 import type { Prng } from '../base/prng.js';

@@ -7,12 +7,15 @@
  * that breaks loses what is in flight in both directions.
  */
 
-import { assert } from '../../assert.js';
-import type { ConnectionHandlers, NodeConnection } from '../../client/dispatch/connector.js';
-import { OmnikvError } from '../../errors.js';
-import { MAX_REDIS_FRAME_BYTES } from '../../limits.js';
-import type { Replica } from '../../replica/replica.js';
-import { isReplicaRequest } from '../../wire/client-request-codec.js';
+import { assert } from '../../../base/assert.js';
+import type {
+  ConnectionHandlers,
+  NodeConnection,
+} from '../../../runtime/client/dispatch/connector.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { MAX_REDIS_FRAME_BYTES } from '../../../base/limits.js';
+import type { Replica } from '../../../runtime/replica/replica.js';
+import { isReplicaRequest } from '../../../logic/wire/client-request-codec.js';
 import {
   decodeClientRequest,
   decodeServerReply,
@@ -24,11 +27,11 @@ import {
   type ReceivedRequest,
   type ServerReply,
   type ServerReplyBody,
-} from '../../wire/index.js';
+} from '../../../logic/wire/index.js';
 import type { EventQueue } from '../base/event-queue.js';
 import type { Life } from '../base/life.js';
 import type { SimulatedNode } from '../node/simulated-node.js';
-import type { RequestOf } from '../../wire/requests.js';
+import type { RequestOf } from '../../../logic/wire/requests.js';
 
 export interface ClientConnectionOptions {
   readonly queue: EventQueue;

@@ -3,9 +3,9 @@
  * which it opens connections. These may break at random.
  */
 
-import type { Connector } from '../../client/dispatch/connector.js';
-import { CLIENT_HIGH_WATER_BYTES } from '../../limits.js';
-import type { ReceivedRequest, ServerReplyBody } from '../../wire/index.js';
+import type { Connector } from '../../../runtime/client/dispatch/connector.js';
+import { CLIENT_HIGH_WATER_BYTES } from '../../../base/limits.js';
+import type { ReceivedRequest, ServerReplyBody } from '../../../logic/wire/index.js';
 import { describeClientFrame } from '../base/describe-message.js';
 import type { EventQueue } from '../base/event-queue.js';
 import { checksumOf, type EventTrace } from '../base/event-trace.js';

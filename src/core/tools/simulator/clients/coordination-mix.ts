@@ -5,9 +5,14 @@
  * invitations and credentials, or the statements of the Redis gateway.
  */
 
-import type { Value, VersionedValue } from '../../kv/model/value.js';
-import type { GuardTest } from '../../kv/old-logs/guard.js';
-import type { Condition, KeyOperation, Operation, Statement } from '../../kv/operations/index.js';
+import type { Value, VersionedValue } from '../../../logic/kv/model/value.js';
+import type { GuardTest } from '../../../logic/kv/old-logs/guard.js';
+import type {
+  Condition,
+  KeyOperation,
+  Operation,
+  Statement,
+} from '../../../logic/kv/operations/index.js';
 import type { CoordinationPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 import { InvariantViolation } from '../invariants/invariant-violation.js';

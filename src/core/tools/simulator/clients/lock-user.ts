@@ -2,9 +2,9 @@
  * Takes locks with the real client, holds them for a while, and sometimes dies without releasing.
  */
 
-import type { Claim } from '../../client/coordination/claim.js';
-import { Claims } from '../../client/coordination/claims.js';
-import { OmnikvError, type ErrorId } from '../../errors.js';
+import type { Claim } from '../../../runtime/client/coordination/claim.js';
+import { Claims } from '../../../runtime/client/coordination/claims.js';
+import { OmnikvError, type ErrorId } from '../../../base/errors.js';
 import type { CoordinationPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 import { InvariantViolation } from '../invariants/invariant-violation.js';

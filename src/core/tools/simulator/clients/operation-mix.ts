@@ -5,11 +5,11 @@
  * numbers are so far apart that increments never lead from one to the next.
  */
 
-import { unreachable } from '../../assert.js';
-import type { OperationReply } from '../../kv/operations/command.js';
-import type { Value } from '../../kv/index.js';
-import type { KeyOperation, Operation } from '../../kv/operations/index.js';
-import type { AnswerTo, RequestOf } from '../../wire/requests.js';
+import { unreachable } from '../../../base/assert.js';
+import type { OperationReply } from '../../../logic/kv/operations/command.js';
+import type { Value } from '../../../logic/kv/index.js';
+import type { KeyOperation, Operation } from '../../../logic/kv/operations/index.js';
+import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.js';
 import type { Prng } from '../base/prng.js';
 import type { Call, ClientPlan } from './client-plan.js';
 

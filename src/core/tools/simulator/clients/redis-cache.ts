@@ -3,8 +3,8 @@
  * policies and the quota. `EvictionCheck` checks the victims. The replies have no model.
  */
 
-import type { Arguments } from '../../keyspace/model/command.js';
-import { EVICTION_POLICIES } from '../../kv/model/eviction.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { EVICTION_POLICIES } from '../../../logic/kv/model/eviction.js';
 import { sendWrite, settleWith, unitOf, type RedisActorOptions } from './redis-calls.js';
 import type { Actor } from './simulated-client.js';
 

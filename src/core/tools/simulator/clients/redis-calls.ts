@@ -1,12 +1,12 @@
 /** Sends Redis requests through the real client, and shows every answer to `RedisCheck`. */
 
-import { persistentPoll } from '../../client/coordination/persistent.js';
-import type { Settle } from '../../client/exchanges/exchange.js';
-import { UnknownOutcomeError, type OmnikvError } from '../../errors.js';
-import { encodeBatch, type Unit } from '../../keyspace/batch/batch.js';
-import { decodeEvents, type RedisEvent } from '../../keyspace/batch/events.js';
-import { decodeResults, type BatchResult } from '../../keyspace/batch/results.js';
-import type { Arguments } from '../../keyspace/model/command.js';
+import { persistentPoll } from '../../../runtime/client/coordination/persistent.js';
+import type { Settle } from '../../../runtime/client/exchanges/exchange.js';
+import { UnknownOutcomeError, type OmnikvError } from '../../../base/errors.js';
+import { encodeBatch, type Unit } from '../../../logic/redis-commands/batch/batch.js';
+import { decodeEvents, type RedisEvent } from '../../../logic/redis-commands/batch/events.js';
+import { decodeResults, type BatchResult } from '../../../logic/redis-commands/batch/results.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import type { MarkCounter } from '../base/marks.js';
 import type { RedisPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';

@@ -3,10 +3,10 @@
  * connection. Some of its calls are native writes of the same keys. `RedisCheck` checks every reply.
  */
 
-import { encodeBatch, type Unit, type Watch } from '../../keyspace/batch/batch.js';
-import { decodeResults, type UnitResult } from '../../keyspace/batch/results.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import type { Operation } from '../../kv/operations/index.js';
+import { encodeBatch, type Unit, type Watch } from '../../../logic/redis-commands/batch/batch.js';
+import { decodeResults, type UnitResult } from '../../../logic/redis-commands/batch/results.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import type { Operation } from '../../../logic/kv/operations/index.js';
 import { InvariantViolation } from '../invariants/invariant-violation.js';
 import { FOREIGN_KEYS, REDIS_KEYS } from '../invariants/redis.js';
 import {

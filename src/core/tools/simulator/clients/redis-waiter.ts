@@ -4,10 +4,10 @@
  * only a wake-up ends a wait.
  */
 
-import type { Unit } from '../../keyspace/batch/batch.js';
-import type { RedisEvent } from '../../keyspace/batch/events.js';
-import type { BatchResult } from '../../keyspace/batch/results.js';
-import type { Arguments } from '../../keyspace/model/command.js';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
+import type { RedisEvent } from '../../../logic/redis-commands/batch/events.js';
+import type { BatchResult } from '../../../logic/redis-commands/batch/results.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { REDIS_KEYS } from '../invariants/redis.js';
 import { STREAM_COMMANDS } from '../invariants/redis-stream.js';
 import { pollEvents, sendRead, sendWrite, unitOf, type RedisActorOptions } from './redis-calls.js';

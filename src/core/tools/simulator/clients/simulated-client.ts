@@ -4,11 +4,11 @@
  * occasionally closes its instance of the client (the "handle") and opens another.
  */
 
-import { CallbackClient } from '../../client/callback-client.js';
-import type { Sender } from '../../client/client.js';
-import type { ClientPorts } from '../../client/dispatch/connector.js';
+import { CallbackClient } from '../../../runtime/client/callback-client.js';
+import type { Sender } from '../../../runtime/client/client.js';
+import type { ClientPorts } from '../../../runtime/client/dispatch/connector.js';
 import type { HistoryRecorder } from '../../checker/index.js';
-import { reasonOf } from '../../errors.js';
+import { reasonOf } from '../../../base/errors.js';
 import type { EventQueue } from '../base/event-queue.js';
 import { InvariantViolation, violationIn } from '../invariants/invariant-violation.js';
 import { Life } from '../base/life.js';

@@ -4,12 +4,12 @@
  * initial listing of the keys with the state at its index.
  */
 
-import type { WatchEvent, WatchStream } from '../../client/coordination/watch-stream.js';
-import { Watches } from '../../client/coordination/watches.js';
-import type { OmnikvError } from '../../errors.js';
-import type { KeyChange, KeySelector } from '../../kv/model/change.js';
-import type { VersionedValue } from '../../kv/model/value.js';
-import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
+import type { WatchEvent, WatchStream } from '../../../runtime/client/coordination/watch-stream.js';
+import { Watches } from '../../../runtime/client/coordination/watches.js';
+import type { OmnikvError } from '../../../base/errors.js';
+import type { KeyChange, KeySelector } from '../../../logic/kv/model/change.js';
+import type { VersionedValue } from '../../../logic/kv/model/value.js';
+import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
 import type { Prng } from '../base/prng.js';
 import { isSelected, type CoordinationCheck } from '../invariants/coordination.js';
 import { InvariantViolation } from '../invariants/invariant-violation.js';

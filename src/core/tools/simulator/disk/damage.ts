@@ -7,7 +7,7 @@
  * as a failure.
  */
 
-import { hasEqualBytes } from '../../bytes.js';
+import { hasEqualBytes } from '../../../base/bytes.js';
 import type { Prng } from '../base/prng.js';
 import type { FileNode } from './directory.js';
 import { SECTOR_BYTES } from './sectors.js';

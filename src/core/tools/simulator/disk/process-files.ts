@@ -11,8 +11,8 @@ import type {
   FileSystem,
   FileSystemError,
   ReadDone,
-} from '../../platform/ports/index.js';
-import { assert } from '../../assert.js';
+} from '../../../io/platform/ports/index.js';
+import { assert } from '../../../base/assert.js';
 import type { FileNode } from './directory.js';
 import { endDirectorySync } from './directory.js';
 import { diskError } from './disk-error.js';

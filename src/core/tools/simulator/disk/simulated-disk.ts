@@ -6,8 +6,8 @@
  * fault settings) and the seed. Nothing here blocks: completions are events in the queue.
  */
 
-import { assert } from '../../assert.js';
-import type { FileSystem } from '../../platform/ports/index.js';
+import { assert } from '../../../base/assert.js';
+import type { FileSystem } from '../../../io/platform/ports/index.js';
 import type { EventQueue } from '../base/event-queue.js';
 import type { DiskPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';

@@ -5,7 +5,7 @@
  * after a sync of the directory or file.
  */
 
-import type { FileStatus } from '../../platform/ports/index.js';
+import type { FileStatus } from '../../../io/platform/ports/index.js';
 import {
   changeName,
   directoryNode,

@@ -5,9 +5,9 @@
  * snapshot holds the same access state as the log is part of invariant 15.
  */
 
-import type { KvStateMachine } from '../../kv/kv-state-machine.js';
-import type { AccessChange } from '../../kv/operations/access.js';
-import type { Command, OperationReply } from '../../kv/operations/command.js';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
+import type { AccessChange } from '../../../logic/kv/operations/access.js';
+import type { Command, OperationReply } from '../../../logic/kv/operations/command.js';
 import type { Mark } from '../base/marks.js';
 import { InvariantViolation } from './invariant-violation.js';
 

@@ -7,9 +7,13 @@
  * events, and before its messages or applied entries are trusted.
  */
 
-import { compareBallots, formatBallot, type Ballot } from '../../omnipaxos/model/ballot.js';
-import type { Membership } from '../../membership.js';
-import type { MessageBody } from '../../omnipaxos/model/messages.js';
+import {
+  compareBallots,
+  formatBallot,
+  type Ballot,
+} from '../../../logic/omnipaxos/model/ballot.js';
+import type { Membership } from '../../../base/membership.js';
+import type { MessageBody } from '../../../logic/omnipaxos/model/messages.js';
 import { areBytesEqual, describeEntry } from './entry-bytes.js';
 import { ConfigurationHistory } from './configuration-history.js';
 import { InvariantViolation } from './invariant-violation.js';

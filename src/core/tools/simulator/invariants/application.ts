@@ -7,12 +7,12 @@
  * Replies are compared at every entry. Digests are compared periodically and at the end.
  */
 
-import type { Command, CommandReply } from '../../kv/operations/command.js';
-import { isClientCommand } from '../../kv/operations/command.js';
-import type { KvStateMachine } from '../../kv/kv-state-machine.js';
-import { nonceKey } from '../../kv/model/nonce.js';
-import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
-import { decodeCommand, encodeCommand } from '../../kv/operations/command-codec.js';
+import type { Command, CommandReply } from '../../../logic/kv/operations/command.js';
+import { isClientCommand } from '../../../logic/kv/operations/command.js';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
+import { nonceKey } from '../../../logic/kv/model/nonce.js';
+import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
+import { decodeCommand, encodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import { AccessCheck } from './access.js';
 import { newStore, REPLAYING, type NewStateMachine } from '../base/workload.js';
 import { CoordinationCheck, type CoordinationOptions, type Execution } from './coordination.js';

@@ -7,16 +7,20 @@
  * machine did. Unlike any node it knows the true time at which each request arrived.
  */
 
-import { LARGE_DATA_LEVEL, NETWORK_LEVEL, REDIS_LEVEL } from '../../kv/model/format-constants.js';
-import { decodeChanges, type KeyChange, type KeySelector } from '../../kv/model/change.js';
-import type { KvStateMachine } from '../../kv/kv-state-machine.js';
-import type { Value } from '../../kv/model/value.js';
-import type { Command, OperationReply } from '../../kv/operations/command.js';
-import { levelOf, type Operation, type Statement } from '../../kv/operations/index.js';
-import type { Effect } from '../../kv/redis/effect.js';
-import { nativeKeyOf } from '../../kv/redis/native-keys.js';
-import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
-import type { AnswerTo, RequestOf } from '../../wire/requests.js';
+import {
+  LARGE_DATA_LEVEL,
+  NETWORK_LEVEL,
+  REDIS_LEVEL,
+} from '../../../logic/kv/model/format-constants.js';
+import { decodeChanges, type KeyChange, type KeySelector } from '../../../logic/kv/model/change.js';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
+import type { Value } from '../../../logic/kv/model/value.js';
+import type { Command, OperationReply } from '../../../logic/kv/operations/command.js';
+import { levelOf, type Operation, type Statement } from '../../../logic/kv/operations/index.js';
+import type { Effect } from '../../../logic/kv/redis/model/effect.js';
+import { nativeKeyOf } from '../../../logic/kv/redis/native-keys.js';
+import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
+import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.js';
 import type { Mark } from '../base/marks.js';
 import { EvictionCheck } from './eviction.js';
 import { InvariantViolation } from './invariant-violation.js';

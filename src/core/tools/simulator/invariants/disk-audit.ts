@@ -7,16 +7,16 @@
  * discarded, and the audit neither changes the run nor draws random numbers.
  */
 
-import { reasonOf } from '../../errors.js';
-import type { FileSystem } from '../../platform/ports/index.js';
+import { reasonOf } from '../../../base/errors.js';
+import type { FileSystem } from '../../../io/platform/ports/index.js';
 import {
   bytesCodec,
   PersistentStorage,
   type LogOptionFields,
   type StorageIdentity,
-} from '../../storage/index.js';
-import { snapshotFileName, snapshotPathOf } from '../../storage/directory/data-directory.js';
-import type { StoredState } from '../../omnipaxos/model/storage-port.js';
+} from '../../../io/storage/index.js';
+import { snapshotFileName, snapshotPathOf } from '../../../io/storage/directory/data-directory.js';
+import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
 import type { SnapshotFold } from './snapshot-fold.js';

@@ -11,8 +11,8 @@ import {
   FIRST_N,
   formatBallot,
   type Ballot,
-} from '../../omnipaxos/model/ballot.js';
-import type { MessageBody, PromiseMessage } from '../../omnipaxos/model/messages.js';
+} from '../../../logic/omnipaxos/model/ballot.js';
+import type { MessageBody, PromiseMessage } from '../../../logic/omnipaxos/model/messages.js';
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { NodeShadow } from './node-shadow.js';

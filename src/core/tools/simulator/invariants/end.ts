@@ -3,9 +3,9 @@
  * The numbers are those of invariant-violation.ts.
  */
 
-import { AssertionError } from '../../assert.js';
+import { AssertionError } from '../../../base/assert.js';
 import type { Verdict } from '../../checker/index.js';
-import { OmnikvError, reasonOf } from '../../errors.js';
+import { OmnikvError, reasonOf } from '../../../base/errors.js';
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
 

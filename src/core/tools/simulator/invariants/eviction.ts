@@ -4,10 +4,10 @@
  * the leader's pools.
  */
 
-import { isVolatile, type EvictionPolicy } from '../../kv/model/eviction.js';
-import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import type { Operation } from '../../kv/operations/index.js';
-import type { Effect } from '../../kv/redis/effect.js';
+import { isVolatile, type EvictionPolicy } from '../../../logic/kv/model/eviction.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import type { Operation } from '../../../logic/kv/operations/index.js';
+import type { Effect } from '../../../logic/kv/redis/model/effect.js';
 import type { Mark } from '../base/marks.js';
 import { InvariantViolation } from './invariant-violation.js';
 

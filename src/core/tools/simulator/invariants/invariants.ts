@@ -24,10 +24,10 @@
  */
 
 import type { Verdict } from '../../checker/index.js';
-import type { Command, CommandReply } from '../../kv/operations/command.js';
-import type { Membership } from '../../membership.js';
-import type { Message } from '../../omnipaxos/model/messages.js';
-import type { AnswerTo, RequestOf } from '../../wire/requests.js';
+import type { Command, CommandReply } from '../../../logic/kv/operations/command.js';
+import type { Membership } from '../../../base/membership.js';
+import type { Message } from '../../../logic/omnipaxos/model/messages.js';
+import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.js';
 import { newStore, type NewStateMachine } from '../base/workload.js';
 import { Agreement } from './agreement.js';
 import { Application } from './application.js';

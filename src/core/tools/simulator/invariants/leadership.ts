@@ -13,8 +13,8 @@ import {
   compareBallots,
   formatBallot,
   type Ballot,
-} from '../../omnipaxos/model/ballot.js';
-import type { MessageBody } from '../../omnipaxos/model/messages.js';
+} from '../../../logic/omnipaxos/model/ballot.js';
+import type { MessageBody } from '../../../logic/omnipaxos/model/messages.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
 

@@ -7,11 +7,11 @@
  * that data which a snapshot loses is noticed at once and not only after a well-timed crash.
  */
 
-import { OmnikvError } from '../../errors.js';
-import { KvStateMachine } from '../../kv/kv-state-machine.js';
-import { MachineApplication } from '../../machine/machine-application.js';
-import { MachineState, type Outcome } from '../../machine/machine-state.js';
-import type { AnyMachine, ApplyContext } from '../../machine/machine.js';
+import { OmnikvError } from '../../../base/errors.js';
+import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
+import { MachineApplication } from '../../../logic/machine/machine-application.js';
+import { MachineState, type Outcome } from '../../../logic/machine/machine-state.js';
+import type { AnyMachine, ApplyContext } from '../../../logic/machine/machine.js';
 import { InvariantViolation } from './invariant-violation.js';
 
 /** What one replica did. The state and the outcome are encoded. */

@@ -5,9 +5,9 @@
  * of invariant-violation.ts.
  */
 
-import type { Configuration } from '../../membership.js';
-import type { MessageBody } from '../../omnipaxos/model/messages.js';
-import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
+import type { Configuration } from '../../../base/membership.js';
+import type { MessageBody } from '../../../logic/omnipaxos/model/messages.js';
+import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
 import { areBytesEqual } from './entry-bytes.js';
 import type { ConfigurationHistory } from './configuration-history.js';
 import { InvariantViolation } from './invariant-violation.js';

@@ -8,8 +8,8 @@
  * in order (2, 3, 11).
  */
 
-import { compareBallots } from '../../omnipaxos/model/ballot.js';
-import type { StorageBatch, StoredState } from '../../omnipaxos/model/storage-port.js';
+import { compareBallots } from '../../../logic/omnipaxos/model/ballot.js';
+import type { StorageBatch, StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
 import { areBytesEqual, describeEntry } from './entry-bytes.js';
 import { InvariantViolation, type InvariantNumber } from './invariant-violation.js';
 import { describeState, ShadowLog } from './shadow-log.js';

@@ -1,6 +1,6 @@
 /** Passes the responses that clients receive to the invariant checks. */
 
-import type { ClientRequest, ServerReplyBody } from '../../wire/index.js';
+import type { ClientRequest, ServerReplyBody } from '../../../logic/wire/index.js';
 import type { Invariants } from './invariants.js';
 import type { ObservedNode } from './observed-node.js';
 

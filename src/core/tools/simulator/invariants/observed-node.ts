@@ -4,10 +4,10 @@
  * `consensus`, `stateMachine` and `replica` may be read only if `isAlive` is true.
  */
 
-import type { KvStateMachine } from '../../kv/kv-state-machine.js';
-import type { OmniPaxos } from '../../omnipaxos/omnipaxos.js';
-import type { FileSystem } from '../../platform/ports/index.js';
-import type { Replica } from '../../replica/replica.js';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
+import type { OmniPaxos } from '../../../logic/omnipaxos/omnipaxos.js';
+import type { FileSystem } from '../../../io/platform/ports/index.js';
+import type { Replica } from '../../../runtime/replica/replica.js';
 import type { NodeShadow } from './node-shadow.js';
 
 export interface ObservedNode {

@@ -6,15 +6,15 @@
  * batch is durable, and every read, and throws an `InvariantViolation` if they are inconsistent.
  */
 
-import type { Membership } from '../../membership.js';
+import type { Membership } from '../../../base/membership.js';
 import {
   storedStateOf,
   type FlushOutcome,
   type Storage,
   type StorageBatch,
   type StoredState,
-} from '../../omnipaxos/model/storage-port.js';
-import { commandStopSigns } from '../../wire/index.js';
+} from '../../../logic/omnipaxos/model/storage-port.js';
+import { commandStopSigns } from '../../../logic/wire/index.js';
 import { areBytesEqual } from './entry-bytes.js';
 import type { NodeShadow } from './node-shadow.js';
 

@@ -5,8 +5,8 @@ import {
   MAX_TRANSFER_BYTES,
   MAX_UNDECIDED_BYTES,
   MAX_WAITING_REQUESTS,
-} from '../../limits.js';
-import type { MessageBody } from '../../omnipaxos/model/messages.js';
+} from '../../../base/limits.js';
+import type { MessageBody } from '../../../logic/omnipaxos/model/messages.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
 

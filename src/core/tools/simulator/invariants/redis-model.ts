@@ -3,7 +3,7 @@
  * and shares no code with the real commands. Each key is used with one type only.
  */
 
-import type { Arguments } from '../../keyspace/model/command.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import type { Lease } from './leases.js';
 import { array, blocked, bulk, integer, NULL } from './redis-replies.js';
 import { onSet, onSortedSet, type ScoredMember } from './redis-sets.js';

@@ -3,7 +3,7 @@
  * field. The model knows each command only in the form that `STREAM_COMMANDS` builds.
  */
 
-import type { Arguments } from '../../keyspace/model/command.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { array, blocked, bulk, integer, nested, NULL_ARRAY, textOfBulk } from './redis-replies.js';
 
 export const GROUP = 'workers';

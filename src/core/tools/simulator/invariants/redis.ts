@@ -10,20 +10,20 @@
  * The model's states and messages then say what a blocked client and a subscriber must be told.
  */
 
-import { ByteReader } from '../../codec/byte-reader.js';
-import type { Unit } from '../../keyspace/batch/batch.js';
-import type { RedisEvent } from '../../keyspace/batch/events.js';
-import { decodeResults, type UnitResult } from '../../keyspace/batch/results.js';
-import type { Arguments } from '../../keyspace/model/command.js';
-import type { KvStateMachine } from '../../kv/kv-state-machine.js';
-import { NO_EXPIRY } from '../../kv/model/expiry.js';
-import type { Command } from '../../kv/operations/command.js';
-import { decodeCommand } from '../../kv/operations/command-codec.js';
-import type { Collection, Effect } from '../../kv/redis/effect.js';
-import { bytesOfValue } from '../../kv/redis/native-keys.js';
-import { idOfEntry, itemsOfEntry } from '../../kv/redis/stream/entry.js';
-import { formatId } from '../../kv/redis/stream/id.js';
-import type { Stream } from '../../kv/redis/stream/stream.js';
+import { ByteReader } from '../../../base/codec/byte-reader.js';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
+import type { RedisEvent } from '../../../logic/redis-commands/batch/events.js';
+import { decodeResults, type UnitResult } from '../../../logic/redis-commands/batch/results.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
+import { NO_EXPIRY } from '../../../logic/kv/model/expiry.js';
+import type { Command } from '../../../logic/kv/operations/command.js';
+import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
+import type { Collection, Effect } from '../../../logic/kv/redis/model/effect.js';
+import { bytesOfValue } from '../../../logic/kv/redis/native-keys.js';
+import { idOfEntry, itemsOfEntry } from '../../../logic/kv/redis/stream/entry.js';
+import { formatId } from '../../../logic/kv/redis/stream/id.js';
+import type { Stream } from '../../../logic/kv/redis/stream/stream.js';
 import type { CoordinationOptions, Execution } from './coordination.js';
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';

@@ -16,10 +16,10 @@ import {
   formatBallot,
   ZERO_BALLOT,
   type Ballot,
-} from '../../omnipaxos/model/ballot.js';
-import type { Configuration } from '../../membership.js';
-import { areEntriesEqual } from '../../omnipaxos/model/entry-equality.js';
-import type { StorageBatch, StoredState } from '../../omnipaxos/model/storage-port.js';
+} from '../../../logic/omnipaxos/model/ballot.js';
+import type { Configuration } from '../../../base/membership.js';
+import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
+import type { StorageBatch, StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
 import { InvariantViolation, type InvariantNumber } from './invariant-violation.js';
 
 export class ShadowLog {

@@ -4,15 +4,15 @@
  * state.
  */
 
-import type { KvStateMachine } from '../../kv/kv-state-machine.js';
-import { ByteWriter } from '../../codec/byte-writer.js';
-import { decodeCommand } from '../../kv/operations/command-codec.js';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import {
   readChunkHeader,
   SnapshotDecoder,
   SnapshotEncoder,
   type SnapshotHead,
-} from '../../wire/snapshot-codec.js';
+} from '../../../logic/wire/snapshot-codec.js';
 import { newStore, REPLAYING, type NewStateMachine } from '../base/workload.js';
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';

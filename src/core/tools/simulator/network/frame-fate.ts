@@ -5,7 +5,7 @@
  * A frame is never modified or partly dropped.
  */
 
-import { MAX_PEER_SEND_BUFFER_BYTES } from '../../limits.js';
+import { MAX_PEER_SEND_BUFFER_BYTES } from '../../../base/limits.js';
 import type { NetworkPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 import type { Connection } from './connection.js';

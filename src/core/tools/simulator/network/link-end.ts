@@ -7,12 +7,12 @@
  * silent connection (N17) is not modelled.
  */
 
-import { backoff } from '../../backoff.js';
+import { backoff } from '../../../base/backoff.js';
 import {
   RECONNECT_BACKOFF_MAX_MS,
   RECONNECT_BACKOFF_MIN_MS,
   STABLE_LINK_MS,
-} from '../../limits.js';
+} from '../../../base/limits.js';
 import type { EventQueue } from '../base/event-queue.js';
 import type { Prng } from '../base/prng.js';
 import type { Connection } from './connection.js';

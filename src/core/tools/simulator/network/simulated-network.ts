@@ -10,7 +10,7 @@
  * frames. The reply to a handshake in the opposite direction always gets through.
  */
 
-import { HANDSHAKE_TIMEOUT_MS } from '../../limits.js';
+import { HANDSHAKE_TIMEOUT_MS } from '../../../base/limits.js';
 import type { EventQueue } from '../base/event-queue.js';
 import type { NetworkPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';

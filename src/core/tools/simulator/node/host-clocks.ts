@@ -1,6 +1,6 @@
 /** The clocks of a simulated host, which outlive its processes. */
 
-import type { HostTime } from '../../platform/ports/index.js';
+import type { HostTime } from '../../../io/platform/ports/index.js';
 import type { EventQueue } from '../base/event-queue.js';
 
 export const FIRST_WALL_MS = 1_700_000_000_000;

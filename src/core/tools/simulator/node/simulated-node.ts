@@ -7,24 +7,24 @@
  * code of an earlier life runs afterwards.
  */
 
-import { OmnikvError } from '../../errors.js';
-import type { Command, CommandReply, KvStateMachine } from '../../kv/index.js';
-import { REDIS_TRIAL_WORK } from '../../limits.js';
-import { membershipOf, type FlexibleQuorum, type Membership } from '../../membership.js';
-import type { Message } from '../../omnipaxos/model/messages.js';
-import { OmniPaxos } from '../../omnipaxos/omnipaxos.js';
-import type { FileSystem, Logger, Random, SyncPace } from '../../platform/ports/index.js';
-import { Replica } from '../../replica/replica.js';
-import type { ReplicaOptions } from '../../replica/replica-options.js';
-import { TickDriver } from '../../replica/tick-driver.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { Command, CommandReply, KvStateMachine } from '../../../logic/kv/index.js';
+import { REDIS_TRIAL_WORK } from '../../../base/limits.js';
+import { membershipOf, type FlexibleQuorum, type Membership } from '../../../base/membership.js';
+import type { Message } from '../../../logic/omnipaxos/model/messages.js';
+import { OmniPaxos } from '../../../logic/omnipaxos/omnipaxos.js';
+import type { FileSystem, Logger, Random, SyncPace } from '../../../io/platform/ports/index.js';
+import { Replica } from '../../../runtime/replica/replica.js';
+import type { ReplicaOptions } from '../../../runtime/replica/replica-options.js';
+import { TickDriver } from '../../../runtime/replica/tick-driver.js';
 import {
   bytesCodec,
   createDataDirectory,
   createJoiningDirectory,
   PersistentStorage,
-} from '../../storage/index.js';
-import { ClockFile } from '../../storage/directory/clock-file.js';
-import { commandStopSigns, type SideMessage } from '../../wire/index.js';
+} from '../../../io/storage/index.js';
+import { ClockFile } from '../../../io/storage/directory/clock-file.js';
+import { commandStopSigns, type SideMessage } from '../../../logic/wire/index.js';
 import type { CrashSummary } from '../disk/crash.js';
 import { SimulatedDisk } from '../disk/simulated-disk.js';
 import type { DiskEvent } from '../disk/faults.js';

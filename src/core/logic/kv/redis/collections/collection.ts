@@ -6,7 +6,7 @@
  * nodes and survive a snapshot. No operation on one element takes time in proportion to the size.
  */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { SmallContent } from './leaf.js';
 
 export interface Editable<Self, Edit> {

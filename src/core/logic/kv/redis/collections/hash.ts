@@ -3,7 +3,7 @@
  * that shrinks becomes flat again, so that a hash from a snapshot continues in the same order.
  */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Hash, HashEdit, HashField, Page } from './collection.js';
 import { itemOf, LeafFormat, type Item, type SmallContent } from './leaf.js';
 import { hashOfName, indexOfItems, MAX_FLAT_SIZE, pageOfIndex } from './name-index.js';

@@ -7,7 +7,7 @@
  * the bytes of the edit that adds the item, so a snapshot can copy them.
  */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 
 export interface Item {
   readonly name: ByteString;

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { List, ListEdit } from './collection.js';
 import { itemOf, LeafFormat, type SmallContent } from './leaf.js';
 import { nameOf } from './name-index.js';

@@ -1,6 +1,6 @@
 /** A set is flat, with integers in numeric order, while it has few members, and an index otherwise. */
 
-import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
 import type { MemberSet, Page, SetEdit } from './collection.js';
 import { itemOf, LeafFormat, type SmallContent } from './leaf.js';
 import { hashOfName, indexOfItems, MAX_FLAT_MEMBERS, nameOf, pageOfIndex } from './name-index.js';

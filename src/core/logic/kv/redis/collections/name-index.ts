@@ -6,7 +6,7 @@
  * Clients can observe this order, so the hash function belongs to the format (O3).
  */
 
-import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
 import type { Page } from './collection.js';
 import { itemOf, type Item, type LeafFormat } from './leaf.js';
 import { PackedTree } from './packed-tree.js';

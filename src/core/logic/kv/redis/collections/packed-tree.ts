@@ -6,7 +6,7 @@
  * The shape depends on the history of edits, and differs between nodes. No result depends on it.
  */
 
-import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
 import {
   compareName,
   isSmall,

@@ -1,6 +1,6 @@
 /** A sorted set is a tree in rank order. Unless it is flat, it also has an index by member. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Page, ScoredMember, SortedSet, SortedSetEdit } from './collection.js';
 import { itemOf, LeafFormat, type Item, type SmallContent } from './leaf.js';
 import { hashOfName, indexOfItems, MAX_FLAT_SIZE, nameOf, pageOfIndex } from './name-index.js';

@@ -1,6 +1,6 @@
 /** The nodes of a `PackedTree`, and how they are edited, split and merged. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { copyOf, spliced, type Item, type LeafFormat } from './leaf.js';
 
 /**

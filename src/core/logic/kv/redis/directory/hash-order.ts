@@ -6,7 +6,7 @@
  * it, and is valid until the order changes.
  */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { Arena } from '../../table/arena.js';
 
 /** A block is its count, followed by a hash, a row and a stamp for each key. */

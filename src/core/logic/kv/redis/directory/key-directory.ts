@@ -3,7 +3,7 @@
  * other an object on the heap. Both are stored under a row: a number that is local to this node.
  */
 
-import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
 import { RowBlock } from '../../table/row-block.js';
 import { RowValues } from '../../table/row-values.js';
 import type { Named } from '../collections/name-index.js';

@@ -1,12 +1,12 @@
 /** What Redis keys count under the quota, and take in memory. All figures depend only on the content. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Footprint } from '../../model/eviction.js';
 import { NO_EXPIRY, type Expiry } from '../../model/expiry.js';
 import { KEY_OVERHEAD_BYTES } from '../../model/format-constants.js';
 import { sizeBytesOf, storedBytesOf } from '../collections/usage.js';
-import type { RedisValue } from '../effect.js';
-import { usageOf } from '../values.js';
+import type { RedisValue } from '../model/effect.js';
+import { usageOf } from '../model/values.js';
 import { smallContentOf, type RecordHead } from './record.js';
 
 export interface KeySizes extends Footprint {

@@ -8,12 +8,16 @@
  * layout may change at any time.
  */
 
-import { readByteString, writeByteString, type ByteString } from '../../../codec/byte-string.js';
+import {
+  readByteString,
+  writeByteString,
+  type ByteString,
+} from '../../../../base/codec/byte-string.js';
 import { NO_EXPIRY, type Lifetime } from '../../model/expiry.js';
 import { MAX_SMALL_CONTENT_BYTES, type SmallContent } from '../collections/leaf.js';
 import type { Named } from '../collections/name-index.js';
-import type { RedisValue } from '../effect.js';
-import { collectionOfContent } from '../values.js';
+import type { RedisValue } from '../model/effect.js';
+import { collectionOfContent } from '../model/values.js';
 
 export interface RedisEntry extends Lifetime {
   readonly value: RedisValue;

@@ -1,12 +1,12 @@
 /** The encoding of edits, in log entries and in snapshots: a tag, followed by the edit's fields. */
 
-import type { ByteReader } from '../../codec/byte-reader.js';
-import type { ByteString } from '../../codec/byte-string.js';
-import type { ByteWriter } from '../../codec/byte-writer.js';
-import { DecodeFailure } from '../../codec/decode-failure.js';
-import { MAX_REDIS_VALUE_BYTES } from '../model/format-constants.js';
+import type { ByteReader } from '../../../../base/codec/byte-reader.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
+import type { ByteWriter } from '../../../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../../../base/codec/decode-failure.js';
+import { MAX_REDIS_VALUE_BYTES } from '../../model/format-constants.js';
 import type { CollectionType, Edit } from './effect.js';
-import { STREAM_EDIT_FORMATS } from './stream/edit.js';
+import { STREAM_EDIT_FORMATS } from '../stream/edit.js';
 
 export interface EditFormat<Of> {
   /** From 16 to 255. Effects use the lower tags. */

@@ -3,7 +3,7 @@
  * so the behaviour of commands and scripts is no part of the disk format.
  */
 
-import type { ByteString } from '../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type {
   Hash,
   HashEdit,
@@ -13,9 +13,9 @@ import type {
   SetEdit,
   SortedSet,
   SortedSetEdit,
-} from './collections/collection.js';
-import type { StreamEdit } from './stream/edit.js';
-import type { Stream } from './stream/stream.js';
+} from '../collections/collection.js';
+import type { StreamEdit } from '../stream/edit.js';
+import type { Stream } from '../stream/stream.js';
 
 export type Collection = Hash | List | MemberSet | SortedSet | Stream;
 export type CollectionType = Collection['type'];

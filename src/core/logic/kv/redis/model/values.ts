@@ -1,9 +1,9 @@
 /** The rules for Redis values that applying an effect and the leader's execution share. */
 
-import type { ByteString } from '../../codec/byte-string.js';
-import { expiryOfTtl, type Lifetime } from '../model/expiry.js';
-import { KEY_OVERHEAD_BYTES } from '../model/format-constants.js';
-import type { Editable, Packable } from './collections/collection.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
+import { expiryOfTtl, type Lifetime } from '../../model/expiry.js';
+import { KEY_OVERHEAD_BYTES } from '../../model/format-constants.js';
+import type { Editable, Packable } from '../collections/collection.js';
 import { EDIT_FORMATS } from './edit-codec.js';
 import type {
   Collection,
@@ -13,13 +13,13 @@ import type {
   Effect,
   RedisValue,
 } from './effect.js';
-import { FLAT_HASH, StoredHash } from './collections/hash.js';
-import type { LeafFormat, SmallContent } from './collections/leaf.js';
-import { LIST, StoredList } from './collections/list.js';
-import { FLAT_SET, StoredSet } from './collections/member-set.js';
-import { PackedTree } from './collections/packed-tree.js';
-import { BY_RANK, StoredSortedSet } from './collections/sorted-set.js';
-import { Stream } from './stream/stream.js';
+import { FLAT_HASH, StoredHash } from '../collections/hash.js';
+import type { LeafFormat, SmallContent } from '../collections/leaf.js';
+import { LIST, StoredList } from '../collections/list.js';
+import { FLAT_SET, StoredSet } from '../collections/member-set.js';
+import { PackedTree } from '../collections/packed-tree.js';
+import { BY_RANK, StoredSortedSet } from '../collections/sorted-set.js';
+import { Stream } from '../stream/stream.js';
 
 interface TypeRules<Type extends CollectionType> {
   readonly create: () => CollectionOf<Type>;

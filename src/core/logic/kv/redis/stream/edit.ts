@@ -1,8 +1,8 @@
 /** The edits of a stream and their encoding. Edits carry all ids and times, so applying reads no clock. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
-import { DecodeFailure } from '../../../codec/decode-failure.js';
-import { optional, record, uint, type Field, type Fields } from '../../../codec/fields.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
+import { DecodeFailure } from '../../../../base/codec/decode-failure.js';
+import { optional, record, uint, type Field, type Fields } from '../../../../base/codec/fields.js';
 import { MAX_REDIS_KEY_BYTES, MAX_STREAM_ENTRY_BYTES } from '../../model/format-constants.js';
 import type { StreamEntry } from './entry.js';
 import { ID_BYTES, type StreamId } from './id.js';

@@ -5,7 +5,7 @@
  * An entry begins with its id, so `entry < id` holds exactly if the entry's id is below `id`.
  */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { ID_BYTES, type StreamId } from './id.js';
 
 export type StreamEntry = ByteString;

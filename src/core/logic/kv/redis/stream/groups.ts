@@ -3,7 +3,7 @@
  * the group's name first. A fork therefore takes constant time however many groups there are.
  */
 
-import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
 import { Tree } from './tree.js';
 import { GROUPS_BYTES, GROUP_RECORD_BYTES, PENDING_BYTES } from '../collections/usage.js';
 import { consumerEdit, type Consumer, type Group, type GroupEdit, type Pending } from './edit.js';

@@ -1,6 +1,6 @@
 /** The sums of the counters in strings and in hashes. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { isI64 } from '../../../kv/model/signed.js';
 import { bigIntegerOf, parseSmallInteger } from '../../model/arguments.js';
 import type { Meter } from '../../model/command.js';

@@ -1,7 +1,7 @@
 /** What the popping commands of lists and sorted sets share, with and without blocking. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
-import type { CollectionOf } from '../../../kv/redis/effect.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
+import type { CollectionOf } from '../../../kv/redis/model/effect.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerFrom } from '../../model/arguments.js';
 import type { Command, Context } from '../../model/command.js';

@@ -1,10 +1,10 @@
 /** What the loops of commands charge the meter. A charge of 1 stands for 10 to 20 ns. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Hash, MemberSet, SortedSet } from '../../../kv/redis/collections/collection.js';
 import { MAX_FLAT_MEMBERS, MAX_FLAT_SIZE } from '../../../kv/redis/collections/name-index.js';
 import { copiedBytesOf } from '../../../kv/redis/directory/record.js';
-import type { RedisValue } from '../../../kv/redis/effect.js';
+import type { RedisValue } from '../../../kv/redis/model/effect.js';
 import type { Meter } from '../../model/command.js';
 
 /** A collection that is flat while it is small, and has an index of its names otherwise. */

@@ -1,8 +1,8 @@
 /** The encodings that Redis would choose if it loaded a value with its default settings. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { parseI64 } from '../../../kv/model/signed.js';
-import type { RedisValue } from '../../../kv/redis/effect.js';
+import type { RedisValue } from '../../../kv/redis/model/effect.js';
 import type { Meter } from '../../model/command.js';
 import { SEEK_WORK, type Indexable } from './costs.js';
 

@@ -1,6 +1,6 @@
 /** The key-space events that the commands of several types share. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Context } from '../../model/command.js';
 import type { EventClass } from '../../model/notifications.js';
 

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Meter } from '../../model/command.js';
 import { copyWork, ITEM_BYTES, lookupWork } from './costs.js';
 

@@ -1,8 +1,8 @@
 /** What SCAN, HSCAN, SSCAN and ZSCAN share. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Page } from '../../../kv/redis/collections/collection.js';
-import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../../../limits.js';
+import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../../../../base/limits.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerOf, optionOf, parseSmallInteger } from '../../model/arguments.js';
 import type { Context, Meter } from '../../model/command.js';

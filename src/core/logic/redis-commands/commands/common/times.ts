@@ -1,6 +1,6 @@
 /** Converts the times in commands to TTLs. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { isI64 } from '../../../kv/model/signed.js';
 import { integerOf } from '../../model/arguments.js';
 import type { Ttl } from '../../model/command.js';

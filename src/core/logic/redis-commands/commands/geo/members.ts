@@ -1,6 +1,6 @@
 /** The geospatial commands on single members. An index is a sorted set whose scores are geohashes. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import {

@@ -1,6 +1,6 @@
 /** Parses and prints coordinates and distances as Redis does. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import type { Meter } from '../../model/command.js';
 import { doubleOf } from '../../model/double.js';

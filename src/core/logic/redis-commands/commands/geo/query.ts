@@ -1,6 +1,6 @@
 /** Parses the arguments of the geospatial searches, and reports their faults in Redis's order. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { SortedSet } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import type { Meter } from '../../model/command.js';

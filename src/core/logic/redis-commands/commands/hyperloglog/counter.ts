@@ -1,4 +1,4 @@
-import { readByteString, type ByteString } from '../../../codec/byte-string.js';
+import { readByteString, type ByteString } from '../../../../base/codec/byte-string.js';
 import type { Context } from '../../model/command.js';
 import { copyWork } from '../common/costs.js';
 import { mergeDense, packDense, raiseDense } from './dense.js';

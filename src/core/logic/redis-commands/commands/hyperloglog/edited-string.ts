@@ -1,4 +1,8 @@
-import { arrayOfBytes, readByteString, type ByteString } from '../../../codec/byte-string.js';
+import {
+  arrayOfBytes,
+  readByteString,
+  type ByteString,
+} from '../../../../base/codec/byte-string.js';
 import { LARGE_DATA_LEVEL } from '../../../kv/model/format-constants.js';
 import type { Context } from '../../model/command.js';
 

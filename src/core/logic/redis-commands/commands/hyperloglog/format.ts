@@ -3,7 +3,7 @@
  * bytes, and a cached count of 64 bits, the least significant byte first. The registers follow.
  */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { CommandError } from '../../model/errors.js';
 import { REGISTER_COUNT } from './registers.js';
 

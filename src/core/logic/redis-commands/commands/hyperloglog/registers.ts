@@ -3,7 +3,7 @@
  * one, which keeps the highest rank that it has seen.
  */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { murmurHash64 } from './murmur-hash.js';
 
 const INDEX_BITS = 14;

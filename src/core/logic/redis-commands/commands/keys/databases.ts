@@ -1,6 +1,6 @@
 /** The commands on whole databases. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { REDIS_DATABASES } from '../../../kv/model/format-constants.js';
 import { checkDatabase } from '../../model/rights.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';

@@ -1,9 +1,9 @@
 /** DUMP and RESTORE, which carry the value of one key in Redis's RDB format. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
-import type { Edit, RedisValue } from '../../../kv/redis/effect.js';
-import { typeOfEdit } from '../../../kv/redis/values.js';
-import { MAX_REDIS_COMMAND_BYTES } from '../../../limits.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
+import type { Edit, RedisValue } from '../../../kv/redis/model/effect.js';
+import { typeOfEdit } from '../../../kv/redis/model/values.js';
+import { MAX_REDIS_COMMAND_BYTES } from '../../../../base/limits.js';
 import {
   MalformedError,
   openPayload,

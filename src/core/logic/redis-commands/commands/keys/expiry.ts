@@ -1,6 +1,6 @@
 /** The commands that set and report TTLs. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { REPLIES_DATABASE } from '../../../kv/model/format-constants.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { optionOf } from '../../model/arguments.js';

@@ -1,6 +1,6 @@
 /** OBJECT and MEMORY describe how a value is stored. */
 
-import { usageOf } from '../../../kv/redis/values.js';
+import { usageOf } from '../../../kv/redis/model/values.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { readCommand, type Command, type Context } from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';

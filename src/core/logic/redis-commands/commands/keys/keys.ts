@@ -1,7 +1,7 @@
 /** The commands that test, delete, rename, copy and move keys of any type. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
-import type { RedisValue } from '../../../kv/redis/effect.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
+import type { RedisValue } from '../../../kv/redis/model/effect.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import {
   ALL_KEYS,

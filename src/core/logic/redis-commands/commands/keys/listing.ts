@@ -3,8 +3,8 @@
  * checks it against the prefix of the user's credential.
  */
 
-import type { ByteString } from '../../../codec/byte-string.js';
-import { MAX_SCAN_LIMIT } from '../../../limits.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
+import { MAX_SCAN_LIMIT } from '../../../../base/limits.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { NO_KEYS, readCommand, type Command, type Context } from '../../model/command.js';
 import { Glob } from '../../model/glob.js';

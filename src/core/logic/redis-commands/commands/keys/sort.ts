@@ -1,6 +1,6 @@
 /** SORT orders the elements of a list, set or sorted set, and can look up other keys for each. */
 
-import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES } from '../../../kv/model/format-constants.js';
 import type { List, MemberSet, SortedSet } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';

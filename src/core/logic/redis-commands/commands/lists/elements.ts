@@ -1,6 +1,6 @@
 /** The commands that add, read, find and remove the elements of a list. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { List } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerFrom, signedCountOf } from '../../model/arguments.js';

@@ -1,6 +1,6 @@
 /** The commands that take elements from an end of a list, with and without blocking. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { List } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { countOf } from '../../model/arguments.js';

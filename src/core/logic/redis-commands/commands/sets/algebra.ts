@@ -1,6 +1,6 @@
 /** The intersection, union and difference of sets. A missing key is an empty set. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { MemberSet } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerFrom } from '../../model/arguments.js';

@@ -1,6 +1,6 @@
 /** The commands on the members of one set. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { MemberSet } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { countOf, signedCountOf } from '../../model/arguments.js';

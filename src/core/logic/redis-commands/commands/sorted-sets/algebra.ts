@@ -3,7 +3,7 @@
  * a plain set have the score 1.
  */
 
-import { compareBytes, type ByteString } from '../../../codec/byte-string.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
 import type {
   MemberSet,
   ScoredMember,

@@ -1,6 +1,6 @@
 /** Parses the intervals of sorted sets, and finds the ranks that they cover. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { SortedSet } from '../../../kv/redis/collections/collection.js';
 import { integerOf } from '../../model/arguments.js';
 import type { Meter } from '../../model/command.js';

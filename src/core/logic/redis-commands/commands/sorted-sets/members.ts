@@ -1,6 +1,6 @@
 /** The commands on single members of a sorted set. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { optionOf } from '../../model/arguments.js';

@@ -1,6 +1,6 @@
 /** The commands that take the lowest or highest members of a sorted set, with and without blocking. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { SortedSet } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { countOf } from '../../model/arguments.js';

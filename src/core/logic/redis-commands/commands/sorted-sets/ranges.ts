@@ -1,6 +1,6 @@
 /** The commands that read, count, copy and remove a range of a sorted set. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { ScoredMember } from '../../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import {

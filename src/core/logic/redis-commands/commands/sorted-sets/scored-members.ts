@@ -1,6 +1,6 @@
 /** Replies with the members of a sorted set, and stores and removes them. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.js';
 import type { Context, Database } from '../../model/command.js';
 import { doubleReply } from '../../model/double.js';

@@ -1,6 +1,6 @@
 /** Parses the ids, ranges, counters and names among the arguments of stream commands. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES } from '../../../kv/model/format-constants.js';
 import {
   MAX_ID,

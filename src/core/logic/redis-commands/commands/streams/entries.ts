@@ -1,6 +1,6 @@
 /** The commands that add, list and remove the entries of a stream. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { MAX_STREAM_ENTRY_BYTES } from '../../../kv/model/format-constants.js';
 import { packEntry, type StreamEntry } from '../../../kv/redis/stream/entry.js';
 import {

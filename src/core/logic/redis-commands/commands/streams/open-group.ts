@@ -1,4 +1,4 @@
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { LARGE_DATA_LEVEL } from '../../../kv/model/format-constants.js';
 import {
   consumerEdit,

@@ -1,6 +1,6 @@
 /** The commands that list, acknowledge and claim the pending entries of a consumer group. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Pending } from '../../../kv/redis/stream/edit.js';
 import { MIN_ID, formatId, type StreamId } from '../../../kv/redis/stream/id.js';
 import { incremented } from '../../../kv/redis/stream/stream.js';

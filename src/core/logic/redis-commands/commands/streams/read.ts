@@ -1,6 +1,6 @@
 /** XREAD and XREADGROUP, which may block until a stream has new entries. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { idOfEntry, type StreamEntry } from '../../../kv/redis/stream/entry.js';
 import { MAX_ID, MIN_ID, formatId, nextId, type StreamId } from '../../../kv/redis/stream/id.js';
 import { incremented, type Stream } from '../../../kv/redis/stream/stream.js';

@@ -1,6 +1,6 @@
 /** The replies and errors that several stream commands share. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { itemsOfEntry, type StreamEntry } from '../../../kv/redis/stream/entry.js';
 import { formatId } from '../../../kv/redis/stream/id.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';

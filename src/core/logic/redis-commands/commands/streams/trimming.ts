@@ -1,6 +1,6 @@
 /** The options of XADD and XTRIM, and how many entries they remove. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { StreamId } from '../../../kv/redis/stream/id.js';
 import type { Stream } from '../../../kv/redis/stream/stream.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';

@@ -1,6 +1,6 @@
 /** XGROUP, which creates and removes consumer groups and their consumers. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Stream } from '../../../kv/redis/stream/stream.js';
 import { MIN_ID } from '../../../kv/redis/stream/id.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';

@@ -1,6 +1,6 @@
 /** XINFO, which describes a stream, its groups and their consumers. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Consumer, Group } from '../../../kv/redis/stream/edit.js';
 import { formatId } from '../../../kv/redis/stream/id.js';
 import type { Stream } from '../../../kv/redis/stream/stream.js';

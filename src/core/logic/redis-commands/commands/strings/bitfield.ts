@@ -1,6 +1,6 @@
 /** BITFIELD reads and writes integers of any width at any bit of a string. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { bigIntegerOf, optionOf, parseSmallInteger } from '../../model/arguments.js';
 import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';

@@ -1,6 +1,6 @@
 /** The commands that treat a string as bits. Bit 0 is the most significant bit of the first byte. */
 
-import { readByteString, type ByteString } from '../../../codec/byte-string.js';
+import { readByteString, type ByteString } from '../../../../base/codec/byte-string.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerFrom, integerOf, optionOf } from '../../model/arguments.js';
 import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';

@@ -1,6 +1,6 @@
 /** The commands that count. A missing key counts as 0, and a key keeps its TTL. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { MIN_I64 } from '../../../kv/model/signed.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { writeCommand, type Command, type Context } from '../../model/command.js';

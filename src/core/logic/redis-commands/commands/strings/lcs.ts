@@ -1,6 +1,6 @@
 /** LCS finds the longest common subsequence of two strings. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import {
   readCommand,

@@ -1,6 +1,6 @@
 /** The commands that read and write whole strings: GET, SET and their relatives. */
 
-import type { ByteString } from '../../../codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import {
   ALL_KEYS,
