@@ -28,6 +28,8 @@ export interface ClockStamp {
 }
 
 export interface StampStore {
+  /** Whether the last attempt to store a stamp has failed, for example on a full disk. */
+  readonly hasFailed: boolean;
   /** Returns the newest intact stamp. It must be called before the other methods. */
   load(): ClockStamp | undefined;
   /** Stores the stamp in the background. A stamp that still waits for the disk is superseded. */
@@ -62,6 +64,7 @@ export class ClockFile implements StampStore {
   #sequence = -1;
   #isNameDurable = false;
   #isWriting = false;
+  #hasFailed = false;
   #waiting: ClockStamp | undefined;
 
   constructor(fileSystem: FileSystem, directory: string, logger: Logger) {
@@ -69,6 +72,10 @@ export class ClockFile implements StampStore {
     this.#directory = directory;
     this.#path = `${directory}/${CLOCK_FILE}`;
     this.#logger = logger;
+  }
+
+  get hasFailed(): boolean {
+    return this.#hasFailed;
   }
 
   load(): ClockStamp | undefined {
@@ -126,8 +133,10 @@ export class ClockFile implements StampStore {
   }
 
   #onWritten(error: Error | undefined): void {
-    if (error === undefined) this.#isNameDurable = true;
-    else this.#warn(error);
+    if (error === undefined) {
+      this.#isNameDurable = true;
+      this.#hasFailed = false;
+    } else this.#warn(error);
     this.#writeWaiting();
   }
 
@@ -159,7 +168,10 @@ export class ClockFile implements StampStore {
     }
   }
 
+  /** Only the first of a series of failures is logged, because the caller retries twice a second. */
   #warn(error: unknown): void {
+    if (this.#hasFailed) return;
+    this.#hasFailed = true;
     this.#logger.warn('storage.clockFileFailed', { path: this.#path, error: reasonOf(error) });
   }
 }

@@ -71,7 +71,8 @@ export class LastReading {
     this.#arrivedAtMs = this.#options.clock.nowMs();
     this.#stamp = { reading, cover: old?.cover ?? NO_COVER, host: this.#options.hostTime() };
     this.#extendCover();
-    if (this.#stored === undefined || !predicts(this.#stored, this.#stamp)) this.#save();
+    const stored = this.#options.store.hasFailed ? undefined : this.#stored;
+    if (stored === undefined || !predicts(stored, this.#stamp)) this.#save();
   }
 
   /** A new promise is the last moment at which the log is known to hold no later clock entry. */
