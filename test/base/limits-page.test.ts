@@ -167,8 +167,8 @@ const EXPECTED: Readonly<Record<string, readonly number[]>> = {
 
   'Work without': [limits.DEFAULT_REDIS_WORK_LIMIT],
   'Work with changes': [
-    local('budget', 'UNITS_PER_CHANGE'),
-    local('budget', 'UNITS_PER_CHANGED_BYTE'),
+    local('budget', 'WORK_PER_CHANGE'),
+    local('budget', 'WORK_PER_CHANGED_BYTE'),
     limits.REDIS_CEILING_MS,
     limits.REDIS_CEILING_FACTOR * limits.DEFAULT_REDIS_WORK_LIMIT,
   ],
