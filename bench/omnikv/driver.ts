@@ -29,10 +29,10 @@ async function openClient(
   { clientUrl, clusterId, sockets }: Address,
   maxSessions: number,
 ): Promise<Client> {
-  const compatUrl = new URL('../compat/client.js', clientUrl);
-  const library = (await import(
-    existsSync(compatUrl) ? compatUrl.href : clientUrl
-  )) as EarlierLibrary;
+  const compatUrl = ['../../entry-points/compat/client.js', '../compat/client.js']
+    .map((path) => new URL(path, clientUrl))
+    .find((url) => existsSync(url));
+  const library = (await import(compatUrl?.href ?? clientUrl)) as EarlierLibrary;
   if (library.connect !== undefined)
     return library.connect({ clusterId, nodes: new Map(sockets), maxSessions });
   const nodes = new Map(
