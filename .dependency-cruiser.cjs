@@ -6,8 +6,7 @@
  * - `node`: built-in modules, or ANY.
  * - `packages`: npm packages.
  *
- * Every module outside the page may also use codec/ and the shared files: those directly in
- * src/core/, and those in limits/.
+ * Every module outside the page may also use src/core/base/.
  */
 
 const ANY = ['[^/]+'];
