@@ -1,8 +1,7 @@
 /**
- * Decodes byte strings that tend to recur, such as the keys in a series of effects, or the fields and
- * options of a queue's jobs. A small cache returns the same string for the same bytes, which saves
- * an allocation and lets stored values share memory. The result always equals that of
- * `readByteString`.
+ * Decodes byte strings that tend to recur, such as the keys in a series of effects, or the fields of
+ * a queue's jobs. A small cache returns the same string for the same bytes, which saves an allocation.
+ * The result always equals that of `readByteString`.
  */
 
 import { readByteString, type ByteString } from './byte-string.js';
@@ -13,6 +12,8 @@ const SLOT_BITS = 10;
 const HASHED_LAST_BYTES = 8;
 
 const recent: ByteString[] = Array.from({ length: 1 << SLOT_BITS }, () => '');
+/** The bytes of those strings, because V8 reads an array faster than a string. */
+const recentBytes = new Uint8Array(MAX_LENGTH << SLOT_BITS);
 
 export function readRecurringString(bytes: Uint8Array, from: number, to: number): ByteString {
   const length = to - from;
@@ -23,10 +24,13 @@ export function readRecurringString(bytes: Uint8Array, from: number, to: number)
   }
   const slot = Math.imul(hash, 0x9e3779b1) >>> (32 - SLOT_BITS);
   const known = recent[slot]!;
+  const knownAt = slot * MAX_LENGTH;
   if (known.length === length) {
     let at = length - 1;
-    while (at >= 0 && known.charCodeAt(at) === bytes[from + at]) at--;
+    while (at >= 0 && recentBytes[knownAt + at] === bytes[from + at]) at--;
     if (at < 0) return known;
   }
-  return (recent[slot] = readByteString(bytes, from, to));
+  const decoded = readByteString(bytes, from, to);
+  for (let at = 0; at < length; at++) recentBytes[knownAt + at] = bytes[from + at]!;
+  return (recent[slot] = decoded);
 }

@@ -70,6 +70,8 @@ export class StoredHash implements Hash {
     const hash = isIndexed ? hashOfName(field) : 0;
     const rank = isIndexed ? fields.rankOf(hash, field) : fields.indexOf(field);
     if (edit.kind === 'hashPut') {
+      // Applications often save a whole object, and each unchanged field would copy the leaf.
+      if (rank >= 0 && fields.valueEquals(rank, edit.value)) return;
       const item = itemOf(field, edit.value, 0, hash);
       if (rank >= 0) fields.replace(rank, item);
       else fields.insert(isIndexed ? ~rank : fields.size, item);

@@ -92,6 +92,11 @@ export class LeafFormat {
     return { name, value, score, hash };
   }
 
+  /** Compares the value of the item at an offset without decoding it. The format must have values. */
+  valueEquals(leaf: ByteString, offset: number, value: ByteString): boolean {
+    return stringEquals(leaf, endOfString(leaf, offset), value);
+  }
+
   /** Returns the offset after the item at `offset`. */
   next(leaf: ByteString, offset: number): number {
     const at = endOfString(leaf, offset);
@@ -135,16 +140,10 @@ export class LeafFormat {
     for (let at = 0, index = 0; at < leaf.length; index++) {
       const start = startOfString(leaf, (this.foundOffset = at));
       at = endOfString(leaf, at);
-      // Most names differ at their end, and the others soon after their start.
-      if (at - start === length && (length === 0 || leaf.charCodeAt(at - 1) === lastByte)) {
-        let equalCount = 0;
-        while (
-          equalCount < length &&
-          leaf.charCodeAt(start + equalCount) === name.charCodeAt(equalCount)
-        )
-          equalCount++;
-        if (equalCount === length) return index;
-      }
+      // Most names differ in their length or at their end.
+      const mayMatch =
+        at - start === length && (length === 0 || leaf.charCodeAt(at - 1) === lastByte);
+      if (mayMatch && leaf.endsWith(name, at)) return index;
       at = (this.hasValue ? endOfString(leaf, at) : at) + this.tailBytes;
     }
     return -1;
@@ -200,14 +199,14 @@ export function spliced(leaf: ByteString, from: number, to: number, bytes: ByteS
 
 /** Is negative if the name of the item at this offset precedes `name`, and 0 if they are equal. */
 export function compareName(leaf: ByteString, offset: number, name: ByteString): number {
-  const start = startOfString(leaf, offset);
-  const length = endOfString(leaf, offset) - start;
-  const common = Math.min(length, name.length);
-  for (let at = 0; at < common; at++) {
-    const difference = leaf.charCodeAt(start + at) - name.charCodeAt(at);
-    if (difference !== 0) return difference;
-  }
-  return length - name.length;
+  if (stringEquals(leaf, offset, name)) return 0;
+  return leaf.slice(startOfString(leaf, offset), endOfString(leaf, offset)) < name ? -1 : 1;
+}
+
+/** `endsWith` runs natively, whereas V8 compiles `startsWith` into a slower loop of `charCodeAt`. */
+function stringEquals(leaf: ByteString, offset: number, other: ByteString): boolean {
+  const end = endOfString(leaf, offset);
+  return end - startOfString(leaf, offset) === other.length && leaf.endsWith(other, end);
 }
 
 /** No string in a leaf needs more than two bytes for its length. */

@@ -72,13 +72,18 @@ export class PackedTree {
   /** Returns undefined if there is no such rank. */
   at(rank: number): Item | undefined {
     if (rank < 0 || rank >= this.#size) return undefined;
-    if (rank === this.#foundRank && this.#foundOffset < this.#foundLeaf.length) {
-      return this.format.read(this.#foundLeaf, this.#foundOffset);
-    }
+    if (this.#isFound(rank)) return this.format.read(this.#foundLeaf, this.#foundOffset);
     const { leaf, index } = this.#leafOf(rank);
     return typeof leaf === 'string'
       ? this.format.read(leaf, this.format.skip(leaf, 0, index))
       : leaf;
+  }
+
+  /** Compares the value at a rank. This is faster than `at` if the last search has found that rank. */
+  valueEquals(rank: number, value: ByteString): boolean {
+    return this.#isFound(rank)
+      ? this.format.valueEquals(this.#foundLeaf, this.#foundOffset, value)
+      : this.at(rank)?.value === value;
   }
 
   /** Returns the rank of an item in a sorted tree, or the complement (~) of where it belongs. */
@@ -267,6 +272,10 @@ export class PackedTree {
     this.#foundLeaf = leaf;
     this.#foundOffset = this.format.foundOffset;
     return (this.#foundRank = rank);
+  }
+
+  #isFound(rank: number): boolean {
+    return rank === this.#foundRank && this.#foundOffset < this.#foundLeaf.length;
   }
 
   #forgetSearch(): void {

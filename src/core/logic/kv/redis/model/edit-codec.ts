@@ -32,7 +32,7 @@ export const EDIT_FORMATS: EditFormats<Edit> = {
     read: (reader) => ({
       kind: 'hashPut',
       field: readRecurring(reader),
-      value: readRecurring(reader),
+      value: readElement(reader),
     }),
   },
   hashRemove: {
@@ -121,7 +121,7 @@ export function readElement(reader: ByteReader): ByteString {
   return reader.byteString(MAX_REDIS_VALUE_BYTES, 'value length');
 }
 
-/** Many small hashes have the same fields, and often the same values. */
+/** Many small hashes have the same fields. */
 function readRecurring(reader: ByteReader): ByteString {
   return reader.recurringByteString(MAX_REDIS_VALUE_BYTES, 'value length');
 }
