@@ -20,6 +20,7 @@ import {
   entryOfRecord,
   KEY_AT,
   keyOfRecord,
+  smallContentOf,
   type RecordHead,
   type RedisEntry,
   type StoredEntry,
@@ -51,6 +52,8 @@ export interface Expiring {
 
 /** The epoch of a value that others may refer to. */
 const SHARED = 0;
+/** The sums do not count the copies of these keys on the heap, which take up to about 1 MiB. */
+const MAX_CHANGED_KEYS = 64;
 /** The score of an item is its expiry, and the name is its key. */
 const EXPIRIES = new LeafFormat({ hasScore: true });
 
@@ -66,11 +69,12 @@ export class Database implements RedisDatabase {
   #queueCount = 0;
   #epoch = SHARED + 1;
   /**
-   * The entry that was found or stored last. A command often edits one key several times, so the
-   * directory gets the result only when another key is used, or when the directory is read.
+   * The changed entries that the directory lacks. A queue edits the same few keys for every job, so the
+   * directory gets them only when there are too many, or when it is read as a whole.
    */
+  #changed = new Map<ByteString, StoredEntry>();
+  /** The entry that was found or stored last. A command often edits one key several times. */
   #open: StoredEntry | undefined;
-  #isOpenChanged = false;
   /** The open entry, while the sums lack its sizes. A series of edits then computes them only once. */
   #unsummed: StoredEntry | undefined;
 
@@ -109,9 +113,10 @@ export class Database implements RedisDatabase {
   get(key: ByteString): StoredEntry | undefined {
     if (this.#open?.name === key) return this.#open;
     if (this.#size === 0) return undefined;
-    const entry = this.#keys.get({ hash: hashOfName(key), name: key }, this.#epoch);
+    const entry =
+      this.#changed.get(key) ?? this.#keys.get({ hash: hashOfName(key), name: key }, this.#epoch);
     if (entry === undefined) return undefined;
-    this.#flush();
+    this.#completeSums();
     return (this.#open = entry);
   }
 
@@ -198,8 +203,8 @@ export class Database implements RedisDatabase {
     const old = this.get(key);
     if (old === undefined) return false;
     this.#keys.remove(old);
+    this.#changed.delete(key);
     this.#open = undefined;
-    this.#isOpenChanged = false;
     this.#countEntry(old, -1);
     this.#moveExpiry(key, old.expiry, NO_EXPIRY);
     return true;
@@ -215,13 +220,15 @@ export class Database implements RedisDatabase {
     if (old === undefined || typeof old.value === 'string' || old.value.type !== type) {
       this.#put(key, old, createCollection(type), ENDLESS, this.#epoch);
     } else if (old.epoch !== this.#epoch) this.#put(key, old, old.value.fork(), old, this.#epoch);
-    const entry = this.#open!;
-    const collection = entry.value as Collection;
-    if (this.#unsummed === undefined)
-      this.#addToSums(sizesOfKey(key, collection, entry.expiry), entry.expiry, -1);
-    this.#unsummed = entry;
+    const { hash, value, expiry, unixMs, epoch } = this.#open!;
+    const collection = value as Collection;
+    if (this.#unsummed === undefined) {
+      // A name from a command's lookup is a slice, which would keep the command's whole batch alive.
+      this.#openChanged({ hash, name: key, value, expiry, unixMs, epoch });
+      this.#addToSums(sizesOfKey(key, collection, expiry), expiry, -1);
+      this.#unsummed = this.#open;
+    }
     applyEdits(collection, edits);
-    this.#isOpenChanged = true;
     if (isDroppedWhenEmpty(collection)) this.remove(key);
     return old !== undefined;
   }
@@ -235,12 +242,19 @@ export class Database implements RedisDatabase {
     }
   }
 
-  /** Returns the directory, with the changes of the open entry. */
+  /** Returns the directory, with all changes. */
   #flush(): KeyDirectory {
     this.#completeSums();
-    if (this.#isOpenChanged) this.#keys.put(this.#open!);
-    this.#isOpenChanged = false;
+    if (this.#changed.size === 0) return this.#keys;
+    for (const entry of this.#changed.values()) this.#keys.put(entry);
+    this.#changed = new Map();
     return this.#keys;
+  }
+
+  #openChanged(entry: StoredEntry): void {
+    if (this.#changed.size === MAX_CHANGED_KEYS) this.#flush();
+    this.#changed.set(entry.name, entry);
+    this.#open = entry;
   }
 
   *#names(): Generator<ByteString, void> {
@@ -255,11 +269,12 @@ export class Database implements RedisDatabase {
     { expiry, unixMs }: Lifetime,
     epoch: number,
   ): void {
-    if (old === undefined) this.#flush();
-    else this.#countEntry(old, -1);
-    this.#open = { hash: old?.hash ?? hashOfName(key), name: key, value, expiry, unixMs, epoch };
-    this.#isOpenChanged = true;
-    this.#countEntry(this.#open, 1);
+    if (old !== undefined) this.#countEntry(old, -1);
+    const entry = { hash: old?.hash ?? hashOfName(key), name: key, value, expiry, unixMs, epoch };
+    this.#openChanged(entry);
+    this.#countEntry(entry, 1);
+    // The directory must release a large value at once, because the sums no longer count it.
+    if (old !== undefined && smallContentOf(key, old.value) === undefined) this.#keys.put(entry);
     this.#moveExpiry(key, old?.expiry ?? NO_EXPIRY, expiry);
   }
 
