@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 
 import type { Page } from '../../../../src/core/logic/kv/redis/collections/collection.js';
+import { DeferredSortedSet } from '../../../../src/core/logic/kv/redis/collections/deferred-sorted-set.js';
 import type {
   CollectionOf,
   CollectionType,
@@ -206,6 +207,74 @@ describeType('hash', hashModel);
 describeType('list', listModel);
 describeType('set', setModel);
 describeType('zset', sortedSetModel);
+
+describe('a sorted set that defers its scores equals one that does not', () => {
+  const put = (member: string, score: number) => ({ kind: 'zsetPut', member, score }) as const;
+  const sizesOf = (set: CollectionOf<'zset'>) => [
+    set.size,
+    set.sizeBytes,
+    set.storedBytes,
+    set.small,
+  ];
+  const USES: Record<string, (set: CollectionOf<'zset'>) => unknown> = {
+    fork: (set) => [...set.fork().rebuild()],
+    rankOf: (set) => set.rankOf('7'),
+    at: (set) => set.at(set.size - 1),
+    countBefore: (set) => set.countBefore((score) => score < 1),
+    range: (set) => [...set.range(3, 90, true)],
+    page: (set) => scanned(set),
+    rebuild: (set) => [...set.rebuild()],
+    'a removal': (set) => set.apply({ kind: 'zsetRemove', member: '7' }),
+    'a removal of most members': (set) =>
+      set.apply({ kind: 'zsetRemoveRange', rank: 2, count: set.size - 9 }),
+    'a long member': (set) => set.apply(put('m'.repeat(20_000), 1)),
+    'many more scores': (set) => ranksOf(2_100).forEach((rank) => set.apply(put(`${rank}`, -rank))),
+  };
+
+  it.each(Object.entries(USES))('before and after %s', (name, use) => {
+    const prng = new Prng(name);
+    for (const size of [127, 128, 129, 300]) {
+      const edits = ranksOf(size).map((rank) => put(`${rank}`, rank));
+      const original = built('zset', edits);
+      const [plain, deferred] = [original.fork(), DeferredSortedSet.of(original.fork())];
+      for (let step = 0; step < 120; step++) {
+        const member = step % 50 === 0 ? '7' : anyName(prng);
+        const edit = put(member, prng.pick([0, -0, 2.5, Infinity, -step]));
+        plain.apply(edit);
+        deferred.apply(edit);
+        if (step === 100) expect(use(deferred)).toEqual(use(plain));
+        expect(deferred.scoreOf(member)).toBe(plain.scoreOf(member));
+        expectSame(sizesOf(deferred), sizesOf(plain));
+      }
+      expectSame(deferred.rebuild(), plain.rebuild());
+      expectSame(original.rebuild(), edits);
+    }
+  });
+});
+
+it.each([3, 300])('a hash of %i fields stores a value that resembles the old one', (size) => {
+  const put = (field: string, value: string) => ({ kind: 'hashPut', field, value }) as const;
+  const hash = built(
+    'hash',
+    ranksOf(size).map((rank) => put(`${rank}`, 'ab')),
+  );
+  const [long, huge] = ['b'.repeat(200), 'b'.repeat(20_000)];
+  for (const value of [
+    'ab',
+    'b',
+    '\x01b',
+    '',
+    long,
+    `a${long}`,
+    `b${long}`,
+    huge,
+    huge,
+    `a${huge}`,
+  ]) {
+    hash.apply(put('1', value));
+    expect([hash.get('0'), hash.get('1'), hash.get('2')]).toEqual(['ab', value, 'ab']);
+  }
+});
 
 describe('the order of a small collection is that of Redis', () => {
   it('a hash keeps the order of insertion, in which a new value does not move its field', () => {

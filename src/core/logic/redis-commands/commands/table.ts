@@ -39,8 +39,17 @@ const COMMANDS: readonly Command[] = [
 
 /** Has each name in lower and in upper case, so that the usual spellings need no conversion. */
 const BY_NAME = new Map<string, Command>();
-for (const command of COMMANDS) {
+for (const command of withOneShape(COMMANDS)) {
   BY_NAME.set(command.name, command).set(command.name.toUpperCase(), command);
+}
+
+/** Gives all commands the same properties in the same order, so that V8 can cache their offsets. */
+function withOneShape(commands: readonly Command[]): Command[] {
+  const names = [...new Set(commands.flatMap(Object.keys))] as (keyof Command)[];
+  return commands.map(
+    (command) =>
+      Object.fromEntries(names.map((name) => [name, command[name]])) as unknown as Command,
+  );
 }
 
 export function findCommand(name: ByteString): Command | undefined {

@@ -9,7 +9,7 @@
 import { bytesOfText, textOfBytes, type ByteString } from '../../../base/codec/byte-string.js';
 import type { KvApplication } from '../../kv/kv-application.js';
 import type { KeyPool } from '../../kv/model/eviction.js';
-import { ENDLESS, NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
+import { ENDLESS, NO_EXPIRY, type Expiry, type Lifetime } from '../../kv/model/expiry.js';
 import {
   KEY_OVERHEAD_BYTES,
   REDIS_DATABASES,
@@ -17,6 +17,7 @@ import {
 } from '../../kv/model/format-constants.js';
 import { parseU64 } from '../../kv/model/value.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
+import { DeferredSortedSet } from '../../kv/redis/collections/deferred-sorted-set.js';
 import { copiedBytesOf } from '../../kv/redis/directory/record.js';
 import type { Collection, Effect, KeyEffect, RedisValue } from '../../kv/redis/model/effect.js';
 import { bytesOfValue, fitsNativeValue, nativeKeyOf } from '../../kv/redis/native-keys.js';
@@ -55,6 +56,11 @@ interface Slot extends RedisEntry {
   readonly isOwn?: boolean;
 }
 
+/** Every command reads slots, which is faster if they all have the same properties. */
+function slotOf(value: RedisValue, { expiry, unixMs }: Lifetime, isOwn = false): Slot {
+  return { value, expiry, unixMs, isOwn };
+}
+
 /** One database. SWAPDB exchanges two layers, and FLUSHDB replaces one. */
 interface Layer {
   readonly base: RedisDatabase | undefined;
@@ -62,6 +68,8 @@ interface Layer {
   hasNative: boolean;
   /** Null stands for a deleted key. */
   readonly changes: Map<ByteString, Slot | null>;
+  /** Collections of the base that were read, and null for missing keys. Scripts look up the same few. */
+  readonly seen: Map<ByteString, RedisEntry | null>;
   keyCount: number;
   expiringCount: number;
   /** What the keys count under the quota. */
@@ -75,6 +83,8 @@ interface Layer {
 export const FIRST_HASH_CURSOR = 2 ** 30;
 /** Passing this many rows takes about as long as examining one key. */
 const ROWS_PER_KEY = 20;
+/** No budget counts the copies of these keys, which take up to about 1 MiB. */
+const MAX_SEEN_KEYS = 64;
 const MAX_U64_DIGITS = 20;
 const DIGIT_9 = 0x39;
 
@@ -155,7 +165,8 @@ export class RedisOverlay {
     for (const layer of this.#layers) {
       for (const [key, slot] of layer?.changes ?? []) {
         if (slot === null || slot.expiry >= 0) continue;
-        this.#put(layer!, key, { ...slot, expiry: nowMs - slot.expiry });
+        const lifetime = { expiry: nowMs - slot.expiry, unixMs: slot.unixMs };
+        this.#put(layer!, key, slotOf(slot.value, lifetime, slot.isOwn));
       }
     }
   }
@@ -273,43 +284,32 @@ export class RedisOverlay {
   }
 
   #changed(old: Slot | undefined, effect: KeyEffect): Slot | undefined {
-    const { expiry, unixMs } = old ?? ENDLESS;
+    const lifetime = old ?? ENDLESS;
     switch (effect.kind) {
       case 'set':
-        return effect.keepsTtl
-          ? { value: effect.value, expiry, unixMs }
-          : { value: effect.value, expiry: NO_EXPIRY };
+        return slotOf(effect.value, effect.keepsTtl ? lifetime : ENDLESS);
       case 'patch':
-        return {
-          value: patched((old?.value ?? '') as ByteString, effect),
-          expiry,
-          unixMs,
-        };
+        return slotOf(patched((old?.value ?? '') as ByteString, effect), lifetime);
       case 'drop':
         return undefined;
       case 'expire':
-        return old && { ...old, ...lifetimeOfEffect(effect) };
+        return old && slotOf(old.value, lifetimeOfEffect(effect), old.isOwn);
       case 'copy': {
         // Both keys share the collection from now on, so each forks it before its next edit.
         const from = this.#layerOf(effect.fromDb);
         const source = this.#find(from, effect.fromKey)!;
-        if (source.isOwn === true) this.#put(from, effect.fromKey, { ...source, isOwn: false });
+        if (source.isOwn === true) this.#put(from, effect.fromKey, slotOf(source.value, source));
         this.copiedBytes += copiedBytesOf(source.value);
-        return { value: source.value, expiry: NO_EXPIRY };
+        return slotOf(source.value, ENDLESS);
       }
       case 'edit': {
         const shared = old?.value as Collection | undefined;
-        const slot =
-          old?.isOwn === true
-            ? old
-            : {
-                value: shared?.fork() ?? createCollection(typeOfEdit(effect.edit)),
-                expiry,
-                unixMs,
-                isOwn: true,
-              };
-        applyEdit(slot.value as Collection, effect.edit);
-        return slot;
+        const isOwn = old?.isOwn === true;
+        const own = isOwn
+          ? shared!
+          : deferring(shared?.fork() ?? createCollection(typeOfEdit(effect.edit)));
+        applyEdit(own, effect.edit);
+        return isOwn ? old : slotOf(own, lifetime, true);
       }
     }
   }
@@ -321,7 +321,16 @@ export class RedisOverlay {
     this.#lastLayer = layer;
     this.#lastKey = key;
     return (this.#lastSlot =
-      slot === undefined ? this.#findInBase(layer, key) : (slot ?? undefined));
+      slot === undefined ? this.#findUnchanged(layer, key) : (slot ?? undefined));
+  }
+
+  #findUnchanged(layer: Layer, key: ByteString): RedisEntry | undefined {
+    const seen = layer.seen.size === 0 ? undefined : layer.seen.get(key);
+    if (seen !== undefined) return seen ?? undefined;
+    const entry = this.#findInBase(layer, key);
+    if (typeof entry?.value !== 'string' && layer.seen.size < MAX_SEEN_KEYS)
+      layer.seen.set(key, entry ?? null);
+    return entry;
   }
 
   #put(layer: Layer, key: ByteString, slot: Slot | undefined): void {
@@ -339,7 +348,7 @@ export class RedisOverlay {
     if (found === undefined) return undefined;
     const expiry = this.#state.expiryOf(nativeKey!);
     const unixMs = expiry === NO_EXPIRY ? undefined : this.#state.unixTimeOf(nativeKey!);
-    return { value: bytesOfValue(found.value), expiry, unixMs };
+    return slotOf(bytesOfValue(found.value), { expiry, unixMs });
   }
 
   #layerOf(db: number): Layer {
@@ -351,6 +360,7 @@ export class RedisOverlay {
       base,
       hasNative: db === 0,
       changes: new Map(),
+      seen: new Map(),
       keyCount: base.size + (native?.keyCount ?? 0),
       expiringCount: base.expiringCount + (native?.expiringKeyCount ?? 0),
       usedBytes: base.usedBytes + (native?.nativeBytes ?? 0),
@@ -374,11 +384,16 @@ export function isNative(db: number, key: ByteString, value: RedisValue | undefi
   return typeof value === 'string' && fitsNativeValue(value) && nativeKeyOf(db, key) !== undefined;
 }
 
+function deferring(collection: Collection): Collection {
+  return collection.type === 'zset' ? DeferredSortedSet.of(collection) : collection;
+}
+
 function emptyLayer(): Layer {
   return {
     base: undefined,
     hasNative: false,
     changes: new Map(),
+    seen: new Map(),
     keyCount: 0,
     expiringCount: 0,
     usedBytes: 0,

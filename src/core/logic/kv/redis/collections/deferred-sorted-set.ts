@@ -1,0 +1,116 @@
+/**
+ * A sorted set that postpones sorting its new scores. Moving a member copies three leaves, and the
+ * leader's overlay is usually thrown away before any command reads the order. The state itself never
+ * holds such a set.
+ */
+
+import type { ByteString } from '../../../../base/codec/byte-string.js';
+import type { Page, ScoredMember, SortedSet, SortedSetEdit } from './collection.js';
+import type { SmallContent } from './leaf.js';
+import { MAX_FLAT_SIZE } from './name-index.js';
+import { sizeBytesOf, storedBytesOf } from './usage.js';
+
+/** The first command that needs the order sorts all of these, so this bounds its delay. */
+const MAX_DEFERRED_SCORES = 2_048;
+/** V8 hashes a very long string by its length alone, which would make the map slow. */
+const MAX_MEMBER_BYTES = 4_096;
+
+export class DeferredSortedSet implements SortedSet {
+  readonly type = 'zset';
+  readonly #set: SortedSet;
+  /** The scores that `#set` lacks. After the order was needed once, nothing is deferred any more. */
+  #scores: Map<ByteString, number> | undefined = new Map();
+  /** The deferred members that are new, and their bytes. */
+  #addedCount = 0;
+  #addedBytes = 0;
+
+  /**
+   * Takes over a set, which the caller must no longer use. A flat set is returned as it is, because
+   * its packed content must be complete after every edit.
+   */
+  static of(set: SortedSet): SortedSet {
+    return set.size > MAX_FLAT_SIZE ? new DeferredSortedSet(set) : set;
+  }
+
+  private constructor(set: SortedSet) {
+    this.#set = set;
+  }
+
+  get size(): number {
+    return this.#set.size + this.#addedCount;
+  }
+
+  get sizeBytes(): number {
+    return this.#set.sizeBytes + this.#growth(sizeBytesOf);
+  }
+
+  get storedBytes(): number {
+    return this.#set.storedBytes + this.#growth(storedBytesOf);
+  }
+
+  get small(): SmallContent | undefined {
+    return this.#set.small;
+  }
+
+  scoreOf(member: ByteString): number | undefined {
+    return this.#scores?.get(member) ?? this.#set.scoreOf(member);
+  }
+
+  apply(edit: SortedSetEdit): void {
+    const scores = this.#scores;
+    const isFull = scores === undefined || scores.size === MAX_DEFERRED_SCORES;
+    if (isFull || edit.kind !== 'zsetPut' || edit.member.length > MAX_MEMBER_BYTES) {
+      this.#sorted().apply(edit);
+      return;
+    }
+    if (this.scoreOf(edit.member) === undefined) {
+      this.#addedCount += 1;
+      this.#addedBytes += edit.member.length;
+    }
+    scores.set(edit.member, edit.score);
+  }
+
+  fork(): SortedSet {
+    return this.#sorted().fork();
+  }
+
+  rankOf(member: ByteString): number | undefined {
+    return this.#sorted().rankOf(member);
+  }
+
+  at(rank: number): ScoredMember {
+    return this.#sorted().at(rank);
+  }
+
+  countBefore(isBefore: (score: number, member: ByteString) => boolean): number {
+    return this.#sorted().countBefore(isBefore);
+  }
+
+  range(from: number, to: number, isReversed?: boolean): Iterable<ScoredMember> {
+    return this.#sorted().range(from, to, isReversed);
+  }
+
+  page(cursor: number, count: number): Page<ScoredMember> {
+    return this.#sorted().page(cursor, count);
+  }
+
+  extend(edits: readonly SortedSetEdit[]): boolean {
+    return this.#sorted().extend(edits);
+  }
+
+  rebuild(): Iterable<SortedSetEdit> {
+    return this.#sorted().rebuild();
+  }
+
+  #growth(bytesOf: typeof sizeBytesOf): number {
+    return bytesOf('zset', this.size, this.#addedBytes) - bytesOf('zset', this.#set.size, 0);
+  }
+
+  /** Returns the set with all deferred scores in it. */
+  #sorted(): SortedSet {
+    this.#scores?.forEach((score, member) => this.#set.apply({ kind: 'zsetPut', member, score }));
+    this.#scores = undefined;
+    this.#addedCount = this.#addedBytes = 0;
+    return this.#set;
+  }
+}
