@@ -17,7 +17,10 @@ import { join } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { NODE_ARGUMENTS } from '../../src/core/management/cluster/processes/spawn-node.js';
+import {
+  NODE_ARGUMENTS,
+  tieringArguments,
+} from '../../src/core/management/cluster/processes/spawn-node.js';
 import { ROOT } from '../style/sources.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
@@ -179,10 +182,13 @@ describe('the HTTP server', () => {
 
 describe('deploy/', () => {
   it('gives the image the V8 flags of a spawned node', () => {
-    const [, words = ''] =
-      /^ENTRYPOINT (.*)$/m.exec(readFileSync(deployed('Dockerfile'), 'utf8')) ?? [];
-    // The image has a later Node.js, which rejects this flag of version 20.
-    const flags = NODE_ARGUMENTS.filter((flag) => !flag.startsWith('--interrupt-budget'));
+    const dockerfile = readFileSync(deployed('Dockerfile'), 'utf8');
+    const [, words = ''] = /^ENTRYPOINT (.*)$/m.exec(dockerfile) ?? [];
+    // These flags depend on the version of Node.js, and the image may have another than this process.
+    const flags = NODE_ARGUMENTS.filter(
+      (flag) => !/^--(interrupt-budget|invocation-count)/.test(flag),
+    );
+    flags.push(...tieringArguments(/^FROM node:(\d+)/m.exec(dockerfile)![1]));
     expect((JSON.parse(words) as string[]).slice(1, -1)).toEqual(flags);
   });
 

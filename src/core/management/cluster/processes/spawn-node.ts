@@ -25,6 +25,16 @@ import {
 } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 
+/**
+ * The V8 flags that divide the thresholds of both optimising compilers by four. Node exits on an
+ * unknown flag, so only versions that are known to have them get them.
+ */
+export function tieringArguments(version = process.versions.node): string[] {
+  const major = Number.parseInt(version, 10);
+  if (major < 24 || major > 26) return [];
+  return ['--invocation-count-for-maglev=100', '--invocation-count-for-turbofan=750'];
+}
+
 /** The V8 flags of a spawned node. `npm run bench -- sizing` measures their effect. */
 export const NODE_ARGUMENTS = [
   // By default, V8 grows the young generation to 2 × 16 MB and does not release that memory.
@@ -41,8 +51,8 @@ export const NODE_ARGUMENTS = [
   // loop (R8).
   '--no-allocation-site-pretenuring',
   // Most of a node's code runs once per batch, which V8 would optimise only after some hundred
-  // thousand writes. This flag divides the threshold by four. Later versions of V8 reject it.
-  ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=16000'] : []),
+  // thousand writes. This flag divides the threshold by four. Later versions have other flags for that.
+  ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=16000'] : tieringArguments()),
 ];
 /** A single malloc arena uses less memory than one arena per thread. */
 const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: '1' };

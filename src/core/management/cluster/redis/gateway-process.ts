@@ -17,7 +17,7 @@ import { realClock, realScheduler, sleep } from '../../../io/platform/node/real-
 import { ensureDirectory, writing } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { signalProcess, waitUntilGone } from '../processes/node-process.js';
-import { nodeEnvironment } from '../processes/spawn-node.js';
+import { nodeEnvironment, tieringArguments } from '../processes/spawn-node.js';
 import { killProcesses } from '../processes/stop-nodes.js';
 import {
   findGateway,
@@ -97,7 +97,8 @@ export function spawnGateway(
   ensureDirectory(fileSystem, layout.logDirectory);
   const output = writing(layout.redisLogFile, () => openSync(layout.redisLogFile, 'a', 0o600));
   try {
-    return spawn(process.execPath, [packagePath('dist/esm/redis-gateway.js'), layout.directory], {
+    const entry = packagePath('dist/esm/redis-gateway.js');
+    return spawn(process.execPath, [...tieringArguments(), entry, layout.directory], {
       cwd: layout.directory,
       env: nodeEnvironment(),
       detached: true,
