@@ -17,7 +17,7 @@ const REDIS = {
   hasCache: true,
 };
 
-/** These need faults that the clients' retries cannot hide. The seeds of seeds.test.ts reach them. */
+/** These need faults that the clients' retries cannot hide. later-seeds.test.ts reaches them. */
 const OF_SEEDS = new Set(['outcome of a Redis batch unknown', 'gap in the messages reported']);
 const WANTED_MARKS = [
   ...REDIS_MARKS.filter((mark) => !OF_SEEDS.has(mark)),

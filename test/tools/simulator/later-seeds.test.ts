@@ -1,0 +1,17 @@
+/** These seeds have their own file, so that they run on another core than those of seeds.test.ts. */
+
+import {
+  FIRST_ARCHIVE_SEED,
+  FIRST_OUTAGE_SEED,
+  FIRST_PARTS_SEED,
+  FIRST_REDIS_SEED,
+  FIRST_SLOW_DISK_SEED,
+} from '../../../src/core/tools/simulator/base/plan.js';
+import { sweep } from '../../support/sweep.js';
+import { describeSeeds } from './seeds.js';
+
+describeSeeds(Number(FIRST_REDIS_SEED), sweep({ part: 3, whole: 300 }));
+describeSeeds(Number(FIRST_SLOW_DISK_SEED), sweep({ part: 3, whole: 50 }));
+describeSeeds(Number(FIRST_OUTAGE_SEED), sweep({ part: 2, whole: 150 }));
+describeSeeds(Number(FIRST_PARTS_SEED), sweep({ part: 1, whole: 100 }));
+describeSeeds(Number(FIRST_ARCHIVE_SEED), sweep({ part: 1, whole: 50 }));
