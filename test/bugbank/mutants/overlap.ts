@@ -13,6 +13,18 @@ const firstSeed = 1_001n;
 const scenariosOf = (load: Load) =>
   load<typeof Scenarios>('test/runtime/replica/overlap-scenarios.ts');
 
+async function snapshotShowsItsMoment(load: Load): Promise<void> {
+  const { add, chunksOf, loadChunks, RedisState } = await load<typeof RedisStateModule>(
+    'test/logic/kv/redis/redis-state.ts',
+  );
+  // A digest writes all records, so it comes from a second state.
+  const [state, twin] = [new RedisState(), new RedisState()];
+  for (const each of [state, twin]) each.run([add('a', 'old')]);
+  const digest = twin.machine.digest();
+  const change = () => state.run([add('a', 'new'), add('b', 'new')]);
+  assert.equal(loadChunks(chunksOf(state.machine.freeze(), change)).digest(), digest);
+}
+
 export const OVERLAP_MUTANTS: readonly Mutant[] = [
   {
     id: 142,
@@ -70,15 +82,20 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
       },
     ],
     firstSeed,
-    async kill(load) {
-      const { add, chunksOf, loadChunks, RedisState } = await load<typeof RedisStateModule>(
-        'test/logic/kv/redis/redis-state.ts',
-      );
-      const state = new RedisState();
-      state.run([add('a', 'old')]);
-      const digest = state.machine.digest();
-      const change = () => state.run([add('a', 'new'), add('b', 'new')]);
-      assert.equal(loadChunks(chunksOf(state.machine.freeze(), change)).digest(), digest);
-    },
+    kill: snapshotShowsItsMoment,
+  },
+  {
+    id: 146,
+    title: 'a snapshot misses the changed Redis keys that are not records yet',
+    takenFrom: 'rule D38',
+    edits: [
+      {
+        file: 'src/core/logic/kv/redis/database.ts',
+        find: 'new FrozenKeys(this.#flush())',
+        replace: 'new FrozenKeys(this.#keys)',
+      },
+    ],
+    firstSeed,
+    kill: snapshotShowsItsMoment,
   },
 ];
