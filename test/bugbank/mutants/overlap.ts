@@ -21,7 +21,10 @@ async function snapshotShowsItsMoment(load: Load): Promise<void> {
   const [state, twin] = [new RedisState(), new RedisState()];
   for (const each of [state, twin]) each.run([add('a', 'old')]);
   const digest = twin.machine.digest();
-  const change = () => state.run([add('a', 'new'), add('b', 'new')]);
+  const change = (): void => {
+    state.run([add('a', 'new'), add('b', 'new')]);
+    state.writeRecords();
+  };
   assert.equal(loadChunks(chunksOf(state.machine.freeze(), change)).digest(), digest);
 }
 

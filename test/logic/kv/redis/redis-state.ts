@@ -44,6 +44,11 @@ export class RedisState {
     });
   }
 
+  /** Passes the changed keys to their directories, which a few changes alone would not do. */
+  writeRecords(): void {
+    this.store.redis.storedKeys();
+  }
+
   advance(logMs: number): void {
     this.apply({ kind: 'clock', logMs, wallMs: 1_000_000 + logMs });
   }

@@ -33,6 +33,7 @@ it.each(SEEDS)('a snapshot holds the state at its index while effects go on (see
     state.run(Array.from({ length: 300 }, () => randomEffect(prng)));
     state.run([add('large', `${prng.next()}`, 3), set(`${prng.next()}`, 'v', 3)]);
     if (prng.chance(0.5)) state.advance(state.machine.nowMs + 10);
+    if (prng.chance(0.5)) state.writeRecords();
   };
   state.run([...members('large', 9_000, 3), expire('large', 1_000_000, 3)]);
   for (let round = 0; round < 3; round++) {
