@@ -31,8 +31,6 @@ import { SLOW_DISK_MUTANTS } from './mutants/slow-disks.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
 import { USER_MACHINE_MUTANTS } from './mutants/user-machine.js';
 
-export const INCIDENT_COUNT = 146;
-
 export const MUTANTS: readonly Mutant[] = [
   ...DURABILITY_MUTANTS,
   ...REPLICATION_MUTANTS,

@@ -31,6 +31,7 @@ import {
   COORDINATION_LEVEL,
   LARGE_DATA_LEVEL,
   NETWORK_LEVEL,
+  RECOVERY_LEVEL,
   REDIS_LEVEL,
 } from '../kv/model/format-constants.js';
 
@@ -45,8 +46,9 @@ import {
  * - 9: feature level 3, and the requests and frames of clusters on several hosts
  * - 10: feature level 4, and the requests and frames for Redis commands that the leader executes
  * - 11: feature level 5, and the requests for large Redis commands, replies and messages
+ * - 12: feature level 6
  */
-export const PROTOCOL_VERSIONS = { lowest: 2, highest: 11 } as const;
+export const PROTOCOL_VERSIONS = { lowest: 2, highest: 12 } as const;
 export const HAND_OVER_VERSION = 3;
 export const RELAY_VERSION = 4;
 const MEMBERSHIP_VERSION = 5;
@@ -58,12 +60,14 @@ export const COORDINATION_VERSION = 8;
 export const NETWORK_VERSION = 9;
 export const REDIS_VERSION = 10;
 export const LARGE_DATA_VERSION = 11;
+const RECOVERY_VERSION = 12;
 
 /**
  * The first protocol version whose nodes can apply the entries of a feature level, which is the
  * version of the log's format.
  */
 export function versionOfLevel(level: number): number {
+  if (level >= RECOVERY_LEVEL) return RECOVERY_VERSION;
   if (level >= LARGE_DATA_LEVEL) return LARGE_DATA_VERSION;
   if (level >= REDIS_LEVEL) return REDIS_VERSION;
   if (level >= NETWORK_LEVEL) return NETWORK_VERSION;

@@ -63,7 +63,12 @@ import { optional, record, uint, uintUpTo } from '../../base/codec/fields.js';
 import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.js';
 import { readKey, VALUE_KIND, writeKey } from '../kv/model/value-codec.js';
 import { accessStateField } from '../kv/model/access.js';
-import { HIGHEST_LEVEL, LARGE_DATA_LEVEL, REDIS_LEVEL } from '../kv/model/format-constants.js';
+import {
+  HIGHEST_LEVEL,
+  LARGE_DATA_LEVEL,
+  RECOVERY_LEVEL,
+  REDIS_LEVEL,
+} from '../kv/model/format-constants.js';
 import { readExpiry, writeExpiry } from '../kv/model/expiry.js';
 import { TICKET_FIELDS, type Ticket } from '../kv/model/ticket.js';
 import { FragmentJoiner, readFragment, writeFragment } from '../kv/redis/snapshot-fragments.js';
@@ -104,6 +109,8 @@ const ACCESS_VERSION = 3;
 const REDIS_VERSION = 4;
 /** From feature level 5 on, a snapshot may hold large Redis values. */
 const LARGE_DATA_VERSION = 5;
+/** A state of feature level 6 has its own version, so that an older release rejects it by name. */
+const RECOVERY_VERSION = 6;
 const CLUSTER_ID_BYTES = 16;
 const BODY_CRC_AT = 24;
 const HEADER_CRC_AT = 28;
@@ -372,6 +379,7 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
 
 function versionOf(head: SnapshotHead): number {
   const level = head.coordination?.level ?? 0;
+  if (level >= RECOVERY_LEVEL) return RECOVERY_VERSION;
   if (level >= LARGE_DATA_LEVEL) return LARGE_DATA_VERSION;
   if (level >= REDIS_LEVEL) return REDIS_VERSION;
   if (head.access !== undefined) return ACCESS_VERSION;
@@ -418,7 +426,7 @@ function readHead(reader: ByteReader): SnapshotHead {
   const magic = reader.fixedBytes(MAGIC.length);
   if (hexOf(magic) !== hexOf(MAGIC)) throw new DecodeFailure('not a snapshot: wrong magic number');
   const version = reader.uint();
-  if (version < BASE_VERSION || version > LARGE_DATA_VERSION) {
+  if (version < BASE_VERSION || version > RECOVERY_VERSION) {
     throw new DecodeFailure(`version ${version} of snapshots is not known`);
   }
   return {

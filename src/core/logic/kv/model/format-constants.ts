@@ -24,7 +24,9 @@ export const NETWORK_LEVEL = 3;
 export const REDIS_LEVEL = 4;
 /** The level that adds large Redis values, commands of several entries, and long and absolute TTLs. */
 export const LARGE_DATA_LEVEL = 5;
-export const HIGHEST_LEVEL = 5;
+/** The level of release 0.5.0. docs/operate/upgrade.md lists what it adds. */
+export const RECOVERY_LEVEL = 6;
+export const HIGHEST_LEVEL = 6;
 
 /** Ten years. Sums of the replicated time and a TTL stay far below 2^53. */
 export const MAX_TTL_MS = 3_650 * 86_400_000;

@@ -1,6 +1,6 @@
 /** The command with which `omnikv restart redis` completes an upgrade. */
 
-import { LARGE_DATA_LEVEL } from '../../kv/model/format-constants.js';
+import { HIGHEST_LEVEL } from '../../kv/model/format-constants.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import { NO_KEYS, writeCommand, type Context } from '../model/command.js';
 import type { Reply } from '../model/reply.js';
@@ -11,8 +11,8 @@ export const RAISE_LEVEL = 'omnikv.raiselevel';
 
 function raiseLevel(_args: ArgumentCursor, context: Context): Reply {
   checkWriter(context.rights);
-  context.requireLevel(LARGE_DATA_LEVEL);
-  return LARGE_DATA_LEVEL;
+  context.requireLevel(HIGHEST_LEVEL);
+  return HIGHEST_LEVEL;
 }
 
 export const LEVEL_COMMAND = writeCommand(RAISE_LEVEL, 1, raiseLevel, {

@@ -1,6 +1,6 @@
 /**
  * The feature levels that a restart of the gateway involves. The gateway cannot serve without level
- * 4, so a running one is not replaced until the cluster has it. Only some commands need level 5.
+ * 4, so a running one is not replaced until the cluster has it. Only some commands need a higher one.
  */
 
 import type { Client } from '../../../runtime/client/index.js';
