@@ -83,6 +83,8 @@ export async function backupOf(source: StateSource, name: string): Promise<OpenB
   try {
     const encoder = new SnapshotEncoder(source.snapshotIdx);
     for (const part of source.parts()) {
+      // The source also yields the whole value after its fragments.
+      if (part.kind === 'fragment') continue;
       for (const each of part.kind === 'redisKeys' ? fragmentsOf(part) : [part]) {
         file.append(encoder.encode(each));
       }
