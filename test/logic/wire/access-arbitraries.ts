@@ -66,6 +66,17 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
   fc.record({ kind: kind('events') }),
   fc.record({ kind: kind('users') }),
   fc.record({ kind: kind('decidedLog'), fromIdx: uint }),
+  fc.record({ kind: kind('logPage'), fromIdx: uint, toIdx: uint }),
+  fc.record({
+    kind: kind('archiveReport'),
+    report: fc.record({
+      keepFromIdx: maybe(uint),
+      ageMs: maybe(uint),
+      windowStartMs: maybe(uint),
+      gapCount: uint,
+      error: maybe(name),
+    }),
+  }),
   fc.record({ kind: kind('backupStored'), backup: fc.constantFrom(...BACKUP_KINDS) }),
   fc.record({ kind: kind('snapshotBytes'), snapshotIdx: uint, position: uint }),
   fc.record({ kind: kind('invite'), id, offer, validForMs: uint }),

@@ -200,6 +200,17 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
   snapshot: ['admin', 'data', () => [{ kind: 'snapshot' }]],
   snapshotBytes: ['admin', 'data', () => [{ kind: 'snapshotBytes', snapshotIdx: 1, position: 0 }]],
   decidedLog: ['admin', 'data', () => [{ kind: 'decidedLog', fromIdx: 0 }]],
+  logPage: ['admin', 'data', () => [{ kind: 'logPage', fromIdx: 0, toIdx: 1 }]],
+  archiveReport: [
+    'admin',
+    'data',
+    () => [
+      {
+        kind: 'archiveReport',
+        report: { keepFromIdx: 0, ageMs: 0, windowStartMs: 0, gapCount: 0, error: undefined },
+      },
+    ],
+  ],
   backupStored: ['admin', 'data', () => [{ kind: 'backupStored', backup: 'file' }]],
   events: ['reader', 'no data', () => [{ kind: 'events' }]],
   digest: ['admin', 'data', () => [{ kind: 'digest', atIdx: 0 }]],

@@ -35,3 +35,7 @@ export const LOG_RESERVE_SEGMENTS = 3;
 
 /** An archive reads the log in pages of this size, which a single entry may exceed (R8). */
 export const LOG_PAGE_BYTES = 512 * KiB;
+/** An archiver that is behind requests this many pages at once. */
+export const LOG_PAGES_IN_FLIGHT = 4;
+/** The nodes are told this many characters of an archiver's error. */
+export const MAX_ARCHIVE_ERROR_LENGTH = 500;

@@ -76,6 +76,13 @@ export type ClientRequestBody =
    * makes the cluster stamp its writes from then on (Y1).
    */
   | { readonly kind: 'decidedLog'; readonly fromIdx: number }
+  /**
+   * Reads decided entries from any node, up to `toIdx` or the size of a page. The node may be behind,
+   * so its response says nothing about the end of the log, and has a `wallMs` of 0.
+   */
+  | { readonly kind: 'logPage'; readonly fromIdx: number; readonly toIdx: number }
+  /** Tells the node what the archive can restore, and which entries it still needs (Y2). */
+  | { readonly kind: 'archiveReport'; readonly report: ArchiveReport }
   /** Tells the node that a backup has just been stored, for the metric of its age. */
   | { readonly kind: 'backupStored'; readonly backup: BackupKind }
   /** Reads the node's recent log lines about elections, links and members. */
@@ -141,6 +148,19 @@ export interface Reconfiguration {
   readonly members: readonly number[];
   /** The quorum sizes, or undefined for majority quorums. */
   readonly flexibleQuorum: FlexibleQuorum | undefined;
+}
+
+/** The health of an archive, as its archiver finds it in the store. */
+export interface ArchiveReport {
+  /** The index of the last stored entry with a time. Undefined leaves the previous one in force. */
+  readonly keepFromIdx: number | undefined;
+  /** How long ago the store last had every write. Undefined if it can restore nothing. */
+  readonly ageMs: number | undefined;
+  /** The Unix time at which the newest unbroken range of restorable moments begins. */
+  readonly windowStartMs: number | undefined;
+  readonly gapCount: number;
+  /** The last error, until it is resolved. */
+  readonly error: string | undefined;
 }
 
 export interface NewInvitation {
@@ -248,8 +268,9 @@ export type ServerReplyBody =
    */
   | { readonly kind: 'snapshotBytes'; readonly sizeBytes: number; readonly bytes: Uint8Array }
   /**
-   * `entries` begin at the request's index, and are empty unless the leader has that entry. See
-   * `unpackEntries`. Every write that was acknowledged before `wallMs` is below `decidedIdx`.
+   * `entries` begin at the request's index, and are empty unless the node has that entry. See
+   * `unpackEntries`. If the entry is gone, `compactedIdx` is a later index from which the node has
+   * entries again. Every write that was acknowledged before `wallMs` is below `decidedIdx`.
    */
   | {
       readonly kind: 'decidedLog';

@@ -60,7 +60,7 @@ export const COORDINATION_VERSION = 8;
 export const NETWORK_VERSION = 9;
 export const REDIS_VERSION = 10;
 export const LARGE_DATA_VERSION = 11;
-const RECOVERY_VERSION = 12;
+export const RECOVERY_VERSION = 12;
 
 /**
  * The first protocol version whose nodes can apply the entries of a feature level, which is the

@@ -18,17 +18,24 @@ import {
   optional,
   pid,
   record,
+  text,
   uint,
   type Field,
 } from '../../base/codec/fields.js';
 import { OmnikvError } from '../../base/errors.js';
 import { keyField, readKey, writeKey } from '../kv/model/value-codec.js';
 import { members, readCommand, writeCommand } from '../kv/operations/command-codec.js';
-import { MAX_KEY_BYTES, MAX_KEYS_PER_READ, MAX_SCAN_LIMIT } from '../../base/limits.js';
+import {
+  MAX_ARCHIVE_ERROR_LENGTH,
+  MAX_KEY_BYTES,
+  MAX_KEYS_PER_READ,
+  MAX_SCAN_LIMIT,
+} from '../../base/limits.js';
 import type { FlexibleQuorum } from '../../base/membership.js';
 import { utf8ByteLength } from '../../base/text.js';
 import type {
   AnswerBody,
+  ArchiveReport,
   BackupKind,
   ClientCommand,
   ClientRequestBody,
@@ -45,6 +52,7 @@ import {
   MEMBERS_VERSION,
   NETWORK_VERSION,
   PROTOCOL_VERSIONS,
+  RECOVERY_VERSION,
   REDIS_VERSION,
   RELAY_VERSION,
   SNAPSHOT_VERSION,
@@ -176,6 +184,14 @@ const uploadPiece = record<Omit<RequestOf<'redisUpload'>, 'kind'>>({
   },
 });
 const backupKind = oneOf<BackupKind>({ file: 1, archive: 2 }, 'kind of backup');
+const archiveReport = record<ArchiveReport>({
+  keepFromIdx: optional(uint),
+  ageMs: optional(uint),
+  windowStartMs: optional(uint),
+  gapCount: uint,
+  // A UTF-16 code unit takes up to three bytes.
+  error: optional(text(3 * MAX_ARCHIVE_ERROR_LENGTH, 'error')),
+});
 const prefix = bound('prefix');
 const rowRange = record<RowRange>({ fromRow: uint, limit, prefix });
 const keys = list(keyField, MAX_KEYS_PER_READ);
@@ -437,6 +453,33 @@ export const REQUESTS = {
     reachOf: () => ALL_DATA,
     write: (writer, body) => writer.uint(body.fromIdx),
     read: (reader) => ({ kind: 'decidedLog', fromIdx: reader.uint() }),
+  },
+  logPage: {
+    code: 42,
+    sinceVersion: RECOVERY_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'reader',
+    reply: 'decidedLog',
+    role: 'admin',
+    reachOf: () => ALL_DATA,
+    write: (writer, body) => {
+      writer.uint(body.fromIdx);
+      writer.uint(body.toIdx);
+    },
+    read: (reader) => ({ kind: 'logPage', fromIdx: reader.uint(), toIdx: reader.uint() }),
+  },
+  archiveReport: {
+    code: 43,
+    sinceVersion: RECOVERY_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'clientService',
+    reply: 'pong',
+    role: 'admin',
+    reachOf: () => ALL_DATA,
+    write: (writer, body) => archiveReport.write(writer, body.report),
+    read: (reader) => ({ kind: 'archiveReport', report: archiveReport.read(reader) }),
   },
   backupStored: {
     code: 41,

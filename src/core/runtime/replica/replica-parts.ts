@@ -227,8 +227,8 @@ export class ReplicaParts {
       isLoading: () => this.isLoading,
       makeSnapshot: (read) => this.#makeSnapshot(read),
       readRedis: (read) => this.redis.read(read),
-      readLog: (fromIdx) =>
-        readLog({ consensus, stateMachine, levels, stamps, diskRoom, wallMs }, fromIdx),
+      readLog: (request) =>
+        readLog({ consensus, stateMachine, levels, stamps, diskRoom, wallMs }, request),
     });
   }
 

@@ -158,7 +158,8 @@ export class ClientService {
   #metered(sink: ReplySink, { body }: ReceivedRequest): ReplySink {
     const { meter } = this.#options;
     if (body.kind === 'execute') return meter.writes.begin(sink);
-    const isBackup = body.kind === 'snapshot' || body.kind === 'decidedLog';
+    const isBackup =
+      body.kind === 'snapshot' || body.kind === 'decidedLog' || body.kind === 'logPage';
     const isRead = isHandledBy(body, 'reader') && !isBackup;
     return isRead ? meter.reads.begin(sink) : sink;
   }
@@ -213,6 +214,10 @@ export class ClientService {
         return;
       case 'backupStored':
         options.onBackupStored?.(body.backup);
+        reply({ kind: 'pong' });
+        return;
+      case 'archiveReport':
+        if (body.report.ageMs !== undefined) options.onBackupStored?.('archive');
         reply({ kind: 'pong' });
         return;
       case 'digest':

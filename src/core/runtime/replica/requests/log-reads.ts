@@ -9,6 +9,7 @@ import { LOG_PAGE_BYTES } from '../../../base/limits.js';
 import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
 import type { ServerReplyBody } from '../../../logic/wire/client-messages.js';
 import { packEntries } from '../../../logic/wire/packed-entries.js';
+import type { RequestOf } from '../../../logic/wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { Stamps } from '../time/stamps.js';
@@ -36,17 +37,25 @@ const NOT_THE_STORE: Refusal = {
   leader: 0,
 };
 
-export function readLog(options: LogReadOptions, fromIdx: number): ServerReplyBody {
+export function readLog(
+  options: LogReadOptions,
+  request: RequestOf<'decidedLog' | 'logPage'>,
+): ServerReplyBody {
   const { consensus, stateMachine, wallMs } = options;
-  if (stateMachine.stampMs === 0) return { kind: 'refused', ...beginStamps(options) };
+  const { fromIdx } = request;
+  const isConfirmed = request.kind === 'decidedLog';
+  if (isConfirmed && stateMachine.stampMs === 0)
+    return { kind: 'refused', ...beginStamps(options) };
   const compactedIdx = consensus.getCompactedIdx();
   const entries = fromIdx < compactedIdx ? [] : consensus.readDecided(fromIdx, LOG_PAGE_BYTES);
   return {
     kind: 'decidedLog',
     compactedIdx,
     decidedIdx: consensus.getDecidedIdx(),
-    wallMs: Math.max(0, Math.floor(wallMs())),
-    entries: packEntries(entries),
+    wallMs: isConfirmed ? Math.max(0, Math.floor(wallMs())) : 0,
+    entries: packEntries(
+      isConfirmed ? entries : entries.slice(0, Math.max(0, request.toIdx - fromIdx)),
+    ),
   };
 }
 

@@ -23,7 +23,7 @@ import {
 import type { ReadOutcome } from '../../../logic/omnipaxos/omnipaxos.js';
 import type { Clock } from '../../../io/platform/ports/index.js';
 import type { ServerReplyBody } from '../../../logic/wire/client-messages.js';
-import { isForLeader } from '../../../logic/wire/requests.js';
+import { isForLeader, type RequestOf } from '../../../logic/wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Disposition } from './leadership.js';
 import { DEADLINE_PASSED, keyBytesOf, refuse, type Read, type Refusal } from './request.js';
@@ -44,7 +44,7 @@ export interface ReaderOptions {
   /** Answers a confirmed read of a Redis gateway, from the current state or a later one. */
   readonly readRedis: (read: Read) => void;
   /** Returns the response to an archive that asks for the decided entries from this index on. */
-  readonly readLog: (fromIdx: number) => ServerReplyBody;
+  readonly readLog: (request: RequestOf<'decidedLog' | 'logPage'>) => ServerReplyBody;
 }
 
 interface AskedGroup {
@@ -324,7 +324,8 @@ export class Reader {
         this.#options.readRedis(read);
         return;
       case 'decidedLog':
-        sink.reply(requestId, this.#options.readLog(body.fromIdx));
+      case 'logPage':
+        sink.reply(requestId, this.#options.readLog(body));
         return;
       case 'snapshot':
         this.#options.makeSnapshot(read);

@@ -1,0 +1,82 @@
+/** The calls with which an archiver catches up on the log, and reports its health to the nodes. */
+
+import { errorIdOf, OmnikvError } from '../../base/errors.js';
+import {
+  LOG_PAGE_BYTES,
+  LOG_PAGES_IN_FLIGHT,
+  MAX_ARCHIVE_ERROR_LENGTH,
+} from '../../base/limits.js';
+import type { ArchiveReport } from '../../logic/wire/client-messages.js';
+import { unpackEntries } from '../../logic/wire/packed-entries.js';
+import type { AnswerTo, RequestOf } from '../../logic/wire/requests.js';
+import type { Client } from './client.js';
+
+type Page = AnswerTo<'decidedLog'>;
+
+const REPORT_TIMEOUT_MS = 1_000;
+/** A node of protocol 11 can only be told that the archive is up to date, which it is at this age. */
+const CURRENT_AGE_MS = 15_000;
+/** A range is sized to fill this share of a page, because the rest of a larger one costs a round trip. */
+const PAGE_SHARE = 0.75;
+
+/**
+ * Yields the decided entries from `fromIdx` to `toIdx` in order, with several requests in flight. It
+ * ends early at the first entry that the node lacks, and throws if `send` does.
+ */
+export async function* readLogPages(
+  send: (request: RequestOf<'logPage'>) => Promise<Page>,
+  { fromIdx, toIdx }: { readonly fromIdx: number; readonly toIdx: number },
+): AsyncGenerator<Uint8Array[], void> {
+  const ask = (startIdx: number, endIdx: number) => {
+    const page = send({ kind: 'logPage', fromIdx: startIdx, toIdx: endIdx });
+    // The caller may stop before this page is awaited.
+    page.catch(() => undefined);
+    return { page, endIdx };
+  };
+  const asked: ReturnType<typeof ask>[] = [];
+  for (let idx = fromIdx; idx < toIdx;) {
+    // The first page shows how many entries fit one.
+    const { page, endIdx } = asked.shift() ?? { ...ask(idx, toIdx), endIdx: idx };
+    const packed = (await page).entries;
+    const entries = unpackEntries(packed);
+    if (!entries.ok) throw new OmnikvError('OMNIKV_PROTOCOL', entries.error.reason);
+    if (entries.value.length === 0) return;
+    idx += entries.value.length;
+    if (idx < endIdx) asked.unshift(ask(idx, endIdx));
+    const count = Math.ceil((entries.value.length * PAGE_SHARE * LOG_PAGE_BYTES) / packed.length);
+    let nextIdx = asked.at(-1)?.endIdx ?? idx;
+    for (; asked.length < LOG_PAGES_IN_FLIGHT && nextIdx < toIdx; nextIdx += count) {
+      asked.push(ask(nextIdx, Math.min(nextIdx + count, toIdx)));
+    }
+    yield entries.value;
+  }
+}
+
+/** Never rejects: a node that is down only keeps more of its log, and shows an older report. */
+export async function reportArchive(
+  client: Pick<Client, 'send'>,
+  health: ArchiveReport,
+): Promise<void> {
+  const report = {
+    ...health,
+    ageMs: wholeMs(health.ageMs),
+    windowStartMs: wholeMs(health.windowStartMs),
+    error: health.error?.slice(0, MAX_ARCHIVE_ERROR_LENGTH).toWellFormed(),
+  };
+  const deadlineMs = REPORT_TIMEOUT_MS;
+  const known = await client.send({ kind: 'members' }, { deadlineMs }).catch(() => undefined);
+  const tell = async (node: number): Promise<void> => {
+    try {
+      await client.send({ kind: 'archiveReport', report }, { deadlineMs, node });
+    } catch (error) {
+      const isCurrent = (report.ageMs ?? Infinity) <= CURRENT_AGE_MS;
+      if (!isCurrent || errorIdOf(error) !== 'OMNIKV_UPGRADE_PENDING') return;
+      await client.send({ kind: 'backupStored', backup: 'archive' }, { deadlineMs, node });
+    }
+  };
+  await Promise.allSettled((known?.members ?? []).map(({ pid }) => tell(pid)));
+}
+
+function wholeMs(ms: number | undefined): number | undefined {
+  return ms === undefined ? undefined : Math.max(0, Math.round(ms));
+}
