@@ -35,6 +35,10 @@ function describe(effect: Effect): string {
   if (effect.kind === 'publish') return `publish ${quote(effect.channel)}`;
   if (effect.kind === 'clear') return `clear database ${effect.db}`;
   if (effect.kind === 'swap') return `swap databases ${effect.db} and ${effect.otherDb}`;
+  if (effect.kind === 'exchange') {
+    const only = effect.prefix === '' ? '' : ` under ${quote(effect.prefix)}`;
+    return `replace the keys${only} in database ${effect.db}`;
+  }
   const isEvicted = effect.kind === 'drop' && effect.isEvicted === true;
   const name = effect.kind === 'edit' ? effect.edit.kind : isEvicted ? 'evict' : effect.kind;
   const verb = effect.kind === 'notify' ? `notify ${quote(effect.event)} of` : name;

@@ -67,3 +67,10 @@ export const MAX_COMPILED_SCRIPT_BYTES = 64 * MiB;
 export const MAX_SCRIPT_COMPILATION_WORK = 20_000_000;
 /** Tables in a script's reply may nest this deep. A deeper one becomes an error, as in Redis. */
 export const MAX_SCRIPT_REPLY_DEPTH = 1_000;
+
+/** `import --replace` renews the lease of its staged keys this often. */
+export const STAGING_RENEWAL_MS = 1_000;
+/** Another replacement may drop the staged keys when their lease has not been renewed for this long. */
+export const STAGING_TAKEOVER_MS = 5_000;
+/** The cluster drops them by itself after this long. */
+export const STAGING_LEASE_MS = 60_000;

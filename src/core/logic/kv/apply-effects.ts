@@ -8,10 +8,11 @@
 
 import { ByteReader } from '../../base/codec/byte-reader.js';
 import type { ByteString } from '../../base/codec/byte-string.js';
+import { ExchangeApplier } from './apply-exchange.js';
 import { ENDLESS, type Lifetime } from './model/expiry.js';
 import type { Store } from './store.js';
 import { readEffect } from './redis/effect-codec.js';
-import type { Edit, Effect, KeyEffect } from './redis/model/effect.js';
+import type { Edit, Effect, Exchange, KeyEffect } from './redis/model/effect.js';
 import { countEviction } from './redis/eviction.js';
 import { bytesOfValue, fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
 import type { RedisData } from './redis/redis-data.js';
@@ -80,6 +81,7 @@ export class EffectApplier {
       this.#changes.clear();
       this.#isFlushed = true;
     } else if (effect.kind === 'swap') this.#redis.swap(effect.db, effect.otherDb);
+    else if (effect.kind === 'exchange') this.#unfinished = this.#exchange(effect);
     else if (effect.kind === 'edit' && isLongRange(effect.edit)) {
       this.#unfinished = this.#removeRange(effect, effect.edit);
     } else if (effect.kind !== 'publish' && effect.kind !== 'notify') this.#applyToKey(effect);
@@ -96,6 +98,15 @@ export class EffectApplier {
       if (oldSize - sizeOf() < count) return;
       yield count;
     }
+  }
+
+  /** An exchange works on the native table itself, which must have the earlier changes first. */
+  *#exchange(effect: Exchange): Generator<number, void> {
+    yield* this.#commit();
+    this.#changes.clear();
+    this.#isFlushed = false;
+    const applier = new ExchangeApplier(this.#store, this.#redis, effect, this.#index);
+    for (const copiedBytes of applier.steps()) yield 1 + copiedBytes / STEP_BYTES;
   }
 
   *#commit(): Generator<number, void> {

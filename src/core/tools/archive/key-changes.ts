@@ -66,7 +66,9 @@ function observe(replay: Replay, { key, onChange }: KeySearch): void {
       if (effect.kind === 'clear') add(effect.db, 'flush');
       else if (effect.kind === 'swap')
         for (const db of [effect.db, effect.otherDb]) add(db, 'swap');
-      else if (effect.kind !== 'publish' && effect.kind !== 'notify' && effect.key === bytes)
+      else if (effect.kind === 'exchange') {
+        if (!effect.isNativeOnly && bytes.startsWith(effect.prefix)) add(effect.db, 'swap');
+      } else if (effect.kind !== 'publish' && effect.kind !== 'notify' && effect.key === bytes)
         add(effect.db, causeOf(effect));
     },
   });

@@ -96,8 +96,13 @@ export const REDIS_DATABASES = 16;
 export const SUBSCRIPTIONS_DATABASE = 16;
 /** Another hidden database, from level 5 on, which holds large replies until they are fetched. */
 export const REPLIES_DATABASE = 17;
-/** The last hidden database, from level 5 on, which holds the settings that differ from their defaults. */
+/** A hidden database, from level 5 on, which holds the settings that differ from their defaults. */
 export const SETTINGS_DATABASE = 18;
+/** From level 6 on, this database holds the notes of `import --replace`, and the next 16 its keys. */
+export const REPLACEMENT_DATABASE = 19;
+export const FIRST_STAGING_DATABASE = 20;
+/** The last database. Only a file of replaced keys has it, for the notes that give their selection. */
+export const SAVED_NOTES_DATABASE = 36;
 /** The limit on a Redis key or channel. */
 export const MAX_REDIS_KEY_BYTES = 64 * KiB;
 /** The limit on the name of a key-space event. */

@@ -14,7 +14,8 @@ import {
   MAX_LONG_TTL_MS,
   MAX_REDIS_KEY_BYTES,
   MAX_REDIS_VALUE_BYTES,
-  SETTINGS_DATABASE,
+  REDIS_DATABASES,
+  SAVED_NOTES_DATABASE,
 } from '../model/format-constants.js';
 import { formatOfEdit, formatOfTag, readElement } from './model/edit-codec.js';
 import type { Effect, KeyEffect } from './model/effect.js';
@@ -30,6 +31,7 @@ const TAGS = {
   swap: 7,
   publish: 8,
   notify: 11,
+  exchange: 12,
 } as const satisfies Record<Exclude<Effect['kind'], 'edit'>, number>;
 /** This tag is a whole effect: it clears database 0 together with the native keys. */
 const CLEAR_WITH_NATIVE = 9;
@@ -58,6 +60,9 @@ export function writeEffect(writer: ByteWriter, effect: Effect): void {
   else if (effect.kind === 'notify') {
     writer.byteString(effect.key);
     writer.byteString(effect.event);
+  } else if (effect.kind === 'exchange') {
+    writer.byteString(effect.prefix);
+    writer.bool(effect.isNativeOnly);
   } else if (effect.kind !== 'clear') writeKeyEffect(writer, effect);
 }
 
@@ -103,6 +108,9 @@ export function readEffect(reader: ByteReader): Effect {
       if (ttlMs === undefined || unixMs === 0) throw new DecodeFailure('an expiry time of 0');
       return { kind: 'expire', db, key, ttlMs, unixMs };
     }
+    case TAGS.exchange:
+      if (db >= REDIS_DATABASES) throw new DecodeFailure('an exchange of a hidden database');
+      return { kind: 'exchange', db, prefix: key, isNativeOnly: reader.bool() };
     case TAGS.notify:
       return { kind: 'notify', db, key, event: readEventName(reader) };
     default:
@@ -111,7 +119,7 @@ export function readEffect(reader: ByteReader): Effect {
 }
 
 export function readDatabase(reader: ByteReader): number {
-  return reader.uintUpTo(SETTINGS_DATABASE, 'database');
+  return reader.uintUpTo(SAVED_NOTES_DATABASE, 'database');
 }
 
 export function readRedisKey(reader: ByteReader): ByteString {

@@ -8,6 +8,7 @@ import { isDue } from '../model/expiry.js';
 import {
   MAX_EXPIRED_PER_ENTRY,
   REDIS_DATABASES,
+  REPLACEMENT_DATABASE,
   SETTINGS_DATABASE,
 } from '../model/format-constants.js';
 import { Database, type RedisDatabase } from './database.js';
@@ -19,6 +20,8 @@ export type { RedisEntry } from './directory/record.js';
 /** About what a change copies of the trees that a frozen view shares. */
 const COPIED_BYTES_PER_CHANGE = 512;
 
+const UNUSED: RedisDatabase = new Database();
+
 export interface FrozenRedisData {
   /** The keys of each database. They can be iterated once. */
   readonly databases: readonly Iterable<StoredKey>[];
@@ -28,6 +31,7 @@ export interface FrozenRedisData {
 }
 
 export class RedisData {
+  /** The sums visit every database, so those of a replacement are created only when they are written. */
   readonly #databases = Array.from({ length: SETTINGS_DATABASE + 1 }, () => new Database());
   /** Every native request reads these sums, so they are kept until a database may have changed. */
   #totals: Totals | undefined;
@@ -35,7 +39,7 @@ export class RedisData {
 
   /** The result is valid until the next entry is applied. */
   database(index: number): RedisDatabase {
-    return this.#databases[index]!;
+    return this.#databases[index] ?? UNUSED;
   }
 
   /** The number of keys. Like the next two sums, it leaves out the hidden databases. */
@@ -114,12 +118,13 @@ export class RedisData {
   writable(index: number): Database {
     this.#totals = undefined;
     this.#changeCount += 1;
+    while (index >= this.#databases.length) this.#databases.push(new Database());
     return this.#databases[index]!;
   }
 
   clear(index: number): void {
     this.#totals = undefined;
-    this.#databases[index] = new Database();
+    if (index < this.#databases.length) this.#databases[index] = new Database();
   }
 
   swap(a: number, b: number): void {
@@ -141,6 +146,8 @@ export class RedisData {
       const db = this.#databases.findIndex((each) => each.firstDeadline?.expiry === deadlineMs);
       const { key } = this.#databases[db]!.firstDeadline!;
       this.writable(db).remove(key);
+      // The staged keys of a replacement end with its lease (G50).
+      if (db === REPLACEMENT_DATABASE) this.#databases.length = REPLACEMENT_DATABASE;
       onExpired(db, key);
     }
   }

@@ -13,6 +13,7 @@ import { HELD_REPLY_COMMANDS } from './held-replies.js';
 import { NAMED_CLIENT_SERVICES } from './named-clients.js';
 import { NOTIFY_SETTING_COMMANDS } from './notification-setting.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
+import { REPLACEMENT_COMMANDS } from './replacement.js';
 import { SHARED_SCRIPT_SERVICES } from './shared-scripts.js';
 import { COUNTER_SERVICES, SLOWLOG_COMMAND } from './statistics.js';
 
@@ -34,6 +35,7 @@ const COMMANDS: readonly Command[] = [
   ...FIGURE_COMMANDS,
   ...GATEWAY_SERVICES,
   ...HELD_REPLY_COMMANDS,
+  ...REPLACEMENT_COMMANDS,
   LEVEL_COMMAND,
 ];
 

@@ -108,6 +108,8 @@ export class BatchExecutor {
   readonly #options: BatchExecutorOptions;
   #usedWork = 0;
   #resultBytes = 0;
+  /** The highest feature level for which a unit was delayed. */
+  neededLevel = 0;
 
   constructor(options: BatchExecutorOptions) {
     this.#options = options;
@@ -115,6 +117,7 @@ export class BatchExecutor {
 
   /** Whether the event loop should get control back before further units run (R8). */
   get isFull(): boolean {
+    if (this.#options.draft.overlay.hasExchange) return true;
     if (this.#options.freeSpace?.evictor?.isSpent === true) return true;
     const sizeBytes = this.#options.draft.sizeBytes + this.#resultBytes;
     return this.#usedWork >= REDIS_ROUND_WORK || sizeBytes >= REDIS_ROUND_BYTES;
@@ -227,7 +230,10 @@ export class BatchExecutor {
   }
 
   #outcomeOf(error: unknown, isTrial: boolean): UnitOutcome {
-    if (error instanceof Postponed) return { kind: error.reason };
+    if (error instanceof Postponed) {
+      if (error.reason === 'needsLevel') this.neededLevel = Math.max(this.neededLevel, error.level);
+      return { kind: error.reason };
+    }
     if (error instanceof MissingScript) return { kind: 'needsScripts' };
     if (error instanceof OutOfWork && isTrial) return { kind: 'long' };
     if (error instanceof NeedsCeiling) return { kind: 'long' };

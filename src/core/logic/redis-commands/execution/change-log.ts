@@ -7,6 +7,7 @@
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
+import { REPLACEMENT_DATABASE } from '../../kv/model/format-constants.js';
 import type { Effect } from '../../kv/redis/model/effect.js';
 import { REDIS_CHANGE_RECORDS } from '../../../base/limits.js';
 import type { Watch } from '../batch/batch.js';
@@ -46,12 +47,14 @@ export class ChangeLog {
   addEffect(index: number, effect: Effect): void {
     // A clock entry or a native delete also reports drops, but no effects for its native keys.
     if (effect.kind !== 'drop') this.#effectsIdx = index;
+    // Staged keys would push out the history that the clients' transactions need.
+    if (effect.kind === 'publish' || effect.db >= REPLACEMENT_DATABASE) return;
     if (effect.kind === 'clear') this.#add(index, FLUSHED, effect.db);
+    else if (effect.kind === 'exchange') this.#add(index, SWAPPED, effect.db);
     else if (effect.kind === 'swap') {
       this.#add(index, SWAPPED, effect.db);
       this.#add(index, SWAPPED, effect.otherDb);
-    } else if (effect.kind !== 'publish' && effect.kind !== 'notify')
-      this.#addKey(index, effect.db, effect.key);
+    } else if (effect.kind !== 'notify') this.#addKey(index, effect.db, effect.key);
   }
 
   /**

@@ -6,6 +6,7 @@ import {
   LARGE_DATA_LEVEL,
   MAX_REDIS_KEY_BYTES,
   MAX_SMALL_STREAM_ENTRY_BYTES,
+  REPLACEMENT_DATABASE,
   SUBSCRIPTIONS_DATABASE,
 } from '../../kv/model/format-constants.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
@@ -250,6 +251,8 @@ export class DatabaseView implements Database {
     if (entry === undefined || !isDue(entry.expiry, owner.logMs)) return entry;
     // Only a clock entry ends a gateway's record, because its renewal may be waiting (V15).
     if (this.index === SUBSCRIPTIONS_DATABASE) return entry;
+    // The same holds for the lease of a replacement, whose staged keys must end with it (G50).
+    if (this.index === REPLACEMENT_DATABASE) return entry;
     return owner.removeOverdue(this.index, key, entry.expiry) ? undefined : entry;
   }
 

@@ -13,6 +13,7 @@ import { ENDLESS, NO_EXPIRY, type Expiry, type Lifetime } from '../../kv/model/e
 import {
   KEY_OVERHEAD_BYTES,
   REDIS_DATABASES,
+  REPLACEMENT_DATABASE,
   SETTINGS_DATABASE,
 } from '../../kv/model/format-constants.js';
 import { parseU64 } from '../../kv/model/value.js';
@@ -100,6 +101,10 @@ export class RedisOverlay {
   growthBytes = 0;
   /** The memory of the values that the effects have copied from the state, and that the overlay keeps. */
   copiedBytes = 0;
+  /** What the effects add to the staging area of a replacement, which is outside the quota. */
+  stagedBytes = 0;
+  /** The overlay cannot show the result of an exchange, so nothing may run on it after one (G49). */
+  hasExchange = false;
 
   constructor(state: State) {
     this.#state = state;
@@ -136,11 +141,18 @@ export class RedisOverlay {
     return { keyCount, expiringCount };
   }
 
+  usedBytesOf(db: number): number {
+    return this.#layerOf(db).usedBytes;
+  }
+
   /** Returns the collection that an edit has changed, even if it was dropped as empty. */
   apply(effect: Effect): Collection | undefined {
     switch (effect.kind) {
       case 'publish':
       case 'notify':
+        return undefined;
+      case 'exchange':
+        this.hasExchange = true;
         return undefined;
       case 'clear':
         if (effect.db < REDIS_DATABASES) this.growthBytes -= this.#layerOf(effect.db).usedBytes;
@@ -278,6 +290,10 @@ export class RedisOverlay {
     }
     const growthBytes = (slot === undefined ? 0 : usageIn(db, key, slot.value)) - oldBytes;
     layer.usedBytes += growthBytes;
+    if (db >= REPLACEMENT_DATABASE) {
+      this.stagedBytes += Math.max(0, growthBytes);
+      return edited;
+    }
     // Hidden keys take memory but are outside the quota, so dropping one frees none of it.
     if (growthBytes > 0 || db < REDIS_DATABASES) this.growthBytes += growthBytes;
     return edited;

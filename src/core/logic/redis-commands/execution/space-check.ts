@@ -3,12 +3,13 @@
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Effect } from '../../kv/redis/model/effect.js';
+import { belongsToReplacement } from '../../kv/redis/replacement.js';
 import type { UnitResult } from '../batch/results.js';
 import { DiscardError } from '../model/errors.js';
 import type { KeyFacts } from '../space/footprint.js';
 import type { Reserve } from '../space/reserve.js';
 import { creditOf } from '../space/takes.js';
-import type { DraftMark } from './draft.js';
+import type { Draft, DraftMark } from './draft.js';
 import type { RedisOverlay } from './redis-overlay.js';
 import type { Scope, UnitContext } from './unit-context.js';
 
@@ -34,6 +35,8 @@ export interface FreeSpace {
   /** Without it, only a unit that does not grow the state is accepted beyond the limit. */
   readonly reserve?: Reserve;
   readonly evictor?: Evictor | undefined;
+  /** The limit for the staging area of a replacement, which the quota does not count. */
+  readonly staging?: Pick<FreeSpace, 'sizeBytes' | 'error'> | undefined;
 }
 
 /** A reply that is sent in parts belongs to a read, which has no effects. */
@@ -51,6 +54,10 @@ export function checkSpace(
 ): void {
   const { draft, state, freeSpace } = scope;
   if (freeSpace === undefined || draft.effects.length === mark.effectCount) return;
+  if (belongsToReplacement(context.db.index)) {
+    checkStaging(draft, mark, freeSpace);
+    return;
+  }
   const { isOnlyForDeletes, reserve, evictor } = freeSpace;
   const sizeBytes = evictor?.freeBytes ?? freeSpace.sizeBytes;
   const { overlay } = draft;
@@ -89,6 +96,14 @@ export function checkSpace(
     isNearLimit,
   };
   if (!(reserve?.admits(claim) ?? fits)) throw new DiscardError(freeSpace.error);
+}
+
+/** Staged keys neither evict nor use the reserve (G51). The renewal of their lease always fits. */
+function checkStaging({ effects, overlay }: Draft, mark: DraftMark, { staging }: FreeSpace): void {
+  const sizeBytes = Math.max(0, overlay.growthBytes) + overlay.stagedBytes;
+  if (staging === undefined || sizeBytes <= staging.sizeBytes) return;
+  if (effects.slice(mark.effectCount).some(({ kind }) => kind !== 'expire'))
+    throw new DiscardError(staging.error);
 }
 
 /** The keys that the effects write. */

@@ -11,6 +11,7 @@ import {
   SETTINGS_DATABASE,
 } from '../../kv/model/format-constants.js';
 import type { Collection, Effect } from '../../kv/redis/model/effect.js';
+import { belongsToReplacement, type Selection } from '../../kv/redis/replacement.js';
 import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.js';
 import type { Unit } from '../batch/batch.js';
 import { findCommand } from '../commands/table.js';
@@ -22,6 +23,7 @@ import type { Aggregate, ProtocolVersion, Reply } from '../model/reply.js';
 import type { Budget } from './budget.js';
 import { DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
 import type { Draft } from './draft.js';
+import { emitExchange } from './exchange.js';
 import type { OverdueKeys } from './overdue-keys.js';
 import type { RedisOverlay, State } from './redis-overlay.js';
 import type { Recorder } from './recorder.js';
@@ -58,7 +60,11 @@ export interface Scope {
 
 /** Stops a batch before a unit that must run later, or in another kind of batch. */
 export class Postponed extends Error {
-  constructor(readonly reason: 'overdue' | 'largeRead' | 'needsLevel') {
+  constructor(
+    readonly reason: 'overdue' | 'largeRead' | 'needsLevel',
+    /** The feature level that the unit needs. */
+    readonly level = LARGE_DATA_LEVEL,
+  ) {
     super(reason);
   }
 }
@@ -187,7 +193,8 @@ export class UnitContext implements Context, ViewOwner {
   }
 
   database(index: number): DatabaseView {
-    if (!(index >= 0 && index <= REPLIES_DATABASE)) throw new RangeError(`database ${index}`);
+    if (!(index >= 0 && index <= REPLIES_DATABASE) && !belongsToReplacement(index))
+      throw new RangeError(`database ${index}`);
     const rights = index >= REDIS_DATABASES ? ALL_RIGHTS : this.#rights;
     return new DatabaseView(index, this, rights);
   }
@@ -195,6 +202,11 @@ export class UnitContext implements Context, ViewOwner {
   swapDatabases(a: number, b: number): void {
     this.#isSwapping = true;
     this.database(a).swap(this.database(b));
+  }
+
+  exchange(selection: Selection): void {
+    if (!this.#isLone()) throw new DiscardError('ERR an exchange cannot be part of a transaction');
+    emitExchange(this, selection);
   }
 
   checkRights(name: ByteString): void {
@@ -293,7 +305,7 @@ export class UnitContext implements Context, ViewOwner {
     if (level <= this.#scope.level) return;
     const obstacle = this.#scope.obstacleTo?.(level);
     throw obstacle === undefined
-      ? new Postponed('needsLevel')
+      ? new Postponed('needsLevel', level)
       : new DiscardError(`ERR ${obstacle}`);
   }
 
@@ -352,7 +364,7 @@ export class UnitContext implements Context, ViewOwner {
     const replyBytes = this.#replyBytes;
     if (changeBytes + replyBytes <= MAX_REDIS_UNIT_BYTES) return;
     this.requireLevel(LARGE_DATA_LEVEL);
-    const isGrowing = draft.overlay.growthBytes > 0;
+    const isGrowing = draft.overlay.growthBytes > 0 || draft.overlay.stagedBytes > 0;
     const takesHeldReply = this.#unit.takesHeldReply === true;
     this.#capacity ??= capacity?.() ?? AMPLE_CAPACITY;
     checkLargeUnit({ changeBytes, replyBytes, isGrowing, takesHeldReply }, this.#capacity);

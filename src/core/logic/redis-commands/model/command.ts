@@ -8,6 +8,7 @@ import type {
   Edit,
   RedisValue,
 } from '../../kv/redis/model/effect.js';
+import type { Selection } from '../../kv/redis/replacement.js';
 import type { ArgumentCursor } from './argument-cursor.js';
 import type { EventClass } from './notifications.js';
 import type { Aggregate, ProtocolVersion, Reply } from './reply.js';
@@ -147,6 +148,8 @@ export interface Context extends Meter {
 
   database(index: number): Database;
   swapDatabases(a: number, b: number): void;
+  /** Exchanges the selection with the staging area. The command must use no database afterwards. */
+  exchange(selection: Selection): void;
   /** Returns a number from 0 up to, but not including, 1. */
   random(): number;
   /** Throws a `DiscardError` unless the user may use keys and channels that begin like `name`. */

@@ -9,9 +9,11 @@ export interface Rights {
   readonly prefix: ByteString;
   /** The only database that the user may use, or undefined for all. */
   readonly db: number | undefined;
+  /** Only a credential can have the role admin. A Redis user never has it. */
+  readonly isAdmin?: boolean;
 }
 
-export const ALL_RIGHTS: Rights = { mayWrite: true, prefix: '', db: undefined };
+export const ALL_RIGHTS: Rights = { mayWrite: true, prefix: '', db: undefined, isAdmin: true };
 
 /** Returns what both allow, or undefined if they have no key in common. */
 export function commonRights(a: Rights, b: Rights): Rights | undefined {

@@ -276,7 +276,8 @@ export class BatchRunner {
     const grant = this.#options.authorizer.grantOf(serial);
     if (typeof grant === 'string') return undefined;
     const mayWrite = includesRole(grant.role, 'writer');
-    return { mayWrite, prefix: bytesOfText(grant.prefix), db: undefined };
+    const isAdmin = includesRole(grant.role, 'admin') && grant.prefix === '';
+    return { mayWrite, prefix: bytesOfText(grant.prefix), db: undefined, isAdmin };
   }
 
   #accountOf(waiting: WaitingBatch): Account {

@@ -116,7 +116,7 @@ export class EventFeed {
       const { channel, message } = effect;
       this.#addMessage({ kind: 'message', index, channel, message });
     } else if (effect.db >= REDIS_DATABASES || effect.kind === 'notify') return;
-    else if (effect.kind === 'clear' || effect.kind === 'swap') {
+    else if (effect.kind === 'clear' || effect.kind === 'swap' || effect.kind === 'exchange') {
       for (const db of effect.kind === 'swap' ? [effect.db, effect.otherDb] : [effect.db]) {
         this.#keys.add({ kind: 'database', index, db });
         this.#writes?.add({ kind: 'database', index, db });

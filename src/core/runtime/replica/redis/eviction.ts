@@ -16,7 +16,7 @@ import {
 } from '../../../logic/redis-commands/eviction/round-evictor.js';
 import type { Draft, DraftMark } from '../../../logic/redis-commands/execution/draft.js';
 import type { BatchExecutor } from '../../../logic/redis-commands/execution/batch-executor.js';
-import { SETTINGS_DATABASE } from '../../../logic/kv/model/format-constants.js';
+import { REDIS_DATABASES, SETTINGS_DATABASE } from '../../../logic/kv/model/format-constants.js';
 import type { Operation } from '../../../logic/kv/operations/index.js';
 import type { Effect } from '../../../logic/kv/redis/model/effect.js';
 import { policiesOf, type Policies } from '../../../logic/kv/redis/eviction.js';
@@ -112,7 +112,7 @@ export class Eviction {
   }
 
   readonly noteUse = (db: number, key: ByteString): void => {
-    if ((this.#lruMask & (1 << db)) !== 0) this.#recency!.noteUse(key);
+    if (db < REDIS_DATABASES && (this.#lruMask & (1 << db)) !== 0) this.#recency!.noteUse(key);
   };
 
   noteNativeUse(key: string): void {

@@ -73,6 +73,7 @@ export class Overlap {
       freeSpace.isOnlyForDeletes;
     this.clear();
     if (isNearLimit || effects.length > MAX_EFFECTS || draft.sizeBytes > REDIS_ROUND_BYTES) return;
+    if (draft.overlay.hasExchange) return;
     let minTtlMs = Infinity;
     for (const effect of effects) {
       // A stored setting, such as an eviction policy, takes effect when it is applied.

@@ -124,9 +124,9 @@ export class Rounds {
   #awaitsApply = false;
   /** Whether the last round filled the links, so that no native write could follow it (R10). */
   #hasFilledLinks = false;
-  /** Whether a command of the last round waits for a higher feature level. */
-  #needsLevel = false;
-  /** Whether a large write has ended the last round before its evictions for native writes (G38). */
+  /** The feature level that a command of the last round waits for, or 0. */
+  #neededLevel = 0;
+  /** Whether a large write or an exchange has ended the last round before its evictions (G38). */
   #owesEvictions = false;
   #ttlCount = 0;
 
@@ -220,7 +220,7 @@ export class Rounds {
       if (this.#runRound(isOnlyEvicting ? [] : this.#takeWaiting(), nowMs, earlier) === 'large')
         return this.#appendPart();
       // The level entry must follow the round, whose entries name their own indices (G7).
-      if (this.#needsLevel) this.#options.levels.admit(LARGE_DATA_LEVEL);
+      if (this.#neededLevel > 0) this.#options.levels.admit(this.#neededLevel);
       this.#awaitsApply = !this.#isApplied();
       return false;
     }
@@ -341,7 +341,7 @@ export class Rounds {
     const freeSpace = space.freeSpace(eviction.beginRound());
     const { executor, draft } = runner.begin('round', freeSpace, earlier);
     const startIdx = earlier?.nextIdx ?? stateMachine.appliedIdx;
-    this.#needsLevel = false;
+    this.#neededLevel = 0;
     const round: Batch[] = [];
     const entries = this.#options.stamps.prepare();
     const firstIdx = startIdx + entries.length;
@@ -378,8 +378,8 @@ export class Rounds {
         replyBytes += results.length;
       }
     }
-    this.#owesEvictions = large !== undefined;
-    const evictions = large === undefined ? eviction.endRound(executor, draft, nowMs) : undefined;
+    this.#owesEvictions = large !== undefined || draft.overlay.hasExchange;
+    const evictions = this.#owesEvictions ? undefined : eviction.endRound(executor, draft, nowMs);
     if (evictions !== undefined)
       entries.push(encodeCommand(ownEffects(startIdx + entries.length, evictions)));
     if (round.length === 0 && evictions === undefined && large === undefined) return 'done';
@@ -463,7 +463,7 @@ export class Rounds {
       return { effects: new Uint8Array(0), results: needsUploadResults(index) };
     const outcome = runner.run(executor, batch, index);
     if (outcome.kind === 'malformed') return outcome.refusal;
-    this.#needsLevel ||= outcome.kind === 'needsLevel';
+    if (outcome.kind === 'needsLevel') this.#neededLevel = executor.neededLevel;
     return outcome.kind === 'executed' ? outcome : 'wait';
   }
 

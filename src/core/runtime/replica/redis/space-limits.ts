@@ -40,6 +40,8 @@ interface Allowance {
 
 const QUOTA_USED_UP = "OOM command not allowed when used memory > 'maxmemory'.";
 const DISK_ERROR = `MISCONF ${DISK_FULL.message}`;
+const NO_MEMORY_FOR_STAGING = 'MISCONF the leader has no memory for both the old and the new keys';
+const STAGING_MARGIN_SHARE = 1 / 16;
 /** The reserve is this share of the quota or of the memory budget. */
 const RESERVE_SHARE = 1 / 8;
 const MIN_MEMORY_RESERVE_BYTES = 1_024 * 1_024;
@@ -66,7 +68,7 @@ export class SpaceLimits {
   }
 
   onEffect(effect: Effect): void {
-    if (effect.kind !== 'edit') return;
+    if (effect.kind !== 'edit' || effect.db > REPLIES_DATABASE) return;
     const { db, edit } = effect;
     if (db !== REPLIES_DATABASE) this.#takenCount += takenCountOf(edit);
     else if (edit.kind === 'listInsert' && this.#takenCount > 0) this.#largeReply.push(edit.value);
@@ -102,9 +104,18 @@ export class SpaceLimits {
     this.#usedAtDiskGuard = isOnlyForDeletes ? (this.#usedAtDiskGuard ?? usedBytes) : undefined;
     this.#wasFull = sizeBytes <= 0;
     const reserve = this.#reserve(memory?.sizeBytes);
+    const staging = isOnlyForDeletes ? { sizeBytes, error } : this.#stagingSpace(memory);
     // Evicting a key frees no disk space until the next snapshot.
-    if (isOnlyForDeletes) return { sizeBytes, isOnlyForDeletes, error, reserve };
-    return { sizeBytes, isOnlyForDeletes, error, reserve, evictor };
+    if (isOnlyForDeletes) return { sizeBytes, isOnlyForDeletes, error, reserve, staging };
+    return { sizeBytes, isOnlyForDeletes, error, reserve, evictor, staging };
+  }
+
+  /** Staging stops short of the guard, so that it makes no client's write fail or evict (G51). */
+  #stagingSpace(memory: MemoryGuard['freeMemory'] | undefined): FreeSpace['staging'] {
+    if (memory === undefined) return undefined;
+    const { heapBytes = 0, totalBytes = 0 } = this.#options.memoryBudget?.() ?? {};
+    const marginBytes = STAGING_MARGIN_SHARE * Math.min(heapBytes, totalBytes);
+    return { sizeBytes: memory.sizeBytes - marginBytes, error: NO_MEMORY_FOR_STAGING };
   }
 
   #reserve(freeMemoryBytes: number | undefined): Reserve {

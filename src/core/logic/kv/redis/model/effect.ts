@@ -53,12 +53,21 @@ export type KeyEffect = { readonly db: number; readonly key: ByteString } & (
   | { readonly kind: 'edit'; readonly edit: Edit }
 );
 
+/** Exchanges the selected keys of a database with its staging area, from feature level 6 on. */
+export interface Exchange {
+  readonly kind: 'exchange';
+  readonly db: number;
+  readonly prefix: ByteString;
+  readonly isNativeOnly: boolean;
+}
+
 /**
  * `swap` leaves the native keys alone, which are moved one by one. So does `clear`, unless it has
  * `hasNative`, which needs database 0 and feature level 5.
  */
 export type Effect =
   | KeyEffect
+  | Exchange
   | { readonly kind: 'clear'; readonly db: number; readonly hasNative?: true }
   | { readonly kind: 'swap'; readonly db: number; readonly otherDb: number }
   /** A key-space event, from feature level 5 on. Like `publish`, it changes nothing. */

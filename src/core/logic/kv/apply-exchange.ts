@@ -1,0 +1,155 @@
+/**
+ * Applies an `exchange` effect: the selected keys of one database move into the staging area, and the
+ * staged keys take their place (G48). Every key keeps its deadline. The order of the moves depends
+ * only on the state, so new native keys get the same rows on all nodes (O12).
+ */
+
+import {
+  arrayOfBytes,
+  bytesOfText,
+  textOfBytes,
+  type ByteString,
+} from '../../base/codec/byte-string.js';
+import { REPLACEMENT_DATABASE } from './model/format-constants.js';
+import type { Value } from './model/value.js';
+import type { Database } from './redis/database.js';
+import { copiedBytesOf } from './redis/directory/record.js';
+import type { Exchange, RedisValue } from './redis/model/effect.js';
+import { bytesOfValue, fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
+import type { RedisData } from './redis/redis-data.js';
+import { keptNoteOf, KINDS_NOTE, stagingOf } from './redis/replacement.js';
+import type { Store } from './store.js';
+
+/** Each value is the number of bytes that were copied for one key. */
+type Steps = Generator<number, void>;
+
+const PAGE_KEYS = 256;
+
+export class ExchangeApplier {
+  readonly #store: Store;
+  readonly #redis: RedisData;
+  readonly #effect: Exchange;
+  readonly #index: number;
+  readonly #incoming: Database;
+  readonly #kept: RedisValue | undefined;
+  readonly #incomingKinds: RedisValue | undefined;
+
+  constructor(store: Store, redis: RedisData, effect: Exchange, index: number) {
+    this.#store = store;
+    this.#redis = redis;
+    this.#effect = effect;
+    this.#index = index;
+    this.#incoming = redis.writable(stagingOf(effect.db));
+    const notes = redis.database(REPLACEMENT_DATABASE);
+    this.#kept = notes.get(keptNoteOf(effect.db))?.value;
+    this.#incomingKinds = notes.get(KINDS_NOTE)?.value;
+  }
+
+  *steps(): Steps {
+    const { db, prefix, isNativeOnly } = this.#effect;
+    const isWhole = prefix === '' && !isNativeOnly && this.#kept === undefined;
+    if (isWhole) this.#redis.swap(db, stagingOf(db));
+    else yield* this.#takeRedisKeys();
+    if (db === 0) yield* this.#takeNativeKeys();
+    else if (isWhole) return;
+    for (const key of namesOf(this.#incoming)) {
+      if (!this.#isSelected(key)) yield 0;
+      else yield this.#putNative(key) ?? (isWhole ? 0 : move(key, this.#incoming, this.#live()));
+    }
+  }
+
+  *#takeRedisKeys(): Steps {
+    const { db, isNativeOnly } = this.#effect;
+    this.#redis.clear(stagingOf(db));
+    for (const key of namesOf(this.#live())) {
+      const leaves =
+        this.#isSelected(key) && (!isNativeOnly || this.#incoming.get(key) !== undefined);
+      yield leaves ? move(key, this.#live(), this.#outgoing()) : 0;
+    }
+  }
+
+  /** A key that stays native is overwritten, so that it keeps its row and is reported once. */
+  *#takeNativeKeys(): Steps {
+    const store = this.#store;
+    this.#redis.writable(REPLACEMENT_DATABASE).remove(KINDS_NOTE);
+    for (let row = 0; row < store.rows.rowCount; row++) {
+      const name = store.rows.keyOf(row);
+      if (name === undefined || !this.#isSelected(bytesOfText(name))) {
+        yield 0;
+        continue;
+      }
+      const oldBytes = this.#copyOut(name);
+      const newBytes = this.#putNative(bytesOfText(name));
+      if (newBytes === undefined) store.remove(name, this.#index);
+      yield oldBytes + (newBytes ?? 0);
+    }
+  }
+
+  #copyOut(name: string): number {
+    const store = this.#store;
+    const { value } = store.get(name)!;
+    const [key, bytes] = [bytesOfText(name), bytesOfValue(value)];
+    const lifetime = { expiry: store.expiryOf(name), unixMs: store.unixTimeOf(name) };
+    this.#outgoing().put(key, bytes, lifetime);
+    if (value.kind !== valueOfBytes(bytes).kind) {
+      const edit = { kind: 'hashPut', field: key, value: value.kind } as const;
+      this.#redis.writable(REPLACEMENT_DATABASE).edit(KINDS_NOTE, [edit]);
+    }
+    return bytes.length;
+  }
+
+  /** Moves a staged string into the native table, or returns undefined if none belongs there. */
+  #putNative(key: ByteString): number | undefined {
+    const name = nativeKeyOf(this.#effect.db, key);
+    if (name === undefined) return undefined;
+    const entry = this.#incoming.get(key);
+    if (typeof entry?.value !== 'string' || !fitsNativeValue(entry.value)) return undefined;
+    this.#store.setWithLifetime(name, this.#valueOf(key, entry.value), this.#index, entry);
+    // After a swap, the incoming database is the live one, whose sums must follow the change.
+    const live = this.#live();
+    if (!live.remove(key)) this.#incoming.remove(key);
+    return entry.value.length;
+  }
+
+  #valueOf(key: ByteString, bytes: ByteString): Value {
+    const kinds = this.#incomingKinds;
+    const kind = typeof kinds === 'object' && kinds.type === 'hash' ? kinds.get(key) : undefined;
+    if (kind === undefined) return valueOfBytes(bytes);
+    const text = kind === 'text' ? textOfBytes(bytes) : undefined;
+    return text === undefined
+      ? { kind: 'bytes', value: arrayOfBytes(bytes) }
+      : { kind: 'text', value: text };
+  }
+
+  #isSelected(key: ByteString): boolean {
+    const kept = this.#kept;
+    if (!key.startsWith(this.#effect.prefix)) return false;
+    return !(typeof kept === 'object' && kept.type === 'set' && kept.has(key));
+  }
+
+  /** The databases are fetched for each change, because the node reads their sums between steps. */
+  #live(): Database {
+    return this.#redis.writable(this.#effect.db);
+  }
+
+  #outgoing(): Database {
+    return this.#redis.writable(stagingOf(this.#effect.db));
+  }
+}
+
+/** The caller may remove the keys that it has been given. */
+function* namesOf(database: Database): Generator<ByteString, void> {
+  let cursor = 0;
+  do {
+    const page = database.page(cursor, PAGE_KEYS);
+    yield* page.items;
+    ({ cursor } = page);
+  } while (cursor !== 0);
+}
+
+function move(key: ByteString, from: Database, to: Database): number {
+  const entry = from.get(key)!;
+  from.remove(key);
+  to.put(key, entry.value, entry);
+  return key.length + copiedBytesOf(entry.value);
+}

@@ -1,0 +1,134 @@
+/**
+ * The commands with which `import --replace` stages keys, exchanges them, and drops the replaced ones.
+ * Each write names the id of its replacement, so a client that was superseded changes nothing (G50).
+ */
+
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { STAGING_LEASE_MS, STAGING_RENEWAL_MS, STAGING_TAKEOVER_MS } from '../../../base/limits.js';
+import {
+  RECOVERY_LEVEL,
+  REDIS_DATABASES,
+  REPLACEMENT_DATABASE,
+} from '../../kv/model/format-constants.js';
+import { belongsToReplacement, PHASES, stagingOf, type Phase } from '../../kv/redis/replacement.js';
+import type { ArgumentCursor } from '../model/argument-cursor.js';
+import {
+  NO_KEYS,
+  readCommand,
+  writeCommand,
+  type Command,
+  type Context,
+} from '../model/command.js';
+import { DiscardError, syntaxError } from '../model/errors.js';
+import { OK, type Reply } from '../model/reply.js';
+
+export const REPLACEMENT = {
+  show: 'omnikv.replacement',
+  begin: 'omnikv.beginreplacement',
+  stage: 'omnikv.stage',
+  exchange: 'omnikv.exchange',
+  end: 'omnikv.endreplacement',
+} as const;
+
+interface Current {
+  readonly phase: Phase;
+  readonly id: ByteString;
+  /** The client's description of the replacement, which the leader does not interpret. */
+  readonly plan: ByteString;
+  /** The time since the last renewal. */
+  readonly idleMs: number;
+}
+
+function currentOf(context: Context): Current | undefined {
+  if (context.rights.isAdmin !== true) throw new DiscardError('NOPERM this needs the role admin');
+  const notes = context.database(REPLACEMENT_DATABASE);
+  for (const phase of PHASES) {
+    const record = notes.collection(phase, 'list');
+    if (record?.size !== 2) continue;
+    const idleMs = STAGING_LEASE_MS - (notes.ttl(phase)?.ms ?? STAGING_LEASE_MS);
+    return { phase, id: record.at(0), plan: record.at(1), idleMs };
+  }
+  return undefined;
+}
+
+function requireStaging(id: ByteString, context: Context): Current {
+  const current = currentOf(context);
+  if (current?.id === id && current.phase === 'staging') return current;
+  throw new DiscardError('ERR the staged keys have expired, or another command has dropped them');
+}
+
+/** Returns the phase, the id and the plan of the replacement in progress, or null. */
+function show(context: Context): Reply {
+  const current = currentOf(context);
+  return current === undefined ? null : [current.phase, current.id, current.plan];
+}
+
+/** Takes an id and a plan. Replies as `show` does, with another id if that replacement goes on. */
+function begin(args: ArgumentCursor, context: Context): Reply {
+  const current = currentOf(context);
+  if (current !== undefined && current.idleMs < STAGING_TAKEOVER_MS) return show(context);
+  context.requireLevel(RECOVERY_LEVEL);
+  clear(context);
+  const notes = context.database(REPLACEMENT_DATABASE);
+  for (const [at, value] of args.rest().entries())
+    notes.edit('staging', 'list', { kind: 'listInsert', at, value });
+  notes.expire('staging', STAGING_LEASE_MS);
+  return show(context);
+}
+
+/**
+ * Takes an id and optionally NOTES. Renews the lease, and selects the staging area of the unit's
+ * database, or the notes, for the rest of the transaction.
+ */
+function stage(args: ArgumentCursor, context: Context): Reply {
+  const { idleMs } = requireStaging(args.next(), context);
+  const notes = context.database(REPLACEMENT_DATABASE);
+  if (idleMs >= STAGING_RENEWAL_MS / 2) notes.expire('staging', STAGING_LEASE_MS);
+  if (args.accept('notes')) context.db = notes;
+  else if (context.db.index < REDIS_DATABASES)
+    context.db = context.database(stagingOf(context.db.index));
+  return OK;
+}
+
+/** Takes an id, a prefix, NATIVE or ALL, and the databases. */
+function exchange(args: ArgumentCursor, context: Context): Reply {
+  requireStaging(args.next(), context);
+  const prefix = args.next();
+  const isNativeOnly = args.oneOf(['native', 'all']) === 'native';
+  const databases = new Set<number>();
+  while (args.hasNext()) databases.add(args.integer());
+  if ([...databases].some((db) => db < 0 || db >= REDIS_DATABASES)) throw syntaxError();
+  for (let db = 0; db < REDIS_DATABASES; db++)
+    if (!databases.has(db)) context.database(stagingOf(db)).clear();
+  const notes = context.database(REPLACEMENT_DATABASE);
+  notes.expire('staging', undefined);
+  notes.copy('staging', notes, 'exchanged');
+  notes.delete('staging');
+  context.exchange({ databases: [...databases], prefix, isNativeOnly });
+  return OK;
+}
+
+/**
+ * Takes an id and a phase, and drops the staging area if both match. A client that gives up therefore
+ * never drops the result of an exchange whose reply it has missed. Replies as `show` does.
+ */
+function end(args: ArgumentCursor, context: Context): Reply {
+  const current = currentOf(context);
+  const [id, phase] = [args.next(), args.oneOf(PHASES)];
+  if (current?.id === id && current.phase === phase) clear(context);
+  return show(context);
+}
+
+function clear(context: Context): void {
+  for (let db = REPLACEMENT_DATABASE; belongsToReplacement(db); db++) context.database(db).clear();
+}
+
+const INTERNAL = { keys: NO_KEYS, isInternal: true };
+
+export const REPLACEMENT_COMMANDS: readonly Command[] = [
+  readCommand(REPLACEMENT.show, 1, (_args, context) => show(context), INTERNAL),
+  writeCommand(REPLACEMENT.begin, 3, begin, INTERNAL),
+  writeCommand(REPLACEMENT.stage, -2, stage, INTERNAL),
+  writeCommand(REPLACEMENT.exchange, -5, exchange, INTERNAL),
+  writeCommand(REPLACEMENT.end, 3, end, INTERNAL),
+];
