@@ -15,8 +15,11 @@ export function writeLicences(moduleIds) {
 
 function licenceOf(directory) {
   const read = (file) => readFileSync(join(directory, file), 'utf8');
-  const { name, version } = JSON.parse(read('package.json'));
+  const { name, version, license } = JSON.parse(read('package.json'));
   const file = readdirSync(directory).find((path) => /^licen[cs]e/i.test(path));
+  // Some packages of AWS's client only name the licence, whose text is also omnikv's own.
+  if (file === undefined && license === 'Apache-2.0')
+    return `${name} ${version}\n\nApache License, Version 2.0: see the file LICENSE of omnikv.\n`;
   if (file === undefined) throw new Error(`${name} has no licence text`);
   return `${name} ${version}\n\n${read(file).trim()}\n`;
 }

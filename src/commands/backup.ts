@@ -1,17 +1,16 @@
-import { resolve } from 'node:path';
-
 import { string } from '@oclif/core/args';
 import { boolean, custom } from '@oclif/core/flags';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { snapshotTimeoutFlag } from '../cli/base/flags.js';
+import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { parseRetention } from '../cli/base/units.js';
 import { renderArchiveEvent } from '../cli/views/render-archive.js';
 import { followCluster } from '../core/tools/archive/index.js';
 import { reportBackup, takeBackup } from '../core/tools/backup/index.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
-import { workingDirectory } from '../core/io/platform/surroundings.js';
+import { resolveLocation } from '../core/tools/object-store/index.js';
 
 const DEFAULT_KEEP = '7d';
 
@@ -39,7 +38,8 @@ export default class Backup extends ClusterCommand {
   ];
   static override args = {
     file: string({
-      description: 'the file to write; - is standard output; with --follow, a directory',
+      description:
+        'a new file or s3://BUCKET/PATH; - is standard output; with --follow, an archive',
       required: true,
       ignoreStdin: true,
     }),
@@ -49,6 +49,7 @@ export default class Backup extends ClusterCommand {
     keep: retentionFlag({
       description: `with --follow, how far back it reaches (${DEFAULT_KEEP})`,
     }),
+    ...keyFileFlag(),
     timeout: snapshotTimeoutFlag(),
   };
 
@@ -58,7 +59,7 @@ export default class Backup extends ClusterCommand {
     const isPiped = isStandardOutput(args.file);
     if (flags.follow && isPiped) throw usageError('backup', '--follow needs a directory');
     if (flags.follow) {
-      await this.#follow(resolve(workingDirectory(), args.file), flags);
+      await this.#follow(resolveLocation(args.file), flags);
       return;
     }
     if (flags.keep !== undefined) throw usageError('backup', '--keep goes with --follow');
@@ -66,12 +67,14 @@ export default class Backup extends ClusterCommand {
       throw usageError('backup', 'the backup and --json cannot both use standard output');
     }
     const cluster = this.reachCluster(flags);
-    const file = isPiped ? args.file : resolve(workingDirectory(), args.file);
+    const file = isPiped ? args.file : resolveLocation(args.file);
+    const key = await keyOf(flags);
     const { interruption } = this;
     interruption.begin();
     const report = await this.step('taking a backup', async () => {
       return await takeBackup(cluster, {
         file,
+        key,
         timeoutMs: flags.timeout,
         signal: interruption.signal,
         note: (text) => this.output.note(text),
@@ -83,11 +86,11 @@ export default class Backup extends ClusterCommand {
     const { sizeBytes } = report;
     const size =
       sizeBytes < 1e6 ? `${Math.ceil(sizeBytes / 1e3)} kB` : `${(sizeBytes / 1e6).toFixed(1)} MB`;
-    const summary = `${counted(report.keyCount, 'key')}, ${size}`;
+    const summary = `${counted(report.keyCount, 'key')}, ${key ? 'encrypted, ' : ''}${size}`;
     if (isPiped) this.output.note(summary);
     else
       this.output.line(
-        `${args.file}: ${summary}${file.endsWith('.gz') ? ' before compression' : ''}`,
+        `${args.file}: ${summary}${/\.gz(?:\.age)?$/.test(file) ? ' before compression' : ''}`,
       );
     this.output.success({ ...report });
   }

@@ -4,6 +4,7 @@ import { string as stringArgument } from '@oclif/core/args';
 import { boolean, option, string } from '@oclif/core/flags';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { snapshotTimeoutFlag } from '../cli/base/flags.js';
+import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { counted } from '../cli/terminal/counted.js';
@@ -12,7 +13,8 @@ import { noteMoment } from '../cli/views/render-archive.js';
 import { archiveSource, backupOf, openCatalog } from '../core/tools/archive/index.js';
 import { openBackup, openNewSnapshot, sortRecords } from '../core/tools/backup/index.js';
 import { errorIdOf, OmnikvError } from '../core/base/errors.js';
-import { isStandardOutput, writeOutput } from '../core/tools/files/index.js';
+import { isStandardOutput } from '../core/tools/files/index.js';
+import { isBucketUrl, writeFileAt, type EncryptionKey } from '../core/tools/object-store/index.js';
 import {
   EXPORT_FORMATS,
   writePieces,
@@ -59,7 +61,7 @@ export default class Export extends ClusterCommand {
       description: 'the format (jsonl, unless --output ends in .csv or .rdb)',
     }),
     output: string({
-      description: 'a new file to write; a name that ends in .gz is compressed',
+      description: 'a new file; .gz compresses it, and .age encrypts it with --key-file',
       helpValue: 'FILE',
     }),
     'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the backup' }),
@@ -68,9 +70,11 @@ export default class Export extends ClusterCommand {
       description: 'whether RDB is for an old or a new server, if a warning asks (old)',
     }),
     ...momentFlags(),
+    ...keyFileFlag(),
     timeout: snapshotTimeoutFlag(),
   };
 
+  #key: EncryptionKey | undefined;
   #keyCount = 0;
   #listpackForm: ListpackForm | undefined;
 
@@ -85,6 +89,12 @@ export default class Export extends ClusterCommand {
         'export',
         `${format.toUpperCase()} and --json cannot both use standard output: add --output FILE`,
       );
+    }
+    this.#key = await keyOf(flags);
+    if (this.#key !== undefined && path?.endsWith('.age') !== true) {
+      const rule = 'an export is encrypted only if --output ends in .age';
+      if (args.file === undefined) throw usageError('export', `--key-file has no effect: ${rule}`);
+      if (isBucketUrl(path ?? '')) this.output.warn(`the bucket gets plain data: ${rule}`);
     }
     const chunks = this.#chunks(args.file, flags, format);
     if (path === undefined) {
@@ -113,7 +123,8 @@ export default class Export extends ClusterCommand {
     };
     interruption.begin();
     try {
-      await writeOutput(path, bytes(), {
+      await writeFileAt(path, bytes(), {
+        key: path.endsWith('.age') ? this.#key : undefined,
         isBinary,
         signal: interruption.signal,
         note: (text) => this.output.note(text),
@@ -176,14 +187,17 @@ export default class Export extends ClusterCommand {
       noteMoment(this.output, source);
       return await backupOf(source, backup);
     }
-    if (backup !== undefined) return await openBackup(backup);
+    if (backup !== undefined) return await openBackup(backup, this.#key);
     const options = { deadlineMs: flags.timeout, signal: this.interruption.signal };
     return await openNewSnapshot(this.reachCluster(flags), options);
   }
 }
 
 function formatOfName(path: string): Format {
-  return (/\.(csv|rdb)(?:\.gz)?$/.exec(path.toLowerCase())?.[1] as Format | undefined) ?? 'jsonl';
+  return (
+    (/\.(csv|rdb)(?:\.gz)?(?:\.age)?$/.exec(path.toLowerCase())?.[1] as Format | undefined) ??
+    'jsonl'
+  );
 }
 
 function cannotHold(redisKeys: string): OmnikvError {

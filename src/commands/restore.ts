@@ -7,6 +7,7 @@ import { BaseCommand } from '../cli/base/base-command.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
+import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { momentFlags, momentOf } from '../cli/base/moment-flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
@@ -48,7 +49,7 @@ export default class Restore extends BaseCommand {
   ];
   static override args = {
     file: stringArgument({
-      description: 'a backup, plain or gzip, or the directory of an archive; - is standard input',
+      description: 'a backup or an archive, as a path or s3://BUCKET/PATH; - is standard input',
       ignoreStdin: true,
     }),
   };
@@ -60,6 +61,7 @@ export default class Restore extends BaseCommand {
       multipleNonGreedy: true,
     }),
     ...momentFlags(),
+    ...keyFileFlag(),
     nodes: indexFlag({ description: 'how many nodes the new cluster gets (3)' }),
     'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the data' }),
     'keep-users': boolean({ description: 'keep the Redis users and their passwords' }),
@@ -93,6 +95,7 @@ export default class Restore extends BaseCommand {
     // The directory may be the one that --force moves aside, so it is read first.
     const authority = saved === undefined ? undefined : readSavedAuthority(pathOf(saved));
     const keepsUsers = flags['keep-users'];
+    const key = await keyOf(flags);
     const moment = momentOf('restore', args.file, flags);
     const layout = new ClusterLayout({
       directory: pathOf(flags.dir ?? ''),
@@ -102,7 +105,7 @@ export default class Restore extends BaseCommand {
     const report = await this.step('restoring', async () => {
       const node = flags.from && (await nodeSource(...flags.from.map(pathOf)));
       const archived = moment && (await readArchive(args.file!, moment, keepsUsers));
-      const source = node ?? archived?.source ?? (await backupSource(args.file!));
+      const source = node ?? archived?.source ?? (await backupSource(args.file!, key));
       const users = archived?.users ?? usersOf(source);
       this.interruption.begin();
       const made = await restoreCluster({

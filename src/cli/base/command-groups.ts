@@ -40,7 +40,16 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Maintenance',
     about: 'Restart nodes, limit the data, back it up, and move keys in and out.',
-    commands: ['restart', 'leader move', 'quota', 'backup', 'restore', 'export', 'import'],
+    commands: [
+      'restart',
+      'leader move',
+      'quota',
+      'backup',
+      'keygen',
+      'restore',
+      'export',
+      'import',
+    ],
   },
   {
     title: 'Members',

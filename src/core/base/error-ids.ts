@@ -448,6 +448,12 @@ const registry = {
     meaning: 'The time or index is outside the archive, or in one of its gaps.',
     next: 'omnikv entries DIRECTORY shows the ranges that can be restored.',
   },
+  OMNIKV_KEY_FILE: {
+    exit: EXIT.invalidConfig,
+    meaning:
+      'The key file is missing or unusable, or is not the one that encrypted the backup or archive.',
+    next: 'Give --key-file the file that encrypted the data. For new backups, omnikv keygen FILE creates one.',
+  },
   OMNIKV_LOCK_TIMEOUT: {
     exit: EXIT.waitTimedOut,
     meaning: 'The lock was not free in time. The caller has left the queue.',

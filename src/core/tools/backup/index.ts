@@ -7,6 +7,7 @@ export { openBackup } from './open-backup.js';
 export { readSnapshot } from './read-snapshot.js';
 export { reportBackup } from './report-backup.js';
 export { restoreCluster, type RestoreReport } from './restore-cluster.js';
+export { saveBackup } from './save-backup.js';
 export { sortRecords } from './sort-records.js';
 export { backupSource, usersOf, type StateSource } from './state-source.js';
 export { takeBackup } from './take-backup.js';

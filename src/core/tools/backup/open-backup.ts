@@ -1,14 +1,13 @@
 /**
- * Opens a backup that a user names. A pipe or a gzip file is first copied to a temporary file,
+ * Opens a backup that a user names. Anything but a plain file is first copied to a temporary one,
  * because a backup is verified completely before it is used, and then read once for each node.
  */
 
-import { resolve } from 'node:path';
-
-import { Input, kindOfInput, rejectOtherKind, TemporaryFile } from '../files/index.js';
+import { kindOfInput, rejectOtherKind, TemporaryFile, type Input } from '../files/index.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import type { FileHandle } from '../../io/platform/ports/index.js';
 import { withIo } from '../../io/storage/format/storage-errors.js';
+import { openInput, resolveLocation, type EncryptionKey } from '../object-store/index.js';
 
 export interface OpenBackup {
   /** The name of the file in messages. */
@@ -17,14 +16,17 @@ export interface OpenBackup {
   readonly file: Pick<FileHandle, 'read' | 'close'>;
 }
 
-/** `-` is standard input. Throws OMNIKV_IO, and OMNIKV_CORRUPT_DATA for another kind of file. */
-export async function openBackup(path: string): Promise<OpenBackup> {
-  const name = path === '-' ? 'standard input' : resolve(path);
-  const input = new Input(path, 'Name a file that omnikv backup has written.', 'OMNIKV_IO');
+/**
+ * `path` may be an s3:// URL, or `-` for standard input. Throws OMNIKV_IO, OMNIKV_KEY_FILE, and
+ * OMNIKV_CORRUPT_DATA for another kind of file.
+ */
+export async function openBackup(path: string, key?: EncryptionKey): Promise<OpenBackup> {
+  const name = path === '-' ? 'standard input' : resolveLocation(path);
+  const hint = 'Name a file that omnikv backup has written.';
+  const input = await openInput(path, { key, hint, id: 'OMNIKV_IO' });
   try {
     await rejectOtherKind(input, 'backup', 'OMNIKV_CORRUPT_DATA');
-    const isSeekable = input.sizeBytes !== undefined && !input.isCompressed;
-    if (!isSeekable) return { name, file: await copyOf(input) };
+    if (!input.isSeekable) return { name, file: await copyOf(input) };
     return { name, file: withIo(name, 'opening', () => nodeFileSystem.open(name, 'read')) };
   } finally {
     input.close();

@@ -4,6 +4,7 @@ import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
 import type { StoredUser } from '../../logic/kv/model/access.js';
 import { FragmentJoiner } from '../../logic/kv/redis/snapshot-fragments.js';
 import type { SnapshotEnd, SnapshotPart } from '../../logic/wire/snapshot-codec.js';
+import type { EncryptionKey } from '../object-store/index.js';
 import { nextTurn } from './ended.js';
 import { openBackup } from './open-backup.js';
 import { readOpenSnapshot } from './read-snapshot.js';
@@ -55,8 +56,8 @@ export function memorySource(
  * Reads the whole file once, so that a damaged backup is rejected before anything is created. The
  * file stays open, because `restore --force` moves the old cluster's data, which may contain it.
  */
-export async function backupSource(path: string): Promise<StateSource> {
-  const { file, name } = await openBackup(path);
+export async function backupSource(path: string, key?: EncryptionKey): Promise<StateSource> {
+  const { file, name } = await openBackup(path, key);
   let snapshotIdx = 0;
   try {
     for (const read of readOpenSnapshot(file, name)) {

@@ -9,7 +9,7 @@
 
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { errorIdOf } from '../../base/errors.js';
-import { writeOutput } from '../files/index.js';
+import { writeFileAt, type EncryptionKey } from '../object-store/index.js';
 import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { countKeys } from '../../logic/kv/model/record.js';
 import { expiriesOf } from '../../logic/kv/redis/snapshot-parts.js';
@@ -19,8 +19,9 @@ import { openNewSnapshot } from './new-snapshot.js';
 import { readOpenSnapshot } from './read-snapshot.js';
 
 export interface TakeBackupOptions {
-  /** A new file, a pipe, or `-` for standard output. A name that ends in .gz is compressed. */
+  /** A new file or s3:// object, a pipe, or `-`. A name that ends in .gz is compressed. */
   readonly file: string;
+  readonly key?: EncryptionKey | undefined;
   /** How long the leader may take to create the snapshot. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -39,7 +40,7 @@ export interface BackupReport {
 /** Throws OMNIKV_IO, OMNIKV_DISK_FULL, OMNIKV_INTERRUPTED, or any error of a cluster read. */
 export async function takeBackup(
   cluster: ClusterLocation,
-  { file, timeoutMs, signal, note }: TakeBackupOptions,
+  { file, key, timeoutMs, signal, note }: TakeBackupOptions,
 ): Promise<BackupReport> {
   const report = { file, snapshotIdx: 0, keyCount: 0, sizeBytes: 0 };
   async function* chunks(): AsyncGenerator<Uint8Array, void> {
@@ -56,7 +57,7 @@ export async function takeBackup(
     }
   }
   try {
-    await writeOutput(file, chunks(), { isBinary: true, signal, note });
+    await writeFileAt(file, chunks(), { key, isBinary: true, signal, note });
   } catch (error) {
     // A closed pipe also aborts the signal, but its own error explains the failure better.
     if (errorIdOf(error) !== 'OMNIKV_IO') stopIfAborted(signal, 'backup');

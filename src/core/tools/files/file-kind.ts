@@ -27,6 +27,16 @@ const KINDS = {
       `omnikv export ${file} | omnikv import adds its keys to a running cluster`,
     ],
   },
+  encrypted: {
+    signature: /^(?:age-encryption\.org\/|-----BEGIN AGE ENCRYPTED FILE)/,
+    what: 'an encrypted file',
+    advice: (file) => [`age -d -i KEY_FILE ${file} decrypts it`],
+  },
+  keyFile: {
+    signature: /^(?:#[^\n]*\n)*AGE-SECRET-KEY-/,
+    what: 'a key file',
+    advice: (file) => [`Name the backup or the archive, and add --key-file ${file}`],
+  },
   nodeFile: {
     signature: /^OMNIKV(?:SG|ID)/,
     what: "a log segment or another file from a node's data directory",

@@ -101,6 +101,32 @@ function adviceForRedisDirectory(path: string): readonly string[] | undefined {
   return [`omnikv import ${shellQuote(join(path, dump))} stores the keys of this Redis`];
 }
 
+type Chunks = AsyncIterable<Uint8Array>;
+
+interface InputOptions {
+  /** The bytes of an input that is not in the file system. */
+  readonly stream?: Readable;
+  /** Runs before decompression, and calls `onPlain` if it leaves the bytes as they are. */
+  readonly decrypt?: (chunks: Chunks, onPlain: () => void) => Chunks;
+}
+
+/** Reads no more chunks than the answer needs. `all` yields `head` and then the remaining ones. */
+export async function startsWith(chunks: Chunks, magic: Buffer) {
+  const rest = chunks[Symbol.asyncIterator]();
+  let head: Buffer = Buffer.alloc(0);
+  while (head.length < magic.length && magic.subarray(0, head.length).equals(head)) {
+    const next = await rest.next();
+    if (next.done === true) break;
+    head = Buffer.concat([head, next.value]);
+  }
+  async function* all(): AsyncGenerator<Buffer, void> {
+    if (head.length > 0) yield head;
+    for await (const { buffer, byteOffset, length } of { [Symbol.asyncIterator]: () => rest })
+      yield Buffer.from(buffer, byteOffset, length);
+  }
+  return { isMatch: head.subarray(0, magic.length).equals(magic), head, all: all() };
+}
+
 /** An input that is decompressed if it is gzip, and whose beginning can be inspected first. */
 export class Input implements AsyncIterable<Buffer> {
   readonly path: string;
@@ -110,31 +136,31 @@ export class Input implements AsyncIterable<Buffer> {
   readonly #raw: Readable;
   readonly #chunks: AsyncIterator<Buffer>;
   #head: Buffer = Buffer.alloc(0);
-  #isCompressed = false;
+  #isSeekable = false;
   #readBytes = 0;
 
   /**
    * `hint` and `id` are the suggestion and the code of the error for a path that cannot be read.
    * The caller closes the input.
    */
-  constructor(path: string, hint: string, id?: ErrorId) {
+  constructor(path: string, hint: string, id?: ErrorId, { stream, decrypt }: InputOptions = {}) {
     this.path = path;
     this.#explain = (cause) => readError(path, cause, hint, id);
     try {
-      this.#raw = openRawInput(path);
-      const status = STANDARD_INPUT.has(path) ? undefined : statSync(path);
+      this.#raw = stream ?? openRawInput(path);
+      const status = stream !== undefined || STANDARD_INPUT.has(path) ? undefined : statSync(path);
       this.sizeBytes = status?.isFile() === true ? status.size : undefined;
     } catch (cause) {
       throw this.#explain(cause);
     }
     // The error is thrown to the reader, which may begin only after the stream has failed.
     this.#raw.on('error', () => undefined);
-    this.#chunks = this.#decompressed();
+    this.#chunks = this.#decoded(decrypt);
   }
 
-  /** Known after the first `peek`. */
-  get isCompressed(): boolean {
-    return this.#isCompressed;
+  /** Whether a regular file holds exactly these bytes. Known after the first `peek`. */
+  get isSeekable(): boolean {
+    return this.#isSeekable;
   }
 
   /** Counted before decompression, like `sizeBytes`. */
@@ -164,21 +190,14 @@ export class Input implements AsyncIterable<Buffer> {
     this.#raw.destroy();
   }
 
-  async *#decompressed(): AsyncGenerator<Buffer, void> {
+  async *#decoded(decrypt: InputOptions['decrypt']): AsyncGenerator<Buffer, void> {
     try {
-      const rest = this.#counted();
-      let first: Buffer = Buffer.alloc(0);
-      while (first.length < 2 && GZIP_MAGIC.subarray(0, first.length).equals(first)) {
-        const next = await rest.next();
-        if (next.done === true) break;
-        first = Buffer.concat([first, next.value]);
-      }
-      const all = (async function* () {
-        if (first.length > 0) yield first;
-        yield* rest;
-      })();
-      this.#isCompressed = first.subarray(0, 2).equals(GZIP_MAGIC);
-      if (!this.#isCompressed) yield* all;
+      let isPlain = decrypt === undefined;
+      const stored = this.#counted();
+      const plain = decrypt?.(stored, () => (isPlain = true)) ?? stored;
+      const { isMatch: isCompressed, all } = await startsWith(plain, GZIP_MAGIC);
+      this.#isSeekable = this.sizeBytes !== undefined && isPlain && !isCompressed;
+      if (!isCompressed) yield* all;
       else yield* pipeline(all, createGunzip(), () => undefined) as AsyncIterable<Buffer>;
     } catch (cause) {
       throw this.#explain(cause);

@@ -8,18 +8,17 @@
 
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { open } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { dirname, join, resolve as absolute } from 'node:path';
-import { pipeline, type Writable } from 'node:stream';
+import { pipeline, Readable, type Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { createGzip } from 'node:zlib';
 
 import { isError, OmnikvError } from '../../base/errors.js';
-import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { isOutOfSpace, systemError } from '../../base/system-error.js';
+import { codeOf, syncDirectoryIfPossible, writeSyncedFile } from './synced-file.js';
 
 export interface WriteOutputOptions {
   /** Binary data is not written to a terminal. */
@@ -27,6 +26,8 @@ export interface WriteOutputOptions {
   readonly signal?: AbortSignal | undefined;
   /** Receives a sentence about each partial file of an earlier run. */
   readonly note?: ((text: string) => void) | undefined;
+  /** Transforms the bytes after any compression. */
+  readonly encrypt?: (chunks: Chunks) => Chunks;
 }
 
 type Chunks = AsyncIterable<Uint8Array>;
@@ -34,11 +35,6 @@ type Chunks = AsyncIterable<Uint8Array>;
 const STANDARD_OUTPUT: ReadonlySet<string> = new Set(['-', '/dev/stdout', '/dev/fd/1']);
 const PARTIAL_FILE = /\.omnikv-([0-9a-f]{8})-(\d+)\.tmp$/;
 const READER_POLL_MS = 20;
-/**
- * A file is synced whenever it has grown by this much. One sync of a whole backup would keep the disk
- * busy for so long that the nodes on the same disk could commit nothing.
- */
-export const MAX_UNSYNCED_BYTES = 2 * 1_024 * 1_024;
 
 /** The partial files that this process is writing. */
 const ownPartialFiles = new Set<string>();
@@ -57,7 +53,8 @@ export async function writeOutput(
   chunks: Chunks,
   options: WriteOutputOptions,
 ): Promise<void> {
-  const bytes = path.endsWith('.gz') ? compressed(chunks) : chunks;
+  const plain = compressedFor(path, chunks);
+  const bytes = options.encrypt?.(plain) ?? plain;
   try {
     if (isStandardOutput(path)) {
       rejectTerminal(1, options);
@@ -74,8 +71,24 @@ export async function writeOutput(
   }
 }
 
-async function* compressed(chunks: Chunks): Chunks {
-  yield* pipeline(chunks, createGzip(), () => undefined) as Chunks;
+/** Throws unless `writeOutput` can create a regular file at this path. */
+export async function checkNewPath(path: string): Promise<void> {
+  if (isStandardOutput(path)) {
+    throw new OmnikvError('OMNIKV_USAGE', 'standard output cannot be read back: name a file');
+  }
+  const probe = `${path}.probe-${process.pid}`;
+  try {
+    rejectExisting(path);
+    await writeNewFile(probe, Readable.from([Buffer.alloc(1)]), { isBinary: true });
+    fs.rmSync(probe);
+  } catch (cause) {
+    throw writeError(path, cause);
+  }
+}
+
+export async function* compressedFor(name: string, chunks: Chunks): Chunks {
+  if (!/\.gz(?:\.age)?$/.test(name)) yield* chunks;
+  else yield* pipeline(chunks, createGzip(), () => undefined) as Chunks;
 }
 
 function writeError(name: string, cause: unknown): unknown {
@@ -88,10 +101,6 @@ function writeError(name: string, cause: unknown): unknown {
   }
   if (isOutOfSpace(cause)) return failure(cause.message, 'Free some space, or use another disk.');
   return systemError(cause, `writing ${name}`);
-}
-
-function codeOf(error: unknown): unknown {
-  return isError(error) && 'code' in error ? error.code : undefined;
 }
 
 function rejectTerminal(descriptor: number, { isBinary }: WriteOutputOptions): void {
@@ -164,23 +173,11 @@ async function writeAndPublish(
   chunks: Chunks,
   options: WriteOutputOptions,
 ) {
-  const file = await open(partial, 'ax', 0o600);
   try {
-    let unsyncedBytes = 0;
-    for await (const chunk of chunks) {
-      await file.appendFile(chunk);
-      unsyncedBytes += chunk.length;
-      if (unsyncedBytes >= MAX_UNSYNCED_BYTES) {
-        await file.datasync();
-        unsyncedBytes = 0;
-      }
-      options.signal?.throwIfAborted();
-    }
-    await file.datasync();
+    await writeSyncedFile(partial, chunks, options.signal);
     publish(partial, path);
-    nodeFileSystem.syncDirectory(dirname(path));
+    await syncDirectoryIfPossible(dirname(path));
   } finally {
-    await file.close();
     fs.rmSync(partial, { force: true });
   }
 }

@@ -11,11 +11,11 @@ export interface SeekableFile {
 }
 
 /**
- * Opens an input for reading at any position. A pipe or a gzip file is first copied to a temporary
- * file. The caller has peeked at the input, and closes both.
+ * Opens an input for reading at any position. Anything but a plain file is first copied to a
+ * temporary one. The caller has peeked at the input, and closes both.
  */
 export async function openSeekable(input: Input): Promise<SeekableFile> {
-  if (input.sizeBytes === undefined || input.isCompressed) return await copyOf(input);
+  if (!input.isSeekable) return await copyOf(input);
   const attempt = <Result>(work: () => Result): Result => {
     try {
       return work();

@@ -1,0 +1,120 @@
+/** Encrypts and decrypts streams in the age format, and tells a wrong key from damage. */
+
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
+import { startsWith } from '../files/input.js';
+import type { EncryptionKey } from './key-file.js';
+import { chunksOf, type Chunks, type ObjectStore } from './store.js';
+
+const AGE_MAGIC = Buffer.from('age-encryption.org/v1\n');
+
+export function encrypted(chunks: Chunks, key: EncryptionKey | undefined): Chunks {
+  if (key === undefined) return chunks;
+  return transformed(chunks, async (stream) => await key.encrypter.encrypt(stream));
+}
+
+/**
+ * Plain data passes unchanged, after a call of `onPlain`. Throws OMNIKV_KEY_FILE for a missing or
+ * wrong key, and OMNIKV_CORRUPT_DATA for damage.
+ */
+export async function* decrypted(
+  chunks: Chunks,
+  key: EncryptionKey | undefined,
+  name: string,
+  onPlain?: (head: Buffer) => void,
+): Chunks {
+  const source = chunksOf(chunks);
+  try {
+    const { isMatch, head, all } = await startsWith(source, AGE_MAGIC);
+    if (!isMatch) {
+      onPlain?.(head);
+      yield* all;
+      return;
+    }
+    if (key === undefined) {
+      throw keyError(`${name} is encrypted`, 'Add --key-file with the key that encrypted it.');
+    }
+    const decrypt = async (stream: ByteStream) => await key.decrypter.decrypt(stream);
+    yield* transformed(all, decrypt, (cause) => {
+      if (!reasonOf(cause).startsWith('no identity matched')) return damaged(name);
+      const message = `${name} was encrypted with another key than the one in ${key.path}`;
+      return keyError(message, 'Use --key-file with the key that encrypted it.');
+    });
+  } finally {
+    // A pending read of a pipe may never end, so the release is not awaited.
+    source.return().catch(() => undefined);
+  }
+}
+
+/**
+ * Returns a view of a store whose objects are all encrypted with `key`, or all plain if there is
+ * none. A damaged header looks like a wrong key, so it counts as damage only after another object
+ * has been read.
+ */
+export function withKey(store: ObjectStore, key: EncryptionKey | undefined): ObjectStore {
+  let isKeyProven = false;
+  return {
+    location: store.location,
+    kind: store.kind,
+    list: async (options) => await store.list(options),
+    delete: async (name, options) => await store.delete(name, options),
+    put: async (name, content, options) =>
+      await store.put(name, encrypted(chunksOf(content), key), options),
+    async *get(name, options) {
+      const path = `${store.location}/${name}`;
+      const rejectPlain = (head: Buffer): void => {
+        if (AGE_MAGIC.subarray(0, head.length).equals(head)) throw damaged(path);
+        const advice = 'Omit --key-file, or begin an encrypted archive in a new location.';
+        throw keyError(`${store.location} is not encrypted, but a key was given`, advice);
+      };
+      try {
+        const chunks = decrypted(store.get(name, options), key, path, key && rejectPlain);
+        for await (const chunk of chunks) {
+          isKeyProven = key !== undefined;
+          yield chunk;
+        }
+      } catch (error) {
+        throw isKeyProven && errorIdOf(error) === 'OMNIKV_KEY_FILE' ? damaged(path) : error;
+      }
+    },
+  };
+}
+
+type ByteStream = ReadableStream<Uint8Array>;
+
+/** An error of `chunks` is thrown as it is, and `explain` replaces any other. */
+async function* transformed(
+  chunks: Chunks,
+  transform: (stream: ByteStream) => Promise<ByteStream>,
+  explain = (cause: unknown) => cause,
+): Chunks {
+  const source = chunksOf(chunks);
+  let sourceError: unknown;
+  const stream = new ReadableStream<Uint8Array>({
+    async pull(controller) {
+      const next = await source.next().catch((error: unknown) => {
+        sourceError = error;
+        throw error;
+      });
+      if (next.done === true) controller.close();
+      else controller.enqueue(next.value);
+    },
+  });
+  try {
+    yield* (await transform(stream)).values({ preventCancel: true });
+  } catch (cause) {
+    throw sourceError ?? explain(cause);
+  } finally {
+    source.return().catch(() => undefined);
+  }
+}
+
+function keyError(message: string, advice: string): OmnikvError {
+  return new OmnikvError('OMNIKV_KEY_FILE', message, { suggestions: [advice] });
+}
+
+function damaged(name: string): OmnikvError {
+  const message = `${name} is a damaged or incomplete encrypted file`;
+  return new OmnikvError('OMNIKV_CORRUPT_DATA', message, {
+    suggestions: ['Use another copy of this file, or an earlier backup.'],
+  });
+}

@@ -1,0 +1,14 @@
+/** Directories and S3 buckets behind one interface, and encryption with age. */
+
+export { isBucketUrl } from './bucket-url.js';
+export { withKey } from './encryption.js';
+export { createKeyFile, readKeyFile, type EncryptionKey } from './key-file.js';
+export {
+  checkNewFile,
+  isArchiveLocation,
+  openInput,
+  openStore,
+  resolveLocation,
+  writeFileAt,
+} from './locations.js';
+export { failureOf, readAll, StoreError, type ObjectStore, type StoredObject } from './store.js';

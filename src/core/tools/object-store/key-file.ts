@@ -1,0 +1,73 @@
+/** Reads and creates files of age identities, in the format of `age-keygen`. */
+
+import type { Decrypter, Encrypter } from 'age-encryption';
+
+import { OmnikvError, reasonOf } from '../../base/errors.js';
+import { openRawInput, writeOutput } from '../files/index.js';
+import { chunksOf, type Chunks } from './store.js';
+
+const MAX_KEY_FILE_BYTES = 65_536;
+const IDENTITY = /AGE-SECRET-KEY-(?:PQ-)?1/i;
+
+/** Each identity in the file can decrypt what the key encrypts, as with `age -e -i FILE`. */
+export interface EncryptionKey {
+  readonly path: string;
+  readonly encrypter: Encrypter;
+  readonly decrypter: Decrypter;
+}
+
+/** Throws OMNIKV_KEY_FILE. No message quotes the file, because any line may be a secret. */
+export async function readKeyFile(path: string): Promise<EncryptionKey> {
+  if (IDENTITY.test(path)) throw unusable('--key-file takes the name of a file, not the key');
+  const lines = (await readText(path)).split('\n').map((line) => line.trim());
+  const isIdentity = (line: string): boolean => line !== '' && !line.startsWith('#');
+  if (!lines.some(isIdentity)) throw unusable(`the key file ${path} has no key`);
+  const age = await import('age-encryption');
+  const key = { path, encrypter: new age.Encrypter(), decrypter: new age.Decrypter() };
+  for (const [at, line] of lines.entries()) {
+    if (!isIdentity(line)) continue;
+    try {
+      key.decrypter.addIdentity(line);
+      key.encrypter.addRecipient(await age.identityToRecipient(line));
+    } catch {
+      throw unusable(`line ${at + 1} of the key file ${path} ${describeLine(line)}`);
+    }
+  }
+  return key;
+}
+
+/** Writes a new identity to a new file or to standard output (`-`), and returns its public key. */
+export async function createKeyFile(path: string): Promise<string> {
+  const age = await import('age-encryption');
+  // Every version of the age program reads this kind of identity.
+  const identity = await age.generateX25519Identity();
+  const publicKey = await age.identityToRecipient(identity);
+  const text = `# created: ${new Date().toISOString()}\n# public key: ${publicKey}\n${identity}\n`;
+  await writeOutput(path, chunksOf(Buffer.from(text)), { isBinary: false });
+  return publicKey;
+}
+
+async function readText(path: string): Promise<string> {
+  let bytes = Buffer.alloc(0);
+  try {
+    for await (const chunk of openRawInput(path) as Chunks) {
+      bytes = Buffer.concat([bytes, chunk]);
+      if (bytes.length > MAX_KEY_FILE_BYTES) throw new Error('it is too large to be one');
+    }
+  } catch (cause) {
+    throw unusable(`cannot read the key file ${path}: ${reasonOf(cause)}`);
+  }
+  return bytes.toString();
+}
+
+function describeLine(line: string): string {
+  if (line.startsWith('age1')) return 'is a public key, but omnikv needs the secret one';
+  if (/^(?:age-encryption\.org|-----BEGIN AGE)/.test(line))
+    return 'begins an encrypted file; age -d removes the passphrase of a key';
+  if (IDENTITY.test(line)) return 'is a key with a missing, extra or mistyped character';
+  return 'is not an age identity, which begins with AGE-SECRET-KEY-';
+}
+
+function unusable(message: string): OmnikvError {
+  return new OmnikvError('OMNIKV_KEY_FILE', message);
+}

@@ -1,0 +1,131 @@
+/** Opens the places that a user names: paths, pipes and s3:// URLs. */
+
+import { randomBytes } from 'node:crypto';
+import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { Readable } from 'node:stream';
+
+import { OmnikvError, type ErrorId } from '../../base/errors.js';
+import { workingDirectory } from '../../io/platform/surroundings.js';
+import { Input, nameOfInput, writeOutput } from '../files/index.js';
+import { checkNewPath, compressedFor, type WriteOutputOptions } from '../files/output.js';
+import { formatBucketUrl, isBucketUrl, parseBucketUrl, type BucketPath } from './bucket-url.js';
+import { DirectoryStore } from './directory-store.js';
+import { decrypted, encrypted } from './encryption.js';
+import type { EncryptionKey } from './key-file.js';
+import type { BucketOptions } from './s3/connection.js';
+import { alreadyExists, readAll, type Chunks, type ObjectStore } from './store.js';
+
+interface KeyOption {
+  readonly key?: EncryptionKey | undefined;
+}
+
+/** Returns an absolute path or a checked s3:// URL. Any other URL must not become a local path. */
+export function resolveLocation(location: string): string {
+  if (isBucketUrl(location)) {
+    return formatBucketUrl(parseBucketUrl(location)) + (location.endsWith('/') ? '/' : '');
+  }
+  const scheme = /^[a-z][a-z\d+]+:\/\//i.exec(location)?.[0];
+  if (scheme === undefined) return resolve(workingDirectory(), location);
+  throw new OmnikvError('OMNIKV_USAGE', `omnikv cannot use a location at ${scheme}`, {
+    suggestions: ["Name a path, or s3://BUCKET/PATH with your provider's URL in AWS_ENDPOINT_URL."],
+  });
+}
+
+/** Opening creates nothing and sends no request, and a store needs no closing. */
+export async function openStore(location: string, options?: BucketOptions): Promise<ObjectStore> {
+  if (isBucketUrl(location)) return await openBucket(parseBucketUrl(location), options);
+  return new DirectoryStore(resolveLocation(location));
+}
+
+/** Whether the location is a directory, or a place in a bucket that is not itself a file. */
+export async function isArchiveLocation(location: string): Promise<boolean> {
+  if (isBucketUrl(location)) {
+    if (isPrefix(location)) return true;
+    const { store, name } = await openParent(location);
+    // Some providers present a prefix as an empty object.
+    return (await store.probe(name)) !== 'found';
+  }
+  try {
+    return location !== '-' && statSync(location).isDirectory();
+  } catch {
+    return false;
+  }
+}
+
+/** Like `new Input`, but also reads from a bucket, and decrypts the file if it is encrypted. */
+export async function openInput(
+  location: string,
+  { key, hint, id }: KeyOption & { readonly hint: string; readonly id?: ErrorId },
+): Promise<Input> {
+  const decrypt = (chunks: Chunks, onPlain: () => void): Chunks =>
+    decrypted(chunks, key, nameOfInput(location), onPlain);
+  if (!isBucketUrl(location)) return new Input(location, hint, id, { decrypt });
+  const { store, name } = await openParent(location);
+  const stream = Readable.from(store.get(name), { objectMode: false });
+  return new Input(location, hint, id, { decrypt, stream });
+}
+
+/** Like `writeOutput`, but also writes to a bucket, and encrypts the file if there is a key. */
+export async function writeFileAt(
+  location: string,
+  chunks: Chunks,
+  { key, ...options }: KeyOption & WriteOutputOptions,
+): Promise<void> {
+  if (key === undefined && location.endsWith('.age'))
+    options.note?.(`${location} is not encrypted, despite its name: that needs --key-file`);
+  if (!isBucketUrl(location)) {
+    const encrypt = (bytes: Chunks): Chunks => encrypted(bytes, key);
+    const isBinary = options.isBinary || key !== undefined;
+    await writeOutput(location, chunks, { ...options, isBinary, encrypt });
+    return;
+  }
+  const { signal } = options;
+  const { store, name } = await openNewObject(location, signal);
+  await store.put(name, encrypted(compressedFor(name, chunks), key), { ifAbsent: true, signal });
+}
+
+/** Throws unless a new file can be written at the location and read back, which rules out pipes. */
+export async function checkNewFile(location: string, signal?: AbortSignal): Promise<void> {
+  if (!isBucketUrl(location)) {
+    await checkNewPath(location === '-' ? location : resolveLocation(location));
+    return;
+  }
+  const { store, name } = await openNewObject(location, signal);
+  const probe = `${name}.probe-${randomBytes(4).toString('hex')}`;
+  await store.put(probe, new Uint8Array(1), { signal });
+  try {
+    await readAll(store.get(probe, { signal }));
+  } finally {
+    // Saving a file needs no right to delete.
+    await store.delete(probe, { signal }).catch(() => undefined);
+  }
+}
+
+/** The check protects an existing file even if the provider ignores the condition of a put. */
+async function openNewObject(url: string, signal: AbortSignal | undefined) {
+  const { store, name } = await openParent(url);
+  if (['found', 'empty'].includes(await store.probe(name, signal))) throw alreadyExists(url);
+  return { store, name };
+}
+
+function isPrefix(url: string): boolean {
+  return parseBucketUrl(url).path === '' || url.endsWith('/');
+}
+
+async function openParent(url: string) {
+  const { bucket, path } = parseBucketUrl(url);
+  if (isPrefix(url)) {
+    throw new OmnikvError('OMNIKV_USAGE', `${url} names no file`, {
+      suggestions: [`Add a name, as in ${formatBucketUrl({ bucket, path })}/monday.omnikv`],
+    });
+  }
+  const segments = path.split('/');
+  const name = segments.pop()!;
+  return { store: await openBucket({ bucket, path: segments.join('/') }), name };
+}
+
+async function openBucket(place: BucketPath, options: BucketOptions = {}) {
+  const { BucketStore } = await import('./s3/bucket-store.js');
+  return await BucketStore.open(place, options);
+}
