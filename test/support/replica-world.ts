@@ -70,7 +70,7 @@ export class ReplicaNode implements ReplySink {
       memoryBudget: () => this.memoryBudget,
       snapshots: { store: snapshots, clusterId: CLUSTER_ID, distances: world.distances },
       ...world.replicaOptions,
-      ...world.optionsOf(pid),
+      ...world.optionsOf(pid, world.scheduler),
       firstRelayId: ++lifeCount * 1_000_000,
       handlers: {
         onMessages: (messages) => {
@@ -162,7 +162,7 @@ export class ReplicaWorld {
       | 'spareDisk'
       | 'scrypt'
     > = {},
-    readonly optionsOf: (pid: number) => Partial<ReplicaOptions> = () => ({}),
+    readonly optionsOf: (pid: number, scheduler: ManualScheduler) => Partial<ReplicaOptions> = () => ({}),
   ) {
     const pids = Array.from({ length: count }, (_, index) => index + 1);
     this.nodes = pids.map(

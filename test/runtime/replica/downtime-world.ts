@@ -1,6 +1,7 @@
 /** Replicas in virtual time whose hosts have clocks, and keep a stamp of the leader's clock. */
 
 import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
 import type { HostTime } from '../../../src/core/io/platform/ports/index.js';
 import type { ReplicaOptions } from '../../../src/core/runtime/replica/replica-options.js';
 import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.js';
@@ -25,6 +26,8 @@ class Host {
   wallOffsetMs = 1_700_000_000_000;
   bootCount = 0;
   bootedAtMs = 0;
+  /** By how much the monotonic clock is ahead. It falls behind while the host is suspended. */
+  aheadMs = 0;
 }
 
 export interface DowntimeOptions {
@@ -39,7 +42,7 @@ export class DowntimeWorld {
 
   constructor({ nodeCount = 3, distances, olderPids = [] }: DowntimeOptions = {}) {
     for (const pid of olderPids) this.host(pid).isOlder = true;
-    this.world = new ReplicaWorld(nodeCount, distances, {}, (pid) => this.#optionsOf(pid));
+    this.world = new ReplicaWorld(nodeCount, distances, {}, (pid, scheduler) => this.#optionsOf(pid, scheduler));
     this.write({ kind: 'setQuota', quotaBytes: undefined });
   }
 
@@ -108,6 +111,35 @@ export class DowntimeWorld {
     for (const pid of pids) this.world.restart(pid);
   }
 
+  /** Freezes a node, whose inputs wait as in its sockets. Returns the function that resumes it. */
+  freeze(pid: number): () => void {
+    const { replica } = this.world.node(pid);
+    const waiting: (() => void)[] = [];
+    const inputs = {
+      tick: () => undefined,
+      linkUp: (peer) => void waiting.push(() => replica.linkUp(peer)),
+      linkDown: (peer) => void waiting.push(() => replica.linkDown(peer)),
+      handleIncoming: (message) => void waiting.push(() => replica.handleIncoming(message)),
+      handleSideMessage: (...args) => void waiting.push(() => replica.handleSideMessage(...args)),
+    } satisfies Partial<typeof replica>;
+    Object.assign(replica, inputs);
+    return () => {
+      for (const name of Object.keys(inputs)) Reflect.deleteProperty(replica, name);
+      replica.tick();
+      this.world.scheduler.runDeferred();
+      for (const input of waiting) input();
+      this.world.settle();
+    };
+  }
+
+  /** Crashes all other nodes, and lets the time pass. Returns their ids. */
+  outageAround(survivor: number, ms: number): readonly number[] {
+    const others = this.pids.filter((pid) => pid !== survivor);
+    for (const pid of others) this.world.crash(pid);
+    this.world.scheduler.advance(ms);
+    return others;
+  }
+
   /** Sends a request to the first node that leads, even before it is ready, and retries it. */
   #first(send: (node: ReplicaNode) => number): ServerReplyBody {
     const { world } = this;
@@ -127,11 +159,10 @@ export class DowntimeWorld {
     throw new Error('every attempt was rejected');
   }
 
-  #optionsOf(pid: number): Partial<ReplicaOptions> {
+  #optionsOf(pid: number, scheduler: ReplicaWorld['scheduler']): Partial<ReplicaOptions> {
     const host = this.host(pid);
     const hostTime = (): HostTime => {
-      // The first nodes are built before the world is assigned.
-      const nowMs = (this.world as ReplicaWorld | undefined)?.scheduler.nowMs() ?? 0;
+const nowMs = scheduler.nowMs();
       const uptimeMs = nowMs - host.bootedAtMs;
       return { wallMs: nowMs + host.wallOffsetMs, bootId: `boot ${host.bootCount}`, uptimeMs };
     };
@@ -143,7 +174,9 @@ export class DowntimeWorld {
         if (host.keepsWrites) host.stamp = stamp;
       },
     };
+const clock = { nowMs: () => scheduler.nowMs() + host.aheadMs };
     return {
+ports: { clock, scheduler, logger: silentLogger },
       wallMs: () => hostTime().wallMs,
       versionOf: (peer) => (this.host(peer).isOlder ? REDIS_VERSION : PROTOCOL_VERSIONS.highest),
       downtime: host.isOlder ? undefined : { store, hostTime },

@@ -251,6 +251,98 @@ describe('a lost quorum', () => {
   });
 });
 
+describe('a frozen node', () => {
+  /** The node becomes a follower. Node 3 wins the next election, and node 1 loses it. */
+  function following(pid: number) {
+    const state = started();
+    const { cluster, world } = state;
+    cluster.run(600);
+    world.elect().replica.handOver({ to: 2, timeoutMs: 1_000 }, () => undefined);
+    cluster.run(600);
+    expect(world.elect().pid).toBe(2);
+    const resume = cluster.freeze(pid);
+    return { ...state, resume };
+  }
+
+  it.each([
+    { pid: 1, restartCount: 2, runMs: 1_000 },
+    { pid: 3, restartCount: 2, runMs: 1_000 },
+    { pid: 3, restartCount: 1, runMs: 7_000 },
+  ])('hides no outage with the notices that waited for it: %o', ({ pid, restartCount, runMs }) => {
+    const { cluster, world, resume, expectOnTime } = following(pid);
+    cluster.run(runMs);
+    const others = cluster.outageAround(pid, HOUR_MS);
+    resume();
+    for (const other of others.slice(0, restartCount)) world.restart(other);
+    expectOnTime();
+  });
+
+  it('stores no such notice, so the outage also counts after its own restart', () => {
+    const { cluster, resume, expectOnTime } = following(3);
+    cluster.run(1_000);
+    cluster.outageAround(3, HOUR_MS);
+    resume();
+    cluster.outage(1_000, { pids: [1, 3] });
+    expectOnTime();
+  });
+
+  it.each([1, 3])('hides no outage if the host of node %i was suspended', (pid) => {
+    const { cluster, world, resume, expectOnTime } = following(pid);
+    cluster.run(1_000);
+    const others = cluster.outageAround(pid, HOUR_MS);
+    cluster.host(pid).aheadMs -= HOUR_MS;
+    resume();
+    for (const other of others) world.restart(other);
+    expectOnTime();
+  });
+
+  it('hides no outage if it led, and wakes up in the belief that it still does', () => {
+    const { cluster, world, expectOnTime } = started();
+    const old = world.elect();
+    const resume = cluster.freeze(old.pid);
+    cluster.run(1_500);
+    for (const node of world.followers(old)) node.write(expiring('token', 8_000));
+    cluster.run(100);
+    for (const other of cluster.outageAround(old.pid, HOUR_MS)) world.restart(other);
+    resume();
+    expectOnTime();
+  });
+
+  it('counts the time for which the reports of an outage waited for it', () => {
+    const { cluster, world, expectOnTime } = started();
+    cluster.outage(HOUR_MS);
+    let resume: (() => void) | undefined;
+    world.postRelay = (from, to, message) => {
+      if (message.kind === 'clockReport' && to === 3) resume ??= cluster.freeze(to);
+      ReplicaWorld.prototype.postRelay.call(world, from, to, message);
+    };
+    world.until(() => resume !== undefined);
+    world.scheduler.advance(HOUR_MS);
+    resume!();
+    expectOnTime();
+  });
+
+  it("ends no key early if it leads on, although its clock stood still", () => {
+    const { cluster, world } = started();
+    const { pid } = world.elect();
+    world.scheduler.advance(HOUR_MS);
+    cluster.host(pid).aheadMs -= HOUR_MS;
+    cluster.put('token', 60_000);
+    cluster.run(600);
+    world.crash(pid);
+    world.scheduler.advance(10_000);
+    expect(cluster.leftMs('token')).toBeGreaterThan(48_000);
+  });
+});
+
+it.each([1, 2, 3])('a fast monotonic clock on node %i ends no key early', (pid) => {
+  const { cluster, world, expectOnTime } = started({ nodeCount: 4 });
+  world.crash(4);
+  world.scheduler.advance(HOUR_MS);
+  cluster.host(pid).aheadMs += 0.04 * HOUR_MS;
+  expectOnTime();
+});
+
 describe('an ordinary election', () => {
   it('costs no lock, and asks no node for its clock', () => {
     const { cluster, world } = started();

@@ -7,18 +7,23 @@
  *
  * An age that one process has measured is as reliable as a leader's own clock. An age that spans a
  * restart may come from a wall clock, so it counts only as far as a prepare quorum confirms it (V14).
+ *
+ * An age begins when a message is read, which for a frozen node is long after it was sent. A message
+ * that may have waited is therefore treated as lost, and its sender is asked again (V17).
  */
 
 import { OUTAGE_MS } from '../../../base/limits.js';
 import { compareBallots, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
-import type { AgedReading, ClockMessage, Cover } from '../../../logic/wire/clock-codec.js';
+import type { AgedReading, ClockMessage, Cover, LeaderReading } from '../../../logic/wire/clock-codec.js';
 import { LARGE_DATA_VERSION } from '../../../logic/wire/handshake-codec.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import { LastReading, STAMP_TOLERANCE_MS, type LastReadingOptions } from './last-reading.js';
+import { LastReading, MAX_DELAY_MS, STAMP_TOLERANCE_MS, type LastReadingOptions } from './last-reading.js';
 
 const NOTICE_MS = 500;
 const QUERY_MS = 200;
+/** A report counts only if it arrives this soon after the query. */
+const ANSWER_MS = 2_000;
 /** How long a leader that suspects an outage waits for the members that could confirm it. */
 const REPORT_WAIT_MS = 3_000;
 /** Every age is reduced by this, for a stale stamp and for the drift between two notices. */
@@ -48,12 +53,16 @@ export class Downtime {
   readonly #last: LastReading;
   /** The peers' answers to this leader. */
   readonly #reports = new Map<number, Report>();
+  /** When the first and the last query since each peer's last report were sent. */
+  readonly #queries = new Map<number, { readonly firstMs: number; readonly lastMs: number }>();
   /** When the last notice of a serving leader arrived. */
   #heardAtMs = -Infinity;
   #askedAtMs = -Infinity;
   #waitsUntilMs: number | undefined;
   #announcedAtMs = -Infinity;
   #announcedCount = 0;
+  /** When this leader last announced its time after a silence as long as an outage. */
+  #returnedAtMs = -Infinity;
 
   constructor(options: DowntimeOptions) {
     this.#options = options;
@@ -62,7 +71,7 @@ export class Downtime {
 
   /** Whether a leader has served so recently that there cannot have been an outage. */
   get hasHeardLeader(): boolean {
-    return this.#options.clock.nowMs() - this.#heardAtMs <= OUTAGE_MS;
+    return this.#options.clock.nowMs() - this.#heardAtMs <= OUTAGE_MS && !this.#last.hasSlept;
   }
 
   onTurn(): void {
@@ -72,18 +81,14 @@ export class Downtime {
   /** Called when this node begins to lead in another ballot. */
   reset(): void {
     this.#reports.clear();
-    this.#askedAtMs = this.#announcedAtMs = -Infinity;
+    this.#askedAtMs = this.#announcedAtMs = this.#returnedAtMs = -Infinity;
     this.#waitsUntilMs = undefined;
   }
 
   handle(from: number, message: ClockMessage): void {
-    const { clock, send } = this.#options;
-    if (message.kind === 'clockNotice') {
-      this.#last.receive(message.reading);
-      if (message.isServing) this.#heardAtMs = clock.nowMs();
-    } else if (message.kind === 'clockReport') {
-      this.#reports.set(from, { reading: message.reading, arrivedAtMs: clock.nowMs() });
-    } else send(from, { kind: 'clockReport', reading: this.#last.report() });
+    if (message.kind === 'clockNotice') this.#onNotice(from, message.reading, message.isServing);
+    else if (message.kind === 'clockReport') this.#onReport(from, message.reading);
+    else this.#options.send(from, { kind: 'clockReport', reading: this.#last.report() });
   }
 
   /** Tells all nodes the leader's time, if that is due or a peer has connected. */
@@ -93,19 +98,25 @@ export class Downtime {
     const isDue = nowMs - this.#announcedAtMs >= NOTICE_MS || connected.size > this.#announcedCount;
     this.#announcedCount = connected.size;
     if (!isDue) return;
+    const wasSilent = nowMs - this.#announcedAtMs > OUTAGE_MS || this.#last.hasSlept;
+    if (wasSilent && this.#announcedAtMs > -Infinity) this.#returnedAtMs = nowMs;
     this.#announcedAtMs = nowMs;
-    const notice = { kind: 'clockNotice', reading: { ballot, logMs }, isServing } as const;
+    // A leader that was frozen does not know yet whether it has been replaced (V18).
+    const isCertain = nowMs - this.#returnedAtMs > OUTAGE_MS;
+    const notice = { kind: 'clockNotice', reading: { ballot, logMs }, isServing: isServing && isCertain } as const;
     this.handle(pid, notice);
     for (const peer of connected) send(peer, notice);
   }
 
   /** Asks the members that have not answered. A new leader calls this until its clock starts. */
   ask(): void {
-    const { clock, connected, send } = this.#options;
+    const { clock, connected } = this.#options;
     if (this.hasHeardLeader || clock.nowMs() - this.#askedAtMs < QUERY_MS) return;
+    // Time in which this node was frozen is no time that the members had for their reports.
+    if (clock.nowMs() - this.#askedAtMs > ANSWER_MS) this.#waitsUntilMs = undefined;
     this.#askedAtMs = clock.nowMs();
     for (const peer of this.#silentMembers()) {
-      if (connected.has(peer)) send(peer, { kind: 'clockQuery' });
+      if (connected.has(peer)) this.#query(peer);
     }
   }
 
@@ -139,6 +150,36 @@ export class Downtime {
     if (silentCount > 0 && clock.nowMs() < this.#waitsUntilMs) return undefined;
     if (isSuspected) logger.warn('downtime-not-confirmed', { readQuorumSize });
     return usual;
+  }
+
+  #onNotice(from: number, reading: LeaderReading, isServing: boolean): void {
+    const { pid, clock } = this.#options;
+    if (this.#last.supersedes(reading)) return;
+    if (from !== pid && this.#last.seemsLate(reading)) {
+      const { lastMs = -Infinity } = this.#queries.get(from) ?? {};
+      if (clock.nowMs() - lastMs > ANSWER_MS) this.#query(from);
+      return;
+    }
+    if (this.#last.hasSlept) this.#heardAtMs = -Infinity;
+    this.#last.receive(reading);
+    if (isServing) this.#heardAtMs = clock.nowMs();
+  }
+
+  #onReport(from: number, reading: AgedReading | undefined): void {
+    const nowMs = this.#options.clock.nowMs();
+    const { firstMs = -Infinity } = this.#queries.get(from) ?? {};
+    this.#queries.delete(from);
+    if (nowMs - firstMs > ANSWER_MS) return;
+    this.#reports.set(from, { reading, arrivedAtMs: nowMs });
+    // A leader's prompt report of its own clock has not waited, however late its notices seem.
+    if (reading?.ballot.pid !== from || !reading.isLive || reading.ageMs > MAX_DELAY_MS) return;
+    if (this.#last.seemsLate(reading)) this.#last.receive({ ballot: reading.ballot, logMs: reading.logMs });
+  }
+
+  #query(peer: number): void {
+    const lastMs = this.#options.clock.nowMs();
+    this.#queries.set(peer, { firstMs: this.#queries.get(peer)?.firstMs ?? lastMs, lastMs });
+    this.#options.send(peer, { kind: 'clockQuery' });
   }
 
   /** The members' readings, with their present ages. */

@@ -20,6 +20,8 @@ import type { Consensus } from '../ports/consensus.js';
 
 /** The stored stamp is replaced once it misjudges the leader's clock by more than this. */
 export const STAMP_TOLERANCE_MS = 200;
+/** A reading that is further behind the time that the last one predicts may have waited (V17). */
+export const MAX_DELAY_MS = 1_000;
 /** How many entries are read at once in the search for the last clock entry. */
 const SEARCH_ENTRIES = 64;
 const NO_COVER: Cover = { decidedIdx: 0, lastEntry: undefined };
@@ -53,21 +55,37 @@ export class LastReading {
     if (this.#extendCover()) options.store.saveNow((this.#stored = this.#stamp!));
   }
 
+  /** Whether the host was suspended since the reading arrived, which stops the monotonic clock. */
+  get hasSlept(): boolean {
+    return this.#sleptMs() > MAX_DELAY_MS;
+  }
+
+  /** Whether the reading has waited on its way, unless its leader's clock has lost time. */
+  seemsLate({ logMs }: LeaderReading): boolean {
+    if (this.#stamp === undefined) return false;
+    const presentMs = this.#stamp.reading.logMs + this.#ageMs(this.#stamp) + this.#sleptMs();
+    return presentMs - logMs > MAX_DELAY_MS;
+  }
+
+  /** Whether this node has a later reading. */
+  supersedes({ ballot, logMs }: LeaderReading): boolean {
+    const own = this.#stamp?.reading;
+    return own !== undefined && (compareBallots(own.ballot, ballot) || own.logMs - logMs) > 0;
+  }
+
   report(): AgedReading | undefined {
     this.#extendCover();
     if (this.#stamp === undefined) return undefined;
-    const { reading, cover, host } = this.#stamp;
-    const { clock, hostTime } = this.#options;
-    const arrivedAtMs = this.#arrivedAtMs;
-    const isLive = arrivedAtMs !== undefined;
-    const ageMs = isLive ? clock.nowMs() - arrivedAtMs : elapsedMs(host, hostTime());
-    return { ...reading, cover, isLive, ageMs: Math.max(0, Math.floor(ageMs)) };
+    const { reading, cover } = this.#stamp;
+    // The age leaves out a suspension, because the leader's clock may have stopped as well. It must
+    // then not overrule the ages of other nodes.
+    const isLive = this.#arrivedAtMs !== undefined && !this.hasSlept;
+    return { ...reading, cover, isLive, ageMs: this.#ageMs(this.#stamp) };
   }
 
   receive(reading: LeaderReading): void {
+    if (this.supersedes(reading)) return;
     const old = this.#stamp;
-    const order = old === undefined ? 1 : compareBallots(reading.ballot, old.reading.ballot);
-    if (order < 0 || (order === 0 && reading.logMs < old!.reading.logMs)) return;
     this.#arrivedAtMs = this.#options.clock.nowMs();
     this.#stamp = { reading, cover: old?.cover ?? NO_COVER, host: this.#options.hostTime() };
     this.#extendCover();
@@ -82,6 +100,19 @@ export class LastReading {
     this.#promise = promise;
     this.#extendCover();
     if (this.#stamp !== this.#stored) this.#save();
+  }
+
+  #ageMs({ host }: ClockStamp): number {
+    const { clock, hostTime } = this.#options;
+    const arrivedAtMs = this.#arrivedAtMs;
+    const ageMs = arrivedAtMs === undefined ? elapsedMs(host, hostTime()) : clock.nowMs() - arrivedAtMs;
+    return Math.max(0, Math.floor(ageMs));
+  }
+
+  #sleptMs(): number {
+    const stamp = this.#stamp;
+    if (stamp?.host.bootId === undefined) return 0;
+    return Math.max(0, elapsedMs(stamp.host, this.#options.hostTime()) - this.#ageMs(stamp));
   }
 
   #save(): void {
