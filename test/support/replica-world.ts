@@ -162,7 +162,10 @@ export class ReplicaWorld {
       | 'spareDisk'
       | 'scrypt'
     > = {},
-    readonly optionsOf: (pid: number, scheduler: ManualScheduler) => Partial<ReplicaOptions> = () => ({}),
+    readonly optionsOf: (
+      pid: number,
+      scheduler: ManualScheduler,
+    ) => Partial<ReplicaOptions> = () => ({}),
   ) {
     const pids = Array.from({ length: count }, (_, index) => index + 1);
     this.nodes = pids.map(

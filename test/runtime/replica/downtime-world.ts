@@ -42,7 +42,9 @@ export class DowntimeWorld {
 
   constructor({ nodeCount = 3, distances, olderPids = [] }: DowntimeOptions = {}) {
     for (const pid of olderPids) this.host(pid).isOlder = true;
-    this.world = new ReplicaWorld(nodeCount, distances, {}, (pid, scheduler) => this.#optionsOf(pid, scheduler));
+    this.world = new ReplicaWorld(nodeCount, distances, {}, (pid, scheduler) =>
+      this.#optionsOf(pid, scheduler),
+    );
     this.write({ kind: 'setQuota', quotaBytes: undefined });
   }
 
@@ -162,7 +164,7 @@ export class DowntimeWorld {
   #optionsOf(pid: number, scheduler: ReplicaWorld['scheduler']): Partial<ReplicaOptions> {
     const host = this.host(pid);
     const hostTime = (): HostTime => {
-const nowMs = scheduler.nowMs();
+      const nowMs = scheduler.nowMs();
       const uptimeMs = nowMs - host.bootedAtMs;
       return { wallMs: nowMs + host.wallOffsetMs, bootId: `boot ${host.bootCount}`, uptimeMs };
     };
@@ -174,9 +176,9 @@ const nowMs = scheduler.nowMs();
         if (host.keepsWrites) host.stamp = stamp;
       },
     };
-const clock = { nowMs: () => scheduler.nowMs() + host.aheadMs };
+    const clock = { nowMs: () => scheduler.nowMs() + host.aheadMs };
     return {
-ports: { clock, scheduler, logger: silentLogger },
+      ports: { clock, scheduler, logger: silentLogger },
       wallMs: () => hostTime().wallMs,
       versionOf: (peer) => (this.host(peer).isOlder ? REDIS_VERSION : PROTOCOL_VERSIONS.highest),
       downtime: host.isOlder ? undefined : { store, hostTime },

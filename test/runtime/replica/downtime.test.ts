@@ -322,7 +322,7 @@ describe('a frozen node', () => {
     expectOnTime();
   });
 
-  it("ends no key early if it leads on, although its clock stood still", () => {
+  it('ends no key early if it leads on, although its clock stood still', () => {
     const { cluster, world } = started();
     const { pid } = world.elect();
     world.scheduler.advance(HOUR_MS);

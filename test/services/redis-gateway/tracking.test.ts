@@ -73,8 +73,10 @@ describe('the default mode', () => {
     await client.run('MULTI', ['EVAL_RO', "return redis.call('get', 'c')", '0'], 'GET d', 'EXEC');
     await writer.run('MSET w 1 unread 1 a 1 b 1 c 1 d 1');
     expect(await invalidated(client)).toEqual(['a', 'b', 'c', 'd']);
-    await client.run(['EVAL', "for n = 1, 2000 do redis.call('get', n) end", '0']);
+    await client.run(['EVAL', "for n = 1, 2000 do redis.call('get', n) end", '1', '7']);
     expect(await invalidated(client)).toEqual([ALL]);
+    await writer.run('SET 7 v');
+    expect(await invalidated(client)).toEqual(['7']);
   });
 
   it('reports expiries, native writes, flushes and swaps', async () => {
@@ -84,8 +86,9 @@ describe('the default mode', () => {
     await cluster.until(gateway.client.send({ kind: 'increment', key: 'native', by: 1n }));
     expect(await invalidated(client, 500)).toEqual(['native', 'string', 'list']);
     for (const command of ['SWAPDB 0 1', 'FLUSHALL']) {
+      await client.run('GET k');
       await writer.run(command);
-      expect(await invalidated(client)).toEqual([ALL]);
+      expect(await invalidated(client)).toEqual(['k', ALL]);
     }
   });
 
@@ -185,6 +188,37 @@ describe('the other modes', () => {
     expect(await invalidated(client)).toEqual(['a:1']);
   });
 
+  it.each([
+    ['', ['MGET k other'], 'k'],
+    ['', ['INCR hits', 'GET k'], 'k'],
+    ['', ['MULTI', 'GET k', 'EXEC'], 'k'],
+    ['', ['GETEX k PERSIST'], 'k'],
+    ['NOLOOP', ['SET k own'], 'k'],
+    ['', [['EVAL', "return redis.call('get', 'k')", '0']], 'k'],
+    ['', [['EVAL', "for n = 1, 1100 do redis.call('get', 'k' .. n) end", '0']], ALL],
+  ])(
+    'BCAST %s repeats an invalidation that overtook the reply to %j',
+    async (option, commands, key) => {
+      const client = await tracking(`BCAST PREFIX k ${option}`);
+      for (const kind of ['redis', 'redisRead']) delay(kind, () => 300);
+      const reading = client.send(...commands);
+      await cluster.pass(50);
+      await writer.run('MSET k new other new');
+      expect(await invalidated(client, 100)).toContain('k');
+      await cluster.until(reading);
+      expect(await invalidated(client)).toEqual([key]);
+    },
+  );
+
+  it('BCAST invalidates nothing because of reads, however many they are', async () => {
+    gateway = cluster.startGateway({ trackingBytes: 10_000 });
+    const [client, listener] = [await tracking(), await tracking('BCAST')];
+    await client.run('GET k');
+    await listener.run(['MGET', ...Array.from({ length: 100 }, (_, at) => `k${at}`)]);
+    await listener.run(['EVAL', "for n = 1, 1100 do redis.call('get', n) end", '0']);
+    expect([await invalidated(client), await invalidated(listener)]).toEqual([[], []]);
+  });
+
   it("NOLOOP omits a client's own writes, but not their expiry", async () => {
     const client = await tracking('BCAST NOLOOP');
     delay('redis', () => 20);
@@ -243,12 +277,24 @@ it('a user learns only of changes of its own keys', async () => {
   ]);
 });
 
-describe('a gateway that may have missed a change invalidates everything', () => {
+describe('a gateway that may have missed a change names the keys that were read', () => {
+  it('when a write changes more keys than its node reports', async () => {
+    const [client, listener] = [await tracking(), await tracking('BCAST PREFIX k')];
+    for (const each of [client, listener]) await each.run('MGET k other');
+    const pairs = Array.from({ length: 600 }, (_, at) => [String(at).padEnd(1_000, '.'), 'v']);
+    await writer.run(['MSET', ...pairs.flat()]);
+    expect(await invalidated(client)).toEqual(['k', 'other']);
+    expect(await invalidated(listener)).toEqual(['k', ALL]);
+    await client.run('GET k');
+    await writer.run('SET k v');
+    expect([await invalidated(client), await invalidated(listener)]).toEqual([['k'], ['k']]);
+  });
+
   it('when it is cut off', async () => {
     const client = await tracking();
     await client.run('GET k');
     gateway.intercept = () => new OmnikvError('OMNIKV_UNREACHABLE', 'cut off');
-    expect(await invalidated(client, REDIS_TRACKING_LEASE_MS + 500)).toEqual([ALL]);
+    expect(await invalidated(client, REDIS_TRACKING_LEASE_MS + 500)).toEqual(['k']);
   });
 
   it('when its reads succeed, but its feed does not move', async () => {
@@ -257,7 +303,7 @@ describe('a gateway that may have missed a change invalidates everything', () =>
     delay('redisEvents', () => 60_000);
     await cluster.pass(600);
     await writer.run('SET k v');
-    expect(await invalidated(client, REDIS_TRACKING_LEASE_MS + 500)).toEqual([ALL]);
+    expect(await invalidated(client, REDIS_TRACKING_LEASE_MS + 500)).toEqual(['k']);
   });
 
   it('when its node runs an earlier release', async () => {
@@ -265,7 +311,7 @@ describe('a gateway that may have missed a change invalidates everything', () =>
       kind === 'redisEvents' ? new OmnikvError('OMNIKV_UPGRADE_PENDING', 'too old') : undefined;
     const client = await tracking();
     await client.run('GET k');
-    expect(await invalidated(client)).toEqual([ALL]);
+    expect(await invalidated(client)).toEqual(['k']);
   });
 });
 

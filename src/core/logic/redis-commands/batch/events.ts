@@ -18,6 +18,12 @@ export interface Notification {
   readonly isForKeyevent: boolean;
 }
 
+/**
+ * A `database` event with this number says that the rest of the response stands for changes that the
+ * node cannot list, and not for a flush. Gateways before protocol 12 ignore it.
+ */
+export const UNLISTED_CHANGES = 255;
+
 /** `index` is that of the log entry. */
 export type RedisEvent = { readonly index: number } & (
   | /** The key has changed, so a blocking command on it may have an answer now. */

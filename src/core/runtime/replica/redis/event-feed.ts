@@ -10,6 +10,7 @@
 import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import {
+  UNLISTED_CHANGES,
   writeEvent,
   type MoreMessages,
   type Notification,
@@ -278,7 +279,7 @@ export class EventFeed {
       writeEvent(writer, event);
     }
     const keys = body.isExtended ? this.#writes : this.#keys;
-    const keyEvents = body.wantsKeys ? keyEventsOf(keys, since, next, prefix) : [];
+    const keyEvents = body.wantsKeys ? keyEventsOf(keys, body, next, prefix) : [];
     for (const event of keyEvents) writeEvent(writer, event);
     if (more !== undefined) writeEvent(writer, more);
     return { changes: writer.finish(), next };
@@ -312,7 +313,7 @@ export class EventFeed {
 /** Returns the events of the entries from `since` up to `next`, or fewer that imply them. */
 function keyEventsOf(
   log: EventLog<RedisEvent> | undefined,
-  since: number,
+  { since, isExtended }: RequestOf<'redisEvents'>,
   next: number,
   prefix: ByteString,
 ): readonly RedisEvent[] {
@@ -327,7 +328,9 @@ function keyEventsOf(
   }
   if (since >= (log?.firstIdx ?? Infinity) && sizeBytes <= 2 * WATCH_RESPONSE_BYTES) return events;
   const index = next - 1;
-  return Array.from({ length: REDIS_DATABASES }, (_, db) => ({ kind: 'database', index, db }));
+  const dbs = Array.from({ length: REDIS_DATABASES }, (_, db) => db);
+  if (isExtended) dbs.unshift(UNLISTED_CHANGES);
+  return dbs.map((db) => ({ kind: 'database', index, db }));
 }
 
 function addWrite(log: EventLog<RedisEvent>, index: number, effect: KeyEffect): void {

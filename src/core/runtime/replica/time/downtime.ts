@@ -15,10 +15,20 @@
 import { OUTAGE_MS } from '../../../base/limits.js';
 import { compareBallots, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
-import type { AgedReading, ClockMessage, Cover, LeaderReading } from '../../../logic/wire/clock-codec.js';
+import type {
+  AgedReading,
+  ClockMessage,
+  Cover,
+  LeaderReading,
+} from '../../../logic/wire/clock-codec.js';
 import { LARGE_DATA_VERSION } from '../../../logic/wire/handshake-codec.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import { LastReading, MAX_DELAY_MS, STAMP_TOLERANCE_MS, type LastReadingOptions } from './last-reading.js';
+import {
+  LastReading,
+  MAX_DELAY_MS,
+  STAMP_TOLERANCE_MS,
+  type LastReadingOptions,
+} from './last-reading.js';
 
 const NOTICE_MS = 500;
 const QUERY_MS = 200;
@@ -103,7 +113,11 @@ export class Downtime {
     this.#announcedAtMs = nowMs;
     // A leader that was frozen does not know yet whether it has been replaced (V18).
     const isCertain = nowMs - this.#returnedAtMs > OUTAGE_MS;
-    const notice = { kind: 'clockNotice', reading: { ballot, logMs }, isServing: isServing && isCertain } as const;
+    const notice = {
+      kind: 'clockNotice',
+      reading: { ballot, logMs },
+      isServing: isServing && isCertain,
+    } as const;
     this.handle(pid, notice);
     for (const peer of connected) send(peer, notice);
   }
@@ -173,7 +187,8 @@ export class Downtime {
     this.#reports.set(from, { reading, arrivedAtMs: nowMs });
     // A leader's prompt report of its own clock has not waited, however late its notices seem.
     if (reading?.ballot.pid !== from || !reading.isLive || reading.ageMs > MAX_DELAY_MS) return;
-    if (this.#last.seemsLate(reading)) this.#last.receive({ ballot: reading.ballot, logMs: reading.logMs });
+    if (this.#last.seemsLate(reading))
+      this.#last.receive({ ballot: reading.ballot, logMs: reading.logMs });
   }
 
   #query(peer: number): void {

@@ -105,7 +105,8 @@ export class LastReading {
   #ageMs({ host }: ClockStamp): number {
     const { clock, hostTime } = this.#options;
     const arrivedAtMs = this.#arrivedAtMs;
-    const ageMs = arrivedAtMs === undefined ? elapsedMs(host, hostTime()) : clock.nowMs() - arrivedAtMs;
+    const ageMs =
+      arrivedAtMs === undefined ? elapsedMs(host, hostTime()) : clock.nowMs() - arrivedAtMs;
     return Math.max(0, Math.floor(ageMs));
   }
 

@@ -5,7 +5,7 @@
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { RedisEvent } from '../../../logic/redis-commands/batch/events.js';
+import { UNLISTED_CHANGES, type RedisEvent } from '../../../logic/redis-commands/batch/events.js';
 import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
 import type { Cluster } from '../requests/cluster.js';
 import { EventPoller } from './event-poller.js';
@@ -17,6 +17,8 @@ export interface KeyChange {
   readonly index: number;
   /** The key has expired or was evicted. Only the feed of all changes tells. */
   readonly isLost: boolean;
+  /** The change has no key only because the node cannot list the keys that have changed. */
+  readonly isUnlisted?: boolean;
 }
 
 export interface KeyListener {
@@ -87,14 +89,16 @@ export class KeyChanges {
   }
 
   #onEvents(events: readonly RedisEvent[], nextIdx: number): void {
+    let isUnlisted = false;
     for (const event of events) {
+      isUnlisted ||= event.kind === 'database' && event.db === UNLISTED_CHANGES;
       if ((event.kind !== 'key' && event.kind !== 'database') || event.db >= REDIS_DATABASES)
         continue;
       if (event.kind === 'database') this.#databaseIdxs[event.db] = event.index;
       else this.#remember(`${event.db} ${event.key}`, event.index);
       const { db, index } = event;
       const { key, isLost = false } = event.kind === 'key' ? event : {};
-      this.#listener.onChange({ db, key, index, isLost });
+      this.#listener.onChange({ db, key, index, isLost, isUnlisted });
     }
     this.#listener.onProgress?.(nextIdx);
     if (this.#listener.hasWaiters) this.#feed.poll(nextIdx, this.#listener.pollMs);

@@ -13,7 +13,7 @@ import type { Executed, ReadTracker } from '../model/connection.js';
 import { Push } from '../model/push.js';
 import type { Cache, Tracking } from './tracking.js';
 
-/** `all` tracks every read, and `bcast` tracks prefixes instead of reads. */
+/** `all` tracks every read, and `bcast` reports every change under its prefixes. */
 export type TrackingMode = 'all' | 'optin' | 'optout' | 'bcast';
 
 export interface TrackerOptions {
@@ -23,8 +23,8 @@ export interface TrackerOptions {
 }
 
 const INVALIDATE_ALL = new Push(['invalidate', null]);
-/** A message of the broadcasting mode names at most this many keys. */
-const MAX_BROADCAST_KEYS = 1_024;
+/** A message names at most this many keys. */
+const MAX_MESSAGE_KEYS = 1_024;
 /** NOLOOP remembers this many entries. The feed is seldom more than a few behind. */
 const MAX_OWN_ENTRIES = 256;
 
@@ -43,7 +43,8 @@ export class Tracker implements ReadTracker, Cache {
   /** The indices of recent entries that hold only this client's writes. */
   readonly #ownIdxs = new Set<number>();
   /** The queued invalidations. */
-  #due: Set<ByteString> | 'all' = new Set();
+  readonly #due = new Set<ByteString>();
+  #isAllDue = false;
   #isFlushDue = false;
 
   constructor(options: TrackerOptions) {
@@ -64,7 +65,7 @@ export class Tracker implements ReadTracker, Cache {
   tracksNext(keepsChoice: boolean): boolean {
     const { mode, hasChosen } = this;
     this.hasChosen &&= keepsChoice;
-    return mode === 'optin' ? hasChosen : mode !== 'bcast' && !hasChosen;
+    return mode === 'optin' ? hasChosen : !hasChosen;
   }
 
   beforeReply(executed: Executed): void {
@@ -96,21 +97,21 @@ export class Tracker implements ReadTracker, Cache {
   }
 
   invalidate(key?: ByteString): void {
-    if (key === undefined) this.#due = 'all';
-    else if (this.#due !== 'all') this.#due.add(key);
+    if (key === undefined) this.#isAllDue = true;
+    else this.#due.add(key);
   }
 
   send(): void {
     const { client, scheduler } = this.#options;
-    if (this.#due === 'all') client.push(INVALIDATE_ALL);
-    else {
-      const keys = [...this.#due];
-      const count = this.mode === 'bcast' ? MAX_BROADCAST_KEYS : 1;
-      for (let at = 0; at < keys.length; at += count) {
-        client.push(new Push(['invalidate', keys.slice(at, at + count)]));
-      }
+    const keys = [...this.#due];
+    // As in Redis, each key has a message of its own, unless it is broadcast or one of very many.
+    const count = this.mode === 'bcast' || keys.length > MAX_MESSAGE_KEYS ? MAX_MESSAGE_KEYS : 1;
+    for (let at = 0; at < keys.length; at += count) {
+      client.push(new Push(['invalidate', keys.slice(at, at + count)]));
     }
-    this.#due = new Set();
+    if (this.#isAllDue) client.push(INVALIDATE_ALL);
+    this.#due.clear();
+    this.#isAllDue = false;
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     // A flush starts further commands, which must wait until the current replies have been written.
@@ -128,19 +129,27 @@ export class Tracker implements ReadTracker, Cache {
   #noteKeys({ unit, result, isTracked, sinceIdx }: Executed): void {
     if (result.kind === 'discarded') return;
     const { tracking } = this.#options;
+    const isBroadcast = this.mode === 'bcast';
+    const othersIdx = this.isNoLoop && this.#ownIdxs.has(sinceIdx) ? sinceIdx + 1 : sinceIdx;
     for (const args of unit.commands) {
       const command = findCommand(args[0]!);
-      if (command?.script !== undefined) {
-        this.hasMissedReads ||= isTracked && result.scriptReads === undefined;
-      } else if (command?.access === 'write') {
-        for (const key of this.#permitted(keysOf(command, args))) {
+      if (command === undefined) continue;
+      const keys = this.#permitted(keysOf(command, args));
+      let isRead = isTracked;
+      if (command.script !== undefined) {
+        // If the leader could not list what the script has read, its declared keys are all that is known.
+        isRead &&= result.scriptReads === undefined;
+        this.hasMissedReads ||= isRead && (!isBroadcast || tracking.hasChangesSince(othersIdx));
+      } else if (command.access === 'write') {
+        isRead = false;
+        for (const key of keys) {
           const change = { db: unit.db, key, index: sinceIdx, isLost: false };
           tracking.noteWrite(change, this.isNoLoop ? this : undefined);
         }
-      } else if (command !== undefined && isTracked) {
-        for (const key of this.#permitted(keysOf(command, args)))
-          tracking.noteRead(this, key, sinceIdx);
       }
+      // A client that gets broadcasts may also cache what it has written, or what a write returns.
+      if (!isRead && !isBroadcast) continue;
+      for (const key of keys) tracking.noteRead(this, key, isBroadcast ? othersIdx : sinceIdx);
     }
     for (const key of result.scriptReads ?? []) tracking.noteRead(this, key, sinceIdx);
     tracking.send();

@@ -3,7 +3,8 @@
  *
  * Invariant: after a reply that shows a key as of some index, the client gets an invalidation of that
  * key, or of all keys, if an entry from that index on changes it (G35). The changes come from the log.
- * Whenever the gateway may have missed one, or cannot tell, it invalidates all keys.
+ * Whenever the gateway may have missed one, or cannot tell, it invalidates every key that the client
+ * has read. It names these keys, because Lettuce cannot handle the message that stands for all keys.
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
@@ -144,11 +145,15 @@ export class Tracking {
 
   /** Call this after writing a reply that shows the key as it was before the entry at `sinceIdx`. */
   noteRead(cache: Cache, key: ByteString, sinceIdx: number): void {
+    const isBroadcast = cache.prefixes.size > 0;
+    if (isBroadcast && !this.#listensTo(cache, key)) return;
     if (this.#mayHaveChanged(key, sinceIdx)) {
       this.#invalidate(cache, key);
       return;
     }
     if (cache.keys.has(key)) return;
+    // A broadcast needs the keys only for `#clear`, so they get only memory that is spare.
+    if (isBroadcast && this.#keyBytes + this.#prefixBytes > this.#maxBytes / 2) return;
     const name = copyOf(key);
     const readers = this.#readers.get(name) ?? new Map<Cache, number>();
     this.#readers.set(name, readers.set(cache, sinceIdx));
@@ -157,10 +162,15 @@ export class Tracking {
     if (this.#keyBytes + this.#prefixBytes > this.#maxBytes) this.#evict();
   }
 
+  /** Whether the feed has passed any change at or after this index. */
+  hasChangesSince(sinceIdx: number): boolean {
+    return this.#changedIdxs.some((index) => index >= sinceIdx);
+  }
+
   /** Reports a write of this gateway ahead of the feed, so that its client can read its own writes. */
   noteWrite(change: KeyChange, except: Cache | undefined): void {
     for (const cache of this.#readers.get(change.key!)?.keys() ?? []) {
-      if (cache !== except) this.#deliver(cache, change);
+      if (cache !== except && cache.prefixes.size === 0) this.#deliver(cache, change);
     }
   }
 
@@ -233,14 +243,22 @@ export class Tracking {
     const { db, key, index } = change;
     this.#changedIdxs[db] = index;
     if (key === undefined) {
-      for (const cache of this.#caches) if (cache.maySee(db)) this.#clear(cache);
+      for (const cache of this.#caches)
+        if (cache.maySee(db)) this.#clear(cache, { isFlush: change.isUnlisted !== true });
       return;
     }
-    for (const cache of this.#readers.get(key)?.keys() ?? []) this.#offer(cache, change);
+    for (const cache of this.#readers.get(key)?.keys() ?? []) {
+      if (cache.prefixes.size === 0) this.#offer(cache, change);
+    }
     for (const [length, byPrefix] of this.#listeners) {
       if (length > key.length) continue;
       for (const cache of byPrefix.get(key.slice(0, length)) ?? []) this.#offer(cache, change);
     }
+  }
+
+  #listensTo(cache: Cache, key: ByteString): boolean {
+    for (const prefix of cache.prefixes) if (key.startsWith(prefix)) return true;
+    return false;
   }
 
   #offer(cache: Cache, change: KeyChange): void {
@@ -282,14 +300,14 @@ export class Tracking {
 
   #invalidateAll(): void {
     this.#currentAtMs = this.#ports.clock.nowMs();
-    for (const cache of this.#caches) {
-      if (cache.keys.size + cache.prefixes.size > 0) this.#clear(cache);
-    }
+    for (const cache of this.#caches) this.#clear(cache, { isFlush: false });
     this.send();
   }
 
-  #clear(cache: Cache): void {
-    for (const key of cache.keys) this.#forget(cache, key);
+  /** Redis reports a flush to every client, and a broadcast also concerns keys that were not read. */
+  #clear(cache: Cache, { isFlush }: { readonly isFlush: boolean }): void {
+    for (const key of cache.keys) this.#invalidate(cache, key);
+    if (!isFlush && cache.prefixes.size === 0) return;
     cache.invalidate();
     this.#due.add(cache);
   }
