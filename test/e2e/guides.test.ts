@@ -24,6 +24,7 @@ const COMMAND_PAGES = [
   'operate/capacity',
 ];
 const PROGRAM_PAGES = [
+  'README.md',
   'docs/node/client.md',
   'docs/node/testing.md',
   'docs/embed/state-machines.md',
@@ -36,7 +37,8 @@ const HAS_REDIS_CLI = spawnSync('redis-cli', ['--version']).status === 0;
 const PORT = '7000';
 
 const programs = PROGRAM_PAGES.flatMap((page) =>
-  codeBlocks(page, 'ts|js').map((source, index) => ({ page, number: index + 1, source })),
+  // The README's JavaScript needs BullMQ, so test/redis-clients runs it.
+  codeBlocks(page, page === 'README.md' ? 'ts' : 'ts|js').map((source, index) => ({ page, number: index + 1, source })),
 ).map((program, at) => ({ ...program, at }));
 const isServer = ({ source }: { readonly source: string }) => source.includes(PORT);
 
