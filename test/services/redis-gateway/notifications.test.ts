@@ -237,3 +237,17 @@ describe('a user', () => {
     ).toEqual([NOPERM, NOPERM, NOPERM, ['psubscribe', '__keyspace@0__:sh*', 1]]);
   });
 });
+
+it('neither reports nor counts the expiry of the records that a dead gateway left', async () => {
+  const { cluster, gateway, writer } = await start('hidden', 'AKE');
+  const dying = cluster.startGateway();
+  await dying.connect().run('SUBSCRIBE news');
+  const subscriber = await subscribed(gateway, '__key*');
+  const listeners = async () => ((await writer.run('PUBSUB NUMSUB news'))[0] as unknown[])[1];
+  expect(await listeners()).toBe(1);
+  dying.life.stop();
+  while ((await listeners()) !== 0) await cluster.pass(2_000);
+  await cluster.pass(1_000);
+  expect([heard(subscriber), subscriber.isClosed, gateway.warnings]).toEqual([[], false, []]);
+  expect(await writer.run('INFO stats')).toEqual([expect.stringContaining('expired_keys:0\r\n')]);
+});

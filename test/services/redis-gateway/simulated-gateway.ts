@@ -9,6 +9,7 @@ import { setImmediate } from 'node:timers/promises';
 import { CallbackClient } from '../../../src/core/runtime/client/callback-client.js';
 import { Client, type Request, type Sender } from '../../../src/core/runtime/client/client.js';
 import type { Connector } from '../../../src/core/runtime/client/dispatch/connector.js';
+import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.js';
 import { createUser } from '../../../src/core/management/admin/members/access.js';
 import type { OmnikvError } from '../../../src/core/base/errors.js';
 import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.js';
@@ -36,6 +37,7 @@ export interface SimulatedOptions {
    * therefore faster, unless a test writes megabytes.
    */
   readonly segmentBytes?: number;
+  readonly snapshots?: SnapshotDistances;
 }
 
 /** A string is split at its spaces. */
@@ -52,7 +54,8 @@ export class SimulatedCluster {
     const { breakProbability = 0, sessionLimit = 1_024, segmentBytes = 256 << 10 } = options;
     this.#prng = new Prng(seed);
     const plan = calmPlan(this.#prng.split('plan'), 3);
-    const files = { segmentBytes, tailCacheBytes: 16 << 20 };
+    const { snapshots = plan.cluster.snapshots } = options;
+    const files = { snapshots, segmentBytes, tailCacheBytes: 16 << 20 };
     this.world = new World({
       plan: {
         ...plan,
