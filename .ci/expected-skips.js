@@ -15,17 +15,11 @@ export const EXPECTED_SKIPS = [
     name: 'a running Redis',
     reason: LONG_ONLY,
   },
-  { file: 'test/crash/damage.test.ts', name: 'needs an intact identity file', reason: LONG_ONLY },
   { file: 'test/e2e/demo.test.ts', name: 'has four steps', reason: LONG_ONLY },
   { file: 'test/e2e/faults.test.ts', name: 'under load loses nothing', reason: LONG_ONLY },
   { file: 'test/e2e/node-deaths.test.ts', name: 'does not fit its heap', reason: LONG_ONLY },
   { file: 'test/redis-clients/other-languages.test.js', reason: LONG_ONLY },
   { file: 'test/redis-clients/outage.test.js', reason: LONG_ONLY },
-  {
-    file: 'test/management/cluster/init-and-find.system.test.ts',
-    name: 'reports a read-only directory',
-    reason: 'CI runs as root, who can write to any directory',
-  },
   {
     file: 'test/management/cluster/nodes.system.test.ts',
     name: 'was killed a moment ago',

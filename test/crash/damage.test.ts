@@ -8,7 +8,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import { OmnikvError } from '../../src/core/base/errors.js';
 import { verifyLog } from '../../src/core/io/storage/index.js';
-import { IS_LONG, TIMEOUT_MS } from '../support/crash-checks.js';
+import { IS_CRASH_SOAK, TIMEOUT_MS } from '../support/crash-checks.js';
 import { DamageOracle, type Expectation } from '../support/damage-oracle.js';
 import { append, ballot, LogRun, snapshot } from '../support/log-run.js';
 import type { MemoryFileSystem } from '../support/memory-file-system.js';
@@ -147,9 +147,9 @@ describe.each(Object.keys(LOGS))('%s', { timeout: TIMEOUT_MS }, (name) => {
       const first = Object.keys(LOGS).indexOf(name) % BYTE_STEP;
       for (let at = first; at < pristine.length; at += BYTE_STEP) {
         // Tests every byte of the last segment's records, and a sample of the other bytes.
-        const isDense = IS_LONG || (isLast && at < oracle.end + 64);
+        const isDense = IS_CRASH_SOAK || (isLast && at < oracle.end + 64);
         if (!isDense && at % 29 !== 0) continue;
-        for (const mask of IS_LONG ? [1, 2, 4, 8, 16, 32, 64, 128, 255] : [1 << (at % 8)]) {
+        for (const mask of IS_CRASH_SOAK ? [1, 2, 4, 8, 16, 32, 64, 128, 255] : [1 << (at % 8)]) {
           const bytes = pristine.slice();
           bytes[at] = bytes[at]! ^ mask;
           damage(fileSystem, oracle, { file, bytes, label: `byte ${at} ^ ${mask}` });
@@ -188,37 +188,34 @@ describe.each(Object.keys(LOGS))('%s', { timeout: TIMEOUT_MS }, (name) => {
     const { fileSystem, oracle } = await made();
     const file = oracle.lastFile;
     const pristine = fileSystem.bytesOf(file);
-    for (let length = 0; length < oracle.end + 16; length += IS_LONG ? 1 : 8) {
+    for (let length = 0; length < oracle.end + 16; length += IS_CRASH_SOAK ? 1 : 8) {
       const bytes = pristine.slice(0, length);
       damage(fileSystem, oracle, { file, bytes, label: `cut to ${length} bytes` });
     }
   });
 
-  it.runIf(IS_LONG || name === 'a log that was closed')(
-    'needs an intact identity file, but not an intact lock file',
-    async () => {
-      const { fileSystem, oracle } = await made();
-      for (const file of ['IDENTITY', 'LOCK'].map((base) => `${DATA_PATH}/${base}`)) {
-        const { length } = fileSystem.bytesOf(file);
-        for (let at = 0; at < length; at++) {
-          const damaged = fileSystem.copy();
-          const bytes = damaged.bytesOf(file);
-          bytes[at] = bytes[at]! ^ (1 << (at % 8));
-          const expected: Expectation = file.endsWith('LOCK')
-            ? { kind: 'unchanged', content: oracle.whole, isTorn: false }
-            : { kind: 'refused' };
-          judge(damaged, expected, `${file}: byte ${at}`);
-        }
+  it('needs an intact identity file, but not an intact lock file', async () => {
+    const { fileSystem, oracle } = await made();
+    for (const file of ['IDENTITY', 'LOCK'].map((base) => `${DATA_PATH}/${base}`)) {
+      const { length } = fileSystem.bytesOf(file);
+      for (let at = 0; at < length; at++) {
+        const damaged = fileSystem.copy();
+        const bytes = damaged.bytesOf(file);
+        bytes[at] = bytes[at]! ^ (1 << (at % 8));
+        const expected: Expectation = file.endsWith('LOCK')
+          ? { kind: 'unchanged', content: oracle.whole, isTorn: false }
+          : { kind: 'refused' };
+        judge(damaged, expected, `${file}: byte ${at}`);
       }
-    },
-  );
+    }
+  });
 });
 
 it('damage under a running log is never handed to the protocol', async () => {
   const { fileSystem } = killedLog();
   const first = segmentsOf(fileSystem)[0]!;
   let refusedCount = 0;
-  for (let at = 80; at < 4096; at += IS_LONG ? 1 : 7) {
+  for (let at = 80; at < 4096; at += IS_CRASH_SOAK ? 1 : 7) {
     const bench = StorageBench.after(fileSystem.copy(), { tailCacheBytes: 0 });
     bench.fileSystem.completion = 'manual';
     const log = await bench.open();

@@ -10,7 +10,7 @@ import {
   exactly,
   goOn,
   INNER_PLAN,
-  IS_LONG,
+  IS_CRASH_SOAK,
   openAfter,
   PLAN,
   StateCount,
@@ -49,7 +49,7 @@ describe('a power cut loses nothing that was acknowledged', () => {
     'while it recovers from another power cut (%s)',
     async (name) => {
       const { fileSystem, history } = await lived(name);
-      const step = IS_LONG ? 1 : sweep({ part: 115, whole: 29 });
+      const step = IS_CRASH_SOAK ? 1 : sweep({ part: 115, whole: 29 });
       const seenBy = new Map<number, Set<string>>();
       let count = 0;
       for (const first of crashStates(fileSystem, { ...INNER_PLAN, step })) {
@@ -79,7 +79,7 @@ describe('a power cut loses nothing that was acknowledged', () => {
       for (
         let length = 0;
         length <= fileSystem.changes.length;
-        length += IS_LONG ? 1 : sweep({ part: 35, whole: 9 })
+        length += IS_CRASH_SOAK ? 1 : sweep({ part: 35, whole: 9 })
       ) {
         const killed = fileSystem.killedAfter(length, length % 2 === 0 ? 100 : 0);
         const notes = killed.changes.flatMap((change) =>

@@ -38,7 +38,11 @@ const PORT = '7000';
 
 const programs = PROGRAM_PAGES.flatMap((page) =>
   // The README's JavaScript needs BullMQ, so test/redis-clients runs it.
-  codeBlocks(page, page === 'README.md' ? 'ts' : 'ts|js').map((source, index) => ({ page, number: index + 1, source })),
+  codeBlocks(page, page === 'README.md' ? 'ts' : 'ts|js').map((source, index) => ({
+    page,
+    number: index + 1,
+    source,
+  })),
 ).map((program, at) => ({ ...program, at }));
 const isServer = ({ source }: { readonly source: string }) => source.includes(PORT);
 

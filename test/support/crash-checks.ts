@@ -9,17 +9,17 @@ import { worstCase, type CrashPlan, type CrashState } from './crash-states.js';
 import { append, LogRun, type Bounds } from './log-run.js';
 import { sweep } from './sweep.js';
 
-export const IS_LONG = process.env.OMNIKV_CRASH_STATES === 'many';
+export const IS_CRASH_SOAK = process.env.OMNIKV_CRASH_STATES === 'many';
 
 /** The timeout of tests that enumerate crash states. */
-export const TIMEOUT_MS = IS_LONG ? 3_600_000 : 120_000;
+export const TIMEOUT_MS = IS_CRASH_SOAK ? 3_600_000 : 120_000;
 
-export const PLAN: CrashPlan = IS_LONG
+export const PLAN: CrashPlan = IS_CRASH_SOAK
   ? { seed: 'crash', pairs: 400, mixtures: 500 }
   : { seed: 'crash', pairs: 20, mixtures: 8, step: sweep({ part: 4, whole: 1 }) };
 
 /** A smaller plan, for a second crash during recovery. */
-export const INNER_PLAN: CrashPlan = IS_LONG
+export const INNER_PLAN: CrashPlan = IS_CRASH_SOAK
   ? { seed: 'inner', pairs: 10, mixtures: 10 }
   : { seed: 'inner', pairs: 2, mixtures: 1 };
 

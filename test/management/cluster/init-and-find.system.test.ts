@@ -1,5 +1,6 @@
 /** Creating, finding and removing a cluster directory. */
 
+import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
   existsSync,
@@ -22,6 +23,7 @@ import {
 } from '../../../src/core/management/cluster/index.js';
 import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
 import { readIdentity } from '../../../src/core/io/storage/index.js';
+import { cliEnvironment, RUN_JS } from '../../support/cli.js';
 import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.js';
 
 const environment = FAKE_ENVIRONMENT;
@@ -154,12 +156,15 @@ describe('init', () => {
     });
   });
 
-  it.runIf(process.getuid?.() !== 0)('reports a read-only directory as an I/O error', async () => {
+  it('reports a read-only directory as an I/O error', async () => {
     const { directory } = empty();
     chmodSync(directory, 0o500);
-    const init = initCluster({ directory, nodeCount: 3, mode: 'new', environment });
-    await expect(init).rejects.toMatchObject({ code: 'OMNIKV_IO', exit: 74 });
+    // Root can write to any directory, unless it gives up that capability.
+    const limited = process.getuid?.() === 0 ? ['setpriv', '--bounding-set=-dac_override'] : [];
+    const [program, ...words] = [...limited, process.execPath, RUN_JS, 'init', '--json'];
+    const { stdout } = spawnSync(program, words, { cwd: directory, env: cliEnvironment() });
     chmodSync(directory, 0o700);
+    expect(JSON.parse(String(stdout))).toMatchObject({ error: { code: 'OMNIKV_IO', exit: 74 } });
   });
 });
 

@@ -22,7 +22,8 @@ async function compactedCluster() {
   await client.run(['CONFIG', 'SET', ...Object.entries(VALUES).flat()]);
   await cluster.until(gateway.client.send({ kind: 'setQuota', quotaBytes: 2_500 }));
   const auth = await gateway.addUser('app', { prefix: 'app:' });
-  const statuses = () => cluster.world.pids.map((pid) => cluster.world.node(pid).consensus.status());
+  const statuses = () =>
+    cluster.world.pids.map((pid) => cluster.world.node(pid).consensus.status());
   const storedIdx = Math.max(...statuses().map(({ decidedIdx }) => decidedIdx));
   while (statuses().some(({ compactedIdx }) => compactedIdx < storedIdx)) {
     await client.run(`SET filler ${PAGE}`, 'DEL filler');
@@ -63,7 +64,8 @@ describe('the stored settings', () => {
     await subscriber.run('PSUBSCRIBE __keyevent@0__:*');
     await client.run('SET brief 1 PX 10');
     await cluster.pass(500);
-    for (const key of ['a', 'b', 'c']) expect(await client.run(`SET ${key} ${PAGE}`)).toEqual(['+OK']);
+    for (const key of ['a', 'b', 'c'])
+      expect(await client.run(`SET ${key} ${PAGE}`)).toEqual(['+OK']);
     await cluster.pass(100);
     expect(subscriber.messages.map((items) => items.slice(-2))).toEqual([
       ['__keyevent@0__:expired', 'brief'],
