@@ -114,7 +114,8 @@ export class SpaceLimits {
   #stagingSpace(memory: MemoryGuard['freeMemory'] | undefined): FreeSpace['staging'] {
     if (memory === undefined) return undefined;
     const { heapBytes = 0, totalBytes = 0 } = this.#options.memoryBudget?.() ?? {};
-    const marginBytes = STAGING_MARGIN_SHARE * Math.min(heapBytes, totalBytes);
+    const shareBytes = STAGING_MARGIN_SHARE * Math.min(heapBytes, totalBytes);
+    const marginBytes = Math.min(shareBytes, MAX_RESERVE_BYTES);
     return { sizeBytes: memory.sizeBytes - marginBytes, error: NO_MEMORY_FOR_STAGING };
   }
 

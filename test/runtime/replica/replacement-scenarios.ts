@@ -1,0 +1,97 @@
+/** The steps of `import --replace` on replicas in virtual time (G48 to G51). The bug bank uses these too. */
+
+import assert from 'node:assert/strict';
+
+import { replacementStatusOf } from '../../../src/core/logic/kv/redis/replacement.js';
+import { REPLACEMENT } from '../../../src/core/logic/redis-commands/commands/replacement.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
+import { CacheWorld } from './cache-world.js';
+import { repliesOf } from './redis-world.js';
+
+/** An empty prefix is the empty word between two spaces. */
+export const exchangeOf = (prefix = '', rest = 'all 0 1') =>
+  `${REPLACEMENT.exchange} one ${prefix} ${rest}`;
+
+export class ReplacingWorld extends CacheWorld {
+  get status() {
+    return replacementStatusOf(this.leader.stateMachine.store.redis);
+  }
+
+  /** Returns the id of the replacement that is then in progress. */
+  begin(id = 'one'): string | undefined {
+    return this.run(0, `${REPLACEMENT.begin} ${id} plan`)[0]!.split('\r\n')[4];
+  }
+
+  stage(db: number | 'notes', ...lines: string[]): string {
+    const first = [REPLACEMENT.stage, 'one', ...(db === 'notes' ? [db] : [])];
+    const commands = [first, ...lines.map((line) => line.split(' '))];
+    const unit = unitOf(commands, { db: db === 'notes' ? 0 : db, isTransaction: true });
+    return repliesOf(this.write(unit))[0]!;
+  }
+
+  keys(db: number): string[] {
+    const lines = this.run(db, 'KEYS *')[0]!.split('\r\n');
+    return lines.filter((line) => !/^[*$]/.test(line)).sort();
+  }
+}
+
+/** The list `jobs` has one element, and its staged version has three. */
+export function staged(options?: ReplacingWorld['replicaOptions']): ReplacingWorld {
+  const world = new ReplacingWorld(options);
+  world.run(0, 'RPUSH jobs new', 'SET id 1', 'SET session x');
+  world.begin();
+  assert.match(world.stage(0, 'RPUSH jobs a b c', 'SET id 3'), /OK$/);
+  return world;
+}
+
+export function endsItsRound(): void {
+  assert.deepEqual(staged().run(0, exchangeOf(), 'RPUSH jobs d', 'INCR id'), ['+OK', ':4', ':4']);
+}
+
+export function overlapsNoRound(): void {
+  const world = staged();
+  const { leader } = world;
+  const [first, second] = [world.newSession(), world.newSession()];
+  for (const { disk } of world.nodes) disk.isFast = false;
+  world.send(leader, first, 1, exchangeOf());
+  world.settle();
+  const id = world.send(leader, second, 1, 'INCR id');
+  world.settle();
+  world.mend();
+  assert.deepEqual(repliesOf(world.results(leader, id)), [':4']);
+}
+
+export function keepsWhatItReplaces(): void {
+  const world = staged();
+  world.run(0, 'SET late x');
+  world.run(0, exchangeOf());
+  assert.deepEqual(world.keys(0), ['id', 'jobs']);
+  world.failOver();
+  world.run(0, `${REPLACEMENT.end} one staging`, `${REPLACEMENT.end} other exchanged`);
+  assert.equal(world.status?.keys, 4);
+  world.run(0, `${REPLACEMENT.end} one exchanged`);
+  assert.equal(world.status, undefined);
+}
+
+export function happensOnce(): void {
+  const world = staged();
+  world.run(0, exchangeOf());
+  assert.match(world.run(0, exchangeOf())[0]!, /^ERR/);
+  assert.match(world.stage(0, 'DEL jobs'), /^ERR/);
+  assert.deepEqual(world.run(0, 'LLEN jobs'), [':3']);
+}
+
+export function staysWithinItsSelection(): void {
+  const world = new ReplacingWorld();
+  for (const db of [0, 1, 2])
+    world.run(db, 'MSET a:old 1 a:kept 1 b 1', 'SADD a:set 1', 'SADD c 1');
+  world.begin();
+  for (const db of [0, 1, 2]) world.stage(db, 'MSET a:new 2 a:kept 2 d 2');
+  world.stage('notes', 'SADD kept:0 a:kept a:set');
+  world.run(0, exchangeOf('a:'));
+  assert.deepEqual(world.keys(0), ['a:kept', 'a:new', 'a:set', 'b', 'c']);
+  assert.deepEqual(world.keys(1), ['a:kept', 'a:new', 'b', 'c']);
+  assert.deepEqual(world.keys(2), ['a:kept', 'a:old', 'a:set', 'b', 'c']);
+  assert.deepEqual(world.run(0, 'GET a:kept'), ['$1\r\n1']);
+  assert.equal(world.status?.keys, 4);
+}
