@@ -31,6 +31,7 @@ import { MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
 import { SnapshotDecoder, SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
 import { aCoordinationOperation } from './coordination-arbitraries.js';
 import { sweep } from '../../support/sweep.js';
+import { valueOfStored } from '../../../src/core/logic/kv/model/paged-string.js';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });
 const text = (value: string): Value => ({ kind: 'text', value });
@@ -396,7 +397,7 @@ describe('any log', () => {
         const view = new Map<string, { value: Value; version: number }>();
         machine.store.observe({
           ...NO_OBSERVER,
-          onPut: (version, key, value) => view.set(key, { value, version }),
+          onPut: (version, key, value) => view.set(key, { value: valueOfStored(value), version }),
           onDelete: (_index, key) => expect(view.delete(key)).toBe(true),
         });
         all.forEach((step) => machine.step(step));

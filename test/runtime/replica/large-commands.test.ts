@@ -13,6 +13,7 @@ import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { chunksOf, loadChunks } from '../../logic/kv/redis/redis-state.js';
 import * as scenarios from './large-command-scenarios.js';
 import { RedisWorld, repliesOf } from './redis-world.js';
+import { isString } from '../../../src/core/logic/kv/redis/model/values.js';
 
 const MiB = 2 ** 20;
 const command = (...args: string[]) => unitOf([args]);
@@ -77,7 +78,7 @@ it('a snapshot holds large values of every type in small chunks', () => {
   for (const key of ['s', 'l', 'h', 'x']) {
     const [loaded, own] = [store, stateMachine.store].map(({ redis }) => {
       const content = redis.database(0).get(key)!.value;
-      return typeof content === 'string' ? content : [...content.rebuild()];
+      return isString(content) ? content.slice() : [...content.rebuild()];
     });
     expect(loaded).toEqual(own);
   }

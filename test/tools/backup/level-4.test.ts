@@ -8,6 +8,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.js';
 import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
 import { ROOT } from '../../style/sources.js';
+import { isCollection } from '../../../src/core/logic/kv/redis/model/values.js';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-4');
 const DIGEST = '4adeead52ddbd02c';
@@ -30,7 +31,7 @@ it('the snapshot and log of a node, and its backup, have the recorded Redis data
     expect([state.digest(), state.level, store.usedBytes]).toEqual([DIGEST, 4, USED_BYTES]);
     const editsOf = (key: string) => {
       const value = store.redis.database(0).get(key)?.value;
-      return typeof value === 'object' ? [...value.rebuild()] : [];
+      return isCollection(value) ? [...value.rebuild()] : [];
     };
     // The snapshot holds the keys that begin with a, and the log creates those with b.
     for (const prefix of ['a:', 'b:']) {

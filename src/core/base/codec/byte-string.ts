@@ -26,6 +26,11 @@ export function textOfBytes(bytes: ByteString): string | undefined {
   return isUtf8(buffer) ? buffer.toString('utf8') : undefined;
 }
 
+/** Validates UTF-8 in native code, which is the fastest way for a long array. */
+export function isUtf8Array(bytes: Uint8Array): boolean {
+  return isUtf8(bytes);
+}
+
 /** Returns `bytes[from, to)` as a flat string that shares no memory with anything else. */
 export function readByteString(bytes: Uint8Array, from = 0, to = bytes.length): ByteString {
   if (to - from <= MAX_SHORT_ASCII) return shortAscii(bytes, from, to - from);

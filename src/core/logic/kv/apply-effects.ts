@@ -7,20 +7,20 @@
  */
 
 import { ByteReader } from '../../base/codec/byte-reader.js';
-import type { ByteString } from '../../base/codec/byte-string.js';
 import { ExchangeApplier } from './apply-exchange.js';
 import { ENDLESS, type Lifetime } from './model/expiry.js';
 import type { Store } from './store.js';
 import { readEffect } from './redis/effect-codec.js';
 import type { Edit, Effect, Exchange, KeyEffect } from './redis/model/effect.js';
 import { countEviction } from './redis/eviction.js';
-import { bytesOfValue, fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
+import { fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
 import type { RedisData } from './redis/redis-data.js';
-import { lifetimeOfEffect, patched } from './redis/model/values.js';
+import { isCollection, isString, lifetimeOfEffect, patched } from './redis/model/values.js';
+import { MAX_UNPAGED_BYTES, PagedString, type StringValue } from './model/paged-string.js';
 
 type NativeChange =
   /** `value` is undefined if only the expiry has changed. */
-  | { readonly kind: 'kept'; readonly value: ByteString | undefined; readonly lifetime: Lifetime }
+  | { readonly kind: 'kept'; readonly value: StringValue | undefined; readonly lifetime: Lifetime }
   | { readonly kind: 'removed'; readonly isExpired: boolean };
 
 type RangeEdit = Extract<Edit, { readonly count: number }>;
@@ -90,7 +90,7 @@ export class EffectApplier {
   *#removeRange({ db, key }: KeyEffect, edit: RangeEdit): Generator<number, void> {
     const sizeOf = (): number => {
       const value = this.#redis.database(db).get(key)?.value;
-      return typeof value === 'object' ? value.size : 0;
+      return isCollection(value) ? value.size : 0;
     };
     for (let left = edit.count; left > 0; left -= MAX_RANGE_COUNT) {
       const [count, oldSize] = [Math.min(left, MAX_RANGE_COUNT), sizeOf()];
@@ -119,8 +119,18 @@ export class EffectApplier {
     for (const [key, change] of this.#changes) {
       if (change.kind === 'removed') store.remove(key, index, change.isExpired);
       else if (change.value === undefined) store.setLifetime(key, change.lifetime);
-      else store.setWithLifetime(key, valueOfBytes(change.value), index, change.lifetime);
-      yield change.kind === 'kept' ? 1 + (change.value?.length ?? 0) / STEP_BYTES : 1;
+      else {
+        const { value, lifetime } = change;
+        store.setWithLifetime(
+          key,
+          typeof value === 'string' ? valueOfBytes(value) : value,
+          index,
+          lifetime,
+        );
+      }
+      yield change.kind === 'kept' && typeof change.value === 'string'
+        ? 1 + change.value.length / STEP_BYTES
+        : 1;
     }
   }
 
@@ -141,8 +151,9 @@ export class EffectApplier {
       }
       case 'patch': {
         const old = database.get(key)?.value ?? this.#nativeValue(native);
-        const value = patched(typeof old === 'string' ? old : '', effect);
-        this.#setString(effect, native, value, this.#lifetimeOf(effect, native));
+        const value = patched(isString(old) ? old : '', effect);
+        const stored = typeof value === 'string' ? value : value.compacted();
+        this.#setString(effect, native, stored, this.#lifetimeOf(effect, native));
         return;
       }
       case 'drop':
@@ -151,7 +162,13 @@ export class EffectApplier {
       case 'copy': {
         const source = this.#redis.writable(effect.fromDb);
         const entry = source.get(effect.fromKey);
-        if (entry === undefined || typeof entry.value === 'string') return;
+        const value = entry?.value ?? this.#nativeValue(nativeKeyOf(effect.fromDb, effect.fromKey));
+        if (isString(value)) {
+          const shared = value.length > MAX_UNPAGED_BYTES ? PagedString.of(value) : value;
+          this.#setString(effect, native, shared, ENDLESS);
+          return;
+        }
+        if (entry === undefined) return;
         // Storing the original again marks it as shared, so that both keys fork it before an edit.
         source.put(effect.fromKey, entry.value, entry);
         database.put(key, entry.value, ENDLESS);
@@ -169,7 +186,7 @@ export class EffectApplier {
   #setString(
     { db, key }: KeyEffect,
     native: string | undefined,
-    value: ByteString,
+    value: StringValue,
     lifetime: Lifetime,
   ): void {
     const database = this.#redis.writable(db);
@@ -191,13 +208,11 @@ export class EffectApplier {
     return change.kind === 'kept' ? change.lifetime : ENDLESS;
   }
 
-  #nativeValue(native: string | undefined): ByteString | undefined {
+  #nativeValue(native: string | undefined): StringValue | undefined {
     if (native === undefined) return undefined;
     const change = this.#changeOf(native);
     if (change?.kind === 'removed') return undefined;
-    if (change?.value !== undefined) return change.value;
-    const found = this.#store.get(native);
-    return found && bytesOfValue(found.value);
+    return change?.value ?? this.#store.stringOf(native);
   }
 
   #changeOf(native: string): NativeChange | undefined {

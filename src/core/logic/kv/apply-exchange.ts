@@ -19,6 +19,7 @@ import { bytesOfValue, fitsNativeValue, nativeKeyOf, valueOfBytes } from './redi
 import type { RedisData } from './redis/redis-data.js';
 import { keptNoteOf, KINDS_NOTE, stagingOf } from './redis/replacement.js';
 import type { Store } from './store.js';
+import { isString } from './redis/model/values.js';
 
 /** Each value is the number of bytes that were copied for one key. */
 type Steps = Generator<number, void>;
@@ -103,8 +104,9 @@ export class ExchangeApplier {
     const name = nativeKeyOf(this.#effect.db, key);
     if (name === undefined) return undefined;
     const entry = this.#incoming.get(key);
-    if (typeof entry?.value !== 'string' || !fitsNativeValue(entry.value)) return undefined;
-    this.#store.setWithLifetime(name, this.#valueOf(key, entry.value), this.#index, entry);
+    if (entry === undefined || !isString(entry.value) || !fitsNativeValue(entry.value))
+      return undefined;
+    this.#store.setWithLifetime(name, this.#valueOf(key, entry.value.slice()), this.#index, entry);
     // After a swap, the incoming database is the live one, whose sums must follow the change.
     const live = this.#live();
     if (!live.remove(key)) this.#incoming.remove(key);

@@ -34,6 +34,7 @@ import { policiesOf } from './redis/eviction.js';
 import { RedisData } from './redis/redis-data.js';
 import { loadRedisPart, redisParts, writeRedisPart } from './redis/snapshot-parts.js';
 import { Store } from './store.js';
+import type { StringValue } from './model/paged-string.js';
 
 /**
  * The approximate size of a free row (the slot of a deleted key) in a snapshot, from feature level
@@ -178,6 +179,11 @@ export class KvApplication implements Application {
   /** The key's current value and version. */
   get(key: string): VersionedValue | undefined {
     return this.#store.get(key, this.#copies);
+  }
+
+  /** See `Store.stringOf`. */
+  stringOf(key: string): StringValue | undefined {
+    return this.#store.stringOf(key, this.#copies);
   }
 
   expiryOf(key: string): Expiry {

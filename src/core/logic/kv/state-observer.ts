@@ -1,6 +1,6 @@
 import type { Effect } from './redis/model/effect.js';
 import type { Expiry } from './model/expiry.js';
-import type { Value } from './model/value.js';
+import type { StoredValue } from './model/paged-string.js';
 
 /**
  * An observer is notified of puts, deletes and the progress of lock queues while an entry is being
@@ -10,7 +10,7 @@ import type { Value } from './model/value.js';
  */
 export interface StateObserver {
   /** `index` is that of the entry, and the key's new version. Redis effects omit the flags. */
-  onPut(index: number, key: string, value: Value, isNew?: boolean, setsTtl?: boolean): void;
+  onPut(index: number, key: string, value: StoredValue, isNew?: boolean, setsTtl?: boolean): void;
   onDelete(index: number, key: string, isExpired: boolean): void;
   /** Only the TTL of a native key has changed. */
   onTouch?(key: string, oldExpiry: Expiry, expiry: Expiry): void;

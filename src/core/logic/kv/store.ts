@@ -29,6 +29,8 @@ import {
 import { KEY_OVERHEAD_BYTES, MAX_EXPIRED_PER_ENTRY } from './model/format-constants.js';
 import { NO_OBSERVER, type StateObserver } from './state-observer.js';
 import { ExpiryQueue } from './table/expiry-queue.js';
+import type { StoredValue, StringValue } from './model/paged-string.js';
+import { bytesOfValue } from './redis/native-keys.js';
 
 /** With fewer keys than this, the whole store fits the CPU cache. */
 const LARGE_SIZE = 32_768;
@@ -82,6 +84,13 @@ export class Store implements KeySpace {
     return row === NO_ROW ? undefined : this.#rows.get(row, copies);
   }
 
+  /** The key's value as Redis commands see it. A large one is not copied. */
+  stringOf(key: string, copies?: SlabCopies): StringValue | undefined {
+    const row = this.#table.find(key);
+    if (row === NO_ROW) return undefined;
+    return this.#rows.values.largeStringOf(row) ?? bytesOfValue(this.#rows.get(row, copies).value);
+  }
+
   has(key: string): boolean {
     return this.#table.find(key) !== NO_ROW;
   }
@@ -106,13 +115,13 @@ export class Store implements KeySpace {
     this.observer.onPut(version, key, value, this.size > oldSize, typeof ttl === 'number');
   }
 
-  setWithLifetime(key: string, value: Value, version: number, lifetime: Lifetime): void {
+  setWithLifetime(key: string, value: StoredValue, version: number, lifetime: Lifetime): void {
     this.#setExpiry(this.#setValue(key, value, version), lifetime.expiry, lifetime.unixMs);
     this.observer.onPut(version, key, value);
   }
 
   /** Returns the key's row. */
-  #setValue(key: string, value: Value, version: number): number {
+  #setValue(key: string, value: StoredValue, version: number): number {
     let row = this.#table.find(key);
     if (row === NO_ROW) {
       row = this.#rows.add(key, value, version);

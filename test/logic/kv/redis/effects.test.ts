@@ -9,13 +9,14 @@ import { usageOf } from '../../../../src/core/logic/kv/redis/model/values.js';
 import { MAX_REDIS_VALUE_BYTES } from '../../../../src/core/logic/kv/model/format-constants.js';
 import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
 import { add, encodeEffects, expire, randomEffect, RedisState, set } from './redis-state.js';
+import { valueOfStored } from '../../../../src/core/logic/kv/model/paged-string.js';
 
 function observed(): { state: RedisState; events: string[] } {
   const state = new RedisState();
   const events: string[] = [];
   state.store.observe({
     ...NO_OBSERVER,
-    onPut: (_, key, { value }) => events.push(`put ${key} ${String(value)}`),
+    onPut: (_, key, value) => events.push(`put ${key} ${String(valueOfStored(value).value)}`),
     onDelete: (_, key, isExpired) => events.push(`${isExpired ? 'expiry' : 'delete'} ${key}`),
     onTouch: (key) => events.push(`touch ${key}`),
   });

@@ -14,6 +14,7 @@ import {
   SnapshotDecoder,
   SnapshotEncoder,
 } from '../../../../src/core/logic/wire/snapshot-codec.js';
+import { isCollection } from '../../../../src/core/logic/kv/redis/model/values.js';
 
 const SESSION_ID = 2;
 
@@ -56,7 +57,7 @@ export class RedisState {
   /** The string at a key outside the native table, or the edits that rebuild its collection. */
   contentOf(key: string, db = 0): string | readonly Edit[] | undefined {
     const value = this.store.redis.database(db).get(key)?.value;
-    return typeof value === 'object' ? [...value.rebuild()] : value;
+    return isCollection(value) ? [...value.rebuild()] : value?.slice();
   }
 }
 

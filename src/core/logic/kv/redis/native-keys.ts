@@ -13,6 +13,7 @@ import {
 } from '../../../base/codec/byte-string.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../../base/limits.js';
 import { parseU64, type Value } from '../model/value.js';
+import type { StringValue } from '../model/paged-string.js';
 
 const DIGIT_0 = 0x30;
 const DIGIT_9 = 0x39;
@@ -24,7 +25,7 @@ export function nativeKeyOf(db: number, key: ByteString): string | undefined {
 }
 
 /** A larger string stays in the Redis data, where only Redis clients can read it. */
-export function fitsNativeValue(bytes: ByteString): boolean {
+export function fitsNativeValue(bytes: StringValue): boolean {
   return bytes.length <= MAX_VALUE_BYTES;
 }
 

@@ -21,6 +21,7 @@ import {
   writePieceOfRecord,
 } from './packed-keys.js';
 import type { RedisData } from './redis-data.js';
+import { isString } from './model/values.js';
 
 export interface RedisKeysPart {
   readonly kind: 'redisKeys';
@@ -92,9 +93,9 @@ class PartBuilder {
   *add({ name: key, value, expiry, unixMs }: StoredEntry): Generator<RedisKeysPart> {
     const keyBytes = PIECE_BYTES + key.length;
     this.#endPacked();
-    if (typeof value === 'string') {
+    if (isString(value)) {
       if (!this.#fits(keyBytes + value.length)) yield this.take();
-      this.#pieces.push({ key, isContinued: false, expiry, unixMs, content: value });
+      this.#pieces.push({ key, isContinued: false, expiry, unixMs, content: value.slice() });
       this.#count(keyBytes + value.length);
       return;
     }

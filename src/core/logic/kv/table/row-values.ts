@@ -12,12 +12,13 @@
  * not replicated state, and differs between nodes.
  */
 
-import { fastViewOf } from '../../../base/codec/byte-string.js';
+import { fastViewOf, isUtf8Array } from '../../../base/codec/byte-string.js';
 import type { SlabCopies } from '../../../base/codec/slab-copies.js';
 import { readUtf8, writeUtf8 } from '../../../base/codec/utf8.js';
 import { stringHeapBytes } from '../model/heap-size.js';
 import { valueSizeBytes, type Value } from '../model/value.js';
 import { Arena } from './arena.js';
+import { PagedString, type StringValue } from '../model/paged-string.js';
 
 export type TextOrBytes = Exclude<Value, { readonly kind: 'u64' }>;
 
@@ -44,7 +45,7 @@ export class RowValues {
   readonly #arena = new Arena();
   /** The slot pools, by slot size. */
   readonly #slots = new Map<number, Slots>();
-  readonly #large = new Map<number, TextOrBytes>();
+  readonly #large = new Map<number, TextOrBytes | PagedString>();
   #sizeBytes = 0;
   #heapBytes = 0;
 
@@ -80,8 +81,18 @@ export class RowValues {
   get(row: number, copies?: SlabCopies): TextOrBytes | undefined {
     const form = this.#formOf(row);
     if (form === 0) return undefined;
-    if (isLarge(form)) return this.#large.get(row);
-    return decode({ kind: kindOf(form), bytes: this.#bytesOf(row, form) }, copies);
+    if (!isLarge(form))
+      return decode({ kind: kindOf(form), bytes: this.#bytesOf(row, form) }, copies);
+    const large = this.#large.get(row);
+    return large instanceof PagedString ? large.toValue() : large;
+  }
+
+  /** Returns the bytes of a large value in constant time, and undefined for any other. */
+  largeStringOf(row: number): StringValue | undefined {
+    if (!isLarge(this.#formOf(row))) return undefined;
+    const large = this.#large.get(row)!;
+    if (large instanceof PagedString) return large;
+    return large.kind === 'text' ? large.value : PagedString.of(large.value);
   }
 
   /** Returns a view of the row's value, which is valid until any row changes. */
@@ -89,7 +100,12 @@ export class RowValues {
     const form = this.#formOf(row);
     if (form === 0) return undefined;
     if (!isLarge(form)) return { kind: kindOf(form), bytes: this.#bytesOf(row, form) };
-    const { kind, value } = this.#large.get(row)!;
+    const large = this.#large.get(row)!;
+    if (large instanceof PagedString) {
+      const array = large.toArray();
+      return { kind: isUtf8Array(array) ? 'text' : 'bytes', bytes: array };
+    }
+    const { kind, value } = large;
     if (kind === 'bytes') return { kind, bytes: value };
     const bytes = new Uint8Array(form >> KIND_BITS);
     writeUtf8(value, bytes.length, bytes, 0);
@@ -97,7 +113,12 @@ export class RowValues {
   }
 
   /** Sets the row's value. Binary values are copied. */
-  set(row: number, value: TextOrBytes): void {
+  set(row: number, value: TextOrBytes | PagedString): void {
+    if (value instanceof PagedString) {
+      this.#allocate(row, formOf('bytes', value.length));
+      this.#setLarge(row, value);
+      return;
+    }
     if (value.kind === 'bytes') {
       this.setEncoded(row, { kind: 'bytes', bytes: value.value });
       return;
@@ -159,7 +180,12 @@ export class RowValues {
     this.#pageOf(moved)[formAt(moved) + 1] = slot;
   }
 
-  #setLarge(row: number, value: TextOrBytes): void {
+  /** Only ASCII stays a string, because Redis commands address the bytes of a text by position. */
+  #setLarge(row: number, given: TextOrBytes | PagedString): void {
+    const sizeBytes = this.sizeOf(row);
+    const isText = !(given instanceof PagedString) && given.kind === 'text';
+    const value =
+      isText && given.value.length < sizeBytes ? PagedString.ofText(given.value, sizeBytes) : given;
     this.#heapBytes += heapBytesOf(value) - heapBytesOf(this.#large.get(row));
     this.#large.set(row, value);
   }
@@ -267,7 +293,8 @@ class Slots {
   }
 }
 
-function heapBytesOf(value: TextOrBytes | undefined): number {
+function heapBytesOf(value: TextOrBytes | PagedString | undefined): number {
+  if (value instanceof PagedString) return value.heapBytes;
   return value?.kind === 'text' ? stringHeapBytes(value.value) : 0;
 }
 

@@ -18,7 +18,7 @@
 
 import { assert } from '../../../base/assert.js';
 import { stringHeapBytes } from '../model/heap-size.js';
-import type { VersionedValue, Value } from '../model/value.js';
+import type { VersionedValue } from '../model/value.js';
 import { Arena } from './arena.js';
 import { copyRecord, FrozenRows, type RowsPart, type RowSource } from './frozen-rows.js';
 import { RECORD_BYTES, FREE, KEY_LENGTH_AT } from '../model/record.js';
@@ -28,6 +28,7 @@ import type { SlabCopies } from '../../../base/codec/slab-copies.js';
 import { shortAscii } from '../../../base/codec/short-ascii.js';
 import { compareKeys, utf8SizeBytes } from '../../../base/codec/utf8.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
+import { PagedString, type StoredValue } from '../model/paged-string.js';
 
 const RECORD_WORDS = RECORD_BYTES / 8;
 const KEY_AT = 17;
@@ -96,7 +97,7 @@ export class Rows implements RowSource {
     return this.#keysLength + this.values.sizeBytes;
   }
 
-  add(key: string, value: Value, version: number): number {
+  add(key: string, value: StoredValue, version: number): number {
     const row = this.#firstFree === NO_ROW ? this.#addRows(1) : this.#takeFree();
     this.#setKey(row, key);
     this.#keyBytes += this.#keyBytesOf(row);
@@ -104,12 +105,12 @@ export class Rows implements RowSource {
     return row;
   }
 
-  set(row: number, value: Value, version: number): void {
+  set(row: number, value: StoredValue, version: number): void {
     this.#keep(row);
     const page = this.#pageOf(row);
     const word = (row & PAGE_MASK) * RECORD_WORDS;
     page.versions[word] = version;
-    if (value.kind !== 'u64') {
+    if (value instanceof PagedString || value.kind !== 'u64') {
       page.numbers[word + 1] = 0n;
       this.values.set(row, value);
       return;

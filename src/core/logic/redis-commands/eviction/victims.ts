@@ -20,6 +20,7 @@ import { MAX_INLINE_KEY } from '../../kv/table/rows.js';
 import { isNative, usageIn, type RedisOverlay } from '../execution/redis-overlay.js';
 import type { UnitContext } from '../execution/unit-context.js';
 import type { Recency } from './recency.js';
+import { PagedString } from '../../kv/model/paged-string.js';
 
 export interface Victim extends Footprint {
   readonly db: number;
@@ -185,7 +186,9 @@ function pick(sources: readonly Source[], random: number): Source {
 
 /** The native table keeps only long keys and large strings on the heap. */
 function nativeHeapBytesOf(key: ByteString, value: RedisValue): number {
+  const keyBytes = key.length > MAX_INLINE_KEY ? key.length : 0;
+  if (value instanceof PagedString) return keyBytes + value.heapBytes;
   const bytes = value as ByteString;
   const isLargeText = bytes.length > MAX_SLOT_VALUE_BYTES && valueOfBytes(bytes).kind === 'text';
-  return (key.length > MAX_INLINE_KEY ? key.length : 0) + (isLargeText ? bytes.length : 0);
+  return keyBytes + (isLargeText ? bytes.length : 0);
 }

@@ -6,6 +6,7 @@ import {
   LARGE_DATA_LEVEL,
   MAX_REDIS_KEY_BYTES,
   MAX_SMALL_STREAM_ENTRY_BYTES,
+  RECOVERY_LEVEL,
   REPLACEMENT_DATABASE,
   SUBSCRIPTIONS_DATABASE,
 } from '../../kv/model/format-constants.js';
@@ -22,13 +23,15 @@ import { copiedBytesOf } from '../../kv/redis/directory/record.js';
 import type { RedisEntry } from '../../kv/redis/redis-data.js';
 import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../../base/limits.js';
 import { TOO_MANY_NATIVE_KEYS } from '../batch/results.js';
-import { conversionWork, maxFlatSizeOf } from '../commands/common/costs.js';
+import { bytesIn, conversionWork, maxFlatSizeOf } from '../commands/common/costs.js';
 import type { Database, Meter, Ttl } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';
 import { expireEffect } from './expire-effect.js';
 import { isNative, type RedisOverlay } from './redis-overlay.js';
 import { checkValueSize } from './size-limits.js';
 import { checkDatabase, checkName, checkWriter, type Rights } from '../model/rights.js';
+import { isCollection, isString } from '../../kv/redis/model/values.js';
+import { MAX_UNPAGED_BYTES, type StringValue } from '../../kv/model/paged-string.js';
 
 /** What a view needs from the command, script or EXEC that uses it. */
 export interface ViewOwner extends Meter {
@@ -97,8 +100,13 @@ export class DatabaseView implements Database {
   }
 
   string(key: ByteString): ByteString | undefined {
+    const value = this.stringView(key);
+    return typeof value === 'object' ? bytesIn(this.#owner, value) : value;
+  }
+
+  stringView(key: ByteString): StringValue | undefined {
     const value = this.get(key);
-    if (typeof value === 'object') throw wrongType();
+    if (isCollection(value)) throw wrongType();
     return value;
   }
 
@@ -128,14 +136,15 @@ export class DatabaseView implements Database {
   }
 
   patch(key: ByteString, offset: number, bytes: ByteString, count = bytes.length): number {
-    const restLength = Math.max(0, (this.string(key)?.length ?? 0) - offset - count);
+    const restLength = Math.max(0, (this.stringView(key)?.length ?? 0) - offset - count);
     const length = offset + bytes.length + restLength;
     const replacedCount = count === bytes.length ? undefined : count;
     if (replacedCount !== undefined) this.#owner.requireLevel(LARGE_DATA_LEVEL);
     checkValueSize(length, this.#owner);
-    // Every node copies the whole string when it applies the effect.
-    this.#owner.earn(length >> 2);
-    this.#owner.charge(length >> 3);
+    // Every node copies a short string whole, and about that much of a long one on average.
+    const copiedBytes = replacedCount === undefined ? Math.min(length, MAX_UNPAGED_BYTES) : length;
+    this.#owner.earn(copiedBytes >> 2);
+    this.#owner.charge(copiedBytes >> 4);
     this.#write({ kind: 'patch', db: this.index, key, offset, bytes, replacedCount });
     return length;
   }
@@ -154,8 +163,11 @@ export class DatabaseView implements Database {
     const value = this.get(key);
     if (value === undefined || (target.index === this.index && targetKey === key)) return;
     const ttl = this.ttl(key);
-    if (typeof value === 'string') {
-      target.set(targetKey, value, ttl);
+    if (
+      isString(value) &&
+      (value.length <= MAX_UNPAGED_BYTES || this.#owner.level < RECOVERY_LEVEL)
+    ) {
+      target.set(targetKey, bytesIn(this.#owner, value), ttl);
       return;
     }
     // This also checks the rights on the target.
@@ -241,9 +253,9 @@ export class DatabaseView implements Database {
     if (key.length > MAX_REDIS_KEY_BYTES) throw keyTooLong(key);
     const owner = this.#owner;
     const entry = owner.overlay.find(this.index, key);
-    // Reading a native value converts it. A larger string is never native, and is not copied.
+    // Reading a native value converts it, unless it is long.
     const length = typeof entry?.value === 'string' ? entry.value.length : 0;
-    const valueLength = length > MAX_VALUE_BYTES ? 0 : length;
+    const valueLength = length > MAX_UNPAGED_BYTES ? 0 : length;
     const copiedWork =
       length > 0 ? Math.floor(valueLength / BYTES_PER_WORK) : copiedBytesOf(entry?.value) >> 7;
     owner.charge(LOOKUP_WORK + (key.length >> 2) + copiedWork);
@@ -261,7 +273,7 @@ export class DatabaseView implements Database {
    * drops but not of strings, and a client that is blocked on a stream must wake up.
    */
   #dropCollection(key: ByteString): Ttl | undefined {
-    if (typeof this.get(key) !== 'object') return undefined;
+    if (!isCollection(this.get(key))) return undefined;
     const ttl = this.ttl(key);
     this.delete(key);
     return ttl;
@@ -305,9 +317,9 @@ export class DatabaseView implements Database {
     for (const key of this.#allKeys()) {
       this.#owner.earn(SWAPPED_KEY_WORK + key.length);
       const value = this.get(key);
-      if (typeof value !== 'string' || !isNative(0, key, value)) continue;
+      if (!isString(value) || !isNative(0, key, value)) continue;
       this.#owner.allocate(MOVED_KEY_BYTES + key.length + value.length);
-      strings.push({ key, value, ttl: this.ttl(key) });
+      strings.push({ key, value: value.slice(), ttl: this.ttl(key) });
     }
     for (const { key } of strings) this.delete(key);
     return strings;

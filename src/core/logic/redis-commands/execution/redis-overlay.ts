@@ -21,12 +21,13 @@ import type { Page } from '../../kv/redis/collections/collection.js';
 import { DeferredSortedSet } from '../../kv/redis/collections/deferred-sorted-set.js';
 import { copiedBytesOf } from '../../kv/redis/directory/record.js';
 import type { Collection, Effect, KeyEffect, RedisValue } from '../../kv/redis/model/effect.js';
-import { bytesOfValue, fitsNativeValue, nativeKeyOf } from '../../kv/redis/native-keys.js';
+import { fitsNativeValue, nativeKeyOf } from '../../kv/redis/native-keys.js';
 import type { RedisDatabase, RedisEntry } from '../../kv/redis/redis-data.js';
 import {
   applyEdit,
   createCollection,
   isDroppedWhenEmpty,
+  isString,
   lifetimeOfEffect,
   patched,
   typeOfEdit,
@@ -34,12 +35,13 @@ import {
 } from '../../kv/redis/model/values.js';
 import { MAX_KEY_BYTES } from '../../../base/limits.js';
 import { activeEventFlags, NOTIFY_SETTING } from '../model/notifications.js';
+import { MAX_UNPAGED_BYTES, type StringValue } from '../../kv/model/paged-string.js';
 
 /** The part of the state that commands read. */
 export type State = Pick<
   KvApplication,
   | 'redis'
-  | 'get'
+  | 'stringOf'
   | 'expiryOf'
   | 'unixTimeOf'
   | 'nextDeadlineMs'
@@ -53,7 +55,10 @@ export type State = Pick<
 >;
 
 interface Slot extends RedisEntry {
-  /** The collection is a fork that only this slot refers to, so it can be edited in place. */
+  /**
+   * Only this slot refers to the value. A collection can then be edited in place, and a further copy of
+   * a string takes no more memory.
+   */
   readonly isOwn?: boolean;
 }
 
@@ -275,7 +280,9 @@ export class RedisOverlay {
       effect.kind !== 'drop' &&
       !layer.changes.has(key)
     ) {
-      this.copiedBytes += isNative(db, key, old.value) ? oldBytes : copiedBytesOf(old.value);
+      this.copiedBytes += isNative(db, key, old.value)
+        ? Math.min(oldBytes, MAX_UNPAGED_BYTES)
+        : copiedBytesOf(old.value);
     }
     const changed = this.#changed(old, effect);
     const edited = effect.kind === 'edit' ? (changed!.value as Collection) : undefined;
@@ -304,8 +311,15 @@ export class RedisOverlay {
     switch (effect.kind) {
       case 'set':
         return slotOf(effect.value, effect.keepsTtl ? lifetime : ENDLESS);
-      case 'patch':
-        return slotOf(patched((old?.value ?? '') as ByteString, effect), lifetime);
+      case 'patch': {
+        const before = (old?.value ?? '') as StringValue;
+        const value = patched(before, effect);
+        if (typeof value === 'string' || old?.isOwn === true)
+          return slotOf(value, lifetime, old?.isOwn);
+        const copiedBytes = value.bytesNotIn(before);
+        this.copiedBytes += copiedBytes;
+        return slotOf(value, lifetime, copiedBytes >= value.length);
+      }
       case 'drop':
         return undefined;
       case 'expire':
@@ -360,11 +374,11 @@ export class RedisOverlay {
     const entry = base?.size ? base.get(key) : undefined;
     if (entry !== undefined || !hasNative) return entry;
     const nativeKey = nativeKeyOf(0, key);
-    const found = nativeKey === undefined ? undefined : this.#state.get(nativeKey);
+    const found = nativeKey === undefined ? undefined : this.#state.stringOf(nativeKey);
     if (found === undefined) return undefined;
     const expiry = this.#state.expiryOf(nativeKey!);
     const unixMs = expiry === NO_EXPIRY ? undefined : this.#state.unixTimeOf(nativeKey!);
-    return slotOf(bytesOfValue(found.value), { expiry, unixMs });
+    return slotOf(found, { expiry, unixMs });
   }
 
   #layerOf(db: number): Layer {
@@ -397,7 +411,7 @@ export interface ExaminedPage extends Page<ByteString> {
 
 /** Whether this value at this key belongs in the native table. */
 export function isNative(db: number, key: ByteString, value: RedisValue | undefined): boolean {
-  return typeof value === 'string' && fitsNativeValue(value) && nativeKeyOf(db, key) !== undefined;
+  return isString(value) && fitsNativeValue(value) && nativeKeyOf(db, key) !== undefined;
 }
 
 function deferring(collection: Collection): Collection {

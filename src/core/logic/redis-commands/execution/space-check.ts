@@ -12,6 +12,7 @@ import { creditOf } from '../space/takes.js';
 import type { Draft, DraftMark } from './draft.js';
 import type { RedisOverlay } from './redis-overlay.js';
 import type { Scope, UnitContext } from './unit-context.js';
+import { isCollection } from '../../kv/redis/model/values.js';
 
 /** Frees space in the databases that have an eviction policy. One instance serves one round. */
 export interface Evictor {
@@ -79,7 +80,7 @@ export function checkSpace(
   const keys: KeyFacts = {
     collectionOf: (db, key) => {
       const value = state.redis.database(db).get(key)?.value;
-      return typeof value === 'object' ? value : undefined;
+      return isCollection(value) ? value : undefined;
     },
     expiryOf: (db, key) => overlay.expiryOf(db, key),
   };

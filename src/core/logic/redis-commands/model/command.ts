@@ -13,6 +13,7 @@ import type { ArgumentCursor } from './argument-cursor.js';
 import type { EventClass } from './notifications.js';
 import type { Aggregate, ProtocolVersion, Reply } from './reply.js';
 import type { Rights } from './rights.js';
+import type { StringValue } from '../../kv/model/paged-string.js';
 
 /** A command's name, followed by its arguments. */
 export type Arguments = readonly ByteString[];
@@ -204,6 +205,8 @@ export interface Database {
   has(key: ByteString): boolean;
   /** Throws WRONGTYPE if the key holds something else, as `collection` does. */
   string(key: ByteString): ByteString | undefined;
+  /** Like `string`, but never copies a long one. It is for commands that need only a part. */
+  stringView(key: ByteString): StringValue | undefined;
   collection<Type extends CollectionType>(
     key: ByteString,
     type: Type,

@@ -8,11 +8,12 @@
  * Changes are stored encoded, in reused pages, which costs the garbage collector nothing. Large
  * values have a ring of their own, so that they do not push out the history of other keys.
  *
- * A record has one of two forms. The second is a put of a large value, and points into that ring.
- * `|` separates consecutive fields:
+ * A record has one of three forms. The last two are puts of large values, and point into that ring,
+ * which holds a `PagedString` by reference (G42). `|` separates consecutive fields:
  *
  *     record: a change as in kv/model/change.ts, or
- *             index | 0 | key | page of the value | offset | size
+ *             index | 0 | key | page of the value | offset | size, or
+ *             index | 255 | key | page of the string | position among its strings | size
  */
 
 import { ByteReader } from '../../../base/codec/byte-reader.js';
@@ -20,12 +21,14 @@ import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { CHANGE_CODE } from '../../../logic/kv/model/change.js';
 import { MAX_TRANSACTION_BYTES } from '../../../logic/kv/model/format-constants.js';
 import { readKey, VALUE_KIND, writeCheckedValue } from '../../../logic/kv/model/value-codec.js';
-import { valueSizeBytes, type Value } from '../../../logic/kv/model/value.js';
+import { valueSizeBytes } from '../../../logic/kv/model/value.js';
 import { HISTORY_BYTES, HISTORY_VALUE_BYTES, WATCH_RESPONSE_BYTES } from '../../../base/limits.js';
 import { PageRing, type Page } from './page-ring.js';
 import type { SelectorIndex } from './selector-index.js';
+import { PagedString, type StoredValue } from '../../../logic/kv/model/paged-string.js';
 
 const PUT_OF_LARGE_VALUE = 0;
+const PUT_OF_PAGED_STRING = 255;
 /** A value with more characters or bytes than this goes to the ring of large values. */
 const MAX_INLINE_LENGTH = 64;
 /**
@@ -106,7 +109,13 @@ export class ChangeHistory {
     return this.#writtenBytes;
   }
 
-  put(index: number, key: string, value: Value): void {
+  put(index: number, key: string, value: StoredValue): void {
+    if (value instanceof PagedString) {
+      const { number, held } = this.#values.hold(value);
+      const record = this.#begin(index, PUT_OF_PAGED_STRING, key);
+      for (const field of [number, held.length - 1, value.length]) record.uint(field);
+      return;
+    }
     if (value.kind === 'u64' || value.value.length <= MAX_INLINE_LENGTH) {
       writeCheckedValue(this.#begin(index, CHANGE_CODE.put, key), value);
       return;
@@ -187,13 +196,14 @@ export class ChangeHistory {
   #copyLargePut(record: ByteReader): boolean {
     const output = this.#output;
     output.uint(record.uint());
-    record.skip(1);
+    const code = record.u8();
     output.u8(CHANGE_CODE.put);
     output.text(readKey(record));
     const page = this.#values.page(record.uint());
     if (page === undefined) return false;
     const offset = record.uint();
-    output.fixedBytes(page.bytes.subarray(offset, offset + record.uint()));
+    if (code === PUT_OF_PAGED_STRING) writeCheckedValue(output, page.held[offset]!.toValue());
+    else output.fixedBytes(page.bytes.subarray(offset, offset + record.uint()));
     return true;
   }
 
@@ -242,7 +252,7 @@ function offsetBefore({ indices, offsets }: PageMarks, since: number): number {
 /** Moves the reader past the rest of a record. Returns the size of its large value, or 0. */
 function skipValue(reader: ByteReader, code: number): number {
   if (code === CHANGE_CODE.put) reader.skip(reader.u8() === VALUE_KIND.u64 ? 8 : reader.uint());
-  if (code !== PUT_OF_LARGE_VALUE) return 0;
+  if (code !== PUT_OF_LARGE_VALUE && code !== PUT_OF_PAGED_STRING) return 0;
   // The page and the offset precede the size.
   reader.uint();
   reader.uint();

@@ -9,7 +9,7 @@
  */
 
 import type { StateObserver } from '../../../logic/kv/state-observer.js';
-import type { Value } from '../../../logic/kv/model/value.js';
+import type { StoredValue } from '../../../logic/kv/model/paged-string.js';
 import { MAX_LONG_POLL_MS, MAX_LONG_POLLS } from '../../../base/limits.js';
 import type { RequestOf } from '../../../logic/wire/requests.js';
 import type { StateMachine } from '../ports/state-machine.js';
@@ -95,7 +95,7 @@ export class NativePolls implements LongPollQueue<RequestOf<'watch' | 'ticket'>>
     });
   }
 
-  onPut(index: number, key: string, value: Value): void {
+  onPut(index: number, key: string, value: StoredValue): void {
     this.#watches.onPut(index, key, value);
   }
 

@@ -6,7 +6,7 @@
  * which makes it due again.
  */
 
-import type { Value } from '../../../logic/kv/model/value.js';
+import type { StoredValue } from '../../../logic/kv/model/paged-string.js';
 import { hasWaitEnded, refuse, type LongPoll, type Refusal } from '../requests/request.js';
 import { ChangeHistory, type ChangeRecord, type HistorySizes } from './change-history.js';
 import { HistoryPass, type Cursor, type PassHandlers } from './history-pass.js';
@@ -65,7 +65,7 @@ export class WatchPolls {
     this.#due.push(poll);
   }
 
-  onPut(index: number, key: string, value: Value): void {
+  onPut(index: number, key: string, value: StoredValue): void {
     this.#history.put(index, key, value);
     if (!this.#parked.isEmpty) this.#wakeMatches(index, key);
   }

@@ -25,6 +25,7 @@ import type { Mark } from '../base/marks.js';
 import { EvictionCheck } from './eviction.js';
 import { InvariantViolation } from './invariant-violation.js';
 import { checkLeaseEnd, type Lease } from './leases.js';
+import { valueOfStored } from '../../../logic/kv/model/paged-string.js';
 
 /**
  * The bytes that the manual says each key and ticket adds to the quota's usage. They are repeated
@@ -103,7 +104,8 @@ export class CoordinationCheck {
       next.onNativeChange(change.key);
     };
     machine.store.observe({
-      onPut: (index, key, value) => onChange({ kind: 'put', index, key, value }),
+      onPut: (index, key, value) =>
+        onChange({ kind: 'put', index, key, value: valueOfStored(value) }),
       onDelete: (index, key, isExpired) => onChange({ kind: 'delete', index, key, isExpired }),
       onTouch: (key) => next.onNativeChange(key),
       onTicket: (ticket) => this.#changedTickets.add(ticket),

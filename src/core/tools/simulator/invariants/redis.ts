@@ -31,6 +31,7 @@ import { checkLeaseEnd, type Lease } from './leases.js';
 import { RedisModel, type ModelKeys, type ModelValue } from './redis-model.js';
 import { blocked, isBlocked, NULL_ARRAY } from './redis-replies.js';
 import { GROUP, type ModelStream } from './redis-stream.js';
+import { isCollection } from '../../../logic/kv/redis/model/values.js';
 
 /** The keys that Redis commands write. Native writes use them too. */
 export const REDIS_KEYS = {
@@ -347,7 +348,7 @@ export class RedisCheck {
   #storedContentOf(key: string): unknown {
     const { store } = this.#machine;
     const value = store.redis.database(0).get(key)?.value;
-    if (typeof value === 'object') return contentOfCollection(value);
+    if (isCollection(value)) return contentOfCollection(value);
     const found = store.get(key);
     return found && bytesOfValue(found.value);
   }

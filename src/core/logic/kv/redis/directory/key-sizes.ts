@@ -6,7 +6,7 @@ import { NO_EXPIRY, type Expiry } from '../../model/expiry.js';
 import { KEY_OVERHEAD_BYTES } from '../../model/format-constants.js';
 import { sizeBytesOf, storedBytesOf } from '../collections/usage.js';
 import type { RedisValue } from '../model/effect.js';
-import { usageOf } from '../model/values.js';
+import { isString, usageOf } from '../model/values.js';
 import { smallContentOf, type RecordHead } from './record.js';
 
 export interface KeySizes extends Footprint {
@@ -29,11 +29,11 @@ const EXPIRY_BYTES = 16;
 
 export function sizesOfKey(key: ByteString, value: RedisValue, expiry: Expiry): KeySizes {
   const sizeBytes = usageOf(key, value);
-  const valueBytes = typeof value === 'string' ? value.length : value.storedBytes;
+  const valueBytes = isString(value) ? value.length : value.storedBytes;
   if (smallContentOf(key, value) !== undefined)
     return sizesOfSmall(key.length, sizeBytes, valueBytes, expiry);
   let heapBytes = sizeBytes;
-  if (typeof value !== 'string') {
+  if (!isString(value)) {
     const leafBytes = (value.type === 'zset' ? 2 : 1) * (valueBytes + ITEM_BYTES * value.size);
     // Large items are never copied, and their size under the quota is close to their memory.
     heapBytes = Math.min(sizeBytes, OBJECT_BYTES + key.length + LEAF_COPIES * leafBytes);

@@ -54,7 +54,8 @@ const timeBytes = new Uint8Array(time.buffer);
 /** Returns the content of a key that is stored as a record, and undefined for any other. */
 export function smallContentOf(key: ByteString, value: RedisValue): SmallContent | undefined {
   if (key.length > MAX_RECORD_KEY_BYTES) return undefined;
-  if (typeof value !== 'string') return value.type === 'stream' ? undefined : value.small;
+  if (typeof value !== 'string')
+    return value.type === 'stream' || value.type === 'string' ? undefined : value.small;
   if (value.length > MAX_SMALL_CONTENT_BYTES) return undefined;
   return { leaf: value, size: 0, contentBytes: value.length };
 }

@@ -16,6 +16,7 @@ import type {
 } from '../collections/collection.js';
 import type { StreamEdit } from '../stream/edit.js';
 import type { Stream } from '../stream/stream.js';
+import type { StringValue } from '../../model/paged-string.js';
 
 export type Collection = Hash | List | MemberSet | SortedSet | Stream;
 export type CollectionType = Collection['type'];
@@ -23,7 +24,7 @@ export type CollectionOf<Type extends CollectionType> = Extract<Collection, { ty
 export type Edit = HashEdit | ListEdit | SetEdit | SortedSetEdit | StreamEdit;
 
 /** What a Redis key holds. */
-export type RedisValue = ByteString | Collection;
+export type RedisValue = StringValue | Collection;
 
 /** The effects on one key. */
 export type KeyEffect = { readonly db: number; readonly key: ByteString } & (
@@ -41,7 +42,7 @@ export type KeyEffect = { readonly db: number; readonly key: ByteString } & (
     }
   /** `isEvicted` needs feature level 5, and excludes `isExpired`. */
   | { readonly kind: 'drop'; readonly isExpired: boolean; readonly isEvicted?: true }
-  /** Replaces whatever the key holds by a copy of a collection, without a TTL. */
+  /** Replaces whatever the key holds by a copy without a TTL. Copying a string needs feature level 6. */
   | { readonly kind: 'copy'; readonly fromDb: number; readonly fromKey: ByteString }
   /** Sets a TTL, which the next clock entry starts, or (undefined) removes it. See `Lifetime`. */
   | {

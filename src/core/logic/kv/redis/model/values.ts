@@ -20,6 +20,7 @@ import { FLAT_SET, StoredSet } from '../collections/member-set.js';
 import { PackedTree } from '../collections/packed-tree.js';
 import { BY_RANK, StoredSortedSet } from '../collections/sorted-set.js';
 import { Stream } from '../stream/stream.js';
+import { MAX_UNPAGED_BYTES, PagedString, type StringValue } from '../../model/paged-string.js';
 
 interface TypeRules<Type extends CollectionType> {
   readonly create: () => CollectionOf<Type>;
@@ -78,9 +79,23 @@ export function isDroppedWhenEmpty(collection: Collection): boolean {
   return collection.size === 0 && !COLLECTION_TYPES[collection.type].mayBeEmpty;
 }
 
+export function isString(value: RedisValue | undefined): value is StringValue {
+  return typeof value === 'string' || value instanceof PagedString;
+}
+
+export function isCollection(value: RedisValue | undefined): value is Collection {
+  return value !== undefined && !isString(value);
+}
+
 /** Overwrites part of a string, which is padded with zeros up to `offset`. */
-export function patched(old: ByteString, patch: Extract<Effect, { kind: 'patch' }>): ByteString {
+export function patched(
+  value: StringValue,
+  patch: Extract<Effect, { kind: 'patch' }>,
+): StringValue {
   const { offset, bytes, replacedCount = bytes.length } = patch;
+  const isLong = Math.max(value.length, offset + bytes.length) > MAX_UNPAGED_BYTES;
+  if (isLong && replacedCount === bytes.length) return PagedString.of(value).with(offset, bytes);
+  const old = value.slice();
   if (offset >= old.length) return old.padEnd(offset, '\0') + bytes;
   return old.slice(0, offset) + bytes + old.slice(offset + replacedCount);
 }
@@ -91,6 +106,6 @@ export function lifetimeOfEffect({ ttlMs, unixMs }: Extract<Effect, { kind: 'exp
 
 /** What a key counts under the quota. */
 export function usageOf(key: ByteString, value: RedisValue): number {
-  const valueBytes = typeof value === 'string' ? value.length : value.sizeBytes;
+  const valueBytes = isString(value) ? value.length : value.sizeBytes;
   return KEY_OVERHEAD_BYTES + key.length + valueBytes;
 }

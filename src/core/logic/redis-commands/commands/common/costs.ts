@@ -6,6 +6,8 @@ import { MAX_FLAT_MEMBERS, MAX_FLAT_SIZE } from '../../../kv/redis/collections/n
 import { copiedBytesOf } from '../../../kv/redis/directory/record.js';
 import type { RedisValue } from '../../../kv/redis/model/effect.js';
 import type { Meter } from '../../model/command.js';
+import type { StringValue } from '../../../kv/model/paged-string.js';
+import { MAX_VALUE_BYTES } from '../../../../base/limits.js';
 
 /** A collection that is flat while it is small, and has an index of its names otherwise. */
 export type Indexable = Hash | MemberSet | SortedSet;
@@ -51,6 +53,16 @@ export function conversionWork(collection: Indexable): number {
 /** Comparing or copying bytes runs in native code. */
 export function copyWork(length: number): number {
   return 1 + (length >>> 7);
+}
+
+/** Returns a string or a range of it as plain bytes, and charges for the copy that a paged one needs. */
+export function bytesIn(meter: Meter, value: StringValue, from = 0, to = value.length): ByteString {
+  if (typeof value !== 'string') {
+    // A loop may read many shorter strings without keeping any.
+    if (to - from > MAX_VALUE_BYTES) meter.allocate(to - from);
+    meter.charge((to - from) >>> 5);
+  }
+  return value.slice(from, to);
 }
 
 /** Charges for an array of `count` elements that the caller is about to gather. */

@@ -16,6 +16,8 @@ export function encodingOf(meter: Meter, value: RedisValue): string {
     return value.length <= MAX_EMBEDDED_BYTES ? 'embstr' : 'raw';
   }
   switch (value.type) {
+    case 'string':
+      return 'raw';
     case 'hash':
       return isCompact(meter, value) ? 'listpack' : 'hashtable';
     case 'set':

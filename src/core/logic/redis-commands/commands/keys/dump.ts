@@ -2,7 +2,7 @@
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Edit, RedisValue } from '../../../kv/redis/model/effect.js';
-import { typeOfEdit } from '../../../kv/redis/model/values.js';
+import { isString, typeOfEdit } from '../../../kv/redis/model/values.js';
 import { MAX_REDIS_COMMAND_BYTES } from '../../../../base/limits.js';
 import {
   MalformedError,
@@ -17,7 +17,7 @@ import { integerOf } from '../../model/arguments.js';
 import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
 import { CommandError, DiscardError, syntaxError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
-import { copyWork, ITEM_BYTES } from '../common/costs.js';
+import { bytesIn, copyWork, ITEM_BYTES } from '../common/costs.js';
 import { MILLISECONDS, ttlOf, UNIX_MILLISECONDS } from '../common/times.js';
 import { putScore } from '../sorted-sets/scored-members.js';
 
@@ -51,7 +51,8 @@ function encoded(value: RedisValue, context: Context): ByteString {
   };
   const type = typeof value === 'string' ? 'string' : value.type;
   const writer = new ValueWriter(type, write, { meter: context });
-  for (const part of typeof value === 'string' ? [value] : value.rebuild()) writer.add(part);
+  for (const part of isString(value) ? [bytesIn(context, value)] : value.rebuild())
+    writer.add(part);
   return writer.head() + body;
 }
 

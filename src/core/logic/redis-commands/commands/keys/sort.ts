@@ -8,9 +8,10 @@ import { readCommand, writeCommand, type Command, type Context } from '../../mod
 import { parseWeight } from '../../model/double.js';
 import { CommandError, syntaxError, wrongType } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
-import { chargeForSort, copyWork, lookupWork, reserveItems } from '../common/costs.js';
+import { bytesIn, chargeForSort, copyWork, lookupWork, reserveItems } from '../common/costs.js';
 import { mapped } from '../common/elements.js';
 import { storeResult } from '../common/events.js';
+import { isString } from '../../../kv/redis/model/values.js';
 
 type Sortable = List | MemberSet | SortedSet;
 
@@ -164,7 +165,7 @@ function lookUp(pattern: ByteString, element: ByteString, context: Context): Byt
 function valueAt(
   pattern: ByteString,
   element: ByteString,
-  { db }: Context,
+  context: Context,
 ): ByteString | undefined {
   const star = pattern.indexOf('*');
   if (star < 0) return undefined;
@@ -172,7 +173,7 @@ function valueAt(
   const hasField = arrow >= 0 && arrow + 2 < pattern.length;
   const suffix = pattern.slice(star + 1, hasField ? arrow : pattern.length);
   const key = pattern.slice(0, star) + element + suffix;
-  const value = key.length > MAX_REDIS_KEY_BYTES ? undefined : db.get(key);
-  if (typeof value !== 'object') return hasField ? undefined : value;
-  return hasField && value.type === 'hash' ? value.get(pattern.slice(arrow + 2)) : undefined;
+  const value = key.length > MAX_REDIS_KEY_BYTES ? undefined : context.db.get(key);
+  if (isString(value)) return hasField ? undefined : bytesIn(context, value);
+  return hasField && value?.type === 'hash' ? value.get(pattern.slice(arrow + 2)) : undefined;
 }

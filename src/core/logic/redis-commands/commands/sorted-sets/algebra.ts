@@ -34,6 +34,7 @@ import {
 import { mapped } from '../common/elements.js';
 import { MemberMap } from '../common/member-map.js';
 import { membersReply, storeMembers } from './scored-members.js';
+import { isString } from '../../../kv/redis/model/values.js';
 
 interface Operand {
   readonly source: SortedSet | MemberSet | undefined;
@@ -128,7 +129,7 @@ function queryOf(
 
 function operandOf(context: Context, key: ByteString): Operand {
   const source = held(context, context.db.get(key));
-  if (typeof source === 'string') throw wrongType();
+  if (isString(source)) throw wrongType();
   if (source === undefined || source.type === 'zset' || source.type === 'set') {
     return { source, weight: 1 };
   }

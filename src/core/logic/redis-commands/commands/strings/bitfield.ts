@@ -7,6 +7,7 @@ import { readCommand, writeCommand, type Command, type Context } from '../../mod
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { bitOffsetOf, byteAt } from './bits.js';
+import type { StringValue } from '../../../kv/model/paged-string.js';
 
 const OPERATION_WORK = 150;
 
@@ -48,10 +49,10 @@ function readFields(args: ArgumentCursor, context: Context): Reply {
 
 /** A string with the bytes that a command has changed so far. */
 class EditedString {
-  readonly #original: ByteString;
+  readonly #original: StringValue;
   readonly #changed = new Map<number, number>();
 
-  constructor(original: ByteString) {
+  constructor(original: StringValue) {
     this.#original = original;
   }
 
@@ -106,7 +107,7 @@ function paddingOf({ offset, width }: Field): number {
 
 function execute(key: ByteString, operations: readonly Operation[], context: Context): Reply {
   const { db } = context;
-  const value = new EditedString(db.string(key) ?? '');
+  const value = new EditedString(db.stringView(key) ?? '');
   const replies = operations.map(({ kind, field, operand, overflow }) => {
     const old = value.read(field);
     if (kind === 'get') return old;

@@ -10,9 +10,12 @@ import type { Span } from '../common/elements.js';
 import { held } from '../common/costs.js';
 import { deleteKey } from '../common/events.js';
 import { indexesOf, MAX_REDIS_STRING_BYTES, stringSpanOf } from './substrings.js';
+import type { StringValue } from '../../../kv/model/paged-string.js';
 
 const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 const BYTES_PER_WORK = 2;
+/** A pass reads a long string in pieces of this size, so it never copies the whole. */
+const PIECE_BYTES = 8 * 1_024;
 const ONES_IN_BYTE = Uint8Array.from(
   { length: 256 },
   (_, byte) => byte.toString(2).replaceAll('0', '').length,
@@ -34,11 +37,11 @@ export function bitOffsetOf(bytes: ByteString, width = 1): number {
 }
 
 /** A string is followed by zeros. */
-export function byteAt(value: ByteString, position: number): number {
+export function byteAt(value: StringValue, position: number): number {
   return position < value.length ? value.charCodeAt(position) : 0;
 }
 
-function bitAt(value: ByteString, offset: number): number {
+function bitAt(value: StringValue, offset: number): number {
   return (byteAt(value, offset >>> 3) >>> (7 - (offset & 7))) & 1;
 }
 
@@ -46,7 +49,7 @@ function bitAt(value: ByteString, offset: number): number {
 function getBit(args: ArgumentCursor, { db }: Context): Reply {
   const key = args.next();
   const offset = bitOffsetOf(args.next());
-  return bitAt(db.string(key) ?? '', offset);
+  return bitAt(db.stringView(key) ?? '', offset);
 }
 
 /** SETBIT key offset (0 | 1) */
@@ -57,7 +60,7 @@ function setBit(args: ArgumentCursor, context: Context): Reply {
   if (bit !== '0' && bit !== '1') {
     throw new CommandError('ERR bit is not an integer or out of range');
   }
-  const value = context.db.string(key) ?? '';
+  const value = context.db.stringView(key) ?? '';
   const position = offset >>> 3;
   const old = bitAt(value, offset);
   const flipped = old === Number(bit) ? 0 : 0x80 >>> (offset & 7);
@@ -70,7 +73,7 @@ function setBit(args: ArgumentCursor, context: Context): Reply {
 
 /** BITCOUNT key [start end [BYTE | BIT]] */
 function countBits(args: ArgumentCursor, context: Context): Reply {
-  const value = context.db.string(args.next());
+  const value = context.db.stringView(args.next());
   if (value === undefined) return 0;
   let span: Span = { from: 0, to: 8 * value.length };
   if (args.left === 1 || args.left > 3) throw syntaxError();
@@ -83,9 +86,33 @@ function countBits(args: ArgumentCursor, context: Context): Reply {
   let count = 0;
   let at = span.from;
   for (; at < span.to && (at & 7) !== 0; at++) count += bitAt(value, at);
-  for (; at + 8 <= span.to; at += 8) count += ONES_IN_BYTE[value.charCodeAt(at >>> 3)]!;
+  for (const piece of piecesOf(value, at >>> 3, span.to >>> 3)) {
+    count += onesIn(piece);
+    at += 8 * piece.length;
+  }
   for (; at < span.to; at++) count += bitAt(value, at);
   return count;
+}
+
+function onesIn(bytes: ByteString): number {
+  let count = 0;
+  for (let at = 0; at < bytes.length; at++) count += ONES_IN_BYTE[bytes.charCodeAt(at)]!;
+  return count;
+}
+
+function* piecesOf(value: StringValue, from: number, to: number): Generator<ByteString> {
+  for (let at = from; at < to; at += PIECE_BYTES)
+    yield value.slice(at, Math.min(to, at + PIECE_BYTES));
+}
+
+/** How many bytes at the start of a range equal this one. */
+function runLengthOf(byte: number, pieces: Iterable<ByteString>): number {
+  let length = 0;
+  for (const piece of pieces) {
+    for (let at = 0; at < piece.length; at++) if (piece.charCodeAt(at) !== byte) return length + at;
+    length += piece.length;
+  }
+  return length;
 }
 
 /** BITPOS key (0 | 1) [start [end [BYTE | BIT]]] */
@@ -93,7 +120,7 @@ function findBit(args: ArgumentCursor, context: Context): Reply {
   const key = args.next();
   const bit = args.integer();
   if (bit !== 0 && bit !== 1) throw new CommandError('ERR The bit argument must be 1 or 0.');
-  const value = context.db.string(key);
+  const value = context.db.stringView(key);
   if (value === undefined) return bit === 1 ? -1 : 0;
   if (args.left > 3) throw syntaxError();
   const start = integerOf(args.optional() ?? '0');
@@ -104,7 +131,7 @@ function findBit(args: ArgumentCursor, context: Context): Reply {
   let at = from;
   while (at < to && bitAt(value, at) !== bit) {
     at += 1;
-    if ((at & 7) === 0) while (at < to && value.charCodeAt(at >>> 3) === skippedByte) at += 8;
+    if ((at & 7) === 0) at += 8 * runLengthOf(skippedByte, piecesOf(value, at >>> 3, to >>> 3));
   }
   context.charge(Math.ceil((at - from) / 8 / BYTES_PER_WORK));
   if (at < to) return at;
@@ -119,7 +146,7 @@ function unitOf(bytes: ByteString = 'byte'): number {
   return unit === 'byte' ? 8 : 1;
 }
 
-function bitSpanOf(value: ByteString, start: number, end: number, unitBits: number): Span {
+function bitSpanOf(value: StringValue, start: number, end: number, unitBits: number): Span {
   const { from, to } = stringSpanOf(start, end, (8 * value.length) / unitBits);
   return { from: from * unitBits, to: to * unitBits };
 }
@@ -132,7 +159,7 @@ function combine(args: ArgumentCursor, context: Context): Reply {
     throw new CommandError('ERR BITOP NOT must be called with a single source key.');
   }
   const sources = args.rest().map((key) => {
-    const source = held(context, context.db.string(key) ?? '');
+    const source = held(context, context.db.stringView(key) ?? '');
     context.charge(Math.ceil(source.length / BYTES_PER_WORK));
     return source;
   });
@@ -148,7 +175,13 @@ function combine(args: ArgumentCursor, context: Context): Reply {
     const shortest = sources.reduce((least, source) => Math.min(least, source.length), length);
     result.fill(0xff, 0, shortest);
   }
-  for (const source of sources) applyOperation(operation, result, source);
+  for (const source of sources) {
+    let at = 0;
+    for (const piece of piecesOf(source, 0, source.length)) {
+      applyOperation(operation, result.subarray(at), piece);
+      at += piece.length;
+    }
+  }
   context.db.set(target, readByteString(result));
   context.notify('string', 'set', target);
   return length;

@@ -11,6 +11,8 @@ import {
 } from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
+import { isString } from '../../../kv/redis/model/values.js';
+import { bytesIn } from '../common/costs.js';
 
 const CELLS_PER_WORK = 2;
 
@@ -25,9 +27,9 @@ export const LCS_COMMAND: Command = readCommand('lcs', -3, lcs, { keys: TWO_KEYS
 
 /** LCS key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN] */
 function lcs(args: ArgumentCursor, context: Context): Reply {
-  const a = context.db.get(args.next()) ?? '';
-  const b = context.db.get(args.next()) ?? '';
-  if (typeof a !== 'string' || typeof b !== 'string') {
+  const first = context.db.get(args.next()) ?? '';
+  const second = context.db.get(args.next()) ?? '';
+  if (!isString(first) || !isString(second)) {
     throw new CommandError('ERR The specified keys must contain string values');
   }
   const flags = new Set<string>();
@@ -41,6 +43,7 @@ function lcs(args: ArgumentCursor, context: Context): Reply {
   if (flags.has('idx') && flags.has('len')) {
     throw new CommandError('ERR If you want both the length and indexes, please just use IDX.');
   }
+  const [a, b] = [bytesIn(context, first), bytesIn(context, second)];
   const runs = commonRuns(context, a, b);
   const total = runs.reduce((sum, run) => sum + run.length, 0);
   if (flags.has('len')) return total;

@@ -6,13 +6,14 @@ import { readCommand, writeCommand, type Command, type Context } from '../../mod
 import { CommandError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { EMPTY_SPAN, spanOf, type Span } from '../common/elements.js';
+import { bytesIn } from '../common/costs.js';
 
 /** Redis's own limit on a string, which has other errors than omnikv's smaller one. */
 export const MAX_REDIS_STRING_BYTES = 512 * 1_024 * 1_024;
 
 export const SUBSTRING_COMMANDS: readonly Command[] = [
   // STRLEN key
-  readCommand('strlen', 2, (args, { db }) => db.string(args.next())?.length ?? 0),
+  readCommand('strlen', 2, (args, { db }) => db.stringView(args.next())?.length ?? 0),
   readCommand('getrange', 4, getRange),
   readCommand('substr', 4, getRange),
   writeCommand('append', 3, append),
@@ -25,12 +26,12 @@ export function stringSpanOf(start: number, end: number, length: number): Span {
 }
 
 /** GETRANGE key start end, and its old name SUBSTR */
-function getRange(args: ArgumentCursor, { db }: Context): Reply {
+function getRange(args: ArgumentCursor, context: Context): Reply {
   const key = args.next();
   const { start, end, isBackwards } = indexesOf(args);
-  const value = db.string(key) ?? '';
+  const value = context.db.stringView(key) ?? '';
   const { from, to } = isBackwards ? EMPTY_SPAN : stringSpanOf(start, end, value.length);
-  return value.slice(from, to);
+  return bytesIn(context, value, from, to);
 }
 
 /** Reads `start end`. They are backwards if both count from the end, and are in the wrong order. */
@@ -49,7 +50,7 @@ export function indexesOf(args: ArgumentCursor): {
 /** APPEND key value */
 function append(args: ArgumentCursor, context: Context): Reply {
   const key = args.next();
-  const length = context.db.patch(key, context.db.string(key)?.length ?? 0, args.next());
+  const length = context.db.patch(key, context.db.stringView(key)?.length ?? 0, args.next());
   context.notify('string', 'append', key);
   return length;
 }
@@ -60,7 +61,7 @@ function setRange(args: ArgumentCursor, context: Context): Reply {
   const offset = args.integer();
   const part = args.next();
   if (offset < 0) throw new CommandError('ERR offset is out of range');
-  const oldLength = context.db.string(key)?.length ?? 0;
+  const oldLength = context.db.stringView(key)?.length ?? 0;
   if (part === '') return oldLength;
   if (offset + part.length > MAX_REDIS_STRING_BYTES) {
     throw new CommandError('ERR string exceeds maximum allowed size (proto-max-bulk-len)');

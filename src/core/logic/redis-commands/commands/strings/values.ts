@@ -23,6 +23,8 @@ import {
   type TimeFormat,
 } from '../common/times.js';
 import { expireKey, persistKey } from '../keys/expiry.js';
+import { isString } from '../../../kv/redis/model/values.js';
+import { bytesIn } from '../common/costs.js';
 
 const PAIRS: KeyPositions = [1, -1, 2];
 
@@ -62,10 +64,10 @@ export const VALUE_COMMANDS: readonly Command[] = [
 function mget(args: ArgumentCursor, context: Context): Reply {
   const values = args.rest().map((key) => {
     const value = context.db.get(key);
-    if (typeof value !== 'string') return null;
+    if (!isString(value)) return null;
     // A repeated key can make the reply far larger than the store.
     context.allocate(value.length);
-    return value;
+    return bytesIn(context, value);
   });
   return context.items('array', values.length, values);
 }
