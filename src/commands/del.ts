@@ -26,7 +26,10 @@ export default class Del extends VerbCommand {
   ];
   static override args = argsOf(DEL, 'keys');
   static override flags = flagsOf(DEL, {
-    prefix: string({ description: 'all keys with this prefix', helpValue: 'PREFIX' }),
+    prefix: string({
+      description: 'all keys with this prefix, of any type, in database 0',
+      helpValue: 'PREFIX',
+    }),
     stdin: boolean({ description: 'read the keys from standard input, one per line' }),
     null: nullFlag({
       description: 'keys end with a zero byte instead of a newline',
@@ -45,7 +48,12 @@ export default class Del extends VerbCommand {
     if (flags.stdin) this.askTerminalFor('the keys, one per line');
     const keys = typed.map((key) => argument(key).text);
     const count = await this.withClient(flags, async (client) => {
-      return await deleteMany(client, keys, flags);
+      const deletedCount = await deleteMany(client, keys, flags);
+      if (flags.prefix !== undefined) {
+        const { warnOfSkippedKeys } = await import('../cli/operations/skipped-keys.js');
+        await warnOfSkippedKeys(this.output, client, 'del', { prefix: flags.prefix });
+      }
+      return deletedCount;
     });
     this.output.line(String(count));
     this.output.success({ count });

@@ -1,88 +1,65 @@
 /**
- * omnikv import: stores the keys of a JSON, CSV, .env, etcd, Consul or RDB file, or of a running Redis.
+ * omnikv import: stores the keys of a text or RDB file, a running Redis, a backup or an archive.
  *
- * A list of operations runs line by line, as in `batch`, unless --prefix, --dry-run or --encoding
- * is given. All other input is validated completely before the first key is written.
+ * A list of operations runs line by line, as in `batch`, unless a flag needs its keys first. All
+ * other input is validated completely before the first key is written.
  */
 
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, option, string } from '@oclif/core/flags';
-import { usageError } from '../cli/base/to-omnikv-error.js';
+import type { InferredFlags } from '@oclif/core/interfaces';
+import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
+import { momentFlags } from '../cli/base/moment-flags.js';
 import { BatchCommand, batchFlags, type BatchFlags } from '../cli/operations/batch-command.js';
-import { BatchRun } from '../cli/operations/batch-run.js';
-import {
-  isOperation,
-  parseImportLine,
-  putOf,
-  recordsOfLine,
-} from '../cli/operations/import-lines.js';
-import { RedisImport } from '../cli/operations/import-redis.js';
-import { runOperation } from '../cli/operations/operation-outcome.js';
-import { openServerSource } from '../cli/operations/redis-server-source.js';
+import { parseImportLine, ReplacedByLines } from '../cli/operations/import-lines.js';
+import { openSource } from '../cli/operations/import-sources.js';
 import { counted } from '../cli/terminal/counted.js';
 import { progressBar } from '../cli/terminal/progress-bar.js';
+import { listKeys, repeatAdvice } from '../cli/views/render-import.js';
 import type { Client } from '../core/runtime/client/index.js';
-import { bytesOfText } from '../core/base/codec/byte-string.js';
-import { OmnikvError } from '../core/base/errors.js';
+import { EXIT, OmnikvError, reasonOf } from '../core/base/errors.js';
+import { Input } from '../core/tools/files/index.js';
+import { IMPORT_FORMATS, QUOTINGS } from '../core/tools/formats/index.js';
 import {
-  Input,
-  kindOfInput,
-  nameOfInput,
-  openSeekable,
-  rejectOtherKind,
-} from '../core/tools/files/index.js';
+  findExisting,
+  findExtra,
+  PlainImport,
+  type ImportData,
+  type KeyTally,
+} from '../core/tools/import/index.js';
 import {
-  detectFormat,
-  IMPORT_FORMATS,
-  importError,
-  QUOTINGS,
-  stageImport,
-  type StagedImport,
-} from '../core/tools/formats/index.js';
-import { printable } from '../core/base/text.js';
-import {
-  isUrl,
-  KeyWriter,
-  RdbSource,
-  type ImportSource,
+  clusterExchange,
+  lacksRedisReads,
+  RejectionError,
 } from '../core/tools/redis-transfer/index.js';
 
 const PROGRESS_MS = 100;
-const REPEAT = 'Run the same import again: storing a key twice does no harm.';
 const FORMATS = [...IMPORT_FORMATS, 'rdb'] as const;
-const TEXT_FLAGS = [
-  'encoding',
-  'delimiter',
-  'quoting',
-  'header',
-  'key-column',
-  'value-column',
-] as const;
-const URL_FLAGS = ['password-file', 'redis-ca'] as const;
 
-interface RedisFlags extends BatchFlags {
-  readonly prefix: string | undefined;
-  readonly 'dry-run': boolean | undefined;
-  readonly format: string | undefined;
-  readonly 'password-file': string | undefined;
-  readonly 'redis-ca': string | undefined;
-  readonly 'skip-unsupported': boolean;
+type ImportFlags = InferredFlags<typeof Import.flags> & BatchFlags;
+
+/** A tally is undefined if the cluster was not asked, or did not tell. */
+interface Comparison {
+  /** The keys of the source that the cluster had. */
+  readonly existing?: KeyTally | undefined;
+  /** The keys that only the cluster has. */
+  readonly extra?: KeyTally | undefined;
 }
 
-interface Stored {
+interface Outcome extends Comparison {
   readonly imported: number;
   readonly error?: OmnikvError | undefined;
 }
 
 export default class Import extends BatchCommand {
-  static override summary = 'Store the keys of JSON, CSV, .env, etcd, Consul or Redis.';
+  static override summary = 'Store the keys of a file, a Redis, a backup or an archive.';
   static override description =
     'The format is detected: JSON Lines, a JSON array or object, CSV, TSV, .env, etcdctl get -w json ' +
     'or consul kv export, plain or gzip. The whole file is validated before the first key is written, ' +
-    'and existing keys are overwritten. A list of operations, such as the default output of omnikv ' +
+    'and existing keys are named and overwritten. A list of operations, such as the default output of omnikv ' +
     'export, runs line by line as in omnikv batch; --format jsonl validates an export first. ' +
     "Redis's dump.rdb, or the redis:// or rediss:// URL of a running Redis or Valkey, is copied " +
-    'with all its types, databases and TTLs. ' +
+    'with all its types, databases and deadlines, and so is a backup or a moment of an archive. ' +
     'If something cannot be copied, the command names it and writes nothing.';
   static override examples = [
     '<%= config.bin %> import data.ndjson --dir other',
@@ -91,7 +68,7 @@ export default class Import extends BatchCommand {
   ];
   static override args = {
     file: stringArgument({
-      description: 'a file, a Redis URL, or - for standard input (-)',
+      description: 'a file, an archive, a Redis or s3:// URL, or - for standard input (-)',
       ignoreStdin: true,
     }),
   };
@@ -101,7 +78,8 @@ export default class Import extends BatchCommand {
       helpValue: 'NAME',
     }),
     prefix: string({ description: 'put this before every key', helpValue: 'TEXT' }),
-    'dry-run': boolean({ description: 'validate and count, but write nothing' }),
+    'dry-run': boolean({ description: 'validate, count and compare, but write nothing' }),
+    'keep-existing': boolean({ description: 'add only the keys that the cluster lacks' }),
     encoding: string({ description: 'such as windows-1252 (UTF-8 or UTF-16)', helpValue: 'NAME' }),
     delimiter: string({ description: 'the separator of a table (detected)', helpValue: 'CHAR' }),
     quoting: option({ options: QUOTINGS })({
@@ -120,230 +98,139 @@ export default class Import extends BatchCommand {
     }),
     'redis-ca': string({ description: 'the authority to trust for rediss://', helpValue: 'FILE' }),
     'skip-unsupported': boolean({ description: 'copy a Redis without what cannot be copied' }),
+    ...momentFlags(),
+    ...keyFileFlag(),
+    'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the backup' }),
     ...batchFlags('import'),
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Import);
-    const { prefix, encoding, 'dry-run': isDryRun } = flags;
-    if (isUrl(args.file ?? '')) {
-      await this.#importUrl(args.file!, flags);
-      return;
-    }
-    rejectFlags(flags, URL_FLAGS, 'a Redis URL');
-    const delimiter = ['tab', '\\t'].includes(flags.delimiter ?? '') ? '\t' : flags.delimiter;
-    if (delimiter !== undefined && !/^[^"\r\n]+$/.test(delimiter)) {
-      throw usageError('import', "--delimiter takes a separator, such as ';' or tab");
-    }
-    if (!isDryRun) this.reachCluster(flags);
-    const input = new Input(
-      args.file ?? '-',
-      'omnikv import FILE names a file, - is standard input',
-    );
-    try {
-      const isTyped = input.path === '-' && process.stdin.isTTY;
-      if (isTyped) this.askTerminalFor(flags.format ?? 'operations, one per line');
-      if (flags.format === 'rdb' || (await kindOfInput(input, 'export')) === 'redisDump') {
-        await this.#importRdb(input, flags);
-        return;
-      }
-      await rejectOtherKind(input, 'export', 'OMNIKV_USAGE');
-      rejectFlags(flags, ['skip-unsupported'], 'a Redis URL or an RDB file');
-      const format =
-        flags.format ??
-        ((delimiter ?? flags.quoting) === undefined ? undefined : 'csv') ??
-        (isTyped ? 'operations' : await detectFormat(input, { encoding, isOperation }));
-      if (format === 'operations' && !isDryRun && prefix === undefined && encoding === undefined) {
-        await this.runBatch(flags, input, parseImportLine);
-        return;
-      }
-      const staged = await this.#withProgress(
-        'validating',
-        () => (input.sizeBytes === undefined ? undefined : input.readBytes / input.sizeBytes),
-        stageImport(input, {
-          format,
-          isFormatNamed: flags.format !== undefined,
-          quoting: flags.quoting,
-          prefix,
-          encoding,
-          delimiter,
-          hasHeader: flags.header,
-          keyColumn: flags['key-column'],
-          valueColumn: flags['value-column'],
-          readOperation: recordsOfLine,
-        }),
-      );
-      await this.#import(staged, flags, isDryRun).finally(() => staged.close());
-    } catch (error) {
-      throw importError(input, error);
-    } finally {
-      input.close();
-    }
-  }
-
-  async #import(staged: StagedImport, flags: BatchFlags, isDryRun = false): Promise<void> {
-    const { format, keyCount, duplicateCount } = staged;
-    for (const note of staged.notes) this.output.note(printable(note));
-    const { imported, error } = isDryRun ? { imported: 0 } : await this.#store(staged, flags);
-    if (error === undefined) {
-      const duplicates = duplicateCount > 0 ? `, ${counted(duplicateCount, 'duplicate')}` : '';
-      const verb = isDryRun ? 'would import' : 'imported';
-      this.output.line(`${verb} ${counted(keyCount, 'key')} (${format}${duplicates})`);
-    }
-    const answer = {
-      format,
-      keys: keyCount,
-      imported,
-      duplicates: duplicateCount,
-      dryRun: isDryRun,
-    };
-    this.conclude(answer, error);
-  }
-
-  /** Stops at the first write that fails. */
-  async #store(staged: StagedImport, flags: BatchFlags): Promise<Stored> {
-    const { signal } = this.interruption;
-    const puts = { count: 0 };
-    return await this.#write(flags, staged, puts, async (client, writer) => {
-      await this.#putRecords(staged, client, flags, puts);
-      for (const piece of staged.pieces()) {
-        signal.throwIfAborted();
-        await writer.write(piece);
-      }
-      await writer.flush();
-    });
-  }
-
-  async #putRecords(
-    staged: StagedImport,
-    client: Client,
-    flags: BatchFlags,
-    puts: { count: number },
-  ): Promise<void> {
-    const options = { deadlineMs: flags.timeout, changesAs: 'sessions' } as const;
-    let failure: OmnikvError | undefined;
-    const batch: BatchRun = new BatchRun({
-      concurrency: flags.concurrency,
-      run: async (operation) => {
-        const outcome = await runOperation(client, operation, options);
-        if (outcome.kind === 'ok') puts.count += 1;
-        else {
-          // An unknown outcome decides the exit status, as it does in a batch.
-          if (failure === undefined || outcome.kind === 'unknown') failure = outcome.error;
-          batch.stop('a put failed');
-        }
-        return outcome;
-      },
-      write: () => undefined,
-      onStop: () => undefined,
-    });
-    const lines = function* () {
-      for (const record of staged.records()) {
-        yield { line: 0, parsed: { kind: 'operation', operation: putOf(record) } } as const;
-      }
-    };
-    const { signal } = this.interruption;
-    signal.addEventListener('abort', () => batch.stop('the import was interrupted'));
-    await batch.run(lines());
-    if (failure !== undefined) throw failure;
-    signal.throwIfAborted();
-  }
-
-  async #importUrl(url: string, flags: RedisFlags): Promise<void> {
-    rejectFlags(flags, ['format', ...TEXT_FLAGS], 'a file');
-    if (flags['dry-run'] !== true) this.reachCluster(flags);
-    const source = await openServerSource(url, {
-      passwordFile: flags['password-file'],
-      authorityFile: flags['redis-ca'],
+    const source = await openSource(args.file ?? '-', {
+      flags,
+      key: await keyOf(flags),
+      output: this.output,
       signal: this.interruption.signal,
-    });
-    await this.#importRedis(source, 'redis', flags);
-  }
-
-  async #importRdb(input: Input, flags: RedisFlags): Promise<void> {
-    rejectFlags(flags, TEXT_FLAGS, 'a text file');
-    if (flags.format !== undefined && flags.format !== 'rdb') {
-      throw usageError('import', `${nameOfInput(input.path)} is an RDB file: omit --format`);
-    }
-    await rejectOtherKind(input, 'redisDump', 'OMNIKV_USAGE');
-    const source = new RdbSource(await openSeekable(input), nameOfInput(input.path));
-    await this.#importRedis(source, 'rdb', flags);
-  }
-
-  /** Closes the source. */
-  async #importRedis(source: ImportSource, format: string, flags: RedisFlags): Promise<void> {
-    const isDryRun = flags['dry-run'] === true;
-    const copy = new RedisImport(source, {
-      prefix: bytesOfText(flags.prefix ?? ''),
-      signal: this.interruption.signal,
-      note: (text) => {
-        this.output.endLine();
-        this.output.note(text);
+      mayStream: !flags['dry-run'] && !flags['keep-existing'],
+      onStart: () => {
+        if (!flags['dry-run']) this.reachCluster(flags);
       },
+      askTerminalFor: (what) => this.askTerminalFor(what),
+      withProgress: (label, share, work) => this.#withProgress(label, share, work),
     });
     try {
-      await this.#withProgress('checking', () => source.checkedShare, copy.survey());
-      const isAccepted = (): boolean => copy.obstacleCount === 0 || flags['skip-unsupported'];
-      const mayCopy = isAccepted() && !isDryRun;
-      const { imported, error } = mayCopy ? await this.#copy(copy, source, flags) : { imported: 0 };
-      const { keyCount: keys, obstacleCount: skipped } = copy;
-      const failure = error ?? (isAccepted() ? undefined : cannotCopy(skipped, imported));
-      if (failure === undefined) {
-        const done = isDryRun
-          ? `would import ${counted(keys, 'key')}`
-          : `imported ${counted(imported, 'key')}`;
-        this.output.line(`${done} (${format}${skipped > 0 ? `, ${skipped} skipped` : ''})`);
-      }
-      this.conclude({ format, keys, imported, skipped, dryRun: isDryRun }, failure);
+      if (source instanceof Input) {
+        await this.runBatch(flags, source, parseImportLine, new ReplacedByLines(this.output));
+      } else await this.#import(source, flags);
     } finally {
       source.close();
     }
   }
 
-  async #copy(copy: RedisImport, source: ImportSource, flags: BatchFlags): Promise<Stored> {
-    let count = 0;
-    const stored = await this.#write(flags, copy, { count: 0 }, async (_client, writer) => {
-      await copy.copy(writer);
-      count = writer.keyCount;
-      const warning = await source.changeWarning();
-      if (warning === undefined) return;
-      this.output.endLine();
-      this.output.warn(warning);
-    });
-    return stored.error === undefined ? { imported: count } : stored;
+  async #import(data: ImportData, flags: ImportFlags): Promise<void> {
+    if (data.obstacleCount > 0 && !flags['skip-unsupported']) {
+      this.#report(data, flags, { imported: 0, error: cannotCopy(data) });
+    } else if (flags['dry-run']) this.#report(data, flags, await this.#rehearse(data, flags));
+    else this.#report(data, flags, await this.#store(data, flags));
   }
 
-  /** Runs `work` with a progress bar. If it fails or is interrupted, the error says how far it got. */
-  async #write(
-    flags: BatchFlags,
-    total: { readonly keyCount: number; readonly work: number },
-    puts: { readonly count: number },
-    work: (client: Client, writer: KeyWriter) => Promise<void>,
-  ): Promise<Stored> {
+  async #rehearse(data: ImportData, flags: ImportFlags): Promise<Outcome> {
+    let client: Client | undefined;
+    try {
+      client = await this.openClient(flags);
+      return { imported: 0, ...(await this.#compare(client, data, flags)) };
+    } catch (error) {
+      if (!(error instanceof OmnikvError) || error.code === 'OMNIKV_ABORTED') throw error;
+      this.output.note(`compared nothing with a cluster: ${error.message}`);
+      return { imported: 0 };
+    } finally {
+      client?.close();
+    }
+  }
+
+  /** Names the keys that will be replaced before the first of them is. */
+  async #compare(client: Client, data: ImportData, flags: ImportFlags): Promise<Comparison> {
+    const { signal } = this.interruption;
+    const cluster = clusterExchange(client, { deadlineMs: flags.timeout, signal });
+    const attempt = (what: string, search: Promise<KeyTally>) =>
+      this.step('comparing', () => search).catch((error: unknown) => {
+        if (!(error instanceof RejectionError || lacksRedisReads(error))) throw error;
+        this.output.note(`cannot tell which keys ${what}: ${reasonOf(error)}`);
+        return undefined;
+      });
+    const existing = await attempt('exist already', findExisting(cluster, data.keys()));
+    if (existing !== undefined && existing.count > 0 && !flags['keep-existing']) {
+      this.output.note(
+        `${flags['dry-run'] ? 'would replace' : 'replaces'} ${listKeys(existing, 'existing key')}`,
+      );
+    }
+    if (!data.isStore) return { existing };
+    return { existing, extra: await attempt('only the cluster has', findExtra(cluster, data)) };
+  }
+
+  async #store(data: ImportData, flags: ImportFlags): Promise<Outcome> {
     const client = await this.openClient(flags);
-    const writer = new KeyWriter(client, { deadlineMs: flags.timeout });
     const { interruption } = this;
+    const { timeout: deadlineMs, concurrency, 'keep-existing': keepsExisting } = flags;
+    const copy = new PlainImport(client, {
+      deadlineMs,
+      concurrency,
+      keepsExisting,
+      signal: interruption.signal,
+    });
     interruption.begin();
     try {
-      const share = (): number => (puts.count + writer.doneWork) / total.work;
-      await this.#withProgress('importing', share, work(client, writer));
-      return { imported: total.keyCount };
+      const { existing, extra } = await this.#compare(client, data, flags);
+      await this.#withProgress('importing', () => copy.doneWork / data.work, copy.store(data));
+      const warning = await data.changeWarning();
+      if (warning !== undefined) this.output.warn(warning);
+      return { imported: copy.keyCount, existing: keepsExisting ? copy.kept : existing, extra };
     } catch (cause) {
-      await writer.settle();
-      const imported = Math.min(puts.count + writer.keyCount, total.keyCount);
-      const done = `${imported} of ${counted(total.keyCount, 'key')} imported`;
+      const imported = copy.keyCount;
+      const done = `${imported} of ${counted(data.keyCount, 'key')} imported`;
+      const advice = repeatAdvice(keepsExisting);
       const isOwn = cause instanceof OmnikvError;
-      // An interruption closes the connection to a Redis, which is no failure of that server.
-      if (interruption.isInterrupted && (!isOwn || cause.code === 'OMNIKV_UNREACHABLE')) {
-        return { imported, error: interruption.error(done, [REPEAT]) };
+      if (interruption.isInterrupted && !(isOwn && cause.exit === EXIT.unknownOutcome)) {
+        return { imported, error: interruption.error(done, [advice]) };
       }
       if (!isOwn) throw cause;
-      const advice = { suggestions: [...cause.suggestions, REPEAT], cause };
-      return { imported, error: new OmnikvError(cause.code, `${done}: ${cause.message}`, advice) };
+      const details = { suggestions: [...cause.suggestions, advice], cause };
+      return { imported, error: new OmnikvError(cause.code, `${done}: ${cause.message}`, details) };
     } finally {
       interruption.end();
       client.close();
     }
+  }
+
+  #report(
+    data: ImportData,
+    flags: ImportFlags,
+    { imported, error, existing, extra }: Outcome,
+  ): void {
+    const { format, keyCount: keys, duplicateCount: duplicates, obstacleCount: skipped } = data;
+    const dryRun = Boolean(flags['dry-run']);
+    const kept = flags['keep-existing'] ? existing : undefined;
+    if (kept !== undefined && kept.count > 0) {
+      this.output.note(`${dryRun ? 'would keep' : 'kept'} ${listKeys(kept, 'existing key')}`);
+    }
+    if (extra !== undefined && extra.count > 0) {
+      this.output.note(
+        `only the cluster has ${listKeys(extra)}; such keys stay unless you import with --replace`,
+      );
+    }
+    const details = [format];
+    if (duplicates > 0) details.push(counted(duplicates, 'duplicate'));
+    if (skipped > 0) details.push(`${skipped} skipped`);
+    const done = dryRun
+      ? `would import ${counted(keys - (kept?.count ?? 0), 'key')}`
+      : `imported ${counted(imported, 'key')}`;
+    if (error === undefined) this.output.line(`${done} (${details.join(', ')})`);
+    const counts = {
+      ...(data.isStore ? { skipped } : { duplicates }),
+      ...(existing && { [kept === undefined ? 'replaced' : 'kept']: existing.count }),
+      ...(extra && { onlyInCluster: extra.count }),
+    };
+    this.conclude({ format, keys, imported, ...counts, dryRun }, error);
   }
 
   /** `share` is how much is done, from 0 to 1, or undefined if the total is not known. */
@@ -362,18 +249,15 @@ export default class Import extends BatchCommand {
   }
 }
 
-/** `owner` is the kind of input that the flags apply to. */
-function rejectFlags(flags: object, names: readonly string[], owner: string): void {
-  const given = Object.entries(flags).find(
-    ([name, value]) => names.includes(name) && value !== undefined,
+function cannotCopy({ format, obstacleCount }: ImportData): OmnikvError {
+  const isRedis = format === 'redis' || format === 'rdb';
+  const items = `${counted(obstacleCount, 'item')} of the ${isRedis ? 'Redis' : format}`;
+  const remedy = isRedis ? 'Change or delete them in Redis' : 'Use a shorter --prefix';
+  return new OmnikvError(
+    'OMNIKV_INVALID_VALUE',
+    `${items} cannot be copied; nothing was imported`,
+    {
+      suggestions: [`${remedy}, or add --skip-unsupported to copy the rest.`],
+    },
   );
-  if (given !== undefined) throw usageError('import', `--${given[0]} is only for ${owner}`);
-}
-
-function cannotCopy(obstacleCount: number, imported: number): OmnikvError {
-  const outcome = imported === 0 ? 'nothing was imported' : `${counted(imported, 'key')} imported`;
-  const message = `${counted(obstacleCount, 'item')} of the Redis cannot be copied; ${outcome}`;
-  return new OmnikvError('OMNIKV_INVALID_VALUE', message, {
-    suggestions: ['Change or delete them in Redis, or add --skip-unsupported to copy the rest.'],
-  });
 }

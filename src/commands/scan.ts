@@ -6,6 +6,7 @@ import { commandLine } from '../core/base/text.js';
 import type { ScanRequest } from '../cli/syntax/verb.js';
 import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
 import { SCAN } from '../cli/verbs/scan.js';
+import { warnOfSkippedKeys } from '../cli/operations/skipped-keys.js';
 import { zeroTerminated } from '../cli/operations/line-reader.js';
 
 export default class Scan extends VerbCommand {
@@ -14,7 +15,8 @@ export default class Scan extends VerbCommand {
   static override description =
     'Key and value are separated by a tab; text is quoted as in JSON. A long scan is read page by ' +
     'page, and each page is one read. --null gives each key exactly, for del --stdin --null, xargs ' +
-    '-0 and the like; a zero byte within a key is written as the bytes C0 80.';
+    '-0 and the like; a zero byte within a key is written as the bytes C0 80. Keys that only ' +
+    'Redis clients can read are skipped, with a warning.';
   static override examples = [
     '<%= config.bin %> scan',
     '<%= config.bin %> scan user: --keys --limit 10',
@@ -39,7 +41,7 @@ export default class Scan extends VerbCommand {
     const items: unknown[] = [];
     let count = 0;
     let escapedCount = 0;
-    await this.withClient(flags, async (client) => {
+    const hasSkipped = await this.withClient(flags, async (client) => {
       for await (const page of scanPages(client, options)) {
         count += page.items.length;
         for (const item of page.items) {
@@ -51,8 +53,9 @@ export default class Scan extends VerbCommand {
           }
         }
       }
+      return await warnOfSkippedKeys(this.output, client, 'scan', options);
     });
-    if (count === 0 && this.output.isTerminal) this.output.note(whyEmpty(options));
+    if (count === 0 && !hasSkipped && this.output.isTerminal) this.output.note(whyEmpty(options));
     if (escapedCount > 0 && !this.output.isTerminal)
       this.output.note(
         'control characters in keys were escaped; --keys --null and --json give exact keys',

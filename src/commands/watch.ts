@@ -4,6 +4,7 @@ import { durationFlag, indexFlag, timeoutFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
 import { printChanges, selectorOf } from '../cli/operations/print-changes.js';
+import { warnOfSkippedKeys } from '../cli/operations/skipped-keys.js';
 import { EXIT } from '../core/base/errors.js';
 
 export default class Watch extends StoreCommand {
@@ -45,6 +46,10 @@ export default class Watch extends StoreCommand {
         client.send({ kind: 'getMany', keys: [], consistency: 'linearizable', omitsValues: true }),
       );
       const since = flags.since ?? (flags.state ? undefined : appliedIdx);
+      const { key } = flags;
+      const range =
+        key === undefined ? { prefix: args.prefix ?? '' } : { prefix: key, to: `${key}\0` };
+      await warnOfSkippedKeys(this.output, client, 'watch', range);
       if (this.output.isTerminal && !flags.state) this.output.note(`watching from index ${since}`);
       await printChanges(
         this.output,

@@ -14,11 +14,21 @@ import { countFlag, timeoutFlag } from '../base/flags.js';
 import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.js';
 import { BatchRun, type BatchLine } from './batch-run.js';
 import { MAX_LINE_BYTES, readLines } from './line-reader.js';
-import { runOperation } from './operation-outcome.js';
+import type { Client } from '../../core/runtime/client/index.js';
+import type { KeyOperation } from '../verbs/index.js';
+import { runOperation, type Outcome } from './operation-outcome.js';
+import { ScanWarning } from './skipped-keys.js';
 import { StoreCommand, type StoreFlags } from './store-command.js';
 
 export interface BatchFlags extends StoreFlags {
   readonly concurrency: number;
+}
+
+export interface BatchObserver {
+  /** Calls `run` to execute the operation. */
+  around(client: Client, operation: KeyOperation, run: () => Promise<Outcome>): Promise<Outcome>;
+  /** Is called before the summary. */
+  end(): void;
 }
 
 export function batchFlags(command: string) {
@@ -40,15 +50,19 @@ export abstract class BatchCommand extends StoreCommand {
     flags: BatchFlags,
     input: Input,
     parseLine = parseOperationLine,
+    observer?: BatchObserver,
   ): Promise<void> {
     const client = await this.openClient(flags);
+    const scans = new ScanWarning(this.output);
     const batch = new BatchRun({
       concurrency: flags.concurrency,
       run: async (operation) => {
-        return await runOperation(client, operation, {
-          deadlineMs: flags.timeout,
-          changesAs: 'sessions',
-        });
+        const run = () =>
+          runOperation(client, operation, { deadlineMs: flags.timeout, changesAs: 'sessions' });
+        const outcome = await (observer?.around(client, operation, run) ?? run());
+        if (operation.kind === 'scan' && outcome.kind === 'ok')
+          await scans.after(client, operation);
+        return outcome;
       },
       write: (lines) => this.output.lines(lines),
       onStop: () => input.close(),
@@ -62,6 +76,7 @@ export abstract class BatchCommand extends StoreCommand {
       this.interruption.end();
       client.close();
     }
+    observer?.end();
     this.#conclude(batch);
   }
 

@@ -2,17 +2,38 @@
  * Deletes any number of keys, using as many requests as needed.
  *
  * Each request is atomic. If a later request fails, the error reports what the earlier ones
- * deleted. Deleting a key again is harmless.
+ * deleted.
  */
 
-import { checkKey, expectReply, scanPages, type Client } from '../../core/runtime/client/index.js';
+import {
+  checkKey,
+  expectReply,
+  scanAll,
+  scanPages,
+  type Client,
+} from '../../core/runtime/client/index.js';
+import { bytesOfText, type ByteString } from '../../core/base/codec/byte-string.js';
+import { nativeKeyOf } from '../../core/logic/kv/redis/native-keys.js';
+import {
+  clusterExchange,
+  DatabaseReader,
+  errorOfRejection,
+  firstRedisCursor,
+  lacksRedisReads,
+  RejectionError,
+  runWrites,
+  scanKeys,
+  unitOf,
+} from '../../core/tools/redis-transfer/index.js';
 import { OmnikvError, reasonOf, UnknownOutcomeError } from '../../core/base/errors.js';
 import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../core/base/limits.js';
 import { readLines, type ReadLinesOptions } from './line-reader.js';
 import { quoteForMessage } from '../terminal/output.js';
 import { scanKey, scanLine } from '../terminal/render-value.js';
 
-export type Keys = Iterable<string> | AsyncIterable<string>;
+/** A name that a native request cannot carry is given as bytes. */
+type Name = string | { readonly bytes: ByteString };
+type Keys<Key = string> = Iterable<Key> | AsyncIterable<Key>;
 
 export interface DeleteOptions {
   /** The deadline of each request. */
@@ -24,16 +45,15 @@ export interface DeleteOptions {
  * `OMNIKV_PARTLY_DONE`.
  */
 export async function deleteKeys(
-  client: Pick<Client, 'send'>,
-  keys: Keys,
+  client: Pick<Client, 'send' | 'sender'>,
+  keys: Keys<Name>,
   options: DeleteOptions,
 ): Promise<number> {
   let doneCount = 0;
   let foundCount = 0;
   try {
     for await (const group of groupsOf(keys)) {
-      const reply = await client.send({ kind: 'delete', keys: group }, options);
-      foundCount += expectReply(reply, 'deleted', group[0]!).count;
+      foundCount += await deleteGroup(client, group, options);
       doneCount += group.length;
     }
   } catch (error) {
@@ -46,6 +66,21 @@ export async function deleteKeys(
   return foundCount;
 }
 
+async function deleteGroup(
+  client: Pick<Client, 'send' | 'sender'>,
+  keys: readonly Name[],
+  options: DeleteOptions,
+): Promise<number> {
+  if (keys.every((key) => typeof key === 'string')) {
+    return expectReply(await client.send({ kind: 'delete', keys }, options), 'deleted', keys[0]!)
+      .count;
+  }
+  const names = keys.map((key) => (typeof key === 'string' ? bytesOfText(key) : key.bytes));
+  const [answer] = await runWrites(client, [unitOf(0, [['DEL', ...names]])], options);
+  if (answer instanceof RejectionError) throw errorOfRejection('cannot delete the keys', answer);
+  return answer as number;
+}
+
 /**
  * Replaces the usual advice to retry with a request id. These deletes have none, and can simply be
  * repeated.
@@ -53,24 +88,51 @@ export async function deleteKeys(
 function withoutRequestId(error: unknown): unknown {
   if (!(error instanceof UnknownOutcomeError)) return error;
   return new UnknownOutcomeError(error.message, {
-    suggestions: ['Run the command again: a key that is deleted twice does no harm.'],
+    suggestions: [
+      'Run the command again; it also deletes what has been written to those keys since.',
+    ],
     cause: error,
   });
 }
 
-async function* groupsOf(keys: Keys): AsyncGenerator<readonly string[], void> {
-  let group: string[] = [];
+async function* groupsOf(keys: Keys<Name>): AsyncGenerator<readonly Name[], void> {
+  let group: Name[] = [];
+  let longBytes = 0;
   for await (const key of keys) {
     group.push(key);
-    if (group.length < MAX_KEYS_PER_DELETE) continue;
+    if (typeof key !== 'string') longBytes += key.bytes.length;
+    if (group.length < MAX_KEYS_PER_DELETE && longBytes < MAX_KEYS_PER_DELETE * MAX_KEY_BYTES)
+      continue;
     yield group;
-    group = [];
+    [group, longBytes] = [[], 0];
   }
   if (group.length > 0) yield group;
 }
 
-/** Yields all keys with the prefix, reading them page by page. */
+/**
+ * Yields the keys of every type in database 0 that have the prefix. Collections come first: if a
+ * queue lost only its counter, it would reuse the ids of the jobs that it still has.
+ */
 export async function* keysWithPrefix(
+  client: Pick<Client, 'send'>,
+  prefix: string,
+  options: DeleteOptions,
+): AsyncGenerator<Name, void> {
+  // The native scan rejects an invalid or forbidden prefix before anything is deleted.
+  await scanAll(client, { ...options, prefix, isKeysOnly: true, limit: 1 });
+  const reader = new DatabaseReader(clusterExchange(client, options), 0);
+  try {
+    for await (const page of scanKeys(reader, bytesOfText(prefix), firstRedisCursor(0))) {
+      for (const bytes of page) yield nativeKeyOf(0, bytes) ?? { bytes };
+    }
+  } catch (error) {
+    if (error instanceof RejectionError) throw errorOfRejection('cannot list the keys', error);
+    if (!lacksRedisReads(error)) throw error;
+  }
+  yield* nativeKeysWithPrefix(client, prefix, options);
+}
+
+async function* nativeKeysWithPrefix(
   client: Pick<Client, 'send'>,
   prefix: string,
   options: DeleteOptions,
@@ -139,7 +201,7 @@ async function keyPrintedAs(
       letter === undefined ? String.fromCharCode(parseInt(hex, 16)) : letter === 't' ? '\t' : '\n';
     const prefix = printed.slice(0, index) + character;
     if (scanKey(character) === character) continue;
-    for await (const key of keysWithPrefix(client, prefix, options)) {
+    for await (const key of nativeKeysWithPrefix(client, prefix, options)) {
       if (scanKey(key) === printed) return key;
     }
   }

@@ -3,20 +3,32 @@
  * value is any JSON, and the summary line that ends the output of `export --json`.
  */
 
-import { OmnikvError } from '../../core/base/errors.js';
+import { bytesOfText } from '../../core/base/codec/byte-string.js';
+import { OmnikvError, reasonOf } from '../../core/base/errors.js';
+import type { Client } from '../../core/runtime/client/index.js';
 import {
   FormatError,
   readJsonLine,
   RedisRecordError,
   type KeyRecord,
 } from '../../core/tools/formats/index.js';
+import { KeyTally } from '../../core/tools/import/index.js';
+import {
+  clusterExchange,
+  DatabaseReader,
+  RejectionError,
+} from '../../core/tools/redis-transfer/index.js';
+import type { Output } from '../terminal/output.js';
+import { listKeys } from '../views/render-import.js';
+import type { BatchObserver } from './batch-command.js';
+import type { Outcome } from './operation-outcome.js';
 import type { KeyOperation } from '../verbs/index.js';
 import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.js';
 
 /** JSON.parse may round a number with a fraction or an exponent to a whole one. */
 const INEXACT_VALUE = /"value"\s*:\s*-?\d+[.eE]/;
 
-export function putOf({ key, value, ttlMs }: KeyRecord): KeyOperation {
+function putOf({ key, value, ttlMs }: KeyRecord): KeyOperation {
   const operation = { kind: 'put', key, value, condition: undefined, ttlMs } as const;
   return { kind: 'change', operation, requestId: undefined, node: undefined };
 }
@@ -59,6 +71,54 @@ export function recordsOfLine(text: string, line: number): readonly KeyRecord[] 
   if (change?.kind === 'put' && change.condition === undefined && change.ttlMs !== 'keep') {
     return [{ key: change.key, value: change.value, ttlMs: change.ttlMs }];
   }
-  const message = '--prefix, --dry-run and --encoding work only if every operation is a plain put';
+  const message =
+    '--prefix, --dry-run, --keep-existing, --replace and --encoding work only if every operation is a plain put';
   throw new FormatError(line, message, 'omnikv batch FILE runs any operation');
+}
+
+/** Names the keys that the puts of a list of operations replace, by looking each one up first. */
+export class ReplacedByLines implements BatchObserver {
+  readonly #output: Output;
+  readonly #replaced = new KeyTally();
+  #reader: DatabaseReader | undefined;
+  /** Why the lookups have ended. An outage would otherwise double the timeout of every line. */
+  #failure: string | undefined;
+  #uncheckedCount = 0;
+
+  constructor(output: Output) {
+    this.#output = output;
+  }
+
+  async around(client: Client, line: KeyOperation, run: () => Promise<Outcome>): Promise<Outcome> {
+    if (line.kind !== 'change' || line.operation.kind !== 'put') return await run();
+    const key = bytesOfText(line.operation.key);
+    const existed = await this.#exists(client, key);
+    const outcome = await run();
+    if (outcome.kind !== 'ok') return outcome;
+    if (existed === undefined) this.#uncheckedCount += 1;
+    else if (existed) this.#replaced.add({ db: 0, key });
+    return outcome;
+  }
+
+  end(): void {
+    if (this.#replaced.count > 0)
+      this.#output.note(`replaced ${listKeys(this.#replaced, 'existing key')}`);
+    if (this.#uncheckedCount === 0) return;
+    this.#output.note(
+      `cannot tell whether ${this.#uncheckedCount} of the puts replaced a key: ${this.#failure}`,
+    );
+  }
+
+  async #exists(client: Client, key: string): Promise<boolean | undefined> {
+    if (this.#failure !== undefined) return undefined;
+    try {
+      this.#reader ??= new DatabaseReader(clusterExchange(client, {}), 0);
+      return (await this.#reader.call('EXISTS', key)) === 1;
+    } catch (error) {
+      // The put of a key that the user may not read fails too.
+      if (error instanceof RejectionError) return false;
+      this.#failure = reasonOf(error);
+      return undefined;
+    }
+  }
 }

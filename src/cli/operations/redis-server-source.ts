@@ -3,6 +3,7 @@
 import { OmnikvError } from '../../core/base/errors.js';
 import { openRawInput, readError } from '../../core/tools/files/index.js';
 import {
+  ALL_DATABASES,
   parseRedisUrl,
   SourceConnection,
   RedisSource,
@@ -19,7 +20,7 @@ export interface ServerOptions {
 
 const SILENCE_MS = 30_000;
 const MAX_OPTION_LENGTH = 1_024 * 1_024;
-const REMEDY = 'stop its clients and import again';
+const REMEDY = 'stop its clients and import again with --replace';
 const WARNINGS = {
   none: undefined,
   some: `the Redis accepted writes meanwhile, and the copy may lack them; ${REMEDY}`,
@@ -45,17 +46,24 @@ export async function openServerSource(url: string, options: ServerOptions): Pro
   const close = (): void => connection.close();
   options.signal.addEventListener('abort', close);
   try {
-    return await sourceOf(new RedisSource(connection.exchange, address), close);
+    const databases = ALL_DATABASES.filter((db) => db === (address.db ?? db));
+    return await sourceOf(new RedisSource(connection.exchange, address), databases, close);
   } catch (error) {
     close();
     throw error;
   }
 }
 
-async function sourceOf(server: RedisSource, close: () => void): Promise<ImportSource> {
+async function sourceOf(
+  server: RedisSource,
+  databases: readonly number[],
+  close: () => void,
+): Promise<ImportSource> {
   const overview = await server.overview();
   let keyCount = 0;
   return {
+    databases,
+    isLive: true,
     get checkedShare() {
       return keyCount / overview.keyCount;
     },
@@ -67,7 +75,12 @@ async function sourceOf(server: RedisSource, close: () => void): Promise<ImportS
         yield run;
       }
     },
-    changeWarning: async () => WARNINGS[writesBetween(overview, await server.overview())],
+    // The copy is complete even if the server has stopped, or has closed the idle connection.
+    changeWarning: () =>
+      server.overview().then(
+        (latest) => WARNINGS[writesBetween(overview, latest)],
+        () => WARNINGS.unknown,
+      ),
     close,
   };
 }

@@ -13,6 +13,7 @@ import type { Statement } from '../syntax/line-syntax.js';
 import { outcomeToJson, runOperation } from './operation-outcome.js';
 import type { Outcome } from './operation-outcome.js';
 import { OutcomeTally } from './outcome-tally.js';
+import { ScanWarning } from './skipped-keys.js';
 import type { Output } from '../terminal/output.js';
 import { VERBS, VERB_NAMES, type KeyOperation } from '../verbs/index.js';
 import { usageOf } from '../syntax/verb.js';
@@ -36,6 +37,7 @@ export class ShellRun {
   readonly tally = new OutcomeTally();
   #client: Client | undefined;
   #openedAtMs = 0;
+  #scans: ScanWarning | undefined;
   isBusy = false;
   hasUnknown = false;
   /**
@@ -120,6 +122,12 @@ export class ShellRun {
     try {
       const outcome = await this.#outcomeOf(operation);
       await this.#report(number, {}, operation, outcome);
+      if (operation.kind === 'scan' && outcome.kind === 'ok' && this.#client !== undefined) {
+        // A script is warned once, and a person after each scan.
+        const { isTyped, output } = this.#options;
+        if (isTyped) this.#scans = new ScanWarning({ warn: (text) => output.note(text) });
+        await (this.#scans ??= new ScanWarning(output)).after(this.#client, operation);
+      }
       const isLost = outcome.kind !== 'ok' && outcome.error.exit === EXIT.unavailable;
       if (isLost || outcome.kind === 'unknown') this.close();
     } finally {

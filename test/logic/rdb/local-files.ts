@@ -2,12 +2,11 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 
-import { RedisImport } from '../../../src/cli/operations/import-redis.js';
+import { PlainImport, survey } from '../../../src/core/tools/import/index.js';
 import { writeRdb } from '../../../src/core/tools/formats/index.js';
 import { sealFile, type ListpackForm } from '../../../src/core/logic/rdb/index.js';
 import { parseAnswer } from '../../../src/core/tools/redis-transfer/exchange.js';
 import {
-  KeyWriter,
   RdbSource,
   RedisSource,
   type Exchange,
@@ -40,20 +39,24 @@ export function sourceOf(file: Buffer): RdbSource {
 /** Imports what can be imported, and returns the notes. */
 export async function importFile(redis: LocalRedis, file: Buffer): Promise<string[]> {
   const notes: string[] = [];
-  const copy = new RedisImport(sourceOf(file), {
+  const { signal } = new AbortController();
+  const data = await survey(sourceOf(file), {
+    format: 'rdb',
     prefix: '',
-    signal: new AbortController().signal,
+    signal,
     note: (text) => notes.push(text),
   });
-  await copy.survey();
-  await copy.copy(new KeyWriter(localClient(redis), {}));
+  await new PlainImport(localClient(redis), { concurrency: 1, signal }).store(data);
   return notes;
 }
 
 export async function exportFile(redis: LocalRedis, form: ListpackForm = 'old'): Promise<Buffer> {
   const source = new RedisSource(exchangeOf(redis), { db: undefined, name: 'omnikv' });
   const pieces: KeyPiece[] = [];
-  for await (const run of source.read([0, 15])) pieces.push(...(run as KeyPiece[]));
+  for await (const run of source.read([0, 15])) {
+    for (const { expiresAtMs, ...piece } of run as KeyPiece[])
+      pieces.push({ ...piece, ttlMs: expiresAtMs && expiresAtMs - redis.wallMs });
+  }
   return Buffer.concat([...writeRdb([], pieces, { nowMs: redis.wallMs, chooseForm: () => form })]);
 }
 

@@ -1,4 +1,5 @@
-import type { Client, Request } from '../../../src/core/runtime/client/index.js';
+import { Client } from '../../../src/core/runtime/client/client.js';
+import type { Request } from '../../../src/core/runtime/client/index.js';
 import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
 import { BatchReader, type Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
 import {
@@ -22,9 +23,9 @@ export function answerBatch(redis: LocalRedis, request: Request): object {
   return { results: writer.finish(), bytes: writer.finish(), nextId: 0 };
 }
 
-export function localClient(redis: LocalRedis): Pick<Client, 'sender'> {
+export function localClient(redis: LocalRedis): Client {
   const send = (request: Request, _options: unknown, settle: { resolve(answer: object): void }) => {
     queueMicrotask(() => settle.resolve(answerBatch(redis, request)));
   };
-  return { sender: { send, close: () => undefined } as Client['sender'] };
+  return new Client({ send, close: () => undefined } as Client['sender']);
 }

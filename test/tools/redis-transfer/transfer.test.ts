@@ -3,7 +3,6 @@
 import { describe, expect, it } from 'vitest';
 
 import {
-  KeyWriter,
   parseRedisUrl,
   RedisSource,
   RejectionError,
@@ -11,6 +10,7 @@ import {
   writesBetween,
   type Exchange,
 } from '../../../src/core/tools/redis-transfer/index.js';
+import { KeyWriter } from '../../../src/core/tools/import/key-writer.js';
 import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
 import { localClient } from './local-client.js';
 
@@ -148,14 +148,13 @@ describe('a writer', () => {
     expect(redis.run('XADD', 'k', '5-*', 'f', 'v')).toBe('$3\r\n5-1\r\n');
   });
 
-  it('completes a key whose last page is empty, and removes one that is abandoned', async () => {
+  it('completes a key whose last page is empty, and writes none without its last page', async () => {
     const redis = new LocalRedis();
     const writer = new KeyWriter(localClient(redis), {});
-    for (const key of ['k', 'half']) {
+    for (const key of ['half', 'k']) {
       await writer.write({ ...piece, key, isLast: false, content: { type: 'list', value: ['a'] } });
     }
     await writer.write({ ...piece, part: 1, content: { type: 'list', value: [] } });
-    writer.abandon({ db: 0, key: 'half' });
     await writer.flush();
     expect([writer.keyCount, redis.run('KEYS', '*')]).toEqual([1, '*1\r\n$1\r\nk\r\n']);
   });

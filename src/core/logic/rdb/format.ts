@@ -42,6 +42,8 @@ export const TYPE = {
 
 /** The bytes that begin the other records of a file. */
 export const OPCODE = {
+  /** Redis Enterprise writes this hint for its flash storage before a key. */
+  memoryRecency: 107,
   noEviction: 241,
   hashTemplate: 242,
   keyMetadata: 243,

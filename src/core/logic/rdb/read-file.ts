@@ -4,9 +4,17 @@ import { readByteString, type ByteString } from '../../base/codec/byte-string.js
 import { MAX_REDIS_KEY_BYTES } from '../kv/model/format-constants.js';
 import { Crc64 } from './crc64.js';
 import { Cursor, type ByteSource } from './cursor.js';
-import { check, CHECKSUM_BYTES, OPCODE, UnknownEncodingError, UNMETERED } from './format.js';
+import {
+  check,
+  CHECKSUM_BYTES,
+  MalformedError,
+  OPCODE,
+  UnknownEncodingError,
+  UNMETERED,
+} from './format.js';
 import { skipKeyMetadata, skipModuleData } from './modules.js';
-import { readValue, type ValuePart } from './read-value.js';
+import { readerOf, readValue, type ValuePart } from './read-value.js';
+import { skipValue } from './skip-value.js';
 import { ValueInput, type Origin } from './value-input.js';
 
 export interface KeyRecord {
@@ -67,18 +75,18 @@ export class FileReader {
   *records(): Generator<FileRecord, void> {
     const cursor = this.#cursor;
     for (let type = cursor.u8(); type !== OPCODE.end; type = cursor.u8()) {
-      if (type >= OPCODE.noEviction) {
+      if (type >= OPCODE.noEviction || type === OPCODE.memoryRecency) {
         const record = this.#readOpcode(type);
         if (record !== undefined) yield record;
         continue;
       }
       const input = new ValueInput(cursor, this.#origin);
-      const key = input.element();
+      const key = readName(input, type);
       input.limit('its name', key.length, MAX_REDIS_KEY_BYTES);
       const { expiresAtMs, hasMetadata } = this.#next;
       this.#next = {};
       if (hasMetadata === true) input.loss = 'the metadata of modules';
-      const parts = readValue(input, type);
+      const parts = readOrSkip(input, type);
       const skip = (): void => {
         while (parts.next().done !== true);
       };
@@ -112,6 +120,7 @@ export class FileReader {
         cursor.skip(1);
         break;
       case OPCODE.idleTime:
+      case OPCODE.memoryRecency:
         this.#skipLengths(1);
         break;
       case OPCODE.databaseSize:
@@ -157,6 +166,30 @@ export class FileReader {
 
   #skipLengths(count: number): void {
     for (let left = count; left > 0; left--) this.#cursor.length();
+  }
+}
+
+function readName(input: ValueInput, type: number): ByteString {
+  try {
+    return input.element();
+  } catch (error) {
+    // An unknown type may be a vendor's opcode, which no name follows. That is no damage.
+    readerOf(input, type);
+    throw error;
+  }
+}
+
+/** An invalid value whose end can be found is an obstacle of its key, and not of the file. */
+function* readOrSkip(input: ValueInput, type: number): Generator<ValuePart, void> {
+  const { cursor } = input;
+  const start = cursor.position;
+  try {
+    yield* readValue(input, type);
+  } catch (error) {
+    if (!(error instanceof MalformedError)) throw error;
+    cursor.position = start;
+    if (!skipValue(cursor, type)) throw error;
+    input.obstacle ??= `its value is invalid: ${error.message}`;
   }
 }
 

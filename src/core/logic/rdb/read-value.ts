@@ -83,9 +83,15 @@ const VALKEY_READERS: Readonly<Record<number, Reader>> = {
  * `UnknownEncodingError`.
  */
 export function* readValue(input: ValueInput, type: number): Generator<ValuePart, void> {
+  const reader = readerOf(input, type);
+  for (const part of reader(input)) if (input.obstacle === undefined) yield part;
+}
+
+/** Throws `UnknownEncodingError`. */
+export function readerOf(input: ValueInput, type: number): Reader {
   const reader = (input.origin.isValkey ? VALKEY_READERS : REDIS_READERS)[type];
   if (reader === undefined) throw new UnknownEncodingError(`a value of the RDB type ${type}`);
-  for (const part of reader(input)) if (input.obstacle === undefined) yield part;
+  return reader;
 }
 
 function counted(read: (input: ValueInput) => Edit | undefined): Reader {

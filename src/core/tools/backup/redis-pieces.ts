@@ -1,13 +1,13 @@
 /** Turns the Redis keys of a snapshot into the pieces that an export holds. */
 
-import type { Expiry } from '../../logic/kv/model/expiry.js';
+import type { Lifetime } from '../../logic/kv/model/expiry.js';
 import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { piecesOf, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.js';
 import type { KeyPiece } from '../redis-transfer/key-piece.js';
 import { contentOf } from '../redis-transfer/piece-edits.js';
 
-/** `expiry` is that of the whole key. */
-export type SnapshotPiece = Omit<KeyPiece, 'ttlMs'> & { readonly expiry: Expiry };
+/** The lifetime is that of the whole key. */
+export type SnapshotPiece = Omit<KeyPiece, 'ttlMs'> & Lifetime;
 
 /** Holds each piece back until the next one shows whether it was the last of its key. */
 export class SnapshotPieces {
@@ -22,12 +22,12 @@ export class SnapshotPieces {
     const { db } = part;
     // The further database has the subscriptions of gateways, which are no user's data.
     if (db >= REDIS_DATABASES) return;
-    for (const { key, isContinued, expiry, content } of piecesOf(part)) {
+    for (const { key, isContinued, expiry, unixMs, content } of piecesOf(part)) {
       const held = this.#held;
       if (held !== undefined) this.#onPiece({ ...held, isLast: !isContinued });
       const place = isContinued
-        ? { part: held!.part + 1, expiry: held!.expiry }
-        : { part: 0, expiry };
+        ? { part: held!.part + 1, expiry: held!.expiry, unixMs: held!.unixMs }
+        : { part: 0, expiry, unixMs };
       this.#held = { db, key, ...place, content: contentOf(content) };
     }
   }

@@ -1,7 +1,7 @@
 /** Sorts the keys and values of a snapshot by key, without holding the whole state in memory. */
 
 import { PieceSorter, RecordSorter, type KeyRecord } from '../formats/index.js';
-import { isDue, NO_EXPIRY, timeLeftMs } from '../../logic/kv/model/expiry.js';
+import { isDue, NO_EXPIRY, timeLeftMs, type Lifetime } from '../../logic/kv/model/expiry.js';
 import type { RowsPart } from '../../logic/kv/table/frozen-rows.js';
 import { Rows } from '../../logic/kv/table/rows.js';
 import type { FileHandle } from '../../io/platform/ports/index.js';
@@ -74,13 +74,15 @@ export async function sortRecords(
   }
 }
 
-function* rowsOf(part: RowsPart): Generator<KeyRecord & { readonly expiry: number }, void> {
+export function* rowsOf(part: RowsPart): Generator<KeyRecord & Lifetime, void> {
   const rows = new Rows();
   const beside = part.beside.map((record) => ({ ...record, row: record.row - part.firstRow }));
   rows.load({ ...part, firstRow: 0, beside });
   for (let row = 0; row < rows.rowCount; row += 1) {
     const key = rows.keyOf(row);
     const expiry = part.expiries?.[row] ?? NO_EXPIRY;
-    if (key !== undefined) yield { key, value: rows.get(row).value, expiry };
+    const time = part.unixTimes?.[row];
+    const unixMs = time === 0 ? undefined : time;
+    if (key !== undefined) yield { key, value: rows.get(row).value, expiry, unixMs };
   }
 }

@@ -6,7 +6,7 @@ import { FragmentJoiner } from '../../logic/kv/redis/snapshot-fragments.js';
 import type { SnapshotEnd, SnapshotPart } from '../../logic/wire/snapshot-codec.js';
 import type { EncryptionKey } from '../object-store/index.js';
 import { nextTurn } from './ended.js';
-import { openBackup } from './open-backup.js';
+import { openBackup, type OpenBackup } from './open-backup.js';
 import { readOpenSnapshot } from './read-snapshot.js';
 
 export type StatePart = Exclude<SnapshotPart, SnapshotEnd>;
@@ -57,7 +57,11 @@ export function memorySource(
  * file stays open, because `restore --force` moves the old cluster's data, which may contain it.
  */
 export async function backupSource(path: string, key?: EncryptionKey): Promise<StateSource> {
-  const { file, name } = await openBackup(path, key);
+  return await sourceOfBackup(await openBackup(path, key));
+}
+
+/** Like `backupSource`, for a file that is open. */
+export async function sourceOfBackup({ file, name }: OpenBackup): Promise<StateSource> {
   let snapshotIdx = 0;
   try {
     for (const read of readOpenSnapshot(file, name)) {

@@ -24,7 +24,7 @@ const KINDS = {
     what: 'a backup',
     advice: (file) => [
       `omnikv restore ${file} creates a new cluster from it`,
-      `omnikv export ${file} | omnikv import adds its keys to a running cluster`,
+      `omnikv import ${file} adds its keys to a running cluster`,
     ],
   },
   encrypted: {

@@ -10,7 +10,13 @@ import { bytesOfText } from '../../base/codec/byte-string.js';
 import { OmnikvError } from '../../base/errors.js';
 import { nameOfInput, type Input } from '../files/index.js';
 import { checkKey, checkValue } from '../../logic/kv/model/validate.js';
-import { describeKey, exceededLimit, workOf, type KeyPiece } from '../redis-transfer/key-piece.js';
+import {
+  describeKey,
+  exceededLimit,
+  workOf,
+  type KeyPiece,
+  type KeyPlace,
+} from '../redis-transfer/key-piece.js';
 import { detectLayout, type CsvChoice } from './csv-layout.js';
 import { readSample, type DetectedFormat, type ImportFormat } from './detect-format.js';
 import { PieceSequence } from './piece-sequence.js';
@@ -44,8 +50,11 @@ export interface StagedImport {
   readonly notes: readonly string[];
   /** In key order, with the last value of each key. */
   records(): Iterable<KeyRecord>;
-  /** The Redis records. Of a key that occurs twice, the later pieces replace the earlier ones. */
+  /** The Redis records, in key order, with the last value of each key. */
   pieces(): Iterable<KeyPiece>;
+  readonly hasPieces: boolean;
+  /** The names of the records and pieces. */
+  keys(): Iterable<KeyPlace>;
   close(): void;
 }
 
@@ -65,11 +74,8 @@ export async function stageImport(input: Input, options: StageOptions): Promise<
   try {
     const format = await readRecords(input, options, stage);
     stage.sequence.end();
-    const native = countKeys(sorter.sorted(), (a, b) => a.key === b.key);
-    const redis = countKeys(
-      firstPieces(pieces.heads()),
-      (a, b) => a.db === b.db && a.key === b.key,
-    );
+    const native = countKeys(sorter.sorted());
+    const redis = countKeys(firstPieces(pieces.heads()));
     const example =
       (native.example && quoted(native.example.key)) ??
       (redis.example && describeKey(redis.example));
@@ -83,7 +89,13 @@ export async function stageImport(input: Input, options: StageOptions): Promise<
       duplicateCount: native.duplicateCount + redis.duplicateCount,
       notes: [...notes],
       records: () => lastOfEachKey(sorter.sorted()),
-      pieces: () => pieces.sorted(),
+      pieces: () => (redis.duplicateCount === 0 ? pieces.sorted() : withoutReplaced(pieces)),
+      hasPieces: redis.keyCount > 0,
+      *keys() {
+        for (const { key } of lastOfEachKey(sorter.sorted()))
+          yield { db: 0, key: bytesOfText(key) };
+        yield* lastOfEachKey(pieces.heads());
+      },
       close,
     };
   } catch (error) {
@@ -189,7 +201,16 @@ async function readRecords(
   }
 }
 
-function countKeys<Item>(sorted: Iterable<Item>, hasSameKey: (a: Item, b: Item) => boolean) {
+interface Named {
+  readonly db?: number;
+  readonly key: string;
+}
+
+function hasSameKey(a: Named, b: Named): boolean {
+  return a.key === b.key && a.db === b.db;
+}
+
+function countKeys<Item extends Named>(sorted: Iterable<Item>) {
   let keyCount = 0;
   let duplicateCount = 0;
   let previous: Item | undefined;
@@ -210,10 +231,24 @@ function* firstPieces<Piece extends Pick<KeyPiece, 'part'>>(
   for (const piece of pieces) if (piece.part === 0) yield piece;
 }
 
-function* lastOfEachKey(sorted: Iterable<KeyRecord>): Generator<KeyRecord, void> {
-  let previous: KeyRecord | undefined;
+/** A second reader runs one key ahead, to see whether that key has the same name. */
+function* withoutReplaced(pieces: PieceSorter): Generator<KeyPiece, void> {
+  const ahead = firstPieces(pieces.heads());
+  ahead.next();
+  let isReplaced = false;
+  for (const piece of pieces.sorted()) {
+    if (piece.part === 0) {
+      const next = ahead.next();
+      isReplaced = next.done !== true && hasSameKey(next.value, piece);
+    }
+    if (!isReplaced) yield piece;
+  }
+}
+
+function* lastOfEachKey<Item extends Named>(sorted: Iterable<Item>): Generator<Item, void> {
+  let previous: Item | undefined;
   for (const record of sorted) {
-    if (previous !== undefined && previous.key !== record.key) yield previous;
+    if (previous !== undefined && !hasSameKey(previous, record)) yield previous;
     previous = record;
   }
   if (previous !== undefined) yield previous;

@@ -1,5 +1,6 @@
 /** Runs Redis commands at a cluster's leader, without a gateway. */
 
+import { errorIdOf } from '../../base/errors.js';
 import { Client } from '../../runtime/client/client.js';
 import type { SendOptions } from '../../runtime/client/index.js';
 import { LargeBatches, readWhole } from '../../runtime/client/large-batches.js';
@@ -12,9 +13,18 @@ import { parseAnswer, RejectionError, type Answer, type Exchange } from './excha
 type Sender = Pick<Client, 'send'>;
 
 /** Several commands form one transaction. */
-export function unitOf(db: number, commands: readonly Arguments[]): Unit {
+export function unitOf(db: number, commands: readonly Arguments[], isUnlisted = false): Unit {
   const isTransaction = commands.length > 1;
-  return { commands, isTransaction, isRetry: false, protocol: 2, db, user: 0, watches: [] };
+  return {
+    commands,
+    isTransaction,
+    isRetry: false,
+    protocol: 2,
+    db,
+    user: 0,
+    watches: [],
+    isUnlisted,
+  };
 }
 
 /** The cursor at which a cluster's SCAN begins if it is to skip the native keys. */
@@ -25,9 +35,15 @@ export function firstRedisCursor(db: number): number {
 /** The reads are linearizable, but not one atomic step. */
 export function clusterExchange(client: Sender, options: SendOptions): Exchange {
   return async (db, commands) => {
-    const units = commands.map((args) => unitOf(db, [args]));
+    // These reads would distort the application's counts of commands, hits and misses.
+    const units = commands.map((args) => unitOf(db, [args], true));
     return await runAll(units, (batch) => readWhole(client, batch, options));
   };
+}
+
+/** Whether an exchange failed because the leader is older than Redis's data types, and so has none. */
+export function lacksRedisReads(error: unknown): boolean {
+  return errorIdOf(error) === 'OMNIKV_UPGRADE_PENDING';
 }
 
 /** Runs the units in order, each exactly once. A unit that fails does not stop the later ones. */

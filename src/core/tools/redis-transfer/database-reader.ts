@@ -23,6 +23,26 @@ interface Call {
   readonly reject: (error: unknown) => void;
 }
 
+const SCAN_COUNT = '5000';
+
+export function scanCommand(cursor: string, prefix: ByteString): Arguments {
+  return ['SCAN', cursor, 'MATCH', `${prefix.replace(/[\\*?[\]]/g, '\\$&')}*`, 'COUNT', SCAN_COUNT];
+}
+
+/** Yields the names that begin with the prefix, in pages, which may be empty. */
+export async function* scanKeys(
+  reader: DatabaseReader,
+  prefix: ByteString,
+  firstCursor = 0,
+): AsyncGenerator<readonly ByteString[], void> {
+  let cursor = String(firstCursor);
+  do {
+    const page = await reader.call<[string, ByteString[]]>(...scanCommand(cursor, prefix));
+    cursor = page[0];
+    yield page[1];
+  } while (cursor !== '0');
+}
+
 export class DatabaseReader {
   readonly db: number;
   readonly #exchange: Exchange;
@@ -41,14 +61,16 @@ export class DatabaseReader {
     }) as Promise<Result>;
   }
 
+  /** Sends many commands at once, which costs less than a call for each. Rejections are answers. */
+  async callAll(commands: readonly Arguments[]): Promise<readonly Answer[]> {
+    return commands.length === 0 ? [] : await this.#exchange(this.db, commands);
+  }
+
   /** Returns undefined for a key that no longer exists. */
   async factsOf(keys: readonly ByteString[]): Promise<readonly (KeyFacts | undefined)[]> {
-    const commands = keys.flatMap((key) => [
-      ['TYPE', key],
-      ['PTTL', key],
-      ['MEMORY', 'USAGE', key],
-    ]);
-    const answers = keys.length === 0 ? [] : await this.#exchange(this.db, commands);
+    const commands: Arguments[] = [];
+    for (const key of keys) commands.push(['TYPE', key], ['PTTL', key], ['MEMORY', 'USAGE', key]);
+    const answers = await this.callAll(commands);
     return keys.map((key, at) => {
       const [type, ttlMs, memoryBytes] = answers.slice(3 * at, 3 * at + 3);
       for (const answer of [type, ttlMs]) if (answer instanceof RejectionError) throw answer;

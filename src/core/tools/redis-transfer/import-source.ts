@@ -1,7 +1,20 @@
-/** What `omnikv import` needs from a running Redis, and from an RDB file. */
+/** What `omnikv import` needs from a store: a running Redis, an RDB file, a backup or an archive. */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
+import type { Value } from '../../logic/kv/model/value.js';
 import type { KeyPiece } from './key-piece.js';
+
+export const ALL_DATABASES: readonly number[] = Array.from(
+  { length: REDIS_DATABASES },
+  (_, db) => db,
+);
+
+/** A key of omnikv's own clients. Its name is text, and its value has a kind. */
+export interface NativeKey extends Partial<Pick<KeyPiece, 'ttlMs' | 'expiresAtMs'>> {
+  readonly key: string;
+  readonly value: Value;
+}
 
 /** A key that gets no last piece. It follows the pieces of the key that were already read. */
 export interface Unfinished {
@@ -16,14 +29,19 @@ export type KeyFinding = KeyPiece | Unfinished;
 
 export type Finding =
   | KeyFinding
+  | NativeKey
   /** Something other than a single key that cannot be copied. */
   | { readonly obstacle: string }
   | { readonly note: string };
 
 export interface ImportSource {
-  /** How far the first call of `read` has come, from 0 to 1. */
-  readonly checkedShare: number;
-  /** Reads everything, in runs of bounded size. An import calls it once to check, and once to copy. */
+  /** The databases that the source describes, including the empty ones. */
+  readonly databases: readonly number[];
+  /** Whether a second call of `read` may give other data. */
+  readonly isLive: boolean;
+  /** How far the first call of `read` has come, from 0 to 1, if that is known. */
+  readonly checkedShare: number | undefined;
+  /** Reads everything, in runs of bounded size. */
   read(): AsyncIterable<readonly Finding[]>;
   /** Returns a warning if the data may have changed since the source was opened. */
   changeWarning(): Promise<string | undefined>;

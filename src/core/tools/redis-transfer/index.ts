@@ -1,11 +1,29 @@
-/** Reads Redis keys of any type in pages, from a cluster, a Redis server or its file, and writes them back. */
+/** Reads Redis keys of any type in pages, from a cluster, a Redis server or its file. */
 
-export { clusterExchange, firstRedisCursor } from './cluster-exchange.js';
-export { DatabaseReader, type KeyFacts } from './database-reader.js';
-export { RejectionError, type Exchange } from './exchange.js';
-export { bytesIn, describeKey, workOf, type KeyPiece, type KeyType } from './key-piece.js';
-export { KeyWriter } from './key-writer.js';
-export type { Finding, ImportSource, Unfinished } from './import-source.js';
+export {
+  clusterExchange,
+  firstRedisCursor,
+  lacksRedisReads,
+  runWrites,
+  unitOf,
+} from './cluster-exchange.js';
+export { DatabaseReader, scanKeys, type KeyFacts } from './database-reader.js';
+export { errorOfRejection, RejectionError, type Answer, type Exchange } from './exchange.js';
+export {
+  bytesIn,
+  describeKey,
+  workOf,
+  type KeyPiece,
+  type KeyPlace,
+  type KeyType,
+} from './key-piece.js';
+export {
+  ALL_DATABASES,
+  type Finding,
+  type ImportSource,
+  type NativeKey,
+  type Unfinished,
+} from './import-source.js';
 export { RdbSource } from './rdb-source.js';
 export { pairsOf } from './read-key.js';
 export { isUrl, parseRedisUrl } from './redis-address.js';

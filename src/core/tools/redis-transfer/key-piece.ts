@@ -5,19 +5,25 @@
 
 import { textOfBytes, type ByteString } from '../../base/codec/byte-string.js';
 import {
+  MAX_LONG_TTL_MS,
   MAX_REDIS_KEY_BYTES,
   MAX_REDIS_VALUE_BYTES,
   MAX_STREAM_ENTRY_BYTES,
 } from '../../logic/kv/model/format-constants.js';
 
-export interface KeyPiece {
+export interface KeyPlace {
   readonly db: number;
   readonly key: ByteString;
+}
+
+export interface KeyPiece extends KeyPlace {
   /** Counts the pieces of the key from 0. */
   readonly part: number;
   readonly isLast: boolean;
   /** Only the last piece has the TTL, so that a key cannot expire while it is being written. */
   readonly ttlMs: number | undefined;
+  /** The Unix time of the expiry, instead of `ttlMs`, if the source knows it. */
+  readonly expiresAtMs?: number | undefined;
   readonly content: Content;
 }
 
@@ -71,6 +77,11 @@ export function rankOfId(id: string): bigint {
   return (BigInt(ms) << 64n) + BigInt(sequence);
 }
 
+/** Redis accepts later times than omnikv does. */
+export function limitDeadline(unixMs: number): number {
+  return Math.min(unixMs, Date.now() + MAX_LONG_TTL_MS);
+}
+
 /** The total length of the strings in a value, and a little for each. */
 export function bytesIn(value: unknown): number {
   if (typeof value === 'string') return value.length + 4;
@@ -91,8 +102,13 @@ export function exceededLimit({ key, content }: KeyPiece): string | undefined {
     tooLong('its name', [key], MAX_REDIS_KEY_BYTES) ??
     (content.type === 'stream'
       ? content.value.map(exceededByItem).find((reason) => reason !== undefined)
-      : tooLong('a value', [content.value].flat(2), MAX_REDIS_VALUE_BYTES))
+      : exceededByValue(content.value))
   );
+}
+
+function exceededByValue(value: ByteString | readonly (ByteString | Pair)[]): string | undefined {
+  if (bytesIn(value) <= MAX_REDIS_VALUE_BYTES) return undefined;
+  return tooLong('a value', [value].flat(2), MAX_REDIS_VALUE_BYTES);
 }
 
 function exceededByItem(item: StreamItem): string | undefined {
@@ -126,14 +142,17 @@ export function tooLong(
   return long && `${what} has ${long.length} bytes, and the limit is ${maxBytes}`;
 }
 
+export function describeKey({ db, key }: KeyPlace): string {
+  return `the key ${quoteKey(key)} in database ${db}`;
+}
+
 /** Names a key in a message. Bytes that are not UTF-8 appear as `\xff`, as in redis-cli. */
-export function describeKey({ db, key }: Pick<KeyPiece, 'db' | 'key'>): string {
+export function quoteKey(key: ByteString): string {
   const text = textOfBytes(key);
   const whole = text ?? key;
   const quoted = JSON.stringify(
     whole.length > SHOWN_KEY_LENGTH ? `${whole.slice(0, SHOWN_KEY_LENGTH)}…` : whole,
   );
   const escape = (byte: string): string => `\\x${byte.charCodeAt(0).toString(16)}`;
-  const shown = text === undefined ? quoted.replace(/[\x80-\xff]/g, escape) : quoted;
-  return `the key ${shown} in database ${db}`;
+  return text === undefined ? quoted.replace(/[\x80-\xff]/g, escape) : quoted;
 }

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { readByteString } from '../../base/codec/byte-string.js';
 import { OmnikvError } from '../../base/errors.js';
 import { APPEND_ONLY_ADVICE, type SeekableFile } from '../files/index.js';
-import { MAX_LONG_TTL_MS, REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import type { Edit } from '../../logic/kv/redis/model/effect.js';
 import {
   ENDS_EARLY,
@@ -16,8 +16,8 @@ import {
   type FileRecord,
   type KeyRecord,
 } from '../../logic/rdb/index.js';
-import type { Finding, ImportSource } from './import-source.js';
-import { bytesIn, describeKey, type KeyPiece } from './key-piece.js';
+import { ALL_DATABASES, type Finding, type ImportSource } from './import-source.js';
+import { bytesIn, describeKey, limitDeadline, type KeyPiece } from './key-piece.js';
 import { contentOf } from './piece-edits.js';
 import { PAGE_BYTES } from './read-key.js';
 
@@ -33,6 +33,8 @@ const COMMAND_START = /^(?:#TS:|\*\d)/;
 const MAX_TAIL_BYTES = 41;
 
 export class RdbSource implements ImportSource {
+  readonly databases = ALL_DATABASES;
+  readonly isLive = false;
   checkedShare = 0;
   readonly #file: SeekableFile;
   readonly #name: string;
@@ -229,7 +231,14 @@ function* piecesOf({
     heldBytes += bytesIn(next);
   }
   if (heldBytes === 0 || findings.obstacle !== undefined) return;
-  const leftMs = expiresAtMs === undefined ? undefined : expiresAtMs - Date.now();
-  const ttlMs = leftMs === undefined ? undefined : Math.max(1, Math.min(leftMs, MAX_LONG_TTL_MS));
-  yield { db, key, part, isLast: true, ttlMs, content: contentOf(held) };
+  const deadlineMs = expiresAtMs === undefined ? undefined : limitDeadline(expiresAtMs);
+  yield {
+    db,
+    key,
+    part,
+    isLast: true,
+    ttlMs: undefined,
+    expiresAtMs: deadlineMs,
+    content: contentOf(held),
+  };
 }

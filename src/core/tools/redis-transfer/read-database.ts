@@ -4,8 +4,23 @@ import type { ByteString } from '../../base/codec/byte-string.js';
 import type { DatabaseReader, KeyFacts } from './database-reader.js';
 import { RejectionError } from './exchange.js';
 import type { KeyFinding } from './import-source.js';
-import { bytesIn, exceededLimit } from './key-piece.js';
-import { PAGE_BYTES, readKey, UncopyableError } from './read-key.js';
+import { bytesIn, exceededLimit, limitDeadline } from './key-piece.js';
+import {
+  contentOfAnswer,
+  PAGE_BYTES,
+  readKey,
+  UncopyableError,
+  wholeKeyCommand,
+} from './read-key.js';
+
+interface ScanPage {
+  readonly cursor: string;
+  readonly keys: readonly KeyFacts[];
+  readonly deadlines: Deadlines;
+}
+
+/** The Unix time at which each key with a TTL expires. */
+type Deadlines = ReadonlyMap<ByteString, number>;
 
 const SCAN_COUNT = '1000';
 /** The keys that are read at the same time have about this size together. */
@@ -14,26 +29,91 @@ const UNKNOWN_KEY_BYTES = GROUP_BYTES / 64;
 
 /** Yields the findings in runs. Like SCAN, it may repeat a key while the server resizes its table. */
 export async function* readDatabase(reader: DatabaseReader): AsyncGenerator<KeyFinding[], void> {
-  let cursor = '0';
-  do {
-    const page = await reader.call<[string, ByteString[]]>('SCAN', cursor, 'COUNT', SCAN_COUNT);
-    cursor = page[0];
-    const facts = await reader.factsOf(page[1]);
-    const seenAtMs = performance.now();
-    const found = facts.filter((each) => each !== undefined);
-    for (const group of groupsOf(await Promise.all(found.map((each) => withSize(reader, each))))) {
-      const keys = group.map((each) => findingsOf(reader, each, seenAtMs));
-      let ready: KeyFinding[] = [];
-      for (const [at, run] of (await Promise.all(keys.map(nextRun))).entries()) {
-        ready.push(...run);
-        while (!endsKey(ready.at(-1))) {
-          yield ready;
-          ready = await nextRun(keys[at]!);
-        }
-      }
-      yield ready;
+  for (let next: Promise<ScanPage> | undefined = scanPage(reader, '0'); next !== undefined;) {
+    const { cursor, keys, deadlines }: ScanPage = await next;
+    // The server works on the next page while this one is parsed. Its failure is reported in turn.
+    next = cursor === '0' ? undefined : scanPage(reader, cursor);
+    next?.catch(() => undefined);
+    for (const group of groupsOf(keys)) {
+      const { pieces, others } = await readSmallKeys(reader, group, deadlines);
+      yield pieces;
+      yield* readInPages(reader, others, deadlines);
     }
-  } while (cursor !== '0');
+  }
+}
+
+async function scanPage(reader: DatabaseReader, from: string): Promise<ScanPage> {
+  const [cursor, names] = await reader.call<[string, ByteString[]]>(
+    'SCAN',
+    from,
+    'COUNT',
+    SCAN_COUNT,
+  );
+  const found = (await reader.factsOf(names)).filter((each) => each !== undefined);
+  const seenAtMs = Date.now();
+  const expiring = found.filter(({ ttlMs }) => ttlMs !== undefined);
+  // Redis has PEXPIRETIME since version 7.
+  const times = await reader.callAll(expiring.map(({ key }) => ['PEXPIRETIME', key]));
+  const deadlines = new Map<ByteString, number>();
+  for (const [at, { key, ttlMs }] of expiring.entries()) {
+    const time = times[at];
+    if (time === -1) continue;
+    deadlines.set(
+      key,
+      typeof time === 'number' && time > 0 ? limitDeadline(time) : seenAtMs + ttlMs!,
+    );
+  }
+  const hasSizes = found.every(({ memoryBytes }) => memoryBytes !== undefined);
+  const keys = hasSizes ? found : await Promise.all(found.map((each) => withSize(reader, each)));
+  return { cursor, keys, deadlines };
+}
+
+/** Reads the usual keys in one round trip. `others` are large, are streams, or have a problem. */
+async function readSmallKeys(
+  reader: DatabaseReader,
+  group: readonly KeyFacts[],
+  deadlines: Deadlines,
+) {
+  const { db } = reader;
+  const commands = group.map(wholeKeyCommand);
+  const answers = await reader.callAll(commands.filter((each) => each !== undefined));
+  const pieces: KeyFinding[] = [];
+  const others: KeyFacts[] = [];
+  let answered = 0;
+  for (const [at, facts] of group.entries()) {
+    const { key } = facts;
+    const content = commands[at] && contentOfAnswer(facts, answers[answered++]!);
+    const expiresAtMs = facts.ttlMs === undefined ? undefined : deadlines.get(key);
+    const piece = content && {
+      db,
+      key,
+      part: 0,
+      isLast: true,
+      ttlMs: undefined,
+      expiresAtMs,
+      content,
+    };
+    if (piece !== undefined && exceededLimit(piece) === undefined) pieces.push(piece);
+    else others.push(facts);
+  }
+  return { pieces, others };
+}
+
+async function* readInPages(
+  reader: DatabaseReader,
+  group: readonly KeyFacts[],
+  deadlines: Deadlines,
+): AsyncGenerator<KeyFinding[], void> {
+  const keys = group.map((each) => findingsOf(reader, each, deadlines.get(each.key)));
+  let ready: KeyFinding[] = [];
+  for (const [at, run] of (await Promise.all(keys.map(nextRun))).entries()) {
+    ready.push(...run);
+    while (!endsKey(ready.at(-1))) {
+      yield ready;
+      ready = await nextRun(keys[at]!);
+    }
+  }
+  yield ready;
 }
 
 /** Without MEMORY USAGE, the length of a string keeps many large ones out of one group. */
@@ -77,7 +157,7 @@ function endsKey(finding: KeyFinding | undefined): boolean {
 async function* findingsOf(
   reader: DatabaseReader,
   facts: KeyFacts,
-  seenAtMs: number,
+  deadlineMs: number | undefined,
 ): AsyncGenerator<KeyFinding, void> {
   const { db } = reader;
   const { key } = facts;
@@ -86,11 +166,8 @@ async function* findingsOf(
     for await (const { content, isLast } of readKey(reader, facts)) {
       // An empty collection is a key that has vanished since the scan.
       if (part === 0 && isLast && content.type !== 'string' && content.value.length === 0) return;
-      const ttlMs =
-        isLast && facts.ttlMs !== undefined
-          ? Math.max(1, Math.ceil(facts.ttlMs - (performance.now() - seenAtMs)))
-          : undefined;
-      const piece = { db, key, part, isLast, ttlMs, content };
+      const expiresAtMs = isLast ? deadlineMs : undefined;
+      const piece = { db, key, part, isLast, ttlMs: undefined, expiresAtMs, content };
       const reason = exceededLimit(piece);
       if (reason !== undefined) throw new UncopyableError(reason);
       part += 1;

@@ -2,6 +2,7 @@
 
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { MAX_REDIS_VALUE_BYTES } from '../../logic/kv/model/format-constants.js';
+import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import type { DatabaseReader, KeyFacts } from './database-reader.js';
 import type { Answer } from './exchange.js';
 import {
@@ -64,8 +65,31 @@ export function readKey(reader: DatabaseReader, facts: KeyFacts): Pages {
   throw new UncopyableError(`omnikv does not have its type, ${facts.type}`);
 }
 
+/** Returns the one command that reads a small key, or undefined if the key needs `readKey`. */
+export function wholeKeyCommand({
+  key,
+  type,
+  memoryBytes = Infinity,
+}: KeyFacts): Arguments | undefined {
+  if (memoryBytes > PAGE_BYTES) return undefined;
+  if (type === 'string') return ['GET', key];
+  if (type === 'hash') return ['HGETALL', key];
+  if (type === 'set') return ['SMEMBERS', key];
+  if (type === 'list') return ['LRANGE', key, '0', '-1'];
+  return type === 'zset' ? ['ZRANGE', key, '0', '-1', 'WITHSCORES'] : undefined;
+}
+
+/** Converts the answer to `wholeKeyCommand`. Returns undefined if it failed, or the key has vanished. */
+export function contentOfAnswer({ type }: KeyFacts, answer: Answer): Content | undefined {
+  if (typeof answer === 'string') return { type: 'string', value: answer };
+  if (!Array.isArray(answer) || answer.length === 0) return undefined;
+  return { type, value: type === 'hash' || type === 'zset' ? pairsOf(answer) : answer } as Content;
+}
+
 export function pairsOf<Item = ByteString>(items: readonly Item[]): (readonly [Item, Item])[] {
-  return Array.from({ length: items.length / 2 }, (_, at) => [items[2 * at]!, items[2 * at + 1]!]);
+  const pairs: [Item, Item][] = [];
+  for (let at = 1; at < items.length; at += 2) pairs.push([items[at - 1]!, items[at]!]);
+  return pairs;
 }
 
 async function* readString(reader: DatabaseReader, { key, memoryBytes }: KeyFacts): Pages {

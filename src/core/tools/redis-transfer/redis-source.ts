@@ -2,6 +2,7 @@
 
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { OmnikvError } from '../../base/errors.js';
+import { formatDuration } from '../../base/text.js';
 import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { DatabaseReader } from './database-reader.js';
 import { RejectionError, type Exchange } from './exchange.js';
@@ -29,9 +30,10 @@ interface Activity {
   readonly calls: string | undefined;
 }
 
+const MAX_SKEW_MS = 5_000;
 /** The commands of this import, of monitoring, and of saving. None of them changes a key. */
 const HARMLESS_COMMAND =
-  /^(?:auth|hello|select|quit|ping|info|time|dbsize|scan|type|pttl|memory|strlen|get|lrange|[hsz]scan|xinfo|xrange|xpending|save|bgsave|bgrewriteaof|lastsave|client|command|config|latency|slowlog|role|replconf|p?sync|publish|subscribe)(?:\||$)/;
+  /^(?:auth|hello|select|quit|ping|info|time|dbsize|scan|type|pttl|pexpiretime|hgetall|smembers|zrange|memory|strlen|get|lrange|[hsz]scan|xinfo|xrange|xpending|save|bgsave|bgrewriteaof|lastsave|client|command|config|latency|slowlog|role|replconf|p?sync|publish|subscribe)(?:\||$)/;
 
 /** Says whether the server accepted writes between two overviews. */
 export function writesBetween(
@@ -67,6 +69,13 @@ export class RedisSource {
     const databases: number[] = [];
     const obstacles = obstaclesOfServer(info);
     const notes: string[] = [];
+    const skewMs = Number(info.get('server_time_usec')) / 1_000 - Date.now();
+    if (Math.abs(skewMs) > MAX_SKEW_MS) {
+      const skew = `${formatDuration(Math.round(Math.abs(skewMs)))} ${skewMs > 0 ? 'ahead of' : 'behind'}`;
+      notes.push(
+        `the clock of the Redis is ${skew} this host's, and its deadlines are absolute times`,
+      );
+    }
     let keyCount = 0;
     for (const [field, counts] of info) {
       if (!/^db\d+$/.test(field)) continue;

@@ -1,12 +1,14 @@
-/** A connection to a Redis server, on which only reads are sent. It never reconnects. */
+/**
+ * A connection to a Redis server, on which only reads are sent. It never reconnects. A client library
+ * would create a promise for each command and a buffer for each element, which dominates an import.
+ */
 
-import { isIP } from 'node:net';
+import { connect, isIP, type Socket } from 'node:net';
 
-import type { Redis } from 'ioredis';
-
-import { arrayOfBytes, readByteString, type ByteString } from '../../base/codec/byte-string.js';
+import { bytesOfText } from '../../base/codec/byte-string.js';
 import { isError, OmnikvError, reasonOf } from '../../base/errors.js';
-import { RejectionError, type Answer, type Exchange } from './exchange.js';
+import type { Arguments } from '../../logic/redis-commands/model/command.js';
+import { AnswerParser, RejectionError, type Answer, type Exchange } from './exchange.js';
 import type { RedisAddress } from './redis-address.js';
 
 export interface ConnectOptions {
@@ -16,43 +18,49 @@ export interface ConnectOptions {
   readonly timeoutMs: number;
 }
 
-const NON_ASCII = /[\x80-\xff]/;
+interface Pending {
+  readonly count: number;
+  readonly answers: Answer[];
+  readonly resolve: (answers: readonly Answer[]) => void;
+  readonly reject: (error: Error) => void;
+}
 
 export class SourceConnection {
-  readonly #redis: Redis;
+  readonly #socket: Socket;
   readonly #address: RedisAddress;
+  readonly #parser = new AnswerParser();
+  readonly #pending: Pending[] = [];
   #db = 0;
-  /** The library reports the cause of a lost connection only as an event. */
-  #cause: Error | undefined;
+  #failure: OmnikvError | undefined;
 
-  private constructor(redis: Redis, address: RedisAddress) {
-    this.#redis = redis;
+  private constructor(socket: Socket, address: RedisAddress, timeoutMs: number) {
+    this.#socket = socket;
     this.#address = address;
-    redis.on('error', (error: Error) => (this.#cause ??= error));
+    socket.setNoDelay().setTimeout(timeoutMs);
+    socket.on('data', (chunk: Buffer) => this.#receive(chunk));
+    socket.on('error', (error) => this.#fail(error));
+    socket.on('close', () => this.#fail(new Error('it was closed')));
+    socket.on('timeout', () => {
+      if (this.#pending.length > 0) this.#fail(new Error(`no answer within ${timeoutMs} ms`));
+    });
   }
 
   /** The caller closes the connection. */
   static async open(address: RedisAddress, options: ConnectOptions): Promise<SourceConnection> {
-    const { Redis } = await import('ioredis');
     const { host, port, isTls } = address;
     const tls = { ca: options.authority, ...(isIP(host) === 0 && { servername: host }) };
-    const redis = new Redis({
-      host,
-      port,
-      ...(isTls && { tls }),
-      protocol: 2,
-      lazyConnect: true,
-      enableReadyCheck: false,
-      enableOfflineQueue: false,
-      disableClientInfo: true,
-      retryStrategy: () => null,
-      connectTimeout: options.timeoutMs,
-      socketTimeout: options.timeoutMs,
-      disconnectTimeout: 0,
-    });
-    const connection = new SourceConnection(redis, address);
+    const socket = isTls
+      ? (await import('node:tls')).connect({ host, port, ...tls })
+      : connect({ host, port });
+    const connection = new SourceConnection(socket, address, options.timeoutMs);
     try {
-      await redis.connect().catch((error: unknown) => Promise.reject(connection.#lost(error)));
+      // The password must not be written before the certificate has been verified.
+      await new Promise((resolve, reject) => {
+        connection.#pending.push({ count: 0, answers: [], resolve, reject });
+        socket.once(isTls ? 'secureConnect' : 'connect', () =>
+          connection.#pending.shift()?.resolve([]),
+        );
+      });
       await connection.#authenticate();
       return connection;
     } catch (error) {
@@ -67,19 +75,18 @@ export class SourceConnection {
       if (answer instanceof RejectionError) throw answer;
       this.#db = db;
     }
-    return await this.#send(commands.map((args) => args.map(argumentOf)));
+    return await this.#send(commands);
   };
 
   close(): void {
-    this.#redis.disconnect();
+    this.#socket.destroy();
   }
 
-  /** The library would only print a warning about a password that the server does not expect. */
   async #authenticate(): Promise<void> {
     const { username, password, name } = this.#address;
     if (password === undefined && username === undefined) return;
     const credentials = username === undefined ? [password!] : [username, password ?? ''];
-    const [answer] = await this.#send([['AUTH', ...credentials]]);
+    const [answer] = await this.#send([['AUTH', ...credentials.map(bytesOfText)]]);
     if (!(answer instanceof RejectionError)) return;
     // A server without AUTH would quote the arguments.
     const reason = answer.message.replace(/, with args beginning with.*/s, '');
@@ -90,21 +97,42 @@ export class SourceConnection {
     });
   }
 
-  async #send(commands: readonly (readonly (string | Buffer)[])[]): Promise<readonly Answer[]> {
-    const pipeline = this.#redis.pipeline();
-    for (const [name, ...args] of commands) pipeline.callBuffer(name as string, args);
-    const results = await pipeline
-      .exec()
-      .catch((error: unknown) => Promise.reject(this.#lost(error)));
-    return (results ?? []).map(([error, reply]) => {
-      if (error === null) return answerOf(reply);
-      if (error.name === 'ReplyError') return new RejectionError(error.message);
-      throw this.#lost(error);
+  #send(commands: readonly Arguments[]): Promise<readonly Answer[]> {
+    if (this.#failure !== undefined) return Promise.reject(this.#failure);
+    if (commands.length === 0) return Promise.resolve([]);
+    let bytes = '';
+    for (const args of commands) {
+      bytes += `*${args.length}\r\n`;
+      for (const arg of args) bytes += `$${arg.length}\r\n${arg}\r\n`;
+    }
+    this.#socket.write(bytes, 'latin1');
+    return new Promise((resolve, reject) => {
+      this.#pending.push({ count: commands.length, answers: [], resolve, reject });
     });
   }
 
-  #lost(error: unknown): OmnikvError {
-    const cause = this.#cause ?? error;
+  #receive(chunk: Buffer): void {
+    try {
+      for (const answer of this.#parser.add(chunk.toString('latin1'))) {
+        const first = this.#pending[0];
+        // A server in protected mode says so at once.
+        if (first === undefined)
+          throw isError(answer) ? answer : new Error('the server sent an unexpected reply');
+        if (first.answers.push(answer) === first.count)
+          this.#pending.shift()!.resolve(first.answers);
+      }
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #fail(cause: unknown): void {
+    this.#failure ??= this.#lost(cause);
+    this.close();
+    for (const { reject } of this.#pending.splice(0)) reject(this.#failure);
+  }
+
+  #lost(cause: unknown): OmnikvError {
     const { name, isTls } = this.#address;
     const message = `the connection to ${name} failed: ${reasonOf(cause).slice(0, 200)}`;
     if (isError(cause) && 'code' in cause && /CERT|SIGNATURE/.test(String(cause.code))) {
@@ -117,14 +145,4 @@ export class SourceConnection {
       suggestions: [`Check the host and the port; ${scheme}.`],
     });
   }
-}
-
-/** The library encodes strings as UTF-8. */
-function argumentOf(bytes: ByteString): string | Buffer {
-  return NON_ASCII.test(bytes) ? (arrayOfBytes(bytes) as Buffer) : bytes;
-}
-
-function answerOf(reply: unknown): Answer {
-  if (reply instanceof Uint8Array) return readByteString(reply);
-  return Array.isArray(reply) ? reply.map(answerOf) : (reply as number | null);
 }

@@ -2,7 +2,14 @@
 
 import type { ByteString } from '../../base/codec/byte-string.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
-import { bytesIn, rankOfId, type KeyPiece, type Pair, type StreamItem } from './key-piece.js';
+import {
+  bytesIn,
+  rankOfId,
+  type Content,
+  type KeyPiece,
+  type Pair,
+  type StreamItem,
+} from '../redis-transfer/key-piece.js';
 
 /** A transaction stays far below the limits on its effects, each of which repeats the key. */
 const TRANSACTION_BYTES = 128 * 1_024;
@@ -10,25 +17,76 @@ const EFFECT_BYTES = 16;
 
 const ADDING = { list: 'RPUSH', set: 'SADD', hash: 'HSET', zset: 'ZADD' } as const;
 
-/** Returns transactions, which must run in order. The first piece replaces whatever the key holds. */
-export function transactionsOf({ key, part, ttlMs, content }: KeyPiece): readonly Arguments[][] {
+/**
+ * Returns one transaction that replaces a key by these pieces, which are all that it has. With
+ * `keepsExisting`, a string is stored only if its key is missing.
+ */
+export function commandsOf(pieces: readonly KeyPiece[], keepsExisting: boolean): Arguments[] {
+  const last = pieces.at(-1)!;
+  const { key, content } = last;
   if (content.type === 'string') {
-    return [[['SET', key, content.value, ...(ttlMs === undefined ? [] : ['PX', String(ttlMs)])]]];
+    const set = ['SET', key, content.value];
+    const expiry = expiryOf(last);
+    if (expiry !== undefined) set.push(expiry.option, expiry.time);
+    if (keepsExisting) set.push('NX');
+    return [set];
   }
-  const { type } = content;
-  const transactions =
-    type === 'stream'
-      ? chunksOf(key, content.value).map((items) => streamCommands(key, items))
-      : chunksOf<ByteString | Pair>(key, content.value).map((items): Arguments[] => {
-          const ordered = type === 'zset' ? (items as Pair[]).map(([a, b]) => [b, a]) : items;
-          return items.length === 0 ? [] : [[ADDING[type], key, ...ordered.flat()]];
-        });
-  if (part === 0) {
-    const creation = type === 'stream' ? [placeholder(key, '0-1'), ...emptied(key)] : [];
-    transactions[0]!.unshift(['DEL', key], ...creation);
-  }
-  if (ttlMs !== undefined) transactions.at(-1)!.push(['PEXPIRE', key, String(ttlMs)]);
+  let commands = creation(key, content);
+  for (const piece of pieces) commands = commands.concat(additions(key, piece.content));
+  return commands.concat(expiryCommands(last));
+}
+
+/**
+ * Returns the transactions that add a piece of a collection to `key`, without its expiry. They must
+ * run in order. The first piece replaces whatever the key holds.
+ */
+export function transactionsOf(
+  { part, content }: KeyPiece,
+  key: ByteString,
+): readonly Arguments[][] {
+  const transactions = chunksOf(key, content.value as readonly unknown[]).map((value) =>
+    additions(key, { type: content.type, value } as Content),
+  );
+  if (part === 0) transactions[0]!.unshift(...creation(key, content));
   return transactions.filter((commands) => commands.length > 0);
+}
+
+/** About what the piece of a collection takes in the log. */
+export function effectBytesOf({ key, content }: KeyPiece): number {
+  return content.value.length * (EFFECT_BYTES + key.length) + bytesIn(content.value);
+}
+
+/** The time of a piece's expiry, with the command and the option of SET that take it. */
+export function expiryOf({ ttlMs, expiresAtMs }: KeyPiece) {
+  if (expiresAtMs !== undefined)
+    return { command: 'PEXPIREAT', option: 'PXAT', time: String(expiresAtMs) };
+  return ttlMs === undefined
+    ? undefined
+    : { command: 'PEXPIRE', option: 'PX', time: String(ttlMs) };
+}
+
+export function expiryCommands(piece: KeyPiece): Arguments[] {
+  const expiry = expiryOf(piece);
+  return expiry === undefined ? [] : [[expiry.command, piece.key, expiry.time]];
+}
+
+function creation(key: ByteString, { type }: Content): Arguments[] {
+  return type === 'stream'
+    ? [['DEL', key], placeholder(key, '0-1'), ...emptied(key)]
+    : [['DEL', key]];
+}
+
+/** A page of a scan can be empty. */
+function additions(key: ByteString, { type, value }: Content): Arguments[] {
+  if (type === 'stream') return streamCommands(key, value);
+  if (type === 'string' || value.length === 0) return [];
+  const args: ByteString[] = [ADDING[type], key];
+  for (const item of value as readonly (ByteString | Pair)[]) {
+    if (typeof item === 'string') args.push(item);
+    else if (type === 'zset') args.push(item[1], item[0]);
+    else args.push(item[0], item[1]);
+  }
+  return [args];
 }
 
 /** Returns at least one chunk. */

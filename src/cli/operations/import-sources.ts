@@ -1,0 +1,206 @@
+/** Opens the source of `omnikv import`, and validates all of it. */
+
+import { archiveSource, openCatalog } from '../../core/tools/archive/index.js';
+import { sourceOfBackup, type StateSource } from '../../core/tools/backup/index.js';
+import {
+  adviceForDirectory,
+  type Input,
+  kindOfInput,
+  nameOfInput,
+  openSeekable,
+  rejectOtherKind,
+} from '../../core/tools/files/index.js';
+import {
+  detectFormat,
+  importError,
+  stageImport,
+  type IMPORT_FORMATS,
+  type QUOTINGS,
+} from '../../core/tools/formats/index.js';
+import { dataOfText, StateKeys, survey, type ImportData } from '../../core/tools/import/index.js';
+import { isBucketUrl, openInput, type EncryptionKey } from '../../core/tools/object-store/index.js';
+import { isUrl, RdbSource, type ImportSource } from '../../core/tools/redis-transfer/index.js';
+import { printable } from '../../core/base/text.js';
+import { momentOf, type MomentFlags } from '../base/moment-flags.js';
+import { usageError } from '../base/to-omnikv-error.js';
+import type { Output } from '../terminal/output.js';
+import { noteAgeing } from '../views/render-ageing.js';
+import { noteMoment } from '../views/render-archive.js';
+import { isOperation, recordsOfLine } from './import-lines.js';
+import { openServerSource } from './redis-server-source.js';
+
+export interface SourceFlags extends MomentFlags {
+  readonly format: (typeof IMPORT_FORMATS)[number] | 'rdb' | undefined;
+  readonly prefix: string | undefined;
+  readonly 'dry-run': boolean | undefined;
+  readonly encoding: string | undefined;
+  readonly delimiter: string | undefined;
+  readonly quoting: (typeof QUOTINGS)[number] | undefined;
+  readonly header: boolean | undefined;
+  readonly 'key-column': string | undefined;
+  readonly 'value-column': string | undefined;
+  readonly 'password-file': string | undefined;
+  readonly 'redis-ca': string | undefined;
+  readonly 'keep-deadlines': boolean | undefined;
+}
+
+export interface SourceContext {
+  readonly flags: SourceFlags;
+  readonly key: EncryptionKey | undefined;
+  readonly output: Output;
+  readonly signal: AbortSignal;
+  /** Whether a list of operations may run line by line, without validation. */
+  readonly mayStream: boolean;
+  /** Is called when the flags have been checked, before anything is read. */
+  readonly onStart: () => void;
+  readonly askTerminalFor: (what: string) => void;
+  /** `share` is how much is done, from 0 to 1, or undefined if the total is not known. */
+  readonly withProgress: <Result>(
+    label: string,
+    share: () => number | undefined,
+    work: Promise<Result>,
+  ) => Promise<Result>;
+}
+
+const TEXT_FLAGS = ['encoding', 'delimiter', 'quoting', 'header', 'key-column', 'value-column'];
+const URL_FLAGS = ['password-file', 'redis-ca'];
+const STATE_FLAGS = ['keep-deadlines'];
+const A_STATE = 'a backup or an archive';
+
+/** Returns an `Input` for a list of operations that is to run line by line. The caller closes the result. */
+export async function openSource(
+  path: string,
+  context: SourceContext,
+): Promise<ImportData | Input> {
+  const { flags } = context;
+  if (isUrl(path) && !isBucketUrl(path)) return await openUrl(path, context);
+  rejectFlags(flags, URL_FLAGS, 'a Redis URL');
+  if (!/^[^"\r\n]+$/.test(flags.delimiter ?? ',')) {
+    throw usageError('import', "--delimiter takes a separator, such as ';' or tab");
+  }
+  const moment = momentOf('import', path, flags);
+  context.onStart();
+  if (moment !== undefined && adviceForDirectory(path) === undefined) {
+    return await openState('archive', context, async () => {
+      const state = await archiveSource(openCatalog(path), moment);
+      noteMoment(context.output, state);
+      return state;
+    });
+  }
+  const input = await openInput(path, {
+    key: context.key,
+    hint: 'omnikv import FILE names a file, - is standard input',
+  });
+  let opened: ImportData | Input | undefined;
+  try {
+    return (opened = await openFile(input, context));
+  } catch (error) {
+    throw importError(input, error);
+  } finally {
+    if (opened !== input) input.close();
+  }
+}
+
+async function openUrl(url: string, context: SourceContext): Promise<ImportData> {
+  const { flags, signal } = context;
+  rejectFlags(flags, ['format', ...TEXT_FLAGS], 'a file');
+  rejectFlags(flags, ['at', 'before', 'history'], 'an archive');
+  rejectFlags(flags, STATE_FLAGS, A_STATE);
+  context.onStart();
+  const options = {
+    passwordFile: flags['password-file'],
+    authorityFile: flags['redis-ca'],
+    signal,
+  };
+  return await surveyStore(await openServerSource(url, options), 'redis', context);
+}
+
+async function openFile(input: Input, context: SourceContext): Promise<ImportData | Input> {
+  const { flags } = context;
+  const isTyped = input.path === '-' && process.stdin.isTTY;
+  if (isTyped) context.askTerminalFor(flags.format ?? 'operations, one per line');
+  const kind = await kindOfInput(input, 'export');
+  if (kind === 'backup')
+    return await openState('backup', context, async () =>
+      sourceOfBackup({ file: await openSeekable(input), name: nameOfInput(input.path) }),
+    );
+  rejectFlags(flags, STATE_FLAGS, A_STATE);
+  if (flags.format === 'rdb' || kind === 'redisDump') return await openRdb(input, context);
+  await rejectOtherKind(input, 'export', 'OMNIKV_USAGE');
+  rejectFlags(flags, ['skip-unsupported'], 'a Redis URL or an RDB file');
+  const { prefix, encoding, quoting } = flags;
+  const delimiter = ['tab', '\\t'].includes(flags.delimiter ?? '') ? '\t' : flags.delimiter;
+  const format =
+    flags.format ??
+    ((delimiter ?? quoting) === undefined ? undefined : 'csv') ??
+    (isTyped ? 'operations' : await detectFormat(input, { encoding, isOperation }));
+  if (format === 'operations' && context.mayStream && (prefix ?? encoding) === undefined)
+    return input;
+  const staged = await context.withProgress(
+    'validating',
+    () => (input.sizeBytes === undefined ? undefined : input.readBytes / input.sizeBytes),
+    stageImport(input, {
+      format,
+      isFormatNamed: flags.format !== undefined,
+      quoting,
+      prefix,
+      encoding,
+      delimiter,
+      hasHeader: flags.header,
+      keyColumn: flags['key-column'],
+      valueColumn: flags['value-column'],
+      readOperation: recordsOfLine,
+    }),
+  );
+  for (const note of staged.notes) context.output.note(printable(note));
+  return dataOfText(staged, prefix ?? '');
+}
+
+async function openRdb(input: Input, context: SourceContext): Promise<ImportData> {
+  const { flags } = context;
+  const name = nameOfInput(input.path);
+  rejectFlags(flags, TEXT_FLAGS, 'a text file');
+  if (flags.format !== undefined && flags.format !== 'rdb') {
+    throw usageError('import', `${name} is an RDB file: omit --format`);
+  }
+  await rejectOtherKind(input, 'redisDump', 'OMNIKV_USAGE');
+  return await surveyStore(new RdbSource(await openSeekable(input), name), 'rdb', context);
+}
+
+async function openState(
+  format: string,
+  context: SourceContext,
+  open: () => Promise<StateSource>,
+): Promise<ImportData> {
+  const { flags, output } = context;
+  rejectFlags(flags, ['format', ...TEXT_FLAGS], 'a text file');
+  const keys = new StateKeys(
+    await open(),
+    flags['keep-deadlines'] === true ? undefined : Date.now(),
+  );
+  const data = await surveyStore(keys, format, context);
+  noteAgeing(output, keys, 'will not be imported');
+  return data;
+}
+
+function surveyStore(
+  source: ImportSource,
+  format: string,
+  context: SourceContext,
+): Promise<ImportData> {
+  const { flags, output, signal } = context;
+  const note = (text: string): void => {
+    output.endLine();
+    output.note(text);
+  };
+  const options = { format, prefix: flags.prefix ?? '', isDryRun: flags['dry-run'], signal, note };
+  return context.withProgress('checking', () => source.checkedShare, survey(source, options));
+}
+
+/** `owner` is the kind of input that the flags apply to. */
+function rejectFlags(flags: object, names: readonly string[], owner: string): void {
+  const given = Object.entries(flags).find(
+    ([name, value]) => names.includes(name) && value !== undefined,
+  );
+  if (given !== undefined) throw usageError('import', `--${given[0]} is only for ${owner}`);
+}

@@ -1,0 +1,98 @@
+/** Compares the names of a source's keys with those of a cluster. */
+
+import type { ByteString } from '../../base/codec/byte-string.js';
+import { DatabaseReader, scanKeys, type Exchange, type KeyPlace } from '../redis-transfer/index.js';
+import type { ImportData } from './import-data.js';
+
+const MAX_NAMED_KEYS = 100;
+const GROUP_KEYS = 2_000;
+const GROUP_BYTES = 256 * 1_024;
+
+/** Counts keys, and remembers the first ones. */
+export class KeyTally {
+  count = 0;
+  readonly named: KeyPlace[] = [];
+
+  add({ db, key }: KeyPlace): void {
+    if (this.count++ < MAX_NAMED_KEYS) this.named.push({ db, key });
+  }
+}
+
+/** Finds those of the keys that the cluster has. */
+export async function findExisting(cluster: Exchange, keys: Iterable<KeyPlace>): Promise<KeyTally> {
+  const tally = new KeyTally();
+  const sizes = new Map<number, unknown>();
+  for (const { db, names } of groupsOf(keys)) {
+    // A user with a prefix may not count, and gets a rejection instead of a number.
+    if (!sizes.has(db)) sizes.set(db, (await cluster(db, [['DBSIZE']]))[0]);
+    if (sizes.get(db) === 0) continue;
+    const answers = await cluster(
+      db,
+      names.map((key) => ['EXISTS', key]),
+    );
+    for (const [at, answer] of answers.entries()) {
+      if (answer instanceof Error) throw answer;
+      if (answer === 1) tally.add({ db, key: names[at]! });
+    }
+  }
+  return tally;
+}
+
+/** Finds the keys within the source's scope that only the cluster has. */
+export async function findExtra(cluster: Exchange, data: ImportData): Promise<KeyTally> {
+  const tally = new KeyTally();
+  // Eight bytes for each key stand in for its name. A collision only leaves a key out of a note.
+  let known: Float64Array | undefined;
+  for (const db of data.scope.databases) {
+    for await (const names of scanKeys(new DatabaseReader(cluster, db), data.scope.prefix)) {
+      for (const key of names) {
+        known ??= sortedHashes(data);
+        if (!includes(known, hashOf({ db, key }))) tally.add({ db, key });
+      }
+    }
+  }
+  return tally;
+}
+
+function* groupsOf(keys: Iterable<KeyPlace>): Generator<{ db: number; names: ByteString[] }, void> {
+  let group = { db: 0, names: [] as ByteString[], sizeBytes: 0 };
+  for (const { db, key } of keys) {
+    if (db !== group.db || group.names.length === GROUP_KEYS || group.sizeBytes >= GROUP_BYTES) {
+      if (group.names.length > 0) yield group;
+      group = { db, names: [], sizeBytes: 0 };
+    }
+    group.names.push(key);
+    group.sizeBytes += key.length;
+  }
+  if (group.names.length > 0) yield group;
+}
+
+function sortedHashes(data: ImportData): Float64Array {
+  const hashes = new Float64Array(data.keyCount + data.obstacleCount);
+  let count = 0;
+  for (const keys of [data.keys(), data.skippedKeys()])
+    for (const key of keys) hashes[count++] = hashOf(key);
+  return hashes.subarray(0, count).sort();
+}
+
+/** Joins two independent hashes into 53 bits. */
+function hashOf({ db, key }: KeyPlace): number {
+  let high = Math.imul(db + 1, 0x9e3779b1);
+  let low = Math.imul(db + 1, 0x85ebca6b);
+  for (let at = 0; at < key.length; at++) {
+    const byte = key.charCodeAt(at);
+    high = Math.imul(high ^ (high >>> 15) ^ byte, 0x5bd1e995);
+    low = Math.imul((low ^ (low >>> 13)) + byte, 0x2c1b3c6d);
+  }
+  return (high >>> 11) * 2 ** 32 + (low >>> 0);
+}
+
+function includes(sorted: Float64Array, value: number): boolean {
+  let [from, to] = [0, sorted.length];
+  while (from < to) {
+    const middle = (from + to) >>> 1;
+    if (sorted[middle]! < value) from = middle + 1;
+    else to = middle;
+  }
+  return sorted[from] === value;
+}

@@ -1,0 +1,100 @@
+/** What every source of an import becomes once it has been read and validated. */
+
+import { bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
+import { valueSizeBytes } from '../../logic/kv/model/value.js';
+import type { StagedImport } from '../formats/index.js';
+import {
+  ALL_DATABASES,
+  bytesIn,
+  type KeyPiece,
+  type KeyPlace,
+  type NativeKey,
+} from '../redis-transfer/index.js';
+
+export type ImportItem = KeyPiece | NativeKey;
+
+/** The keys that a source can describe. The source says nothing about any other key. */
+export interface ImportScope {
+  readonly databases: readonly number[];
+  readonly prefix: ByteString;
+  /** Whether the format lacks the types of Redis. */
+  readonly isNativeOnly: boolean;
+}
+
+/** All names are those in the cluster, so they begin with the scope's prefix. */
+export interface ImportData {
+  readonly format: string;
+  readonly scope: ImportScope;
+  /** Whether the source is a whole store, rather than a text file with some keys. */
+  readonly isStore: boolean;
+  readonly keyCount: number;
+  /** The number of native keys, plus `workOf` for each piece. */
+  readonly work: number;
+  /** The records of a text file that a later one with the same key replaces. */
+  readonly duplicateCount: number;
+  /** What cannot be copied: keys, and other things such as function libraries. */
+  readonly obstacleCount: number;
+  /**
+   * Yields whole keys in runs of bounded size, as often as it is called. The pieces of a key are
+   * adjacent. The scan of a running Redis may repeat a key.
+   */
+  read(): AsyncIterable<readonly ImportItem[]> | Iterable<readonly ImportItem[]>;
+  keys(): Iterable<KeyPlace>;
+  /** The keys that the source has, but that cannot be copied. */
+  skippedKeys(): Iterable<KeyPlace>;
+  /** Returns a warning if the source may have changed since it was opened. */
+  changeWarning(): Promise<string | undefined>;
+  close(): void;
+}
+
+const RUN_BYTES = 1_024 * 1_024;
+const ITEM_BYTES = 128;
+
+export function placeOf(item: ImportItem): KeyPlace {
+  return 'content' in item ? { db: item.db, key: item.key } : { db: 0, key: bytesOfText(item.key) };
+}
+
+/** About what the item takes in memory. */
+export function sizeOf(item: ImportItem): number {
+  const valueBytes = 'content' in item ? bytesIn(item.content.value) : valueSizeBytes(item.value);
+  return ITEM_BYTES + item.key.length + valueBytes;
+}
+
+/** Closing the result closes `staged`. */
+export function dataOfText(staged: StagedImport, prefix: string): ImportData {
+  const { format, keyCount, work, duplicateCount, hasPieces } = staged;
+  return {
+    format,
+    scope: {
+      databases: hasPieces ? ALL_DATABASES : [0],
+      prefix: bytesOfText(prefix),
+      isNativeOnly: !hasPieces,
+    },
+    isStore: false,
+    keyCount,
+    work,
+    duplicateCount,
+    obstacleCount: 0,
+    *read() {
+      yield* runsOf(staged.records());
+      yield* runsOf(staged.pieces());
+    },
+    keys: () => staged.keys(),
+    skippedKeys: () => [],
+    changeWarning: () => Promise.resolve(undefined),
+    close: () => staged.close(),
+  };
+}
+
+function* runsOf(items: Iterable<ImportItem>): Generator<ImportItem[], void> {
+  let run: ImportItem[] = [];
+  let sizeBytes = 0;
+  for (const item of items) {
+    run.push(item);
+    sizeBytes += sizeOf(item);
+    if (sizeBytes < RUN_BYTES) continue;
+    yield run;
+    [run, sizeBytes] = [[], 0];
+  }
+  yield run;
+}

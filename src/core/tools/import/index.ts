@@ -1,0 +1,7 @@
+/** Opens any source of `omnikv import` as `ImportData`, compares it with a cluster, and stores it. */
+
+export { findExisting, findExtra, KeyTally } from './compare.js';
+export { dataOfText, type ImportData } from './import-data.js';
+export { PlainImport } from './plain-import.js';
+export { StateKeys } from './state-keys.js';
+export { survey } from './survey.js';

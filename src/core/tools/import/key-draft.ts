@@ -1,0 +1,144 @@
+/**
+ * Builds a large collection under a temporary name, and then renames it, so that clients see the old
+ * key or the whole new one (G52).
+ *
+ * The draft has a TTL, which removes it if the import dies. The TTL also proves that the draft is
+ * complete: if it is flushed, evicted or expires, the next part creates a key without one.
+ */
+
+import type { ByteString } from '../../base/codec/byte-string.js';
+import { errorIdOf, OmnikvError } from '../../base/errors.js';
+import { MAX_REDIS_COMMAND_BYTES } from '../../base/limits.js';
+import type { Arguments } from '../../logic/redis-commands/model/command.js';
+import {
+  bytesIn,
+  describeKey,
+  type Answer,
+  type KeyPiece,
+  type KeyPlace,
+} from '../redis-transfer/index.js';
+import { expiryOf, transactionsOf } from './write-commands.js';
+
+export interface DraftOptions {
+  readonly place: KeyPlace;
+  readonly name: ByteString;
+  readonly keepsExisting: boolean;
+  /** How long a transaction of this size may take. */
+  readonly timeoutMsOf: (sizeBytes: number) => number;
+  /** Runs a transaction, and returns its last answer. Throws if the cluster rejects it. */
+  readonly run: (commands: readonly Arguments[]) => Promise<Answer>;
+}
+
+/** A draft outlives the timeout of a write by this much. */
+const SPARE_MS = 30_000;
+const LOST = -1;
+const PUBLISH = `
+if redis.call('PERSIST', KEYS[1]) == 0 then return ${LOST} end
+if redis.call(ARGV[1], KEYS[1], KEYS[2]) == 0 then redis.call('DEL', KEYS[1]) return false end
+if ARGV[2] then redis.call(ARGV[2], KEYS[2], ARGV[3]) end
+return 1`;
+
+export class KeyDraft {
+  readonly #options: DraftOptions;
+  #exists = false;
+  /**
+   * If the store has no space for both versions, the remaining parts wait for the transaction that
+   * renames the draft, because only its result must fit.
+   */
+  #rest: { readonly parts: Arguments[][]; sizeBytes: number; readonly cause: unknown } | undefined;
+
+  constructor(options: DraftOptions) {
+    this.#options = options;
+  }
+
+  async add(piece: KeyPiece): Promise<void> {
+    const { name, place, keepsExisting, run } = this.#options;
+    for (const commands of transactionsOf(piece, name)) {
+      try {
+        if (this.#rest === undefined) await this.#append(commands);
+      } catch (cause) {
+        const mayFreeSpace = errorIdOf(cause) === 'OMNIKV_QUOTA_EXCEEDED' && !keepsExisting;
+        if (!mayFreeSpace || (await run([['EXISTS', place.key]])) === 0) throw cause;
+        this.#rest = { parts: [], sizeBytes: 0, cause };
+      }
+      if (this.#rest === undefined) continue;
+      this.#rest.parts.push(commands);
+      this.#rest.sizeBytes += bytesIn(commands);
+      if (this.#rest.sizeBytes > MAX_REDIS_COMMAND_BYTES) throw this.#rest.cause;
+    }
+  }
+
+  /** Gives the draft its name, and the expiry of its last piece. Returns null if the key was kept. */
+  async publish(last: KeyPiece): Promise<Answer> {
+    const { name, keepsExisting, run } = this.#options;
+    const rest = this.#rest?.parts.flat() ?? [];
+    const renewal = await this.#prepare(rest);
+    const answer = await run([...rest, renewal, publication(name, last, keepsExisting)]).catch(
+      (error: unknown) => {
+        throw errorIdOf(error) === 'OMNIKV_OPERATIONS_FAILED'
+          ? (this.#rest?.cause ?? error)
+          : error;
+      },
+    );
+    if (answer === LOST) throw this.#lost();
+    return answer;
+  }
+
+  /** If this fails, the draft expires. */
+  async discard(): Promise<void> {
+    await this.#options.run([['DEL', this.#options.name]]).catch(() => undefined);
+  }
+
+  async #append(commands: readonly Arguments[]): Promise<void> {
+    const hasTtl = (await this.#options.run([...commands, await this.#prepare(commands)])) === 1;
+    if (this.#exists && !hasTtl) throw this.#lost();
+    this.#exists = hasTtl;
+  }
+
+  /** Returns the command that renews the TTL. Before a large transaction, it also runs it. */
+  async #prepare(commands: readonly Arguments[]): Promise<Arguments> {
+    const { name, timeoutMsOf, run } = this.#options;
+    const timeoutMs = timeoutMsOf(bytesIn(commands));
+    const renewal = ['PEXPIRE', name, String(Math.ceil(timeoutMs) + SPARE_MS)];
+    if (!this.#exists) return renewal;
+    renewal.push('XX');
+    if (timeoutMs > timeoutMsOf(0)) await run([renewal]);
+    return renewal;
+  }
+
+  #lost(): OmnikvError {
+    const reason =
+      'its first parts were flushed, evicted or had expired before the last one arrived';
+    return new OmnikvError(
+      'OMNIKV_OPERATIONS_FAILED',
+      `cannot store ${describeKey(this.#options.place)}: ${reason}`,
+      {
+        suggestions: ['If the database has an eviction policy, set it only after the import.'],
+      },
+    );
+  }
+}
+
+/** One transaction that stores a small collection unless its key exists. Then its last answer is null. */
+export function additionOf(pieces: readonly KeyPiece[], name: ByteString): Arguments[] {
+  const commands = pieces.flatMap((piece) => transactionsOf(piece, name).flat());
+  return [
+    ...commands,
+    ['PEXPIRE', name, String(SPARE_MS)],
+    publication(name, pieces.at(-1)!, true),
+  ];
+}
+
+function publication(name: ByteString, last: KeyPiece, keepsExisting: boolean): Arguments {
+  const expiry = expiryOf(last);
+  const rename = keepsExisting ? 'RENAMENX' : 'RENAME';
+  return [
+    'EVAL',
+    PUBLISH,
+    '2',
+    name,
+    last.key,
+    rename,
+    ...(expiry ? [expiry.command, expiry.time] : []),
+  ];
+}

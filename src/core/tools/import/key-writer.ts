@@ -1,0 +1,230 @@
+/**
+ * Writes Redis keys to a cluster, each whole or not at all (G52). A small key is one transaction, and
+ * shares a batch with others. A large one is built as a draft.
+ */
+
+import { randomBytes } from 'node:crypto';
+
+import type { Client, SendOptions } from '../../runtime/client/index.js';
+import type { ByteString } from '../../base/codec/byte-string.js';
+import { UnknownOutcomeError } from '../../base/errors.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../base/limits.js';
+import { MAX_GRANT_PREFIX_BYTES } from '../../logic/kv/model/format-constants.js';
+import { unitBytes, type Unit } from '../../logic/redis-commands/batch/batch.js';
+import type { Arguments } from '../../logic/redis-commands/model/command.js';
+import {
+  describeKey,
+  errorOfRejection,
+  RejectionError,
+  runWrites,
+  unitOf,
+  workOf,
+  type Answer,
+  type KeyPiece,
+  type KeyPlace,
+} from '../redis-transfer/index.js';
+import { KeyTally } from './compare.js';
+import { additionOf, KeyDraft } from './key-draft.js';
+import { commandsOf, effectBytesOf, expiryCommands, transactionsOf } from './write-commands.js';
+
+export interface WriterOptions extends Pick<SendOptions, 'deadlineMs'> {
+  /** Leaves the keys alone that the cluster has. */
+  readonly keepsExisting?: boolean | undefined;
+  /** Directs a transaction to a place that no client sees, where a large key needs no draft. */
+  readonly stage?: (db: number, commands: readonly Arguments[]) => Unit;
+}
+
+interface Write {
+  readonly unit: Unit;
+  readonly place: KeyPlace;
+  readonly work: number;
+}
+
+const BATCH_BYTES = 128 * 1_024;
+/** The leader executes one batch while the nodes store another. */
+const BATCHES_IN_FLIGHT = 3;
+/** A collection with more effects than this would delay other clients if it were one transaction. */
+const SMALL_KEY_BYTES = 512 * 1_024;
+/** A timeout that suits ordinary keys is too short to replicate a large value. */
+const BYTES_PER_EXTRA_SECOND = 1_024 * 1_024;
+
+/** The caller awaits each call before the next. A call rejects if an earlier write has failed. */
+export class KeyWriter {
+  /** The keys that are stored. */
+  keyCount = 0;
+  /** The sum of `workOf` over the pieces that are done. */
+  doneWork = 0;
+  /** The keys that `keepsExisting` has left alone. */
+  readonly kept = new KeyTally();
+  readonly #client: Pick<Client, 'sender'>;
+  readonly #options: WriterOptions;
+  readonly #unitOf: typeof unitOf;
+  readonly #draftName = `omnikv-import:${randomBytes(8).toString('hex')}`;
+  #isRestricted: boolean | undefined;
+  /** The first pieces of the current key, while it may turn out to be small. */
+  #held: KeyPiece[] = [];
+  #keyBytes = 0;
+  #draft: KeyDraft | 'kept' | undefined;
+  #writes: Write[] = [];
+  #sizeBytes = 0;
+  readonly #inFlight: Promise<void>[] = [];
+  #failure: Error | undefined;
+
+  constructor(client: Pick<Client, 'sender'>, options: WriterOptions) {
+    this.#client = client;
+    this.#options = options;
+    this.#unitOf = options.stage ?? unitOf;
+  }
+
+  async write(piece: KeyPiece): Promise<void> {
+    if (piece.part === 0) {
+      this.#held = [];
+      this.#keyBytes = 0;
+    }
+    const held = this.#held;
+    held.push(piece);
+    const isString = piece.content.type === 'string';
+    if (!isString) this.#keyBytes += effectBytesOf(piece);
+    if (this.#keyBytes > SMALL_KEY_BYTES) {
+      for (const each of held.splice(0)) await this.#writeLarge(each);
+    } else if (piece.isLast) {
+      const { keepsExisting = false } = this.#options;
+      const commands =
+        keepsExisting && !isString
+          ? additionOf(held, await this.#nameOfDraft(piece))
+          : commandsOf(held, keepsExisting);
+      const work = held.reduce((sum, each) => sum + workOf(each), 0);
+      await this.send(this.#unitOf(piece.db, commands), piece, work);
+    }
+  }
+
+  /** Adds a unit that stores one key. Units may run in any order until the next `flush`. */
+  async send(unit: Unit, place: KeyPlace, work = 1): Promise<void> {
+    this.#writes.push({ unit, place, work });
+    this.#sizeBytes += unitBytes(unit);
+    if (this.#sizeBytes < BATCH_BYTES) return;
+    // Only one large value is in flight at a time.
+    await this.#dispatch(this.#sizeBytes < BYTES_PER_EXTRA_SECOND ? BATCHES_IN_FLIGHT - 1 : 0);
+  }
+
+  /** Resolves when everything is stored. */
+  async flush(): Promise<void> {
+    await this.#dispatch(0);
+  }
+
+  /** Ends a failed or interrupted import: the counts become final, and no draft remains. */
+  async settle(): Promise<void> {
+    await Promise.all(this.#inFlight);
+    if (typeof this.#draft === 'object') await this.#draft.discard();
+  }
+
+  async #writeLarge(piece: KeyPiece): Promise<void> {
+    if (this.#failure !== undefined) await this.flush();
+    if (this.#options.stage === undefined) {
+      if (piece.part === 0) this.#draft = await this.#openDraft(piece);
+      const draft = this.#draft!;
+      if (draft !== 'kept') await draft.add(piece);
+      if (piece.isLast) {
+        this.#count(piece, draft === 'kept' ? null : await draft.publish(piece));
+        this.#draft = undefined;
+      }
+    } else {
+      for (const commands of [...transactionsOf(piece, piece.key), expiryCommands(piece)]) {
+        if (commands.length > 0) await this.#runAlone(piece, commands);
+      }
+      if (piece.isLast) this.keyCount += 1;
+    }
+    this.doneWork += workOf(piece);
+  }
+
+  async #openDraft({ db, key }: KeyPlace): Promise<KeyDraft | 'kept'> {
+    const place = { db, key };
+    const { keepsExisting = false } = this.#options;
+    const run = (commands: readonly Arguments[]) => this.#runAlone(place, commands);
+    // A draft must not take the space that the keys before it need.
+    await this.flush();
+    if (keepsExisting && (await run([['EXISTS', key]])) === 1) return 'kept';
+    const name = await this.#nameOfDraft(place);
+    return new KeyDraft({
+      place,
+      name,
+      keepsExisting,
+      run,
+      timeoutMsOf: (bytes) => this.#timeoutMsOf(bytes),
+    });
+  }
+
+  /** A draft stays outside the application's prefixes, unless the user is confined to one. */
+  async #nameOfDraft({ db, key }: KeyPlace): Promise<ByteString> {
+    const name = this.#draftName;
+    this.#isRestricted ??=
+      (await this.#run([unitOf(db, [['EXISTS', name]])], 0))[0] instanceof RejectionError;
+    return this.#isRestricted ? `${key.slice(0, MAX_GRANT_PREFIX_BYTES)}:${name}` : name;
+  }
+
+  /** Sends the batch, and waits until at most `maxInFlight` are unanswered. */
+  async #dispatch(maxInFlight: number): Promise<void> {
+    const inFlight = this.#inFlight;
+    if (this.#failure === undefined) {
+      inFlight.push(
+        this.#runBatch(this.#writes, this.#sizeBytes).catch((error: unknown) => this.#fail(error)),
+      );
+    }
+    this.#writes = [];
+    this.#sizeBytes = 0;
+    while (inFlight.length > (this.#failure === undefined ? maxInFlight : 0))
+      await inFlight.shift();
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  async #runBatch(writes: readonly Write[], sizeBytes: number): Promise<void> {
+    const answers = await this.#run(
+      writes.map(({ unit }) => unit),
+      sizeBytes,
+    );
+    for (const [at, { place, work }] of writes.entries()) {
+      const outcome = outcomeOf(answers[at]!);
+      if (outcome instanceof RejectionError) this.#failure ??= cannotStore(place, outcome);
+      else this.#count(place, outcome);
+      this.doneWork += work;
+    }
+  }
+
+  async #runAlone(place: KeyPlace, commands: readonly Arguments[]): Promise<Answer> {
+    const unit = this.#unitOf(place.db, commands);
+    const outcome = outcomeOf((await this.#run([unit], unitBytes(unit)))[0]!);
+    if (outcome instanceof RejectionError) throw cannotStore(place, outcome);
+    return outcome;
+  }
+
+  #run(units: readonly Unit[], sizeBytes: number): Promise<readonly Answer[]> {
+    return runWrites(this.#client, units, { deadlineMs: this.#timeoutMsOf(sizeBytes) });
+  }
+
+  #timeoutMsOf(sizeBytes: number): number {
+    const { deadlineMs = DEFAULT_COMMAND_TIMEOUT_MS } = this.#options;
+    return deadlineMs + Math.floor(sizeBytes / BYTES_PER_EXTRA_SECOND) * 1_000;
+  }
+
+  #count(place: KeyPlace, outcome: Answer): void {
+    if (outcome === null && this.#options.keepsExisting === true) this.kept.add(place);
+    else this.keyCount += 1;
+  }
+
+  /** An unknown outcome decides the exit status, as it does in a batch. */
+  #fail(error: unknown): void {
+    if (this.#failure === undefined || error instanceof UnknownOutcomeError)
+      this.#failure = error as Error;
+  }
+}
+
+/** The first rejection among the answers of a transaction, or else its last answer. */
+function outcomeOf(answer: Answer): Answer {
+  if (!Array.isArray(answer)) return answer;
+  const answers = answer as readonly Answer[];
+  return answers.find((each) => each instanceof RejectionError) ?? answers.at(-1) ?? null;
+}
+
+function cannotStore(place: KeyPlace, rejection: RejectionError): Error {
+  return errorOfRejection(`cannot store ${describeKey(place)}`, rejection);
+}

@@ -1,0 +1,54 @@
+import { deserialize, serialize } from 'node:v8';
+
+import { TemporaryFile } from '../files/index.js';
+
+const RUN_BYTES = 256 * 1_024;
+const MEMORY_BYTES = 24 * 1_024 * 1_024;
+
+/** Keeps a sequence for later: its beginning in memory, and the rest in a temporary file. */
+export class Spool<Item> {
+  readonly #held: Item[][] = [];
+  /** Where each run in the file ends. */
+  readonly #ends: number[] = [];
+  #file: TemporaryFile | undefined;
+  #freeBytes: number;
+  #run: Item[] = [];
+  #runBytes = 0;
+
+  constructor(memoryBytes = MEMORY_BYTES) {
+    this.#freeBytes = memoryBytes;
+  }
+
+  add(item: Item, sizeBytes: number): void {
+    this.#run.push(item);
+    this.#runBytes += sizeBytes;
+    if (this.#runBytes < RUN_BYTES) return;
+    this.#freeBytes -= this.#runBytes;
+    if (this.#freeBytes >= 0) this.#held.push(this.#run);
+    else {
+      this.#file ??= new TemporaryFile();
+      this.#file.append(serialize(this.#run));
+      this.#ends.push(this.#file.sizeBytes);
+    }
+    this.#run = [];
+    this.#runBytes = 0;
+  }
+
+  *runs(): Generator<readonly Item[], void> {
+    yield* this.#held;
+    for (const [at, end] of this.#ends.entries()) {
+      const start = this.#ends[at - 1] ?? 0;
+      yield deserialize(this.#file!.read(start, end - start)) as Item[];
+    }
+    yield this.#run;
+  }
+
+  *items(): Generator<Item, void> {
+    for (const run of this.runs()) yield* run;
+  }
+
+  close(): void {
+    this.#file?.close();
+    this.#file = undefined;
+  }
+}

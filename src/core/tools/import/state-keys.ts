@@ -1,0 +1,87 @@
+/** A backup, or a moment of an archive, as the source of an import. */
+
+import { setImmediate } from 'node:timers/promises';
+
+import { isDue, NO_EXPIRY, timeLeftMs, type Lifetime } from '../../logic/kv/model/expiry.js';
+import { ageingOf, NO_AGEING } from '../backup/ageing.js';
+import { SnapshotPieces } from '../backup/redis-pieces.js';
+import { rowsOf } from '../backup/sort-records.js';
+import type { StateSource } from '../backup/state-source.js';
+import { ALL_DATABASES, type ImportSource, type KeyPiece } from '../redis-transfer/index.js';
+import type { ImportItem } from './import-data.js';
+
+type Times = Pick<KeyPiece, 'ttlMs' | 'expiresAtMs'>;
+
+const NO_TIMES: Times = { ttlMs: undefined };
+/**
+ * The time that a Redis command gave differs from the key's deadline by the delay of the write. A
+ * larger difference means that a clock was wrong or has stopped, and then the deadline counts (V16).
+ */
+const MAX_DRIFT_MS = 10_000;
+
+export class StateKeys implements ImportSource {
+  readonly databases = ALL_DATABASES;
+  readonly isLive = false;
+  readonly checkedShare = undefined;
+  /** These three describe the latest call of `read`. */
+  ageing = NO_AGEING;
+  expiringKeyCount = 0;
+  overdueKeyCount = 0;
+  readonly #state: StateSource;
+  readonly #wallMs: number | undefined;
+
+  /**
+   * Keys that expired before `wallMs` are left out. Without it, each key gets the time that it had
+   * left in the state. Closing the source closes the state.
+   */
+  constructor(state: StateSource, wallMs: number | undefined) {
+    this.#state = state;
+    this.#wallMs = wallMs;
+  }
+
+  async *read(): AsyncGenerator<readonly ImportItem[], void> {
+    this.expiringKeyCount = this.overdueKeyCount = 0;
+    const run: ImportItem[] = [];
+    const pieces = new SnapshotPieces(({ expiry, unixMs, ...piece }) => {
+      if (piece.isLast) this.#count(expiry);
+      if (isDue(expiry, this.ageing.logMs)) return;
+      run.push({ ...piece, ...(piece.isLast ? this.#timesOf({ expiry, unixMs }) : NO_TIMES) });
+    });
+    for (const part of this.#state.parts()) {
+      if (part.kind === 'head') this.ageing = ageingOf(part.coordination, this.#wallMs);
+      if (part.kind === 'redisKeys') pieces.add(part);
+      for (const { key, value, expiry, unixMs } of part.kind === 'rows' ? rowsOf(part) : []) {
+        this.#count(expiry);
+        if (!isDue(expiry, this.ageing.logMs))
+          run.push({ key, value, ...this.#timesOf({ expiry, unixMs }) });
+      }
+      yield run.splice(0);
+      await setImmediate();
+    }
+    pieces.end();
+    yield run;
+  }
+
+  changeWarning(): Promise<undefined> {
+    return Promise.resolve(undefined);
+  }
+
+  close(): void {
+    this.#state.close();
+  }
+
+  #count(expiry: number): void {
+    if (expiry !== NO_EXPIRY) this.expiringKeyCount += 1;
+    if (isDue(expiry, this.ageing.logMs)) this.overdueKeyCount += 1;
+  }
+
+  #timesOf({ expiry, unixMs }: Lifetime): Times {
+    const ttlMs = timeLeftMs(expiry, this.ageing.logMs);
+    if (ttlMs === undefined || this.#wallMs === undefined) return { ttlMs };
+    const deadlineMs = this.#wallMs + ttlMs;
+    // A TTL that has not started has no deadline to compare with.
+    const isGiven =
+      unixMs !== undefined && (expiry < 0 || Math.abs(unixMs - deadlineMs) <= MAX_DRIFT_MS);
+    return { ttlMs: undefined, expiresAtMs: isGiven ? unixMs : deadlineMs };
+  }
+}

@@ -1,0 +1,168 @@
+/**
+ * Reads a whole store before anything is written, to name what cannot be copied. A file is read again
+ * for the copy. A server is read only once, because its clients wait, so its keys are spooled.
+ */
+
+import { bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
+import { printable } from '../../base/text.js';
+import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
+import { checkKey } from '../../logic/kv/model/validate.js';
+import {
+  describeKey,
+  workOf,
+  type Finding,
+  type ImportSource,
+  type KeyPlace,
+  type Unfinished,
+} from '../redis-transfer/index.js';
+import {
+  placeOf,
+  sizeOf,
+  type ImportData,
+  type ImportItem,
+  type ImportScope,
+} from './import-data.js';
+import { Spool } from './spool.js';
+
+export interface SurveyOptions {
+  readonly format: string;
+  /** The text to put before every key. */
+  readonly prefix: string;
+  /** The values are not spooled, so `read` would ask a server again. */
+  readonly isDryRun?: boolean | undefined;
+  readonly signal: AbortSignal;
+  readonly note: (text: string) => void;
+}
+
+/** Further obstacles are only counted, so that the output stays bounded. */
+const MAX_NAMED_OBSTACLES = 1_000;
+const PLACE_BYTES = 96;
+
+/** Closing the result closes the source, and so does a failure. */
+export async function survey(source: ImportSource, options: SurveyOptions): Promise<ImportData> {
+  const data = new SurveyedStore(source, options);
+  try {
+    for await (const findings of source.read()) {
+      options.signal.throwIfAborted();
+      for (const finding of findings) data.add(finding);
+    }
+  } catch (error) {
+    data.close();
+    throw error;
+  }
+  const count = data.obstacleCount - MAX_NAMED_OBSTACLES;
+  if (count > 0) options.note(`cannot copy ${count} further ${count === 1 ? 'key' : 'keys'}`);
+  return data;
+}
+
+class SurveyedStore implements ImportData {
+  readonly format: string;
+  readonly scope: ImportScope;
+  readonly isStore = true;
+  readonly duplicateCount = 0;
+  keyCount = 0;
+  work = 0;
+  obstacleCount = 0;
+  readonly #source: ImportSource;
+  readonly #options: SurveyOptions;
+  readonly #items: Spool<ImportItem> | undefined;
+  readonly #keys = new Spool<KeyPlace>();
+  readonly #skipped = new Spool<KeyPlace>();
+  /** The keys that have some pieces, but no last one. */
+  readonly #unfinished = new Set<ByteString>();
+
+  constructor(source: ImportSource, options: SurveyOptions) {
+    this.format = options.format;
+    this.scope = {
+      databases: source.databases,
+      prefix: bytesOfText(options.prefix),
+      isNativeOnly: false,
+    };
+    this.#source = source;
+    this.#options = options;
+    this.#items = source.isLive && options.isDryRun !== true ? new Spool() : undefined;
+  }
+
+  add(finding: Finding): void {
+    if ('note' in finding) this.#options.note(printable(finding.note));
+    else if ('obstacle' in finding) this.#report(finding.obstacle);
+    else if ('reason' in finding) this.#skip(finding);
+    else this.#addItem(finding);
+  }
+
+  async *read(): AsyncGenerator<readonly ImportItem[], void> {
+    const unfinished = this.#unfinished;
+    for await (const run of this.#items?.runs() ?? this.#readAgain()) {
+      yield unfinished.size === 0
+        ? run
+        : run.filter((item) => !unfinished.has(idOf(placeOf(item))));
+    }
+  }
+
+  keys(): Iterable<KeyPlace> {
+    return this.#keys.items();
+  }
+
+  skippedKeys(): Iterable<KeyPlace> {
+    return this.#skipped.items();
+  }
+
+  changeWarning(): Promise<string | undefined> {
+    return this.#source.changeWarning();
+  }
+
+  close(): void {
+    for (const each of [this.#source, this.#items, this.#keys, this.#skipped]) each?.close();
+  }
+
+  #addItem(found: ImportItem): void {
+    const item = this.#prefixed(found);
+    const isLast = !('content' in found) || found.isLast;
+    if (item === undefined) {
+      if (isLast)
+        this.#skip({ ...placeOf(found), reason: 'the prefix makes it too long', pieceCount: 0 });
+      return;
+    }
+    this.#items?.add(item, sizeOf(item));
+    this.work += 'content' in item ? workOf(item) : 1;
+    if (!isLast) return;
+    this.keyCount += 1;
+    this.#keys.add(placeOf(item), PLACE_BYTES + item.key.length);
+  }
+
+  #skip(found: Unfinished): void {
+    const place = { db: found.db, key: this.scope.prefix + found.key };
+    if (found.pieceCount > 0) this.#unfinished.add(idOf(place));
+    if (found.reason === undefined) return;
+    this.#report(`${describeKey(found)}: ${found.reason}`);
+    if (place.key.length <= MAX_REDIS_KEY_BYTES)
+      this.#skipped.add(place, PLACE_BYTES + place.key.length);
+  }
+
+  async *#readAgain(): AsyncGenerator<readonly ImportItem[], void> {
+    for await (const findings of this.#source.read()) {
+      yield findings
+        .map((each) => ('content' in each || 'value' in each ? this.#prefixed(each) : undefined))
+        .filter((item) => item !== undefined);
+    }
+  }
+
+  /** Returns undefined if the name becomes too long. */
+  #prefixed(item: ImportItem): ImportItem | undefined {
+    if (this.scope.prefix === '') return item;
+    const isPiece = 'content' in item;
+    const key = (isPiece ? this.scope.prefix : this.#options.prefix) + item.key;
+    const fits = isPiece ? key.length <= MAX_REDIS_KEY_BYTES : checkKey(key) === undefined;
+    return fits ? { ...item, key } : undefined;
+  }
+
+  #report(obstacle: string): void {
+    this.obstacleCount += 1;
+    if (this.obstacleCount <= MAX_NAMED_OBSTACLES)
+      this.#options.note(printable(`cannot copy ${obstacle}`));
+  }
+}
+
+function idOf({ db, key }: KeyPlace): ByteString {
+  return `${db} ${key}`;
+}
