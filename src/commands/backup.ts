@@ -40,7 +40,6 @@ export default class Backup extends ClusterCommand {
     file: string({
       description:
         'a new file or s3://BUCKET/PATH; - is standard output; with --follow, an archive',
-      required: true,
       ignoreStdin: true,
     }),
   };
@@ -49,12 +48,22 @@ export default class Backup extends ClusterCommand {
     keep: retentionFlag({
       description: `with --follow, how far back it reaches (${DEFAULT_KEEP})`,
     }),
+    'no-archive': boolean({
+      description: 'tell the nodes that the cluster has no archive any more',
+      exclusive: ['follow', 'keep'],
+    }),
     ...keyFileFlag(),
     timeout: snapshotTimeoutFlag(),
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Backup);
+    if (flags['no-archive']) {
+      if (args.file !== undefined) throw usageError('backup', '--no-archive takes no FILE');
+      await this.#forgetArchive(flags);
+      return;
+    }
+    if (args.file === undefined) throw usageError('backup', 'FILE is missing');
     if (args.file === '') throw usageError('backup', 'FILE is empty: it names the file to write');
     const isPiped = isStandardOutput(args.file);
     if (flags.follow && isPiped) throw usageError('backup', '--follow needs a directory');
@@ -93,6 +102,17 @@ export default class Backup extends ClusterCommand {
         `${args.file}: ${summary}${/\.gz(?:\.age)?$/.test(file) ? ' before compression' : ''}`,
       );
     this.output.success({ ...report });
+  }
+
+  async #forgetArchive(flags: FollowFlags): Promise<void> {
+    const client = await this.reachCluster(flags).connect();
+    await client
+      .send({ kind: 'forgetArchive' }, { deadlineMs: flags.timeout })
+      .finally(() => client.close());
+    this.output.line(
+      'the nodes expect no archive, and keep no log for one, until an archiver runs',
+    );
+    this.output.success({ archive: null });
   }
 
   async #follow(directory: string, flags: FollowFlags): Promise<void> {

@@ -21,6 +21,7 @@ import {
 import { collectOverview, statusToJson } from '../core/management/admin/index.js';
 import { renderGatewayStatus } from '../cli/redis-gateway.js';
 import { dataDirectoryOf } from '../core/management/cluster/index.js';
+import { archiveLines } from '../core/management/admin/status/archive-health.js';
 
 export default class Status extends ClusterCommand {
   static override readonly effect = 'reads';
@@ -64,6 +65,7 @@ export default class Status extends ClusterCommand {
         (line) => `injected into the ${line}`,
       ),
       ...usageLines(status, flags.detail),
+      ...archiveLines(status),
       ...(flags.detail ? ['', ...detailTable(status), ...loopDelays(status)] : []),
     ];
     for (const line of lines) this.output.line(this.output.fit(line));

@@ -77,6 +77,7 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
       error: maybe(name),
     }),
   }),
+  fc.record({ kind: kind('forgetArchive') }),
   fc.record({ kind: kind('backupStored'), backup: fc.constantFrom(...BACKUP_KINDS) }),
   fc.record({ kind: kind('snapshotBytes'), snapshotIdx: uint, position: uint }),
   fc.record({ kind: kind('invite'), id, offer, validForMs: uint }),

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { LOG_PAGE_BYTES } from '../../../src/core/base/limits.js';
+import { archiveStateOf } from '../../../src/core/logic/kv/archive-state.js';
 import { unpackEntries } from '../../../src/core/logic/wire/packed-entries.js';
 import { StampedWorld, START_MS } from '../../tools/archive/archived-world.js';
 import { RedisWorld, repliesOf } from './redis-world.js';
@@ -64,7 +65,20 @@ describe('stamps (Y1)', () => {
     cluster.put('a', '1');
     cluster.wallMs += 61_000;
     cluster.put('a', '2');
-    expect(cluster.stamps).toEqual([START_MS, START_MS, START_MS + 1_000]);
+    expect(cluster.stamps).toEqual([START_MS, START_MS - 60_000, START_MS + 1_000]);
+  });
+
+  it.each([
+    ['fall with a corrected clock at level 6', 12, 6, START_MS],
+    ['never fall at level 5', 11, 5, START_MS + 60_000],
+  ])('%s', (_, version, level, stampMs) => {
+    let wallMs = START_MS + 60_000;
+    const world = new RedisWorld({ versionOf: () => version, wallMs: () => wallMs });
+    world.write('SET a 1');
+    while (world.answer(world.leader, world.leader.ask(READ)).kind === 'refused');
+    wallMs = START_MS;
+    world.write('SET a 2');
+    expect(world.leader.stateMachine).toMatchObject({ level, stampMs });
   });
 
   it('wait until every node can read them', () => {
@@ -88,4 +102,17 @@ describe('a read of the decided log (Y2)', () => {
     cluster.world.until(() => cluster.world.leader.omniPaxos.getCompactedIdx() > 0);
     expect(cluster.ask(READ)).toMatchObject({ entries: new Uint8Array(0) });
   });
+});
+
+it('every node knows of the archive from its first read until an admin gives it up (Y11)', () => {
+  const cluster = new StampedWorld();
+  const statesAfter = (request: Parameters<StampedWorld['ask']>[0]) => {
+    cluster.ask(request);
+    cluster.world.ticks(3);
+    return [...new Set(cluster.world.nodes.map((node) => archiveStateOf(node.stateMachine)))];
+  };
+  expect(statesAfter({ kind: 'logPage', fromIdx: 0, toIdx: 1 })).toEqual(['none']);
+  expect(statesAfter(READ)).toEqual(['archived']);
+  expect(statesAfter({ kind: 'forgetArchive' })).toEqual(['none']);
+  expect(statesAfter(READ)).toEqual(['archived']);
 });

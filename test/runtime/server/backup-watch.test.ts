@@ -3,31 +3,88 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
+import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
+import { archiveWarning } from '../../../src/core/management/admin/status/archive-health.js';
 import { BackupWatch } from '../../../src/core/runtime/server/monitor/backup-watch.js';
 import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.js';
 
-function samplesOf(watch: BackupWatch): string[] {
-  const out = new Exposition();
-  watch.writeMetrics(out);
-  return out.toString().match(/^omnikv.*/gm) ?? [];
-}
+const HEALTHY = { keepFromIdx: 7, ageMs: 1_000, windowStartMs: 5_000, gapCount: 1 };
 
-it('shows the age of each kind of backup that was reported, also after a restart', async () => {
+function setUp(stampMs = 1_000, level = 6) {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'backups.json');
   writeFileSync(path, '{"file":');
-  let nowMs = 1_000_000;
-  const watch = new BackupWatch(path, () => nowMs);
-  expect(samplesOf(watch)).toEqual([]);
+  const node = { nowMs: 1_000_000, keptFromIdx: 0 };
+  const start = () =>
+    new BackupWatch({
+      path,
+      stateMachine: { stampMs, level, store: new KvStateMachine().store },
+      kept: { keepFrom: (idx) => void (node.keptFromIdx = idx), sizeBytes: 0, limitBytes: 0 },
+      compactedIdx: () => 3,
+      wallMs: () => node.nowMs,
+    });
+  return { node, start, watch: start() };
+}
+
+function samplesOf(watch: BackupWatch): string[] {
+  const out = new Exposition();
+  watch.writeMetrics(out);
+  return out.toString().match(/(?<=^omnikv_)(?!archive_kept).*/gm) ?? [];
+}
+
+it('shows what was reported of backups and the archive, also after a restart', async () => {
+  const { node, start, watch } = setUp();
+  expect(samplesOf(watch)).toEqual(['archive_expected 1']);
   await watch.record('file');
-  nowMs += 5_000;
-  await watch.record('archive');
-  nowMs += 2_000;
+  node.nowMs += 5_000;
+  await watch.recordArchive({ ...HEALTHY, error: 'no\nspace\u001b' });
+  node.nowMs += 2_000;
   const expected = [
-    'omnikv_backup_age_seconds{kind="file"} 7',
-    'omnikv_backup_age_seconds{kind="archive"} 2',
+    'backup_age_seconds{kind="file"} 7',
+    'backup_age_seconds{kind="archive"} 3',
+    'archive_expected 1',
+    'archive_window_start_timestamp_seconds 5',
+    'archive_gaps 1',
+    String.raw`archive_error{message="no space\\u001b"} 1`,
   ];
   expect(samplesOf(watch)).toEqual(expected);
-  expect(samplesOf(new BackupWatch(path, () => nowMs))).toEqual(expected);
+  expect(samplesOf(start())).toEqual(expected);
+  expect(node.keptFromIdx).toBe(7);
 });
+
+it('warns at once of an archive that can restore nothing, whose age goes on growing', async () => {
+  const { node, watch } = setUp();
+  await watch.recordArchive(HEALTHY);
+  expect(archiveWarning(watch.archive!)).toBeUndefined();
+  node.nowMs += 5_000;
+  await watch.recordArchive({ gapCount: 0 });
+  expect(watch.archive).toMatchObject({ ageMs: 6_000, windowStartMs: null });
+  expect(archiveWarning(watch.archive!)).toBe('the archive has a problem');
+});
+
+it.each([600_000, -600_000])(
+  'warns if the clock moves by %i ms without a report',
+  async (stepMs) => {
+    const { node, watch } = setUp();
+    await watch.recordArchive({ ...HEALTHY, ageMs: 0 });
+    node.nowMs += stepMs;
+    expect(archiveWarning(watch.archive!)).toBe('the archive is 10 min behind');
+  },
+);
+
+it('shows no age of an archive that the cluster does not have', async () => {
+  const { watch } = setUp(0);
+  await watch.recordArchive(HEALTHY);
+  expect(samplesOf(watch)).toEqual(['archive_expected 0']);
+});
+
+it.each([5, 6])(
+  'warns of an archiver of protocol 11 only above level 5 (level %i)',
+  async (level) => {
+    const { node, watch } = setUp(1_000, level);
+    await watch.record('archive');
+    expect(watch.archive?.error !== null).toBe(level === 6);
+    expect([watch.archive?.ageMs, node.keptFromIdx]).toEqual([0, 3]);
+  },
+);

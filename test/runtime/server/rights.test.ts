@@ -211,6 +211,7 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
       },
     ],
   ],
+  forgetArchive: ['admin', 'data', () => [{ kind: 'forgetArchive' }]],
   backupStored: ['admin', 'data', () => [{ kind: 'backupStored', backup: 'file' }]],
   events: ['reader', 'no data', () => [{ kind: 'events' }]],
   digest: ['admin', 'data', () => [{ kind: 'digest', atIdx: 0 }]],

@@ -65,6 +65,7 @@ export const SERVER_FIELDS: readonly ConfigField[] = [
   ),
   serverField('sync', 'storage', '"always" or "never"'),
   serverField('allow_network_disk', 'storage', 'true or false'),
+  serverField('keep_for_archive_bytes', 'storage', `${WHOLE} of bytes from 0`),
   serverField('listen', 'network', ALLOWED_ADDRESS),
   serverField('advertise', 'network', ALLOWED_ADDRESS),
   { ...serverField('listen', 'http', ALLOWED_HTTP_ADDRESS), option: 'httpListen' },

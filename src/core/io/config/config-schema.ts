@@ -52,6 +52,7 @@ const serverFields = z.strictObject({
     z.int().check(z.gte(MIN_SEGMENT_BYTES), z.lte(MAX_SEGMENT_BYTES), z.multipleOf(8)),
   ),
   sync: z.optional(z.enum(['always', 'never'])),
+  keepForArchiveBytes: z.optional(z.int().check(z.gte(0))),
   allowNetworkDisk: z.optional(z.boolean()),
   httpListen: z.optional(z.string().check(z.stringFormat('address', isHttpAddress))),
   listen: z.optional(z.string()),
@@ -66,6 +67,7 @@ export interface ServerOptions {
   readonly countDowntime?: boolean | undefined;
   readonly segmentBytes?: number | undefined;
   readonly sync?: 'always' | 'never' | undefined;
+  readonly keepForArchiveBytes?: number | undefined;
   readonly allowNetworkDisk?: boolean | undefined;
   readonly httpListen?: string | undefined;
   readonly listen?: string | undefined;

@@ -25,6 +25,8 @@ export interface NodeConfig {
   /** False if TTLs stand still while no leader serves. Undefined for the default, which is true. */
   readonly countsDowntime?: false | undefined;
   readonly segmentBytes: number;
+  /** The most compacted log to keep for an archive. Undefined for the default. */
+  readonly keptLogBytes?: number | undefined;
   /** `never` skips fdatasync: a power cut can then lose acknowledged data. */
   readonly sync: 'always' | 'never';
   /**
@@ -69,6 +71,7 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
     network: listen === undefined ? undefined : parseNetwork(listen, advertise),
     http: httpListen === undefined ? undefined : parseHttpAddress(httpListen),
     redisWorkLimit: file.server.redisWorkLimit,
+    keptLogBytes: file.server.keepForArchiveBytes,
     // An absent value leaves the digest as earlier releases compute it.
     countsDowntime: file.server.countDowntime === false ? false : undefined,
   } as const;

@@ -13,6 +13,7 @@ import {
   DEFAULT_BUFFER_SIZE,
   DEFAULT_ELECTION_TICK_TIMEOUT,
   DEFAULT_FLUSH_BATCH_TICK_TIMEOUT,
+  DEFAULT_KEPT_LOG_BYTES,
   DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT,
   DEFAULT_SEGMENT_BYTES,
   MAX_SEGMENT_BYTES,
@@ -86,6 +87,7 @@ function settingsOf(config: NodeConfig) {
     segment_bytes: changed(segmentBytes, DEFAULT_SEGMENT_BYTES),
     sync: sync === 'always' ? undefined : `"${sync}"`,
     allow_network_disk: isNetworkDiskAllowed ? 'true' : undefined,
+    keep_for_archive_bytes: config.keptLogBytes?.toString(),
     work_limit: redisWorkLimit?.toString(),
   };
 }
@@ -144,6 +146,7 @@ function renderDefaults(options: RenderNodeFileOptions): string {
     buffer_size: String(DEFAULT_BUFFER_SIZE),
     majority: String(Math.floor(pids.length / 2) + 1),
     segment_bytes: String(DEFAULT_SEGMENT_BYTES),
+    keep_for_archive_bytes: String(DEFAULT_KEPT_LOG_BYTES),
     min_segment_bytes: String(MIN_SEGMENT_BYTES),
     max_segment_bytes: String(MAX_SEGMENT_BYTES),
   });

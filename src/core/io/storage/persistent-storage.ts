@@ -11,7 +11,11 @@ import { assert } from '../../base/assert.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import type { DiskCall } from './snapshot/background-calls.js';
-import { LOG_TAIL_CACHE_BYTES, MAX_RECORD_BYTES } from '../../base/limits.js';
+import {
+  DEFAULT_KEPT_LOG_BYTES,
+  LOG_TAIL_CACHE_BYTES,
+  MAX_RECORD_BYTES,
+} from '../../base/limits.js';
 import type { Membership } from '../../base/membership.js';
 import type { LogIndex } from '../../logic/omnipaxos/model/ballot.js';
 import type { SnapshotInfo } from '../../logic/omnipaxos/model/messages.js';
@@ -32,6 +36,7 @@ import { isDataAbsent, logPathOf, withoutTrailingSlash } from './directory/data-
 import { DiskReserve, type DiskRoom } from './directory/disk-reserve.js';
 import { copyBytes, copyValue } from './format/copy-value.js';
 import { copyingCodec, jsonCodec, type EntryCodec } from './format/entry-codec.js';
+import { openKeptLog, type KeptLog } from './kept/kept-log.js';
 import { EntryLog } from './log/entry-log.js';
 import { FlushQueue, type Placed } from './log/flush-queue.js';
 import { recordSeed, type DirectoryIdentity } from './format/identity.js';
@@ -64,6 +69,8 @@ export interface OpenedStorage<T> {
 
 export class PersistentStorage<T> implements Storage<T> {
   readonly identity: DirectoryIdentity;
+  /** @internal */
+  readonly keptLog: KeptLog;
   readonly #data: OpenedData;
   readonly #codec: EntryCodec<T>;
   readonly #isCopying: boolean;
@@ -146,7 +153,7 @@ export class PersistentStorage<T> implements Storage<T> {
       codec: this.#codec,
       reader: this.#reader,
       tailBudgetBytes: options.tailCacheBytes ?? LOG_TAIL_CACHE_BYTES,
-      durableEndOf: (seq) => (seq === this.#writer.seq ? this.#writer.durableEnd : Infinity),
+      durableEndOf: (seq) => this.#durableEndOf(seq),
     });
     this.#queue = new FlushQueue({
       writer: this.#writer,
@@ -159,23 +166,54 @@ export class PersistentStorage<T> implements Storage<T> {
         this.#preparer.start();
       },
     });
-    this.#reserve = new DiskReserve({ ...options.ports, logger, path, segmentBytes });
+    this.keptLog = this.#openKeptLog(options);
+    const kept = this.keptLog.segments;
+    this.#reserve = new DiskReserve({ ...options.ports, logger, path, segmentBytes, kept });
     this.#membership = new MembershipFile(fileSystem, path);
-    this.#snapshots = new SnapshotKeeper({
-      ...data,
-      ports: options.ports,
-      failed,
+    this.#snapshots = this.#openSnapshots(options);
+    this.#ownSnapshots = new OwnSnapshots(this.#snapshots);
+    this.#preparer.start();
+  }
+
+  #openKeptLog({ ports, keptLogBytes }: PersistentStorageOptions<T>): KeptLog {
+    const { identity, log } = this.#data;
+    const options = {
+      fileSystem: ports.fileSystem,
+      logger: ports.logger,
+      seed: recordSeed(identity),
+      found: log.kept,
+      live: log.paths,
+      maxBytes: keptLogBytes ?? DEFAULT_KEPT_LOG_BYTES,
+      spareBytes: () => this.#reserve.spare?.sizeBytes,
+      durableEndOf: (seq: number) => this.#durableEndOf(seq),
+      failed: (error: Error) => this.#fail(error),
+    };
+    return openKeptLog(options, ports.scheduler);
+  }
+
+  #openSnapshots({ ports }: PersistentStorageOptions<T>): SnapshotKeeper {
+    const { log, logOptions } = this.#data;
+    return new SnapshotKeeper({
+      ...this.#data,
+      ports,
+      failed: (error) => this.#fail(error),
       reserve: this.#reserve,
       snapshotIdx: log.state.snapshotIdx,
       segments: log.paths,
       removing: (firstSeq) => this.#reader.forgetBefore(firstSeq),
+      keep: (path) => this.keptLog.segments.adopt(path),
       // Only the current segment needs this, as older ones are always synced (D16). The sync uses
       // its own handle, because the writer may close this segment and start the next meanwhile.
-      syncLog: sync === 'never' ? syncing(fileSystem, () => this.#writer.path) : undefined,
+      syncLog:
+        logOptions.sync === 'never'
+          ? syncing(ports.fileSystem, () => this.#writer.path)
+          : undefined,
       covered: () => this.#covered(),
     });
-    this.#ownSnapshots = new OwnSnapshots(this.#snapshots);
-    this.#preparer.start();
+  }
+
+  #durableEndOf(seq: number): number {
+    return seq === this.#writer.seq ? this.#writer.durableEnd : Infinity;
   }
 
   /** The number of bytes of a torn write that recovery truncated and saved in a `.torn` file. */
@@ -371,6 +409,8 @@ export class PersistentStorage<T> implements Storage<T> {
     });
     await new Promise<void>((resolve) => this.#preparer.stop(resolve));
     await new Promise<void>((resolve) => this.#snapshots.stop(this.#closedError(), resolve));
+    this.keptLog.calls.end(this.#closedError());
+    await new Promise<void>((resolve) => this.keptLog.calls.settle(resolve));
     await this.#closeFiles();
     await this.#data.guard.release();
     if (this.#failure !== undefined) throw this.#failure;
@@ -403,6 +443,7 @@ export class PersistentStorage<T> implements Storage<T> {
     this.#data.logFiles.halt(error);
     this.#preparer.halt();
     this.#snapshots.halt(error);
+    this.keptLog.calls.end(error);
     this.#queue.fail(error);
   }
 

@@ -43,7 +43,7 @@ export interface StateHead {
   readonly access?: AccessState | undefined;
   /** The name of the user's machine whose state this is. Absent for the store. */
   readonly machineName?: string | undefined;
-  /** The latest Unix time of all stamps. Absent unless the cluster has been archived (Y1). */
+  /** See `KvStateMachine.stampMs`. Absent unless the cluster has been archived (Y1). */
   readonly stampMs?: number | undefined;
 }
 

@@ -34,7 +34,12 @@ import type { MemoryUse } from './memory-use.js';
 import { nonceKey } from './model/nonce.js';
 import { OneShotTable } from './one-shots.js';
 import { SessionTable } from './sessions.js';
-import { BASE_LEVEL, MAX_SESSION_REPLY_BYTES, NETWORK_LEVEL } from './model/format-constants.js';
+import {
+  BASE_LEVEL,
+  MAX_SESSION_REPLY_BYTES,
+  NETWORK_LEVEL,
+  RECOVERY_LEVEL,
+} from './model/format-constants.js';
 
 interface Tables {
   readonly sessions: SessionTable;
@@ -125,7 +130,7 @@ export class KvStateMachine {
     return { endIdx: this.#clockEndIdx, logMs: this.#nowMs, wallMs: this.#wallMs };
   }
 
-  /** The latest Unix time of all stamps, or 0 if the log has none (Y1). */
+  /** The time of the last stamp (below level 6, the highest), or 0 if the log has none (Y1). */
   get stampMs(): number {
     return this.#stampMs;
   }
@@ -335,7 +340,8 @@ export class KvStateMachine {
         this.#application.advance({ nowMs: this.#nowMs, wallMs: this.#wallMs }, index);
         return CONFIGURED;
       case 'stamp':
-        this.#stampMs = Math.max(this.#stampMs, command.wallMs);
+        if (this.#level >= RECOVERY_LEVEL || command.wallMs > this.#stampMs)
+          this.#stampMs = command.wallMs;
         return CONFIGURED;
       case 'register':
         return tables.sessions.register(nonceKey(command.nonce), index);

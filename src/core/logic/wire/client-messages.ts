@@ -83,6 +83,8 @@ export type ClientRequestBody =
   | { readonly kind: 'logPage'; readonly fromIdx: number; readonly toIdx: number }
   /** Tells the node what the archive can restore, and which entries it still needs (Y2). */
   | { readonly kind: 'archiveReport'; readonly report: ArchiveReport }
+  /** Records that the cluster has no archive, until an archiver reads the log again (Y11). */
+  | { readonly kind: 'forgetArchive' }
   /** Tells the node that a backup has just been stored, for the metric of its age. */
   | { readonly kind: 'backupStored'; readonly backup: BackupKind }
   /** Reads the node's recent log lines about elections, links and members. */
@@ -269,7 +271,7 @@ export type ServerReplyBody =
   | { readonly kind: 'snapshotBytes'; readonly sizeBytes: number; readonly bytes: Uint8Array }
   /**
    * `entries` begin at the request's index, and are empty unless the node has that entry. See
-   * `unpackEntries`. If the entry is gone, `compactedIdx` is a later index from which the node has
+   * `unpackEntries`. If the entry is gone, `compactedIdx` is a later index from which the node may have
    * entries again. Every write that was acknowledged before `wallMs` is below `decidedIdx`.
    */
   | {

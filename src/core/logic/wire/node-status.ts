@@ -63,6 +63,8 @@ export interface NodeStatus {
   readonly recovered: RecoveredStatus | null;
   /** Absent while a snapshot loads, and on nodes before protocol version 8. */
   readonly store?: StoreStatus | undefined;
+  /** Null if the cluster has no archive. Absent while a snapshot loads, and before protocol 12. */
+  readonly archive?: ArchiveStatus | null | undefined;
   /** True if the disk is nearly full, so that new writes are rejected (D19). */
   readonly isDiskFull: boolean;
   /** Present while the node's listen address does not exist. The text is also in `warnings`. */
@@ -218,4 +220,17 @@ export interface GatewayStatus {
   readonly restartCount?: number | undefined;
   /** Absent if the gateway is down or does not respond. */
   readonly report?: GatewayReport | undefined;
+}
+
+/** The last `ArchiveReport` that a node has received, as of now. What it was never told is null. */
+export interface ArchiveStatus {
+  /** The cluster was restored from one with an archive, and no archiver has read its own log yet. */
+  readonly isInherited: boolean;
+  readonly ageMs: number | null;
+  readonly reportAgeMs: number | null;
+  readonly windowStartMs: number | null;
+  readonly gapCount: number | null;
+  readonly error: string | null;
+  /** The compacted log that the node keeps for the archive. */
+  readonly keptBytes: number;
 }

@@ -481,6 +481,18 @@ export const REQUESTS = {
     write: (writer, body) => archiveReport.write(writer, body.report),
     read: (reader) => ({ kind: 'archiveReport', report: archiveReport.read(reader) }),
   },
+  forgetArchive: {
+    code: 44,
+    sinceVersion: RECOVERY_VERSION,
+    route: 'leader',
+    isRelayable: false,
+    handler: 'reader',
+    reply: 'pong',
+    role: 'admin',
+    reachOf: () => ALL_DATA,
+    write: noFields,
+    read: () => ({ kind: 'forgetArchive' }),
+  },
   backupStored: {
     code: 41,
     sinceVersion: LARGE_DATA_VERSION,

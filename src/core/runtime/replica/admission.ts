@@ -34,8 +34,7 @@ export function admitRequests(parts: ReplicaParts): boolean {
 
 /** Puts the leader's Unix time in front of the next writes, once an archive has read the log (Y1). */
 export function stampWrites(parts: ReplicaParts): void {
-  const isStamped = parts.options.stateMachine.stampMs > 0;
-  if (isStamped && parts.diskRoom() !== 'none') parts.stamps.beforeWrites();
+  if (parts.stamps.hasBegun && parts.diskRoom() !== 'none') parts.stamps.beforeWrites();
 }
 
 function currentDisposition(parts: ReplicaParts): Disposition {

@@ -4,6 +4,7 @@ import type { Message } from '../../logic/omnipaxos/model/messages.js';
 import type { ProtocolEvent } from '../../logic/omnipaxos/omnipaxos.js';
 import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
 import type { DiskRoom } from '../../io/storage/directory/disk-reserve.js';
+import type { KeptLog } from '../../io/storage/kept/kept-log.js';
 import type { SideMessage } from '../../logic/wire/relay-codec.js';
 import type { Consensus } from './ports/consensus.js';
 import type { SpareDisk } from './redis/capacity.js';
@@ -48,6 +49,8 @@ export interface ReplicaOptions {
   readonly diskRoom?: () => DiskRoom;
   /** Returns the disk space that a large Redis command may use. Default: no limit. */
   readonly spareDisk?: () => SpareDisk | undefined;
+  /** If omitted, an archive can read no compacted entry. */
+  readonly keptLog?: KeptLog;
   /** Returns how much the log may grow until `diskRoom` is `none`. Default: no limit. */
   readonly freeLogBytes?: () => number;
   /** Returns how much memory the state may use (R12). Default: no limit. */

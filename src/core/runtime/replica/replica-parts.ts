@@ -26,7 +26,7 @@ import type { ReplicaOptions } from './replica-options.js';
 import { FeatureLevels } from './requests/feature-levels.js';
 import { HandOver } from './requests/hand-over.js';
 import { LogClock } from './requests/log-clock.js';
-import { readLog } from './requests/log-reads.js';
+import { LogReads } from './requests/log-reads.js';
 import { MemoryGuard } from './requests/memory-guard.js';
 import { DEFAULT_TABLE_LIMITS, DISK_FULL, Proposer } from './requests/proposer.js';
 import { Reader } from './requests/reader.js';
@@ -217,7 +217,16 @@ export class ReplicaParts {
 
   #buildReader(wallMs: () => number): Reader {
     const { consensus, stateMachine, ports } = this.options;
-    const [levels, stamps, diskRoom] = [this.levels, this.stamps, this.diskRoom];
+    const logReads = new LogReads({
+      consensus,
+      stateMachine,
+      wallMs,
+      levels: this.levels,
+      stamps: this.stamps,
+      diskRoom: this.diskRoom,
+      keptLog: this.options.keptLog,
+      input: this.#owner.input,
+    });
     return new Reader({
       consensus,
       stateMachine,
@@ -227,8 +236,7 @@ export class ReplicaParts {
       isLoading: () => this.isLoading,
       makeSnapshot: (read) => this.#makeSnapshot(read),
       readRedis: (read) => this.redis.read(read),
-      readLog: (request) =>
-        readLog({ consensus, stateMachine, levels, stamps, diskRoom, wallMs }, request),
+      readLog: (read, request) => logReads.answer(read, request),
     });
   }
 

@@ -16,7 +16,6 @@ import type { Refusal, ReplySink } from '../replica/requests/request.js';
 import { fitText, hasAdviceInMessage, type Supervision } from '../../base/supervision.js';
 import type { AcceptedClient } from '../../io/transport/accepted-client.js';
 import type {
-  BackupKind,
   NewInvitation,
   Reconfiguration,
   ServerReplyBody,
@@ -33,6 +32,7 @@ import { COORDINATION_VERSION } from '../../logic/wire/handshake-codec.js';
 import type { Invited } from './access/invitations.js';
 import { refusalOf } from './access/own-requests.js';
 import { BusyNotices } from './busy-notices.js';
+import type { BackupWatch } from './monitor/backup-watch.js';
 import type { RequestMeter } from './monitor/request-meter.js';
 import { forOlderClient, forOlderGateway, OVER_QUOTA } from './older-clients.js';
 import type { SnapshotDownload } from './snapshot-download.js';
@@ -58,7 +58,7 @@ export interface ClientServiceOptions {
   readonly describeEvents: () => string;
   readonly newDownload: () => SnapshotDownload;
   readonly reloadFaults: () => void;
-  readonly onBackupStored?: ((kind: BackupKind) => void) | undefined;
+  readonly backups?: Pick<BackupWatch, 'record' | 'recordArchive'> | undefined;
   readonly requestDigest: (atIdx: number) => void;
   /** Proposes new members. Returns why not, or undefined if they were proposed. */
   readonly reconfigure: (change: Reconfiguration) => Refusal | undefined;
@@ -213,11 +213,11 @@ export class ClientService {
         reply({ kind: 'faultsReloaded' });
         return;
       case 'backupStored':
-        options.onBackupStored?.(body.backup);
+        void options.backups?.record(body.backup);
         reply({ kind: 'pong' });
         return;
       case 'archiveReport':
-        if (body.report.ageMs !== undefined) options.onBackupStored?.('archive');
+        void options.backups?.recordArchive(body.report);
         reply({ kind: 'pong' });
         return;
       case 'digest':

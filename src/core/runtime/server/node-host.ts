@@ -183,6 +183,7 @@ export class NodeHost {
       stateMachine,
       ports: { clock: nodeClock, scheduler: nodeScheduler, logger },
       diskRoom: () => storage.diskRoom(),
+      keptLog: storage.keptLog,
       spareDisk: () => storage.spareDisk,
       freeLogBytes: () => storage.freeLogBytes(),
       ...(memoryBudget && { memoryBudget }),

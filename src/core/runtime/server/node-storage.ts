@@ -50,6 +50,7 @@ export async function openNodeStorage(
   const storage = await PersistentStorage.open<Uint8Array>({
     ...real,
     ports: options.disk?.wrap(real.ports) ?? real.ports,
+    keptLogBytes: config.keptLogBytes,
     logOptions: new LogOptions({ segmentBytes, sync }),
   });
   adoptMembershipFile(nodeFileSystem, { from: `${path}.members.json`, dataPath: path });

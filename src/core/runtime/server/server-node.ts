@@ -138,7 +138,13 @@ export class ServerNode {
     this.#storage = storage;
     this.#disk = disk;
     this.#recovered = describeRecovery(storage);
-    this.#backups = new BackupWatch(options.layout.backupTimesFile(config.omniPaxos.pid));
+    this.#backups = new BackupWatch({
+      path: options.layout.backupTimesFile(config.omniPaxos.pid),
+      stateMachine: this.#stateMachine,
+      kept: storage.keptLog.segments,
+      compactedIdx: () => storage.state().compactedIdx,
+      wallMs: () => Date.now(),
+    });
     this.#host = this.#buildHost();
     this.#replica = this.#host.replica;
     // A node that is alone in its directory has no serving node to yield to.
@@ -258,7 +264,7 @@ export class ServerNode {
         describeEvents: () => logger.describe(),
         newDownload: () => new SnapshotDownload(dataPath, nodeScheduler),
         reloadFaults: () => this.#faults.reload(),
-        onBackupStored: (kind) => void this.#backups.record(kind),
+        backups: this.#backups,
       },
       checkNextMembers: (members) => this.access.checkNextMembers(members),
       handlers: this.#hostHandlers(),
@@ -439,6 +445,7 @@ export class ServerNode {
       isLoading,
       recovered: this.#recovered,
       store: isLoading ? undefined : this.#describeStore(),
+      archive: isLoading ? undefined : this.#backups.archive,
       isDiskFull: this.#replica.isDiskFull,
       whyNotListening,
       redis: this.gateway.status(),

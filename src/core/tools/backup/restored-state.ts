@@ -8,6 +8,7 @@
  * cluster.
  */
 
+import { INHERITED_STAMP_MS } from '../../logic/kv/archive-state.js';
 import type { Coordination } from '../../logic/kv/frozen-state.js';
 import { levelOfUser, NO_ACCESS, type StoredUser } from '../../logic/kv/model/access.js';
 import { isDue, NO_EXPIRY, type Expiry } from '../../logic/kv/model/expiry.js';
@@ -86,8 +87,8 @@ export class RestoredState {
       clusterId,
       // The members of the old cluster are not those of the new one.
       configuration: undefined,
-      // The new log has no stamps until it is archived, and a wrong time must not be inherited (Y1).
-      stampMs: undefined,
+      // The new cluster inherits that it should have an archive, but not a time that may be wrong (Y11).
+      stampMs: head.stampMs === undefined ? undefined : INHERITED_STAMP_MS,
       // A credential that was revoked after the backup must not return (D40).
       access: users.length === 0 ? undefined : { ...NO_ACCESS, users },
       coordination: coordination && {

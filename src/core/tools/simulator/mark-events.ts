@@ -77,7 +77,7 @@ export function markWeather(marks: MarkCounter, weather: LinkWeather): void {
 }
 
 export function markRenamed(marks: MarkCounter, path: string): void {
-  if (path.includes('/log/')) marks.hit('segment renamed into place');
+  if (path.endsWith('.seg')) marks.hit('segment renamed into place');
 }
 
 export function markNamed(marks: MarkCounter, snapshot: NamedSnapshot): void {

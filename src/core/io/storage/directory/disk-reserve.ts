@@ -32,6 +32,8 @@ export interface DiskReserveOptions {
   readonly path: string;
   /** The size of a log segment. */
   readonly segmentBytes: number;
+  /** The segments that are kept for an archive count as free, and give way after each query (D46). */
+  readonly kept: { readonly sizeBytes: number; release(): void };
 }
 
 export class DiskReserve {
@@ -139,13 +141,14 @@ export class DiskReserve {
   }
 
   #record(result: number | Error): void {
-    const { logger, path } = this.#options;
+    const { logger, path, kept } = this.#options;
     if (typeof result !== 'number') {
       logger?.error('storage.freeBytesFailed', { path, error: String(result) });
       return;
     }
-    this.#freeBytes = result;
-    if (result >= this.#reserveBytes()) this.#room = 'enough';
+    this.#freeBytes = result + kept.sizeBytes;
+    kept.release();
+    if (this.#freeBytes >= this.#reserveBytes()) this.#room = 'enough';
     else this.#room = this.hasRoomFor(0) ? 'forDeletes' : 'none';
   }
 }

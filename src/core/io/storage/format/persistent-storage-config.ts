@@ -94,6 +94,8 @@ export interface PersistentStorageSettings<T> {
 
 export interface PersistentStorageOptions<T> extends PersistentStorageSettings<T> {
   readonly ports: StoragePorts;
+  /** The most compacted log to keep for an archive. Default: `DEFAULT_KEPT_LOG_BYTES`. */
+  readonly keptLogBytes?: number | undefined;
   /**
    * Whether to copy arguments and results, for callers that may modify them. omnikv's own nodes
    * never modify them.

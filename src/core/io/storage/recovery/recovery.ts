@@ -12,6 +12,7 @@ import type { FileSystem, Logger } from '../../platform/ports/index.js';
 import { logPathOf } from '../directory/data-directory.js';
 import { EntryIndex } from '../log/entry-index.js';
 import { recordSeed, type DirectoryIdentity } from '../format/identity.js';
+import { recoverKept, type KeptSegment } from '../kept/kept-segments.js';
 import type { LogFiles } from '../log/log-files.js';
 import type { ReplayedRecord } from './log-replay.js';
 import { writtenEnd, type ScannedRecord, type SegmentEnd } from './log-scan.js';
@@ -40,6 +41,7 @@ export interface RecoveredLog {
   readonly index: EntryIndex;
   /** Paths of all segments by sequence number. */
   readonly paths: Map<number, string>;
+  readonly kept: readonly KeptSegment[];
   readonly segment: OpenSegment;
   readonly offset: number;
   readonly head: LogHead;
@@ -52,10 +54,18 @@ export interface RecoveredLog {
  * but the rest must have no gap (D6). Throws OMNIKV_DATA_MISSING or OMNIKV_CORRUPT_DATA.
  */
 export function listSegments(fileSystem: FileSystem, path: string): readonly SegmentName[] {
+  return segmentsAmong(listLog(fileSystem, path), path);
+}
+
+function listLog(fileSystem: FileSystem, path: string): readonly string[] {
   const logPath = logPathOf(path);
   if (fileSystem.status(logPath)?.kind !== 'directory') throw dataMissing(path, 'log/ is gone');
-  const segments = fileSystem
-    .list(logPath)
+  return fileSystem.list(logPath);
+}
+
+function segmentsAmong(files: readonly string[], path: string): readonly SegmentName[] {
+  const logPath = logPathOf(path);
+  const segments = files
     .map(parseSegmentFileName)
     .filter((name) => name !== undefined)
     .sort((a, b) => a.seq - b.seq);
@@ -91,7 +101,8 @@ export function describeEnd({ decision, lost, position }: SegmentEnd): string {
 export function recoverLog(options: RecoveryOptions): RecoveredLog {
   const { fileSystem, path, identity } = options;
   const logPath = logPathOf(path);
-  const names = withIo(logPath, 'listing', () => listSegments(fileSystem, path));
+  const files = withIo(logPath, 'listing', () => listLog(fileSystem, path));
+  const names = segmentsAmong(files, path);
   const walk = new LogWalk(identity);
   const index = new EntryIndex();
   const paths = new Map<number, string>();
@@ -117,7 +128,9 @@ export function recoverLog(options: RecoveryOptions): RecoveredLog {
   if (tail === undefined) throw dataMissing(path, 'log/ holds no segment');
   const { state } = walk;
   options.onValidated(state);
-  return { state, index, paths, ...reopenTail(options, tail, state) };
+  const all = files.map((file) => `${logPath}/${file}`);
+  const kept = withIo(logPath, 'listing', () => recoverKept(fileSystem, all, names[0]!.seq));
+  return { state, index, paths, kept, ...reopenTail(options, tail, state) };
 }
 
 interface Tail {

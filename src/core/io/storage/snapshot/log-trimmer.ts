@@ -33,6 +33,8 @@ export interface LogTrimmerOptions {
   readonly syncLog: DiskCall | undefined;
   /** Called before segments are removed. */
   readonly removing: (firstSeq: number) => void;
+  /** Offers a segment to the archive. Returns true if the file has left the log under another name. */
+  readonly keep: (path: string) => boolean;
   /** Called with a disk error, which must stop the storage (D17). */
   readonly failed: (error: Error) => void;
 }
@@ -80,7 +82,7 @@ export class LogTrimmer {
     for (const [seq, file] of segments) {
       if (seq >= firstSeq) return;
       segments.delete(seq);
-      yield (done) => fileSystem.startRemove(file, done);
+      if (!this.#options.keep(file)) yield (done) => fileSystem.startRemove(file, done);
       yield (done) => fileSystem.startDirectorySync(logPath, done);
     }
   }

@@ -18,7 +18,7 @@ import type { SnapshotReader, SnapshotStore, SnapshotWriter } from './snapshot-s
 
 export interface SnapshotKeeperOptions extends Pick<
   LogTrimmerOptions,
-  'segments' | 'removing' | 'syncLog' | 'failed'
+  'segments' | 'removing' | 'keep' | 'syncLog' | 'failed'
 > {
   readonly ports: StoragePorts;
   /** The data directory. */
@@ -66,6 +66,7 @@ export class SnapshotKeeper implements SnapshotStore {
       logPath: logPathOf(path),
       segments,
       removing,
+      keep: options.keep,
       syncLog,
       failed,
       removeSnapshotsBefore: (snapshotIdx) => this.#files.removeBefore(snapshotIdx),

@@ -63,8 +63,15 @@ export interface Executed {
   /** A view that is valid until the executor runs another batch. */
   readonly effects: Uint8Array;
   readonly results: Uint8Array;
+  readonly flushes: readonly Flush[];
   /** The reply of the last unit, whose bytes follow `results`. */
   readonly rest: { readonly reply: Reply; readonly protocol: ProtocolVersion } | undefined;
+}
+
+/** A unit that has flushed or replaced a database. */
+export interface Flush {
+  readonly command: string;
+  readonly user: number;
 }
 
 /** A reply that is encoded while it is sent. */
@@ -108,6 +115,8 @@ export class BatchExecutor {
   readonly #options: BatchExecutorOptions;
   #usedWork = 0;
   #resultBytes = 0;
+  /** The flushes of the running batch. */
+  #flushes: Flush[] = [];
   /** The highest feature level for which a unit was delayed. */
   neededLevel = 0;
 
@@ -161,8 +170,9 @@ export class BatchExecutor {
     const executed = (end: Stop | 'rest', rest?: Executed['rest']): Executed => {
       endResults(writer, end);
       const effects = this.#options.draft.encodedSince(mark);
-      return { kind: 'executed', effects, results: writer.copy(), rest };
+      return { kind: 'executed', effects, results: writer.copy(), flushes: this.#flushes, rest };
     };
+    this.#flushes = [];
     beginResults(writer, options.sinceIdx);
     for (let count = 0; ; count++) {
       // The full budget is for one unit, because the other nodes wait for only one.
@@ -170,7 +180,7 @@ export class BatchExecutor {
       const unit = mayRun ? reader.next() : undefined;
       if (unit === undefined) return executed('none');
       const reads = unit.wantsScriptReads === true ? new ScriptReads() : undefined;
-      const outcome = this.#runUnit(unit, options, reads);
+      const outcome = this.#runUnit(unit, options, reads, mark);
       const readKeys = reads?.keys;
       switch (outcome.kind) {
         case 'long':
@@ -198,6 +208,7 @@ export class BatchExecutor {
     unit: Unit,
     { rightsOf, limits, isTrial, onWork }: BatchOptions,
     reads: ScriptReads | undefined,
+    entryMark: DraftMark,
   ): UnitOutcome {
     this.#usedWork += WORK_PER_UNIT;
     if (unit.commands.length === 0 && !unit.isTransaction) return DROPPED;
@@ -211,10 +222,13 @@ export class BatchExecutor {
     try {
       const context = new UnitContext(this.#options, unit, rights, budget);
       context.scriptReads = reads;
+      context.followsEffects = mark.sizeBytes > entryMark.sizeBytes;
       const result = this.#execute(unit, context);
       checkSpace(this.#options, mark, result, context);
       draft.checkDecodable(mark);
       recorder?.finish(result, rights);
+      const command = context.flushCommand;
+      if (command !== undefined) this.#flushes.push({ command, user: unit.user });
       return result;
     } catch (error) {
       this.#usedWork += REPLAY_WORK * draft.rewind(mark);

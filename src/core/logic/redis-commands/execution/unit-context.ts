@@ -61,7 +61,7 @@ export interface Scope {
 /** Stops a batch before a unit that must run later, or in another kind of batch. */
 export class Postponed extends Error {
   constructor(
-    readonly reason: 'overdue' | 'largeRead' | 'needsLevel',
+    readonly reason: 'overdue' | 'largeRead' | 'needsLevel' | 'none',
     /** The feature level that the unit needs. */
     readonly level = LARGE_DATA_LEVEL,
   ) {
@@ -100,6 +100,10 @@ export class UnitContext implements Context, ViewOwner {
   /** Set if the unit is one blocking command that found nothing. */
   wait: Wait | undefined;
   scriptReads: ScriptReads | undefined;
+  /** Whether earlier units have effects in the same log entry. */
+  followsEffects = false;
+  /** The last command with which the unit has flushed or replaced a database. */
+  flushCommand: string | undefined;
 
   constructor(scope: Scope, unit: Unit, rights: Rights, budget: Budget) {
     this.#scope = scope;
@@ -258,6 +262,7 @@ export class UnitContext implements Context, ViewOwner {
     }
     this.#depth += 1;
     try {
+      if (command.isFlush === true) return this.#flush(command, args);
       return command.run(new ArgumentCursor(args), this);
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
@@ -268,6 +273,14 @@ export class UnitContext implements Context, ViewOwner {
       this.#lastEffect = undefined;
       this.#isSwapping = false;
     }
+  }
+
+  /** A flush begins its own entry, so that the state before that entry has every earlier write (Y12). */
+  #flush(command: Command, args: Arguments): Reply {
+    if (this.followsEffects) throw new Postponed('none');
+    const reply = command.run(new ArgumentCursor(args), this);
+    this.flushCommand = command.name;
+    return reply;
   }
 
   block(wait: Wait, otherwise: Reply): Reply {
@@ -294,6 +307,7 @@ export class UnitContext implements Context, ViewOwner {
     const { overlay } = draft;
     const { copiedBytes } = overlay;
     const collection = draft.add(effect);
+    if (effect.kind === 'exchange') this.flushCommand = 'import --replace';
     this.#checkEntrySize();
     if (this.#budget.isBeyondFixedBudget) this.#raiseLevelEarly();
     this.#budget.noteChange(draft.sizeBytes - before, overlay.copiedBytes - copiedBytes);

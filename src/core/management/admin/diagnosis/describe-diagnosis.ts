@@ -107,6 +107,8 @@ export function describeRemark(remark: Remark): string {
       return `${nodeList(remark.pids)} ${remark.pids.length === 1 ? 'does' : 'do'} not answer`;
     case 'behind':
       return `node ${remark.pid} lacks ${remark.lag} decided entries`;
+    case 'archive':
+      return remark.warning;
     case 'warnings':
       return `${nodeList(remark.pids)} ${remark.pids.length === 1 ? 'reports a warning' : 'report warnings'}`;
     case 'noRoom':

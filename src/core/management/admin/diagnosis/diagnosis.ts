@@ -99,6 +99,7 @@ export type Remark =
   | { readonly kind: 'absent'; readonly state: AbsentState; readonly pids: readonly number[] }
   | { readonly kind: 'silent'; readonly pids: readonly number[] }
   | { readonly kind: 'behind'; readonly pid: number; readonly lag: number }
+  | { readonly kind: 'archive'; readonly warning: string }
   | { readonly kind: 'warnings'; readonly pids: readonly number[] }
   | SnapshotStep
   | { readonly kind: 'harmlessCuts'; readonly links: readonly string[] }
@@ -124,6 +125,8 @@ export function diagnose(overview: ClusterOverview): Diagnosis {
     // Warnings do not affect how many nodes may fail.
     const spare = spareOf(overview, remarks);
     remarks.push(...warningRemarks(overview));
+    const warning = overview.archiveWarning;
+    if (warning !== undefined) remarks.push({ kind: 'archive', warning });
     return { kind: 'leads', pid, n: ballot?.n, remarks, spare };
   }
   const sickNodes = sickNodesOf(overview);

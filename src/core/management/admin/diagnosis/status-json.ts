@@ -2,6 +2,7 @@
 
 import type { DirectedFault } from '../../../logic/wire/link-fault.js';
 import type { NodeDiskFault } from '../../../logic/wire/disk-fault.js';
+import { archiveOf } from '../status/archive-health.js';
 import { overviewOf } from '../status/cluster-overview.js';
 import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
 import { gatewaysOf, gatewayToJson } from '../status/gateway-overview.js';
@@ -29,6 +30,7 @@ export function statusToJson(status: ClusterStatus): Json {
     faults: status.faults.map(faultToJson),
     diskFaults: (status.diskFaults ?? []).map(diskFaultToJson),
     store: storeToJson(status),
+    archive: archiveOf(status) ?? null,
     gateways: gatewaysOf(status.nodes).map(gatewayToJson),
     nodes: status.nodes.map((node) => nodeToJson(node, status)),
   };

@@ -19,6 +19,7 @@ import type { NodeState } from '../nodes/managed-cluster.js';
 import type { Difference } from './compare-states.js';
 import { gatewaysOf, type GatewayOverview } from './gateway-overview.js';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
+import { archiveOf, archiveWarning } from './archive-health.js';
 import { storeOf } from './store-usage.js';
 import { isStalled, symptomsOf, type NodeSymptom, type SickNode } from './symptoms.js';
 import type { NodeDiskFault } from '../../../logic/wire/disk-fault.js';
@@ -117,6 +118,8 @@ export interface ClusterOverview {
   readonly links: readonly LinkOverview[];
   /** The injected disk faults. Absent if there is none. */
   readonly diskFaults?: readonly NodeDiskFault[];
+  /** Absent unless something is wrong with the archive. */
+  readonly archiveWarning?: string | undefined;
   /** Absent if no node reports a Redis gateway. */
   readonly gateways?: readonly GatewayOverview[];
 }
@@ -131,7 +134,9 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   const outsiders = status.nodes.flatMap((view) => nonMemberOf(view, decidedIdx));
   const configurationId = status.configuration?.configurationId;
   const gateways = gatewaysOf(status.nodes);
+  const archive = archiveOf(status);
   const states = {
+    ...(archive && { archiveWarning: archiveWarning(archive) }),
     ...(gateways.length > 0 && { gateways }),
     ...(diskFaults.length > 0 && { diskFaults }),
     difference,

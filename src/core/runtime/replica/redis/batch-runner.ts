@@ -17,6 +17,7 @@ import { Draft, type EarlierEffects } from '../../../logic/redis-commands/execut
 import {
   BatchExecutor,
   type BatchOutcome,
+  type Flush,
 } from '../../../logic/redis-commands/execution/batch-executor.js';
 import type { OverdueKeys } from '../../../logic/redis-commands/execution/overdue-keys.js';
 import { Recorder } from '../../../logic/redis-commands/execution/recorder.js';
@@ -108,6 +109,8 @@ export class BatchRunner {
   readonly #users: UserIndex;
   readonly #queue: UserQueue;
   readonly #recorder: Recorder;
+  /** Flushes have an allowance of their own, so that a flood of discarded commands hides none. */
+  readonly #flushLog: DiscardLog;
   /** The user whose long command is the first in each queue. */
   readonly #claims = new Map<Queue, { readonly account: Account; readonly atMs: number }>();
   /** The batch that the last call of `arrange` has allowed a long attempt. */
@@ -125,6 +128,7 @@ export class BatchRunner {
     this.#options = options;
     this.#users = new UserIndex(options.stateMachine, options.passwords);
     this.#queue = new UserQueue(() => options.clock.nowMs());
+    this.#flushLog = new DiscardLog(options.logger, options.clock);
     const discards = new DiscardLog(options.logger, options.clock);
     this.#recorder = new Recorder({
       node: this,
@@ -260,6 +264,11 @@ export class BatchRunner {
     if (user === 0 || ofGateway === undefined) return ofGateway;
     const ofUser = this.#users.rightsOf(user);
     return ofUser && commonRights(ofUser, ofGateway);
+  }
+
+  /** Logs a flush with the index of its entry, which `--before` takes. */
+  logFlush({ command, user }: Flush, index: number): void {
+    this.#flushLog.warn('redis-flushed', { command, user: this.#users.nameOf(user), index });
   }
 
   #configureRecorder(): void {

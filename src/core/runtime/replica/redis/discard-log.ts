@@ -1,4 +1,4 @@
-/** Writes a line to the node's log for each discarded Redis command, without its keys and values. */
+/** Writes a line to the node's log for each discarded Redis command or flush, without keys and values. */
 
 import type { Discard } from '../../../logic/redis-commands/execution/recorder.js';
 import type { Clock, Logger } from '../../../io/platform/ports/index.js';
@@ -23,21 +23,28 @@ export class DiscardLog {
   }
 
   add({ command, script, user, durationMs, error }: Discard): void {
-    const nowMs = this.#clock.nowMs();
-    const refill = Math.max(0, nowMs - this.#refilledAtMs) / MS_PER_LINE;
-    this.#linesLeft = Math.min(this.#linesLeft + refill, BURST_LINES);
-    this.#refilledAtMs = nowMs;
-    if (this.#linesLeft >= 1) this.#linesLeft--;
-    else if (durationMs < STALL_MS) {
-      this.#heldBack++;
-      return;
-    }
-    this.#logger.warn('redis-command-discarded', {
+    const fields = {
       command,
       ...(script !== undefined && { script }),
       user,
       durationMs: Math.round(durationMs),
       error: error.slice(0, MAX_ERROR_BYTES),
+    };
+    this.warn('redis-command-discarded', fields, durationMs >= STALL_MS);
+  }
+
+  warn(event: string, fields: object, isUrgent = false): void {
+    const nowMs = this.#clock.nowMs();
+    const refill = Math.max(0, nowMs - this.#refilledAtMs) / MS_PER_LINE;
+    this.#linesLeft = Math.min(this.#linesLeft + refill, BURST_LINES);
+    this.#refilledAtMs = nowMs;
+    if (this.#linesLeft >= 1) this.#linesLeft--;
+    else if (!isUrgent) {
+      this.#heldBack++;
+      return;
+    }
+    this.#logger.warn(event, {
+      ...fields,
       ...(this.#heldBack > 0 && { heldBack: this.#heldBack }),
     });
     this.#heldBack = 0;

@@ -87,6 +87,8 @@ interface Batch extends Waiter, WaitingBatch {
   readonly lacksUpload: boolean;
   /** The batch has a large reply, and waits until those of other batches are released. */
   awaitsRelease: boolean;
+  /** The flushes of the batch's last execution. */
+  flushes: Executed['flushes'];
 }
 
 type Outcome = Pick<Executed, 'effects' | 'results'>;
@@ -173,6 +175,7 @@ export class Rounds {
         sizeBytes: batch.length,
         lacksUpload: whole === undefined,
         awaitsRelease: false,
+        flushes: [],
         serial,
       });
   }
@@ -257,6 +260,8 @@ export class Rounds {
     // The entry was applied at another index, where it changed nothing (G7).
     if (reply.kind === 'configured') answerUnknown(batch, 'the commands must be executed again');
     else batch.sink.reply(batch.requestId, { kind: 'executed', reply });
+    if (reply.kind !== 'executed') return;
+    for (const flush of batch.flushes) this.#options.runner.logFlush(flush, index);
   }
 
   /** Answers the appended batches with "unknown", because they may still be decided (H11). */
@@ -464,6 +469,7 @@ export class Rounds {
     const outcome = runner.run(executor, batch, index);
     if (outcome.kind === 'malformed') return outcome.refusal;
     if (outcome.kind === 'needsLevel') this.#neededLevel = executor.neededLevel;
+    if (outcome.kind === 'executed') batch.flushes = outcome.flushes;
     return outcome.kind === 'executed' ? outcome : 'wait';
   }
 

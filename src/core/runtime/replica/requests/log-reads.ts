@@ -1,13 +1,18 @@
 /**
- * Answers an archive's request for decided entries, after a quorum has confirmed the leader.
- *
- * The node keeps nothing for the archive, so a slow one cannot hold back compaction (Y2).
+ * Answers an archiver's requests for decided entries, and records in the log whether the cluster has
+ * an archive. Compacted entries come from the kept segments, so a slow archiver delays no snapshot (Y2).
  */
 
-import { LARGE_DATA_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { LOG_PAGE_BYTES } from '../../../base/limits.js';
 import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
-import type { ServerReplyBody } from '../../../logic/wire/client-messages.js';
+import type { KeptLog } from '../../../io/storage/kept/kept-log.js';
+import { archiveStateOf, NO_ARCHIVE_SETTING } from '../../../logic/kv/archive-state.js';
+import { LARGE_DATA_LEVEL, SETTINGS_DATABASE } from '../../../logic/kv/model/format-constants.js';
+import { ownEffects } from '../../../logic/kv/operations/command.js';
+import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
+import { writeEffect } from '../../../logic/kv/redis/effect-codec.js';
+import type { Effect } from '../../../logic/kv/redis/model/effect.js';
 import { packEntries } from '../../../logic/wire/packed-entries.js';
 import type { RequestOf } from '../../../logic/wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
@@ -15,20 +20,30 @@ import type { StateMachine } from '../ports/state-machine.js';
 import type { Stamps } from '../time/stamps.js';
 import type { FeatureLevels } from './feature-levels.js';
 import { DISK_FULL } from './proposer.js';
-import type { Refusal } from './request.js';
+import { refuse, type Refusal, type Waiter } from './request.js';
 
-export interface LogReadOptions {
+export type ArchiveRequest = RequestOf<'decidedLog' | 'logPage' | 'forgetArchive'>;
+
+export interface LogReadsOptions {
   readonly consensus: Consensus;
   readonly stateMachine: StateMachine;
   readonly levels: Pick<FeatureLevels, 'admit'>;
-  readonly stamps: Pick<Stamps, 'begin'>;
+  readonly stamps: Pick<Stamps, 'begin' | 'hasBegun'>;
+  readonly keptLog: KeptLog | undefined;
   readonly diskRoom: () => DiskRoom;
   readonly wallMs: () => number;
+  /** See `PartsOwner.input`. */
+  readonly input: (handle: () => void) => void;
 }
 
-const NOT_STAMPED_YET: Refusal = {
+const NOT_RECORDED_YET: Refusal = {
   code: 'OMNIKV_OVERLOADED',
-  message: 'the leader is beginning to record times in its log',
+  message: 'the leader is recording whether the cluster has an archive',
+  leader: 0,
+};
+const NOT_READABLE_YET: Refusal = {
+  code: 'OMNIKV_OVERLOADED',
+  message: 'the node cannot read its older entries at the moment',
   leader: 0,
 };
 const NOT_THE_STORE: Refusal = {
@@ -37,33 +52,85 @@ const NOT_THE_STORE: Refusal = {
   leader: 0,
 };
 
-export function readLog(
-  options: LogReadOptions,
-  request: RequestOf<'decidedLog' | 'logPage'>,
-): ServerReplyBody {
-  const { consensus, stateMachine, wallMs } = options;
-  const { fromIdx } = request;
-  const isConfirmed = request.kind === 'decidedLog';
-  if (isConfirmed && stateMachine.stampMs === 0)
-    return { kind: 'refused', ...beginStamps(options) };
-  const compactedIdx = consensus.getCompactedIdx();
-  const entries = fromIdx < compactedIdx ? [] : consensus.readDecided(fromIdx, LOG_PAGE_BYTES);
-  return {
-    kind: 'decidedLog',
-    compactedIdx,
-    decidedIdx: consensus.getDecidedIdx(),
-    wallMs: isConfirmed ? Math.max(0, Math.floor(wallMs())) : 0,
-    entries: packEntries(
-      isConfirmed ? entries : entries.slice(0, Math.max(0, request.toIdx - fromIdx)),
-    ),
-  };
-}
+const SETTING = { db: SETTINGS_DATABASE, key: NO_ARCHIVE_SETTING };
+const FORGET: Effect = { kind: 'set', ...SETTING, value: '1', keepsTtl: false };
+const REMEMBER: Effect = { kind: 'drop', ...SETTING, isExpired: false };
 
-/** The client repeats its request until the first stamp is applied. */
-function beginStamps({ stateMachine, levels, stamps, diskRoom }: LogReadOptions): Refusal {
-  if (stateMachine.machineName !== undefined) return NOT_THE_STORE;
-  if (diskRoom() === 'none') return DISK_FULL;
-  const admission = levels.admit(LARGE_DATA_LEVEL);
-  if (admission === 'admitted') stamps.begin();
-  return typeof admission === 'string' ? NOT_STAMPED_YET : admission;
+export class LogReads {
+  readonly #options: LogReadsOptions;
+
+  constructor(options: LogReadsOptions) {
+    const { keptLog, stateMachine } = (this.#options = options);
+    keptLog?.segments.keepWhile(() => {
+      if (archiveStateOf(stateMachine) === 'archived') return true;
+      // A starting node knows nothing until it has loaded its snapshot.
+      return stateMachine.appliedIdx === 0 ? undefined : false;
+    });
+  }
+
+  /** The caller has confirmed the leadership, unless the request is a `logPage`. */
+  answer(waiter: Waiter, request: ArchiveRequest): void {
+    const { stateMachine, wallMs } = this.#options;
+    const state = archiveStateOf(stateMachine);
+    if (request.kind === 'logPage') this.#sendPage(waiter, request, 0);
+    else if (request.kind === 'forgetArchive') {
+      if (state === 'none') waiter.sink.reply(waiter.requestId, { kind: 'pong' });
+      else refuse(waiter, this.#record(FORGET));
+    } else if (state === 'archived') {
+      const range = { fromIdx: request.fromIdx, toIdx: Infinity };
+      this.#sendPage(waiter, range, Math.max(0, Math.floor(wallMs())));
+    } else refuse(waiter, this.#record(REMEMBER));
+  }
+
+  #sendPage(
+    waiter: Waiter,
+    { fromIdx, toIdx }: Omit<RequestOf<'logPage'>, 'kind'>,
+    wallMs: number,
+  ): void {
+    const { consensus, keptLog, input } = this.#options;
+    const [liveIdx, decidedIdx] = [consensus.getCompactedIdx(), consensus.getDecidedIdx()];
+    const send = (compactedIdx: number, page: readonly Uint8Array[]): void => {
+      const entries = packEntries(page);
+      waiter.sink.reply(waiter.requestId, {
+        kind: 'decidedLog',
+        compactedIdx,
+        decidedIdx,
+        wallMs,
+        entries,
+      });
+    };
+    if (fromIdx >= liveIdx) {
+      send(
+        liveIdx,
+        consensus.readDecided(fromIdx, LOG_PAGE_BYTES).slice(0, Math.max(0, toIdx - fromIdx)),
+      );
+    } else if (keptLog === undefined) send(liveIdx, []);
+    else {
+      const range = { fromIdx, toIdx: Math.min(toIdx, liveIdx), maxBytes: LOG_PAGE_BYTES };
+      keptLog.reader.read(range, (page) =>
+        input(() => {
+          if (page.kind === 'entries') send(fromIdx, page.entries);
+          else if (page.kind === 'gone') send(Math.min(page.nextIdx, liveIdx), []);
+          else refuse(waiter, NOT_READABLE_YET);
+        }),
+      );
+    }
+  }
+
+  /** Appends the next entry that is missing. The client repeats its request until all are applied. */
+  #record(change: Effect): Refusal {
+    const { consensus, stateMachine, levels, stamps, diskRoom } = this.#options;
+    if (stateMachine.machineName !== undefined) return NOT_THE_STORE;
+    if (diskRoom() === 'none') return DISK_FULL;
+    const admission = levels.admit(LARGE_DATA_LEVEL);
+    if (admission !== 'admitted') return admission === 'wait' ? NOT_RECORDED_YET : admission;
+    if (change === REMEMBER && !stamps.hasBegun) stamps.begin();
+    // Buffered proposals must go first, because effects count only at the index that they name (G7).
+    else if (consensus.appendNow([])) {
+      const writer = new ByteWriter(new Uint8Array(32));
+      writeEffect(writer, change);
+      consensus.appendNow([encodeCommand(ownEffects(consensus.getAcceptedIdx(), writer.finish()))]);
+    }
+    return NOT_RECORDED_YET;
+  }
 }

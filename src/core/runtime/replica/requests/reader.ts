@@ -22,14 +22,14 @@ import {
 } from '../../../base/limits.js';
 import type { ReadOutcome } from '../../../logic/omnipaxos/omnipaxos.js';
 import type { Clock } from '../../../io/platform/ports/index.js';
-import type { ServerReplyBody } from '../../../logic/wire/client-messages.js';
-import { isForLeader, type RequestOf } from '../../../logic/wire/requests.js';
+import { isForLeader } from '../../../logic/wire/requests.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { Disposition } from './leadership.js';
 import { DEADLINE_PASSED, keyBytesOf, refuse, type Read, type Refusal } from './request.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { listLocks, readMany, readOne } from './key-reads.js';
 import type { LogClock } from './log-clock.js';
+import type { ArchiveRequest } from './log-reads.js';
 
 export interface ReaderOptions {
   readonly consensus: Consensus;
@@ -43,8 +43,8 @@ export interface ReaderOptions {
   readonly makeSnapshot: (read: Read) => void;
   /** Answers a confirmed read of a Redis gateway, from the current state or a later one. */
   readonly readRedis: (read: Read) => void;
-  /** Returns the response to an archive that asks for the decided entries from this index on. */
-  readonly readLog: (request: RequestOf<'decidedLog' | 'logPage'>) => ServerReplyBody;
+  /** Answers a request about the archive, now or later. */
+  readonly readLog: (read: Read, request: ArchiveRequest) => void;
 }
 
 interface AskedGroup {
@@ -325,7 +325,8 @@ export class Reader {
         return;
       case 'decidedLog':
       case 'logPage':
-        sink.reply(requestId, this.#options.readLog(body));
+      case 'forgetArchive':
+        this.#options.readLog(read, body);
         return;
       case 'snapshot':
         this.#options.makeSnapshot(read);

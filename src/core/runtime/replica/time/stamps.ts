@@ -6,6 +6,8 @@
  * entries that an archive fetches after a pause have their times too.
  */
 
+import { INHERITED_STAMP_MS } from '../../../logic/kv/archive-state.js';
+import { RECOVERY_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import { STAMP_INTERVAL_MS } from '../../../base/limits.js';
 import type { Consensus } from '../ports/consensus.js';
@@ -13,18 +15,22 @@ import type { StateMachine } from '../ports/state-machine.js';
 
 export interface StampsOptions {
   readonly consensus: Pick<Consensus, 'appendNow' | 'canReplicateMore'>;
-  readonly stateMachine: Pick<StateMachine, 'stampMs'>;
+  readonly stateMachine: Pick<StateMachine, 'stampMs' | 'level'>;
   readonly wallMs: () => number;
 }
 
 export class Stamps {
   readonly #options: StampsOptions;
   /** The wall clock when this node last appended a stamp, and the time in that stamp. */
-  #last = { readMs: -Infinity, stampMs: 1 };
+  #last = { readMs: -Infinity, stampMs: 0 };
   #prepared = this.#last;
 
   constructor(options: StampsOptions) {
     this.#options = options;
+  }
+
+  get hasBegun(): boolean {
+    return this.#options.stateMachine.stampMs > INHERITED_STAMP_MS;
   }
 
   /**
@@ -32,7 +38,7 @@ export class Stamps {
    * caller reports with `appended` that they have entered the log.
    */
   prepare(): Uint8Array[] {
-    return this.#options.stateMachine.stampMs === 0 ? [] : this.#next();
+    return this.hasBegun ? this.#next() : [];
   }
 
   appended(): void {
@@ -55,11 +61,13 @@ export class Stamps {
 
   #next(): Uint8Array[] {
     const { stateMachine, wallMs } = this.#options;
-    const readMs = Math.floor(wallMs());
+    const readMs = Math.max(Math.floor(wallMs()), INHERITED_STAMP_MS + 1);
     this.#prepared = this.#last;
     if (intervalOf(readMs) === intervalOf(this.#last.readMs)) return [];
-    // This host's clock may have been set back, or be behind that of the previous leader.
-    const stampMs = Math.max(readMs, this.#last.stampMs, stateMachine.stampMs);
+    // A clock that was ahead must not hide the times after its correction. Below this level, the
+    // state keeps the highest time, so stamps never fall.
+    const mayFall = stateMachine.level >= RECOVERY_LEVEL;
+    const stampMs = mayFall ? readMs : Math.max(readMs, this.#last.stampMs, stateMachine.stampMs);
     this.#prepared = { readMs, stampMs };
     return [encodeCommand({ kind: 'stamp', wallMs: stampMs })];
   }

@@ -1,64 +1,169 @@
 /**
- * Remembers when a client last reported a backup, for the metric of its age.
+ * Remembers what clients last reported about backups and the archive, for the status and the metrics.
  *
- * The times are not replicated, because an idle cluster with an archive must not write to its log.
+ * The reports are not replicated, because an idle cluster with an archive must not write to its log.
  * The client tells every node, and each node keeps the times of its own clock in a file.
  */
 
 import { readFileSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { rename, writeFile } from 'node:fs/promises';
+import * as z from 'zod/mini';
 
-import { BACKUP_KINDS, type BackupKind } from '../../../logic/wire/client-messages.js';
+import { ARCHIVE_WARNING_MS } from '../../../base/limits.js';
+import { escapeControls } from '../../../base/text.js';
+import type { KeptSegments } from '../../../io/storage/kept/kept-segments.js';
+import { archiveStateOf } from '../../../logic/kv/archive-state.js';
+import type { KvStateMachine } from '../../../logic/kv/index.js';
+import { RECOVERY_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import type { ArchiveReport, BackupKind } from '../../../logic/wire/client-messages.js';
+import type { ArchiveStatus } from '../../../logic/wire/node-status.js';
 import type { Exposition } from './exposition.js';
 
-type Times = Partial<Record<BackupKind, number>>;
+const reportsSchema = z.partial(
+  z.object({
+    /** When a backup file was completed, and when the archive last had every write. */
+    file: z.int(),
+    archive: z.int(),
+    reportedAtMs: z.int(),
+    windowStartMs: z.int(),
+    gapCount: z.int(),
+    error: z.string(),
+  }),
+);
+
+type Reports = z.infer<typeof reportsSchema>;
+
+export interface BackupWatchOptions {
+  readonly path: string;
+  readonly stateMachine: Pick<KvStateMachine, 'stampMs' | 'store' | 'level'>;
+  readonly kept: Pick<KeptSegments, 'keepFrom' | 'sizeBytes' | 'limitBytes'>;
+  readonly compactedIdx: () => number;
+  readonly wallMs: () => number;
+}
 
 /** An archive reports every few seconds, and the file need not be that recent. */
-const SAVE_INTERVAL_MS = 60_000;
+const SAVE_INTERVAL_MS = ARCHIVE_WARNING_MS / 2;
+const NOTHING_RESTORABLE = 'it has no state to restore yet';
+const OLD_ARCHIVER =
+  'its archiver runs an older omnikv, which still copies the log but cannot add snapshots; restart it with this version';
 
 export class BackupWatch {
-  readonly #path: string;
-  readonly #wallMs: () => number;
-  #times: Times;
-  #saved: Times;
+  readonly #options: BackupWatchOptions;
+  #reports: Reports;
+  #savedAtMs = -Infinity;
   #saving = Promise.resolve();
 
-  constructor(path: string, wallMs: () => number = Date.now) {
-    this.#path = path;
-    this.#wallMs = wallMs;
-    this.#saved = this.#times = readTimes(path);
+  constructor(options: BackupWatchOptions) {
+    this.#options = options;
+    this.#reports = readReports(options.path);
   }
 
   /** Resolves when the file is up to date. Never rejects. */
   record(kind: BackupKind): Promise<void> {
-    const nowMs = this.#wallMs();
-    const times = (this.#times = { ...this.#times, [kind]: nowMs });
-    if (Math.abs(nowMs - (this.#saved[kind] ?? -Infinity)) < SAVE_INTERVAL_MS) return this.#saving;
-    this.#saved = times;
-    // A lost time only makes the backup look older after a restart.
-    this.#saving = this.#saving
-      .then(() => writeFile(this.#path, JSON.stringify(times), { mode: 0o600 }))
-      .catch(() => undefined);
-    return this.#saving;
+    const { wallMs, compactedIdx, stateMachine } = this.#options;
+    if (kind === 'file') return this.#update({ file: wallMs() }, true);
+    // An archiver of protocol 11 says only that it has the whole log.
+    const error = stateMachine.level >= RECOVERY_LEVEL ? OLD_ARCHIVER : undefined;
+    return this.recordArchive({ keepFromIdx: compactedIdx(), ageMs: 0, error });
+  }
+
+  /** Like `record`. The age of an archive that can restore nothing goes on growing. */
+  recordArchive(report: Partial<ArchiveReport>): Promise<void> {
+    const { keepFromIdx, ageMs, windowStartMs, gapCount } = report;
+    if (keepFromIdx !== undefined) this.#options.kept.keepFrom(keepFromIdx);
+    const old = this.#reports;
+    const reportedAtMs = this.#options.wallMs();
+    const archive = ageMs === undefined ? old.archive : reportedAtMs - ageMs;
+    const text = report.error ?? (ageMs === undefined ? NOTHING_RESTORABLE : undefined);
+    const error = text && escapeControls(text).replaceAll(/\s+/g, ' ');
+    const isNews = error !== old.error || gapCount !== old.gapCount || old.archive === undefined;
+    return this.#update({ archive, reportedAtMs, windowStartMs, gapCount, error }, isNews);
+  }
+
+  /** Null if the cluster has no archive. */
+  get archive(): ArchiveStatus | null {
+    const { stateMachine, kept } = this.#options;
+    const state = archiveStateOf(stateMachine);
+    if (state === 'none') return null;
+    const { archive, reportedAtMs = archive, windowStartMs, gapCount, error } = this.#reports;
+    return {
+      isInherited: state === 'inherited',
+      ageMs: this.#msSince(archive),
+      reportAgeMs: this.#msSince(reportedAtMs),
+      windowStartMs: windowStartMs ?? null,
+      gapCount: gapCount ?? null,
+      error: error ?? null,
+      keptBytes: kept.sizeBytes,
+    };
   }
 
   writeMetrics(out: Exposition): void {
+    const { archive } = this;
+    const { kept } = this.#options;
     out.gauge(
       'omnikv_backup_age_seconds',
       'Time since a backup file was completed, or since an archive last had every write.',
-      BACKUP_KINDS.map((kind) => {
-        const atMs = this.#times[kind];
-        return [{ kind }, atMs && Math.max(0, this.#wallMs() - atMs) / 1_000];
-      }),
+      [
+        [{ kind: 'file' }, secondsOf(this.#msSince(this.#reports.file))],
+        [{ kind: 'archive' }, secondsOf(archive?.ageMs)],
+      ],
     );
+    out.gauge(
+      'omnikv_archive_expected',
+      'Whether the cluster should have an archive.',
+      archive !== null,
+    );
+    out.gauge(
+      'omnikv_archive_window_start_timestamp_seconds',
+      'The Unix time from which the archive can restore every moment.',
+      secondsOf(archive?.windowStartMs),
+    );
+    out.gauge('omnikv_archive_gaps', 'The gaps in the archive.', archive?.gapCount ?? undefined);
+    // A node that the archiver no longer reaches must not go on showing an error that was resolved.
+    const message = (archive?.reportAgeMs ?? Infinity) < ARCHIVE_WARNING_MS ? archive?.error : null;
+    out.gauge(
+      'omnikv_archive_error',
+      'The error that the archiver reports.',
+      message ? [[{ message }, 1]] : [],
+    );
+    out.gauge(
+      'omnikv_archive_kept_bytes',
+      'The log that this node keeps for the archive.',
+      kept.sizeBytes,
+    );
+    out.gauge(
+      'omnikv_archive_kept_limit_bytes',
+      'The most log that this node would keep for the archive.',
+      kept.limitBytes,
+    );
+  }
+
+  /** A time that a wrong clock has put in the future must not look recent until it is reached. */
+  #msSince(atMs: number | undefined): number | null {
+    return atMs === undefined ? null : Math.abs(this.#options.wallMs() - atMs);
+  }
+
+  #update(change: Reports, isNews: boolean): Promise<void> {
+    const { path, wallMs } = this.#options;
+    this.#reports = { ...this.#reports, ...change };
+    if (!isNews && Math.abs(wallMs() - this.#savedAtMs) < SAVE_INTERVAL_MS) return this.#saving;
+    this.#savedAtMs = wallMs();
+    // A lost report only makes the backup look older after a restart.
+    this.#saving = this.#saving
+      .then(() => writeFile(`${path}.tmp`, JSON.stringify(this.#reports), { mode: 0o600 }))
+      .then(() => rename(`${path}.tmp`, path))
+      .catch(() => undefined);
+    return this.#saving;
   }
 }
 
-function readTimes(path: string): Times {
+function secondsOf(ms: number | null | undefined): number | undefined {
+  return typeof ms === 'number' ? ms / 1_000 : undefined;
+}
+
+function readReports(path: string): Reports {
   try {
-    const stored = JSON.parse(readFileSync(path, 'utf8')) as Times;
-    const known = BACKUP_KINDS.filter((kind) => Number.isSafeInteger(stored[kind]));
-    return Object.fromEntries(known.map((kind) => [kind, stored[kind]]));
+    return reportsSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
   } catch {
     return {};
   }

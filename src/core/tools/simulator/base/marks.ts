@@ -30,7 +30,10 @@ export const REDIS_MARKS = [
 export const PART_MARKS = ['parts committed', 'parts discarded'] as const;
 
 /** The marks of runs with an archive. */
-export const ARCHIVE_MARKS = ['log read for an archive'] as const;
+export const ARCHIVE_MARKS = [
+  'log read for an archive',
+  'compacted log read for an archive',
+] as const;
 
 /** Only the runs with slow disks on all nodes reach these marks. */
 export const SLOW_DISK_MARKS = ['all disks slow', 'leader replaced on slow disks'] as const;

@@ -20,6 +20,7 @@ import type { NodeShadow } from './node-shadow.js';
 
 /** Describes a snapshot that the log has just started to refer to. */
 export interface NamedSnapshot {
+  readonly snapshotIdx: number;
   /** The snapshot came from another node, and covers entries that this node had not decided. */
   readonly isInstalled: boolean;
   /** The log keeps accepted entries after the snapshot (X4). */
@@ -93,6 +94,7 @@ export class ObservedStorage implements Storage<Uint8Array> {
       }
       if (operation.kind !== 'setSnapshot') continue;
       this.#listener?.onNamed({
+        snapshotIdx: operation.snapshotIdx,
         // For a node's own snapshot, the batch sets the decided index first.
         isInstalled: batch[0] === operation,
         isBelowEnd: operation.snapshotIdx < entries.length,

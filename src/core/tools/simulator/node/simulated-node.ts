@@ -23,6 +23,7 @@ import {
   createJoiningDirectory,
   PersistentStorage,
 } from '../../../io/storage/index.js';
+import type { KeptLog } from '../../../io/storage/kept/kept-log.js';
 import { ClockFile } from '../../../io/storage/directory/clock-file.js';
 import { commandStopSigns, type SideMessage } from '../../../logic/wire/index.js';
 import type { CrashSummary } from '../disk/crash.js';
@@ -107,6 +108,7 @@ interface Running {
   readonly replica: Replica;
   readonly stateMachine: KvStateMachine;
   readonly membership: Membership | undefined;
+  readonly keptLog: KeptLog;
 }
 
 export class SimulatedNode implements ObservedNode {
@@ -124,6 +126,11 @@ export class SimulatedNode implements ObservedNode {
    * True if the disk was corrupted or destroyed on purpose, so that a failure to start is expected.
    */
   isDamaged = false;
+  /**
+   * From this index on, the node must serve every entry that it has decided since the first stamp
+   * (Y2). An archiver's report, another node's snapshot and a faulty or small disk raise the index.
+   */
+  keepsFromIdx: number;
   /** The quorum sizes in the node's configuration, which take effect at its next start. */
   flexibleQuorum: FlexibleQuorum | undefined;
   readonly #options: SimulatedNodeOptions;
@@ -137,6 +144,7 @@ export class SimulatedNode implements ObservedNode {
     const { pid, prng, queue, plan } = options;
     this.#options = options;
     this.pid = pid;
+    this.keepsFromIdx = plan.disk.capacityBytes === Infinity ? 0 : Infinity;
     this.flexibleQuorum = options.isJoining ? undefined : plan.cluster.flexibleQuorum;
     this.disk = new SimulatedDisk({
       prng: prng.split('disk'),
@@ -144,6 +152,7 @@ export class SimulatedNode implements ObservedNode {
       plan: plan.disk,
       onEvent: (event) => {
         if (event.kind !== 'spike' && event.kind !== 'crash') this.hasMetDiskFault = true;
+        if (this.hasMetDiskFault) this.keepsFromIdx = Infinity;
         options.handlers.onDiskEvent(this, event);
       },
     });
@@ -202,6 +211,12 @@ export class SimulatedNode implements ObservedNode {
   handle(task: (replica: Replica) => void): void {
     const running = this.#running;
     running?.life.run(() => task(running.replica));
+  }
+
+  /** Delivers the `keepFromIdx` of an archiver's report. */
+  keepLogFrom(idx: number): void {
+    this.keepsFromIdx = Math.max(this.keepsFromIdx, idx);
+    this.handle(() => this.#alive().keptLog.segments.keepFrom(idx));
   }
 
   /** Starts a new process on the current contents of the disk. */
@@ -281,7 +296,7 @@ export class SimulatedNode implements ObservedNode {
     const { compactedIdx, acceptedIdx } = opened.state();
     this.shadow.newLife(opened.state(), opened.entries(compactedIdx, acceptedIdx));
     const storage = new ObservedStorage(opened, this.shadow, {
-      onNamed: (snapshot) => handlers.onNamed(this, snapshot),
+      onNamed: (snapshot) => this.#named(snapshot),
       onStopSignCut: handlers.onStopSignCut,
     });
     const consensus = new OmniPaxos<Uint8Array>(
@@ -309,6 +324,7 @@ export class SimulatedNode implements ObservedNode {
       stateMachine,
       ports: { clock: life, scheduler: life, logger },
       diskRoom: () => opened.diskRoom(),
+      keptLog: opened.keptLog,
       tickMs: cluster.tickMs,
       ...(stateMachine.machineName !== undefined && { wallMs: () => FIRST_WALL_MS + life.nowMs() }),
       ...(plan.countsDowntime && this.#downtimeOptions(fileSystem, logger)),
@@ -326,7 +342,12 @@ export class SimulatedNode implements ObservedNode {
         onFatal: (error) => this.#failed(life, error),
       },
     });
-    return { life, consensus, replica, stateMachine, membership };
+    return { life, consensus, replica, stateMachine, membership, keptLog: opened.keptLog };
+  }
+
+  #named(snapshot: NamedSnapshot): void {
+    if (snapshot.isInstalled) this.keepsFromIdx = Math.max(this.keepsFromIdx, snapshot.snapshotIdx);
+    this.#options.handlers.onNamed(this, snapshot);
   }
 
   #downtimeOptions(fileSystem: FileSystem, logger: Logger): Partial<ReplicaOptions> {

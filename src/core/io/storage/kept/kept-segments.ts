@@ -1,0 +1,175 @@
+/**
+ * Keeps the segments that a snapshot has replaced until an archive has their entries (Y2).
+ *
+ * A kept segment is renamed from `.seg` to `.kept`, so recovery never reads it, and it may be damaged
+ * or deleted at any time. At the bound, the newest segments are given up: an archive can use only the
+ * entries that continue its own.
+ */
+
+import { KEPT_LOG_SHARE } from '../../../base/limits.js';
+import { isOutOfSpace } from '../../../base/system-error.js';
+import type { FileSystem, Logger } from '../../platform/ports/index.js';
+import { parseSegmentFileName } from '../format/segment-header.js';
+import { removing, type BackgroundCalls, type DiskCall } from '../snapshot/background-calls.js';
+
+export interface SegmentFile {
+  readonly seq: number;
+  /** The length of the log when the segment was opened. */
+  readonly firstIdx: number;
+  readonly path: string;
+}
+
+export interface KeptSegment extends SegmentFile {
+  readonly sizeBytes: number;
+}
+
+export interface KeptSegmentsOptions {
+  readonly fileSystem: FileSystem;
+  readonly calls: BackgroundCalls;
+  readonly logger: Logger | undefined;
+  readonly found: readonly KeptSegment[];
+  /** The paths of the segments that are still part of the log, oldest first. */
+  readonly live: ReadonlyMap<number, string>;
+  readonly maxBytes: number;
+  /** The space above the disk's reserve, including that of the kept segments. */
+  readonly spareBytes: () => number | undefined;
+  /** Called with a disk error, which must stop the storage (D17). */
+  readonly failed: (error: Error) => void;
+}
+
+const KEPT_SUFFIX = /\.kept$/;
+
+/**
+ * Returns the kept segments among the files of the log's directory, oldest first. A power cut can
+ * leave a segment under both names, and the second one is then removed.
+ */
+export function recoverKept(
+  fileSystem: FileSystem,
+  paths: readonly string[],
+  firstLiveSeq: number,
+): KeptSegment[] {
+  return paths
+    .filter((path) => KEPT_SUFFIX.test(path))
+    .sort()
+    .flatMap((path) => {
+      const segment = segmentAt(path);
+      const status = fileSystem.status(path);
+      if (segment === undefined || status?.kind !== 'file') return [];
+      if (segment.seq < firstLiveSeq) return [{ ...segment, sizeBytes: status.sizeBytes }];
+      fileSystem.remove(path);
+      return [];
+    });
+}
+
+export class KeptSegments {
+  readonly #options: KeptSegmentsOptions;
+  readonly #kept: KeptSegment[];
+  /** The size of the files whose removal has begun. */
+  #leavingBytes = 0;
+  /** A restart forgets this, which only keeps more until the archiver's next report. */
+  #fromIdx = 0;
+  #isWanted: () => boolean | undefined = () => undefined;
+  #hasWarned = false;
+
+  constructor(options: KeptSegmentsOptions) {
+    this.#options = options;
+    this.#kept = [...options.found];
+  }
+
+  /** The disk space of the kept segments, which counts as free because they give way (D46). */
+  get sizeBytes(): number {
+    return sizeOf(this.#kept) + this.#leavingBytes;
+  }
+
+  get limitBytes(): number {
+    const { maxBytes, spareBytes } = this.#options;
+    return Math.floor(Math.max(0, Math.min(maxBytes, KEPT_LOG_SHARE * (spareBytes() ?? Infinity))));
+  }
+
+  /** Lists the kept and the live segments, oldest first. Their numbers may have gaps. */
+  list(): SegmentFile[] {
+    return [...this.#kept, ...Array.from(this.#options.live.values(), (path) => segmentAt(path)!)];
+  }
+
+  /** While `isWanted` returns undefined, the kept segments stay, but no further one is added. */
+  keepWhile(isWanted: () => boolean | undefined): void {
+    this.#isWanted = isWanted;
+  }
+
+  /** Reports that the archive needs no entry below this index. */
+  keepFrom(idx: number): void {
+    if (idx !== this.#fromIdx) this.#hasWarned = false;
+    this.#fromIdx = idx;
+    this.release();
+  }
+
+  /** Takes over a segment that has just left the log. Returns false if the caller must remove it. */
+  adopt(path: string): boolean {
+    const { fileSystem } = this.#options;
+    const segment = segmentAt(path)!;
+    if (this.#isWanted() !== true || segment.seq < this.#firstNeededSeq()) return false;
+    const sizeBytes = fileSystem.status(path)?.sizeBytes ?? 0;
+    if (sizeOf(this.#kept) + sizeBytes > this.limitBytes) {
+      this.#warnOfLimit();
+      return false;
+    }
+    const keptPath = path.replace(/\.seg$/, '.kept');
+    try {
+      fileSystem.rename(path, keptPath);
+    } catch (error) {
+      if (isOutOfSpace(error)) return false;
+      throw error;
+    }
+    this.#kept.push({ ...segment, path: keptPath, sizeBytes });
+    return true;
+  }
+
+  /** Starts to remove the segments that the archive no longer needs, and those beyond the bound. */
+  release(): void {
+    const kept = this.#kept;
+    if (kept.length === 0) return;
+    const neededSeq = this.#isWanted() === false ? Infinity : this.#firstNeededSeq();
+    const leaving = kept.splice(0, kept.findLastIndex(({ seq }) => seq < neededSeq) + 1);
+    for (let excessBytes = sizeOf(kept) - this.limitBytes; excessBytes > 0;) {
+      const newest = kept.pop()!;
+      excessBytes -= newest.sizeBytes;
+      leaving.push(newest);
+      this.#warnOfLimit();
+    }
+    if (leaving.length === 0) return;
+    const { calls, failed } = this.#options;
+    this.#leavingBytes += sizeOf(leaving);
+    calls.run(this.#removing(leaving), (error) => {
+      if (error !== undefined && !calls.hasEnded) failed(error);
+    });
+  }
+
+  /** An entry was last written in or after the last segment that began without it. */
+  #firstNeededSeq(): number {
+    return this.list().findLast(({ firstIdx }) => firstIdx <= this.#fromIdx)?.seq ?? 0;
+  }
+
+  /** The directory needs no sync, because a file that returns after a power cut does no harm. */
+  *#removing(segments: readonly KeptSegment[]): Generator<DiskCall, void> {
+    for (const { path, sizeBytes } of segments) {
+      yield removing(this.#options.fileSystem, path);
+      this.#leavingBytes -= sizeBytes;
+    }
+  }
+
+  #warnOfLimit(): void {
+    if (this.#hasWarned || this.#options.maxBytes === 0) return;
+    this.#hasWarned = true;
+    this.#options.logger?.warn('storage.keptLogFull', { limitBytes: this.limitBytes });
+  }
+}
+
+function segmentAt(path: string): SegmentFile | undefined {
+  const file = path.slice(path.lastIndexOf('/') + 1);
+  const name = parseSegmentFileName(file.replace(KEPT_SUFFIX, '.seg'));
+  return name && { seq: name.seq, firstIdx: name.firstIdx, path };
+}
+
+function sizeOf(segments: readonly KeptSegment[]): number {
+  return segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+}

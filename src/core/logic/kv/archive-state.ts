@@ -1,0 +1,23 @@
+/**
+ * Whether a cluster has an archive. The answer is part of the replicated state, so new nodes and
+ * restored clusters know it too (Y11).
+ */
+
+import type { KvStateMachine } from './kv-state-machine.js';
+import { storedSetting } from './redis/settings.js';
+
+/** The `stampMs` of a restored state whose origin had stamps. Every real stamp is later. */
+export const INHERITED_STAMP_MS = 1;
+/** This setting exists from an admin's `--no-archive` until an archiver reads the log again. */
+export const NO_ARCHIVE_SETTING = 'no-archive';
+
+/** `inherited`: the cluster was restored from one with an archive, and has none of its own yet. */
+export type ArchiveState = 'none' | 'inherited' | 'archived';
+
+export function archiveStateOf({
+  stampMs,
+  store,
+}: Pick<KvStateMachine, 'stampMs' | 'store'>): ArchiveState {
+  if (stampMs === 0 || storedSetting(store.redis, NO_ARCHIVE_SETTING) !== undefined) return 'none';
+  return stampMs === INHERITED_STAMP_MS ? 'inherited' : 'archived';
+}

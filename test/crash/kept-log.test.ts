@@ -1,0 +1,70 @@
+/** The segments that a node keeps for an archive survive power cuts, and their damage is harmless. */
+
+import { expect, it } from 'vitest';
+
+import { crashStates } from '../support/crash-states.js';
+import { KeptRun, numbers } from '../support/kept-run.js';
+import type { MemoryFileSystem } from '../support/memory-file-system.js';
+import { sweep } from '../support/sweep.js';
+
+async function withReplacedEntries(): Promise<KeptRun> {
+  const run = await KeptRun.open();
+  await run.decide(0, 2);
+  await run.acceptUndecided(2, 5);
+  await run.decide(2, 14);
+  return run;
+}
+
+it('a power cut while segments are kept or released loses none that the archive needs', async () => {
+  const first = await withReplacedEntries();
+  const from = first.bench.fileSystem.changes.length;
+  await first.compact(12);
+  first.log.keptLog.segments.keepFrom(7);
+  await first.idle();
+  const plan = { seed: 'kept', pairs: 2, mixtures: sweep({ part: 1, whole: 50 }), from };
+  let count = 0;
+  for (const { fileSystem, label } of crashStates(first.bench.fileSystem, plan)) {
+    const run = await KeptRun.open({ fileSystem });
+    await run.compact(14);
+    expect((await run.readAll()).slice(-7), label).toEqual(numbers(7, 14));
+    const sizeBytes = run.files.reduce((sum, path) => sum + fileSystem.bytesOf(path).length, 0);
+    expect(run.log.keptLog.segments.sizeBytes, label).toBe(sizeBytes);
+    count += 1;
+  }
+  expect(count).toBeGreaterThan(20);
+});
+
+type Damage = (files: MemoryFileSystem, path: string, at: number) => void;
+
+it.each<[string, Damage]>([
+  [
+    'flipped byte',
+    (files, path, at) => {
+      const bytes = files.bytesOf(path);
+      files.setBytes(path, bytes.with(at, bytes[at]! ^ 1));
+    },
+  ],
+  [
+    'zeroed end',
+    (files, path, at) => files.setBytes(path, files.bytesOf(path).slice().fill(0, at)),
+  ],
+  ['truncation', (files, path, at) => files.setBytes(path, files.bytesOf(path).slice(0, at))],
+  ['removal', (files, path) => files.remove(path)],
+])('a %s makes a gap, but gives no wrong entry and stops no node (D46)', async (_, damage) => {
+  const first = await withReplacedEntries();
+  await first.compact(14);
+  for (const path of first.files.slice(0, 3)) {
+    for (let at = 0; at < 4_096; at += sweep({ part: 1_401, whole: 7 })) {
+      const fileSystem = first.bench.fileSystem.copy();
+      const run = await KeptRun.open({ fileSystem });
+      damage(fileSystem, path, at);
+      const restarted = await KeptRun.open({ fileSystem: fileSystem.copy() });
+      for (const each of [run, restarted]) {
+        expect((await each.readAll(Infinity)).slice(-8)).toEqual(numbers(6, 14));
+      }
+      run.log.keptLog.segments.keepFrom(14);
+      await run.idle();
+      expect([run.files, run.log.failure]).toEqual([[], undefined]);
+    }
+  }
+});

@@ -1,0 +1,35 @@
+import { expect, it } from 'vitest';
+
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
+import { RedisWorld, repliesOf, type Line } from './redis-world.js';
+
+const SCRIPT = "redis.call('incr', 'n'); pcall(redis.pcall, 'flushall')";
+
+it.each<[string, Line]>([
+  ['command', 'FLUSHALL'],
+  ['script', unitOf([['EVAL', SCRIPT, '0']])],
+  ['transaction', { ...unitOf([['INCR', 'n'], ['FLUSHDB']]), isTransaction: true }],
+])('a %s that flushes begins its own entry (Y12)', (_, flush) => {
+  const world = new RedisWorld();
+  expect(repliesOf(world.write('SET a 1', flush, 'SET b 2'))).toEqual(['+OK']);
+  expect(repliesOf(world.read(['EXISTS a', 'EXISTS n b']))).toEqual([':1', ':0']);
+  expect(world.write('GET a', flush, 'SET b 2').results).toHaveLength(3);
+  expect(repliesOf(world.read(['EXISTS a n', 'EXISTS b']))).toEqual([':0', ':1']);
+});
+
+it('the leader logs each flush that took effect, with its user and index', () => {
+  const world = new RedisWorld();
+  const lines: unknown[] = [];
+  const logger = { ...silentLogger, warn: (...line: unknown[]) => void lines.push(line) };
+  const ports = { clock: world.scheduler, scheduler: world.scheduler, logger };
+  Object.assign(world.replicaOptions, { ports });
+  for (const { pid } of world.nodes) world.crash(pid);
+  world.mend();
+  world.elect();
+  lines.length = 0;
+  world.write('FLUSHALL wrong', 'SET a 1', 'FLUSHALL');
+  world.write('FLUSHDB');
+  const index = world.leader.stateMachine.appliedIdx - 1;
+  expect(lines).toEqual([['redis-flushed', { command: 'flushdb', user: 'default', index }]]);
+});
