@@ -153,12 +153,35 @@ groups:
           summary: '{{ $labels.job }} has had no backup for more than 26 hours. Run omnikv backup.'
 
       - alert: OmnikvArchiveBehind
-        # An archive that has been silent for a week counts as given up.
-        expr: min by (job) (omnikv_backup_age_seconds{kind="archive"}) > 120 < 7 * 24 * 3600
+        # omnikv backup --no-archive ends the alerts of an archive that was given up.
+        expr: min by (job) (omnikv_backup_age_seconds{kind="archive"}) > 120
         labels:
           severity: warning
         annotations:
           summary: The archive of {{ $labels.job }} is {{ $value | humanizeDuration }} behind. Check omnikv backup --follow.
+
+      - alert: OmnikvArchiveMissing
+        expr: max by (job) (omnikv_archive_expected) == 1 unless on (job) omnikv_backup_age_seconds{kind="archive"}
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} should have an archive, but has none. Run omnikv backup with --follow or --no-archive.'
+
+      - alert: OmnikvArchiveFailing
+        expr: max by (job) (omnikv_archive_error) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The archiver of {{ $labels.job }} reports an error. Run omnikv status.
+
+      - alert: OmnikvArchiveGap
+        expr: max by (job) (omnikv_archive_gaps - min_over_time(omnikv_archive_gaps[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The archive of {{ $labels.job }} has a new gap. Run omnikv entries ARCHIVE.
 
       - alert: OmnikvRedisUnavailable
         expr: max by (job) (omnikv_redis_is_ready) == 0

@@ -16,6 +16,7 @@ import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
 import { EVICTION_MUTANTS } from './mutants/eviction.js';
 import { GATEWAY_MUTANTS } from './mutants/gateway.js';
+import { KEPT_LOG_MUTANTS } from './mutants/kept-log.js';
 import { KEY_EVENT_MUTANTS } from './mutants/key-events.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
 import { FULL_STORE_MUTANTS } from './mutants/full-store.js';
@@ -49,6 +50,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REDIS_MUTANTS,
   ...LONG_COMMAND_MUTANTS,
   ...GATEWAY_MUTANTS,
+  ...KEPT_LOG_MUTANTS,
   ...KEY_EVENT_MUTANTS,
   ...REDIS_QUEUE_MUTANTS,
   ...SLOW_DISK_MUTANTS,

@@ -1,4 +1,4 @@
-/** Mutants of the stamps in the log (Y1), and of an archive's replay (Y4). */
+/** Mutants of an archive's replay (Y4). */
 
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
@@ -12,30 +12,6 @@ const WORLD = 'test/tools/archive/archived-world.ts';
 const NO_ARCHIVE = 'the simulated archive checks the pages of the log, but neither times nor files';
 
 export const ARCHIVE_MUTANTS: readonly Mutant[] = [
-  {
-    id: 139,
-    title: 'a leader whose clock is behind stamps a write with an earlier time',
-    takenFrom: 'rule Y1',
-    edits: [
-      {
-        file: 'src/core/runtime/replica/time/stamps.ts',
-        find: 'Math.max(readMs, this.#last.stampMs, stateMachine.stampMs)',
-        replace: 'Math.max(readMs, this.#last.stampMs)',
-      },
-    ],
-    unseenBySimulator: NO_ARCHIVE,
-    async kill(load) {
-      const { StampedWorld, START_MS } = await load<typeof WorldModule>(WORLD);
-      const cluster = new StampedWorld();
-      cluster.ask({ kind: 'decidedLog', fromIdx: 0 });
-      cluster.world.crash(cluster.world.leader.pid);
-      cluster.world.elect();
-      cluster.world.ticks(2);
-      cluster.wallMs -= 5_000;
-      cluster.put('a', '1');
-      assert.deepEqual(cluster.stamps, [START_MS, START_MS]);
-    },
-  },
   {
     id: 140,
     title: 'a restore ends quietly at a missing log file, and so gives an older state',

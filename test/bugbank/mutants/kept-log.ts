@@ -1,0 +1,142 @@
+/** Mutants of what the nodes do for an archive: stamps, kept segments and the entries of flushes. */
+
+import assert from 'node:assert/strict';
+
+import type * as CodecModule from '../../../src/core/logic/kv/operations/command-codec.js';
+import type * as WorldModule from '../../runtime/replica/redis-world.js';
+import type * as RunModule from '../../support/kept-run.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const RUN = 'test/support/kept-run.ts';
+const WORLD = 'test/runtime/replica/redis-world.ts';
+
+export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
+  {
+    id: 139,
+    title: 'at level 5, a leader whose clock is behind stamps a write with an earlier time',
+    takenFrom: 'rule Y1',
+    edits: [
+      {
+        file: 'src/core/runtime/replica/time/stamps.ts',
+        find: 'Math.max(readMs, this.#last.stampMs, stateMachine.stampMs)',
+        replace: 'Math.max(readMs, this.#last.stampMs)',
+      },
+    ],
+    unseenBySimulator: 'no invariant compares the stamps with each other',
+    kill: async (load) => assert.deepEqual(await stampsOfFallingClock(load, 11), [9_000, 9_000]),
+  },
+  {
+    id: 177,
+    title: "an archive gets an undecided entry that another node's snapshot had skipped",
+    takenFrom: 'rule D45',
+    edits: [
+      {
+        file: 'src/core/io/storage/kept/decided-page.ts',
+        find: 'this.resumesAtIdx = operation.snapshotIdx;',
+        replace: '',
+      },
+    ],
+    firstSeed: 3_001n,
+    async kill(load) {
+      const run = await (await load<typeof RunModule>(RUN)).KeptRun.open();
+      await run.acceptUndecided(0, 2);
+      await run.compact(2);
+      await run.decide(2, 3);
+      assert.deepEqual(await run.readAll(), []);
+    },
+  },
+  {
+    id: 178,
+    title: 'a node that restarts forgets the segments that it keeps for the archive',
+    takenFrom: 'rule Y2',
+    edits: [
+      {
+        file: 'src/core/io/storage/kept/kept-segments.ts',
+        find: '[...options.found]',
+        replace: '[]',
+      },
+    ],
+    firstSeed: 3_001n,
+    async kill(load) {
+      const { KeptRun, numbers } = await load<typeof RunModule>(RUN);
+      const first = await KeptRun.open();
+      await first.decide(0, 6);
+      await first.compact(6);
+      const run = await KeptRun.open({ fileSystem: first.bench.fileSystem.copy() });
+      assert.deepEqual(await run.readAll(), numbers(0, 6));
+    },
+  },
+  {
+    id: 179,
+    title: 'the log that is kept for an absent archiver makes a node reject writes',
+    takenFrom: 'rule D46',
+    edits: [
+      {
+        file: 'src/core/io/storage/directory/disk-reserve.ts',
+        find: 'result + kept.sizeBytes',
+        replace: 'result',
+      },
+    ],
+    unseenBySimulator: 'a node with a small disk may reject any write',
+    async kill(load) {
+      const run = await (await load<typeof RunModule>(RUN)).KeptRun.open();
+      await run.decide(0, 20);
+      await run.compact(20);
+      run.bench.fileSystem.free = 0;
+      assert.equal(run.log.diskRoom(), 'enough');
+    },
+  },
+  {
+    id: 180,
+    title: 'a flush shares its entry with earlier writes, which --before then loses',
+    takenFrom: 'rule Y12',
+    edits: [
+      {
+        file: 'src/core/logic/redis-commands/execution/unit-context.ts',
+        find: 'if (this.followsEffects)',
+        replace: 'if (false)',
+      },
+    ],
+    unseenBySimulator: 'the replies and the states are the same',
+    async kill(load) {
+      const { RedisWorld } = await load<typeof WorldModule>(WORLD);
+      assert.equal(new RedisWorld().write('SET a 1', 'FLUSHALL').results.length, 1);
+    },
+  },
+  {
+    id: 181,
+    title: 'a clock that was ahead hides the times of the writes after its correction',
+    takenFrom: 'rule Y1',
+    edits: [
+      {
+        file: 'src/core/runtime/replica/time/stamps.ts',
+        find: 'stateMachine.level >= RECOVERY_LEVEL',
+        replace: 'false',
+      },
+    ],
+    unseenBySimulator: 'no invariant compares the stamps with the clocks',
+    kill: async (load) => assert.deepEqual(await stampsOfFallingClock(load, 12), [9_000, 4_000]),
+  },
+];
+
+/** The stamps of two leaders with this protocol version, whose clocks show 9 s and then 4 s. */
+async function stampsOfFallingClock(load: Load, version: number): Promise<number[]> {
+  const { RedisWorld } = await load<typeof WorldModule>(WORLD);
+  const { decodeCommand } = await load<typeof CodecModule>(
+    'src/core/logic/kv/operations/command-codec.ts',
+  );
+  let wallMs = 9_000;
+  const world = new RedisWorld({ versionOf: () => version, wallMs: () => wallMs });
+  const read = () =>
+    world.answer(world.leader, world.leader.ask({ kind: 'decidedLog', fromIdx: 0 }));
+  while (read().kind === 'refused') world.ticks(1);
+  world.crash(world.leader.pid);
+  world.elect();
+  world.ticks(2);
+  wallMs = 4_000;
+  world.write('SET a 1');
+  return world.leader.omniPaxos.readDecided(0).flatMap((entry) => {
+    const decoded = decodeCommand(entry);
+    return decoded.ok && decoded.value.kind === 'stamp' ? decoded.value.wallMs : [];
+  });
+}

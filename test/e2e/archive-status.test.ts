@@ -1,0 +1,32 @@
+import { expect, it, onTestFinished } from 'vitest';
+
+import { ArchiverProcess } from '../support/archiver-process.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+
+it('a cluster expects its archive after a restart and a restore, until an admin gives it up', async () => {
+  const [cluster, restored] = [new TempCluster('c'), new TempCluster('c')];
+  for (const each of [cluster, restored]) onTestFinished(() => each.dispose());
+  await cluster.ok('init', '--nodes', '1');
+  await cluster.ok('start');
+  expect(await cluster.json('status')).toMatchObject({ archive: null });
+  const archiver = new ArchiverProcess(cluster.path('../archive'), ['--dir', cluster.directory]);
+  onTestFinished(async () => void (await archiver.stop()));
+  const isReported = async () => (await cluster.ok('status')).includes('archive: had every write');
+  await until(isReported, 'the first report');
+  await archiver.stop('SIGTERM');
+  await cluster.ok('restart');
+  await until(isReported, 'the report from before the restart');
+
+  await restored.ok('restore', cluster.path('../archive'), '--nodes', '1', '--dir', '.');
+  await restored.ok('start');
+  const status = await restored.statusOnce(0);
+  expect(status).toMatchObject({ health: 'healthy', archive: { isInherited: true, ageMs: null } });
+  expect(await restored.ok('status')).toMatch(/no archive since it was restored.*--no-archive/s);
+  expect(await restored.ok('metrics')).toContain('\nomnikv_archive_expected 1\n');
+
+  await restored.ok('backup', '--no-archive');
+  await restored.ok('restart');
+  expect(await restored.ok('status')).not.toContain('archive');
+  expect(await restored.ok('metrics')).toContain('\nomnikv_archive_expected 0\n');
+});

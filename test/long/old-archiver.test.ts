@@ -1,0 +1,79 @@
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { execa } from 'execa';
+import { expect, it, onTestFinished } from 'vitest';
+
+import { ROOT } from '../style/sources.js';
+import { cliEnvironment } from '../support/cli.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+
+const RELEASE = '7d7b0918c87d89abaf17c296438bb1f2379cfbfe';
+
+it('an archiver of 0.4.0 misses nothing while the nodes are upgraded, nor at level 6', async () => {
+  const script = pathToFileURL(join(ROOT, 'scripts/lab/built-commit.js')).href;
+  const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
+  const program = join(builtCommit(RELEASE), 'bin/run.js');
+  const cluster = new TempCluster('c');
+  onTestFinished(() => cluster.dispose());
+  const options = { cwd: cluster.directory, env: cliEnvironment(), extendEnv: false };
+  const old = (...words: string[]) => execa(process.execPath, [program, ...words], options);
+  await old('init', '--nodes', '3');
+  await old('start', '--timeout', '60s');
+  // With this retention, a snapshot is due every 15 s.
+  const archiver = old('backup', '../archive', '--follow', '--keep', '1m');
+  const ended = archiver.catch(() => undefined);
+  onTestFinished(async () => {
+    archiver.kill('SIGKILL');
+    await ended;
+  });
+  let output = '';
+  for (const stream of [archiver.stdout, archiver.stderr]) {
+    stream.on('data', (chunk: Buffer) => (output += chunk.toString()));
+  }
+  const isArchived = async (value: string) =>
+    (await cluster.run(['export', '../archive'])).stdout.includes(value);
+  const archive = async (value: string): Promise<void> => {
+    await cluster.ok('put', 'key', value, '--timeout', '60s');
+    await until(
+      () => isArchived(value),
+      () => `${value} in the archive:\n${output}`,
+    );
+  };
+  await archive('before the upgrade');
+  await cluster.ok('restart', '--rolling', '--timeout', '60s');
+  await archive('after the upgrade');
+  expect(await cluster.statusOnce(0)).toMatchObject({
+    store: { level: 5 },
+    archive: { error: null },
+  });
+
+  // The nodes compact these writes, and keep them for an archiver that knows nothing of that.
+  archiver.kill('SIGSTOP');
+  for (let count = 0; count < 60; count++) {
+    const result = await cluster.run(['put', 'key', '-', '--timeout', '60s'], {
+      input: 'v'.repeat(1e6),
+    });
+    expect(result.status, result.stderr).toBe(0);
+  }
+  await until(
+    async () => (await cluster.run(['status'])).stdout.includes('of log kept'),
+    'kept segments',
+  );
+  archiver.kill('SIGCONT');
+  await archive('after a pause');
+
+  // A cluster without data moves to the highest level.
+  await cluster.ok('del', 'key');
+  await archive('at level 6');
+  await until(
+    () => output.includes('version 6 of snapshots'),
+    () => `a complaint in:\n${output}`,
+  );
+  await until(
+    async () => (await cluster.run(['status'])).stdout.includes('runs an older omnikv'),
+    'the warning',
+  );
+  await archive('after a failed snapshot');
+  expect(output).not.toContain('gap');
+}, 600_000);
