@@ -45,6 +45,8 @@ spec:
             - /var/lib/omnikv/archive
             - --follow
             - --keep=7d
+            # Keep this below the size of the volume.
+            - --max-size=40GiB
             - --url=omnikv://omnikv-0.omnikv,omnikv-1.omnikv,omnikv-2.omnikv?credentials=/etc/omnikv/client.pem
           resources:
             requests:

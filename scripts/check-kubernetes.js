@@ -178,9 +178,14 @@ try {
   await startServers();
   kubectl('label namespace default pod-security.kubernetes.io/enforce=restricted');
   process.stdout.write(kubectl('apply --validate=strict --filename=-', manifest));
-  for (const name of ['kubernetes-sidecar.yaml', 'kubernetes-backup.yaml']) {
+  for (const name of [
+    'kubernetes-sidecar.yaml',
+    'kubernetes-backup.yaml',
+    'kubernetes-backup-s3.yaml',
+  ]) {
     const text = readFileSync(join(import.meta.dirname, '../deploy', name), 'utf8');
-    process.stdout.write(kubectl('apply --validate=strict --filename=-', text));
+    // Both variants of the archiver have the same name, so none is stored.
+    process.stdout.write(kubectl('apply --validate=strict --dry-run=server --filename=-', text));
   }
   process.stdout.write(await createPods());
   process.stdout.write(await checkUpdate());

@@ -24,6 +24,7 @@ import { MACHINE_MUTANTS } from './mutants/machine.js';
 import { MEMBER_MUTANTS } from './mutants/members.js';
 import { LONG_COMMAND_MUTANTS } from './mutants/long-commands.js';
 import { REDIS_MUTANTS } from './mutants/redis.js';
+import { OBJECT_STORE_MUTANTS } from './mutants/object-store.js';
 import { OVERLAP_MUTANTS } from './mutants/overlap.js';
 import { REDIS_QUEUE_MUTANTS } from './mutants/redis-queues.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
@@ -46,6 +47,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ACCESS_MUTANTS,
   ...CHOSEN_PASSWORD_MUTANTS,
   ...ARCHIVE_MUTANTS,
+  ...OBJECT_STORE_MUTANTS,
   ...USER_MACHINE_MUTANTS,
   ...REDIS_MUTANTS,
   ...LONG_COMMAND_MUTANTS,

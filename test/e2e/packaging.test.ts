@@ -152,6 +152,17 @@ describe('the published package', () => {
     expect(copiesIn(/^dist.*[.]cjs$/).length).toBeLessThanOrEqual(1);
   });
 
+  it('keeps the S3 client out of the library, and in a file that is loaded on demand', () => {
+    const code = installedFiles(/^dist.*[.]c?js$/);
+    const copies = code.filter((path) => readInstalled(path).includes('ListObjectsV2Command'));
+    expect(copies).toEqual([expect.stringContaining('esm/chunks/bucket-store')]);
+    const importers = code.filter((path) => /from "[^"]*bucket-store/.test(readInstalled(path)));
+    expect(importers).toEqual([]);
+    expect(readInstalled('dist/LICENCES.txt')).toMatch(
+      /^@aws-sdk\/client-s3 [^]*^age-encryption /m,
+    );
+  });
+
   it('contains every file that its documents link to', () => {
     const missing = installedFiles(/[.]md$/).flatMap((page) => {
       const text = readInstalled(page).replace(/```.*?```|`[^`\n]*`/gs, '');

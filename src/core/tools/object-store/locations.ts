@@ -20,13 +20,19 @@ interface KeyOption {
   readonly key?: EncryptionKey | undefined;
 }
 
-/** Returns an absolute path or a checked s3:// URL. Any other URL must not become a local path. */
+/** Returns an absolute path or a checked s3:// URL. */
 export function resolveLocation(location: string): string {
   if (isBucketUrl(location)) {
     return formatBucketUrl(parseBucketUrl(location)) + (location.endsWith('/') ? '/' : '');
   }
+  rejectOtherUrl(location);
+  return resolve(workingDirectory(), location);
+}
+
+/** Such a URL must not silently become a local path. */
+function rejectOtherUrl(location: string): void {
   const scheme = /^[a-z][a-z\d+]+:\/\//i.exec(location)?.[0];
-  if (scheme === undefined) return resolve(workingDirectory(), location);
+  if (scheme === undefined) return;
   throw new OmnikvError('OMNIKV_USAGE', `omnikv cannot use a location at ${scheme}`, {
     suggestions: ["Name a path, or s3://BUCKET/PATH with your provider's URL in AWS_ENDPOINT_URL."],
   });
@@ -75,6 +81,7 @@ export async function writeFileAt(
   if (key === undefined && location.endsWith('.age'))
     options.note?.(`${location} is not encrypted, despite its name: that needs --key-file`);
   if (!isBucketUrl(location)) {
+    rejectOtherUrl(location);
     const encrypt = (bytes: Chunks): Chunks => encrypted(bytes, key);
     const isBinary = options.isBinary || key !== undefined;
     await writeOutput(location, chunks, { ...options, isBinary, encrypt });

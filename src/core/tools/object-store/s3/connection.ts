@@ -79,7 +79,9 @@ export class Connection {
         this.#hasAnswered ||= statusOf(error) !== undefined;
         failingSinceMs ??= performance.now();
         const retryMs = this.#retryMs ?? (this.#hasAnswered ? RETRY_MS : FIRST_CONTACT_RETRY_MS);
-        if (!isTransient(error) || performance.now() - failingSinceMs >= retryMs)
+        // The service that renews a role's credentials can have an outage too.
+        const isRenewal = this.#hasAnswered && (error as Error).name === 'CredentialsProviderError';
+        if (!(isTransient(error) || isRenewal) || performance.now() - failingSinceMs >= retryMs)
           throw explain(what, error, this.#settings, await this.#secrets(error));
       }
       const delayMs = backoff(failureCount, MIN_DELAY_MS, MAX_DELAY_MS, nodeRandom);

@@ -1,0 +1,67 @@
+/** Incidents in which a power cut takes a backup that was reported as stored. */
+
+import { deepStrictEqual } from 'node:assert';
+import { existsSync, fstatSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { open, type FileHandle } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import type * as Directory from '../../../src/core/tools/object-store/directory-store.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const STORE = 'src/core/tools/object-store/directory-store.ts';
+const unseenBySimulator = 'the simulator replaces the directory with a store of its own';
+
+async function syncsDataAndThenName(load: Load): Promise<void> {
+  const { DirectoryStore } = await load<typeof Directory>(STORE);
+  const root = mkdtempSync(join(tmpdir(), 'omnikv-syncs-'));
+  const handle = await open(root);
+  const prototype = Object.getPrototypeOf(handle) as Record<'sync' | 'datasync', unknown>;
+  await handle.close();
+  const { sync, datasync } = prototype;
+  const events: string[] = [];
+  function record(this: FileHandle): Promise<void> {
+    const status = fstatSync(this.fd);
+    const directory = status.ino === statSync(root).ino ? 'parent' : 'directory';
+    const moment = existsSync(join(root, 'archive', 'a')) ? 'after' : 'before';
+    events.push(`${status.isFile() ? `${status.size} bytes` : directory} ${moment} the name`);
+    return Promise.resolve();
+  }
+  Object.assign(prototype, { sync: record, datasync: record });
+  try {
+    await new DirectoryStore(join(root, 'archive')).put('a', new Uint8Array(5));
+  } finally {
+    Object.assign(prototype, { sync, datasync });
+    rmSync(root, { recursive: true });
+  }
+  deepStrictEqual(events, [
+    'parent before the name',
+    '5 bytes before the name',
+    'directory after the name',
+  ]);
+}
+
+export const OBJECT_STORE_MUTANTS: readonly Mutant[] = [
+  {
+    id: 182,
+    title: 'a file of an archive gets its name before its data is synced',
+    takenFrom: 'rule Y14',
+    edits: [
+      {
+        file: 'src/core/tools/files/synced-file.ts',
+        find: 'await file.datasync();\n    return',
+        replace: 'return',
+      },
+    ],
+    unseenBySimulator,
+    kill: syncsDataAndThenName,
+  },
+  {
+    id: 183,
+    title: 'the name of a file of an archive is not synced',
+    takenFrom: 'rule Y14',
+    edits: [{ file: STORE, find: 'await syncDirectoryIfPossible(this.location);', replace: '' }],
+    unseenBySimulator,
+    kill: syncsDataAndThenName,
+  },
+];

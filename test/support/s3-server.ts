@@ -1,0 +1,96 @@
+/** An S3 server on loopback. It is SeaweedFS, whose program `weed` must be on the PATH. */
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
+import { execa, type ResultPromise } from 'execa';
+import { vi } from 'vitest';
+
+import { freePorts } from '../../bench/processes.js';
+import { until } from './until.js';
+
+export const S3_KEYS = { accessKey: 'test-access-key', secretKey: 'test-secret-key' };
+export const BUCKET = 'acme-backups';
+/** No other test uses this loopback address, so none can take a port during a restart. */
+const HOST = '127.0.0.75';
+const PORT_FLAGS = ['s3', 'master', 'volume', 'filer'].flatMap((part) => [
+  `-${part}.port`,
+  `-${part}.port.grpc`,
+]);
+
+/** Until `vi.unstubAllEnvs`, this process and its children reach only `endpoint`, with the test's keys. */
+export function useS3Endpoint(endpoint: string): void {
+  for (const name of Object.keys(process.env))
+    if (/^(?:AWS|OMNIKV_S3)_/.test(name)) vi.stubEnv(name, undefined);
+  const variables = {
+    AWS_ENDPOINT_URL: endpoint,
+    AWS_REGION: 'us-east-1',
+    AWS_ACCESS_KEY_ID: S3_KEYS.accessKey,
+    AWS_SECRET_ACCESS_KEY: S3_KEYS.secretKey,
+    AWS_CONFIG_FILE: '/dev/null',
+    AWS_SHARED_CREDENTIALS_FILE: '/dev/null',
+    AWS_EC2_METADATA_DISABLED: 'true',
+  };
+  for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
+}
+
+export class S3Server {
+  readonly endpoint: string;
+  readonly client: S3Client;
+  readonly #ports: readonly number[];
+  readonly #directory = mkdtempSync(join(tmpdir(), 'omnikv-s3-'));
+  #process: ResultPromise | undefined;
+
+  private constructor(ports: readonly number[]) {
+    this.#ports = ports;
+    this.endpoint = `http://${HOST}:${ports[0]}`;
+    useS3Endpoint(this.endpoint);
+    vi.stubEnv('AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED', 'true');
+    this.client = new S3Client({ endpoint: this.endpoint, forcePathStyle: true });
+    const identities = [{ name: 'test', credentials: [S3_KEYS], actions: ['Admin'] }];
+    writeFileSync(join(this.#directory, 's3.json'), JSON.stringify({ identities }));
+  }
+
+  static async create(): Promise<S3Server> {
+    await execa('weed', ['version']);
+    return new S3Server(await freePorts(PORT_FLAGS.length));
+  }
+
+  /** Resolves when `BUCKET` accepts objects. The data of an earlier run stays. */
+  async start(): Promise<void> {
+    const flags = [
+      ...PORT_FLAGS.map((flag, at) => `${flag}=${this.#ports[at]}`),
+      `-ip=${HOST}`,
+      `-ip.bind=${HOST}`,
+      `-dir=${this.#directory}`,
+      '-master.telemetry=false',
+      '-master.peers=none',
+      '-master.volumeSizeLimitMB=256',
+      '-volume.max=32',
+      '-filer.localSocket=filer.sock',
+      '-s3',
+      '-s3.config=s3.json',
+      '-s3.localSocket=s3.sock',
+      '-s3.port.iceberg=0',
+    ];
+    const options = { cwd: this.#directory, reject: false, stdio: 'ignore' } as const;
+    this.#process = execa('weed', ['-logtostderr', 'server', ...flags], options);
+    await until(async () => {
+      await this.client.send(new CreateBucketCommand({ Bucket: BUCKET })).catch(() => undefined);
+      const put = new PutObjectCommand({ Bucket: BUCKET, Key: 'ready', Body: 'yes' });
+      return await this.client.send(put).catch(() => undefined);
+    }, 'SeaweedFS to start');
+  }
+
+  async kill(): Promise<void> {
+    this.#process?.kill('SIGKILL');
+    await this.#process;
+  }
+
+  async dispose(): Promise<void> {
+    await this.kill();
+    rmSync(this.#directory, { recursive: true, force: true });
+    vi.unstubAllEnvs();
+  }
+}
