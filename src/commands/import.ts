@@ -12,8 +12,15 @@ import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { momentFlags } from '../cli/base/moment-flags.js';
 import { BatchCommand, batchFlags, type BatchFlags } from '../cli/operations/batch-command.js';
 import { parseImportLine, ReplacedByLines } from '../cli/operations/import-lines.js';
-import { openSource } from '../cli/operations/import-sources.js';
+import { openSource, type SourceContext } from '../cli/operations/import-sources.js';
+import {
+  checkReplaceFlags,
+  rehearseReplace,
+  replaceFlags,
+  ReplaceRun,
+} from '../cli/operations/replace-run.js';
 import { counted } from '../cli/terminal/counted.js';
+import type { JsonObject } from '../cli/terminal/output.js';
 import { progressBar } from '../cli/terminal/progress-bar.js';
 import { listKeys, repeatAdvice } from '../cli/views/render-import.js';
 import type { Client } from '../core/runtime/client/index.js';
@@ -60,7 +67,8 @@ export default class Import extends BatchCommand {
     'export, runs line by line as in omnikv batch; --format jsonl validates an export first. ' +
     "Redis's dump.rdb, or the redis:// or rediss:// URL of a running Redis or Valkey, is copied " +
     'with all its types, databases and deadlines, and so is a backup or a moment of an archive. ' +
-    'If something cannot be copied, the command names it and writes nothing.';
+    'If something cannot be copied, the command names it and writes nothing. ' +
+    '--replace also removes the keys that the source lacks, changes all keys in one step, and saves the previous ones.';
   static override examples = [
     '<%= config.bin %> import data.ndjson --dir other',
     "printf 'key,value\\ncity,Berlin\\n' | <%= config.bin %> import --prefix places/",
@@ -80,6 +88,7 @@ export default class Import extends BatchCommand {
     prefix: string({ description: 'put this before every key', helpValue: 'TEXT' }),
     'dry-run': boolean({ description: 'validate, count and compare, but write nothing' }),
     'keep-existing': boolean({ description: 'add only the keys that the cluster lacks' }),
+    ...replaceFlags(),
     encoding: string({ description: 'such as windows-1252 (UTF-8 or UTF-16)', helpValue: 'NAME' }),
     delimiter: string({ description: 'the separator of a table (detected)', helpValue: 'CHAR' }),
     quoting: option({ options: QUOTINGS })({
@@ -106,24 +115,63 @@ export default class Import extends BatchCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Import);
-    const source = await openSource(args.file ?? '-', {
+    checkReplaceFlags(flags);
+    const path = args.file ?? '-';
+    const context: SourceContext = {
       flags,
       key: await keyOf(flags),
       output: this.output,
       signal: this.interruption.signal,
-      mayStream: !flags['dry-run'] && !flags['keep-existing'],
+      mayStream: !flags['dry-run'] && !flags['keep-existing'] && !flags.replace,
       onStart: () => {
         if (!flags['dry-run']) this.reachCluster(flags);
       },
       askTerminalFor: (what) => this.askTerminalFor(what),
       withProgress: (label, share, work) => this.#withProgress(label, share, work),
-    });
+    };
+    if (flags.replace) {
+      this.output.success(await this.#replace(path, flags, context));
+      return;
+    }
+    const source = await openSource(path, context);
     try {
       if (source instanceof Input) {
         await this.runBatch(flags, source, parseImportLine, new ReplacedByLines(this.output));
       } else await this.#import(source, flags);
     } finally {
       source.close();
+    }
+  }
+
+  async #replace(source: string, flags: ImportFlags, context: SourceContext): Promise<JsonObject> {
+    const { argv, output, interruption } = this;
+    const withSource = async (use: (data: ImportData) => Promise<JsonObject>) => {
+      const data = (await openSource(source, context)) as ImportData;
+      try {
+        if (data.obstacleCount > 0 && !flags['skip-unsupported']) throw cannotCopy(data);
+        return await use(data);
+      } finally {
+        data.close();
+      }
+    };
+    const connect = (): Promise<Client> => this.openClient(flags);
+    if (flags['dry-run'])
+      return await withSource((data) => rehearseReplace(data, flags, output, connect));
+    const cluster = this.reachCluster(flags);
+    const client = await connect();
+    try {
+      return await new ReplaceRun({
+        ...context,
+        source,
+        argv,
+        flags,
+        cluster,
+        client,
+        interruption,
+      }).run(withSource);
+    } finally {
+      interruption.end();
+      client.close();
     }
   }
 

@@ -49,6 +49,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
       'restore',
       'export',
       'import',
+      'replaced',
     ],
   },
   {

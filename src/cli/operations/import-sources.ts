@@ -17,7 +17,13 @@ import {
   type IMPORT_FORMATS,
   type QUOTINGS,
 } from '../../core/tools/formats/index.js';
-import { dataOfText, StateKeys, survey, type ImportData } from '../../core/tools/import/index.js';
+import {
+  dataOfText,
+  StateKeys,
+  survey,
+  withSavedSelection,
+  type ImportData,
+} from '../../core/tools/import/index.js';
 import { isBucketUrl, openInput, type EncryptionKey } from '../../core/tools/object-store/index.js';
 import { isUrl, RdbSource, type ImportSource } from '../../core/tools/redis-transfer/index.js';
 import { printable } from '../../core/base/text.js';
@@ -180,7 +186,7 @@ async function openState(
   );
   const data = await surveyStore(keys, format, context);
   noteAgeing(output, keys, 'will not be imported');
-  return data;
+  return withSavedSelection(data, keys.notes);
 }
 
 function surveyStore(

@@ -70,6 +70,7 @@ async function sourceOf(
     async *read(): AsyncGenerator<readonly Finding[], void> {
       yield overview.notes.map((note) => ({ note }));
       yield overview.obstacles.map((obstacle) => ({ obstacle }));
+      if (overview.isPartial) yield [{ isPartial: true }];
       for await (const run of server.read(overview.databases)) {
         keyCount += run.filter((finding) => 'reason' in finding || finding.isLast).length;
         yield run;

@@ -21,7 +21,8 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
     'backup', 'batch', 'bench', 'cas', 'dashboard', 'decr', 'del',
     'expire', 'export', 'get', 'import', 'incr', 'invite', 'leader', 'leader move', 'lock',
     'lock list', 'member list', 'member remove', 'member replace', 'metrics', 'mget', 'put', 'quota',
-    'redis', 'scan', 'shell', 'status', 'top', 'transaction', 'verify', 'wait', 'watch', 'why',
+    'redis', 'replaced', 'scan', 'shell', 'status', 'top', 'transaction', 'verify', 'wait', 'watch',
+    'why',
   ],
   /**
    * These act on the processes and files of the nodes in the cluster directory. When they act only

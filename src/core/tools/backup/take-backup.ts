@@ -66,7 +66,7 @@ export async function takeBackup(
   return report;
 }
 
-function keyCountOf(part: SnapshotPart): number {
+export function keyCountOf(part: SnapshotPart): number {
   if (part.kind === 'rows') return countKeys(part.records);
   if (part.kind !== 'redisKeys' || part.db >= REDIS_DATABASES) return 0;
   return expiriesOf(part).length;

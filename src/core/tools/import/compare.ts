@@ -1,6 +1,8 @@
 /** Compares the names of a source's keys with those of a cluster. */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
+import { MAX_VALUE_BYTES } from '../../base/limits.js';
+import { nativeKeyOf } from '../../logic/kv/redis/native-keys.js';
 import { DatabaseReader, scanKeys, type Exchange, type KeyPlace } from '../redis-transfer/index.js';
 import type { ImportData } from './import-data.js';
 
@@ -18,21 +20,28 @@ export class KeyTally {
   }
 }
 
-/** Finds those of the keys that the cluster has. */
-export async function findExisting(cluster: Exchange, keys: Iterable<KeyPlace>): Promise<KeyTally> {
+/** Finds those of the keys that the cluster has, and adds the others to `missing`. */
+export async function findExisting(
+  cluster: Exchange,
+  keys: Iterable<KeyPlace>,
+  missing?: KeyTally,
+): Promise<KeyTally> {
   const tally = new KeyTally();
   const sizes = new Map<number, unknown>();
   for (const { db, names } of groupsOf(keys)) {
     // A user with a prefix may not count, and gets a rejection instead of a number.
     if (!sizes.has(db)) sizes.set(db, (await cluster(db, [['DBSIZE']]))[0]);
-    if (sizes.get(db) === 0) continue;
+    if (sizes.get(db) === 0) {
+      for (const key of names) missing?.add({ db, key });
+      continue;
+    }
     const answers = await cluster(
       db,
       names.map((key) => ['EXISTS', key]),
     );
     for (const [at, answer] of answers.entries()) {
       if (answer instanceof Error) throw answer;
-      if (answer === 1) tally.add({ db, key: names[at]! });
+      (answer === 1 ? tally : missing)?.add({ db, key: names[at]! });
     }
   }
   return tally;
@@ -45,13 +54,26 @@ export async function findExtra(cluster: Exchange, data: ImportData): Promise<Ke
   let known: Float64Array | undefined;
   for (const db of data.scope.databases) {
     for await (const names of scanKeys(new DatabaseReader(cluster, db), data.scope.prefix)) {
-      for (const key of names) {
+      for (const key of data.scope.isNativeOnly ? await nativeOf(cluster, names) : names) {
         known ??= sortedHashes(data);
         if (!includes(known, hashOf({ db, key }))) tally.add({ db, key });
       }
     }
   }
   return tally;
+}
+
+async function nativeOf(cluster: Exchange, names: readonly ByteString[]): Promise<ByteString[]> {
+  const lengths = await cluster(
+    0,
+    names.map((key) => ['STRLEN', key]),
+  );
+  return names.filter((key, at) => {
+    const length = lengths[at];
+    return (
+      typeof length === 'number' && length <= MAX_VALUE_BYTES && nativeKeyOf(0, key) !== undefined
+    );
+  });
 }
 
 function* groupsOf(keys: Iterable<KeyPlace>): Generator<{ db: number; names: ByteString[] }, void> {
@@ -68,10 +90,11 @@ function* groupsOf(keys: Iterable<KeyPlace>): Generator<{ db: number; names: Byt
 }
 
 function sortedHashes(data: ImportData): Float64Array {
-  const hashes = new Float64Array(data.keyCount + data.obstacleCount);
-  let count = 0;
-  for (const keys of [data.keys(), data.skippedKeys()])
-    for (const key of keys) hashes[count++] = hashOf(key);
+  const skipped = Array.from(data.skippedKeys(), hashOf);
+  const hashes = new Float64Array(data.keyCount + skipped.length);
+  hashes.set(skipped);
+  let count = skipped.length;
+  for (const key of data.keys()) hashes[count++] = hashOf(key);
   return hashes.subarray(0, count).sort();
 }
 

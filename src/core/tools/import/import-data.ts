@@ -27,6 +27,10 @@ export interface ImportData {
   readonly scope: ImportScope;
   /** Whether the source is a whole store, rather than a text file with some keys. */
   readonly isStore: boolean;
+  /** Whether the source is a file of replaced keys, which states its own scope. */
+  readonly isSaved?: boolean | undefined;
+  /** Whether the source lacks keys that `skippedKeys` cannot name, as a node of a Redis Cluster does. */
+  readonly isPartial?: boolean;
   readonly keyCount: number;
   /** The number of native keys, plus `workOf` for each piece. */
   readonly work: number;

@@ -3,5 +3,8 @@
 export { findExisting, findExtra, KeyTally } from './compare.js';
 export { dataOfText, type ImportData } from './import-data.js';
 export { PlainImport } from './plain-import.js';
+export { countSavedKeys, replacedKeysIn, withSavedSelection } from './replaced-file.js';
+export { newReplacementId, ReplacementClient, type Replacement } from './replacement.js';
+export { narrow } from './selection.js';
 export { StateKeys } from './state-keys.js';
 export { survey } from './survey.js';

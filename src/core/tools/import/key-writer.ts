@@ -129,6 +129,8 @@ export class KeyWriter {
         this.#draft = undefined;
       }
     } else {
+      // A scan may repeat a key, whose earlier version must not arrive between these transactions.
+      if (piece.part === 0) await this.flush();
       for (const commands of [...transactionsOf(piece, piece.key), expiryCommands(piece)]) {
         if (commands.length > 0) await this.#runAlone(piece, commands);
       }

@@ -3,6 +3,9 @@
 import { setImmediate } from 'node:timers/promises';
 
 import { isDue, NO_EXPIRY, timeLeftMs, type Lifetime } from '../../logic/kv/model/expiry.js';
+import { SAVED_NOTES_DATABASE } from '../../logic/kv/model/format-constants.js';
+import { RedisData } from '../../logic/kv/redis/redis-data.js';
+import { loadRedisPart } from '../../logic/kv/redis/snapshot-parts.js';
 import { ageingOf, NO_AGEING } from '../backup/ageing.js';
 import { SnapshotPieces } from '../backup/redis-pieces.js';
 import { rowsOf } from '../backup/sort-records.js';
@@ -27,6 +30,8 @@ export class StateKeys implements ImportSource {
   ageing = NO_AGEING;
   expiringKeyCount = 0;
   overdueKeyCount = 0;
+  /** The notes in a file of replaced keys. */
+  readonly notes = new RedisData();
   readonly #state: StateSource;
   readonly #wallMs: number | undefined;
 
@@ -41,6 +46,7 @@ export class StateKeys implements ImportSource {
 
   async *read(): AsyncGenerator<readonly ImportItem[], void> {
     this.expiringKeyCount = this.overdueKeyCount = 0;
+    this.notes.clear(SAVED_NOTES_DATABASE);
     const run: ImportItem[] = [];
     const pieces = new SnapshotPieces(({ expiry, unixMs, ...piece }) => {
       if (piece.isLast) this.#count(expiry);
@@ -50,6 +56,8 @@ export class StateKeys implements ImportSource {
     for (const part of this.#state.parts()) {
       if (part.kind === 'head') this.ageing = ageingOf(part.coordination, this.#wallMs);
       if (part.kind === 'redisKeys') pieces.add(part);
+      if (part.kind === 'redisKeys' && part.db === SAVED_NOTES_DATABASE)
+        loadRedisPart(this.notes, part);
       for (const { key, value, expiry, unixMs } of part.kind === 'rows' ? rowsOf(part) : []) {
         this.#count(expiry);
         if (!isDue(expiry, this.ageing.logMs))

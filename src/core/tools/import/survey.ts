@@ -63,6 +63,7 @@ class SurveyedStore implements ImportData {
   keyCount = 0;
   work = 0;
   obstacleCount = 0;
+  isPartial = false;
   readonly #source: ImportSource;
   readonly #options: SurveyOptions;
   readonly #items: Spool<ImportItem> | undefined;
@@ -86,6 +87,7 @@ class SurveyedStore implements ImportData {
   add(finding: Finding): void {
     if ('note' in finding) this.#options.note(printable(finding.note));
     else if ('obstacle' in finding) this.#report(finding.obstacle);
+    else if ('isPartial' in finding) this.isPartial = true;
     else if ('reason' in finding) this.#skip(finding);
     else this.#addItem(finding);
   }

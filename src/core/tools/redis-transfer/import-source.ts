@@ -32,6 +32,8 @@ export type Finding =
   | NativeKey
   /** Something other than a single key that cannot be copied. */
   | { readonly obstacle: string }
+  /** An obstacle hides keys whose names the source cannot give. */
+  | { readonly isPartial: true }
   | { readonly note: string };
 
 export interface ImportSource {

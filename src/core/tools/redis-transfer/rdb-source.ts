@@ -169,6 +169,7 @@ class Pass {
     } else if (/^aof-(?:base|preamble)$/.test(record.name) && record.value === '1') {
       const subject = 'the writes that follow this file in its append-only log';
       yield* this.#once(subject, 'start a Redis on that log, and import it by its redis:// URL');
+      yield { isPartial: true };
     }
   }
 

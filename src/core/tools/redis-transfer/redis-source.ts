@@ -17,6 +17,8 @@ export interface Overview {
   readonly keyCount: number;
   /** What cannot be copied, apart from single keys. */
   readonly obstacles: readonly string[];
+  /** Whether other servers may have keys that this one lacks. */
+  readonly isPartial: boolean;
   readonly notes: readonly string[];
   readonly activity: Activity;
 }
@@ -95,7 +97,16 @@ export class RedisSource {
         }
       }
     }
-    return { databases, keyCount, obstacles, notes, activity: await this.#activity(info) };
+    const isPartial =
+      info.get('cluster_enabled') === '1' || info.get('master_link_status') === 'down';
+    return {
+      databases,
+      keyCount,
+      obstacles,
+      isPartial,
+      notes,
+      activity: await this.#activity(info),
+    };
   }
 
   /** Reads every key of the databases. This is not one consistent state if the server is in use. */

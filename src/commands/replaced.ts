@@ -1,0 +1,87 @@
+/** omnikv replaced: lets any admin finish what an interrupted `import --replace` has left. */
+
+import { boolean } from '@oclif/core/flags';
+import { timeoutFlag } from '../cli/base/flags.js';
+import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
+import { describeScope } from '../cli/operations/replace-run.js';
+import { saveFlag, saveReplaced } from '../cli/operations/save-replaced.js';
+import { StoreCommand } from '../cli/operations/store-command.js';
+import { OmnikvError } from '../core/base/errors.js';
+import { ReplacementClient, type Replacement } from '../core/tools/import/index.js';
+
+export default class Replaced extends StoreCommand {
+  static override summary = 'Save or discard the keys that an import replaced.';
+  static override description =
+    'omnikv import --replace saves the keys that it replaces. If it is interrupted before that, the ' +
+    'cluster holds them in memory until an admin saves or discards them. Without a flag, this ' +
+    'command says whether there are any. --discard also cancels an import that is still staging.';
+  static override examples = [
+    '<%= config.bin %> replaced',
+    '<%= config.bin %> replaced --discard --yes',
+  ];
+  static override flags = {
+    save: saveFlag(),
+    ...keyFileFlag(),
+    discard: boolean({ description: 'drop the keys without saving them' }),
+    yes: boolean({ description: 'yes, discard them' }),
+    timeout: timeoutFlag(),
+  };
+
+  async run(): Promise<void> {
+    const { flags } = await this.parse(Replaced);
+    if (flags.discard && flags.save !== undefined)
+      throw usageError('replaced', '--save and --discard exclude each other');
+    if (flags.discard && !flags.yes)
+      throw usageError('replaced', '--discard loses the replaced keys for good; say --yes');
+    const key = await keyOf(flags);
+    const client = await this.openClient(flags);
+    const { output, interruption } = this;
+    try {
+      const replacements = new ReplacementClient(client, flags.timeout);
+      const current = await replacements.current();
+      if (flags.save !== undefined) {
+        if (current?.phase !== 'exchanged') throw nothingToSave(current);
+        const cluster = this.reachCluster(flags);
+        interruption.begin();
+        const { signal } = interruption;
+        output.success(
+          await saveReplaced(current.id, { flags, key, cluster, replacements, output, signal }),
+        );
+      } else if (flags.discard && current !== undefined) {
+        const remaining = await replacements.end(current.id, current.phase);
+        if (remaining?.id === current.id)
+          throw new OmnikvError(
+            'OMNIKV_CLUSTER_BUSY',
+            `nothing was discarded: ${describe(remaining)}`,
+          );
+        output.line(`discarded the ${current.phase === 'staging' ? 'staged' : 'replaced'} keys`);
+        output.success({ phase: current.phase, discarded: true });
+      } else {
+        output.line(describe(current));
+        output.success({ phase: current?.phase ?? null });
+      }
+    } catch (error) {
+      throw interruption.error('replaced was interrupted', ['omnikv replaced']) ?? error;
+    } finally {
+      interruption.end();
+      client.close();
+    }
+  }
+}
+
+function describe(current: Replacement | undefined): string {
+  if (current === undefined) return 'the cluster holds no replaced keys';
+  const scope = describeScope(current.selection);
+  return current.phase === 'staging'
+    ? `an import is preparing to replace ${scope}, and has changed nothing yet`
+    : `an import has replaced ${scope}, and the cluster still holds the previous ones`;
+}
+
+function nothingToSave(current: Replacement | undefined): OmnikvError {
+  return new OmnikvError('OMNIKV_KEY_NOT_FOUND', `nothing was saved: ${describe(current)}`, {
+    suggestions: [
+      'An import that has finished has saved them itself, by default as replaced-*.omnikv.',
+    ],
+  });
+}

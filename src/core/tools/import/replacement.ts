@@ -1,0 +1,165 @@
+/** The client's side of a replacement: it stages a source, exchanges it, and drops the old keys. */
+
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { z } from 'zod';
+import { OmnikvError } from '../../base/errors.js';
+import {
+  DEFAULT_SNAPSHOT_TIMEOUT_MS,
+  STAGING_RENEWAL_MS,
+  STAGING_TAKEOVER_MS,
+} from '../../base/limits.js';
+import { bytesOfValue, valueOfBytes } from '../../logic/kv/redis/native-keys.js';
+import { keptNoteOf, KINDS_NOTE, type Phase } from '../../logic/kv/redis/replacement.js';
+import { REPLACEMENT } from '../../logic/redis-commands/commands/replacement.js';
+import type { Arguments } from '../../logic/redis-commands/model/command.js';
+import type { Client } from '../../runtime/client/index.js';
+import {
+  clusterExchange,
+  errorOfRejection,
+  RejectionError,
+  runWrites,
+  unitOf,
+  type Answer,
+  type KeyPlace,
+  type NativeKey,
+} from '../redis-transfer/index.js';
+import { placeOf, type ImportData } from './import-data.js';
+import { KeyWriter } from './key-writer.js';
+
+const PLAN = z.object({
+  /** A digest of the command's source and flags, by which a repeat recognises its own work. */
+  command: z.string(),
+  selection: z.object({
+    databases: z.array(z.number().int()).readonly(),
+    prefix: z.string(),
+    isNativeOnly: z.boolean(),
+  }),
+});
+
+type Plan = z.infer<typeof PLAN>;
+
+export interface Replacement extends Plan {
+  readonly id: string;
+  readonly phase: Phase;
+}
+
+const POLL_MS = 500;
+const POLL_COUNT = (STAGING_TAKEOVER_MS + STAGING_RENEWAL_MS) / POLL_MS;
+
+/** The id begins with the time, and is part of the default name of the saved file. */
+export function newReplacementId(): string {
+  const time = new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '');
+  return `${time}-${randomBytes(4).toString('hex')}`;
+}
+
+export function parsePlan(text: string): Plan {
+  return PLAN.parse(JSON.parse(text));
+}
+
+export class ReplacementClient {
+  /** The keys that `stage` has sent so far. */
+  stagedCount = 0;
+  readonly #client: Client;
+  readonly #deadlineMs: number;
+  #renewals: NodeJS.Timeout | undefined;
+
+  constructor(client: Client, deadlineMs: number) {
+    this.#client = client;
+    this.#deadlineMs = deadlineMs;
+  }
+
+  /** Returns the replacement that is in progress, if any. */
+  async current(): Promise<Replacement | undefined> {
+    const read = clusterExchange(this.#client, { deadlineMs: this.#deadlineMs });
+    return replacementOf(accepted(await read(0, [[REPLACEMENT.show]])));
+  }
+
+  /**
+   * Takes the staging area, and renews its lease until `end` or `exchange`. Waits for as long as it
+   * takes to tell that another command has died, and otherwise returns that command's replacement.
+   */
+  async begin(id: string, plan: Plan, signal: AbortSignal): Promise<Replacement | undefined> {
+    for (let count = 0; ; count++) {
+      const current = replacementOf(
+        await this.#write([REPLACEMENT.begin, id, JSON.stringify(plan)]),
+      )!;
+      if (current.id === id) break;
+      if (current.phase === 'exchanged' || count === POLL_COUNT) return current;
+      await sleep(POLL_MS, undefined, { signal });
+    }
+    // The next step reports a lease that is lost.
+    const renew = (): void => void this.#write([REPLACEMENT.stage, id]).catch(() => undefined);
+    this.#renewals = setInterval(renew, STAGING_RENEWAL_MS).unref();
+    return undefined;
+  }
+
+  async stage(id: string, data: ImportData, signal: AbortSignal): Promise<void> {
+    const stage = [REPLACEMENT.stage, id];
+    const writer = new KeyWriter(this.#client, {
+      deadlineMs: this.#deadlineMs,
+      stage: (db, commands) => unitOf(db, [stage, ...commands], true),
+    });
+    const note = (place: KeyPlace, command: Arguments): Promise<void> =>
+      writer.send(unitOf(0, [[...stage, 'notes'], command], true), place);
+    const writeNative = async (item: NativeKey): Promise<void> => {
+      const { value, ttlMs, expiresAtMs } = item;
+      const place = placeOf(item);
+      const content = { type: 'string', value: bytesOfValue(value) } as const;
+      await writer.write({ ...place, part: 0, isLast: true, ttlMs, expiresAtMs, content });
+      if (value.kind !== valueOfBytes(content.value).kind)
+        await note(place, ['HSET', KINDS_NOTE, place.key, value.kind]);
+    };
+    for (const place of data.skippedKeys())
+      await note(place, ['SADD', keptNoteOf(place.db), place.key]);
+    for await (const run of data.read()) {
+      signal.throwIfAborted();
+      for (const item of run) {
+        await ('content' in item ? writer.write(item) : writeNative(item));
+        if (!('content' in item) || item.isLast) this.stagedCount += 1;
+      }
+    }
+    await writer.flush();
+  }
+
+  /** The reply comes when the leader has moved every key, which takes about as long as a snapshot. */
+  async exchange(
+    id: string,
+    { databases, prefix, isNativeOnly }: Plan['selection'],
+  ): Promise<void> {
+    const selection = [prefix, isNativeOnly ? 'native' : 'all', ...databases.map(String)];
+    const deadlineMs = Math.max(this.#deadlineMs, DEFAULT_SNAPSHOT_TIMEOUT_MS);
+    clearInterval(this.#renewals);
+    await this.#write([REPLACEMENT.exchange, id, ...selection], deadlineMs);
+  }
+
+  /** Drops the staging area if the replacement is in this phase. Returns the one that remains. */
+  async end(id: string, phase: Phase): Promise<Replacement | undefined> {
+    clearInterval(this.#renewals);
+    return replacementOf(await this.#write([REPLACEMENT.end, id, phase]));
+  }
+
+  async #write(command: Arguments, deadlineMs = this.#deadlineMs): Promise<Answer> {
+    return accepted(await runWrites(this.#client, [unitOf(0, [command])], { deadlineMs }));
+  }
+}
+
+function accepted([answer = null]: readonly Answer[]): Answer {
+  if (!(answer instanceof RejectionError)) return answer;
+  if (/^ERR (unknown command|OMNIKV_UPGRADE_PENDING)/.test(answer.message)) {
+    const message = 'a replacement needs omnikv 0.5.0 or later on every node';
+    const [, reason] = answer.message.split('OMNIKV_UPGRADE_PENDING');
+    throw new OmnikvError(
+      'OMNIKV_UPGRADE_PENDING',
+      reason === undefined ? message : `${message}:${reason}`,
+    );
+  }
+  throw errorOfRejection('the leader has rejected the replacement', answer);
+}
+
+function replacementOf(answer: Answer): Replacement | undefined {
+  if (answer === null) return undefined;
+  const [phase, id, plan] = answer as readonly [Phase, string, string];
+  return { phase, id, ...parsePlan(plan) };
+}

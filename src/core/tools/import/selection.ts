@@ -1,0 +1,43 @@
+/** Narrows a source to the keys that `import --replace` may change. */
+
+import type { Selection } from '../../logic/kv/redis/replacement.js';
+import type { KeyPlace } from '../redis-transfer/index.js';
+import { placeOf, type ImportData } from './import-data.js';
+
+export interface Narrowing extends Selection {
+  /** Further keys that must stay as they are. */
+  readonly keptKeys?: readonly KeyPlace[];
+}
+
+/** Returns the part of `data` within both its scope and `by`. Closing the result closes `data`. */
+export function narrow(data: ImportData, by: Narrowing): ImportData {
+  const [shorter = '', prefix = ''] = [data.scope.prefix, by.prefix].sort();
+  const databases = prefix.startsWith(shorter)
+    ? data.scope.databases.filter((db) => by.databases.includes(db))
+    : [];
+  const isSelected = ({ db, key }: KeyPlace): boolean =>
+    databases.includes(db) && key.startsWith(prefix);
+  function* selected(...lists: Iterable<KeyPlace>[]): Generator<KeyPlace, void> {
+    for (const list of lists) for (const place of list) if (isSelected(place)) yield place;
+  }
+  let keyCount = 0;
+  for (const place of data.keys()) keyCount += Number(isSelected(place));
+  const { format, isStore, isSaved, work, duplicateCount, obstacleCount } = data;
+  return {
+    format,
+    scope: { databases, prefix, isNativeOnly: data.scope.isNativeOnly || by.isNativeOnly },
+    isStore,
+    isSaved,
+    keyCount,
+    work,
+    duplicateCount,
+    obstacleCount,
+    async *read() {
+      for await (const run of data.read()) yield run.filter((item) => isSelected(placeOf(item)));
+    },
+    keys: () => selected(data.keys()),
+    skippedKeys: () => selected(data.skippedKeys(), by.keptKeys ?? []),
+    changeWarning: () => data.changeWarning(),
+    close: () => data.close(),
+  };
+}
