@@ -9,6 +9,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import {
   ARCHIVE_MARKS,
+  BACKLOG_MARKS,
   OUTAGE_MARKS,
   PART_MARKS,
   REDIS_MARKS,
@@ -20,6 +21,7 @@ import {
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
   FIRST_SLOW_DISK_SEED,
+  FIRST_SLOW_LINK_SEED,
 } from '../../../src/core/tools/simulator/base/plan.js';
 import { MARKS, simulate } from '../../../src/core/tools/simulator/index.js';
 
@@ -45,6 +47,7 @@ const RARE: ReadonlySet<string> = new Set([
 
 /** The marks of the features that the range of seeds from `first` adds. */
 function marksFrom(first: number): readonly string[] {
+  if (first >= FIRST_SLOW_LINK_SEED) return BACKLOG_MARKS;
   if (first >= FIRST_ARCHIVE_SEED) return ARCHIVE_MARKS;
   if (first >= FIRST_PARTS_SEED) return PART_MARKS;
   if (first >= FIRST_OUTAGE_SEED) return OUTAGE_MARKS;
@@ -54,6 +57,7 @@ function marksFrom(first: number): readonly string[] {
     ...REDIS_MARKS,
     ...SLOW_DISK_MARKS,
     ...OUTAGE_MARKS,
+    ...BACKLOG_MARKS,
     ...PART_MARKS,
     ...ARCHIVE_MARKS,
   ]);

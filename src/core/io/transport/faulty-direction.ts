@@ -18,15 +18,24 @@ export interface FaultyDirectionOptions {
   readonly random: Random;
   /** Called for each frame when it is due. */
   readonly deliver: (frame: Uint8Array) => void;
+  /**
+   * Called while a large frame passes the rate limit. A real link would deliver pieces of the frame
+   * in that time, which show the receiver that the sender is alive (E15).
+   */
+  readonly onPiece?: () => void;
 }
 
 interface HeldFrame {
   readonly frame: Uint8Array;
   readonly dueMs: number;
+  /** When the first piece of the frame would arrive. It is after `dueMs` for a small frame. */
+  readonly firstPieceMs: number;
 }
 
 /** The minimum extra delay of a reordered frame. */
 const REORDER_MS = 20;
+/** The time between two pieces of a frame. */
+const PIECE_MS = 20;
 
 export class FaultyDirection {
   readonly #options: FaultyDirectionOptions;
@@ -92,7 +101,9 @@ export class FaultyDirection {
     this.#heldBytes += frame.length;
     let at = this.#held.length;
     while (at > 0 && this.#held[at - 1]!.dueMs > dueMs) at--;
-    this.#held.splice(at, 0, { frame, dueMs });
+    const { bytesPerSecond = Infinity } = this.#options.fault;
+    const firstPieceMs = dueMs - (frame.length * 1_000) / bytesPerSecond + PIECE_MS;
+    this.#held.splice(at, 0, { frame, dueMs, firstPieceMs });
     if (at === 0) this.#arm(nowMs);
   }
 
@@ -116,7 +127,8 @@ export class FaultyDirection {
     const first = this.#held[0];
     if (first === undefined) return;
     const { scheduler } = this.#options;
-    this.#timer = scheduler.after(Math.max(0, first.dueMs - nowMs), () => this.#release());
+    const nextMs = Math.min(first.dueMs, Math.max(first.firstPieceMs, nowMs + PIECE_MS));
+    this.#timer = scheduler.after(Math.max(0, nextMs - nowMs), () => this.#release());
   }
 
   #release(): void {
@@ -128,6 +140,7 @@ export class FaultyDirection {
       this.#heldBytes -= frame.length;
       this.#options.deliver(frame);
     }
+    if ((this.#held[0]?.firstPieceMs ?? Infinity) < nowMs + 1) this.#options.onPiece?.();
     this.#arm(nowMs);
   }
 

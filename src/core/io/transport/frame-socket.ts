@@ -30,8 +30,11 @@ export interface FrameSocketHandlers {
   onDrain?(): void;
   /** Called when only part of a frame has arrived. `frameBytes` is the size of the whole frame. */
   onPartFrame?(frameBytes: number): void;
-  /** Called for each chunk of received bytes, after its frames have been delivered. */
-  onBytes?(): void;
+  /**
+   * Called for each chunk of received bytes, after its frames have been delivered. `openBytes` is
+   * what has arrived of the next frame.
+   */
+  onBytes?(sizeBytes: number, openBytes: number): void;
   /** Called just before a flush. Frames that the handler queues are included in that flush. */
   onFlush?(): void;
 }
@@ -220,7 +223,7 @@ export class FrameSocket {
     // Use a plain Uint8Array, because subarrays of a Buffer are several times slower to create.
     this.#reader.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
     this.#pump();
-    if (!this.isClosed) this.#handlers?.onBytes?.();
+    if (!this.isClosed) this.#handlers?.onBytes?.(chunk.length, this.#reader.bufferedBytes);
   }
 
   #pump(): void {

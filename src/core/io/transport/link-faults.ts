@@ -28,6 +28,8 @@ export interface LinkFaultsOptions {
   readonly random: Random;
   /** Sends a frame that has passed through the fault to its peer. */
   readonly deliver: (to: Pid, frame: Uint8Array) => void;
+  /** See `FaultyDirectionOptions.onPiece`. */
+  readonly onPiece?: (to: Pid) => void;
   /** Called when neither direction of the link to `peer` is cut any longer. */
   readonly onUnblocked: (peer: Pid) => void;
 }
@@ -123,6 +125,7 @@ export class LinkFaults {
       scheduler,
       random,
       deliver: (frame) => deliver(peer, frame),
+      onPiece: () => this.#options.onPiece?.(peer),
     });
     this.#outgoing.set(peer, { fault, direction });
   }

@@ -69,6 +69,7 @@ export interface PeerLinkOptions {
   isBlocked(): boolean;
   onFrame(from: Pid, body: Uint8Array): void;
   onRelay(from: Pid, kind: RelayFrameKind, body: Uint8Array): void;
+  onBytes?(sizeBytes: number, openBytes: number): void;
   onAnnouncement(body: Uint8Array): void;
   onRejected?(reason: RejectionReason, message: string): void;
   onUp(pid: Pid): void;
@@ -222,7 +223,10 @@ export class PeerLink {
         responder ??= new ProbeResponder(socket, this.#probeIntervalMs, this.#options.clock);
         responder.probed(body);
       },
-      onBytes: () => responder?.received(),
+      onBytes: (sizeBytes, openBytes) => {
+        responder?.received();
+        this.#options.onBytes?.(sizeBytes, openBytes);
+      },
       onClose: (reason) => {
         if (this.#inbound !== socket) return;
         this.#inbound = undefined;

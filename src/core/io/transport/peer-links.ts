@@ -19,7 +19,8 @@ import type { Membership } from '../../base/membership.js';
 import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
 import type { Clock, Logger, Random, Scheduler } from '../platform/ports/index.js';
 import type { LinkFault, RejectionReason, RelayFrameKind } from '../../logic/wire/index.js';
-import { PROTOCOL_VERSIONS } from '../../logic/wire/index.js';
+import { RECOVERY_VERSION } from '../../logic/wire/handshake-codec.js';
+import { encodeRelay, PROTOCOL_VERSIONS } from '../../logic/wire/index.js';
 import type { FrameSocket } from './frame-socket.js';
 import { LinkFaults, type ActiveFault } from './link-faults.js';
 import { LogThrottle } from './log-throttle.js';
@@ -36,6 +37,8 @@ export interface PeerLinksHandlers {
    * snapshot chunk, or the response to either (X7).
    */
   onRelay(from: Pid, kind: RelayFrameKind, body: Uint8Array): void;
+  /** Reports each read from the peer, and how much of its next frame has arrived (E15). */
+  onBytes?(from: Pid, sizeBytes: number, openBytes: number): void;
   /** Delivers a body for `decodeAnnouncement`, in which the peer says where it listens. */
   onAnnouncement?(from: Pid, body: Uint8Array): void;
   /**
@@ -90,6 +93,10 @@ export class PeerLinks {
       scheduler,
       random,
       deliver: (to, frame) => this.#links.get(to)?.send(frame),
+      onPiece: (to) => {
+        if (this.versionOf(to) < RECOVERY_VERSION) return;
+        this.#links.get(to)?.send(encodeRelay({ kind: 'transfer', isReceipt: false }));
+      },
       onUnblocked: (peer) => this.#links.get(peer)?.unblocked(),
     });
   }
@@ -247,6 +254,7 @@ export class PeerLinks {
       isBlocked: () => this.#faults.isBlocked(pid),
       onFrame: (sender, body) => handlers.onFrame(sender, body),
       onRelay: (sender, kind, body) => handlers.onRelay(sender, kind, body),
+      onBytes: (sizeBytes, openBytes) => handlers.onBytes?.(pid, sizeBytes, openBytes),
       onAnnouncement: (body) => handlers.onAnnouncement?.(pid, body),
       onRejected: (reason, message) => handlers.onRejected?.(pid, reason, message),
       onUp: (peer) => {

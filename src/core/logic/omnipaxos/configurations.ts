@@ -104,6 +104,10 @@ export class Configurations<T> {
     return [...ended, ...this.#part.takeReadOutcomes()];
   }
 
+  noteTransfer(pid: Pid, isCertain: boolean): boolean {
+    return this.#context.election.backlogs.noteTransfer(pid, isCertain);
+  }
+
   excuseSilence(pid: Pid): void {
     this.#context.election.excuseSilence(pid);
   }

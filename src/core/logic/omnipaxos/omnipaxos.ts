@@ -140,6 +140,11 @@ export class OmniPaxos<T> {
     return this.#configurations.part.proposals.canReplicateMore;
   }
 
+  /** The bytes that the links of this leader can carry now without delaying other messages. */
+  get paceBytes(): number {
+    return this.#configurations.part.proposals.paceBytes;
+  }
+
   /**
    * Handles a message from another server. A message for a different server is ignored, and one
    * from a different configuration only triggers catch-up. A malformed message throws
@@ -161,6 +166,15 @@ export class OmniPaxos<T> {
    */
   excuseSilence(pid: Pid): void {
     this.#configurations.excuseSilence(pid);
+  }
+
+  /**
+   * Reports that data is moving to or from the server `pid`, so that heartbeats which wait behind it
+   * cause no election in this round. `isCertain` says that the link is known to be occupied, and not
+   * merely in use. Returns false if the data does not explain that server's missing replies.
+   */
+  noteTransfer(pid: Pid, isCertain: boolean): boolean {
+    return this.#configurations.noteTransfer(pid, isCertain);
   }
 
   /** Advances the instance's time by one tick. */

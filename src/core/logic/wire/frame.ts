@@ -37,6 +37,7 @@ export const FRAME_KIND = {
   announcement: 13,
   busy: 14,
   clock: 15,
+  transfer: 16,
 } as const;
 
 export type FrameKind = (typeof FRAME_KIND)[keyof typeof FRAME_KIND];

@@ -1,7 +1,8 @@
 /**
  * Encodes and decodes the peer messages that are not part of OmniPaxos: client requests that a node
- * relays, their responses (X7), snapshot chunks (X9), busy notices (G13) and readings of the leader's
- * clock (clock-codec.ts). A node relays a request to the leader for a client that cannot reach it.
+ * relays, their responses (X7), snapshot chunks (X9), busy and transfer notices (G13, E15) and readings of
+ * the leader's clock (clock-codec.ts). A node relays a request to the leader for a client that cannot
+ * reach it.
  *
  * Encoding, with `|` between consecutive fields:
  *
@@ -11,6 +12,7 @@
  *     chunk request:   snapshotIdx | digest | chunk number
  *     chunk:           the same fields | 0 if the sender lacks the chunk, otherwise 1 | the chunk
  *     busy notice:     milliseconds
+ *     transfer notice: 1 for a receipt, otherwise 0
  *
  * The relaying node assigns its own request ids. The limits of client frames apply, because only
  * valid client requests are relayed.
@@ -43,10 +45,11 @@ export type RelayFrameKind =
   | typeof FRAME_KIND.chunkRequest
   | typeof FRAME_KIND.chunk
   | typeof FRAME_KIND.clock
+  | typeof FRAME_KIND.transfer
   | typeof FRAME_KIND.busy;
 
 export function isRelayFrameKind(kind: number): kind is RelayFrameKind {
-  if (kind === FRAME_KIND.busy || kind === FRAME_KIND.clock) return true;
+  if (kind >= FRAME_KIND.busy && kind <= FRAME_KIND.transfer) return true;
   return kind >= FRAME_KIND.relayedRequest && kind <= FRAME_KIND.chunk;
 }
 
@@ -73,6 +76,15 @@ export interface BusyNotice {
   readonly forMs: number;
 }
 
+/**
+ * A receipt says that its sender is receiving data, behind which heartbeats may wait (E15). The other
+ * form stands for a piece of a frame that an injected rate limit holds back (N11).
+ */
+export interface TransferNotice {
+  readonly kind: 'transfer';
+  readonly isReceipt: boolean;
+}
+
 /** With 1, the receiver may forward the request to the leader. With 0, it must be the leader. */
 export type HopsLeft = 0 | 1;
 
@@ -84,12 +96,19 @@ export type ReceivedRelay =
   | { readonly kind: 'request'; readonly hopsLeft: HopsLeft; readonly request: ReplicaRequest }
   | { readonly kind: 'reply'; readonly reply: ServerReply };
 
-export type SideMessage = RelayMessage | ChunkRequest | ChunkMessage | BusyNotice | ClockMessage;
+export type SideMessage =
+  | RelayMessage
+  | ChunkRequest
+  | ChunkMessage
+  | BusyNotice
+  | TransferNotice
+  | ClockMessage;
 export type ReceivedSideMessage =
   | ReceivedRelay
   | ChunkRequest
   | ChunkMessage
   | BusyNotice
+  | TransferNotice
   | ClockMessage;
 
 const HAS_SERIAL = 2;
@@ -115,6 +134,9 @@ export function encodeRelay(message: SideMessage): Uint8Array {
     case 'busy':
       writer.uint(message.forMs);
       return endFrame(writer, FRAME_KIND.busy, MAX_BODY_BYTES);
+    case 'transfer':
+      writer.bool(message.isReceipt);
+      return endFrame(writer, FRAME_KIND.transfer, MAX_BODY_BYTES);
     case 'clockNotice':
     case 'clockQuery':
     case 'clockReport':
@@ -148,6 +170,7 @@ export function decodeRelay(
   return decodeAll<ReceivedSideMessage>(body, (reader) => {
     if (frameKind === FRAME_KIND.relayedReply) return { kind: 'reply', reply: readReply(reader) };
     if (frameKind === FRAME_KIND.busy) return { kind: 'busy', forMs: reader.uint() };
+    if (frameKind === FRAME_KIND.transfer) return { kind: 'transfer', isReceipt: reader.bool() };
     if (frameKind === FRAME_KIND.clock) return clockMessageField.read(reader);
     if (frameKind === FRAME_KIND.chunkRequest) {
       return { kind: 'chunkRequest', ...readChunkName(reader) };

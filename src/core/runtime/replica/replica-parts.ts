@@ -36,6 +36,7 @@ import { SlowDisks } from './requests/slow-disks.js';
 import { Snapshots, type SnapshotSettings } from './snapshot/snapshots.js';
 import { Downtime } from './time/downtime.js';
 import { Stamps } from './time/stamps.js';
+import { Transfers } from './transfers.js';
 import { LongPolls } from './watch/long-polls.js';
 import { NativePolls } from './watch/native-polls.js';
 
@@ -72,6 +73,7 @@ export class ReplicaParts {
   readonly protocolLog: ProtocolLog;
   readonly slowDisks: SlowDisks;
   readonly blockedFlush: BlockedFlush;
+  readonly transfers: Transfers;
   readonly decideDelay = new DecideDelay();
   readonly diskRoom: () => DiskRoom;
   /** The peers to which this node has a link. */
@@ -91,6 +93,7 @@ export class ReplicaParts {
       connected: this.connected,
       nowMs: () => options.ports.clock.nowMs(),
     });
+    this.transfers = this.#buildTransfers();
     this.diskRoom = options.diskRoom ?? ((): DiskRoom => 'enough');
     const budget = options.memoryBudget;
     this.memoryGuard = budget && new MemoryGuard({ consensus, stateMachine, budget });
@@ -174,6 +177,16 @@ export class ReplicaParts {
   endPending(message: string): void {
     this.proposer.endPending(message);
     this.redis.rounds.endPending(message);
+  }
+
+  #buildTransfers(): Transfers {
+    const { consensus, ports, handlers } = this.options;
+    return new Transfers({
+      consensus,
+      clock: ports.clock,
+      send: (to, notice) => handlers.onRelay(to, notice),
+      input: this.#owner.input,
+    });
   }
 
   #buildLogClock(): LogClock {

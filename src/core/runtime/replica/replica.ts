@@ -298,16 +298,22 @@ export class Replica {
 
   /**
    * Handles a peer's message that is not part of the protocol: a relay (X7), a snapshot transfer
-   * (X9), a busy notice (G13) or a reading of the leader's clock (V12).
+   * (X9), a busy or transfer notice (G13, E15) or a reading of the leader's clock (V12).
    */
   handleSideMessage(from: number, message: ReceivedSideMessage): void {
     this.#input(() => {
       if (message.kind === 'request' || message.kind === 'reply') {
         this.#relay.handle(from, message, this.#parts.nowMs());
       } else if (message.kind === 'busy') this.#redis.clockHold.onNotice(from, message.forMs);
+      else if (message.kind === 'transfer') this.#parts.transfers.onNotice(from, message);
       else if (isClockMessage(message)) this.#parts.logClock.handle(from, message);
       else this.#snapshots?.handle(from, message);
     });
+  }
+
+  /** Reports each read from a peer's connection. `openBytes` is what has arrived of the next frame. */
+  bytesArrived(from: number, sizeBytes: number, openBytes: number): void {
+    this.#parts.transfers.onBytes(from, sizeBytes, openBytes);
   }
 
   handleIncoming(message: Message<Uint8Array>): void {
@@ -317,6 +323,7 @@ export class Replica {
       if (message.body.kind === 'heartbeatRequest') {
         this.#peerProgress.heard(message.from, message.body.decidedIdx);
         this.#parts.blockedFlush.heartbeatFrom(message.from);
+        this.#parts.transfers.heartbeatFrom(message.from);
         const { progress } = message.body;
         if (progress !== undefined) this.#slowDisks.leaderAnnounced(progress.decidedIdx);
       }
@@ -366,6 +373,7 @@ export class Replica {
     this.#input(() => {
       this.#parts.connected.delete(pid);
       this.#consensus.disconnected(pid);
+      this.#parts.transfers.linkDown(pid);
       this.#redis.clockHold.linkDown(pid);
       this.#snapshots?.linkDown(pid);
       this.#relay.linkDown(pid, this.#parts.nowMs());

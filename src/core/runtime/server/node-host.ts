@@ -238,6 +238,8 @@ export class NodeHost {
       handlers: {
         onFrame: (from, body) => receiveFromPeer(this, from, body),
         onRelay: (from, kind, body) => receiveRelay(this, from, { kind, body }),
+        onBytes: (from, sizeBytes, openBytes) =>
+          this.replica.bytesArrived(from, sizeBytes, openBytes),
         onAnnouncement: (from, body) => handlers.onAnnouncement?.(from, body),
         onRejected: (peer, reason, message) => handlers.onRejected?.(peer, reason, message),
         onUp: (peer) => {

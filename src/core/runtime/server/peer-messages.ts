@@ -23,7 +23,11 @@ import {
   type SideMessage,
 } from '../../logic/wire/index.js';
 import { isClockMessage } from '../../logic/wire/clock-codec.js';
-import { LARGE_DATA_VERSION, REDIS_VERSION } from '../../logic/wire/handshake-codec.js';
+import {
+  LARGE_DATA_VERSION,
+  RECOVERY_VERSION,
+  REDIS_VERSION,
+} from '../../logic/wire/handshake-codec.js';
 import { versionOfRequest } from '../../logic/wire/requests.js';
 
 type Links = Pick<
@@ -74,6 +78,7 @@ export function sendRelay(links: Links, to: number, message: SideMessage): void 
   // to another peer.
   if (message.kind === 'chunkRequest' && links.versionOf(to) < SNAPSHOT_VERSION) return;
   if (message.kind === 'busy' && links.versionOf(to) < REDIS_VERSION) return;
+  if (message.kind === 'transfer' && links.versionOf(to) < RECOVERY_VERSION) return;
   if (isClockMessage(message) && links.versionOf(to) < LARGE_DATA_VERSION) return;
   if (message.kind === 'request' && links.versionOf(to) < versionOfRequest(message.request.body))
     return;

@@ -1,6 +1,7 @@
 /**
  * The outage phase: a healed cluster gets keys with long TTLs, and then goes down or loses its
- * quorum for longer than an election, while one host's wall clock is set wrong.
+ * quorum for longer than an election, while one host's wall clock is set wrong. One node may be frozen
+ * just before, so that it reads the last messages of the others only after the outage.
  *
  * Invariant 21 checks throughout that no key expires early. This phase checks the other direction:
  * the first read after an outage finds no key whose time had passed in it (38).
@@ -69,8 +70,11 @@ export class Outages {
     const isSettled =
       world.queue.nowUs >= writtenUs + STAMP_MS * 1_000 && world.leaderReadyUs <= writtenUs;
     const hasWitnesses = this.#running().length >= world.inForce.readQuorumSize;
-    const kind = prng.pick(KINDS);
-    this.#interrupt(kind);
+    const isFrozen = prng.split(name).chance(this.#plan.frozenShare);
+    const kind = isFrozen ? 'kill' : prng.pick(KINDS);
+    let isComparable = true;
+    if (isFrozen) isComparable = this.#killAroundFrozenNode();
+    else this.#interrupt(kind);
     const jumpMs = prng.chance(0.7) ? world.setWrongClock(prng) : 0;
     this.#wait(MIN_OUTAGE_MS + prng.fraction() * 8_000);
     const endedUs = world.queue.nowUs;
@@ -80,7 +84,7 @@ export class Outages {
     const found = this.#scan(`${name}/`);
     // Without a quorum of good readings, an outage rightly goes uncounted.
     const haveAllDied = crashCount > 0 || kind === 'kill' || kind === 'power cut';
-    if (!isSettled || !hasWitnesses || (jumpMs < 0 && haveAllDied)) return;
+    if (!isSettled || !isComparable || !hasWitnesses || (jumpMs < 0 && haveAllDied)) return;
     world.marks.hit('first read after an outage checked');
     for (const key of found) {
       const lateMs = (endedUs - deadlinesUs.get(key)!) / 1_000;
@@ -129,6 +133,18 @@ export class Outages {
       const cuts = alive.flatMap((a) => alive.flatMap((b): CutLink[] => (a === b ? [] : [[a, b]])));
       world.partition('every node alone', cuts);
     } else for (const pid of alive) if (kind === 'kill' || pid !== leader) world.kill(pid);
+  }
+
+  /** Returns false if a leader was elected meanwhile, because an election is not counted. */
+  #killAroundFrozenNode(): boolean {
+    const [world, prng] = [this.#world, this.#prng];
+    const { leaderReadyUs } = world;
+    const frozen = prng.pick(this.#running());
+    world.marks.hit('node frozen during an outage');
+    world.stop(frozen);
+    this.#wait(prng.int(500, 2_000));
+    for (const pid of world.pids) if (pid !== frozen && world.node(pid).isAlive) world.kill(pid);
+    return world.leaderReadyUs === leaderReadyUs;
   }
 
   #crashInRecovery(): void {

@@ -14,6 +14,7 @@ import {
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
   FIRST_SLOW_DISK_SEED,
+  FIRST_SLOW_LINK_SEED,
   type RunPlan,
 } from './base/plan.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
@@ -30,6 +31,7 @@ import { followLog } from './log-follower.js';
 import { Nemesis } from './nemesis.js';
 import { Outages } from './outages.js';
 import { requireSlowProgress } from './slow-disks.js';
+import { SlowLinks } from './slow-links.js';
 import { Prng } from './base/prng.js';
 import { formatSeed } from './base/seed.js';
 import type { Mark } from './base/marks.js';
@@ -91,6 +93,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
     mayUseRedis: isFrom(FIRST_REDIS_SEED),
     mayHaveSlowDisks: isFrom(FIRST_SLOW_DISK_SEED),
     countsDowntime: isFrom(FIRST_OUTAGE_SEED),
+    hasBacklogs: isFrom(FIRST_SLOW_LINK_SEED),
     hasSmallParts: isFrom(FIRST_PARTS_SEED),
   });
   // The box breaks a cycle: the nemesis (the fault injector) needs the world (the simulated
@@ -150,6 +153,9 @@ function longPhasesOf(world: World, plan: RunPlan, prng: Prng): readonly (() => 
   return [
     slowDisks && (() => requireSlowProgress(world, plan, slowDisks)),
     outages && (() => new Outages(world, outages, prng.split('outages')).run()),
+    plan.slowBytesPerSecond > 0
+      ? () => new SlowLinks(world, plan, prng.split('slow links')).run()
+      : undefined,
   ].filter((phase) => phase !== undefined);
 }
 

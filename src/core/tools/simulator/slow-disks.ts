@@ -14,12 +14,18 @@ import type { RunPlan, SlowDiskPlan } from './base/plan.js';
 import type { Actor, ClientProcess } from './clients/simulated-client.js';
 import { PROBE_PLAN } from './liveness.js';
 import type { SimulatedNode } from './node/simulated-node.js';
+import {
+  awaitStableLeader,
+  isServing,
+  liveMembers,
+  rivalOf,
+  roundMsOf,
+  runFor,
+  SETTLE_MS,
+} from './stable-leader.js';
 import type { World } from './world.js';
 
 const CLIENT_ID = 8;
-/** The time in which a healed cluster must have a leader that then stays for `STABLE_ROUNDS`. */
-const SETTLE_MS = 20_000;
-const STABLE_ROUNDS = 5;
 const LOCK_TTL_SYNCS = 5;
 /** The slow period covers more than one TTL. */
 const SLOW_SYNCS = 7;
@@ -40,13 +46,12 @@ export function requireSlowProgress(world: World, plan: RunPlan, slow: SlowDiskP
 class SlowDiskPhase {
   readonly #world: World;
   readonly #slow: SlowDiskPlan;
-  /** The allowance for one heartbeat round, or for a request's round trips. */
   readonly #roundMs: number;
 
-  constructor(world: World, { cluster, network }: RunPlan, slow: SlowDiskPlan) {
+  constructor(world: World, plan: RunPlan, slow: SlowDiskPlan) {
     this.#world = world;
     this.#slow = slow;
-    this.#roundMs = cluster.electionTickTimeout * cluster.tickMs + (4 * network.distanceUs) / 1_000;
+    this.#roundMs = roundMsOf(plan);
   }
 
   run(): void {
@@ -58,39 +63,17 @@ class SlowDiskPhase {
       { ...PROBE_PLAN, callerCount: 2, maxSessions: 2, thinkUs: 200_000, deadlineMs: 60_000 },
       (process) => [holder.on(process)],
     );
-    this.#stopDamagedNodes();
-    const leader = this.#awaitStableLeader();
+    const leader = awaitStableLeader(world, this.#roundMs);
     if (leader === undefined) return;
     client.start();
     const isReady = (): boolean => holder.isHeld || holder.isRejected;
-    if (!this.#runFor(SETTLE_MS, isReady)) this.#fail('a free lock was not granted');
+    if (!runFor(this.#world, SETTLE_MS, isReady)) this.#fail('a free lock was not granted');
     for (const node of world.nodes.values()) node.disk.slowDown(this.#slow);
     world.marks.hit('all disks slow');
     this.#requireSteadyLeader(leader);
     if (!isReady()) this.#fail(`a lock with a TTL of ${LOCK_TTL_SYNCS} syncs was lost`);
     if (world.violation === undefined) this.#requireSuccessor(leader);
     for (const node of world.nodes.values()) node.disk.slowDown(undefined);
-  }
-
-  /** A node with corrupted data may exit at any time, or at every start. A quorum remains. */
-  #stopDamagedNodes(): void {
-    // Let the restarts that are already scheduled happen.
-    this.#runFor(this.#roundMs);
-    for (const { pid, isDamaged, isAlive } of this.#world.nodes.values()) {
-      if (isDamaged && isAlive) this.#world.kill(pid);
-    }
-  }
-
-  #awaitStableLeader(): SimulatedNode | undefined {
-    const untilUs = this.#world.queue.nowUs + SETTLE_MS * 1_000;
-    while (this.#world.queue.nowUs < untilUs && this.#world.violation === undefined) {
-      const leader = this.#members.find(isServing);
-      const ballot = leader?.consensus.getPromise();
-      this.#runFor(STABLE_ROUNDS * this.#roundMs);
-      if (ballot !== undefined && this.#otherThan(ballot) === undefined) return leader;
-    }
-    this.#fail('no leader stayed in a healed cluster');
-    return undefined;
   }
 
   #requireSteadyLeader({ consensus }: SimulatedNode): void {
@@ -101,8 +84,12 @@ class SlowDiskPhase {
     const maxGapMs = MAX_GAP_SYNCS * syncMs + 5 * this.#roundMs;
     while (queue.nowUs < untilUs && this.#world.violation === undefined) {
       const decidedIdx = consensus.getDecidedIdx();
-      const hasDecided = this.#runFor(maxGapMs, () => consensus.getDecidedIdx() > decidedIdx);
-      const other = this.#otherThan(ballot);
+      const hasDecided = runFor(
+        this.#world,
+        maxGapMs,
+        () => consensus.getDecidedIdx() > decidedIdx,
+      );
+      const other = rivalOf(this.#world, ballot);
       if (other !== undefined) this.#fail(`${formatBallot(other)} ran against a working leader`);
       if (!hasDecided) this.#fail(`nothing was decided for ${Math.round(maxGapMs)} ms`);
     }
@@ -111,7 +98,7 @@ class SlowDiskPhase {
   #requireSuccessor(old: SimulatedNode): void {
     const world = this.#world;
     const { syncMs, leaderFault } = this.#slow;
-    const others = this.#members.filter((node) => node !== old);
+    const others = liveMembers(world).filter((node) => node !== old);
     const { readQuorumSize, writeQuorumSize } = world.inForce;
     if (others.length < Math.max(readQuorumSize, writeQuorumSize)) return;
     if (leaderFault === 'crash') world.kill(old.pid);
@@ -129,39 +116,20 @@ class SlowDiskPhase {
       return others.some(isServing);
     };
     const budgetMs = Math.round(ELECTION_SYNCS * syncMs + ELECTION_ROUNDS * this.#roundMs);
-    if (!this.#runFor(budgetMs, isElected)) {
+    if (!runFor(this.#world, budgetMs, isElected)) {
       this.#fail(`node ${old.pid} was not replaced within ${budgetMs} ms of its ${leaderFault}`);
     }
     world.marks.hit('leader replaced on slow disks');
     if (leaderFault === 'crash') return;
-    this.#runFor(RELEASE_MS);
+    runFor(this.#world, RELEASE_MS);
     const { pendingCount, longPollCount } = old.replica;
     if (pendingCount + longPollCount > 0) this.#fail(`deposed node ${old.pid} holds its clients`);
-  }
-
-  get #members(): readonly SimulatedNode[] {
-    const world = this.#world;
-    return world.inForce.members.map((pid) => world.node(pid)).filter((node) => node.isAlive);
-  }
-
-  /** Returns a member's promise that differs from `ballot`, if there is one. */
-  #otherThan(ballot: Ballot): Ballot | undefined {
-    const promises = this.#members.map(({ consensus }) => consensus.getPromise());
-    return promises.find((promise) => !ballotsEqual(promise, ballot));
-  }
-
-  #runFor(ms: number, isReached?: () => boolean): boolean {
-    return this.#world.run(this.#world.queue.nowUs + Math.round(ms * 1_000), isReached);
   }
 
   #fail(what: string): void {
     const message = `${what}, with syncs of up to ${Math.round(this.#slow.syncMs)} ms`;
     this.#world.violation ??= { title: 'slow disks only slow the cluster down', message };
   }
-}
-
-function isServing({ consensus }: SimulatedNode): boolean {
-  return consensus.getCurrentLeader()?.isReady === true && consensus.status().isServing;
 }
 
 /** Holds one lock, and keeps a second claim waiting for it, so that a node has a long poll. */

@@ -521,6 +521,8 @@ export class World {
         });
         replica.handleIncoming(message);
       }
+      if (!this.#options.plan.hasBacklogs) return;
+      replica.bytesArrived(from, bytes.length, this.#receivers.get(to)?.openBytes(connection) ?? 0);
     });
   }
 

@@ -23,6 +23,7 @@ import {
 } from '../model/ballot.js';
 import type { HeartbeatReply } from '../model/messages.js';
 import type { Members } from '../model/members.js';
+import { Backlogs } from './backlogs.js';
 import type { RoundTrips } from './round-trips.js';
 
 /** A reply to a heartbeat that is older than this many rounds is not timed. */
@@ -76,11 +77,14 @@ interface LeaderElectionOptions {
 }
 
 export class LeaderElection {
+  readonly backlogs = new Backlogs();
   readonly #options: LeaderElectionOptions;
   /** The replies of the current round, keyed by pid so that a duplicate counts only once (E2). */
   #replies = new Map<Pid, HeartbeatReply>();
   /** The replies of the last completed round. */
   #lastReplies: ReadonlyMap<Pid, HeartbeatReply> = new Map();
+  /** The latest reply of each connected peer, even if it was late. */
+  readonly #latestReplies = new Map<Pid, HeartbeatReply>();
   /** The latest round that each peer has answered, including late replies. */
   readonly #answeredRounds = new Map<Pid, number>();
   readonly #connected: Set<Pid>;
@@ -239,6 +243,7 @@ export class LeaderElection {
     const lastRound = this.#answeredRounds.get(from) ?? 0;
     this.#answeredRounds.set(from, Math.max(lastRound, reply.heartbeatRound));
     if (reply.heartbeatRound > lastRound) this.#time(from, reply.heartbeatRound);
+    this.#latestReplies.set(from, reply);
     if (reply.heartbeatRound !== this.#round) return;
     this.#replies.set(from, reply);
     this.#largestSeenN = Math.max(this.#largestSeenN, reply.followed.n);
@@ -260,6 +265,8 @@ export class LeaderElection {
   /** Returns true if a hurried round should start, because the lost peer is the leader. */
   disconnected(pid: Pid): boolean {
     this.#connected.delete(pid);
+    this.#latestReplies.delete(pid);
+    this.backlogs.forget(pid);
     this.#options.roundTrips.forget(pid);
     if (pid !== this.#followed.pid) return false;
     this.#adaptingRounds = 0;
@@ -298,6 +305,7 @@ export class LeaderElection {
    */
   endRound(view: ElectionView): RoundResult & { readonly opensNextNow: boolean } {
     const result = this.#evaluateRound(view);
+    this.backlogs.endRound(this.#replies.keys());
     const goesOnHurrying = this.#hurriedTicks > 0 && result.kind === 'unchanged' && !this.#isHappy;
     if (!goesOnHurrying) this.#hurriedTicks = 0;
     this.#isRoundOpen = false;
@@ -415,14 +423,31 @@ export class LeaderElection {
     return true;
   }
 
+  /** Whether the peer's reply waits behind data. It then keeps a leader, but elects none (E15). */
+  #isDelayed(pid: Pid): boolean {
+    return !this.#replies.has(pid) && this.backlogs.has(pid);
+  }
+
   #evaluateHappiness(view: ElectionView): boolean {
     const { members } = this.#options;
     const replies = [...this.#replies.values()];
     if (!ballotsEqual(this.#followed, this.#ballot)) {
       this.#hasAcceptQuorum = false;
+      if (this.#isDelayed(this.#followed.pid)) {
+        const latest = this.#latestReplies.get(this.#followed.pid);
+        // A reply from before the leader's election says nothing about it.
+        if (latest === undefined || compareBallots(latest.followed, this.#followed) < 0)
+          return true;
+        replies.push(latest);
+      }
       return replies.some((reply) => ballotsEqual(reply.ballot, this.#followed) && reply.isHappy);
     }
-    const followers = replies.filter((reply) => compareBallots(reply.followed, this.#ballot) <= 0);
+    const delayed = members.peers
+      .filter((pid) => this.#isDelayed(pid))
+      .map((pid) => this.#latestReplies.get(pid) ?? { followed: ZERO_BALLOT });
+    const followers = [...replies, ...delayed].filter(
+      (reply) => compareBallots(reply.followed, this.#ballot) <= 0,
+    );
     this.#hasAcceptQuorum = members.isAcceptQuorum(followers.length + 1);
     // A leader whose disk or Prepare phase has stalled becomes unhappy, to be replaced (E11, L3).
     if (this.#hasWorstDisk(view)) return false;

@@ -310,7 +310,7 @@ export class Leader<T> {
     }
     if (this.#fetch === undefined) return;
     this.#fetchAgeTicks += 1;
-    this.#fetch.silentTicks += 1;
+    if (!this.#context.election.backlogs.has(this.#fetch.from)) this.#fetch.silentTicks += 1;
     if (this.#fetch.silentTicks >= this.#context.election.roundTicks) this.#forgetFetch();
   }
 
@@ -320,6 +320,8 @@ export class Leader<T> {
    */
   resend(): void {
     for (const pid of this.#context.members.peers) {
+      // A large Promise may be arriving, and each further Prepare would fetch another copy (L8).
+      if (this.#context.election.backlogs.has(pid)) continue;
       if (!this.#promises.has(pid) && !this.#lost.has(pid)) this.prepare(pid);
     }
     if (this.#fetch !== undefined) requestDecided(this.#context, this.#fetch.from);

@@ -36,7 +36,10 @@ export interface Part<T> extends Pick<
   | 'takeReadOutcomes'
   | 'tick'
 > {
-  readonly proposals: Pick<Proposals<T>, 'appendNow' | 'canReplicateMore' | 'propose' | 'refusal'>;
+  readonly proposals: Pick<
+    Proposals<T>,
+    'appendNow' | 'canReplicateMore' | 'paceBytes' | 'propose' | 'refusal'
+  >;
 }
 
 /** One in this many requests goes to a source that did not answer its previous request. */
@@ -53,6 +56,7 @@ export class Learner<T> implements Part<T> {
   readonly proposals: Part<T>['proposals'] = {
     appendNow: () => false,
     canReplicateMore: true,
+    paceBytes: 0,
     refusal: () => 'OMNIKV_NOT_LEADER',
     propose: nothing,
   };

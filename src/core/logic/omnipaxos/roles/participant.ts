@@ -333,6 +333,7 @@ export class Participant<T> {
   }
 
   #handleHeartbeat(from: Pid, { heartbeatRound, decidedIdx, progress }: HeartbeatRequest): void {
+    this.#context.election.backlogs.noteHeartbeat(from);
     sendHeartbeatReply(this.#context, from, heartbeatRound);
     if (progress !== undefined) this.#follower.handleProgress(from, progress);
     this.#follower.handleDecidedHint(from, decidedIdx);

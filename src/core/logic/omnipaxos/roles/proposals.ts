@@ -64,6 +64,10 @@ export class Proposals<T> {
     return this.#waitingBytes === 0 && leadership.paceBytes > 0;
   }
 
+  get paceBytes(): number {
+    return this.#destination().leadership?.paceBytes ?? 0;
+  }
+
   /** Buffers or forwards the entries. The caller must have checked `refusal()` first. */
   propose({ entries, sizes }: MeasuredEntries<T>): void {
     const { forwardTo } = this.#destination();

@@ -174,7 +174,9 @@ export class Replication<T> {
     const targetTicks = distanceTicks + this.#targetTicks;
     const ageTicks = this.#ticks - chunk.sentAtTick;
     if (ageTicks <= targetTicks) {
-      return Math.min(MAX_INFLIGHT_BYTES, windowBytes + chunk.sizeBytes);
+      // A long series of small writes proves nothing about the link's capacity.
+      const provenBytes = Math.max(windowBytes, 2 * chunk.inflightBytes);
+      return Math.min(MAX_INFLIGHT_BYTES, provenBytes, windowBytes + chunk.sizeBytes);
     }
     const inTimeBytes = Math.floor((chunk.inflightBytes * targetTicks) / ageTicks);
     return Math.max(MIN_INFLIGHT_BYTES, Math.min(windowBytes, inTimeBytes));

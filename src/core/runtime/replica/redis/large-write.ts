@@ -18,11 +18,14 @@ import { REPLIES_DATABASE } from '../../../logic/kv/model/format-constants.js';
 import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import { writeEffect } from '../../../logic/kv/redis/effect-codec.js';
 import type { Effect } from '../../../logic/kv/redis/model/effect.js';
-import { HELD_REPLY_TTL_MS } from '../../../base/limits.js';
+import { HELD_REPLY_TTL_MS, MIN_INFLIGHT_BYTES } from '../../../base/limits.js';
 import type { Consensus } from '../ports/consensus.js';
 
 export interface LargeWriteOptions {
-  readonly consensus: Pick<Consensus, 'appendNow' | 'canReplicateMore' | 'getAcceptedIdx'>;
+  readonly consensus: Pick<
+    Consensus,
+    'appendNow' | 'canReplicateMore' | 'paceBytes' | 'getAcceptedIdx'
+  >;
   readonly partBytes: number;
   /** The index for which the batch was executed. */
   readonly index: number;
@@ -37,6 +40,8 @@ export interface LargeWriteOptions {
 
 /** An upper bound for an effect on a held reply, without its piece. */
 const REPLY_EFFECT_BYTES = 128;
+/** A part is cut to what the links can carry (R10), but not below this size. */
+const MIN_PART_BYTES = MIN_INFLIGHT_BYTES / 2;
 
 export class LargeWrite {
   readonly #options: LargeWriteOptions;
@@ -46,7 +51,7 @@ export class LargeWrite {
   /** The index of the next entry, and the size of the parts before it. */
   #index: number;
   #offset = 0;
-  /** The next part, or undefined if only the commit is left. */
+  /** The bytes from which the next part is cut, or undefined if only the commit is left. */
   #slice: Uint8Array | undefined;
   #wasRejected = false;
 
@@ -75,20 +80,22 @@ export class LargeWrite {
   appendNext(): 'unfinished' | 'committed' | 'abandoned' {
     const { consensus } = this.#options;
     if (consensus.getAcceptedIdx() !== this.#index) return 'abandoned';
-    this.#wasRejected = !consensus.canReplicateMore || !consensus.appendNow([this.#nextEntry()]);
+    const part = this.#slice?.subarray(0, Math.max(MIN_PART_BYTES, consensus.paceBytes));
+    this.#wasRejected = !consensus.canReplicateMore || !consensus.appendNow([this.#entryOf(part)]);
     if (this.#wasRejected) return 'unfinished';
     // The protocol first appends the proposals that it has buffered.
     if (consensus.getAcceptedIdx() !== this.#index + 1) return 'abandoned';
-    if (this.#slice === undefined) return 'committed';
+    if (part === undefined) return 'committed';
     this.#index += 1;
-    this.#offset += this.#slice.length;
-    this.#slice = this.#slices.next().value ?? undefined;
+    this.#offset += part.length;
+    const rest = this.#slice!.subarray(part.length);
+    this.#slice = rest.length > 0 ? rest : (this.#slices.next().value ?? undefined);
     return 'unfinished';
   }
 
-  #nextEntry(): Uint8Array {
+  #entryOf(bytes: Uint8Array | undefined): Uint8Array {
     const { sessionId, sequence, replyName } = this.#options;
-    const [index, offset, bytes] = [this.#index, this.#offset, this.#slice];
+    const [index, offset] = [this.#index, this.#offset];
     if (bytes !== undefined) {
       const maxTotalBytes = this.#maxTotalBytes;
       return encodeCommand({ kind: 'part', index, maxTotalBytes, offset, bytes });

@@ -46,6 +46,14 @@ export const OUTAGE_MARKS = [
   'first read after an outage checked',
 ] as const;
 
+/** The marks of runs in which messages wait on slow links, or for a frozen node. */
+export const BACKLOG_MARKS = [
+  'node frozen during an outage',
+  'large write on slow links',
+  'needed follower caught up on slow links',
+  'leader replaced on slow links',
+] as const;
+
 export const MARKS = [
   'leader ready',
   'leadership lost',
@@ -129,6 +137,7 @@ export const MARKS = [
   ...REDIS_MARKS,
   ...SLOW_DISK_MARKS,
   ...OUTAGE_MARKS,
+  ...BACKLOG_MARKS,
   ...PART_MARKS,
   ...ARCHIVE_MARKS,
 ] as const;

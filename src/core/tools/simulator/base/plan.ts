@@ -54,12 +54,19 @@ export const FIRST_PARTS_SEED = 2_501n;
 /** From this seed on, an archive reads the log, so the leaders stamp their writes. */
 export const FIRST_ARCHIVE_SEED = 3_001n;
 
+/**
+ * From this seed on, nodes see the bytes of incomplete frames as they do on sockets, half of the runs
+ * have large writes on slow links, and a node may be frozen during an outage.
+ */
+export const FIRST_SLOW_LINK_SEED = 4_001n;
+
 export interface DrawOptions {
   readonly nodeCount: number | undefined;
   readonly safetyMs: number;
   readonly mayUseRedis?: boolean;
   readonly mayHaveSlowDisks?: boolean;
   readonly countsDowntime?: boolean;
+  readonly hasBacklogs?: boolean;
   readonly hasSmallParts?: boolean;
 }
 
@@ -79,6 +86,15 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     slowSyncMs > 0 ? drawSlowDisks(prng.split('slow disks'), slowSyncMs) : undefined;
   const countsDowntime = options.countsDowntime === true;
   const hasOutages = faults.draw('outages', countsDowntime ? 0.5 : 0, 0, () => 1) > 0;
+  const hasBacklogs = options.hasBacklogs === true;
+  const slowBytesPerSecond = faults.draw(
+    'large writes on slow links',
+    hasBacklogs ? 0.5 : 0,
+    0,
+    () => {
+      return logUniform(prng.split('slow links'), 60_000, 200_000);
+    },
+  );
   const clientCount = prng.split('clients').int(1, 3);
   return {
     /**
@@ -91,7 +107,11 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     parts: usesRedis && options.hasSmallParts === true ? drawParts(prng.split('parts')) : undefined,
     slowDisks,
     countsDowntime,
-    outages: hasOutages ? drawOutages(prng.split('outages')) : undefined,
+    /** Whether nodes are told of each read from a peer (E15). */
+    hasBacklogs,
+    /** The bandwidth in the phase of slow-links.ts, or 0 if there is no such phase. */
+    slowBytesPerSecond,
+    outages: hasOutages ? drawOutages(prng.split('outages'), hasBacklogs) : undefined,
     // Starting a segment takes four syncs, which with real segment sizes is too rare to matter.
     cluster: slowDisks === undefined ? cluster : { ...cluster, segmentBytes: 262_144 },
     // A synchronous sync takes no virtual time, so it cannot be slow.
@@ -211,8 +231,10 @@ function drawSlowDisks(prng: Prng, syncMs: number) {
 }
 
 /** The outages of a phase of their own (outages.ts), and the wall clock that is wrong throughout. */
-function drawOutages(prng: Prng) {
+function drawOutages(prng: Prng, mayFreeze: boolean) {
   return {
+    /** The share of outages that one node spends frozen, with messages in its sockets. */
+    frozenShare: mayFreeze ? 0.6 : 0,
     roundCount: prng.int(1, 2),
     /** The mean time between two jumps of the wrong clock in the safety phase. */
     jumpEveryMs: prng.pick([300, 2_000]),

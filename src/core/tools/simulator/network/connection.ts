@@ -9,6 +9,9 @@
 import type { EventQueue } from '../base/event-queue.js';
 import type { Path } from './path.js';
 
+/** A slow link delivers a frame in pieces of this size. */
+const PIECE_BYTES = 4_096;
+
 interface Chunk {
   readonly bytes: Uint8Array;
   readonly arrivalUs: number;
@@ -54,7 +57,12 @@ export class Connection {
   /** With `splitAt`, the frame arrives in two chunks, each with its own latency. */
   send(frame: Uint8Array, splitAt?: number): void {
     if (this.#state !== 'open') return;
-    if (splitAt === undefined) {
+    if (this.path.weather.bytesPerSecond !== undefined) {
+      for (let at = 0; at < frame.length; at += PIECE_BYTES) {
+        const end = at + PIECE_BYTES;
+        this.#enqueue(frame.subarray(at, end), { isFrameEnd: end >= frame.length });
+      }
+    } else if (splitAt === undefined) {
       this.#enqueue(frame, { isFrameEnd: true });
     } else {
       this.#enqueue(frame.subarray(0, splitAt), { isFrameEnd: false });

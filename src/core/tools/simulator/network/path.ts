@@ -14,6 +14,8 @@ export interface LinkWeather {
   /** The probability that a frame is silently dropped. */
   readonly lossProbability: number;
   readonly extraLatencyUs: number;
+  /** Replaces the run's bandwidth. Large frames then arrive in pieces. */
+  readonly bytesPerSecond?: number;
 }
 
 export const FAIR: LinkWeather = { lossProbability: 0, extraLatencyUs: 0 };
@@ -44,7 +46,8 @@ export class Path {
   /** Reserves bandwidth after all earlier traffic, and returns when the last byte has left. */
   departureUs(nowUs: number, sizeBytes: number): number {
     const startUs = Math.max(nowUs, this.#busyUntilUs);
-    this.#busyUntilUs = startUs + (sizeBytes * 1_000_000) / this.#plan.bytesPerSecond;
+    const { bytesPerSecond = this.#plan.bytesPerSecond } = this.weather;
+    this.#busyUntilUs = startUs + (sizeBytes * 1_000_000) / bytesPerSecond;
     return Math.round(this.#busyUntilUs);
   }
 

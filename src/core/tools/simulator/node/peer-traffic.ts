@@ -39,6 +39,11 @@ export class PeerReceiver {
     return received;
   }
 
+  /** What has arrived of the connection's next frame. */
+  openBytes(connection: number): number {
+    return this.#readers.get(connection)?.bufferedBytes ?? 0;
+  }
+
   #readerOf(from: number, connection: number): FrameReader {
     let reader = this.#readers.get(connection);
     if (reader !== undefined) return reader;
