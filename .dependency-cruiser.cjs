@@ -37,7 +37,7 @@ const MODULES = {
   rdb:       { imports: ['kv/model', 'kv/redis/stream'], types: ['kv'] },
   'redis-commands': { imports: ['kv', 'lua', 'rdb'] },
   machine:   { imports: ['kv/operations'], types: ['kv'], node: ['util'] },
-  platform:  { node: ['child_process', 'crypto', 'fs', 'net', 'os', 'path', 'perf_hooks', 'process', 'timers', 'v8'] },
+  platform:  { node: ['child_process', 'crypto', 'fs', 'net', 'os', 'path', 'perf_hooks', 'process', 'timers', 'v8', 'vm'] },
   wire:      { imports: ['kv/model', 'kv/operations', 'kv/redis/snapshot-(parts|fragments)'], types: ['kv', 'omnipaxos'] },
   config:    { imports: ['omnipaxos', PORTS, LINK_FAULT, DISK_FAULT, 'platform/node/node-file-system'], types: ['kv/model'], node: ['path', 'zlib'], packages: ['@iarna/toml', 'zod'] },
   certificates: { imports: ['kv/model', 'platform/node/node-file-system'], types: ['config'], node: ['child_process', 'crypto', 'fs', 'path', 'stream/consumers'], packages: ['@peculiar/x509', 'reflect-metadata'] },

@@ -26,12 +26,17 @@ export async function main(argv: readonly string[], rootPath: string): Promise<v
     await endProcess();
   }
   try {
+    const words = prepareArguments(argv);
+    if ((words[0] === 'run' || words[0] === 'redis') && !words.includes('--print-command')) {
+      const { restartWithFlags } = await import('./base/own-start.js');
+      restartWithFlags(words[0] === 'run' ? 'node' : 'gateway', argv);
+    }
     // Otherwise oclif loads TypeScript, or warns that it is missing, if NODE_ENV is test or
     // development.
     Object.assign(globalThis, { oclif: { enableAutoTranspile: false } });
     // oclif reads the home directory while it loads, so the import must follow completeEnvironment.
     const { run } = await import('@oclif/core/run');
-    await run([...prepareArguments(argv)], rootPath);
+    await run([...words], rootPath);
   } catch (error) {
     reportOutsideCommand(error, argv);
   }

@@ -3,9 +3,10 @@ import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 
 import { integer } from '@oclif/core/args';
-import { string } from '@oclif/core/flags';
+import { boolean, string } from '@oclif/core/flags';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
 import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
+import { startCommand } from '../cli/base/own-start.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { readInput } from '../cli/operations/read-input.js';
 import {
@@ -73,6 +74,10 @@ export default class Run extends ClusterCommand {
       helpValue: 'HOST:PORT',
       dependsOn: ['members'],
     }),
+    'print-command': boolean({
+      description:
+        'only print a command that runs the node with its V8 flags, for Node.js before 22.15',
+    }),
     ...gatewayFlags('redis-'),
   };
 
@@ -82,6 +87,7 @@ export default class Run extends ClusterCommand {
     process.on('SIGHUP', () => undefined);
     const { args, flags } = await this.parse(Run);
     checkDirectoryFlag(flags);
+    if (flags['print-command']) return this.#printCommand();
     const http = flags.http === undefined ? undefined : requireHttpAddress(flags.http);
     const logger = streamLogger(process.stderr);
     const gateway = gatewayConfigOf(flags, 'redis-');
@@ -118,6 +124,13 @@ export default class Run extends ClusterCommand {
       founding,
       redis,
     });
+  }
+
+  #printCommand(): void {
+    const words = this.argv.filter((word) => word !== '--print-command');
+    const command = startCommand('node', ['run', ...words]);
+    this.output.line(command);
+    this.output.success({ command });
   }
 
   protected override interrupt(): void {

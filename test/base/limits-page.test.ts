@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import * as format from '../../src/core/logic/kv/model/format-constants.js';
 import { MAX_U64 } from '../../src/core/logic/kv/model/value.js';
 import * as limits from '../../src/core/base/limits.js';
-import { gatewayShareOf } from '../../src/core/io/platform/node/memory-limits.js';
+import { gatewayShareOf } from '../../src/core/io/platform/memory/memory-limits.js';
 import { memoryLimitsFor } from '../../src/core/services/redis-gateway/model/memory-limits.js';
 import {
   connectionLimits,
@@ -158,8 +158,8 @@ const EXPECTED: Readonly<Record<string, readonly number[]>> = {
   'The unread replies': [small.unreadBytes / USABLE_BYTES],
   'Subscriptions, and': [small.subscriptionBytes / USABLE_BYTES, small.scriptBytes / USABLE_BYTES],
   'The arguments, changes': [
-    1 / local('capacity', 'MEMORY_COPIES'),
-    local('capacity', 'HEADROOM_SHARE'),
+    1 / local('headroom', 'COMMAND_COPIES'),
+    local('headroom', 'WORKING_SHARE'),
     limits.MAX_REDIS_UNIT_BYTES,
   ],
   'Unsent replies': [limits.MAX_UNREAD_ANSWER_BYTES, local('reads', 'MEMORY_SHARE')],

@@ -17,10 +17,7 @@ import { join } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import {
-  NODE_ARGUMENTS,
-  tieringArguments,
-} from '../../src/core/management/cluster/processes/spawn-node.js';
+import { flagsFor } from '../../src/core/io/platform/memory/start-flags.js';
 import { ROOT } from '../style/sources.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
@@ -184,11 +181,9 @@ describe('deploy/', () => {
   it('gives the image the V8 flags of a spawned node', () => {
     const dockerfile = readFileSync(deployed('Dockerfile'), 'utf8');
     const [, words = ''] = /^ENTRYPOINT (.*)$/m.exec(dockerfile) ?? [];
-    // These flags depend on the version of Node.js, and the image may have another than this process.
-    const flags = NODE_ARGUMENTS.filter(
-      (flag) => !/^--(interrupt-budget|invocation-count)/.test(flag),
-    );
-    flags.push(...tieringArguments(/^FROM node:(\d+)/m.exec(dockerfile)![1]));
+    const version = /^FROM node:(\d+)/m.exec(dockerfile)![1]!;
+    // The size of the heap depends on the container, so `run` adds it.
+    const flags = flagsFor('node', '--max-old-space-size', { version });
     expect((JSON.parse(words) as string[]).slice(1, -1)).toEqual(flags);
   });
 

@@ -52,8 +52,7 @@ function waysOf({ supervisor, name, hasMembers }: Supervision): Ways {
         stop: `sudo systemctl stop ${name}`,
         restart: `sudo systemctl restart ${name}`,
         upgrade: `omnikv restart --check && sudo systemctl restart ${name} (on one host after another)`,
-        // The variable replaces that of the unit, on whose young generation the heap budget relies.
-        setFlag: (flag) => `NODE_OPTIONS="--max-semi-space-size=8 ${flag}" in /etc/default/omnikv`,
+        setFlag: (flag) => `NODE_OPTIONS=${flag} in /etc/default/omnikv`,
         empty: `move everything out of its cluster directory, and run sudo systemctl restart ${name}`,
         raiseLimits: `Raise LimitNOFILE or LimitFSIZE with sudo systemctl edit ${name}, and start the unit again.`,
         makeWritable: `The unit can write only to its own directory: add ReadWritePaths= with sudo systemctl edit ${name}.`,
@@ -98,6 +97,8 @@ function waysOf({ supervisor, name, hasMembers }: Supervision): Ways {
 /** A command that acts on the processes of nodes, and not on the Redis gateway or another directory. */
 const PROCESS_COMMAND =
   /(?<![\w/-])omnikv (start|recover|stop|restart)\b(?! redis| without| --dir| --foreground| --check| &&)( --rolling)?(?: (?:\d+(?:[, ]\d+)*|NODE)\b)?/g;
+/** How a spawned node gets a larger heap. */
+export const HEAP_SETTING = 'OMNIKV_NODE_OPTIONS=--max-old-space-size=MEGABYTES';
 const V8_FLAG = /OMNIKV_NODE_OPTIONS=(--[\w=-]+)(?: omnikv start)?/g;
 
 /** Replaces the commands and variables in a text that do not work under the supervisor. */

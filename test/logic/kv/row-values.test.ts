@@ -55,7 +55,7 @@ it.each(SEEDS)('holds what a Map holds, while slabs fill and empty: seed %i', (s
   }
 });
 
-it.each([100, 20_000])(
+it.each([100, 20_000, 300_000])(
   'copies the bytes that it is given, and never changes bytes that it returned: %i',
   (size) => {
     const values = new RowValues();
@@ -78,4 +78,25 @@ it('uses memory in proportion to the live values, whichever are removed or resiz
   }
   for (const row of rows) if (row % 100 !== 0) values.remove(row);
   expect(values.slabBytes).toBeLessThan(MiB);
+});
+
+it.each([8_000, 200_000])(
+  'releases the slab of deleted values without a collection: %i',
+  (size) => {
+    const values = new RowValues();
+    const rows = Array.from({ length: Math.ceil(MiB / size) }, (_, row) => row);
+    for (const row of rows) values.set(row, bytes(size, row));
+    const { buffer } = values.slabOf(rows.at(-1)!);
+    for (const row of rows) values.remove(row);
+    expect(buffer.byteLength).toBeLessThanOrEqual(Math.max(1.2 * size, 80_000));
+  },
+);
+
+it('never gives a Redis command an outdated copy of a long value in a slot', () => {
+  const values = new RowValues();
+  const seen = [1, 2].map((mark) => {
+    values.set(0, bytes(20_000, mark));
+    return values.largeStringOf(0)!;
+  });
+  expect(seen.map((each) => each.slice(0, 1))).toEqual(['1', '2']);
 });

@@ -4,7 +4,7 @@ import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.js
 import type { EvictionPolicy } from '../../../src/core/logic/kv/model/eviction.js';
 import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
 import { evictedKeyCountOf } from '../../../src/core/logic/kv/redis/eviction.js';
-import type { MemoryBudget } from '../../../src/core/runtime/replica/requests/memory-guard.js';
+import type { MemoryBudget } from '../../../src/core/runtime/replica/requests/headroom.js';
 import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { RedisWorld, repliesOf } from './redis-world.js';
 

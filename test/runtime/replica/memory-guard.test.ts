@@ -5,8 +5,8 @@
 import { expect, it } from 'vitest';
 
 import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { memoryBudget } from '../../../src/core/runtime/server/memory-budget.js';
 import { increment, put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+import { CacheWorld, range } from './cache-world.js';
 
 const BUDGET_BYTES = 200_000;
 const LARGE = 'x'.repeat(20_000);
@@ -47,7 +47,7 @@ function outcomeOf(node: ReplicaNode, id: number): string {
 
 it.each([
   ['large strings', 'heapBytes', 40, (i: number) => putText(`k${i}`, LARGE)],
-  ['two-byte strings', 'heapBytes', 40, (i: number) => putText(`k${i}`, `€${LARGE}`)],
+  ['two-byte strings', 'totalBytes', 40, (i: number) => putText(`k${i}`, `€${LARGE}`)],
   ['long keys', 'heapBytes', 400, (i: number) => put(`${i}`.padEnd(1_000, '.'), 1n)],
   ['large byte values', 'totalBytes', 40, (i: number) => putBytes(`k${i}`, 20_000)],
   ['small keys', 'totalBytes', 3_000, (i: number) => put(`k${i}`, 1n)],
@@ -129,21 +129,84 @@ it('does not let the stored replies of failed conditions fill the budget', () =>
   expect(run([putText('other', LARGE)])).toEqual(['executed']);
 });
 
-it('divides the memory of a machine between its nodes, and leaves even a tiny one some space', () => {
-  const MiB = 2 ** 20;
-  expect(memoryBudget({ heapBytes: 96 * MiB, machineBytes: 1_536 * MiB }, 3)).toEqual({
-    heapBytes: 32 * MiB,
-    totalBytes: 192 * MiB,
-  });
-  expect(memoryBudget({ heapBytes: 32 * MiB, machineBytes: 256 * MiB }, 4)).toEqual({
-    heapBytes: 4 * MiB,
-    totalBytes: 8 * MiB,
-  });
+/** Fills database `db` to just below its budget, with keys that have no TTL. */
+function almostFull(db: number, limit: 'heapBytes' | 'totalBytes') {
+  const world = new CacheWorld(1);
+  const keys = range(200).map((at) => `${at}`.padEnd(100, '.'));
+  world.run(db, ...keys.map((key) => `SET ${key} x`));
+  const usedBytes = () => world.leader.stateMachine.memoryUse[limit];
+  const budgetBytes = usedBytes() + 2_000;
+  world.limitMemory({ heapBytes: Infinity, totalBytes: Infinity, [limit]: budgetBytes });
+  return { world, keys, overshoot: () => usedBytes() - budgetBytes };
+}
+
+it.each([
+  ['EXPIRE KEY 100', 1, 'heapBytes'],
+  ['SET KEY y EX 100', 1, 'heapBytes'],
+  ['GETEX KEY EX 100', 1, 'totalBytes'],
+  ['EXPIRE KEY 100', 0, 'totalBytes'],
+] as const)(
+  '%s in database %i stops at the budget of %s, except to renew a TTL',
+  (line, db, limit) => {
+    const { world, keys, overshoot } = almostFull(db, limit);
+    const replies = keys.flatMap((key) => world.run(db, line.replace('KEY', key)));
+    expect(replies.at(-1)).toMatch(/^MISCONF/);
+    expect(overshoot()).toBeLessThan(1_500);
+    expect(world.run(db, line.replace('KEY', keys[0]!))[0]).not.toMatch(/^MISCONF/);
+  },
+);
+
+it('the TTLs of native clients stop at the budget', () => {
+  const { world, keys } = almostFull(0, 'totalBytes');
+  const touch = (key: string) =>
+    world.writeNatively({ kind: 'touch', key, ttlMs: 1e6 } as Operation);
+  expect(keys.map(touch).at(-1)).toBe('OMNIKV_DISK_FULL');
+  expect(touch(keys[0]!)).not.toBe('OMNIKV_DISK_FULL');
 });
 
-it('leaves a quarter of a container to the Redis gateway beside the node', () => {
-  const MiB = 1_024 * 1_024;
-  const pod = { heapBytes: 512 * MiB, machineBytes: 1_024 * MiB };
-  expect(memoryBudget(pod, 1).totalBytes).toBeGreaterThan(460 * MiB);
-  expect(memoryBudget(pod, 1, true).totalBytes).toBe(320 * MiB);
+it('a cache evicts for the memory of new TTLs', () => {
+  const { world, keys, overshoot } = almostFull(1, 'totalBytes');
+  world.setPolicy('allkeys-lru', 1);
+  expect(keys.flatMap((key) => world.run(1, `EXPIRE ${key} 100`)).join()).not.toMatch(/MISCONF/);
+  expect(overshoot()).toBeLessThan(1_500);
+  expect(world.leader.replica.isRejectingForMemory).toBe(false);
+});
+
+it('overwrites of the same size cannot move the data onto a full heap', () => {
+  const world = new CacheWorld(1);
+  world.limitMemory({ heapBytes: 50_000, totalBytes: Infinity });
+  for (const at of range(6)) world.run(0, `SET k${at} ${'\xff'.repeat(LARGE.length)}`);
+  expect(range(6).flatMap((at) => world.run(0, `SET k${at} ${LARGE}`))[5]).toMatch(/^MISCONF/);
+});
+
+it('an emptied store counts as much as a new one', () => {
+  const { leader, run } = limited('totalBytes', new ReplicaWorld(1));
+  const before = leader.stateMachine.memoryUse;
+  const keys = range(100).map(String);
+  run([...keys.map((key) => put(key, 1n)), { kind: 'delete', keys }]);
+  expect(leader.stateMachine.memoryUse).toEqual(before);
+});
+
+it('reports that it rejects large writes below the budget, with advice for its own process', () => {
+  const world = new CacheWorld(1);
+  world.limitMemory({ heapBytes: 30_000, totalBytes: Infinity, heapSetting: 'OWN_SETTING' });
+  const after = (line: string) => [
+    ...world.run(1, line),
+    world.leader.replica.isRejectingForMemory,
+  ];
+  expect(after(`SET a ${LARGE}`)[1]).toBe(false);
+  expect(after(`SET b ${LARGE}`)).toEqual([expect.stringContaining('(OWN_SETTING)'), true]);
+  expect(after('SET small 1')[1]).toBe(true);
+  expect(after('DEL a')[1]).toBe(false);
+});
+
+it('what the process holds in excess stops both kinds of clients until it is released', () => {
+  const world = new CacheWorld(1);
+  const write = (excessBytes: number) => {
+    world.limitMemory({ heapBytes: Infinity, totalBytes: 50_000, excessBytes });
+    return `${world.run(1, 'SET b 1')[0]} ${world.writeNatively(put('c', 1n))}`;
+  };
+  world.run(1, `SET a ${LARGE}`);
+  expect(write(35_000)).toMatch(/MISCONF.*DISK_FULL/s);
+  expect(write(0)).not.toMatch(/MISCONF|DISK_FULL/);
 });

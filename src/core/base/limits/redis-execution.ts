@@ -25,6 +25,8 @@ export const RESERVE_CREDIT_MS = 30_000;
 /** No further command starts in a round, or in a turn of reads, after this much work or output (R8). */
 export const REDIS_ROUND_WORK = 750_000;
 export const REDIS_ROUND_BYTES = 512 * KiB;
+/** A round also ends once it has copied this much from the state (R13). */
+export const REDIS_ROUND_COPIED_BYTES = 8 * MiB;
 
 /**
  * The effects and replies of one command, script or EXEC that need no feature level 5, and that every

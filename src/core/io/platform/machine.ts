@@ -10,10 +10,11 @@ import { dirname } from 'node:path';
 
 import { MAX_PORTABLE_SOCKET_PATH_BYTES, MAX_SOCKET_PATH_BYTES } from '../../base/limits.js';
 import type { HeldDirectories } from './ports/held-directories.js';
-import { readCpuQuota } from './linux/cpu-quota.js';
+import { readCpuQuota, readMemoryLimit } from './linux/control-group.js';
 import { NodeDirectFiles } from './linux/direct-files.js';
 import { linuxDirectoryGuard, namedGuard } from './linux/directory-guard.js';
 import { readAbstractGuards } from './linux/guard-holders.js';
+import { readHeldBytes } from './linux/resident-memory.js';
 import { closeInheritedFiles, inheritableFiles } from './linux/inherited-files.js';
 import { NodeLargeFiles } from './linux/large-files.js';
 import { readMountPoints } from './linux/mount-points.js';
@@ -60,6 +61,10 @@ export interface Machine {
   isRunnable(osPid: number): boolean | undefined;
   /** How many CPUs the quota of this process allows. Infinity if no quota is known. */
   cpuQuota(): number;
+  /** The lowest limit on the memory of this process's control groups. Infinity if none is known. */
+  memoryLimit(): number;
+  /** The memory that this process really holds, or NaN if that cannot be read now. */
+  heldBytes(): number;
   /** The file descriptors that would leak into a child process. Empty except on Linux. */
   inheritableFiles(): readonly number[];
   /** Closes the descriptors that the parent has named in `OMNIKV_INHERITED_FILES` (S10). */
@@ -107,6 +112,8 @@ const linux: Machine = {
   oomKillCount: readOomKillCount,
   isRunnable: (osPid) => readProcessStat(osPid)?.state === 'R',
   cpuQuota: () => readCpuQuota(),
+  memoryLimit: () => readMemoryLimit(),
+  heldBytes: readHeldBytes,
   inheritableFiles,
   closeInheritedFiles,
   setLowPriority: (isLowPriority) => setLowPriority(process.pid, isLowPriority),
@@ -136,6 +143,8 @@ function createPortable(): Machine {
     oomKillCount: () => undefined,
     isRunnable: () => undefined,
     cpuQuota: () => Infinity,
+    memoryLimit: () => Infinity,
+    heldBytes: () => process.memoryUsage.rss(),
     // Inherited descriptors cannot be told from Node's own here. On macOS, Node passes none on to
     // its children.
     inheritableFiles: () => [],

@@ -15,7 +15,7 @@ import type { Store } from './store.js';
  */
 export const ROW_MEMORY_BYTES = 80;
 /** A row's expiry, and its place in the heap of deadlines, which grows by doubling. */
-const EXPIRY_MEMORY_BYTES = 40;
+export const EXPIRY_MEMORY_BYTES = 40;
 /** The space that is allocated for a string or binary value can be an eighth larger than it. */
 const SLOT_OVERHEAD = 1.125;
 
@@ -33,15 +33,13 @@ export function estimateMemory(
   redis: RedisData,
   replyBytes: number,
 ): MemoryUse {
-  const { values, keyHeapBytes, rowCount, unixTimeCount } = store.rows;
-  const keyCount = store.size;
+  const { values, keyHeapBytes, unixTimeCount } = store.rows;
   // A ticket (a holder or waiter of a lock) is a few objects and two strings.
   const lockBytes = 2 * locks.usedBytes;
   const expiryBytes =
     store.expiries.size * EXPIRY_MEMORY_BYTES + unixTimeCount * Float64Array.BYTES_PER_ELEMENT;
-  // A free row keeps its memory, but the next key reuses it. It counts half, so that deletes free
-  // space.
-  const rowBytes = ((rowCount + keyCount) / 2) * ROW_MEMORY_BYTES;
+  // A free row is no data. Until a new key reuses it, it is part of the measured overhead (R13).
+  const rowBytes = store.size * ROW_MEMORY_BYTES;
   const valueBytes = Math.max(values.sizeBytes * SLOT_OVERHEAD, values.heapBytes);
   return {
     heapBytes: keyHeapBytes + values.heapBytes + lockBytes + redis.heapBytes + replyBytes,

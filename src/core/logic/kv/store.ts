@@ -42,8 +42,8 @@ const ITEM_OVERHEAD_BYTES = 32;
 
 export class Store implements KeySpace {
   readonly #rows: Rows;
-  readonly #table: KeyTable;
-  readonly #keys: OrderedKeys;
+  #table: KeyTable;
+  #keys: OrderedKeys;
   readonly expiries: ExpiryQueue;
   observer: StateObserver = NO_OBSERVER;
   /** The part of `usedBytes` that belongs to keys with a TTL. */
@@ -220,7 +220,7 @@ export class Store implements KeySpace {
     return { keys, nextRow, rowCount, keyCount: this.size };
   }
 
-  /** How many keys were ever added to this store. */
+  /** How many keys were added to this store. Emptying a large store resets the count. */
   get addedKeyCount(): number {
     return this.#keys.addedCount;
   }
@@ -285,6 +285,10 @@ export class Store implements KeySpace {
     this.#keys.removing(row);
     this.#table.remove(key, row);
     this.#rows.remove(row);
+    if (this.size > 0 || this.#keys.addedCount < LARGE_SIZE) return;
+    // The indexes never shrink, so an emptied store gets new ones.
+    this.#table = new KeyTable(this.#rows);
+    this.#keys = new OrderedKeys(this.#rows);
   }
 }
 

@@ -9,7 +9,7 @@ import type { SideMessage } from '../../logic/wire/relay-codec.js';
 import type { Consensus } from './ports/consensus.js';
 import type { SpareDisk } from './redis/capacity.js';
 import type { Scrypt } from './redis/chosen-passwords.js';
-import type { MemoryBudget } from './requests/memory-guard.js';
+import type { MemoryBudget } from './requests/headroom.js';
 import type { TableLimits } from './requests/proposer.js';
 import type { SnapshotSettings } from './snapshot/snapshots.js';
 import type { ReplicaPorts } from './ports/replica-ports.js';

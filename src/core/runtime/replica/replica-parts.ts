@@ -96,7 +96,8 @@ export class ReplicaParts {
     this.transfers = this.#buildTransfers();
     this.diskRoom = options.diskRoom ?? ((): DiskRoom => 'enough');
     const budget = options.memoryBudget;
-    this.memoryGuard = budget && new MemoryGuard({ consensus, stateMachine, budget });
+    this.memoryGuard =
+      budget && new MemoryGuard({ consensus, stateMachine, budget, clock: options.ports.clock });
     const { versionOf, historySizes, wallMs = () => 0 } = options;
     this.levels = new FeatureLevels({
       pid,
@@ -254,13 +255,12 @@ export class ReplicaParts {
   }
 
   #buildRedis(): RedisService {
-    const { pid, consensus, stateMachine, ports, handlers, memoryBudget } = this.options;
+    const { pid, consensus, stateMachine, ports, handlers } = this.options;
     const { wallMs = () => 0, redisWorkLimit = DEFAULT_REDIS_WORK_LIMIT } = this.options;
     return new RedisService({
       pid,
       consensus,
       stateMachine,
-      memoryBudget,
       wallMs,
       workLimit: redisWorkLimit,
       scrypt: this.options.scrypt,

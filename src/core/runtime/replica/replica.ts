@@ -121,6 +121,10 @@ export class Replica {
     return warnings.filter((warning) => warning !== undefined);
   }
 
+  get isRejectingForMemory(): boolean {
+    return this.#parts.memoryGuard?.isRejecting === true;
+  }
+
   /** The long polls that this node has not answered yet. */
   get longPollCount(): number {
     return this.#parts.longPolls.count;

@@ -16,6 +16,7 @@ import { keyOfToken } from '../../io/founding/index.js';
 import { MIN_OPEN_FILES, SHUTDOWN_GRACE_MS } from '../../base/limits.js';
 import { FileLogger } from '../../io/platform/node/file-logger.js';
 import { machine } from '../../io/platform/machine.js';
+import { setLateFlags } from '../../io/platform/memory/start-flags.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
@@ -97,9 +98,7 @@ async function run(): Promise<void> {
   const version = readVersion();
   const events = new RecentEvents(logger, nodeClock);
   events.info('starting', { version, osPid: process.pid, isRecovery: args.isRecovery });
-  if (isSupervised && process.env.OMNIKV_NODE_OPTIONS !== undefined) {
-    logger.warn('variable-ignored', { variable: 'OMNIKV_NODE_OPTIONS', use: 'NODE_OPTIONS' });
-  }
+  if (isSupervised) completeFlags(logger);
   const node = await ServerNode.open({
     layout,
     clusterId,
@@ -124,6 +123,16 @@ async function run(): Promise<void> {
   await node.start();
   events.info('started', { socket: layout.socketPath(pid) });
   if (isSupervised) notifyWhenReady({ source: node.monitor, scheduler: nodeScheduler, logger });
+}
+
+/** `omnikv run` lacks flags if Node.js could not start it again with them. */
+function completeFlags(log: FileLogger): void {
+  const flags = setLateFlags('node').join(' ');
+  const remedy = 'use the command that omnikv run --print-command prints';
+  if (flags !== '') log.info('flags-missing', { flags, remedy });
+  const { NODE_OPTIONS = '', OMNIKV_NODE_OPTIONS = '' } = process.env;
+  if (NODE_OPTIONS.includes(OMNIKV_NODE_OPTIONS)) return;
+  log.warn('variable-ignored', { variable: 'OMNIKV_NODE_OPTIONS', use: 'NODE_OPTIONS' });
 }
 
 /** Removes the token from the environment, so that no child process inherits it. */

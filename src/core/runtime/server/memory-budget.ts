@@ -1,11 +1,14 @@
-/** Derives how much memory the state may take from the limits of this process (R12). */
+/** Derives how much memory the state may take from the limits of this process, and from what it holds (R12, R13). */
 
+import { fitText, HEAP_SETTING, type Supervision } from '../../base/supervision.js';
+import { HeldMemory, type MemoryPorts } from '../../io/platform/memory/held-memory.js';
 import {
+  CEILING_SHARE,
   gatewayShareOf,
   readProcessMemory,
   type ProcessMemory,
-} from '../../io/platform/node/memory-limits.js';
-import type { MemoryBudget } from '../replica/requests/memory-guard.js';
+} from '../../io/platform/memory/memory-limits.js';
+import type { MemoryBudget } from '../replica/requests/headroom.js';
 
 const MiB = 1_024 * 1_024;
 /**
@@ -20,39 +23,69 @@ const BASE_PROCESS_BYTES = 128 * MiB;
  */
 const LARGE_SHARE = 0.8;
 const LARGE_HEADROOM_BYTES = 256 * MiB;
+/** Only new data can reuse the memory that malloc keeps, so an excess never takes the whole budget. */
+const MAX_EXCESS_SHARE = 3 / 4;
 
-/** `nodeCount` nodes share the machine, and each of them holds the whole state. */
-export function memoryBudget(
-  limits: ProcessMemory,
-  nodeCount: number,
-  hasGateway = false,
-): MemoryBudget {
-  const nodesBytes = limits.machineBytes - (hasGateway ? gatewayShareOf(limits.machineBytes) : 0);
-  return {
-    heapBytes: budgetWithin(limits.heapBytes, BASE_HEAP_BYTES),
-    totalBytes: budgetWithin(nodesBytes / nodeCount, BASE_PROCESS_BYTES),
-  };
+export interface NodeMemoryOptions {
+  readonly members: () => readonly number[] | undefined;
+  /** Whether a member shares this machine. Each member holds the whole state. */
+  readonly isHere: (pid: number) => boolean;
+  readonly hasGateway: () => boolean;
+  readonly dataBytes: () => number;
+  readonly supervision?: Supervision | undefined;
 }
 
-/**
- * Returns the budget of a node for its current members, of which only those that `isHere` accepts
- * share its machine. That is checked again only when the members change, or a Redis gateway is added.
- */
-export function trackMemoryBudget(
-  isHere: (pid: number) => boolean,
-  hasGateway: () => boolean,
-): (members: readonly number[] | undefined) => MemoryBudget {
-  const limits = readProcessMemory();
-  let known: readonly number[] | undefined;
-  let hadGateway = false;
-  let budget = memoryBudget(limits, 1);
-  return (members) => {
-    if (members === known && hasGateway() === hadGateway) return budget;
-    known = members;
-    hadGateway = hasGateway();
-    budget = memoryBudget(limits, Math.max(1, members?.filter(isHere).length ?? 1), hadGateway);
-    return budget;
+export class NodeMemory {
+  readonly held: HeldMemory;
+  readonly #options: NodeMemoryOptions;
+  readonly #limits: ProcessMemory;
+  readonly #heapSetting: string;
+  #members: readonly number[] | undefined;
+  #nodeCount = 1;
+
+  constructor(options: NodeMemoryOptions, limits = readProcessMemory(), ports?: MemoryPorts) {
+    this.#options = options;
+    this.#limits = limits;
+    this.#heapSetting = fitText(HEAP_SETTING, options.supervision);
+    this.held = new HeldMemory(
+      {
+        ceilingBytes: () => CEILING_SHARE * this.#shareBytes(),
+        dataBytes: options.dataBytes,
+        usualOverheadBytes: () => toleratedOverheadOf(this.#shareBytes()),
+      },
+      ports,
+    );
+  }
+
+  readonly budget = (): MemoryBudget => {
+    const shareBytes = this.#shareBytes();
+    const totalBytes = budgetWithin(shareBytes, BASE_PROCESS_BYTES);
+    const excessBytes = Math.max(0, this.held.overheadBytes - toleratedOverheadOf(shareBytes));
+    return {
+      heapBytes: budgetWithin(this.#limits.heapBytes, BASE_HEAP_BYTES),
+      totalBytes,
+      excessBytes: Math.floor(Math.min(excessBytes, MAX_EXCESS_SHARE * totalBytes)),
+      spareBytes: this.held.spareBytes,
+      heapSetting: this.#heapSetting,
+    };
   };
+
+  /** This node's share of the machine. */
+  #shareBytes(): number {
+    const { members, isHere, hasGateway } = this.#options;
+    if (members() !== this.#members) {
+      this.#members = members();
+      this.#nodeCount = Math.max(1, this.#members?.filter(isHere).length ?? 1);
+    }
+    const { machineBytes } = this.#limits;
+    return (machineBytes - (hasGateway() ? gatewayShareOf(machineBytes) : 0)) / this.#nodeCount;
+  }
+}
+
+/** The overhead may take half of what a full store leaves below the ceiling, before the data yields. */
+function toleratedOverheadOf(shareBytes: number): number {
+  const fullBytes = BASE_PROCESS_BYTES + budgetWithin(shareBytes, BASE_PROCESS_BYTES);
+  return BASE_PROCESS_BYTES + Math.max(0, CEILING_SHARE * shareBytes - fullBytes) / 2;
 }
 
 function budgetWithin(limitBytes: number, baseBytes: number): number {

@@ -34,7 +34,7 @@ import { CurrentDigest } from './current-digest.js';
 import { FaultLoader } from './fault-loader.js';
 import { FaultyDisk } from './faulty-disk.js';
 import { LowPriorityStart } from './low-priority-start.js';
-import { trackMemoryBudget } from './memory-budget.js';
+import { NodeMemory } from './memory-budget.js';
 import { BackupWatch } from './monitor/backup-watch.js';
 import { DiskWatch } from './monitor/disk-watch.js';
 import { Histogram } from './monitor/exposition.js';
@@ -89,12 +89,7 @@ export class ServerNode {
   readonly #watchdog: RunFileWatchdog;
   readonly #lowPriorityStart = new LowPriorityStart({ machine, scheduler: nodeScheduler });
   readonly #requests = new RequestMeter(nodeClock);
-  readonly #memoryBudget = trackMemoryBudget(
-    (member) => {
-      return nodeFileSystem.status(this.#options.layout.nodeDataDirectory(member)) !== undefined;
-    },
-    () => this.gateway.isExpected,
-  );
+  readonly #memory: NodeMemory;
   readonly #backups: BackupWatch;
   readonly #loopDelay = new LoopDelay();
   readonly #watch: SymptomWatch;
@@ -135,6 +130,7 @@ export class ServerNode {
   ) {
     const { config, logger } = options;
     this.#options = options;
+    this.#memory = this.#buildMemory();
     this.#storage = storage;
     this.#disk = disk;
     this.#recovered = describeRecovery(storage);
@@ -180,6 +176,7 @@ export class ServerNode {
   }
 
   async start(): Promise<void> {
+    this.#memory.held.start();
     this.#replica.start();
     // Load the faults before listening, so that a restart does not bypass an injected fault (N11).
     this.#faults.reload();
@@ -221,6 +218,7 @@ export class ServerNode {
     this.#isStopping = true;
     this.#disk.close();
     this.#watchdog.stop();
+    this.#memory.held.stop();
     this.#search?.stop();
     await this.#host.stop();
     this.#network?.close();
@@ -228,6 +226,17 @@ export class ServerNode {
     this.#options.runDirectory.removeRunFile();
     await this.access.saved;
     await this.#storage.close();
+  }
+
+  #buildMemory(): NodeMemory {
+    const { layout, supervision } = this.#options;
+    return new NodeMemory({
+      members: () => this.#replica.configuration?.members,
+      isHere: (member) => nodeFileSystem.status(layout.nodeDataDirectory(member)) !== undefined,
+      hasGateway: () => this.gateway.isExpected,
+      dataBytes: () => this.#stateMachine.memoryUse.totalBytes,
+      supervision,
+    });
   }
 
   #buildHost(): NodeHost {
@@ -244,7 +253,7 @@ export class ServerNode {
       dataPath,
       countsDowntime: config.countsDowntime !== false,
       stateMachine: this.#stateMachine,
-      memoryBudget: () => this.#memoryBudget(this.#replica.configuration?.members),
+      memoryBudget: this.#memory.budget,
       socketPath: layout.socketPath(pid),
       hasPort: config.network !== undefined,
       endpointOf: (peer) => this.access.endpointOf(peer) ?? this.#watchdog.endpointOf(peer),
@@ -356,7 +365,7 @@ export class ServerNode {
       gateway: this.gateway,
       backups: this.#backups,
       requests: this.#requests,
-      memoryBudget: () => this.#memoryBudget(this.#replica.configuration?.members),
+      memoryBudget: this.#memory.budget,
       syncDurations,
       watch: this.#watch,
     });

@@ -36,6 +36,7 @@ interface Base {
   readonly bytes: ByteString | Uint8Array;
   /** What the bytes take on the heap as a native value, once that is known. */
   heapBytes?: number;
+  readonly isCopy?: boolean;
 }
 
 const PAGE_BYTES = 256;
@@ -72,6 +73,11 @@ export class PagedString {
     return bytes instanceof PagedString ? bytes : new PagedString({ bytes });
   }
 
+  /** Copies a value out of its slot, in which even text takes no heap. */
+  static ofSlot(bytes: Uint8Array): PagedString {
+    return new PagedString({ bytes: new Uint8Array(bytes), heapBytes: 0, isCopy: true });
+  }
+
   /** `sizeBytes` is the UTF-8 size of the text. */
   static ofText(text: string, sizeBytes: number): PagedString {
     const bytes = new Uint8Array(sizeBytes);
@@ -85,6 +91,11 @@ export class PagedString {
     const { bytes } = base;
     base.heapBytes ??= stringHeapBytes(typeof bytes === 'string' ? bytes : textOf(bytes));
     return base.heapBytes + (base.heapBytes > 0 ? this.length - bytes.length : 0) + this.pageBytes;
+  }
+
+  /** Whether the string was copied from a slot, and so shares no memory with the state. */
+  get isCopy(): boolean {
+    return this.#base.isCopy === true && this.pageBytes === 0;
   }
 
   /** The position must be below `length`. */

@@ -58,7 +58,7 @@ const MAX_CHANGED_KEYS = 64;
 const EXPIRIES = new LeafFormat({ hasScore: true });
 
 export class Database implements RedisDatabase {
-  readonly #keys = new KeyDirectory();
+  #keys = new KeyDirectory();
   /** TTLs that have not started are negative, and so come first. */
   readonly #expiring = new PackedTree(EXPIRIES);
   /** What the start of `#expiring` shows, which is read after every entry. */
@@ -207,6 +207,8 @@ export class Database implements RedisDatabase {
     this.#open = undefined;
     this.#countEntry(old, -1);
     this.#moveExpiry(key, old.expiry, NO_EXPIRY);
+    // The index of a directory never shrinks. A frozen view keeps the old directory, and has its keys.
+    if (this.#size === 0 && this.#keys.wasLarge) this.#keys = new KeyDirectory();
     return true;
   }
 

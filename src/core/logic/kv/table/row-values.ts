@@ -7,18 +7,18 @@
  * longer than an election timeout (R8).
  *
  * Values of similar size share a slot size. Slots have no gaps: the last one moves into a slot that
- * is freed, so memory use follows the live data (R6). A slot holds its owner's row (u32), then the
- * value. Large values are few, so they remain objects that replies can share. A value's location is
- * not replicated state, and differs between nodes.
+ * is freed, so memory use follows the live data (R6). Large values are few, so they remain objects that
+ * replies can share. A value's location is not replicated state, and differs between nodes.
  */
 
-import { fastViewOf, isUtf8Array } from '../../../base/codec/byte-string.js';
+import { isUtf8Array } from '../../../base/codec/byte-string.js';
 import type { SlabCopies } from '../../../base/codec/slab-copies.js';
 import { readUtf8, writeUtf8 } from '../../../base/codec/utf8.js';
 import { stringHeapBytes } from '../model/heap-size.js';
 import { valueSizeBytes, type Value } from '../model/value.js';
 import { Arena } from './arena.js';
 import { PagedString, type StringValue } from '../model/paged-string.js';
+import { OWNER_BYTES, Slots } from './slots.js';
 
 export type TextOrBytes = Exclude<Value, { readonly kind: 'u64' }>;
 
@@ -28,9 +28,11 @@ export interface EncodedValue {
   readonly bytes: Uint8Array;
 }
 
+/** Longer ASCII text is a string on the heap. */
 export const MAX_SLOT_VALUE_BYTES = 16 * 1_024;
-const SLAB_BYTES = 256 * 1_024;
-const OWNER_BYTES = 4;
+/** Other values get a slot up to the size from which malloc returns a freed buffer to the system. */
+const MAX_SLOT_BUFFER_BYTES = 256 * 1_024;
+const MAX_RECENT_COPIES = 8;
 
 const PAGE_BITS = 10;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;
@@ -38,6 +40,8 @@ const PAGE_MASK = (1 << PAGE_BITS) - 1;
 const KIND_BITS = 2;
 const TEXT = 1;
 const BYTES = 2;
+/** The value is an object, which knows its kind. */
+const LARGE = 3;
 
 export class RowValues {
   /** Two numbers per row: the form of its value, and its slot. */
@@ -46,6 +50,8 @@ export class RowValues {
   /** The slot pools, by slot size. */
   readonly #slots = new Map<number, Slots>();
   readonly #large = new Map<number, TextOrBytes | PagedString>();
+  /** Copies of the longest values in slots, by row, so that commands on a hot key copy it once. */
+  readonly #recent = new Map<number, PagedString>();
   #sizeBytes = 0;
   #heapBytes = 0;
 
@@ -87,9 +93,11 @@ export class RowValues {
     return large instanceof PagedString ? large.toValue() : large;
   }
 
-  /** Returns the bytes of a large value in constant time, and undefined for any other. */
+  /** Returns the bytes of a large value in bounded time, and undefined for any other. */
   largeStringOf(row: number): StringValue | undefined {
-    if (!isLarge(this.#formOf(row))) return undefined;
+    const form = this.#formOf(row);
+    if (form >> KIND_BITS <= MAX_SLOT_VALUE_BYTES) return undefined;
+    if (!isLarge(form)) return this.#recent.get(row) ?? this.#copyOut(row, form);
     const large = this.#large.get(row)!;
     if (large instanceof PagedString) return large;
     return large.kind === 'text' ? large.value : PagedString.of(large.value);
@@ -114,8 +122,12 @@ export class RowValues {
 
   /** Sets the row's value. Binary values are copied. */
   set(row: number, value: TextOrBytes | PagedString): void {
+    if (value instanceof PagedString && value.isCopy) {
+      this.set(row, value.toValue());
+      return;
+    }
     if (value instanceof PagedString) {
-      this.#allocate(row, formOf('bytes', value.length));
+      this.#allocate(row, formOf('large', value.length));
       this.#setLarge(row, value);
       return;
     }
@@ -124,14 +136,19 @@ export class RowValues {
       return;
     }
     const sizeBytes = valueSizeBytes(value);
-    const form = formOf('text', sizeBytes);
+    const form = formOf(isLargeText(value.value, sizeBytes) ? 'large' : 'text', sizeBytes);
     this.#allocate(row, form);
     if (isLarge(form)) this.#setLarge(row, value);
     else writeUtf8(value.value, sizeBytes, this.#bytesOf(row, form), 0);
   }
 
   setEncoded(row: number, value: EncodedValue): void {
-    const form = formOf(value.kind, value.bytes.length);
+    const { length } = value.bytes;
+    if (value.kind === 'text' && length > MAX_SLOT_VALUE_BYTES) {
+      this.set(row, decode(value));
+      return;
+    }
+    const form = formOf(length > MAX_SLOT_BUFFER_BYTES ? 'large' : value.kind, length);
     this.#allocate(row, form);
     if (isLarge(form)) this.#setLarge(row, decode(value));
     else this.#bytesOf(row, form).set(value.bytes);
@@ -169,6 +186,7 @@ export class RowValues {
     if (form === 0) return;
     const page = this.#pageOf(row);
     page[formAt(row)] = 0;
+    if (this.#recent.size > 0) this.#recent.delete(row);
     this.#sizeBytes -= form >> KIND_BITS;
     if (isLarge(form)) {
       this.#heapBytes -= heapBytesOf(this.#large.get(row));
@@ -190,7 +208,15 @@ export class RowValues {
     this.#large.set(row, value);
   }
 
+  #copyOut(row: number, form: number): PagedString {
+    const copy = PagedString.ofSlot(this.#bytesOf(row, form));
+    if (this.#recent.size === MAX_RECENT_COPIES) this.#recent.clear();
+    this.#recent.set(row, copy);
+    return copy;
+  }
+
   #allocate(row: number, form: number): void {
+    if (this.#recent.size > 0) this.#recent.delete(row);
     if (this.#formOf(row) === form) return;
     this.remove(row);
     const page = this.#pageOf(row);
@@ -224,73 +250,15 @@ export class RowValues {
   }
 }
 
-interface Slab {
-  readonly buffer: ArrayBuffer;
-  readonly words: Uint32Array;
-  readonly bytes: Uint8Array;
+/** What a value takes on the heap once it is stored. */
+export function storedHeapBytesOf(value: Value): number {
+  return value.kind === 'text' && isLargeText(value.value, valueSizeBytes(value))
+    ? heapBytesOf(value)
+    : 0;
 }
 
-/** A pool of equally sized slots, of which the first `#count` are in use. */
-class Slots {
-  readonly #slotBytes: number;
-  readonly #perSlab: number;
-  readonly #slabs: Slab[] = [];
-  #count = 0;
-
-  constructor(slotBytes: number) {
-    this.#slotBytes = slotBytes;
-    this.#perSlab = Math.floor(SLAB_BYTES / slotBytes);
-  }
-
-  get slabBytes(): number {
-    return this.#slabs.reduce((sum, { buffer }) => sum + buffer.byteLength, 0);
-  }
-
-  take(row: number): number {
-    const slot = this.#count++;
-    const at = Math.floor(slot / this.#perSlab);
-    const old = this.#slabs[at];
-    if (old === undefined || old.words.length === this.#wordOf(slot)) {
-      // The first slab grows by doubling, so that a small store is small.
-      const buffer = new ArrayBuffer(Math.min(2 * this.#count, this.#perSlab) * this.#slotBytes);
-      const words = new Uint32Array(buffer);
-      if (old !== undefined) words.set(old.words);
-      this.#slabs[at] = { buffer, words, bytes: fastViewOf(new Uint8Array(buffer)) };
-    }
-    this.#slabOf(slot).words[this.#wordOf(slot)] = row;
-    return slot;
-  }
-
-  /** Frees a slot by moving the last one into it. Returns the row that owns the moved slot. */
-  free(slot: number): number {
-    const last = --this.#count;
-    const from = this.#wordOf(last);
-    const moved = this.#slabOf(last).words.subarray(from, from + this.#slotBytes / OWNER_BYTES);
-    this.#slabOf(slot).words.set(moved, this.#wordOf(slot));
-    // Keep one empty slab, so that repeatedly adding and removing a value does not reallocate.
-    if (last <= (this.#slabs.length - 2) * this.#perSlab) this.#slabs.pop();
-    return moved[0]!;
-  }
-
-  bytesOf(slot: number, sizeBytes: number): Uint8Array {
-    return new Uint8Array(this.#slabOf(slot).buffer, this.offsetOf(slot), sizeBytes);
-  }
-
-  slabOf(slot: number): Uint8Array {
-    return this.#slabOf(slot).bytes;
-  }
-
-  offsetOf(slot: number): number {
-    return (this.#wordOf(slot) + 1) * OWNER_BYTES;
-  }
-
-  #slabOf(slot: number): Slab {
-    return this.#slabs[Math.floor(slot / this.#perSlab)]!;
-  }
-
-  #wordOf(slot: number): number {
-    return (slot % this.#perSlab) * (this.#slotBytes / OWNER_BYTES);
-  }
+function isLargeText(text: string, sizeBytes: number): boolean {
+  return sizeBytes > (sizeBytes === text.length ? MAX_SLOT_VALUE_BYTES : MAX_SLOT_BUFFER_BYTES);
 }
 
 function heapBytesOf(value: TextOrBytes | PagedString | undefined): number {
@@ -298,8 +266,8 @@ function heapBytesOf(value: TextOrBytes | PagedString | undefined): number {
   return value?.kind === 'text' ? stringHeapBytes(value.value) : 0;
 }
 
-function formOf(kind: EncodedValue['kind'], sizeBytes: number): number {
-  return (sizeBytes << KIND_BITS) | (kind === 'text' ? TEXT : BYTES);
+function formOf(kind: EncodedValue['kind'] | 'large', sizeBytes: number): number {
+  return (sizeBytes << KIND_BITS) | (kind === 'bytes' ? BYTES : kind === 'text' ? TEXT : LARGE);
 }
 
 function formAt(row: number): number {
@@ -311,7 +279,7 @@ function kindOf(form: number): EncodedValue['kind'] {
 }
 
 function isLarge(form: number): boolean {
-  return form >> KIND_BITS > MAX_SLOT_VALUE_BYTES;
+  return (form & LARGE) === LARGE;
 }
 
 function decode({ kind, bytes }: EncodedValue, copies?: SlabCopies): TextOrBytes {

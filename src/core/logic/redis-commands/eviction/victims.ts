@@ -11,16 +11,11 @@ import {
   type KeyPool,
 } from '../../kv/model/eviction.js';
 import { NO_EXPIRY, timeLeftMs, type Expiry } from '../../kv/model/expiry.js';
-import { sizesOfKey } from '../../kv/redis/directory/key-sizes.js';
-import type { RedisValue } from '../../kv/redis/model/effect.js';
 import type { Policies } from '../../kv/redis/eviction.js';
-import { valueOfBytes } from '../../kv/redis/native-keys.js';
-import { MAX_SLOT_VALUE_BYTES } from '../../kv/table/row-values.js';
-import { MAX_INLINE_KEY } from '../../kv/table/rows.js';
-import { isNative, usageIn, type RedisOverlay } from '../execution/redis-overlay.js';
+import { isNative, type RedisOverlay } from '../execution/redis-overlay.js';
 import type { UnitContext } from '../execution/unit-context.js';
+import { sizesIn } from '../space/key-memory.js';
 import type { Recency } from './recency.js';
-import { PagedString } from '../../kv/model/paged-string.js';
 
 export interface Victim extends Footprint {
   readonly db: number;
@@ -156,15 +151,10 @@ export class Victims {
     if (entry === undefined) return undefined;
     const { value, expiry } = entry;
     if (expiry === NO_EXPIRY && isVolatile(policies.get(db)!)) return undefined;
-    if (!isNative(db, key, value)) {
-      const { sizeBytes, memoryBytes, heapBytes } = sizesOfKey(key, value, expiry);
-      return { db, key, expiry, sizeBytes, memoryBytes, heapBytes };
-    }
-    const sizeBytes = usageIn(db, key, value);
+    const { sizeBytes, memoryBytes, heapBytes } = sizesIn(db, key, entry);
     // Reading a native value converts it.
-    this.#chargeForVictim(Math.floor(sizeBytes / BYTES_PER_WORK));
-    const heapBytes = nativeHeapBytesOf(key, value);
-    return { db, key, expiry, sizeBytes, memoryBytes: sizeBytes, heapBytes };
+    if (isNative(db, key, value)) this.#chargeForVictim(Math.floor(sizeBytes / BYTES_PER_WORK));
+    return { db, key, expiry, sizeBytes, memoryBytes, heapBytes };
   }
 
   /** The search is bounded by the size of the write, so it must not use up the command's budget. */
@@ -182,13 +172,4 @@ function orderOf(policy: EvictionPolicy): 'lru' | 'ttl' | 'random' {
 function pick(sources: readonly Source[], random: number): Source {
   let rank = random * sources.reduce((sum, { pool }) => sum + pool.count, 0);
   return sources.find(({ pool }) => (rank -= pool.count) < 0) ?? sources[0]!;
-}
-
-/** The native table keeps only long keys and large strings on the heap. */
-function nativeHeapBytesOf(key: ByteString, value: RedisValue): number {
-  const keyBytes = key.length > MAX_INLINE_KEY ? key.length : 0;
-  if (value instanceof PagedString) return keyBytes + value.heapBytes;
-  const bytes = value as ByteString;
-  const isLargeText = bytes.length > MAX_SLOT_VALUE_BYTES && valueOfBytes(bytes).kind === 'text';
-  return keyBytes + (isLargeText ? bytes.length : 0);
 }

@@ -13,6 +13,7 @@ import {
   MAX_REDIS_UNIT_BYTES,
   MAX_SHARED_READ_BYTES,
   REDIS_ROUND_BYTES,
+  REDIS_ROUND_COPIED_BYTES,
   REDIS_ROUND_WORK,
 } from '../../../base/limits.js';
 import { BatchReader, type Unit } from '../batch/batch.js';
@@ -117,17 +118,21 @@ export class BatchExecutor {
   #resultBytes = 0;
   /** The flushes of the running batch. */
   #flushes: Flush[] = [];
+  readonly #maxCopiedBytes: number;
   /** The highest feature level for which a unit was delayed. */
   neededLevel = 0;
 
   constructor(options: BatchExecutorOptions) {
     this.#options = options;
+    this.#maxCopiedBytes = options.draft.overlay.copiedBytes + REDIS_ROUND_COPIED_BYTES;
   }
 
   /** Whether the event loop should get control back before further units run (R8). */
   get isFull(): boolean {
     if (this.#options.draft.overlay.hasExchange) return true;
     if (this.#options.freeSpace?.evictor?.isSpent === true) return true;
+    // A small command can copy a large value, and move it onto the heap once it is applied.
+    if (this.#options.draft.overlay.copiedBytes >= this.#maxCopiedBytes) return true;
     const sizeBytes = this.#options.draft.sizeBytes + this.#resultBytes;
     return this.#usedWork >= REDIS_ROUND_WORK || sizeBytes >= REDIS_ROUND_BYTES;
   }

@@ -6,6 +6,7 @@
  * The fixed budget is counted and not timed, so a busy machine never aborts a harmless script.
  */
 
+import { HEAP_SETTING } from '../../../base/supervision.js';
 import type { Meter } from '../model/command.js';
 import { DiscardError } from '../model/errors.js';
 
@@ -17,6 +18,8 @@ export interface BudgetLimits {
   readonly ceiling?: Ceiling | undefined;
   /** The memory that the node can spare, which no progress raises. */
   readonly spareBytes?: number | undefined;
+  /** How the heap of this node is raised. */
+  readonly heapSetting?: string | undefined;
 }
 
 export type Ceiling =
@@ -174,7 +177,7 @@ export class Budget implements Meter {
         ? `${start} while it changes little or nothing, and was discarded. Look for an endless loop, or read large data in ranges`
         : `${start}, which is all that the leader's heap and memory can spare, and was discarded. ` +
             'Let it handle less data in one call, or restart the nodes with more memory and a larger heap ' +
-            '(OMNIKV_NODE_OPTIONS=--max-old-space-size=MEGABYTES)',
+            `(${this.#limits.heapSetting ?? HEAP_SETTING})`,
     );
   }
 }

@@ -13,6 +13,7 @@ import { DiscardError } from '../model/errors.js';
 export interface Capacity {
   /** For the changes, and separately for the replies. */
   readonly memoryBytes: number;
+  readonly onOutOfMemory?: (() => void) | undefined;
   /** For both together. A unit that does not grow the data may use more of the disk's reserve. */
   readonly diskBytes: number;
   readonly diskBytesWithoutGrowth: number;
@@ -59,6 +60,7 @@ export function checkLargeUnit(size: UnitSize, capacity: Capacity): void {
     );
   }
   if (Math.max(changeBytes, replyBytes) > capacity.memoryBytes) {
+    capacity.onOutOfMemory?.();
     const what = changeBytes > replyBytes ? 'changes' : 'replies';
     throw tooLarge(
       what,

@@ -7,10 +7,11 @@ import { belongsToReplacement } from '../../kv/redis/replacement.js';
 import type { UnitResult } from '../batch/results.js';
 import { DiscardError } from '../model/errors.js';
 import type { KeyFacts } from '../space/footprint.js';
+import { memoryGrowthOf, type MemoryKind } from '../space/key-memory.js';
 import type { Reserve } from '../space/reserve.js';
 import { creditOf } from '../space/takes.js';
 import type { Draft, DraftMark } from './draft.js';
-import type { RedisOverlay } from './redis-overlay.js';
+import { RedisOverlay } from './redis-overlay.js';
 import type { Scope, UnitContext } from './unit-context.js';
 import { isCollection } from '../../kv/redis/model/values.js';
 
@@ -36,6 +37,9 @@ export interface FreeSpace {
   /** Without it, only a unit that does not grow the state is accepted beyond the limit. */
   readonly reserve?: Reserve;
   readonly evictor?: Evictor | undefined;
+  /** The kinds of memory of which a unit must take no more, even if it adds nothing under the quota. */
+  readonly exhausted?: readonly MemoryKind[] | undefined;
+  readonly onRejected?: (() => void) | undefined;
   /** The limit for the staging area of a replacement, which the quota does not count. */
   readonly staging?: Pick<FreeSpace, 'sizeBytes' | 'error'> | undefined;
 }
@@ -59,7 +63,7 @@ export function checkSpace(
     checkStaging(draft, mark, freeSpace);
     return;
   }
-  const { isOnlyForDeletes, reserve, evictor } = freeSpace;
+  const { isOnlyForDeletes, reserve, evictor, exhausted = [] } = freeSpace;
   const sizeBytes = evictor?.freeBytes ?? freeSpace.sizeBytes;
   const { overlay } = draft;
   const replyBytes = replyBytesOf(result);
@@ -67,8 +71,12 @@ export function checkSpace(
   let isNearLimit = isOnlyForDeletes || overlay.growthBytes + creditBytes > sizeBytes;
   if (!isNearLimit && replyBytes < LARGE_REPLY_BYTES) return;
   const effects = draft.effects.slice(mark.effectCount);
-  const growthBytes = overlay.growthBytes - mark.growthBytes;
+  let growthBytes = overlay.growthBytes - mark.growthBytes;
   let isTooLarge = growthBytes > 0 && overlay.growthBytes > sizeBytes;
+  if (growthBytes <= 0 && exhausted.length > 0) {
+    const memoryBytes = memoryGrowthOf(effects, [new RedisOverlay(state), overlay], exhausted);
+    if (memoryBytes > 0) [growthBytes, isTooLarge] = [memoryBytes, true];
+  }
   if (evictor !== undefined) {
     isTooLarge &&= !evictor.evictFor(context, growthBytes, keysOf(effects));
     // A worker's record can evict too, so a full cache does not make a queue depend on the reserve.
@@ -96,7 +104,9 @@ export function checkSpace(
     fits,
     isNearLimit,
   };
-  if (!(reserve?.admits(claim) ?? fits)) throw new DiscardError(freeSpace.error);
+  if (reserve?.admits(claim) ?? fits) return;
+  freeSpace.onRejected?.();
+  throw new DiscardError(freeSpace.error);
 }
 
 /** Staged keys neither evict nor use the reserve (G51). The renewal of their lease always fits. */

@@ -15,7 +15,7 @@ import { encodeRunDirectoryFile, type SpawnRecord } from '../../../io/config/run
 import { OmnikvError } from '../../../base/errors.js';
 import { packagePath } from '../../../base/package-path.js';
 import { machine } from '../../../io/platform/machine.js';
-import { readProcessMemory } from '../../../io/platform/node/memory-limits.js';
+import { flagsFor, MALLOC_ENVIRONMENT } from '../../../io/platform/memory/start-flags.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import {
   ensureDirectory,
@@ -25,37 +25,6 @@ import {
 } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 
-/**
- * The V8 flags that divide the thresholds of both optimising compilers by four. Node exits on an
- * unknown flag, so only versions that are known to have them get them.
- */
-export function tieringArguments(version = process.versions.node): string[] {
-  const major = Number.parseInt(version, 10);
-  if (major < 24 || major > 26) return [];
-  return ['--invocation-count-for-maglev=100', '--invocation-count-for-turbofan=750'];
-}
-
-/** The V8 flags of a spawned node. `npm run bench -- sizing` measures their effect. */
-export const NODE_ARGUMENTS = [
-  // By default, V8 grows the young generation to 2 × 16 MB and does not release that memory.
-  '--max-semi-space-size=8',
-  // Buffers count towards this limit. With V8's low default, large values cause several full
-  // garbage collections per second.
-  '--initial-old-space-size=64',
-  // Use one background thread for compilation, and do not let young-generation collections on the
-  // event loop wait for that thread (S14).
-  '--v8-pool-size=1',
-  '--no-parallel-scavenge',
-  // V8 would allocate the key-value records of a snapshot chunk in the old generation. Each young
-  // collection would then copy the objects that dead records still point to, and stall the event
-  // loop (R8).
-  '--no-allocation-site-pretenuring',
-  // Most of a node's code runs once per batch, which V8 would optimise only after some hundred
-  // thousand writes. This flag divides the threshold by four. Later versions have other flags for that.
-  ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=16000'] : tieringArguments()),
-];
-/** A single malloc arena uses less memory than one arena per thread. */
-const NODE_ENVIRONMENT = { MALLOC_ARENA_MAX: '1' };
 /**
  * The only environment variables that a spawned node or Redis gateway inherits, besides `OMNIKV_*`
  * (except SECRETS). Some builds of Node.js need LD_LIBRARY_PATH to start. Other variables are meant
@@ -150,7 +119,7 @@ export function nodeEnvironment(): NodeJS.ProcessEnv {
   );
   return {
     ...Object.fromEntries(inherited),
-    ...NODE_ENVIRONMENT,
+    ...MALLOC_ENVIRONMENT,
     // Options for the nodes, such as a larger heap, have their own variable.
     NODE_OPTIONS: process.env.OMNIKV_NODE_OPTIONS,
     // The child closes these descriptors (S10).
@@ -165,21 +134,8 @@ export function serverEntryOf({ environment }: Cluster): string {
   return environment.serverEntry ?? packagePath('dist/core/server/main.bundle.cjs');
 }
 
-/** Node limits the heap to 4 GB or less on any machine, but large collections and values are stored there. */
-export function heapArguments(
-  nodeCount: number,
-  { heapBytes, machineBytes } = readProcessMemory(),
-  nodeOptions = process.env.OMNIKV_NODE_OPTIONS ?? '',
-): string[] {
-  const shareBytes = machineBytes / Math.max(1, nodeCount);
-  // An argument would override the user's option.
-  if (shareBytes <= heapBytes || /--max[-_](old[-_]space|heap)[-_]size/.test(nodeOptions))
-    return [];
-  return [`--max-old-space-size=${Math.floor(shareBytes / 2 ** 20)}`];
-}
-
 function argumentsOf(cluster: Cluster, options: SpawnNodeOptions): string[] {
-  const words = [...NODE_ARGUMENTS, ...heapArguments(cluster.pids.length), serverEntryOf(cluster)];
+  const words = [...flagsFor('node', process.env.OMNIKV_NODE_OPTIONS), serverEntryOf(cluster)];
   words.push('--dir', cluster.layout.directory, '--node', String(options.pid));
   // This identifies the directory even after a move. Not every platform reveals the working
   // directory of a process.

@@ -17,7 +17,8 @@ import { realClock, realScheduler, sleep } from '../../../io/platform/node/real-
 import { ensureDirectory, writing } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { signalProcess, waitUntilGone } from '../processes/node-process.js';
-import { nodeEnvironment, tieringArguments } from '../processes/spawn-node.js';
+import { flagsFor } from '../../../io/platform/memory/start-flags.js';
+import { nodeEnvironment } from '../processes/spawn-node.js';
 import { killProcesses } from '../processes/stop-nodes.js';
 import {
   findGateway,
@@ -98,7 +99,8 @@ export function spawnGateway(
   const output = writing(layout.redisLogFile, () => openSync(layout.redisLogFile, 'a', 0o600));
   try {
     const entry = packagePath('dist/esm/redis-gateway.js');
-    return spawn(process.execPath, [...tieringArguments(), entry, layout.directory], {
+    const flags = flagsFor('gateway', process.env.OMNIKV_NODE_OPTIONS);
+    return spawn(process.execPath, [...flags, entry, layout.directory], {
       cwd: layout.directory,
       env: nodeEnvironment(),
       detached: true,

@@ -49,7 +49,7 @@ import type { Authorizer } from '../access/authorizer.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { FeatureLevels } from '../requests/feature-levels.js';
 import type { LogClock } from '../requests/log-clock.js';
-import type { MemoryBudget } from '../requests/memory-guard.js';
+import type { MemoryGuard } from '../requests/memory-guard.js';
 import type { Refusal } from '../requests/request.js';
 import type { ChosenPasswords } from './chosen-passwords.js';
 import type { ClockHold } from './clock-hold.js';
@@ -72,7 +72,7 @@ export interface BatchRunnerOptions {
   readonly overdueKeys: OverdueKeys;
   readonly noteUse: NonNullable<Scope['noteUse']>;
   readonly wallMs: () => number;
-  readonly memoryBudget: (() => MemoryBudget) | undefined;
+  readonly memoryGuard: MemoryGuard | undefined;
   readonly capacity: () => Capacity;
   readonly workLimit: number;
   /** Seeds commands such as SPOP. */
@@ -101,8 +101,6 @@ const MS_PER_WORK = 1e-4;
 const MAX_OLD_NOTICE_MS = 20_000;
 /** A queue that has stopped asking for a long command's turn loses it after this time. */
 const CLAIM_MS = 100;
-/** Beyond the budget of the data, a node has memory for garbage, of which a command gets up to this. */
-const MAX_HEADROOM_BYTES = 256 * 1_024 * 1_024;
 
 export class BatchRunner {
   readonly #options: BatchRunnerOptions;
@@ -120,6 +118,7 @@ export class BatchRunner {
   #queueInTurn: Queue = 'writes';
   /** `spareBytes` when the last executor began. */
   #spareBytesOfExecutor = Infinity;
+  #heapSetting: string | undefined;
   #randomCount = 0;
   /** Every round reuses this for its effects, which its entries copy. */
   #buffer: Uint8Array | undefined;
@@ -141,17 +140,7 @@ export class BatchRunner {
 
   /** The memory that a command may use besides the data. */
   get spareBytes(): number {
-    const budget = this.#options.memoryBudget?.();
-    if (budget === undefined) return Infinity;
-    const use = this.#options.stateMachine.memoryUse;
-    const spareOf = (budgetBytes: number, usedBytes: number): number =>
-      Math.max(0, budgetBytes - usedBytes) + Math.min(budgetBytes / 2, MAX_HEADROOM_BYTES);
-    return Math.floor(
-      Math.min(
-        spareOf(budget.heapBytes, use.heapBytes),
-        spareOf(budget.totalBytes, use.totalBytes),
-      ),
-    );
+    return this.#options.memoryGuard?.headroom.spareBytes ?? Infinity;
   }
 
   /** Whether a queue of this size accepts the batch. Costly users cannot fill it for the others. */
@@ -208,6 +197,7 @@ export class BatchRunner {
   ): { executor: BatchExecutor; draft: Draft } {
     const { stateMachine, logClock, changeLog, wallMs, logger } = this.#options;
     this.#spareBytesOfExecutor = this.spareBytes;
+    this.#heapSetting ??= this.#options.memoryGuard?.heapSetting;
     this.#configureRecorder();
     const draft = new Draft(
       stateMachine.store,
@@ -341,6 +331,7 @@ export class BatchRunner {
       maxWork: isTrial ? REDIS_TRIAL_WORK : workLimit,
       memoryBytes: MAX_REDIS_ALLOCATED_BYTES,
       spareBytes: this.#spareBytesOfExecutor,
+      heapSetting: this.#heapSetting,
       ceiling,
     };
     const rightsOf = (user: number): Rights | undefined => this.rightsOf(serial, user);

@@ -26,14 +26,14 @@ import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
 import type { ClientRequest } from '../../../logic/wire/client-messages.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import type { MemoryBudget } from '../requests/memory-guard.js';
+import type { MemoryGuard } from '../requests/memory-guard.js';
 import type { Proposal } from '../requests/request.js';
 
 export interface EvictionOptions {
   readonly pid: number;
   readonly consensus: Pick<Consensus, 'getAcceptedIdx' | 'getCurrentLeader'>;
   readonly stateMachine: StateMachine;
-  readonly memoryBudget: (() => MemoryBudget) | undefined;
+  readonly memoryGuard: MemoryGuard | undefined;
   readonly diskRoom: () => DiskRoom;
   /** The native writes that are not proposed yet, in order. */
   readonly waitingWrites: () => readonly Proposal[];
@@ -211,14 +211,10 @@ export class Eviction {
   }
 
   #headroom(): Headroom {
-    const { stateMachine, memoryBudget } = this.#options;
-    const { store, memoryUse } = stateMachine;
-    const budget = memoryBudget?.() ?? { heapBytes: Infinity, totalBytes: Infinity };
-    return {
-      sizeBytes: (store.quotaBytes ?? Infinity) - store.usedBytes,
-      memoryBytes: budget.totalBytes - memoryUse.totalBytes,
-      heapBytes: budget.heapBytes - memoryUse.heapBytes,
-    };
+    const { stateMachine, memoryGuard } = this.#options;
+    const { quotaBytes = Infinity, usedBytes } = stateMachine.store;
+    const { memoryBytes = Infinity, heapBytes = Infinity } = memoryGuard?.headroom ?? {};
+    return { sizeBytes: quotaBytes - usedBytes, memoryBytes, heapBytes };
   }
 
   #lruKeyCount(): number {

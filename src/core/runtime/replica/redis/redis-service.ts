@@ -26,7 +26,7 @@ export interface RedisServiceOptions
     Pick<EvictionOptions, 'waitingWrites'>,
     Pick<CapacitySources, 'spareDisk'>,
     Pick<SpaceLimitsOptions, 'memoryGuard' | 'freeLogBytes'>,
-    Pick<BatchRunnerOptions, 'authorizer' | 'memoryBudget' | 'wallMs' | 'workLimit' | 'logger'>,
+    Pick<BatchRunnerOptions, 'authorizer' | 'wallMs' | 'workLimit' | 'logger'>,
     Pick<BatchRunnerOptions, 'versionOf'>,
     Pick<SweeperOptions, 'submitOwn'>,
     Pick<ClockHoldOptions, 'pid' | 'clock' | 'connected' | 'send' | 'tellClients'> {

@@ -19,14 +19,14 @@ import {
 import type { Clock } from '../../../io/platform/ports/index.js';
 import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import type { MemoryBudget, MemoryGuard } from '../requests/memory-guard.js';
+import type { MemoryHeadroom } from '../requests/headroom.js';
+import type { MemoryGuard } from '../requests/memory-guard.js';
 import { DISK_FULL } from '../requests/proposer.js';
 
 export interface SpaceLimitsOptions {
   readonly stateMachine: StateMachine;
   readonly clock: Clock;
-  readonly memoryGuard: Pick<MemoryGuard, 'freeMemory'> | undefined;
-  readonly memoryBudget: (() => MemoryBudget) | undefined;
+  readonly memoryGuard: MemoryGuard | undefined;
   readonly capacity: () => Capacity;
   readonly diskRoom: () => DiskRoom;
   /** See `ReplicaOptions.freeLogBytes`. */
@@ -93,39 +93,42 @@ export class SpaceLimits {
   freeSpace(evictor: Evictor | undefined): FreeSpace {
     const { stateMachine, memoryGuard, diskRoom } = this.#options;
     const { quotaBytes = Infinity, usedBytes } = stateMachine.store;
-    const memory = memoryGuard?.freeMemory;
+    const memory = memoryGuard?.headroom;
     const isOnlyForDeletes = diskRoom() !== 'enough';
     let sizeBytes = quotaBytes - usedBytes;
     let error = QUOTA_USED_UP;
-    if (memory !== undefined && memory.sizeBytes < sizeBytes) {
-      [sizeBytes, error] = [memory.sizeBytes, `MISCONF ${bytesOfText(memory.message)}`];
+    let onRejected: (() => void) | undefined;
+    if (memoryGuard !== undefined && memory!.freeBytes < sizeBytes) {
+      [sizeBytes, error] = [memory!.freeBytes, `MISCONF ${bytesOfText(memoryGuard.message)}`];
+      onRejected = memoryGuard.noteRejection;
     }
     if (isOnlyForDeletes) [sizeBytes, error] = [Math.min(0, sizeBytes), DISK_ERROR];
     this.#usedAtDiskGuard = isOnlyForDeletes ? (this.#usedAtDiskGuard ?? usedBytes) : undefined;
     this.#wasFull = sizeBytes <= 0;
-    const reserve = this.#reserve(memory?.sizeBytes);
+    const reserve = this.#reserve(memory);
+    const exhausted = memory?.exhausted;
     const staging = isOnlyForDeletes ? { sizeBytes, error } : this.#stagingSpace(memory);
     // Evicting a key frees no disk space until the next snapshot.
-    if (isOnlyForDeletes) return { sizeBytes, isOnlyForDeletes, error, reserve, staging };
-    return { sizeBytes, isOnlyForDeletes, error, reserve, evictor, staging };
+    if (isOnlyForDeletes)
+      return { sizeBytes, isOnlyForDeletes, error, reserve, staging, exhausted };
+    return { sizeBytes, isOnlyForDeletes, error, reserve, evictor, staging, exhausted, onRejected };
   }
 
   /** Staging stops short of the guard, so that it makes no client's write fail or evict (G51). */
-  #stagingSpace(memory: MemoryGuard['freeMemory'] | undefined): FreeSpace['staging'] {
+  #stagingSpace(memory: MemoryHeadroom | undefined): FreeSpace['staging'] {
     if (memory === undefined) return undefined;
-    const { heapBytes = 0, totalBytes = 0 } = this.#options.memoryBudget?.() ?? {};
-    const shareBytes = STAGING_MARGIN_SHARE * Math.min(heapBytes, totalBytes);
+    const shareBytes = STAGING_MARGIN_SHARE * memory.budgetBytes;
     const marginBytes = Math.min(shareBytes, MAX_RESERVE_BYTES);
-    return { sizeBytes: memory.sizeBytes - marginBytes, error: NO_MEMORY_FOR_STAGING };
+    return { sizeBytes: memory.freeBytes - marginBytes, error: NO_MEMORY_FOR_STAGING };
   }
 
-  #reserve(freeMemoryBytes: number | undefined): Reserve {
+  #reserve(memory: MemoryHeadroom | undefined): Reserve {
     const { stateMachine, clock, capacity, freeLogBytes = () => Infinity } = this.#options;
     const { store } = stateMachine;
     const diskGrowthBytes = store.usedBytes - (this.#usedAtDiskGuard ?? Infinity);
     const { sizeBytes, freeBytes } = [
       this.#quotaAllowance(),
-      this.#memoryAllowance(freeMemoryBytes ?? Infinity),
+      this.#memoryAllowance(memory),
       { sizeBytes: MIN_RESERVE_BYTES, freeBytes: MIN_RESERVE_BYTES - diskGrowthBytes },
     ].reduce((a, b) => (b.freeBytes < a.freeBytes ? b : a));
     // Space that the reserve has got back counts as spent by none.
@@ -157,14 +160,13 @@ export class SpaceLimits {
     return this.#quota.allowanceOf(quotaBytes, quotaBytes - usedBytes, sizeBytes);
   }
 
-  #memoryAllowance(freeBytes: number): Allowance {
-    const { heapBytes = Infinity, totalBytes = Infinity } = this.#options.memoryBudget?.() ?? {};
-    const budgetBytes = Math.min(heapBytes, totalBytes);
+  #memoryAllowance(memory: MemoryHeadroom | undefined): Allowance {
+    const { budgetBytes = Infinity, unusedBytes = Infinity } = memory ?? {};
     const sizeBytes = Math.min(
       Math.max(RESERVE_SHARE * budgetBytes, MIN_MEMORY_RESERVE_BYTES),
       MAX_RESERVE_BYTES,
     );
-    return this.#memory.allowanceOf(budgetBytes, freeBytes, sizeBytes);
+    return this.#memory.allowanceOf(budgetBytes, unusedBytes, sizeBytes);
   }
 }
 

@@ -8,15 +8,21 @@
  * further writes wait for the outcome. Reservations are grouped by turn of the event loop.
  */
 
+import { HEAP_SETTING } from '../../../base/supervision.js';
+import type { Clock } from '../../../io/platform/ports/index.js';
+import { NO_EXPIRY } from '../../../logic/kv/model/expiry.js';
 import { valueMemoryBytes } from '../../../logic/kv/model/heap-size.js';
 import {
   keysOf,
   mayGrow,
+  ttlCountOf,
   type Operation,
   type Statement,
 } from '../../../logic/kv/operations/index.js';
+import { storedHeapBytesOf } from '../../../logic/kv/table/row-values.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
+import { headroomOf, type MemoryBudget, type MemoryHeadroom } from './headroom.js';
 import type { Proposal, Refusal } from './request.js';
 import { MAX_TRANSACTION_BYTES } from '../../../logic/kv/model/format-constants.js';
 
@@ -30,28 +36,23 @@ const SMALL_REPLY_BYTES = 1_024;
 /** How much a new leader proposes before it has applied the log and knows the size of the state. */
 const BLIND_BYTES = 256 * 1_024;
 const WARNING_SHARE = 0.8;
-
-/** How much memory the state may take, as `MemoryUse` counts it. */
-export interface MemoryBudget {
-  readonly heapBytes: number;
-  readonly totalBytes: number;
-}
+/** A store with less than this share of its budget free is as good as full. */
+const FULL_MARGIN_SHARE = 0.01;
+/** A rejection in a store that has space for smaller writes is reported for this long. */
+const REJECTION_MS = 45_000;
 
 export interface MemoryGuardOptions {
   readonly consensus: Pick<Consensus, 'getAcceptedIdx'>;
   readonly stateMachine: Pick<StateMachine, 'appliedIdx' | 'memoryUse' | 'store'>;
   readonly budget: () => MemoryBudget;
+  readonly clock: Clock;
 }
 
-const REMEDIES = {
-  heap: 'restart the nodes with a larger heap (OMNIKV_NODE_OPTIONS=--max-old-space-size=MEGABYTES)',
-  memory: 'give the machine or container more memory and restart the nodes',
-} as const;
-
 interface Limit {
-  readonly name: keyof typeof REMEDIES;
+  readonly name: 'heap' | 'memory';
   readonly usedBytes: number;
   readonly budgetBytes: number;
+  readonly remedy: string;
 }
 
 export class MemoryGuard {
@@ -65,30 +66,49 @@ export class MemoryGuard {
   #freeBytes = 0;
   #freeReplyBytes = 0;
   #reservableBytes = 0;
+  #isExhausted = false;
+  #lastRejection: { readonly atMs: number; readonly freeBytes: number } | undefined;
 
   constructor(options: MemoryGuardOptions) {
     this.#options = options;
   }
 
-  /** What `status` shows when the state is near or at its budget. */
-  get warning(): string | undefined {
-    const limit = this.#nearestLimit();
-    if (limit.usedBytes < WARNING_SHARE * limit.budgetBytes) return undefined;
-    // A cache is meant to be full.
-    const { memoryBytes, heapBytes } = this.#options.stateMachine.store.evictable;
-    const evictableBytes = limit.name === 'heap' ? heapBytes : memoryBytes;
-    if (limit.usedBytes - evictableBytes < WARNING_SHARE * limit.budgetBytes) return undefined;
-    const isFull = limit.usedBytes >= limit.budgetBytes;
-    return `${isFull ? 'writes are rejected' : 'writes will soon be rejected'}: ${describe(limit)}`;
+  get headroom(): MemoryHeadroom {
+    return headroomOf(this.#options.budget(), this.#options.stateMachine.memoryUse);
   }
 
-  /** How much the applied state may still grow, and the error for a write that does not fit. */
-  get freeMemory(): { readonly sizeBytes: number; readonly message: string } {
-    const use = this.#options.stateMachine.memoryUse;
-    const { heapBytes, totalBytes } = this.#options.budget();
-    const sizeBytes = Math.min(heapBytes - use.heapBytes, totalBytes - use.totalBytes);
-    return { sizeBytes, message: `the leader is out of memory: ${describe(this.#nearestLimit())}` };
+  get heapSetting(): string {
+    return this.#options.budget().heapSetting ?? HEAP_SETTING;
   }
+
+  /** The error for a write that does not fit. */
+  get message(): string {
+    return `the leader is out of memory: ${describe(this.#nearestLimit())}`;
+  }
+
+  /** Whether no write fits, or one did not and no memory has been freed since. */
+  get isRejecting(): boolean {
+    const { freeBytes, budgetBytes } = this.headroom;
+    const keptShare = this.#keptShare();
+    const last = this.#lastRejection;
+    if (keptShare >= 1) return true;
+    if (last === undefined || freeBytes > last.freeBytes + FULL_MARGIN_SHARE * budgetBytes)
+      return false;
+    const isRecent = this.#options.clock.nowMs() - last.atMs < REJECTION_MS;
+    return isRecent || keptShare >= 1 - FULL_MARGIN_SHARE;
+  }
+
+  /** What `status` shows when the state is near or at its budget. */
+  get warning(): string | undefined {
+    if (this.#keptShare() < WARNING_SHARE) return undefined;
+    const state = this.isRejecting ? 'writes are rejected' : 'writes will soon be rejected';
+    return `${state}: ${describe(this.#nearestLimit())}`;
+  }
+
+  /** Records that a write was rejected for lack of memory. */
+  readonly noteRejection = (): void => {
+    this.#lastRejection = { atMs: this.#options.clock.nowMs(), freeBytes: this.headroom.freeBytes };
+  };
 
   /** Starts a turn. `pendingCount` is the number of this node's own unapplied proposals. */
   begin(pendingCount: number): void {
@@ -97,10 +117,11 @@ export class MemoryGuard {
     while (this.#reservations[0]?.last.isSettled === true) {
       this.#reservedBytes -= this.#reservations.shift()!.sizeBytes;
     }
-    const { heapBytes, totalBytes } = budget();
-    this.#freeBytes = Math.min(heapBytes - memoryUse.heapBytes, totalBytes - memoryUse.totalBytes);
+    const { freeBytes, budgetBytes, exhausted } = headroomOf(budget(), memoryUse);
+    this.#freeBytes = freeBytes;
+    this.#isExhausted = exhausted.includes('memoryBytes');
     // Deleting keys does not free stored replies, so replies alone must never fill the budget.
-    this.#freeReplyBytes = Math.min(heapBytes, totalBytes) / 2 - memoryUse.replyBytes;
+    this.#freeReplyBytes = budgetBytes / 2 - memoryUse.replyBytes;
     const isBlind = consensus.getAcceptedIdx() - appliedIdx > pendingCount;
     this.#reservableBytes = Math.min(this.#freeBytes, isBlind ? BLIND_BYTES : Infinity);
   }
@@ -110,18 +131,20 @@ export class MemoryGuard {
    * `isFunded` says that evictions in the log have made space for its growth.
    */
   admit(proposal: Proposal, operation: Operation, isFunded = false): 'admitted' | 'wait' | Refusal {
+    if (this.#isExhausted && !isFunded && this.#addsTtl(operation))
+      return this.#reject(this.message);
     // Only replies stored in sessions count. The table for idempotency keys has its own bound.
     const replyBytes = proposal.command.kind === 'request' ? this.#replyBytesOf(operation) : 0;
     if (replyBytes === 0 && (isFunded || !mayGrow(operation))) return 'admitted';
     // A conditional delete must work on a full node. The budget for replies bounds what it stores.
     const isFull = this.#freeBytes <= 0 && !isFunded;
     if (isFull && (replyBytes > 0 ? mayGrow(operation) : this.#growsNow(operation))) {
-      return outOfMemory(`the leader is out of memory: ${describe(this.#nearestLimit())}`);
+      return this.#reject(this.message);
     }
     if (replyBytes > 0 && this.#freeReplyBytes <= 0) {
-      return outOfMemory(
+      return this.#reject(
         'the leader is out of memory for the replies of failed conditional writes to large values. ' +
-          `Write without a condition, or ${REMEDIES[this.#nearestLimit().name]}`,
+          `Write without a condition, or ${this.#nearestLimit().remedy}`,
       );
     }
     const reservableBytes = Math.min(
@@ -193,8 +216,8 @@ export class MemoryGuard {
     if (operation.kind !== 'put' && operation.kind !== 'compareAndSet') return true;
     const value = operation.kind === 'put' ? operation.value : operation.replacement;
     const stored = this.#options.stateMachine.store.get(operation.key)?.value;
-    // Replacing bytes with a string moves the value onto the V8 heap.
-    if (stored === undefined || (value.kind === 'text' && stored.kind !== 'text')) return true;
+    // A value of the same size but of another kind may move onto the V8 heap.
+    if (stored === undefined || storedHeapBytesOf(value) > storedHeapBytesOf(stored)) return true;
     return valueMemoryBytes(value) > valueMemoryBytes(stored);
   }
 
@@ -203,21 +226,56 @@ export class MemoryGuard {
     return stored && valueMemoryBytes(stored.value);
   }
 
+  /** In a cache, the next write of data evicts for the TTLs too. */
+  #addsTtl(operation: Operation): boolean {
+    const { store } = this.#options.stateMachine;
+    if (ttlCountOf(operation) === 0 || this.#keptShare() < 1) return false;
+    return keysOf(operation).some((key) => store.expiryOf(key) === NO_EXPIRY);
+  }
+
+  /** Uses OMNIKV_DISK_FULL ("no space, do not retry"), as released clients fail on unknown ids. */
+  #reject(message: string): Refusal {
+    this.noteRejection();
+    return { code: 'OMNIKV_DISK_FULL', message, leader: 0 };
+  }
+
+  /** The largest share of a budget that eviction cannot free. A cache is meant to be full. */
+  #keptShare(): number {
+    const { heapBytes, memoryBytes } = this.#options.stateMachine.store.evictable;
+    const [heap, memory] = this.#limits();
+    return Math.max(shareOf(heap, heapBytes), shareOf(memory, memoryBytes));
+  }
+
   #nearestLimit(): Limit {
+    const [heap, memory] = this.#limits();
+    return shareOf(heap) > shareOf(memory) ? heap : memory;
+  }
+
+  #limits(): [Limit, Limit] {
     const use = this.#options.stateMachine.memoryUse;
-    const budget = this.#options.budget();
-    return use.heapBytes / budget.heapBytes > use.totalBytes / budget.totalBytes
-      ? { name: 'heap', usedBytes: use.heapBytes, budgetBytes: budget.heapBytes }
-      : { name: 'memory', usedBytes: use.totalBytes, budgetBytes: budget.totalBytes };
+    const { heapBytes, memoryBytes } = this.headroom;
+    return [
+      {
+        name: 'heap',
+        usedBytes: use.heapBytes,
+        budgetBytes: use.heapBytes + heapBytes,
+        remedy: `restart the nodes with a larger heap (${this.heapSetting})`,
+      },
+      {
+        name: 'memory',
+        usedBytes: use.totalBytes,
+        budgetBytes: use.totalBytes + memoryBytes,
+        remedy: 'give the machine or container more memory and restart the nodes',
+      },
+    ];
   }
 }
 
-function describe({ name, usedBytes, budgetBytes }: Limit): string {
-  const [used, budget] = [usedBytes, budgetBytes].map((bytes) => Math.round(bytes / 1e6));
-  return `the data takes ${used} MB of the ${budget} MB of ${name} that a node has for it. Delete keys, or ${REMEDIES[name]}`;
+function shareOf({ usedBytes, budgetBytes }: Limit, evictableBytes = 0): number {
+  return (usedBytes - evictableBytes) / budgetBytes;
 }
 
-/** Uses OMNIKV_DISK_FULL ("no space, do not retry"), as released clients fail on unknown ids. */
-function outOfMemory(message: string): Refusal {
-  return { code: 'OMNIKV_DISK_FULL', message, leader: 0 };
+function describe({ name, usedBytes, budgetBytes, remedy }: Limit): string {
+  const [used, budget] = [usedBytes, budgetBytes].map((bytes) => Math.round(bytes / 1e6));
+  return `the data takes ${used} MB of the ${budget} MB of ${name} that a node has for it. Delete keys, or ${remedy}`;
 }

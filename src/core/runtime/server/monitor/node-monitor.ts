@@ -9,7 +9,7 @@ import type { KvStateMachine } from '../../../logic/kv/index.js';
 import { evictedKeyCountOf } from '../../../logic/kv/redis/eviction.js';
 import { ballotsEqual, ZERO_BALLOT, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
 import type { Replica } from '../../replica/replica.js';
-import type { MemoryBudget } from '../../replica/requests/memory-guard.js';
+import type { MemoryBudget } from '../../replica/requests/headroom.js';
 import type { PersistentStorage } from '../../../io/storage/index.js';
 import type { HealthSource } from '../../../io/transport/port/health-server.js';
 import type { PeerLinks } from '../../../io/transport/peer-links.js';
@@ -233,11 +233,31 @@ export class NodeMonitor implements HealthSource {
   #writeMemory(out: Exposition): void {
     const { replica, stateMachine, memoryBudget } = this.#node;
     const use = replica.isLoading ? undefined : stateMachine.memoryUse;
-    const { heapBytes, totalBytes } = memoryBudget();
+    const { heapBytes, totalBytes, excessBytes = 0 } = memoryBudget();
+    const evictable = use && stateMachine.store.evictable;
     out.gauge('omnikv_memory_data_bytes', 'The memory that the data takes.', use?.totalBytes);
-    out.gauge('omnikv_memory_budget_bytes', 'The memory that the data may take.', totalBytes);
+    out.gauge(
+      'omnikv_memory_budget_bytes',
+      'The memory that the data may take.',
+      totalBytes - excessBytes,
+    );
     out.gauge('omnikv_heap_data_bytes', 'The V8 heap that the data takes.', use?.heapBytes);
     out.gauge('omnikv_heap_budget_bytes', 'The V8 heap that the data may take.', heapBytes);
+    out.gauge(
+      'omnikv_memory_evictable_bytes',
+      'The memory that eviction can free.',
+      evictable?.memoryBytes,
+    );
+    out.gauge(
+      'omnikv_heap_evictable_bytes',
+      'The V8 heap that eviction can free.',
+      evictable?.heapBytes,
+    );
+    out.gauge(
+      'omnikv_memory_rejecting',
+      'Whether writes are rejected for lack of memory.',
+      use !== undefined && replica.isRejectingForMemory,
+    );
   }
 
   #writeSymptoms(out: Exposition): void {

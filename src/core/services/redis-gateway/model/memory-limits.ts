@@ -11,7 +11,11 @@ import {
   REDIS_RESERVED_BYTES,
   REDIS_UNANSWERED_BUDGET_BYTES,
 } from '../../../base/limits.js';
-import { gatewayShareOf, type ProcessMemory } from '../../../io/platform/node/memory-limits.js';
+import {
+  CEILING_SHARE,
+  gatewayShareOf,
+  type ProcessMemory,
+} from '../../../io/platform/memory/memory-limits.js';
 
 export interface MemoryLimits {
   /** The arguments of one command or transaction. */
@@ -50,6 +54,14 @@ export function memoryLimitsFor({ heapBytes, machineBytes }: ProcessMemory): Mem
   const shareBytes = gatewayShareOf(machineBytes) - BASE_PROCESS_BYTES;
   return limitsWithin(
     Math.max(MIN_USABLE_BYTES, Math.min(heapBytes - BASE_HEAP_BYTES, shareBytes)),
+  );
+}
+
+/** The most that the process should hold, with its garbage. */
+export function ceilingOf({ machineBytes }: ProcessMemory): number {
+  return Math.max(
+    CEILING_SHARE * gatewayShareOf(machineBytes),
+    BASE_PROCESS_BYTES + MIN_USABLE_BYTES,
   );
 }
 

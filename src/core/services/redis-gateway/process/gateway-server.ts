@@ -9,13 +9,14 @@ import { formatEndpoint, tcpEndpoint } from '../../../base/endpoint.js';
 import { MAX_REDIS_CONNECTIONS, RESERVED_FILES, SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
 import { readVersion } from '../../../base/package-path.js';
 import { machine } from '../../../io/platform/machine.js';
-import { readProcessMemory } from '../../../io/platform/node/memory-limits.js';
+import { HeldMemory } from '../../../io/platform/memory/held-memory.js';
+import { readProcessMemory } from '../../../io/platform/memory/memory-limits.js';
 import { nodeRandom } from '../../../io/platform/node/node-random.js';
 import { realClock, realScheduler } from '../../../io/platform/node/real-time.js';
 import { nodeSocketFiles } from '../../../io/platform/node/socket-file.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import { Gateway } from '../gateway/gateway.js';
-import { memoryLimitsFor } from '../model/memory-limits.js';
+import { ceilingOf, memoryLimitsFor } from '../model/memory-limits.js';
 import { keepReporting } from './gateway-reporter.js';
 import { acceptTcp, listenOnPort, listenOnSocket } from './listeners.js';
 import { NetworkPort } from './network-port.js';
@@ -33,6 +34,7 @@ export interface GatewayServerOptions extends GatewaySettings {
 export class GatewayServer {
   readonly #options: GatewayServerOptions;
   readonly #gateway: Gateway;
+  readonly #held: HeldMemory;
   readonly #network: NetworkPort | undefined;
   #networkOpened: Promise<void> | undefined;
   #tcp: Server | undefined;
@@ -43,6 +45,13 @@ export class GatewayServer {
     const { network, cluster, logger } = options;
     const fileCount = machine.openFileLimit() - RESERVED_FILES;
     const handshakeLimit = network?.tls ? Math.min(MAX_HANDSHAKES, Math.ceil(fileCount / 4)) : 0;
+    const memory = readProcessMemory();
+    this.#held = new HeldMemory({
+      ceilingBytes: () => ceilingOf(memory),
+      dataBytes: () => 0,
+      usualOverheadBytes: () => ceilingOf(memory) / 2,
+    });
+    this.#held.start();
     this.#gateway = new Gateway({
       client: options.client,
       scheduler: realScheduler,
@@ -53,7 +62,7 @@ export class GatewayServer {
       password: options.password,
       masterName: options.masterName,
       maxConnections: Math.min(MAX_REDIS_CONNECTIONS, fileCount - handshakeLimit),
-      memoryLimits: memoryLimitsFor(readProcessMemory()),
+      memoryLimits: memoryLimitsFor(memory),
     });
     if (network === undefined) return;
     this.#gateway.port = network.listen.port;
@@ -137,6 +146,7 @@ export class GatewayServer {
     this.#network?.close();
     const cutCount = await this.#gateway.close(SHUTDOWN_GRACE_MS);
     client.close();
+    this.#held.stop();
     if (cutCount > 0) logger.warn('connections-cut', { count: cutCount });
     logger.info('stopped');
   }

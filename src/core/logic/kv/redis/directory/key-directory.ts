@@ -27,6 +27,7 @@ export interface DirectoryWatcher {
   beforeChange(key: Named, position: number): void;
 }
 
+const LARGE_ROW_COUNT = 1_024;
 const PAGE_BITS = 8;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;
 
@@ -42,6 +43,10 @@ export class KeyDirectory {
   #watchers: readonly DirectoryWatcher[] = [];
   /** Every key that is stored gets this stamp. */
   #stamp = 0;
+
+  get wasLarge(): boolean {
+    return this.#rowCount >= LARGE_ROW_COUNT;
+  }
 
   get recordBytes(): number {
     return this.#records.sizeBytes;

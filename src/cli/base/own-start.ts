@@ -1,0 +1,48 @@
+/**
+ * Gives `omnikv run` and `omnikv redis` the flags of a spawned node or gateway. V8 and malloc read most
+ * of them only when a program starts, so the program starts again in the same process.
+ */
+
+import { commandLine } from '../../core/base/text.js';
+import {
+  flagsFor,
+  MALLOC_ENVIRONMENT,
+  type Program,
+} from '../../core/io/platform/memory/start-flags.js';
+
+/** Node.js has `process.execve` since version 22.15. */
+type Execve = (file: string, words: readonly string[], environment: NodeJS.ProcessEnv) => never;
+
+/** Returns only if this process lacks nothing, or cannot start again. */
+export function restartWithFlags(program: Program, argv: readonly string[]): void {
+  const { execve } = process as { execve?: Execve };
+  // The new program would get no descriptors besides the standard streams.
+  const needsDescriptor =
+    process.channel !== undefined || argv.some((word) => /\/(?:dev|proc\/\w+)\/fd\//.test(word));
+  if (execve === undefined || needsDescriptor || process.platform === 'win32') return;
+  const { words, variables, isComplete } = startOf(program, argv);
+  if (!isComplete) execve(process.execPath, words, { ...process.env, ...variables });
+}
+
+/** A shell command that starts the program with all its flags, on any version of Node.js. */
+export function startCommand(program: Program, argv: readonly string[]): string {
+  const { words, variables } = startOf(program, argv);
+  const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
+  return commandLine(['env', ...assignments, ...words]);
+}
+
+function startOf(program: Program, argv: readonly string[]) {
+  const { env, execArgv, execPath } = process;
+  const variables: Record<string, string> = Object.fromEntries(
+    Object.entries(MALLOC_ENVIRONMENT).filter(([name]) => env[name] === undefined),
+  );
+  const { NODE_OPTIONS: own = '', OMNIKV_NODE_OPTIONS: shared = '' } = env;
+  // Of two values for one option, the later counts.
+  if (!own.includes(shared)) variables.NODE_OPTIONS = `${shared} ${own}`;
+  const flags = flagsFor(program, [shared, own, ...execArgv].join(' '));
+  return {
+    words: [execPath, ...execArgv, ...flags, process.argv[1]!, ...argv],
+    variables,
+    isComplete: flags.length + Object.keys(variables).length === 0,
+  };
+}

@@ -1,0 +1,92 @@
+/**
+ * The V8 flags and the settings of malloc with which every node and gateway starts, whether a command
+ * spawns it or becomes it. `npm run bench -- sizing` measures their effect.
+ */
+
+import { setFlagsFromString } from 'node:v8';
+
+import { gatewayShareOf, readProcessMemory } from './memory-limits.js';
+
+export type Program = 'node' | 'gateway';
+
+interface Flag {
+  readonly flag: string;
+  /** Node.js exits on an unknown flag, so only the major versions in this range get it. */
+  readonly versions?: readonly [number, number];
+  /** V8 heeds the flag even if a running process sets it. */
+  readonly worksLate?: boolean;
+}
+
+const MiB = 1_024 * 1_024;
+
+// Most code runs once per batch, which V8 would optimise only after some hundred thousand writes.
+// These flags divide the thresholds by four.
+const TIERING: readonly Flag[] = [
+  { flag: '--invocation-count-for-maglev=100', versions: [24, 26], worksLate: true },
+  { flag: '--invocation-count-for-turbofan=750', versions: [24, 26], worksLate: true },
+];
+// By default, V8 grows the young generation to 2 × 16 MB or more, and does not release that memory.
+const SMALL_YOUNG_HEAP: Flag = { flag: '--max-semi-space-size=8' };
+
+const FLAGS: Record<Program, (machineBytes: number) => readonly Flag[]> = {
+  node: (machineBytes) => [
+    SMALL_YOUNG_HEAP,
+    // Buffers count towards this limit. With V8's low default, large values cause several full
+    // garbage collections per second.
+    { flag: '--initial-old-space-size=64' },
+    // Use one background thread for compilation, and do not let young-generation collections on the
+    // event loop wait for that thread (S14).
+    { flag: '--v8-pool-size=1' },
+    { flag: '--no-parallel-scavenge', worksLate: true },
+    // V8 would allocate the key-value records of a snapshot chunk in the old generation. Each young
+    // collection would then copy the objects that dead records still point to, and stall the event
+    // loop (R8).
+    { flag: '--no-allocation-site-pretenuring', worksLate: true },
+    { flag: '--interrupt-budget=16000', versions: [20, 20], worksLate: true },
+    ...TIERING,
+    // Node.js limits the heap to 4 GB or less, but any share of the data may be stored there. The
+    // memory budget bounds the data, and `HeldMemory` the garbage.
+    { flag: `--max-old-space-size=${Math.floor(machineBytes / MiB)}` },
+  ],
+  gateway: (machineBytes) =>
+    gatewayShareOf(machineBytes) <= 1_024 * MiB ? [SMALL_YOUNG_HEAP, ...TIERING] : TIERING,
+};
+
+/** Only glibc reads these. */
+export const MALLOC_ENVIRONMENT = {
+  // A single arena uses less memory than one for each thread.
+  MALLOC_ARENA_MAX: '1',
+  // A block of this size returns to the system when it is freed. By default the threshold rises up to
+  // 32 MiB, and malloc keeps the memory of deleted values, which V8's heap cannot use.
+  MALLOC_MMAP_THRESHOLD_: String(MiB / 4),
+  // With this much spare memory, most short-lived buffers need no system call.
+  MALLOC_TOP_PAD_: String(16 * MiB),
+} as const;
+
+/** Returns the flags that a process needs in addition to `given`, whose own settings count. */
+export function flagsFor(
+  program: Program,
+  given = '',
+  { version = process.versions.node, machineBytes = readProcessMemory().machineBytes } = {},
+): string[] {
+  const major = Number.parseInt(version, 10);
+  const settings = new Set(given.match(/--[\w-]+/g)?.map(settingOf));
+  return FLAGS[program](machineBytes)
+    .filter(({ versions: [first, last] = [0, Infinity] }) => major >= first && major <= last)
+    .map(({ flag }) => flag)
+    .filter((flag) => !settings.has(settingOf(flag)));
+}
+
+/** Sets the flags that this process lacks if V8 still heeds them, and returns the others. */
+export function setLateFlags(program: Program): string[] {
+  const missing = flagsFor(program, [process.env.NODE_OPTIONS, ...process.execArgv].join(' '));
+  const late = FLAGS[program](0).flatMap(({ flag, worksLate }) => (worksLate ? [flag] : []));
+  for (const flag of missing) if (late.includes(flag)) setFlagsFromString(flag);
+  return missing.filter((flag) => !late.includes(flag));
+}
+
+/** What a flag sets, however it is spelled. */
+function settingOf(flag: string): string {
+  const name = flag.replaceAll('_', '-').replaceAll(/^--(?:no-)?|=.*/g, '');
+  return /^max-(?:old-space|heap)-size/.test(name) ? 'heap' : name;
+}

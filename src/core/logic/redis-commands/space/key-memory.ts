@@ -1,0 +1,59 @@
+/** What keys take in memory. That can grow while their size under the quota does not. */
+
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { EXPIRY_MEMORY_BYTES } from '../../kv/memory-use.js';
+import type { Footprint } from '../../kv/model/eviction.js';
+import { NO_EXPIRY } from '../../kv/model/expiry.js';
+import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
+import { PagedString, type StringValue } from '../../kv/model/paged-string.js';
+import { sizesOfKey } from '../../kv/redis/directory/key-sizes.js';
+import type { Effect } from '../../kv/redis/model/effect.js';
+import { valueOfBytes } from '../../kv/redis/native-keys.js';
+import type { RedisEntry } from '../../kv/redis/redis-data.js';
+import { MAX_SLOT_VALUE_BYTES, storedHeapBytesOf } from '../../kv/table/row-values.js';
+import { MAX_INLINE_KEY } from '../../kv/table/rows.js';
+import { isNative, usageIn, type RedisOverlay } from '../execution/redis-overlay.js';
+
+export type MemoryKind = 'heapBytes' | 'memoryBytes';
+
+export function sizesIn(db: number, key: ByteString, { value, expiry }: RedisEntry): Footprint {
+  if (!isNative(db, key, value)) return sizesOfKey(key, value, expiry);
+  // The native table keeps only long keys and large strings on the heap.
+  const heapBytes =
+    (key.length > MAX_INLINE_KEY ? key.length : 0) + nativeHeapBytesOf(value as StringValue);
+  const sizeBytes = usageIn(db, key, value);
+  const expiryBytes = expiry === NO_EXPIRY ? 0 : EXPIRY_MEMORY_BYTES;
+  return { sizeBytes, memoryBytes: Math.max(sizeBytes, heapBytes) + expiryBytes, heapBytes };
+}
+
+function nativeHeapBytesOf(value: StringValue): number {
+  if (value instanceof PagedString) return value.heapBytes;
+  return value.length > MAX_SLOT_VALUE_BYTES ? storedHeapBytesOf(valueOfBytes(value)) : 0;
+}
+
+/**
+ * The largest growth in one of these kinds of memory, for the keys that the effects replace or give a
+ * TTL. The quota's figure covers what an edit adds to a collection.
+ */
+export function memoryGrowthOf(
+  effects: readonly Effect[],
+  [before, after]: readonly [RedisOverlay, RedisOverlay],
+  kinds: readonly MemoryKind[],
+): number {
+  const growth = { heapBytes: 0, memoryBytes: 0 };
+  const add = (overlay: RedisOverlay, db: number, key: ByteString, sign: 1 | -1): void => {
+    const entry = overlay.find(db, key);
+    const sizes = entry && sizesIn(db, key, entry);
+    for (const kind of kinds) growth[kind] += sign * (sizes?.[kind] ?? 0);
+  };
+  const seen = new Set<string>();
+  for (const effect of effects) {
+    if (!('key' in effect) || effect.kind === 'edit' || effect.db >= REDIS_DATABASES) continue;
+    const { db, key } = effect;
+    if (seen.has(`${db} ${key}`)) continue;
+    seen.add(`${db} ${key}`);
+    add(before, db, key, -1);
+    add(after, db, key, 1);
+  }
+  return Math.max(0, growth.heapBytes, growth.memoryBytes);
+}
