@@ -2,10 +2,10 @@ import { string } from '@oclif/core/args';
 import { boolean, custom } from '@oclif/core/flags';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
-import { snapshotTimeoutFlag } from '../cli/base/flags.js';
-import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
+import { durationFlag, snapshotTimeoutFlag } from '../cli/base/flags.js';
+import { keyFileFlag, keyOf, type KeyFileFlags } from '../cli/base/key-file-flag.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { parseRetention } from '../cli/base/units.js';
+import { parseRetention, parseSize } from '../cli/base/units.js';
 import { renderArchiveEvent } from '../cli/views/render-archive.js';
 import { followCluster } from '../core/tools/archive/index.js';
 import { reportBackup, takeBackup } from '../core/tools/backup/index.js';
@@ -19,7 +19,16 @@ const retentionFlag = custom<number>({
   parse: async (text) => await Promise.resolve(parseRetention(text)),
 });
 
-interface FollowFlags extends DirectoryFlags {
+const sizeFlag = custom<number | 'none'>({
+  helpValue: 'SIZE',
+  parse: async (text) => await Promise.resolve(parseSize(text)),
+});
+
+const FOLLOW_FLAGS = ['keep', 'interval', 'max-size'] as const;
+
+interface FollowFlags extends DirectoryFlags, KeyFileFlags {
+  readonly interval?: number | undefined;
+  readonly 'max-size'?: number | 'none' | undefined;
   readonly keep?: number | undefined;
   readonly timeout: number;
 }
@@ -29,7 +38,7 @@ export default class Backup extends ClusterCommand {
   static override description =
     'The file holds one consistent state, with every write that was acknowledged before the command ' +
     'began. It is verified before it gets its final name, and never replaces another file. A name that ends in .gz is compressed. ' +
-    'With --follow, the command runs until it is stopped, and keeps snapshots and the log in a directory, ' +
+    'With --follow, the command runs until it is stopped, and keeps snapshots and the log in a directory or bucket, ' +
     'from which restore and export read the state of any second.';
   static override examples = [
     '<%= config.bin %> backup today.omnikv',
@@ -44,13 +53,19 @@ export default class Backup extends ClusterCommand {
     }),
   };
   static override flags = {
-    follow: boolean({ description: 'keep an archive up to date in a directory' }),
+    follow: boolean({ description: 'keep an archive up to date in a directory or bucket' }),
     keep: retentionFlag({
       description: `with --follow, how far back it reaches (${DEFAULT_KEEP})`,
     }),
+    interval: durationFlag({
+      description: 'with --follow, how long a write may wait (1s; 5s for a bucket)',
+    }),
+    'max-size': sizeFlag({
+      description: 'with --follow, give up the oldest moments above this size',
+    }),
     'no-archive': boolean({
       description: 'tell the nodes that the cluster has no archive any more',
-      exclusive: ['follow', 'keep'],
+      exclusive: ['follow', ...FOLLOW_FLAGS],
     }),
     ...keyFileFlag(),
     timeout: snapshotTimeoutFlag(),
@@ -71,7 +86,8 @@ export default class Backup extends ClusterCommand {
       await this.#follow(resolveLocation(args.file), flags);
       return;
     }
-    if (flags.keep !== undefined) throw usageError('backup', '--keep goes with --follow');
+    const stray = FOLLOW_FLAGS.find((name) => flags[name] !== undefined);
+    if (stray !== undefined) throw usageError('backup', `--${stray} goes with --follow`);
     if (isPiped && this.output.isJson) {
       throw usageError('backup', 'the backup and --json cannot both use standard output');
     }
@@ -117,9 +133,13 @@ export default class Backup extends ClusterCommand {
 
   async #follow(directory: string, flags: FollowFlags): Promise<void> {
     const cluster = this.reachCluster(flags);
+    const key = await keyOf(flags);
     this.interruption.begin();
     await followCluster(cluster, {
-      directory,
+      location: directory,
+      key,
+      intervalMs: flags.interval,
+      maxBytes: typeof flags['max-size'] === 'number' ? flags['max-size'] : Infinity,
       keepMs: flags.keep ?? parseRetention(DEFAULT_KEEP),
       timeoutMs: flags.timeout,
       signal: this.interruption.signal,

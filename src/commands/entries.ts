@@ -2,20 +2,26 @@ import { boolean, string } from '@oclif/core/flags';
 import { counted } from '../cli/terminal/counted.js';
 import { nodesArgument } from '../cli/base/cluster-command.js';
 import { indexFlag } from '../cli/base/flags.js';
-import { isDirectory } from '../cli/base/moment-flags.js';
+import { keyFileFlag, keyOf, type KeyFileFlags } from '../cli/base/key-file-flag.js';
+import { historyFlag } from '../cli/base/moment-flags.js';
 import { LogCommand } from '../cli/log-command.js';
 import type { LogTarget } from '../cli/log-command.js';
 import type { LogContents } from '../cli/views/log-contents.js';
 import { renderTable } from '../cli/terminal/output.js';
 import type { JsonObject } from '../cli/terminal/output.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { renderKeyChanges, renderRanges } from '../cli/views/render-archive.js';
+import { renderChanges, renderRanges } from '../cli/views/render-archive.js';
 import { isArchive, openCatalog } from '../core/tools/archive/index.js';
+import { isArchiveLocation } from '../core/tools/object-store/index.js';
 import { OmnikvError } from '../core/base/errors.js';
 
 const SELECTOR = /^(?:[\d,]+|all|leader|followers|random|minority|down)$/;
 
-interface ArchiveQuery {
+const ARCHIVE_FLAGS = ['key', 'flushes', 'check', 'history', 'key-file'] as const;
+
+interface ArchiveQuery extends KeyFileFlags {
+  readonly history?: number | undefined;
+  readonly flushes: boolean;
   readonly key?: string | undefined;
   readonly check: boolean;
   readonly fromIdx: number;
@@ -28,8 +34,8 @@ export default class Entries extends LogCommand {
   static override description =
     'Reads the files without asking the node, and never repairs. "accepted" is what the files do not ' +
     'yet know to be decided. A write that was rejected, such as a cas that found another value, is an ' +
-    'entry as well: the nodes evaluate it after it is decided. For the directory of an archive, it shows the ' +
-    'ranges of time that can be restored, or with --key when that key changed, flushes included.';
+    'entry as well: the nodes evaluate it after it is decided. For an archive, it shows the ' +
+    'ranges of time that can be restored, with --flushes when a database was flushed, or with --key when that key changed.';
   static override examples = [
     '<%= config.bin %> entries 1',
     '<%= config.bin %> entries 1 --from 2 --to 5 --json',
@@ -37,14 +43,17 @@ export default class Entries extends LogCommand {
   static override args = {
     nodes: nodesArgument({
       isRequired: false,
-      meaning: 'the directory of an archive, or which nodes (all)',
+      meaning: 'an archive (directory or s3://), or which nodes (all)',
     }),
   };
   static override flags = {
     from: indexFlag({ description: 'the first index' }),
     to: indexFlag({ description: 'the last index, exclusive' }),
     key: string({ description: 'of an archive, list the changes of this key', helpValue: 'KEY' }),
-    check: boolean({ description: 'of an archive, verify the checksums of all files' }),
+    flushes: boolean({ description: 'of an archive, list flushes, swaps and replacements' }),
+    check: boolean({ description: 'of an archive, verify all files and the latest state' }),
+    history: historyFlag(),
+    ...keyFileFlag(),
   };
 
   async run(): Promise<void> {
@@ -57,12 +66,15 @@ export default class Entries extends LogCommand {
     if (
       path !== undefined &&
       others.length === 0 &&
-      (isPath ? isDirectory(path) : isArchive(path))
+      (isPath ? await isArchiveLocation(path) : isArchive(path))
     ) {
       await this.#showArchive(path, { ...flags, ...range });
       return;
     }
-    if (flags.key !== undefined || flags.check || path?.includes('/') === true) {
+    if (
+      ARCHIVE_FLAGS.some((name) => (flags[name] ?? false) !== false) ||
+      path?.includes('/') === true
+    ) {
       const found = path === undefined ? 'none is named' : `${args.nodes!.join(' ')} is not one`;
       throw usageError('entries', `this needs the directory of an archive, and ${found}`);
     }
@@ -85,14 +97,19 @@ export default class Entries extends LogCommand {
     this.output.success({ nodes });
   }
 
-  async #showArchive(path: string, { key, check, fromIdx, toIdx }: ArchiveQuery): Promise<void> {
-    if (key !== undefined && check) throw usageError('entries', 'use either --key or --check');
-    const catalog = openCatalog(path);
-    if (key === undefined) {
+  async #showArchive(path: string, query: ArchiveQuery): Promise<void> {
+    const { key, flushes, check, history } = query;
+    const isSearch = key !== undefined || flushes;
+    if ([key !== undefined, flushes, check].filter(Boolean).length > 1)
+      throw usageError('entries', 'use only one of --key, --flushes and --check');
+    if (history !== undefined && !isSearch)
+      throw usageError('entries', '--history goes with --key or --flushes');
+    const catalog = await openCatalog(path, await keyOf(query));
+    if (isSearch) this.output.success(await renderChanges(this.output, catalog, { ...query, key }));
+    else {
       const { answer, error } = await renderRanges(this.output, catalog, check);
       this.conclude(answer, error);
-    } else
-      this.output.success(await renderKeyChanges(this.output, catalog, { key, fromIdx, toIdx }));
+    }
   }
 
   async #show(target: LogTarget, contents: LogContents): Promise<JsonObject> {

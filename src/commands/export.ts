@@ -181,9 +181,9 @@ export default class Export extends ClusterCommand {
   }
 
   async #open(backup: string | undefined, flags: ExportFlags): ReturnType<typeof openBackup> {
-    const moment = momentOf('export', backup, flags);
+    const moment = await momentOf('export', backup, flags);
     if (backup !== undefined && moment !== undefined) {
-      const source = await archiveSource(openCatalog(backup), moment);
+      const source = await archiveSource(await openCatalog(backup, this.#key), moment);
       noteMoment(this.output, source);
       return await backupOf(source, backup);
     }

@@ -19,6 +19,7 @@ import {
   archiveSource,
   latestUsers,
   openCatalog,
+  type Catalog,
   type Moment,
 } from '../core/tools/archive/index.js';
 import {
@@ -96,7 +97,7 @@ export default class Restore extends BaseCommand {
     const authority = saved === undefined ? undefined : readSavedAuthority(pathOf(saved));
     const keepsUsers = flags['keep-users'];
     const key = await keyOf(flags);
-    const moment = momentOf('restore', args.file, flags);
+    const moment = await momentOf('restore', args.file, flags);
     const layout = new ClusterLayout({
       directory: pathOf(flags.dir ?? ''),
       fileSystem: nodeFileSystem,
@@ -104,7 +105,8 @@ export default class Restore extends BaseCommand {
     const isAwaited = existsSync(layout.foundingFile);
     const report = await this.step('restoring', async () => {
       const node = flags.from && (await nodeSource(...flags.from.map(pathOf)));
-      const archived = moment && (await readArchive(args.file!, moment, keepsUsers));
+      const archived =
+        moment && (await readArchive(await openCatalog(args.file!, key), moment, keepsUsers));
       const source = node ?? archived?.source ?? (await backupSource(args.file!, key));
       const users = archived?.users ?? usersOf(source);
       this.interruption.begin();
@@ -186,10 +188,10 @@ export default class Restore extends BaseCommand {
 }
 
 /** `users` is undefined if the users of the selected state are the ones to name or keep. */
-async function readArchive(path: string, moment: Moment, keepsUsers: boolean) {
-  const catalog = openCatalog(path);
+async function readArchive(catalog: Catalog, moment: Moment, keepsUsers: boolean) {
+  const isLatest = moment.kind === 'latest' && moment.history === undefined;
   // The latest state is read first, so that only one state is in memory at a time.
-  const latest = keepsUsers && moment.kind !== 'latest' ? await latestUsers(catalog) : undefined;
+  const latest = keepsUsers && !isLatest ? await latestUsers(catalog) : undefined;
   const source = await archiveSource(catalog, moment);
   const warnings = [...source.warnings, ...(latest?.warnings ?? [])];
   return { source: { ...source, warnings }, users: latest?.users };

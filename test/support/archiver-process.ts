@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-import { readCatalog } from '../../src/core/tools/archive/catalog.js';
+import { openCatalog } from '../../src/core/tools/archive/index.js';
 import { cliEnvironment, RUN_JS } from './cli.js';
 import { until } from './until.js';
 
@@ -32,12 +32,13 @@ export class ArchiverProcess {
 
   /** Waits until the archive reaches beyond the time, and returns its end. */
   async passed(timeMs: number): Promise<number> {
-    const endMs = (): number => readCatalog(this.#directory).ranges.at(-1)?.toMs ?? 0;
+    const endMs = async () =>
+      (await openCatalog(this.#directory)).contents.ranges.at(-1)?.toMs ?? 0;
     await until(
-      () => endMs() > timeMs,
+      async () => (await endMs()) > timeMs,
       () => `the archive to pass ${timeMs}:\n${this.output}`,
     );
-    return endMs();
+    return await endMs();
   }
 
   /** Returns the exit status, or null after a signal. */

@@ -1,9 +1,8 @@
 /** The flags that select a moment in an archive. */
 
-import { statSync } from 'node:fs';
-
 import { custom } from '@oclif/core/flags';
 import type { Moment } from '../../core/tools/archive/index.js';
+import { isArchiveLocation, isBucketUrl } from '../../core/tools/object-store/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { quoteForMessage } from '../terminal/output.js';
 import { indexFlag } from './flags.js';
@@ -63,42 +62,46 @@ const timeFlag = custom<number>({
   parse: async (text) => await Promise.resolve(parseTime(text, Date.now())),
 });
 
+export function historyFlag() {
+  return indexFlag({ description: 'of an archive, use only the history with this number' });
+}
+
 export function momentFlags() {
   return {
     at: timeFlag({ description: 'of an archive, the state at this time: ISO 8601, or "10m ago"' }),
     before: indexFlag({
       description: 'of an archive, the state just before the entry at this index',
     }),
+    history: historyFlag(),
   };
 }
 
 export interface MomentFlags {
   readonly at?: number | undefined;
   readonly before?: number | undefined;
+  readonly history?: number | undefined;
 }
 
-/** Returns undefined unless `path` is a directory, which the caller then reads as an archive. */
-export function momentOf(
+/** Returns undefined unless `path` is a directory or a bucket's prefix, which is read as an archive. */
+export async function momentOf(
   command: string,
   path: string | undefined,
-  { at, before }: MomentFlags,
-): Moment | undefined {
+  flags: MomentFlags,
+): Promise<Moment | undefined> {
+  const { at, before, history } = flags;
   if (at !== undefined && before !== undefined)
     throw usageError(command, '--at and --before both select a moment: use one of them');
-  if (path === undefined || !isDirectory(path)) {
-    if (at === undefined && before === undefined) return undefined;
-    const flag = at === undefined ? '--before' : '--at';
-    const found = path === undefined ? '' : `, and ${path} is not a directory`;
-    throw usageError(command, `${flag} needs the directory of an archive${found}`);
+  if (path === undefined || !(await isArchiveLocation(path))) {
+    const flag = (['at', 'before', 'history'] as const).find((name) => flags[name] !== undefined);
+    if (flag === undefined) return undefined;
+    const found =
+      path === undefined
+        ? ''
+        : `, and ${path} is ${isBucketUrl(path) ? 'a file' : 'not a directory'}`;
+    throw usageError(command, `--${flag} needs the directory of an archive${found}`);
   }
-  if (at !== undefined) return { kind: 'at', timeMs: at };
-  return before === undefined ? { kind: 'latest' } : { kind: 'before', idx: before };
-}
-
-export function isDirectory(path: string): boolean {
-  try {
-    return path !== '-' && statSync(path).isDirectory();
-  } catch {
-    return false;
-  }
+  if (at !== undefined) return { kind: 'at', timeMs: at, history };
+  return before === undefined
+    ? { kind: 'latest', history }
+    : { kind: 'before', idx: before, history };
 }

@@ -84,11 +84,11 @@ export async function openSource(
   if (!/^[^"\r\n]+$/.test(flags.delimiter ?? ',')) {
     throw usageError('import', "--delimiter takes a separator, such as ';' or tab");
   }
-  const moment = momentOf('import', path, flags);
+  const moment = await momentOf('import', path, flags);
   context.onStart();
   if (moment !== undefined && adviceForDirectory(path) === undefined) {
     return await openState('archive', context, async () => {
-      const state = await archiveSource(openCatalog(path), moment);
+      const state = await archiveSource(await openCatalog(path, context.key), moment);
       noteMoment(context.output, state);
       return state;
     });

@@ -3,18 +3,29 @@
 import {
   checkArchive,
   describeRange,
-  findKeyChanges,
   formatTime,
-  missingFiles,
-  rangeOf,
+  numberOf,
+  objectsOf,
+  searchArchive,
+  sizeOf,
   type ArchiveEvent,
   type ArchiveSource,
   type Catalog,
+  type GapCause,
+  type Search,
 } from '../../core/tools/archive/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { formatBytes, printable } from '../../core/base/text.js';
 import { counted } from '../terminal/counted.js';
 import { quoteForMessage, type JsonObject, type Output } from '../terminal/output.js';
+
+const GAP_CAUSES: Readonly<Record<GapCause, string>> = {
+  compacted: 'the cluster no longer has the entries that follow',
+  differs: "the cluster's log differs from the archived one, as on an older copy of its disks",
+  incomparable: "its last entries cannot be compared with the cluster's",
+  damaged: 'its latest state could not be restored',
+  full: 'the store had no space for the entries that follow',
+};
 
 /** Prints one line for the journal of a process that runs for months. */
 export function renderArchiveEvent(output: Output, event: ArchiveEvent): void {
@@ -35,7 +46,7 @@ function describeEvent(event: ArchiveEvent): string {
     case 'gap':
       return (
         `the archive has a gap after ${formatTime(event.sinceMs)}, from index ${event.fromIdx} to ` +
-        `${event.toIdx}: the cluster no longer has those entries. It continues from a new snapshot`
+        `${event.toIdx}: ${GAP_CAUSES[event.cause]}. It continues from a new snapshot, as history ${event.history}`
       );
     case 'problem':
       return event.message;
@@ -44,28 +55,27 @@ function describeEvent(event: ArchiveEvent): string {
 
 /** Says which state was selected, and returns the fields for the command's JSON result. */
 export function noteMoment(output: Output, source: ArchiveSource): JsonObject {
-  const { snapshotIdx: beforeIdx, warnings } = source;
+  const { snapshotIdx: beforeIdx, history, warnings } = source;
+  const place = `index ${beforeIdx}${history > 1 ? ` of history ${history}` : ''}`;
   const lastTime = formatTime(source.timeMs);
   for (const warning of warnings) output.warn(warning);
-  output.note(`the state before index ${beforeIdx}, whose last entry is of ${lastTime}`);
-  return { archive: { beforeIdx, lastTime, warnings } };
+  output.note(`the state before ${place}, whose last entry is of ${lastTime}`);
+  return { archive: { beforeIdx, history, lastTime, warnings } };
 }
 
-/** The error is undefined unless a file is missing, or `readsAll` has found a damaged one. */
+/** The error is undefined unless a file is missing, or `readsAll` has found another problem. */
 export async function renderRanges(output: Output, catalog: Catalog, readsAll: boolean) {
-  const { directory, clusterId = null, snapshots, segments, ranges, warnings } = catalog;
-  const sizeBytes = [...snapshots, ...segments].reduce(
-    (sum, file) => sum + (file.sizeBytes ?? 0),
-    0,
-  );
-  const files = `${counted(snapshots.length, 'snapshot')}, ${counted(segments.length, 'log file')}`;
+  const problems = await checkArchive(catalog, readsAll);
+  const { contents, clusterId = null, warnings } = catalog;
+  const { location: directory, snapshots, logs, ranges } = contents;
+  const sizeBytes = sizeOf(objectsOf(contents));
+  const files = `${counted(snapshots.length, 'snapshot')}, ${counted(logs.length, 'log file')}`;
   output.line(`the archive of cluster ${clusterId}: ${files}, ${formatBytes(sizeBytes)}`);
   for (const [at, range] of ranges.entries()) {
     if (at > 0) output.line('  a gap');
-    output.line(`  ${describeRange(range)}`);
+    output.line(`  ${describeRange(range, contents)}`);
   }
   if (ranges.length === 0) output.line('  no state can be restored');
-  const problems = readsAll ? await checkArchive(catalog) : missingFiles(catalog);
   for (const warning of warnings) if (!problems.includes(warning)) output.warn(warning);
   if (readsAll && problems.length + warnings.length === 0) output.line('every file is intact');
   const error =
@@ -73,35 +83,43 @@ export async function renderRanges(output: Output, catalog: Catalog, readsAll: b
       ? undefined
       : new OmnikvError('OMNIKV_CORRUPT_DATA', problems.join('; '), {
           suggestions: [
-            'Fetch those files from another copy. A restore that needs one of them fails.',
+            'Fetch missing or damaged files from another copy. A restore that needs one of them fails.',
+            'omnikv backup --follow adds a snapshot if the latest state needs one, or says why it cannot.',
           ],
         });
-  const listed = ranges.map(({ fromIdx, toIdx, fromMs, toMs }) => {
-    return { from: formatTime(fromMs), to: formatTime(toMs), fromIdx, toIdx };
+  const listed = ranges.map(({ history, fromIdx, toIdx, fromMs, toMs }) => {
+    return {
+      from: formatTime(fromMs),
+      to: formatTime(toMs),
+      fromIdx,
+      toIdx,
+      history: numberOf(history),
+    };
   });
   return { answer: { directory, clusterId, sizeBytes, ranges: listed, warnings, problems }, error };
 }
 
-export async function renderKeyChanges(
+export async function renderChanges(
   output: Output,
   catalog: Catalog,
-  search: { readonly key: string; readonly fromIdx: number; readonly toIdx: number },
+  search: Search,
 ): Promise<JsonObject> {
-  // A lost file must not make the last changes look as if they had not happened.
-  if (search.toIdx > (catalog.ranges.at(-1)?.toIdx ?? -1)) rangeOf(catalog, { kind: 'latest' });
-  for (const warning of [...catalog.warnings, ...missingFiles(catalog)]) output.warn(warning);
+  const { key } = search;
+  const { ranges } = catalog.contents;
+  const hasHistories = ranges[0]?.history !== ranges.at(-1)?.history;
+  const losses = await checkArchive(catalog, false);
+  for (const warning of new Set([...catalog.warnings, ...losses])) output.warn(warning);
   const changes: JsonObject[] = [];
   let count = 0;
-  await findKeyChanges(catalog, {
-    ...search,
-    onChange: ({ index, timeMs, db, change }) => {
-      const time = formatTime(timeMs);
-      count += 1;
-      if (output.isJson) changes.push({ time, index, db, change });
-      else output.line(`${time}  index ${index}  db ${db}  ${change}`);
-    },
+  await searchArchive(catalog, search, ({ history, index, timeMs, db, change }) => {
+    const time = formatTime(timeMs);
+    const suffix = hasHistories ? `  history ${history}` : '';
+    count += 1;
+    if (output.isJson) changes.push({ time, index, db, change, history });
+    else output.line(`${time}  index ${index}  db ${db}  ${change}${suffix}`);
   });
-  if (catalog.ranges.length > 1) output.note('the archive has gaps, whose changes are unknown');
-  if (count === 0) output.note(`no archived entry changed ${quoteForMessage(search.key)}`);
-  return { key: search.key, changes };
+  if (ranges.length > 1) output.note('the archive has gaps, whose changes are unknown');
+  const what = key === undefined ? 'flushed a database' : `changed ${quoteForMessage(key)}`;
+  if (count === 0) output.note(`no archived entry ${what}`);
+  return key === undefined ? { changes } : { key, changes };
 }

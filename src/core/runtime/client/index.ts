@@ -46,6 +46,8 @@ export function openHandle(options: HandleOptions): Client {
   const { scheduler } = ports;
   const addresses = nodes instanceof AddressBook ? nodes : undefined;
   const credentials = addresses && (() => addresses.credentials());
+  const connector =
+    options.connector ?? socketConnector({ clusterId, nodes, credentials, scheduler });
   const sender = new CallbackClient({
     addresses,
     findNodes: () => {
@@ -56,7 +58,14 @@ export function openHandle(options: HandleOptions): Client {
         return [];
       }
     },
-    connector: options.connector ?? socketConnector({ clusterId, nodes, credentials, scheduler }),
+    connector: (pid, handlers) =>
+      connector(pid, {
+        ...handlers,
+        opened: (hello) => {
+          options.onConnected?.();
+          handlers.opened(hello);
+        },
+      }),
     ports,
     maxSessions: options.maxSessions ?? MAX_CLIENT_SESSIONS,
     deadlineMs,

@@ -25,6 +25,8 @@ export interface HandleOptions extends CallOptions {
   readonly ports?: ClientPorts;
   /** Replaces the socket transport, for tests. */
   readonly connector?: Connector;
+  /** Called after the handshake of each new connection. */
+  readonly onConnected?: () => void;
   /**
    * The maximum number of sessions, and therefore of ordinary writes in flight. Renewals and
    * releases of locks have their own sessions, and `isOneShot` writes need none.

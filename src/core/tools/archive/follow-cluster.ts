@@ -1,45 +1,110 @@
-/** Runs the archiver as an admin's client of a real cluster. */
+/** Runs the archiver in real time, on a directory or a bucket. */
 
-import { reportBackup } from '../backup/report-backup.js';
-import { takeBackup } from '../backup/take-backup.js';
-import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
-import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { OmnikvError } from '../../base/errors.js';
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
-import { runArchiver, type ArchivedCluster, type ArchiverOptions } from './archiver.js';
+import { openStore, withKey, type EncryptionKey } from '../object-store/index.js';
+import { directoryLock } from './directory-lock.js';
+import type { ArchivedCluster, Host } from './model/ports.js';
+import { Catalog } from './read/catalog.js';
+import { RealCluster } from './real-cluster.js';
+import { archiveStoreOf, awaited, runTask } from './real-store.js';
+import { Archiver } from './write/archiver.js';
+import { BucketLease } from './write/bucket-lease.js';
+import { PACE, type ArchiverSettings } from './write/context.js';
 
-export interface FollowOptions extends ArchiverOptions {
-  /** How long the leader may take to create a snapshot. */
-  readonly timeoutMs: number;
+export interface FollowOptions extends Omit<ArchiverSettings, 'intervalMs'> {
+  readonly location: string;
+  readonly key?: EncryptionKey | undefined;
+  readonly intervalMs?: number | undefined;
+  readonly signal: AbortSignal;
+  readonly pace?: typeof PACE;
 }
 
+/** Each request to a bucket costs money. */
+const DEFAULT_INTERVAL_MS = { directory: 1_000, bucket: 5_000 };
+/** The archiver repeats failed calls itself, and must report an outage meanwhile. */
+const STORE_RETRY_MS = 5_000;
+/** How long a stop waits for the leader's last entries, and for the store to accept them. */
+const STOP_MS = { cluster: 2_000, store: 15_000 };
+
+/** `timeoutMs` is how long the leader may take to create a snapshot. */
 export async function followCluster(
   location: ClusterLocation,
+  options: FollowOptions & { readonly timeoutMs: number },
+): Promise<void> {
+  let cluster: RealCluster | undefined;
+  try {
+    await runArchiver(
+      (signal) => (cluster = new RealCluster(location, options.timeoutMs, signal)),
+      options,
+    );
+  } finally {
+    cluster?.close();
+  }
+}
+
+/** Runs until the signal aborts, and waits out every outage of the cluster or the store. */
+export async function runArchiver(
+  connect: (signal: AbortSignal) => ArchivedCluster,
   options: FollowOptions,
 ): Promise<void> {
-  // Only the leader serves the log, and no node relays the request.
-  addressBookOf(location).allowForwarders('anyNode');
-  let client = await connectToCluster(location);
-  const cluster: ArchivedCluster = {
-    clusterId: location.clusterId,
-    async readLog(fromIdx, signal) {
-      try {
-        return await client.send({ kind: 'decidedLog', fromIdx }, { signal });
-      } catch (error) {
-        // A new client finds the nodes that were added to the directory meanwhile.
-        if (!signal.aborted) {
-          client.close();
-          client = await connectToCluster(location);
-        }
-        throw error;
-      }
-    },
-    saveSnapshot: (file, signal) =>
-      takeBackup(location, { file, signal, timeoutMs: options.timeoutMs }),
-    report: () => reportBackup(client, 'archive'),
+  const store = withKey(
+    await openStore(options.location, { retryMs: STORE_RETRY_MS }),
+    options.key,
+  );
+  const failed = new AbortController();
+  const stopping = AbortSignal.any([options.signal, failed.signal]);
+  const [clusterCalls, storeCalls] = [
+    abortAfter(stopping, STOP_MS.cluster),
+    abortAfter(stopping, STOP_MS.store),
+  ];
+  const context = {
+    ...options,
+    intervalMs: options.intervalMs ?? DEFAULT_INTERVAL_MS[store.kind],
+    pace: options.pace ?? PACE,
+    cluster: connect(clusterCalls.signal),
+    catalog: new Catalog(archiveStoreOf(store, storeCalls.signal)),
+    host: realHost(stopping),
   };
-  try {
-    await runArchiver(cluster, options);
-  } finally {
-    client.close();
+  const lease = store.kind === 'bucket' ? new BucketLease(context) : directoryLock(store.location);
+  const archiver = new Archiver(context, lease);
+  const fail = (error: unknown): void => failed.abort(error);
+  await runTask(archiver.open()).catch(fail);
+  const others = archiver.otherLoops().map((loop) => runTask(loop).catch(fail));
+  await runTask(archiver.followLog()).catch(fail);
+  if (!failed.signal.aborted) await runTask(archiver.finish()).catch(fail);
+  const isLate = storeCalls.signal.aborted;
+  // A lease that cannot be released only makes the next writer wait.
+  await runTask(lease.release()).catch(() => undefined);
+  for (const calls of [clusterCalls, storeCalls]) calls.abort();
+  await Promise.all(others);
+  if (isLate && options.signal.aborted && failed.signal.aborted) {
+    throw new OmnikvError(
+      'OMNIKV_IO',
+      `${store.location} did not accept the last entries in time`,
+      {
+        suggestions: ['Run the same command again, which fetches them from the nodes.'],
+      },
+    );
   }
+  failed.signal.throwIfAborted();
+}
+
+function abortAfter(signal: AbortSignal, delayMs: number): AbortController {
+  const later = new AbortController();
+  signal.addEventListener('abort', () => setTimeout(() => later.abort(), delayMs).unref());
+  return later;
+}
+
+function realHost(signal: AbortSignal): Host {
+  return {
+    nowMs: () => performance.now(),
+    wallMs: () => Date.now(),
+    randomId: () => randomBytes(4).toString('hex'),
+    isStopping: () => signal.aborted,
+    sleep: (durationMs) => awaited(sleep(durationMs, undefined, { signal }).catch(() => undefined)),
+  };
 }

@@ -1,17 +1,19 @@
 /** Archives: snapshots and the decided log after them, from which any moment can be restored. */
 
-export type { ArchiveEvent } from './archiver.js';
-export { formatTime, isArchive, type Catalog } from './catalog.js';
-export { checkArchive, missingFiles } from './check-files.js';
 export { followCluster } from './follow-cluster.js';
-export { findKeyChanges } from './key-changes.js';
+export { describeRange, formatTime, objectsOf, sizeOf } from './model/contents.js';
+export { numberOf } from './model/names.js';
+export type { Moment } from './model/plan-restore.js';
 export {
   archiveSource,
   backupOf,
-  describeRange,
+  checkArchive,
+  isArchive,
   latestUsers,
   openCatalog,
-  rangeOf,
+  searchArchive,
   type ArchiveSource,
-  type Moment,
 } from './open-archive.js';
+export type { Catalog } from './read/catalog.js';
+export type { Search } from './read/search.js';
+export type { ArchiveEvent, GapCause } from './write/context.js';

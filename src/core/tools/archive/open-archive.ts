@@ -1,52 +1,88 @@
 /** Opens the state of one moment in an archive, for a restore or an export. */
 
-import { resolve } from 'node:path';
+import { readdirSync } from 'node:fs';
 
-import { nextTurn } from '../backup/ended.js';
-import type { OpenBackup } from '../backup/open-backup.js';
-import { memorySource, type StateSource } from '../backup/state-source.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
-import { adviceForDirectory, TemporaryFile } from '../files/index.js';
 import type { StoredUser } from '../../logic/kv/model/access.js';
 import { fragmentsOf } from '../../logic/kv/redis/snapshot-fragments.js';
 import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.js';
-import { formatTime, lostFiles, readCatalog, type Catalog, type Range } from './catalog.js';
-import { damaged, Replay, type ReplayLimit } from './replay.js';
-
-export type Moment =
-  | { readonly kind: 'latest' }
-  /** The state with the writes that the leader began before this Unix time. */
-  | { readonly kind: 'at'; readonly timeMs: number }
-  | { readonly kind: 'before'; readonly idx: number };
+import { nextTurn } from '../backup/ended.js';
+import type { OpenBackup } from '../backup/open-backup.js';
+import { memorySource, type StateSource } from '../backup/state-source.js';
+import { adviceForDirectory, TemporaryFile } from '../files/index.js';
+import { openStore, withKey, type EncryptionKey } from '../object-store/index.js';
+import { formatTime, isAfter, lossesOf, type Contents } from './model/contents.js';
+import { isArchiveName, numberOf } from './model/names.js';
+import { damaged, inHistory, type Moment } from './model/plan-restore.js';
+import { Catalog } from './read/catalog.js';
+import { replayMoment } from './read/replay.js';
+import { findChanges, type Change, type Search } from './read/search.js';
+import { archiveStoreOf, runTask } from './real-store.js';
 
 export interface ArchiveSource extends StateSource {
-  /** The latest time in the entries of the state. */
+  readonly history: number;
+  /** The time of the state's last entry. */
   readonly timeMs: number;
   /** What the user must know about the archive's files. */
   readonly warnings: readonly string[];
 }
 
-/** Like `readCatalog`, but throws OMNIKV_DATA_MISSING for a directory that is no archive. */
-export function openCatalog(path: string): Catalog {
-  const catalog = readCatalog(resolve(path));
-  const { directory, snapshots, segments, warnings } = catalog;
-  if (snapshots.length + segments.length + warnings.length > 0) return catalog;
-  throw new OmnikvError('OMNIKV_DATA_MISSING', `${directory} is a directory, but not an archive`, {
-    suggestions: adviceForDirectory(directory) ?? [
-      'Name a backup file, or a directory that omnikv backup --follow has written.',
+/** Whether the path is a directory with a file of an archive. */
+export function isArchive(path: string): boolean {
+  try {
+    return readdirSync(path).some(isArchiveName);
+  } catch {
+    return false;
+  }
+}
+
+/** Throws OMNIKV_DATA_MISSING for a place that is no archive, OMNIKV_KEY_FILE or OMNIKV_IO. */
+export async function openCatalog(location: string, key?: EncryptionKey): Promise<Catalog> {
+  const store = withKey(await openStore(location), key);
+  const catalog = new Catalog(archiveStoreOf(store));
+  await runTask(catalog.open());
+  if (catalog.listing.some(({ name }) => isArchiveName(name))) return catalog;
+  const isBucket = store.kind === 'bucket';
+  const what = isBucket ? 'neither a file nor an archive' : 'a directory, but not an archive';
+  throw new OmnikvError('OMNIKV_DATA_MISSING', `${store.location} is ${what}`, {
+    suggestions: (isBucket ? undefined : adviceForDirectory(store.location)) ?? [
+      'Name a backup file, or a location that omnikv backup --follow has written.',
     ],
   });
 }
 
 /** The state is held in memory. Throws OMNIKV_NOT_ARCHIVED, OMNIKV_CORRUPT_DATA or OMNIKV_IO. */
 export async function archiveSource(catalog: Catalog, moment: Moment): Promise<ArchiveSource> {
-  const { stateMachine, loggedBytes, timeMs } = await replayTo(catalog, moment);
-  const warnings = [...catalog.warnings];
-  const gapTime = timeOfOpenGap(catalog);
-  if (moment.kind === 'latest' && gapTime !== undefined)
-    warnings.push(`the writes after ${gapTime} are left out: no snapshot follows the gap there`);
+  const gapTime = timeOfOpenGap(inHistory(catalog.contents, moment.history));
+  const { stateMachine, loggedBytes, timeMs, history } = await runTask(
+    replayMoment(catalog, moment),
+  );
+  const { warnings } = catalog;
+  if (moment.kind === 'latest' && gapTime !== undefined) warnings.push(describeOpenGap(gapTime));
   const source = memorySource(stateMachine, { clusterId: catalog.clusterId!, loggedBytes });
-  return { ...source, timeMs, warnings };
+  return { ...source, history: numberOf(history), timeMs, warnings };
+}
+
+/**
+ * Returns a sentence about each loss that the listing shows. With `readsAll`, it also verifies every
+ * object, and requires that the latest state can be restored.
+ */
+export async function checkArchive(catalog: Catalog, readsAll: boolean): Promise<string[]> {
+  if (!readsAll) return lossesOf(catalog.contents);
+  const problems = await runTask(catalog.check());
+  if (problems.length > 0) return problems;
+  const { ranges, location } = catalog.contents;
+  if (ranges.length === 0) return [`${location} has no complete snapshot yet`];
+  const gapTime = timeOfOpenGap(catalog.contents);
+  return gapTime === undefined ? [] : [describeOpenGap(gapTime)];
+}
+
+export async function searchArchive(
+  catalog: Catalog,
+  search: Search,
+  onChange: (change: Change) => void,
+): Promise<void> {
+  await runTask(findChanges(catalog, search, onChange));
 }
 
 export interface LatestUsers {
@@ -57,24 +93,30 @@ export interface LatestUsers {
 
 /** The Redis users of the archive's latest state, so that going back revives none (D40). */
 export async function latestUsers(catalog: Catalog): Promise<LatestUsers> {
-  const { stateMachine } = await replayTo(catalog, { kind: 'latest' }).catch((error: unknown) => {
-    if (errorIdOf(error) !== 'OMNIKV_CORRUPT_DATA') throw error;
-    // The usual advice is to select an earlier state, which the user has already done.
-    throw damaged(`--keep-users needs the latest state: ${reasonOf(error)}`, [
-      'Omit --keep-users, and create the users again with access password --password-file.',
-    ]);
-  });
+  const { stateMachine } = await runTask(replayMoment(catalog, { kind: 'latest' })).catch(
+    (error: unknown) => {
+      if (errorIdOf(error) !== 'OMNIKV_CORRUPT_DATA') throw error;
+      // The usual advice is to select an earlier state, which the user has already done.
+      throw damaged(`--keep-users needs the latest state: ${reasonOf(error)}`, [
+        'Omit --keep-users, and create the users again with access password --password-file.',
+      ]);
+    },
+  );
   const users = stateMachine.access.users ?? [];
-  const gapTime = timeOfOpenGap(catalog);
+  const gapTime = timeOfOpenGap(catalog.contents);
   if (gapTime === undefined) return { users, warnings: [] };
   const reason = `the users are those of ${gapTime}, because no snapshot follows the gap there`;
   return { users, warnings: [`${reason}; any that were revoked since then must be revoked again`] };
 }
 
 /** When the last range ends, if the log continues after a gap without a snapshot. */
-function timeOfOpenGap({ ranges, segments }: Catalog): string | undefined {
-  const { toIdx, toMs } = ranges.at(-1)!;
-  return (segments.at(-1)?.endIdx ?? 0) > toIdx ? formatTime(toMs) : undefined;
+function timeOfOpenGap({ ranges, logs }: Contents): string | undefined {
+  const last = ranges.at(-1);
+  return last && logs.some((log) => isAfter(log, last)) ? formatTime(last.toMs) : undefined;
+}
+
+function describeOpenGap(time: string): string {
+  return `the writes after ${time} are left out: no snapshot follows the gap there`;
 }
 
 /** Writes the state to a temporary backup file. */
@@ -96,54 +138,4 @@ export async function backupOf(source: StateSource, name: string): Promise<OpenB
     file.close();
     throw error;
   }
-}
-
-async function replayTo(catalog: Catalog, moment: Moment): Promise<Replay> {
-  const range = rangeOf(catalog, moment);
-  const limit: ReplayLimit = {
-    idx: moment.kind === 'before' ? moment.idx : range.toIdx,
-    timeMs: moment.kind === 'at' ? moment.timeMs : Infinity,
-  };
-  const replay = new Replay(catalog);
-  await replay.load(
-    catalog.snapshots.findLast(({ idx, timeMs }) => idx <= limit.idx && timeMs < limit.timeMs)!,
-  );
-  await replay.run(limit);
-  return replay;
-}
-
-/** Returns the range that contains the moment, or throws. */
-export function rangeOf(catalog: Catalog, moment: Moment): Range {
-  const range = catalog.ranges.findLast(({ fromIdx, toIdx, fromMs, toMs }) => {
-    if (moment.kind === 'at') return fromMs <= moment.timeMs && moment.timeMs <= toMs;
-    return moment.kind === 'latest' || (fromIdx <= moment.idx && moment.idx <= toIdx);
-  });
-  if (range !== undefined && moment.kind !== 'latest') return range;
-  const lost = lostFiles(catalog, range === undefined ? 0 : range.toIdx + 1);
-  if (range !== undefined && lost.length === 0) return range;
-  const ranges = catalog.ranges.map((each) => `the archive has ${describeRange(each)}`);
-  if (lost.length > 0) {
-    const advice = ranges.length > 0 ? ['--at or --before selects a state that is intact.'] : [];
-    throw damaged(`the archive lacks that state: ${lost.join('; ')}`, [...ranges, ...advice]);
-  }
-  throw new OmnikvError('OMNIKV_NOT_ARCHIVED', describeOutside(catalog, moment), {
-    suggestions: [...catalog.warnings, ...ranges],
-  });
-}
-
-function describeOutside({ directory, ranges }: Catalog, moment: Moment): string {
-  const [first, last] = [ranges[0], ranges.at(-1)];
-  if (moment.kind === 'latest' || first === undefined || last === undefined)
-    return `${directory} has no complete snapshot yet`;
-  const [name, isEarly, isLate] =
-    moment.kind === 'at'
-      ? [formatTime(moment.timeMs), moment.timeMs < first.fromMs, moment.timeMs > last.toMs]
-      : [`index ${moment.idx}`, moment.idx < first.fromIdx, moment.idx > last.toIdx];
-  if (isLate)
-    return `${name} is after the end of the archive; without --at or --before, its latest state is used`;
-  return `${name} is ${isEarly ? 'before the start' : 'in a gap'} of the archive`;
-}
-
-export function describeRange({ fromMs, toMs, fromIdx, toIdx }: Range): string {
-  return `${formatTime(fromMs)} to ${formatTime(toMs)} (index ${fromIdx} to ${toIdx})`;
 }

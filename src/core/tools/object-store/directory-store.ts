@@ -138,7 +138,7 @@ async function renameIfAbsent(partial: string, path: string): Promise<void> {
   await rm(partial, { force: true });
 }
 
-function storeError(what: string, cause: unknown): unknown {
+export function storeError(what: string, cause: unknown): unknown {
   if (!isError(cause) || !('syscall' in cause)) return cause;
   const failure = FAILURES[codeOf(cause)] ?? 'unavailable';
   const { message, suggestions } = systemError(cause, what);

@@ -6,7 +6,10 @@ import type { ClusterLocation } from './find-cluster.js';
 
 export async function connectToCluster(
   cluster: ClusterLocation,
-  options: Pick<HandleOptions, 'deadlineMs' | 'signal' | 'isPersistent' | 'maxSessions'> = {},
+  options: Pick<
+    HandleOptions,
+    'deadlineMs' | 'signal' | 'isPersistent' | 'maxSessions' | 'onConnected'
+  > = {},
 ): Promise<Client> {
   const { openHandle } = await import('../../../runtime/client/index.js');
   return openHandle({ ...options, clusterId: cluster.clusterId, nodes: addressBookOf(cluster) });

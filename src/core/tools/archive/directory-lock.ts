@@ -1,0 +1,70 @@
+/**
+ * The lease on a directory: a subdirectory whose time the writer renews, as in omnikv 0.4.0. Unlike
+ * the socket that guards a node's data, it works between hosts that share a disk.
+ */
+
+import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { withIo } from '../../io/storage/format/storage-errors.js';
+import { storeError } from '../object-store/directory-store.js';
+import type { Lease } from './model/ports.js';
+import { awaited } from './real-store.js';
+import { rejectForeign, unusable } from './write/archiver.js';
+import { inUse } from './write/bucket-lease.js';
+
+const LOCK_STALE_MS = 3_000;
+const LOCK_UPDATE_MS = 1_000;
+const LOCK_POLL_MS = 50;
+
+/** Throws OMNIKV_USAGE if the path holds something other than an archive. */
+export function directoryLock(directory: string): Lease {
+  withIo(directory, 'listing', () => {
+    const status = statSync(directory, { throwIfNoEntry: false });
+    if (status?.isDirectory() === false)
+      throw unusable(`${directory} is a file, and an archive is a directory`);
+    if (status !== undefined) rejectForeign(directory, readdirSync(directory));
+  });
+  let release: (() => Promise<void>) | undefined;
+  return {
+    *hold() {
+      try {
+        // A lock that was deleted with the archive is taken again, unless another writer has it.
+        release ??= yield* awaited(lock(directory, () => (release = undefined)));
+      } catch (error) {
+        throw storeError(`locking ${directory}`, error);
+      }
+    },
+    *release() {
+      if (release !== undefined) yield* awaited(release());
+    },
+  };
+}
+
+/** Waits until the lock of a killed writer is stale, and fails as soon as a live one renews it. */
+async function lock(directory: string, onCompromised: () => void): Promise<() => Promise<void>> {
+  const { default: lockfile } = await import('proper-lockfile');
+  const lockfilePath = join(directory, 'writer.lock');
+  const options = { lockfilePath, stale: LOCK_STALE_MS, update: LOCK_UPDATE_MS, onCompromised };
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  let firstMs: number | undefined;
+  for (let waitedMs = 0; ; waitedMs += LOCK_POLL_MS) {
+    const release = await lockfile.lock(directory, options).catch((error: unknown) => {
+      if ((error as NodeJS.ErrnoException).code !== 'ELOCKED') throw error;
+    });
+    if (release !== undefined) {
+      // A killed writer of format 1 leaves the snapshot that it was downloading.
+      for (const name of readdirSync(directory)) {
+        if (name.startsWith('incoming.tmp')) rmSync(join(directory, name), { force: true });
+      }
+      return release;
+    }
+    const renewedMs = statSync(lockfilePath, { throwIfNoEntry: false })?.mtimeMs;
+    firstMs ??= renewedMs;
+    if (renewedMs !== undefined && renewedMs !== firstMs) throw inUse(directory);
+    // The time of the lock is in the future if a clock was set back.
+    if (waitedMs > 2 * LOCK_STALE_MS) rmSync(lockfilePath, { recursive: true, force: true });
+    await sleep(LOCK_POLL_MS);
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * The names of an archive's objects, which say all that planning needs.
+ *
+ * A history is one log that the archiver has followed without a break (Y6). Its id is a number and a
+ * random tag, so two writers that choose the same number still begin different histories.
+ */
+
+import type { StoredObject } from '../../object-store/store.js';
+
+export interface SnapshotObject extends StoredObject {
+  readonly kind: 'snapshot';
+  readonly history: string;
+  readonly idx: number;
+  /** No entry of the snapshot is later than this Unix time. */
+  readonly timeMs: number;
+}
+
+export interface LogObject extends StoredObject {
+  readonly kind: 'log';
+  readonly history: string;
+  readonly firstIdx: number;
+  readonly endIdx: number;
+  /** How often the time has fallen in the history before this object, within which it never does. */
+  readonly era: number;
+  readonly fromMs: number;
+  /** The object ends with every write that was acknowledged before this Unix time. */
+  readonly toMs: number;
+  /** An `early` object was written before its history had a snapshot, so it proves no loss of one. */
+  readonly form: 'plain' | 'early' | 'merged';
+}
+
+export type ArchiveObject = SnapshotObject | LogObject;
+export type Unnamed<Named> = Omit<Named, keyof StoredObject>;
+
+/** The files of format 1, and the objects that continue them. */
+export const FORMAT_1_HISTORY = '000001-00000000';
+
+const FORMAT_1_NAME = /^\d{16}\.(?:snapshot|log|end)$/;
+const SNAPSHOT_NAME = /^(\d{6}-[\da-f]{8})-(\d{16})-(\d{1,15})\.snapshot$/;
+const LOG_NAME =
+  /^(\d{6}-[\da-f]{8})-(\d{16})-(\d{16})-(\d+)-(\d{1,15})-(\d{1,15})(?:-(early|merged))?\.log$/;
+const LEASE_NAME = /^(\d{16})\.lease$/;
+
+export function digitsOf(idx: number): string {
+  return String(idx).padStart(16, '0');
+}
+
+export function historyAfter(last: string | undefined, tag: string): string {
+  return `${String(numberOf(last ?? '0') + 1).padStart(6, '0')}-${tag}`;
+}
+
+export function numberOf(history: string): number {
+  return Number.parseInt(history, 10);
+}
+
+export function nameOf(object: Unnamed<SnapshotObject> | Unnamed<LogObject>): string {
+  if (object.kind === 'snapshot')
+    return `${object.history}-${digitsOf(object.idx)}-${object.timeMs}.snapshot`;
+  const { history, firstIdx, endIdx, era, fromMs, toMs, form } = object;
+  const fields = [history, digitsOf(firstIdx), digitsOf(endIdx), era, fromMs, toMs];
+  return `${fields.join('-')}${form === 'plain' ? '' : `-${form}`}.log`;
+}
+
+/** Returns undefined unless the name is that of a snapshot or a log object of format 2. */
+export function parseObject({ name, sizeBytes }: StoredObject): ArchiveObject | undefined {
+  const match = LOG_NAME.exec(name) ?? SNAPSHOT_NAME.exec(name);
+  if (match === null) return undefined;
+  const history = match[1]!;
+  const field = (at: number): number => Number(match[at]);
+  if (name.endsWith('.snapshot'))
+    return { kind: 'snapshot', name, sizeBytes, history, idx: field(2), timeMs: field(3) };
+  return {
+    kind: 'log',
+    name,
+    sizeBytes,
+    history,
+    firstIdx: field(2),
+    endIdx: field(3),
+    era: field(4),
+    fromMs: field(5),
+    toMs: field(6),
+    form: (match[7] ?? 'plain') as LogObject['form'],
+  };
+}
+
+export function isFormat1(name: string): boolean {
+  return FORMAT_1_NAME.test(name);
+}
+
+export function leaseName(number: number): string {
+  return `${digitsOf(number)}.lease`;
+}
+
+export function leaseNumbers(listing: readonly StoredObject[]): number[] {
+  return listing.flatMap(({ name }) => (LEASE_NAME.test(name) ? Number.parseInt(name, 10) : []));
+}
+
+export function isArchiveName(name: string): boolean {
+  return [LOG_NAME, SNAPSHOT_NAME, LEASE_NAME, FORMAT_1_NAME].some((form) => form.test(name));
+}

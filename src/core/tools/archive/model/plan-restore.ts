@@ -1,0 +1,111 @@
+/** Decides from a listing which state a moment means, and which objects rebuild it. */
+
+import { OmnikvError } from '../../../base/errors.js';
+import {
+  describeRange,
+  formatTime,
+  historiesOf,
+  lossAtEnd,
+  lossesOf,
+  type Contents,
+  type Range,
+} from './contents.js';
+import { numberOf, type LogObject, type SnapshotObject } from './names.js';
+
+export type Moment = { readonly history?: number | undefined } & (
+  | { readonly kind: 'latest' }
+  /** The state with the writes that the leader began before this Unix time. */
+  | { readonly kind: 'at'; readonly timeMs: number }
+  | { readonly kind: 'before'; readonly idx: number }
+);
+
+/** The state before the entry at `idx`. */
+export interface Place {
+  readonly history: string;
+  readonly idx: number;
+}
+
+/** Narrows the contents to one history, if a number is given. */
+export function inHistory(contents: Contents, number: number | undefined): Contents {
+  if (number === undefined) return contents;
+  if (!historiesOf(contents).map(numberOf).includes(number))
+    throw notArchived(contents, `the archive has no history ${number}`);
+  const isOwn = ({ history }: { history: string }): boolean => numberOf(history) === number;
+  return {
+    location: contents.location,
+    snapshots: contents.snapshots.filter(isOwn),
+    logs: contents.logs.filter(isOwn),
+    unusable: contents.unusable.filter(isOwn),
+    ranges: contents.ranges.filter(isOwn),
+  };
+}
+
+export function latestPlace(contents: Contents): Place {
+  const range = contents.ranges.at(-1);
+  if (range === undefined || lossAtEnd(contents) !== undefined)
+    throw outside(contents, { kind: 'latest' });
+  return { history: range.history, idx: range.toIdx };
+}
+
+export function placeOfIndex(contents: Contents, idx: number): Place {
+  const ranges = contents.ranges.filter(({ fromIdx, toIdx }) => fromIdx <= idx && idx <= toIdx);
+  if (ranges.length === 0) throw outside(contents, { kind: 'before', idx });
+  if (ranges.length === 1) return { history: ranges[0]!.history, idx };
+  const numbers = ranges.map(({ history }) => numberOf(history)).join(' and ');
+  throw notArchived(contents, `index ${idx} is in the histories ${numbers}: add --history N`);
+}
+
+export function rangeAt({ ranges }: Contents, { history, idx }: Place): Range | undefined {
+  return ranges.find(
+    (each) => each.history === history && each.fromIdx <= idx && idx <= each.toIdx,
+  );
+}
+
+/** The newest snapshot from which the log leads to the place. */
+export function snapshotFor(contents: Contents, place: Place): SnapshotObject | undefined {
+  if (rangeAt(contents, place) === undefined) return undefined;
+  return contents.snapshots.findLast(
+    ({ history, idx }) => history === place.history && idx <= place.idx,
+  );
+}
+
+/** An object with the entry at the place. It is a merged one if possible, which outlives its parts. */
+export function logFor({ logs }: Contents, { history, idx }: Place): LogObject | undefined {
+  return logs.find((log) => log.history === history && log.firstIdx <= idx && idx < log.endIdx);
+}
+
+/** The error for a moment that no range has. */
+export function outside(contents: Contents, moment: Moment): OmnikvError {
+  const losses = lossesOf(contents);
+  if (losses.length === 0) return notArchived(contents, describeOutside(contents, moment));
+  const ranges = listRanges(contents);
+  const advice = ranges.length > 0 ? ['--at or --before selects a state that is intact.'] : [];
+  return damaged(`the archive lacks that state: ${losses.join('; ')}`, [...ranges, ...advice]);
+}
+
+function describeOutside({ location, ranges }: Contents, moment: Moment): string {
+  if (moment.kind === 'latest' || ranges.length === 0)
+    return `${location} has no complete snapshot yet`;
+  const [name, value, from, to] =
+    moment.kind === 'at'
+      ? ([formatTime(moment.timeMs), moment.timeMs, 'fromMs', 'toMs'] as const)
+      : ([`index ${moment.idx}`, moment.idx, 'fromIdx', 'toIdx'] as const);
+  if (ranges.every((range) => value > range[to]))
+    return `${name} is after the end of the archive; without --at or --before, its latest state is used`;
+  const isEarly = ranges.every((range) => value < range[from]);
+  return `${name} is ${isEarly ? 'before the start' : 'in a gap'} of the archive`;
+}
+
+function listRanges(contents: Contents): string[] {
+  return contents.ranges.map((range) => `the archive has ${describeRange(range, contents)}`);
+}
+
+function notArchived(contents: Contents, message: string): OmnikvError {
+  return new OmnikvError('OMNIKV_NOT_ARCHIVED', message, { suggestions: listRanges(contents) });
+}
+
+export function damaged(message: string, advice: readonly string[] = []): OmnikvError {
+  return new OmnikvError('OMNIKV_CORRUPT_DATA', message, {
+    suggestions: ['Fetch the file from another copy of the archive.', ...advice],
+  });
+}

@@ -1,0 +1,129 @@
+/** Decides from a listing what to merge, what to delete, and when a snapshot is due. */
+
+import { endOf, objectsOf, sizeOf, type Contents } from './contents.js';
+import { isFormat1, type ArchiveObject, type LogObject, type SnapshotObject } from './names.js';
+
+export interface Retention {
+  readonly keepMs: number;
+  /** Infinity if the size has no limit. */
+  readonly maxBytes: number;
+}
+
+/** A snapshot follows this much stored log and four times its own size, which bounds a restore's time. */
+const SNAPSHOT_DISTANCE_BYTES = 32 * 2 ** 20;
+/** The amount of log alone causes no more snapshots than this allows, which bounds their number. */
+const MIN_SNAPSHOT_AGE_MS = 600_000;
+const MAX_SNAPSHOT_AGE_MS = 86_400_000;
+
+/** Separates the objects that a merged one has replaced from the rest. */
+export function findReplaced({ logs }: Contents) {
+  const replaced = new Map<LogObject, LogObject[]>();
+  const rest: LogObject[] = [];
+  let merged: LogObject | undefined;
+  for (const log of logs) {
+    const isSameEra = merged?.history === log.history && merged.era === log.era;
+    if (
+      isSameEra &&
+      log.form === 'plain' &&
+      log.endIdx <= merged!.endIdx &&
+      log.toMs <= merged!.toMs
+    ) {
+      if (!replaced.has(merged!)) replaced.set(merged!, []);
+      replaced.get(merged!)!.push(log);
+      continue;
+    }
+    if (log.form === 'merged') merged = log;
+    rest.push(log);
+  }
+  return { replaced, rest };
+}
+
+/** Returns the oldest run of adjacent objects that has reached the count or the size. */
+export function planMerge(
+  contents: Contents,
+  limit: { readonly count: number; readonly sizeBytes: number },
+): LogObject[] | undefined {
+  let run: LogObject[] = [];
+  let sizeBytes = 0;
+  for (const log of findReplaced(contents).rest) {
+    if (log.form !== 'plain' || isFormat1(log.name) || 2 * log.sizeBytes > limit.sizeBytes)
+      continue;
+    const last = run.at(-1);
+    const isSameEra = last?.history === log.history && last.era === log.era;
+    if (!isSameEra || last.endIdx !== log.firstIdx || last.toMs !== log.fromMs)
+      [run, sizeBytes] = [[], 0];
+    run.push(log);
+    sizeBytes += log.sizeBytes;
+    if (run.length >= limit.count || sizeBytes >= limit.sizeBytes) return run;
+  }
+  return undefined;
+}
+
+export interface Pruning {
+  /** The snapshot that becomes the oldest, and must be verified first (Y5). */
+  readonly base: SnapshotObject;
+  /** Snapshots come first, so an interrupted deletion leaves no hole after one. */
+  readonly objects: readonly ArchiveObject[];
+  /** Whether moments within `keepMs` are given up. */
+  readonly isForSize: boolean;
+}
+
+export function planPrune(
+  contents: Contents,
+  { keepMs, maxBytes, nowMs }: Retention & { readonly nowMs: number },
+): Pruning | undefined {
+  const { snapshots } = contents;
+  const all = objectsOf(contents);
+  const below = (at: number) => all.filter((object) => isBelow(object, snapshots[at]!));
+  let agedAt = -1;
+  for (const [at, snapshot] of snapshots.entries()) {
+    const previous = snapshots[at - 1];
+    const added = below(at).filter(
+      (object) => previous === undefined || !isBelow(object, previous),
+    );
+    if (previous?.history === snapshot.history) added.push(snapshot);
+    const lastMs = added.reduce((max, object) => Math.max(max, lastTimeOf(object)), 0);
+    if (lastMs < nowMs - keepMs) agedAt = at;
+    // Objects from a clock that was far ahead go with the first later ones that are old enough.
+    else if (lastMs <= nowMs + keepMs) break;
+  }
+  // The next snapshot must fit before anything that it replaces can go.
+  const excessBytes = sizeOf(all) + (snapshots.at(-1)?.sizeBytes ?? 0) - maxBytes;
+  let at = agedAt;
+  while (at < snapshots.length - 1 && (at < 0 ? 0 : sizeOf(below(at))) < excessBytes) at += 1;
+  const objects = at < 0 ? [] : below(at);
+  if (objects.length === 0) return undefined;
+  return { base: snapshots[at]!, objects, isForSize: at > Math.max(agedAt, 0) };
+}
+
+/** Whether no state from the snapshot on needs the object. */
+function isBelow(object: ArchiveObject, { history, idx, timeMs }: SnapshotObject): boolean {
+  if (object.history !== history) return object.history < history;
+  return endOf(object) < idx || (endOf(object) === idx && lastTimeOf(object) < timeMs);
+}
+
+function lastTimeOf(object: ArchiveObject): number {
+  return object.kind === 'log' ? object.toMs : object.timeMs;
+}
+
+/** Old entries can be deleted only up to a snapshot, so one is taken well before space runs out. */
+export function isSnapshotDue(
+  contents: Contents,
+  history: string,
+  { keepMs, maxBytes, freeBytes }: Retention & { readonly freeBytes: number },
+): boolean {
+  const snapshot = contents.snapshots.findLast((each) => each.history === history);
+  if (snapshot === undefined) return true;
+  const later = findReplaced(contents).rest.filter((log) => {
+    return log.history === history && log.endIdx > snapshot.idx;
+  });
+  if (later.length === 0) return false;
+  const ageMs = Math.abs(later.at(-1)!.toMs - snapshot.timeMs);
+  const logBytes = sizeOf(later);
+  const isLong = logBytes >= Math.max(SNAPSHOT_DISTANCE_BYTES, 4 * snapshot.sizeBytes);
+  const spaceBytes = Math.min(maxBytes / 4, freeBytes - snapshot.sizeBytes);
+  return (
+    ageMs >= Math.min(keepMs / 4, isLong ? MIN_SNAPSHOT_AGE_MS : MAX_SNAPSHOT_AGE_MS) ||
+    logBytes >= Math.max(spaceBytes, snapshot.sizeBytes / 2)
+  );
+}

@@ -1,0 +1,68 @@
+/** What an archive's writer and readers need from their surroundings, real or simulated. */
+
+import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
+import type { StoredObject } from '../../object-store/store.js';
+
+/**
+ * Work that may wait, with `yield*` in the place of `await`. Only ports yield: the real ones a
+ * promise, and the simulated ones a delay, because the simulator runs without an event loop.
+ */
+export type Task<Result = void> = Generator<unknown, Result, unknown>;
+
+export interface Source {
+  /** Returns undefined at the end. */
+  next(): Task<Uint8Array | undefined>;
+  close(): void;
+}
+
+export type Sink = (bytes: Uint8Array) => Task;
+
+/** An `ObjectStore` whose objects are compressed and encrypted out of sight. Its errors are the same. */
+export interface ArchiveStore {
+  readonly location: string;
+  /** Returns the stored size. */
+  put(name: string, produce: (write: Sink) => Task, ifAbsent?: boolean): Task<number>;
+  get(name: string): Source;
+  list(): Task<readonly StoredObject[]>;
+  delete(name: string): Task;
+  /** Infinity if the store has no known limit. */
+  freeBytes(): Task<number>;
+}
+
+export interface LogPage {
+  /** Begins at the requested index, and is empty if no node has that entry. */
+  readonly entries: readonly Uint8Array[];
+  readonly compactedIdx: number;
+  readonly decidedIdx: number;
+  /** Every write that was acknowledged before this time of the leader is below `decidedIdx`. */
+  readonly wallMs: number;
+  /** Changes with every new connection, before which the nodes may have got other disks. */
+  readonly connectionCount: number;
+}
+
+export interface ArchivedCluster {
+  readonly clusterId: string;
+  readLog(fromIdx: number): Task<LogPage>;
+  /** Opens a new snapshot with every acknowledged write. */
+  openSnapshot(): Task<Source & { readonly snapshotIdx: number }>;
+  /** Never throws. */
+  report(report: ArchiveReport): Task;
+}
+
+export interface Host {
+  /** A monotonic clock. */
+  nowMs(): number;
+  wallMs(): number;
+  /** Eight random hex digits. */
+  randomId(): string;
+  isStopping(): boolean;
+  /** Ends early when the archiver is stopping. */
+  sleep(durationMs: number): Task;
+}
+
+/** Keeps a second writer away. The archive stays correct without it (Y8). */
+export interface Lease {
+  /** Acquires or renews the lease, and is called often. Throws OMNIKV_DATA_IN_USE. */
+  hold(): Task;
+  release(): Task;
+}

@@ -1,0 +1,74 @@
+/** Follows a log entry by entry, and knows what identifies the place and what time it is there. */
+
+import { crc32 } from '../../../base/codec/checksum.js';
+import { isClockEntry, wallTimeOf } from '../../../logic/kv/operations/command-codec.js';
+
+export interface Position {
+  /** The index of the next entry. */
+  idx: number;
+  /** The index of the last entry with a time, or 0 if none is known. */
+  anchorIdx: number;
+  /** The checksum of the entries from `anchorIdx` on. Two logs that agree in it are one (Y6). */
+  tailCrc: number;
+  /** How often the time has fallen. */
+  era: number;
+  /** The latest time of this era, from an entry or from the leader's answer to the archiver. */
+  timeMs: number;
+  /** The latest time of this era's entries. */
+  entryMs: number;
+  /** The time in the last stamp. */
+  stampMs: number;
+}
+
+/** The clocks of two leaders may differ by this much before the time counts as fallen. */
+export const CLOCK_TOLERANCE_MS = 100;
+/** An entry is stamped before it is decided, so the leader may have answered with a later time. */
+const MAX_DECISION_MS = 60_000;
+
+export function positionAt(idx: number, timeMs = 0): Position {
+  return { idx, anchorIdx: 0, tailCrc: 0, era: 0, timeMs, entryMs: 0, stampMs: 0 };
+}
+
+/**
+ * Whether the entry repeats the last stamp. Below feature level 6, a leader does that while its
+ * clock is earlier, so the writes that follow have an unknown time.
+ */
+export function isHeldStamp(position: Position, entry: Uint8Array): boolean {
+  return position.stampMs > 0 && !isClockEntry(entry) && wallTimeOf(entry) === position.stampMs;
+}
+
+/** Returns the entry's time if the time falls with it. */
+export function fallOf(position: Position, entry: Uint8Array): number | undefined {
+  const timeMs = wallTimeOf(entry);
+  if (timeMs === 0) return undefined;
+  const floorMs = Math.max(
+    position.entryMs - CLOCK_TOLERANCE_MS,
+    position.timeMs - MAX_DECISION_MS,
+  );
+  return timeMs < floorMs && !isHeldStamp(position, entry) ? timeMs : undefined;
+}
+
+export function beginEra(position: Position, timeMs: number): void {
+  position.era += 1;
+  position.timeMs = timeMs;
+  position.entryMs = 0;
+}
+
+export function pass(position: Position, entry: Uint8Array): void {
+  const timeMs = wallTimeOf(entry);
+  if (timeMs > 0) {
+    position.anchorIdx = position.idx;
+    position.tailCrc = 0;
+    if (!isHeldStamp(position, entry)) {
+      position.timeMs = Math.max(position.timeMs, timeMs);
+      position.entryMs = Math.max(position.entryMs, timeMs);
+    }
+    if (!isClockEntry(entry)) position.stampMs = timeMs;
+  }
+  position.tailCrc = crc32(entry, position.tailCrc);
+  position.idx += 1;
+}
+
+export function isSameLog(one: Position, other: Position): boolean {
+  return one.anchorIdx === other.anchorIdx && one.tailCrc === other.tailCrc;
+}

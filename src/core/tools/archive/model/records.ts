@@ -1,0 +1,146 @@
+/** The records of log objects, and of format 1's end files. docs/internals/formats.md describes them. */
+
+import { bytesOfHex, hexOf } from '../../../base/bytes.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { crc32, crc32OfRange } from '../../../base/codec/checksum.js';
+import { decodeAll } from '../../../base/codec/decoded.js';
+import { bool, record, uint, type Field } from '../../../base/codec/fields.js';
+import { readU32, writeU32 } from '../../../base/codec/fixed-width.js';
+import { MAX_REDIS_FRAME_BYTES } from '../../../base/limits.js';
+import { unsupportedFormat } from '../../../io/storage/format/storage-errors.js';
+import type { Position } from './position.js';
+
+const ARCHIVE_VERSION = 2;
+export const RECORD_HEADER_BYTES = 12;
+
+/** Every record of a log object after the first. */
+export interface Block {
+  readonly firstIdx: number;
+  /** The archive has every write from before this Unix time, once it has this block. */
+  readonly untilMs: number;
+  /** See `unpackEntries`. */
+  readonly entries: Uint8Array;
+}
+
+/** How far a log file of format 1 reaches. */
+export interface LogEnd {
+  readonly clusterId: string;
+  readonly firstIdx: number;
+  readonly endIdx: number;
+  readonly untilMs: number;
+  /** The snapshot from which the last entries can be replayed, or 0 if there is none yet. */
+  readonly snapshotIdx: number;
+  /** Neither file will change again. */
+  readonly isComplete: boolean;
+}
+
+interface FirstRecord<T> {
+  readonly magic: string;
+  readonly version: number;
+  readonly fields: Field<T>;
+}
+
+const clusterId: Field<string> = {
+  write: (writer, id) => writer.fixedBytes(bytesOfHex(id)),
+  read: (reader) => hexOf(reader.fixedBytes(16)),
+};
+const block = record<Block>({
+  firstIdx: uint,
+  untilMs: uint,
+  entries: {
+    write: (writer, entries) => writer.bytes(entries),
+    read: (reader) => reader.view(MAX_REDIS_FRAME_BYTES, 'entries'),
+  },
+});
+const start = record<Position>({
+  idx: uint,
+  anchorIdx: uint,
+  tailCrc: uint,
+  era: uint,
+  timeMs: uint,
+  entryMs: uint,
+  stampMs: uint,
+});
+
+export const LOG_HEAD = {
+  magic: 'OMNIKVAL',
+  version: ARCHIVE_VERSION,
+  fields: record<{ clusterId: string; start: Position }>({ clusterId, start }),
+};
+export const LOG_HEAD_1 = {
+  magic: 'OMNIKVAL',
+  version: 1,
+  fields: record<{ clusterId: string; firstIdx: number }>({ clusterId, firstIdx: uint }),
+};
+export const LOG_END_1 = {
+  magic: 'OMNIKVAE',
+  version: 1,
+  fields: record<LogEnd>({
+    clusterId,
+    firstIdx: uint,
+    endIdx: uint,
+    untilMs: uint,
+    snapshotIdx: uint,
+    isComplete: bool,
+  }),
+};
+
+/**
+ * An end file of a version that omnikv 0.4.0 rejects. That release sees no object of format 2, and
+ * would restore an old state from a directory that was continued.
+ */
+export const VERSION_MARK = {
+  name: '0000000000000000.end',
+  magic: 'OMNIKVAE',
+  version: ARCHIVE_VERSION,
+  fields: clusterId,
+};
+
+/** The length has a checksum of its own, so that a damaged one never looks like a short file. */
+export function bodyBytesOf(header: Uint8Array): number | undefined {
+  return crc32OfRange(header, 0, 8) === readU32(header, 8) ? readU32(header, 0) : undefined;
+}
+
+export function isBodyIntact(header: Uint8Array, body: Uint8Array): boolean {
+  return crc32(body) === readU32(header, 4);
+}
+
+function encodeRecord(sizeBytes: number, write: (writer: ByteWriter) => void): Uint8Array {
+  const writer = new ByteWriter(new Uint8Array(sizeBytes + 128));
+  writer.leave(RECORD_HEADER_BYTES);
+  write(writer);
+  const bytes = writer.finish();
+  writeU32(bytes, 0, bytes.length - RECORD_HEADER_BYTES);
+  writeU32(bytes, 4, crc32OfRange(bytes, RECORD_HEADER_BYTES, bytes.length));
+  writeU32(bytes, 8, crc32OfRange(bytes, 0, 8));
+  return bytes;
+}
+
+export function encodeFirst<T>({ magic, version, fields }: FirstRecord<T>, value: T): Uint8Array {
+  return encodeRecord(0, (writer) => {
+    writer.fixedBytes(new TextEncoder().encode(magic));
+    writer.uint(version);
+    fields.write(writer, value);
+  });
+}
+
+/** Returns undefined for a record of another kind. Throws OMNIKV_UNSUPPORTED_FORMAT. */
+export function decodeFirst<T>(kind: FirstRecord<T>, body: Uint8Array, path: string) {
+  const decoded = decodeAll(body, (reader) => {
+    if (String.fromCharCode(...reader.fixedBytes(kind.magic.length)) !== kind.magic)
+      return undefined;
+    const version = reader.uint();
+    if (version === kind.version) return kind.fields.read(reader);
+    throw unsupportedFormat(path, `version ${version} of archives is not known`);
+  });
+  return decoded.ok ? decoded.value : undefined;
+}
+
+export function encodeBlock(value: Block): Uint8Array {
+  return encodeRecord(value.entries.length, (writer) => block.write(writer, value));
+}
+
+export function decodeBlock(body: Uint8Array): Block | undefined {
+  const decoded = decodeAll(body, (reader) => block.read(reader));
+  return decoded.ok ? decoded.value : undefined;
+}

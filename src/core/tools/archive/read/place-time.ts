@@ -1,0 +1,158 @@
+/**
+ * Finds the index at which a time begins (Y7).
+ *
+ * The times in a log rise in steps, and fall when a clock is set back. A time belongs to the step that
+ * passes it. If a later fall lands within a step, or an earlier one began there, that step is taken
+ * for the jump of a wrong clock, and places nothing. Exactly one other step must pass the time.
+ */
+
+import { OmnikvError } from '../../../base/errors.js';
+import { wallTimeOf } from '../../../logic/kv/operations/command-codec.js';
+import { formatTime, type Contents } from '../model/contents.js';
+import { isFormat1, numberOf, type LogObject } from '../model/names.js';
+import { inHistory, outside, rangeAt, type Moment, type Place } from '../model/plan-restore.js';
+import { findReplaced } from '../model/plan-upkeep.js';
+import type { Task } from '../model/ports.js';
+import { CLOCK_TOLERANCE_MS, fallOf, isHeldStamp, type Position } from '../model/position.js';
+import type { Catalog } from './catalog.js';
+import { scanLog } from './read-entries.js';
+
+/** A shorter step is never taken for a jump. */
+const MIN_JUMP_MS = 2_000;
+
+/** The objects between two falls of the time, within one history. */
+type Era = readonly LogObject[];
+
+interface Step extends Place {
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** If set, the time may begin anywhere between the step and this place. */
+  doubt?: Place | undefined;
+}
+
+export function* placeTime(catalog: Catalog, moment: Extract<Moment, { kind: 'at' }>): Task<Place> {
+  const { timeMs } = moment;
+  const contents = inHistory(catalog.contents, moment.history);
+  const eras = erasOf(contents);
+  const steps: Step[] = [];
+  for (const [at, era] of eras.entries()) {
+    if (timeMs <= era[0]!.fromMs || era.every(({ toMs }) => toMs < timeMs)) continue;
+    const step = yield* findStep(catalog, era, timeMs);
+    if (step === undefined) {
+      yield* catalog.refresh();
+      return yield* placeTime(catalog, moment);
+    }
+    if (step === 'gap') throw outside(contents, moment);
+    steps.push({ ...step, doubt: findFall(eras, at, step) ?? step.doubt });
+  }
+  const [first, ...others] = steps.filter(({ doubt }) => doubt === undefined);
+  const other = others.find(({ history, idx }) => history !== first!.history || idx !== first!.idx);
+  if (other !== undefined) throw uncertain(timeMs, first!, other);
+  if (first !== undefined && rangeAt(contents, first) !== undefined) return first;
+  if (first === undefined && steps.length > 0)
+    throw uncertain(timeMs, steps.at(-1)!, steps.at(-1)!.doubt!);
+  const lone = contents.ranges.find(({ fromMs, toMs }) => fromMs === timeMs && toMs === timeMs);
+  if (lone === undefined) throw outside(contents, moment);
+  return { history: lone.history, idx: lone.toIdx };
+}
+
+function erasOf(contents: Contents): Era[] {
+  const eras = new Map<string, LogObject[]>();
+  for (const log of findReplaced(contents).rest) {
+    const key = `${log.history} ${log.era}`;
+    if (!eras.has(key)) eras.set(key, []);
+    eras.get(key)!.push(log);
+  }
+  return [...eras.values()];
+}
+
+/** Returns undefined if an object turns out to be missing or damaged. */
+function* findStep(catalog: Catalog, era: Era, timeMs: number): Task<Step | 'gap' | undefined> {
+  const at = era.findIndex(({ toMs }) => toMs >= timeMs);
+  const [previous, log] = [era[at - 1], era[at]!];
+  if (timeMs <= log.fromMs && previous?.endIdx !== log.firstIdx) return 'gap';
+  // A held stamp just before the object concerns the step too.
+  const hasLead = previous?.endIdx === log.firstIdx && !isFormat1(previous.name);
+  const search = new StepSearch(log.history, timeMs, timeMs <= log.fromMs ? previous!.toMs : 0);
+  let position: Position | undefined;
+  for (const next of era.slice(hasLead ? at - 1 : at)) {
+    // No name shows where the time falls in a file of format 1, so all of it is read.
+    const visit = (here: Position, entry: Uint8Array | undefined): boolean =>
+      search.visit(here, entry) && !isFormat1(next.name);
+    position = yield* scanLog(catalog, next, visit, position);
+    if (position === undefined || search.isOver(position)) break;
+  }
+  return search.step;
+}
+
+/** Finds the step, and reads on for as long as a clock could have been wrong by its length. */
+class StepSearch {
+  step: Step | undefined;
+  readonly #history: string;
+  readonly #timeMs: number;
+  #lastMs: number;
+  /** The first held stamp since the time last rose, if its writes may be of the time or later. */
+  #held: Place | undefined;
+
+  constructor(history: string, timeMs: number, lastMs: number) {
+    this.#history = history;
+    this.#timeMs = timeMs;
+    this.#lastMs = lastMs;
+  }
+
+  /** Returns true if the search is over. */
+  visit(position: Position, entry: Uint8Array | undefined): boolean {
+    const here = { history: this.#history, idx: position.idx };
+    const isHeld = entry !== undefined && isHeldStamp(position, entry);
+    const { step } = this;
+    if (step !== undefined) {
+      const landingMs = (entry && fallOf(position, entry)) ?? Infinity;
+      const isJump = !this.isOver(position) && (isHeld || landingMs < step.toMs);
+      if (isJump || landingMs < this.#timeMs) step.doubt ??= here;
+      return this.isOver(position);
+    }
+    const entryMs = entry === undefined || isHeld ? 0 : wallTimeOf(entry);
+    for (const toMs of [position.timeMs, entryMs]) {
+      if (toMs >= this.#timeMs)
+        this.step ??= { ...here, fromMs: this.#lastMs, toMs, doubt: this.#held };
+      else if (toMs > this.#lastMs) [this.#lastMs, this.#held] = [toMs, undefined];
+    }
+    if (isHeld && position.stampMs >= this.#timeMs) this.#held ??= here;
+    return this.isOver(position);
+  }
+
+  isOver({ timeMs }: Position): boolean {
+    if (this.step === undefined) return false;
+    const { fromMs, toMs, doubt } = this.step;
+    return doubt !== undefined || toMs - fromMs < MIN_JUMP_MS || timeMs - toMs > toMs - fromMs;
+  }
+}
+
+/** Returns the place of a fall that shows the step in era `stepAt` to be a jump. */
+function findFall(eras: readonly Era[], stepAt: number, step: Step): Place | undefined {
+  if (step.toMs - step.fromMs < MIN_JUMP_MS) return undefined;
+  for (let at = 1; at < eras.length; at++) {
+    const [peakMs, { history, firstIdx, fromMs }] = [eras[at - 1]!.at(-1)!.toMs, eras[at]![0]!];
+    const trueMs = at > stepAt ? fromMs : peakMs;
+    const isWithin = step.fromMs <= trueMs && trueMs < step.toMs;
+    if (isWithin && fromMs < peakMs - CLOCK_TOLERANCE_MS) return { history, idx: firstIdx };
+  }
+  return undefined;
+}
+
+function uncertain(timeMs: number, ...places: [Place, Place]): OmnikvError {
+  const isOneHistory = places[0].history === places[1].history;
+  const [one, other] = places
+    .sort((a, b) => numberOf(a.history) - numberOf(b.history) || a.idx - b.idx)
+    .map(
+      ({ history, idx }) => `index ${idx}${isOneHistory ? '' : ` of history ${numberOf(history)}`}`,
+    );
+  const reason = `the leader's clock was set back between ${one} and ${other}`;
+  return new OmnikvError(
+    'OMNIKV_NOT_ARCHIVED',
+    `${formatTime(timeMs)} cannot be placed: ${reason}`,
+    {
+      suggestions: ['Use --before INDEX. omnikv entries finds an index with --flushes or --key.'],
+    },
+  );
+}

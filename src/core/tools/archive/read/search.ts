@@ -1,0 +1,140 @@
+/** Finds the entries of an archive that changed one key, or a whole database. */
+
+import { bytesOfText } from '../../../base/codec/byte-string.js';
+import { CommandParts } from '../../../logic/kv/command-parts.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import { readEffects } from '../../../logic/kv/redis/effect-codec.js';
+import type { Effect } from '../../../logic/kv/redis/model/effect.js';
+import { NO_OBSERVER } from '../../../logic/kv/state-observer.js';
+import { numberOf } from '../model/names.js';
+import { inHistory, latestPlace, type Place } from '../model/plan-restore.js';
+import type { Task } from '../model/ports.js';
+import type { Catalog } from './catalog.js';
+import { readEntries } from './read-entries.js';
+import { commandOf, replayTo, type Replay } from './replay.js';
+
+export interface Change {
+  readonly history: number;
+  readonly index: number;
+  readonly timeMs: number;
+  readonly db: number;
+  readonly change:
+    | 'created'
+    | 'changed'
+    | 'ttl'
+    | 'deleted'
+    | 'expired'
+    | 'evicted'
+    | 'flushed'
+    | 'swapped'
+    | 'replaced';
+}
+
+type Cause = 'write' | 'ttl' | 'drop' | 'expiry' | 'eviction' | 'flush' | 'swap';
+
+export interface Search {
+  /** Without a key, the search is for flushes, swaps and replacements. */
+  readonly key: string | undefined;
+  readonly history?: number | undefined;
+  readonly fromIdx: number;
+  /** Exclusive. */
+  readonly toIdx: number;
+}
+
+type OnChange = (change: Change) => void;
+
+/** Reports the changes in all databases, oldest first. Throws the errors of `replayMoment`. */
+export function* findChanges(catalog: Catalog, search: Search, onChange: OnChange): Task {
+  const contents = inHistory(catalog.contents, search.history);
+  // A lost object must not make the last changes look as if they had not happened.
+  if (search.toIdx > (contents.ranges.at(-1)?.toIdx ?? -1)) latestPlace(contents);
+  for (const range of contents.ranges) {
+    const from = { history: range.history, idx: Math.max(range.fromIdx, search.fromIdx) };
+    const toIdx = Math.min(range.toIdx, search.toIdx);
+    if (from.idx >= toIdx) continue;
+    if (search.key === undefined) yield* findFlushes(catalog, from, toIdx, onChange);
+    else {
+      // A flush names no key, so only a replay shows whether it removed this one.
+      const replay = yield* replayTo(catalog, from);
+      observe(replay, search.key, onChange);
+      yield* replay.run(toIdx);
+    }
+  }
+}
+
+const WHOLE_CHANGES = { clear: 'flushed', swap: 'swapped', exchange: 'replaced' } as const;
+
+function findFlushes(catalog: Catalog, from: Place, toIdx: number, onChange: OnChange): Task {
+  const parts = new CommandParts();
+  const history = numberOf(from.history);
+  return readEntries(catalog, from, toIdx, (entry, { idx: index, timeMs }) => {
+    const command = commandOf(catalog, entry, index);
+    const isEffective = command.kind === 'effects' && command.index === index;
+    const effects = isEffective ? parts.effectsOf(command) : undefined;
+    if (command.kind === 'part') parts.add(index, command);
+    else parts.discard();
+    for (const effect of effects === undefined ? [] : readEffects(effects)) {
+      if (effect.kind !== 'clear' && effect.kind !== 'swap' && effect.kind !== 'exchange') continue;
+      const change = WHOLE_CHANGES[effect.kind];
+      for (const db of effect.kind === 'swap' ? [effect.db, effect.otherDb] : [effect.db]) {
+        if (db < REDIS_DATABASES) onChange({ history, index, timeMs, db, change });
+      }
+    }
+  });
+}
+
+function observe(replay: Replay, key: string, onChange: OnChange): void {
+  const history = numberOf(replay.history);
+  const { store } = replay.stateMachine;
+  const bytes = bytesOfText(key);
+  const exists = (db: number): boolean =>
+    store.redis.database(db).get(bytes) !== undefined || (db === 0 && store.get(key) !== undefined);
+  const existed = Array.from({ length: REDIS_DATABASES }, (_, db) => exists(db));
+  /** What the current entry has done to the key in each database. */
+  const causes = new Map<number, Set<Cause>>();
+  const add = (db: number, cause: Cause): void => {
+    if (db < REDIS_DATABASES) causes.set(db, (causes.get(db) ?? new Set<Cause>()).add(cause));
+  };
+  store.observe({
+    ...NO_OBSERVER,
+    onPut: (_, name) => name === key && add(0, 'write'),
+    onDelete: (_, name, isExpired) => name === key && add(0, isExpired ? 'expiry' : 'drop'),
+    onTouch: (name) => name === key && add(0, 'ttl'),
+    onEffect: (_, effect) => {
+      if (effect.kind === 'clear') add(effect.db, 'flush');
+      else if (effect.kind === 'swap')
+        for (const db of [effect.db, effect.otherDb]) add(db, 'swap');
+      else if (effect.kind === 'exchange') {
+        if (!effect.isNativeOnly && bytes.startsWith(effect.prefix)) add(effect.db, 'swap');
+      } else if (effect.kind !== 'publish' && effect.kind !== 'notify' && effect.key === bytes)
+        add(effect.db, causeOf(effect));
+    },
+  });
+  replay.onApplied = (index) => {
+    for (const [db, found] of causes) {
+      const change = changeOf(found, { before: existed[db]!, after: (existed[db] = exists(db)) });
+      if (change !== undefined) onChange({ history, index, timeMs: replay.timeMs, db, change });
+    }
+    if (causes.size > 0) causes.clear();
+  };
+}
+
+function causeOf(effect: Effect): Cause {
+  if (effect.kind === 'drop' && effect.isEvicted === true) return 'eviction';
+  if (effect.kind === 'drop') return effect.isExpired ? 'expiry' : 'drop';
+  return effect.kind === 'expire' ? 'ttl' : 'write';
+}
+
+/** An entry may hold several commands, of which the most destructive one is named. */
+function changeOf(
+  causes: ReadonlySet<Cause>,
+  { before, after }: { readonly before: boolean; readonly after: boolean },
+): Change['change'] | undefined {
+  if (!before && !after && !causes.has('write')) return undefined;
+  if (causes.has('flush') && (before || !after)) return 'flushed';
+  if (causes.has('swap')) return 'swapped';
+  if (!after && causes.has('eviction')) return 'evicted';
+  if (!after) return causes.has('expiry') ? 'expired' : 'deleted';
+  if (!before) return 'created';
+  return causes.has('write') ? 'changed' : 'ttl';
+}

@@ -1,0 +1,135 @@
+/** Presents a real cluster to the archiver, through an admin's clients. */
+
+import { errorIdOf, OmnikvError } from '../../base/errors.js';
+import { SNAPSHOT_PIECE_BYTES } from '../../base/limits.js';
+import { withIo } from '../../io/storage/format/storage-errors.js';
+import type { ArchiveReport } from '../../logic/wire/client-messages.js';
+import { unpackEntries } from '../../logic/wire/packed-entries.js';
+import type { AnswerTo } from '../../logic/wire/requests.js';
+import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
+import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
+import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
+import { readLogPages, reportArchive } from '../../runtime/client/archive-calls.js';
+import type { Client } from '../../runtime/client/index.js';
+import { nextTurn } from '../backup/ended.js';
+import { openNewSnapshot } from '../backup/new-snapshot.js';
+import { readOpenSnapshot } from '../backup/read-snapshot.js';
+import type { ArchivedCluster, LogPage, Task } from './model/ports.js';
+import { awaited } from './real-store.js';
+
+/** The rest of the log up to the end that the leader has confirmed, with several pages in flight. */
+interface Backlog {
+  readonly leader: AnswerTo<'decidedLog'>;
+  readonly pages: AsyncGenerator<Uint8Array[], void>;
+  nextIdx: number;
+}
+
+export class RealCluster implements ArchivedCluster {
+  readonly clusterId: string;
+  readonly #location: ClusterLocation;
+  readonly #snapshotTimeoutMs: number;
+  readonly #signal: AbortSignal;
+  #client: Promise<Client> | undefined;
+  /** Reports go to every node, whose connections say nothing about the log. */
+  #reporter: Promise<Client> | undefined;
+  #connectionCount = 0;
+  #backlog: Backlog | undefined;
+
+  constructor(location: ClusterLocation, snapshotTimeoutMs: number, signal: AbortSignal) {
+    this.clusterId = location.clusterId;
+    this.#location = location;
+    this.#snapshotTimeoutMs = snapshotTimeoutMs;
+    this.#signal = signal;
+    // Only the leader serves the log, and no node relays the request.
+    addressBookOf(location).allowForwarders('anyNode');
+  }
+
+  *readLog(fromIdx: number): Task<LogPage> {
+    const onConnected = (): void => void (this.#connectionCount += 1);
+    try {
+      this.#client ??= connectToCluster(this.#location, { signal: this.#signal, onConnected });
+      const page = yield* awaited(this.#read(yield* awaited(this.#client), fromIdx));
+      return { ...page, connectionCount: this.#connectionCount };
+    } catch (error) {
+      // A new client finds the nodes that were added to the directory meanwhile.
+      this.close();
+      throw error;
+    }
+  }
+
+  *openSnapshot() {
+    const options = { deadlineMs: this.#snapshotTimeoutMs, signal: this.#signal };
+    const { file, name } = yield* awaited(openNewSnapshot(this.#location, options));
+    let position = 0;
+    try {
+      const [head] = readOpenSnapshot(file, name);
+      return {
+        snapshotIdx: head!.snapshotIdx,
+        *next() {
+          yield* awaited(nextTurn());
+          const bytes = withIo(name, 'reading', () => file.read(position, SNAPSHOT_PIECE_BYTES));
+          position += bytes.length;
+          return bytes.length === 0 ? undefined : bytes;
+        },
+        close: () => file.close(),
+      };
+    } catch (error) {
+      file.close();
+      throw error;
+    }
+  }
+
+  *report(report: ArchiveReport): Task {
+    this.#reporter ??= connectToCluster(this.#location, { signal: this.#signal });
+    yield* awaited(
+      this.#reporter.then(
+        (client) => reportArchive(client, report),
+        () => undefined,
+      ),
+    );
+  }
+
+  close(): void {
+    for (const client of [this.#client, this.#reporter])
+      client?.then((opened) => opened.close()).catch(() => undefined);
+    this.#client = this.#reporter = this.#backlog = undefined;
+  }
+
+  async #read(client: Client, fromIdx: number): Promise<Omit<LogPage, 'connectionCount'>> {
+    if (this.#backlog?.nextIdx === fromIdx) {
+      const { leader } = this.#backlog;
+      const entries = await this.#continue(this.#backlog);
+      if (entries.length > 0) return { ...leader, entries };
+    }
+    const leader = await client.send({ kind: 'decidedLog', fromIdx });
+    const unpacked = unpackEntries(leader.entries);
+    if (!unpacked.ok) throw new OmnikvError('OMNIKV_PROTOCOL', unpacked.error.reason);
+    const nextIdx = fromIdx + unpacked.value.length;
+    const backlogOf = (node: number | undefined): Backlog => {
+      const range = { fromIdx: nextIdx, toIdx: leader.decidedIdx };
+      const pages = readLogPages((request) => client.send(request, { node }), range);
+      return (this.#backlog = { leader, pages, nextIdx });
+    };
+    backlogOf(undefined);
+    if (nextIdx > fromIdx || fromIdx >= leader.decidedIdx)
+      return { ...leader, entries: unpacked.value };
+    // Another node may have kept what the leader lacks.
+    for (const { pid } of (await client.send({ kind: 'members' })).members) {
+      const entries = await this.#continue(backlogOf(pid));
+      if (entries.length > 0) return { ...leader, entries };
+    }
+    return { ...leader, entries: [] };
+  }
+
+  /** Returns no entries if the node lacks the next one, is down, or is too old for the request. */
+  async #continue(backlog: Backlog): Promise<Uint8Array[]> {
+    try {
+      const { value: entries = [] } = await backlog.pages.next();
+      backlog.nextIdx += entries.length;
+      return entries;
+    } catch (error) {
+      if (this.#signal.aborted || errorIdOf(error) === undefined) throw error;
+      return [];
+    }
+  }
+}

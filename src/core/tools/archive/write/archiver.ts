@@ -1,0 +1,379 @@
+/**
+ * Keeps an archive up to date, and reports what the store can restore (Y9).
+ *
+ * The log, the slow upkeep, the listings, the reports and the lease each have a loop, so none waits
+ * for another. A new history is therefore followed first, and its snapshot arrives later.
+ */
+
+import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../../base/errors.js';
+import { LOG_PAGE_BYTES } from '../../../base/limits.js';
+import { formatBytes, formatDuration } from '../../../base/text.js';
+import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
+import { failureOf } from '../../object-store/store.js';
+import { formatTime, historiesOf, lossesOf, objectsOf, sizeOf } from '../model/contents.js';
+import { isArchiveName, isFormat1 } from '../model/names.js';
+import type { Lease, Task } from '../model/ports.js';
+import { encodeFirst, VERSION_MARK } from '../model/records.js';
+import type { Context } from './context.js';
+import { Follower } from './follower.js';
+import { Upkeep } from './upkeep.js';
+
+/** How the message about each kind of problem begins. A report names the first that is unresolved. */
+const TOPICS = {
+  store: 'the log cannot be stored: ',
+  list: 'waiting for the store: ',
+  cluster: 'waiting for the cluster: ',
+  snapshot: 'a snapshot will be retried: ',
+  loss: '',
+  verify: 'the archive cannot be read back: ',
+  prune: 'old objects are kept: ',
+  merge: 'a merge will be retried: ',
+  lease: 'a second writer cannot be kept out: ',
+  size: '',
+  clock: '',
+};
+
+type Topic = keyof typeof TOPICS;
+
+interface Problem {
+  readonly id: string;
+  readonly message: string;
+  readonly sinceMs: number;
+  readonly lastMs: number;
+}
+
+const MAX_CLOCK_DIFFERENCE_MS = 5_000;
+
+/** The errors that a retry cannot resolve. Undefined stands for an error that has no id. */
+const FATAL: ReadonlySet<ErrorId | undefined> = new Set([
+  undefined,
+  'OMNIKV_DATA_IN_USE',
+  'OMNIKV_IDENTITY_MISMATCH',
+  'OMNIKV_KEY_FILE',
+  'OMNIKV_NOT_ALLOWED',
+  'OMNIKV_NO_CREDENTIALS',
+  'OMNIKV_USAGE',
+  'OMNIKV_WRONG_CLUSTER',
+  'OMNIKV_WRONG_MACHINE',
+] as const);
+
+export class Archiver {
+  readonly #context: Context;
+  readonly #lease: Lease;
+  readonly #follower: Follower;
+  readonly #upkeep: Upkeep;
+  readonly #problems = new Map<Topic, Problem>();
+  #isOpen = false;
+  #isCurrent = false;
+  /** Whether the store has the `VERSION_MARK`, or needs none. */
+  #isMarked = false;
+  /** Whether --max-size has cut off moments that --keep still asks for. */
+  #isShortened = false;
+  #verifiedAtMs = -Infinity;
+  #reportedAtMs = -Infinity;
+
+  constructor(context: Context, lease: Lease) {
+    this.#context = context;
+    this.#lease = lease;
+    this.#follower = new Follower(context);
+    this.#upkeep = new Upkeep(context);
+  }
+
+  /** Waits until the store answers. Throws if it is not this writer's to use. */
+  *open(): Task {
+    const { host, pace, cluster } = this.#context;
+    while (!host.isStopping()) {
+      this.#isOpen = yield* this.#attempt('list', this.#claim());
+      if (this.#isOpen) return;
+      yield* cluster.report(this.#health());
+      yield* host.sleep(pace.reportMs);
+    }
+  }
+
+  /** Copies the log until the archiver is stopping. */
+  *followLog(): Task {
+    const { host, pace, intervalMs } = this.#context;
+    const pollMs = Math.min(pace.pollMs, intervalMs);
+    while (!host.isStopping()) {
+      const earlierBytes = this.#follower.fetchedBytes;
+      while (!host.isStopping() && (yield* this.#copy()));
+      // A node of 0.4.0 keeps only a few MiB of old entries, so a busy one is asked more often.
+      const isBusy = this.#follower.fetchedBytes - earlierBytes > LOG_PAGE_BYTES;
+      if (this.#problems.has('store')) yield* host.sleep(5 * pace.pollMs);
+      else yield* host.sleep(isBusy ? pollMs / 10 : pollMs);
+    }
+  }
+
+  /** The loops that run beside `followLog`. */
+  otherLoops(): Task[] {
+    const { pace, catalog } = this.#context;
+    return [
+      this.#every(pace.pollMs, () => this.#maintain()),
+      this.#every(pace.pollMs, () => this.#report()),
+      this.#every(pace.listMs, () => this.#attempt('list', catalog.refresh())),
+      this.#every(5 * pace.pollMs, () => this.#attempt('lease', this.#lease.hold())),
+    ];
+  }
+
+  /** An orderly stop leaves no acknowledged write behind, if the leader answers at once. */
+  *finish(): Task {
+    if (!this.#isOpen) return;
+    while (this.#isFollowing() && (yield* this.#copy()));
+    this.#follower.close();
+    yield* this.#follower.store();
+  }
+
+  *#claim(): Task {
+    const { catalog, cluster, host } = this.#context;
+    yield* this.#checkPlace();
+    // A full store must be pruned even if it has no space for the lease.
+    if (!(yield* this.#attempt('lease', this.#lease.hold())) && !this.#isFull('lease'))
+      throw new OmnikvError('OMNIKV_IO', `the lease on ${catalog.store.location} cannot be taken`);
+    if (host.isStopping()) return;
+    // The previous writer may have added objects meanwhile.
+    yield* this.#checkPlace();
+    catalog.clusterId = cluster.clusterId;
+    catalog.onLoss = (problem) => this.#note('loss', problem);
+    for (const problem of lossesOf(catalog.contents)) this.#note('loss', problem);
+    yield* this.#follower.resume();
+  }
+
+  *#checkPlace(): Task {
+    const { catalog, cluster } = this.#context;
+    const { location } = catalog.store;
+    yield* catalog.open();
+    rejectForeign(
+      location,
+      catalog.listing.map(({ name }) => name),
+    );
+    const { clusterId: owner = cluster.clusterId } = catalog;
+    if (owner === cluster.clusterId) return;
+    const message = `${location} is the archive of another cluster: ${owner}, not ${cluster.clusterId}`;
+    throw new OmnikvError('OMNIKV_IDENTITY_MISMATCH', message, {
+      suggestions: [
+        'Name a new location. A restored cluster has a new id, and needs a new archive.',
+      ],
+    });
+  }
+
+  /** Returns true if more can be copied at once. */
+  *#copy(): Task<boolean> {
+    const follower = this.#follower;
+    this.#endBrokenHistory();
+    let hasMore = false;
+    const fetch = function* (): Task {
+      hasMore = yield* follower.fetch();
+    };
+    // The last writes of a cluster that is lost must not stay in memory.
+    if (!(yield* this.#attempt('cluster', fetch()))) follower.close();
+    return (yield* this.#attempt('store', this.#store())) && hasMore;
+  }
+
+  *#store(): Task {
+    const { catalog, cluster } = this.#context;
+    const first = this.#isMarked ? undefined : catalog.listing.find(({ name }) => isFormat1(name));
+    if (first !== undefined && first.name !== VERSION_MARK.name) {
+      const mark = encodeFirst(VERSION_MARK, cluster.clusterId);
+      yield* catalog.store.put(VERSION_MARK.name, (write) => write(mark));
+    }
+    this.#isMarked = true;
+    yield* this.#follower.store();
+  }
+
+  #endBrokenHistory(): void {
+    const { history } = this.#follower;
+    if (history?.stored === undefined || this.#isRestorable()) return;
+    const isLast = historiesOf(this.#context.catalog.contents).every((id) => id <= history.id);
+    if (history.hasHadSnapshot || !isLast) history.endCause ??= 'damaged';
+  }
+
+  /** Whether the store can restore all that was put into it. */
+  #isRestorable(): boolean {
+    const { history } = this.#follower;
+    const window = this.#context.catalog.contents.ranges.at(-1);
+    if (history?.hasHadSnapshot !== true || history.endCause !== undefined) return false;
+    return window?.history === history.id && window.toIdx >= history.stored!.idx;
+  }
+
+  #isFollowing(): boolean {
+    const { history } = this.#follower;
+    const isBlocked = this.#problems.has('cluster') || this.#problems.has('store');
+    return history !== undefined && history.endCause === undefined && !isBlocked;
+  }
+
+  #isFull(...topics: Topic[]): boolean {
+    return topics.some((topic) => this.#problems.get(topic)?.id === 'full');
+  }
+
+  *#maintain(): Task {
+    const { host, pace } = this.#context;
+    if (host.nowMs() - this.#verifiedAtMs >= pace.verifyMs && this.#mayRetry('verify')) {
+      if (yield* this.#attempt('verify', this.#upkeep.verifyLatest()))
+        this.#verifiedAtMs = host.nowMs();
+    }
+    if (this.#mayRetry('prune')) yield* this.#attempt('prune', this.#prune());
+    const { history } = this.#follower;
+    const isFollowing = (): boolean =>
+      !host.isStopping() && this.#follower.history === history && this.#isFollowing();
+    if (isFollowing() && this.#mayRetry('snapshot'))
+      yield* this.#attempt('snapshot', this.#upkeep.snapshot(history!, isFollowing));
+    if (isFollowing() && this.#mayRetry('merge'))
+      yield* this.#attempt('merge', this.#upkeep.merge());
+  }
+
+  /** The pauses between attempts double. */
+  #mayRetry(topic: Topic): boolean {
+    const { host, pace } = this.#context;
+    const problem = this.#problems.get(topic);
+    if (problem === undefined) return true;
+    return (
+      host.nowMs() - problem.lastMs >= Math.min(problem.lastMs - problem.sinceMs, pace.retryMs)
+    );
+  }
+
+  *#prune(): Task {
+    const { host, pace, keepMs } = this.#context;
+    const isFull = this.#isFull('store', 'snapshot');
+    const stalledMs = this.#isFull('store')
+      ? host.nowMs() - this.#problems.get('store')!.sinceMs
+      : 0;
+    const { history } = this.#follower;
+    if (isFull || this.#problems.has('snapshot')) yield* this.#upkeep.dropUnfounded();
+    const hasDropped = yield* this.#upkeep.dropReplaced(isFull);
+    const pruning = yield* this.#upkeep.prune(this.#earlierTime(), isFull && !hasDropped);
+    if (pruning?.isForSize === true) this.#isShortened = true;
+    // The backlog would use up the freed space, and leave none for the snapshot that frees more.
+    const maxStallMs = pruning === undefined ? keepMs : Math.min(keepMs / 4, pace.retryMs);
+    if (stalledMs > maxStallMs && history?.stored !== undefined) history.endCause ??= 'full';
+    if (!isFull || (pruning === undefined && !hasDropped)) return;
+    // Only another failure shows that more must go.
+    this.#problems.delete('store');
+    this.#problems.delete('snapshot');
+  }
+
+  /** Neither a dead cluster nor one wrong clock can make the archive look old (Y5). */
+  #earlierTime(): number {
+    const { host, catalog } = this.#context;
+    return Math.min(
+      host.wallMs(),
+      this.#follower.clusterMs ?? catalog.contents.ranges.at(-1)?.toMs ?? 0,
+    );
+  }
+
+  *#report(): Task {
+    const { host, pace, cluster, onEvent } = this.#context;
+    const { history } = this.#follower;
+    const isVerified = this.#verifiedAtMs > -Infinity;
+    const isCurrent =
+      isVerified &&
+      this.#isRestorable() &&
+      this.#isFollowing() &&
+      history?.completeAtMs !== undefined;
+    const hasChanged = isCurrent !== this.#isCurrent;
+    this.#isCurrent = isCurrent;
+    if (!hasChanged && host.nowMs() - this.#reportedAtMs < pace.reportMs) return;
+    if (isCurrent) this.#problems.delete('loss');
+    this.#checkLimits();
+    if (!isVerified && this.#problems.size === 0) return;
+    this.#reportedAtMs = host.nowMs();
+    yield* cluster.report(this.#health());
+    if (isCurrent && hasChanged) onEvent({ kind: 'current', idx: history.stored!.idx });
+  }
+
+  #health(): ArchiveReport {
+    const { host, catalog } = this.#context;
+    const { history, clusterMs = host.wallMs() } = this.#follower;
+    const { ranges } = catalog.contents;
+    const window = this.#verifiedAtMs > -Infinity ? ranges.at(-1) : undefined;
+    const completeAtMs = this.#isRestorable() ? history!.completeAtMs : undefined;
+    // A store that cannot be listed may have lost anything.
+    const knownAtMs = Math.min(completeAtMs ?? 0, this.#problems.get('list')?.sinceMs ?? Infinity);
+    const topic = (Object.keys(TOPICS) as Topic[]).find((each) => this.#problems.has(each));
+    const anchorIdx = history?.stored?.anchorIdx;
+    return {
+      keepFromIdx: anchorIdx === 0 ? undefined : anchorIdx,
+      ageMs:
+        window &&
+        (completeAtMs === undefined ? Math.abs(clusterMs - window.toMs) : host.nowMs() - knownAtMs),
+      windowStartMs: window?.fromMs,
+      gapCount: Math.max(0, ranges.length - Number(this.#isRestorable())),
+      error: topic && this.#problems.get(topic)!.message,
+    };
+  }
+
+  #checkLimits(): void {
+    const { host, catalog, keepMs, maxBytes } = this.#context;
+    const { ranges, snapshots } = catalog.contents;
+    const fromMs = ranges[0]?.fromMs ?? 0;
+    const sizeBytes = sizeOf(objectsOf(catalog.contents));
+    if (fromMs <= this.#earlierTime() - keepMs) this.#isShortened = false;
+    if (snapshots.length === 1 && sizeBytes > maxBytes)
+      this.#note(
+        'size',
+        `the latest state needs ${formatBytes(sizeBytes)}, more than --max-size`,
+        'over',
+      );
+    else if (this.#isShortened)
+      this.#note(
+        'size',
+        `--max-size makes the window shorter than --keep: it begins at ${formatTime(fromMs)}`,
+        'short',
+      );
+    else this.#problems.delete('size');
+    const leadMs = (this.#follower.clusterMs ?? 0) - host.wallMs();
+    if (leadMs > MAX_CLOCK_DIFFERENCE_MS) {
+      const lead = `the leader's clock is ${formatDuration(leadMs)} ahead of this host's clock`;
+      this.#note('clock', `${lead}; --at refers to the times in the log`, 'ahead');
+    } else this.#problems.delete('clock');
+  }
+
+  *#every(pauseMs: number, step: () => Task<unknown>): Task {
+    const { host } = this.#context;
+    for (;;) {
+      yield* host.sleep(pauseMs);
+      if (host.isStopping()) return;
+      yield* step();
+    }
+  }
+
+  /** Returns false if the task has failed in a way that may pass. */
+  *#attempt(topic: Topic, task: Task): Task<boolean> {
+    try {
+      yield* task;
+      this.#problems.delete(topic);
+      return true;
+    } catch (error) {
+      if (this.#context.host.isStopping()) return false;
+      const id = errorIdOf(error);
+      const isMisconfigured = failureOf(error) === 'rejected' || id === 'OMNIKV_UNSUPPORTED_FORMAT';
+      // Nodes that have lost their disks know no certificate, and the archive is needed most then.
+      const isUnknown = id === 'OMNIKV_CERTIFICATE' && this.#follower.history === undefined;
+      if (FATAL.has(id) || isUnknown || (isMisconfigured && !this.#isOpen)) throw error;
+      this.#note(topic, reasonOf(error), failureOf(error) ?? id);
+      return false;
+    }
+  }
+
+  /** A lasting problem is logged once. */
+  #note(topic: Topic, reason: string, id = reason): void {
+    const [known, lastMs] = [this.#problems.get(topic), this.#context.host.nowMs()];
+    const message = TOPICS[topic] + reason;
+    this.#problems.set(topic, { id, message, sinceMs: known?.sinceMs ?? lastMs, lastMs });
+    if (known?.id === id) return;
+    this.#reportedAtMs = -Infinity;
+    this.#context.onEvent({ kind: 'problem', message });
+  }
+}
+
+/** Throws unless the names are those of an archive or of an empty place. */
+export function rejectForeign(location: string, names: readonly string[]): void {
+  const other = names.find((name) => !/^(?:\.|lost\+found$|writer\.lock$)/.test(name));
+  if (other !== undefined && !names.some(isArchiveName))
+    throw unusable(`${location} is not an archive, and not empty: it contains ${other}`);
+}
+
+export function unusable(message: string): OmnikvError {
+  return new OmnikvError('OMNIKV_USAGE', message, {
+    suggestions: ['Name a new or empty directory, or an archive of this cluster.'],
+  });
+}

@@ -1,0 +1,111 @@
+/**
+ * A lease of numbered objects that name their writer. The holder renews it by putting the next number
+ * if that is absent, and another writer may do so after a pause. No two clocks are compared.
+ */
+
+import { OmnikvError } from '../../../base/errors.js';
+import { failureOf } from '../../object-store/store.js';
+import { leaseName, leaseNumbers } from '../model/names.js';
+import type { Lease, Task } from '../model/ports.js';
+import { isDamage, withReader } from '../read/object-reader.js';
+import type { Context } from './context.js';
+
+/** As long as a writer's id. */
+const RELEASED = 'released';
+const STALE_RENEWALS = 2.5;
+/** Old numbers are deleted in batches of this size, because a copy may report each vanished file. */
+const KEPT_COUNT = 30;
+
+export class BucketLease implements Lease {
+  readonly #context: Context;
+  readonly #id: string;
+  /** The last number that this writer has put, or has waited out. */
+  #number: number | undefined;
+  #renewedAtMs = -Infinity;
+
+  constructor(context: Context) {
+    this.#context = context;
+    this.#id = context.host.randomId();
+  }
+
+  *hold(): Task {
+    const { host, pace, catalog } = this.#context;
+    if (host.nowMs() - this.#renewedAtMs < pace.leaseMs) return;
+    this.#number ??= yield* this.#awaitEnd();
+    if (this.#number === undefined) return;
+    const listed = leaseNumbers(catalog.listing);
+    // A store may ignore the condition, and a writer that was paused may find its next number deleted.
+    const own = this.#renewedAtMs > -Infinity ? this.#number : 0;
+    const suspects = [own, this.#number + 1, ...listed.filter((n) => n > this.#number!).slice(-1)];
+    for (const number of new Set(suspects)) yield* this.#rejectOther(number);
+    yield* this.#putNext(this.#id);
+    this.#renewedAtMs = host.nowMs();
+    if (this.#number % KEPT_COUNT !== 0) return;
+    for (const number of listed.slice(0, -KEPT_COUNT))
+      yield* catalog.store.delete(leaseName(number));
+  }
+
+  *release(): Task {
+    if (this.#renewedAtMs > -Infinity) yield* this.#putNext(RELEASED);
+  }
+
+  /** Returns the last number, or undefined if the archiver is stopped first. */
+  *#awaitEnd(): Task<number | undefined> {
+    const { host, pace, catalog, onEvent } = this.#context;
+    const last = leaseNumbers(catalog.listing).at(-1) ?? 0;
+    if (((yield* this.#holderOf(last)) ?? RELEASED) === RELEASED) return last;
+    const waitMs = STALE_RENEWALS * pace.leaseMs;
+    onEvent({
+      kind: 'problem',
+      message: `waiting up to ${waitMs / 1_000} s for the last writer's lease to end`,
+    });
+    for (const untilMs = host.nowMs() + waitMs; host.nowMs() < untilMs;) {
+      yield* host.sleep(pace.leaseMs / 10);
+      if (host.isStopping()) return undefined;
+      const holder = yield* this.#holderOf(last + 1);
+      if (holder === RELEASED) return last + 1;
+      if (holder !== undefined) throw inUse(catalog.store.location);
+    }
+    return last;
+  }
+
+  *#putNext(holder: string): Task {
+    const next = this.#number! + 1;
+    const bytes = new TextEncoder().encode(holder);
+    try {
+      yield* this.#context.catalog.store.put(leaseName(next), (write) => write(bytes), true);
+    } catch (error) {
+      if (failureOf(error) !== 'exists') throw error;
+      // An earlier attempt of this writer may have succeeded.
+      yield* this.#rejectOther(next);
+    }
+    this.#number = next;
+  }
+
+  *#rejectOther(number: number): Task {
+    if (((yield* this.#holderOf(number)) ?? this.#id) === this.#id) return;
+    this.#renewedAtMs = -Infinity;
+    throw inUse(this.#context.catalog.store.location);
+  }
+
+  *#holderOf(number: number): Task<string | undefined> {
+    if (number === 0) return undefined;
+    try {
+      const { catalog } = this.#context;
+      const id = yield* withReader(catalog, leaseName(number), (reader) =>
+        reader.take(RELEASED.length),
+      );
+      return String.fromCharCode(...id);
+    } catch (error) {
+      if (isDamage(error)) return undefined;
+      throw error;
+    }
+  }
+}
+
+export function inUse(location: string): OmnikvError {
+  const message = `another omnikv backup --follow is writing to ${location}`;
+  return new OmnikvError('OMNIKV_DATA_IN_USE', message, {
+    suggestions: ['An archive has one writer. Stop the other one, or name another location.'],
+  });
+}

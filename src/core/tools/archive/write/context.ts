@@ -1,0 +1,50 @@
+/** What the archiver's loops share. */
+
+import type { Retention } from '../model/plan-upkeep.js';
+import type { ArchivedCluster, Host } from '../model/ports.js';
+import type { Catalog } from '../read/catalog.js';
+
+export type ArchiveEvent =
+  /** The archive can restore the cluster's latest state, for the first time or again. */
+  | { readonly kind: 'current'; readonly idx: number }
+  | { readonly kind: 'snapshot'; readonly idx: number; readonly sizeBytes: number }
+  /** A history has ended at `fromIdx` and `sinceMs`, and the next one begins at `toIdx`. */
+  | {
+      readonly kind: 'gap';
+      readonly fromIdx: number;
+      readonly toIdx: number;
+      readonly sinceMs: number;
+      readonly history: number;
+      readonly cause: GapCause;
+    }
+  | { readonly kind: 'problem'; readonly message: string };
+
+export type GapCause = 'compacted' | 'differs' | 'incomparable' | 'damaged' | 'full';
+
+export interface ArchiverSettings extends Retention {
+  /** How long a write may wait before its object is closed. */
+  readonly intervalMs: number;
+  readonly onEvent: (event: ArchiveEvent) => void;
+}
+
+/** The intervals that the simulator shortens. */
+export const PACE = {
+  pollMs: 200,
+  /** How long entries that change no user's data may wait. */
+  quietMs: 60_000,
+  reportMs: 4_000,
+  listMs: 15_000,
+  /** The objects of about this time are merged, and are deleted this much later. */
+  mergeMs: 300_000,
+  verifyMs: 86_400_000,
+  /** The longest pause before another attempt at a snapshot or a merge. */
+  retryMs: 60_000,
+  leaseMs: 10_000,
+};
+
+export interface Context extends ArchiverSettings {
+  readonly cluster: ArchivedCluster;
+  readonly catalog: Catalog;
+  readonly host: Host;
+  readonly pace: typeof PACE;
+}

@@ -1,0 +1,249 @@
+/**
+ * Copies the decided log into the store, and begins a new history whenever it cannot prove that the
+ * cluster's log continues the archived one (Y6).
+ */
+
+import { byEnd, historiesOf } from '../model/contents.js';
+import { FORMAT_1_HISTORY, historyAfter, nameOf, numberOf } from '../model/names.js';
+import type { LogPage, Task } from '../model/ports.js';
+import { isSameLog, pass, positionAt, type Position } from '../model/position.js';
+import { encodeFirst, LOG_HEAD } from '../model/records.js';
+import { scanLog } from '../read/read-entries.js';
+import type { Context, GapCause } from './context.js';
+import { LogBuffer } from './log-buffer.js';
+
+/** An object is closed at this size before compression, which bounds the archiver's memory. */
+const MAX_OBJECT_BYTES = 8 * 2 ** 20;
+
+export interface History {
+  readonly id: string;
+  readonly buffer: LogBuffer;
+  /** The end of the objects that were put. */
+  stored: Position | undefined;
+  hasHadSnapshot: boolean;
+  /** When the store last had every write, by the monotonic clock. */
+  completeAtMs?: number | undefined;
+  /** The end of the log at the first interruption since this was last cleared. */
+  interruptedIdx?: number | undefined;
+  /** Set to have the open object closed after the next request to the leader, which clears it. */
+  isCloseWanted?: boolean;
+  /** Set to end the history. */
+  endCause?: GapCause | undefined;
+}
+
+export class Follower {
+  history: History | undefined;
+  /** The leader's time in its last answer. */
+  clusterMs: number | undefined;
+  fetchedBytes = 0;
+  readonly #context: Context;
+  /** The `connectionCount` at which the cluster's log was last known to continue the history. */
+  #provenCount: number | undefined;
+  /** These three are readings of the monotonic clock. */
+  #caughtUpAtMs: number | undefined;
+  #closedAtMs = -Infinity;
+  #writtenAtMs: number;
+
+  constructor(context: Context) {
+    this.#context = context;
+    this.#writtenAtMs = context.host.nowMs();
+  }
+
+  /** Continues the store's last history from the end of its last intact object. */
+  *resume(): Task {
+    const { catalog } = this.#context;
+    const id = historiesOf(catalog.contents).at(-1);
+    if (id === undefined) return;
+    const logs = catalog.contents.logs.filter(({ history }) => history === id).sort(byEnd);
+    const snapshot = catalog.contents.snapshots.findLast(({ history }) => history === id);
+    let end = positionAt(0);
+    // Only format 1 needs more than one file to find an entry with a time.
+    const maxCount = id === FORMAT_1_HISTORY ? logs.length : Math.min(1, logs.length);
+    for (let count = 1; count <= maxCount && end.anchorIdx === 0; count++) {
+      for (const log of logs.slice(-count)) {
+        const reached = yield* scanLog(catalog, log, () => false, end);
+        if (reached === undefined) {
+          yield* this.resume();
+          return;
+        }
+        end = reached;
+      }
+    }
+    const isComparable = end.idx >= (snapshot?.idx ?? 1);
+    if (!isComparable) end = positionAt(snapshot?.idx ?? 0, snapshot?.timeMs);
+    this.history = {
+      id,
+      buffer: new LogBuffer(end),
+      stored: end,
+      hasHadSnapshot: snapshot !== undefined || logs.some(({ form }) => form !== 'early'),
+      endCause: isComparable ? undefined : 'incomparable',
+    };
+  }
+
+  /** Asks the cluster once. Returns true if more should be fetched without a pause. */
+  *fetch(): Task<boolean> {
+    const { history } = this;
+    if (history === undefined || history.endCause !== undefined) {
+      yield* this.#beginHistory();
+      return true;
+    }
+    const { buffer, isCloseWanted = false } = history;
+    // While the store accepts nothing, the nodes keep the entries, and pruning needs their time.
+    if (buffer.closed.length > 0) {
+      yield* this.#read(Number.MAX_SAFE_INTEGER);
+      return false;
+    }
+    const askedAtMs = this.#context.host.nowMs();
+    const page = yield* this.#read(buffer.end.idx);
+    if (page.connectionCount !== this.#provenCount || page.decidedIdx < buffer.end.idx) {
+      history.interruptedIdx ??= buffer.end.idx;
+      this.#end(history, yield* this.#compare(history, page));
+      return true;
+    }
+    if (page.entries.length === 0 && buffer.end.idx < page.decidedIdx) {
+      this.#end(history, 'compacted');
+      return true;
+    }
+    buffer.add(page.entries);
+    for (const entry of page.entries) this.fetchedBytes += entry.length;
+    if (buffer.end.idx === page.decidedIdx) buffer.caughtUp(page.wallMs);
+    if (buffer.end.idx >= page.decidedIdx) this.#caughtUpAtMs = askedAtMs;
+    if (isCloseWanted || this.#isCloseDue(buffer, askedAtMs)) {
+      if (buffer.hasWrites) this.#writtenAtMs = askedAtMs;
+      this.#closedAtMs = askedAtMs;
+      buffer.close();
+    }
+    if (isCloseWanted) history.isCloseWanted = false;
+    return buffer.end.idx < page.decidedIdx;
+  }
+
+  /** Puts the closed objects. */
+  *store(): Task {
+    const { history } = this;
+    if (history === undefined) return;
+    const { catalog, cluster } = this.#context;
+    const { closed } = history.buffer;
+    while (closed.length > 0) {
+      const { start, end, blocks } = closed[0]!;
+      const name = nameOf({
+        kind: 'log',
+        history: history.id,
+        firstIdx: start.idx,
+        endIdx: end.idx,
+        era: start.era,
+        fromMs: start.timeMs,
+        toMs: end.timeMs,
+        form: history.hasHadSnapshot ? 'plain' : 'early',
+      });
+      if (!catalog.has(name)) {
+        yield* catalog.put(name, function* (write) {
+          yield* write(encodeFirst(LOG_HEAD, { clusterId: cluster.clusterId, start }));
+          for (const block of blocks) yield* write(block);
+        });
+      }
+      history.stored = end;
+      closed.shift();
+    }
+    if (!history.buffer.hasWrites) history.completeAtMs = this.#caughtUpAtMs;
+  }
+
+  /** Closes the open object unless it adds nothing. */
+  close(): void {
+    if (this.history?.buffer.isEmpty === false) this.history.buffer.close();
+  }
+
+  /** After the last write the pauses double, so the times just after it can soon be restored. */
+  #isCloseDue(buffer: LogBuffer, nowMs: number): boolean {
+    const { intervalMs, pace, maxBytes } = this.#context;
+    if (buffer.sizeBytes >= Math.min(MAX_OBJECT_BYTES, Math.max(maxBytes / 16, 2 ** 16)))
+      return true;
+    const quietMs = buffer.hasWrites
+      ? 0
+      : Math.min(this.#closedAtMs - this.#writtenAtMs, pace.quietMs);
+    return !buffer.isEmpty && nowMs - this.#closedAtMs >= Math.max(intervalMs, quietMs);
+  }
+
+  #end(history: History, cause: GapCause | undefined): void {
+    history.endCause ??= cause;
+    if (cause !== undefined) this.close();
+  }
+
+  /** Returns why the history cannot be continued, if that is certain. */
+  *#compare({ id, buffer }: History, page: LogPage): Task<GapCause | undefined> {
+    const { end } = buffer;
+    if (page.decidedIdx < end.idx) return 'differs';
+    if (end.anchorIdx > 0) {
+      const theirs = yield* this.#readTail(end.anchorIdx, end.idx);
+      if (theirs === undefined) return 'compacted';
+      if (!isSameLog(theirs, end)) return 'differs';
+    } else {
+      // Format 1 stored nothing from before its first snapshot, which has the time of the last entry.
+      const theirs = id === FORMAT_1_HISTORY ? yield* this.#findTail(end.idx) : undefined;
+      const snapshot = this.#context.catalog.contents.snapshots.at(-1);
+      if (theirs === undefined || theirs.timeMs !== snapshot?.timeMs) return 'incomparable';
+    }
+    // If the connection has changed again meanwhile, the next page causes another comparison.
+    this.#provenCount = page.connectionCount;
+    return undefined;
+  }
+
+  *#beginHistory(): Task {
+    const { catalog, host, onEvent } = this.#context;
+    const { decidedIdx, wallMs, connectionCount } = yield* this.#read(Number.MAX_SAFE_INTEGER);
+    // The earlier times of this log may have belonged to another history.
+    const start = { ...(yield* this.#findTail(decidedIdx)), timeMs: wallMs, entryMs: 0 };
+    const old = this.history;
+    const known = [
+      ...historiesOf(catalog.contents),
+      ...(old?.stored === undefined ? [] : [old.id]),
+    ];
+    const id = historyAfter(known.sort().at(-1), host.randomId());
+    this.history = { id, buffer: new LogBuffer(start), stored: undefined, hasHadSnapshot: false };
+    this.history.buffer.close();
+    this.#provenCount = connectionCount;
+    this.#caughtUpAtMs = undefined;
+    this.#writtenAtMs = host.nowMs();
+    if (old?.stored === undefined) return;
+    const { idx: fromIdx, timeMs: sinceMs } = old.stored;
+    onEvent({
+      kind: 'gap',
+      fromIdx,
+      toIdx: decidedIdx,
+      sinceMs,
+      history: numberOf(id),
+      cause: old.endCause!,
+    });
+  }
+
+  /** Reads back from `endIdx` to an entry with a time, as far as the cluster has its log. */
+  *#findTail(endIdx: number): Task<Position> {
+    for (let count = 1; ; count *= 2) {
+      const fromIdx = Math.max(0, endIdx - count);
+      const tail = yield* this.#readTail(fromIdx, endIdx);
+      if (tail === undefined) {
+        const { compactedIdx } = yield* this.#read(fromIdx);
+        return (
+          (yield* this.#readTail(Math.min(compactedIdx, endIdx), endIdx)) ?? positionAt(endIdx)
+        );
+      }
+      if (tail.anchorIdx > 0 || fromIdx === 0) return tail;
+    }
+  }
+
+  /** Returns the position after those entries of the cluster, or undefined if it lacks one. */
+  *#readTail(fromIdx: number, endIdx: number): Task<Position | undefined> {
+    const position = positionAt(fromIdx);
+    while (position.idx < endIdx) {
+      const { entries } = yield* this.#read(position.idx);
+      if (entries.length === 0) return undefined;
+      for (const entry of entries.slice(0, endIdx - position.idx)) pass(position, entry);
+    }
+    return position;
+  }
+
+  *#read(fromIdx: number): Task<LogPage> {
+    const page = yield* this.#context.cluster.readLog(fromIdx);
+    this.clusterMs = page.wallMs;
+    return page;
+  }
+}

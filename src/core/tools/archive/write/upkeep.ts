@@ -1,0 +1,176 @@
+/** The archiver's slow work: it adds snapshots, merges and deletes objects, and reads them back. */
+
+import { objectsOf, sizeOf } from '../model/contents.js';
+import { nameOf, type ArchiveObject, type LogObject } from '../model/names.js';
+import { damaged } from '../model/plan-restore.js';
+import {
+  findReplaced,
+  isSnapshotDue,
+  planMerge,
+  planPrune,
+  type Pruning,
+} from '../model/plan-upkeep.js';
+import type { Sink, Task } from '../model/ports.js';
+import { isSameLog, pass, type Position } from '../model/position.js';
+import { encodeBlock, encodeFirst, LOG_HEAD } from '../model/records.js';
+import type { Context } from './context.js';
+import type { History } from './follower.js';
+
+const MAX_MERGED_BYTES = 256 * 2 ** 20;
+const MIN_MERGED_COUNT = 8;
+
+export class Upkeep {
+  readonly #context: Context;
+  /** When each merged object whose parts still exist was first seen, by the monotonic clock. */
+  #mergedAtMs = new Map<string, number>();
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** Reads everything that the latest state needs. The catalog leaves out what is damaged. */
+  *verifyLatest(): Task {
+    const { catalog } = this.#context;
+    const verified = new Set<string>();
+    for (let isIntact = false; !isIntact;) {
+      const snapshot = catalog.contents.snapshots.at(-1);
+      if (snapshot === undefined) return;
+      const logs = findReplaced(catalog.contents).rest.filter(({ history, endIdx }) => {
+        return history === snapshot.history && endIdx > snapshot.idx;
+      });
+      isIntact = true;
+      for (const object of [snapshot, ...logs]) {
+        if (!verified.has(object.name) && !(yield* catalog.verify(object))) isIntact = false;
+        verified.add(object.name);
+      }
+    }
+  }
+
+  /** Adds a snapshot if one is due. `isFollowing` says whether the history's log is being stored. */
+  *snapshot(history: History, isFollowing: () => boolean): Task {
+    const { catalog, cluster, host, pace, keepMs, maxBytes, onEvent } = this.#context;
+    const freeBytes = yield* catalog.store.freeBytes();
+    if (!isSnapshotDue(catalog.contents, history.id, { keepMs, maxBytes, freeBytes })) return;
+    history.interruptedIdx = undefined;
+    const source = yield* cluster.openSnapshot();
+    try {
+      const { snapshotIdx: idx } = source;
+      // The snapshot is of this history only if the log reaches it without an interruption (Y6).
+      do {
+        history.isCloseWanted = true;
+        while (isFollowing() && isClosing(history)) yield* host.sleep(pace.pollMs / 4);
+        if (!isFollowing() || wasInterruptedBelow(history, idx)) return;
+      } while (history.stored!.idx < idx);
+      const name = nameOf({
+        kind: 'snapshot',
+        history: history.id,
+        idx,
+        timeMs: history.stored!.timeMs,
+      });
+      const object = yield* catalog.put(name, function* (write) {
+        for (let chunk; (chunk = yield* source.next()) !== undefined;) yield* write(chunk);
+      });
+      yield* this.#readBack(object);
+      // The next object shows a reader that the history has had a snapshot.
+      history.isCloseWanted = !history.hasHadSnapshot;
+      history.hasHadSnapshot = true;
+      onEvent({ kind: 'snapshot', idx, sizeBytes: object.sizeBytes });
+    } finally {
+      source.close();
+    }
+  }
+
+  *merge(): Task {
+    const { catalog, pace, intervalMs, maxBytes } = this.#context;
+    const parts = planMerge(catalog.contents, {
+      count: Math.max(MIN_MERGED_COUNT, pace.mergeMs / intervalMs),
+      sizeBytes: Math.min(MAX_MERGED_BYTES, maxBytes / 16),
+    });
+    if (parts === undefined || (yield* catalog.store.freeBytes()) < 2 * sizeOf(parts)) return;
+    const { endIdx, toMs } = parts.at(-1)!;
+    const name = nameOf({ ...parts[0]!, endIdx, toMs, form: 'merged' });
+    yield* catalog.put(name, (write) => this.#join(parts, write));
+  }
+
+  /**
+   * Deletes the parts of merged objects, once a copy in progress has had time to read them (Y3).
+   * Returns true if a lack of space has hastened that.
+   */
+  *dropReplaced(isFull: boolean): Task<boolean> {
+    const { catalog, host, pace, maxBytes } = this.#context;
+    const { contents } = catalog;
+    const { replaced } = findReplaced(contents);
+    const nextBytes = contents.snapshots.at(-1)?.sizeBytes ?? 0;
+    const isShort = isFull || sizeOf(objectsOf(contents)) + nextBytes > maxBytes;
+    const seen = this.#mergedAtMs;
+    this.#mergedAtMs = new Map(
+      [...replaced.keys()].map(({ name }) => [name, seen.get(name) ?? host.nowMs()]),
+    );
+    for (const [merged, parts] of replaced) {
+      if (!isShort && host.nowMs() - this.#mergedAtMs.get(merged.name)! < pace.mergeMs) continue;
+      yield* this.#readBack(merged);
+      for (const part of parts) yield* catalog.delete(part);
+    }
+    return isShort && replaced.size > 0;
+  }
+
+  /** Returns what was deleted. */
+  *prune(nowMs: number, isFull: boolean): Task<Pruning | undefined> {
+    const { catalog, keepMs, maxBytes } = this.#context;
+    const { contents } = catalog;
+    // A store that is full below --max-size sets the limit itself.
+    const fullBytes = isFull && maxBytes < Infinity ? sizeOf(objectsOf(contents)) : Infinity;
+    const pruning = planPrune(contents, { keepMs, maxBytes: Math.min(maxBytes, fullBytes), nowMs });
+    if (pruning === undefined || !(yield* catalog.verify(pruning.base))) return undefined;
+    for (const object of pruning.objects) yield* catalog.delete(object);
+    return pruning;
+  }
+
+  /** Deletes the log of histories that never got a snapshot, because any future one is after it. */
+  *dropUnfounded(): Task {
+    const { catalog } = this.#context;
+    const isEarly = (object: ArchiveObject): boolean =>
+      object.kind === 'log' && object.form === 'early';
+    const objects = objectsOf(catalog.contents);
+    const founded = new Set(
+      objects.filter((object) => !isEarly(object)).map(({ history }) => history),
+    );
+    for (const log of catalog.contents.logs.slice(0, -1)) {
+      if (!founded.has(log.history)) yield* catalog.delete(log);
+    }
+  }
+
+  *#readBack(object: ArchiveObject): Task {
+    const { catalog } = this.#context;
+    if (yield* catalog.verify(object)) return;
+    yield* catalog.delete(object);
+    throw damaged(`${catalog.store.location}/${object.name} was damaged when it was read back`);
+  }
+
+  *#join(parts: readonly LogObject[], write: Sink): Task {
+    const { catalog, cluster } = this.#context;
+    let end: Position | undefined;
+    for (const part of parts) {
+      const isIntact = yield* catalog.read(part, function* (reader) {
+        const start = yield* reader.logHead(part);
+        if (end === undefined)
+          yield* write(encodeFirst(LOG_HEAD, { clusterId: cluster.clusterId, start }));
+        else if (!isSameLog(end, start)) throw damaged(`${reader.path} continues another log`);
+        end = start;
+        for (let block; (block = yield* reader.block(part)) !== undefined;) {
+          for (const entry of block.unpacked) pass(end, entry);
+          yield* write(encodeBlock(block));
+        }
+      });
+      if (!isIntact) throw damaged(`${part.name} is missing or damaged`);
+    }
+  }
+}
+
+function isClosing({ isCloseWanted, buffer }: History): boolean {
+  return isCloseWanted === true || buffer.closed.length > 0;
+}
+
+function wasInterruptedBelow({ interruptedIdx = Infinity }: History, idx: number): boolean {
+  return interruptedIdx < idx;
+}
