@@ -71,6 +71,7 @@ export default class Restore extends BaseCommand {
       helpValue: 'DIR',
     }),
     force: boolean({ description: 'move the data of a stopped cluster aside first' }),
+    redis: boolean({ description: 'let start and stop also run a gateway for Redis clients' }),
     ...networkFlags(),
   };
 
@@ -115,6 +116,7 @@ export default class Restore extends BaseCommand {
         directory: layout.directory,
         nodeCount: flags.nodes ?? DEFAULT_INIT_NODES,
         network,
+        hasRedis: flags.redis,
         mode: flags.force ? 'replace' : 'new',
         typed: flags.from === undefined ? 'omnikv restore FILE' : 'omnikv restore --from DIR',
         signal: this.interruption.signal,
@@ -167,6 +169,10 @@ export default class Restore extends BaseCommand {
     }
     const accessFields = renderRestoredAccess(this.output, access, state.oldAccess);
     if (movedTo !== undefined) this.output.note(`the old data is in ${movedTo}`);
+    if (report.lacksGateway && !isAwaited)
+      this.output.note(
+        'Redis clients need a gateway: omnikv init --redis adds one, and keeps the data',
+      );
     const next = isAwaited ? 'omnikv run --members now starts this node' : 'next: omnikv start';
     if (!this.output.isJson) this.output.note(next);
     return {

@@ -6,7 +6,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 
@@ -125,6 +125,10 @@ it('both clients go on after a restore, and the old credentials and revoked user
   const restore = ['restore', safe.path('archive'), '--nodes', '1', '--listen', addressOf(1)];
   const plain = await newDb1.run([...restore, '--dir', 'trial']);
   expect(plain.stderr).toContain('Redis users dropped: shop;');
+  expect(plain.stderr).toContain('omnikv --dir trial init --redis adds one');
+  const served = await newDb1.run([...restore, '--dir', 'served', '--redis']);
+  expect(served.stderr).not.toContain('need a gateway');
+  expect(existsSync(newDb1.path('served', 'config', 'redis.toml'))).toBe(true);
   const keep = [
     '--before',
     String(flushIdx),

@@ -12,6 +12,8 @@ import type { Cluster } from '../../management/cluster/directory/find-cluster.js
 import { initCluster, type InitReport } from '../../management/cluster/init-cluster.js';
 import type { NetworkConfig } from '../../io/config/network-config.js';
 import type { StoredUser } from '../../logic/kv/model/access.js';
+import { BASE_LEVEL, REDIS_LEVEL } from '../../logic/kv/model/format-constants.js';
+import { isGatewayConfigured } from '../../management/cluster/redis/gateway-record.js';
 import { membershipOf } from '../../base/membership.js';
 import { ZERO_BALLOT } from '../../logic/omnipaxos/model/ballot.js';
 import { hostTimeReader } from '../../io/platform/host-time.js';
@@ -44,6 +46,8 @@ export interface RestoreOptions {
   readonly nodeCount: number;
   /** The addresses of node 1, as for `initCluster`. Default: no port is open. */
   readonly network?: NetworkConfig | undefined;
+  /** Lets `start` run a Redis gateway, as for `initCluster`. */
+  readonly hasRedis?: boolean | undefined;
   /** With `replace`, an existing cluster is moved aside first. */
   readonly mode: 'new' | 'replace';
   /** The command as a user would type it, for suggestions in errors. */
@@ -65,6 +69,8 @@ export interface RestoreOptions {
 export interface RestoreReport extends InitReport {
   /** False if the clock is implausible: another restore of this source may reuse versions. */
   readonly hasUniqueVersions: boolean;
+  /** The old cluster may have had Redis clients, and the new one has no gateway. */
+  readonly lacksGateway: boolean;
   readonly state: Readonly<Omit<RestoredState, 'convert'>>;
 }
 
@@ -79,22 +85,27 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
   const snapshotIdx = hasUniqueVersions ? clockIdx : source.snapshotIdx + RESTORED_DISTANCE;
   const { keepsDeadlines = false, users } = options;
   let state!: RestoredState;
+  const [head] = source.parts();
+  const level = (head?.kind === 'head' ? head.coordination?.level : undefined) ?? BASE_LEVEL;
+  let lacksGateway = level >= REDIS_LEVEL && options.hasRedis !== true;
   const report = await initCluster({
     directory,
     nodeCount,
     network: options.network,
+    hasRedis: options.hasRedis,
     authority: options.authority,
     mode,
     typed,
     fill: async (cluster) => {
       const { clusterId } = cluster;
+      lacksGateway &&= !isGatewayConfigured(cluster);
       for (const pid of cluster.pids) {
         state = new RestoredState({ clusterId, wallMs: nowMs, keepsDeadlines, users });
         await fillNode(cluster, pid, { snapshotIdx, state }, options);
       }
     },
   });
-  return { ...report, hasUniqueVersions, state };
+  return { ...report, hasUniqueVersions, lacksGateway, state };
 }
 
 async function fillNode(

@@ -41,17 +41,17 @@ export class Connection {
 
   static async open(bucket: string, options: BucketOptions): Promise<Connection> {
     // The notice concerns later versions of the client, which a user of omnikv cannot choose.
-    process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';
+    process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
     const { config } = new S3Client();
     const endpoint = originOf(await config.serviceConfiguredEndpoint?.());
     const configuredRegion =
-      [process.env['AWS_REGION'], process.env['AWS_DEFAULT_REGION']].find(Boolean) ??
+      [process.env.AWS_REGION, process.env.AWS_DEFAULT_REGION].find(Boolean) ??
       (await config.region().catch(() => undefined));
     const region = configuredRegion ?? 'us-east-1';
     const client = new S3Client({
       region,
       followRegionRedirects: configuredRegion === undefined,
-      forcePathStyle: endpoint !== undefined && process.env['OMNIKV_S3_ADDRESSING'] !== 'virtual',
+      forcePathStyle: endpoint !== undefined && process.env.OMNIKV_S3_ADDRESSING !== 'virtual',
       // Many providers reject AWS's newer checksums. Uploads carry Content-MD5 instead.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
