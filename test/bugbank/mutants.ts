@@ -30,6 +30,7 @@ import { REDIS_QUEUE_MUTANTS } from './mutants/redis-queues.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
 import { SLOW_DISK_MUTANTS } from './mutants/slow-disks.js';
+import { SLOW_LINK_MUTANTS } from './mutants/slow-links.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
 import { USER_MACHINE_MUTANTS } from './mutants/user-machine.js';
 
@@ -56,6 +57,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...KEY_EVENT_MUTANTS,
   ...REDIS_QUEUE_MUTANTS,
   ...SLOW_DISK_MUTANTS,
+  ...SLOW_LINK_MUTANTS,
   ...FULL_STORE_MUTANTS,
   ...EVICTION_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,

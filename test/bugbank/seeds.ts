@@ -95,4 +95,8 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [143, 1006n],
   [145, 1001n],
   [146, 1001n],
+  [160, 4043n],
+  [164, 4007n],
+  [165, 4007n],
+  [166, 4007n],
 ]);

@@ -167,6 +167,17 @@ export function createCorpus(seed: number): readonly Sample[] {
     ),
     ...samplesOf(
       {
+        name: 'transfer notice',
+        frameKind: FRAME_KIND.transfer,
+        maxBodyBytes: MAX_PEER_FRAME_BYTES,
+        decode: (body) => decodeRelay(FRAME_KIND.transfer, body),
+        values: arbitrary.transferNotice,
+        encode: inFrame(encodeRelay),
+      },
+      seed,
+    ),
+    ...samplesOf(
+      {
         name: 'busy notice',
         frameKind: FRAME_KIND.busy,
         maxBodyBytes: MAX_PEER_FRAME_BYTES,

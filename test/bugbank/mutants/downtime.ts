@@ -2,7 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import { FIRST_OUTAGE_SEED } from '../../../src/core/tools/simulator/base/plan.js';
+import {
+  FIRST_OUTAGE_SEED,
+  FIRST_SLOW_LINK_SEED,
+} from '../../../src/core/tools/simulator/base/plan.js';
 import type * as WorldModule from '../../runtime/replica/downtime-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
@@ -117,6 +120,61 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
       cluster.world.scheduler.advance(30_000);
       cluster.write({ kind: 'renew', tickets: [ticket] });
       assert.equal(cluster.isHeld(ticket), true);
+    },
+  },
+  {
+    id: 160,
+    title: 'a notice that waited for a frozen follower hides an outage',
+    takenFrom: 'V17',
+    firstSeed: FIRST_SLOW_LINK_SEED,
+    edits: [
+      { file: DOWNTIME, find: 'from !== pid && this.#last.seemsLate(reading)', replace: 'false' },
+    ],
+    async kill(load) {
+      const cluster = await clusterOf(load);
+      const { world } = cluster;
+      cluster.put('token', 20_000);
+      const { pid } = world.followers(world.elect())[0]!;
+      const resume = cluster.freeze(pid);
+      cluster.run(1_000);
+      for (const other of cluster.outageAround(pid, 25_000)) world.restart(other);
+      resume();
+      assert.equal(cluster.leftMs('token'), undefined);
+    },
+  },
+  {
+    id: 161,
+    title: 'a replaced leader wakes up after an outage, and claims to have served',
+    takenFrom: 'V18',
+    unseenBySimulator: 'it allows keys to be late if an election directly precedes the outage',
+    edits: [{ file: DOWNTIME, find: 'isServing && isCertain', replace: 'isServing' }],
+    async kill(load) {
+      const cluster = await clusterOf(load);
+      const { world } = cluster;
+      cluster.put('token', 20_000);
+      const old = world.elect();
+      const resume = cluster.freeze(old.pid);
+      cluster.run(7_000);
+      for (const other of cluster.outageAround(old.pid, 25_000)) world.restart(other);
+      resume();
+      assert.equal(cluster.leftMs('token'), undefined);
+    },
+  },
+  {
+    id: 162,
+    title: 'the fastest monotonic clock decides how long an outage was',
+    takenFrom: 'V14',
+    unseenBySimulator: 'invariant 21 allows for the fastest clock',
+    edits: [{ file: DOWNTIME, find: 'Math.min(...live)', replace: 'Math.max(...live)' }],
+    async kill(load) {
+      const cluster = await clusterOf(load);
+      const { world } = cluster;
+      cluster.put('token', 1_020_000);
+      const leader = world.elect();
+      world.crash(leader.pid);
+      world.scheduler.advance(1_000_000);
+      cluster.host(world.followers(leader)[0]!.pid).aheadMs += 40_000;
+      assert.notEqual(cluster.leftMs('token'), undefined);
     },
   },
 ];

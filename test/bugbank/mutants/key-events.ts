@@ -15,6 +15,29 @@ async function gatewayOf(load: Load) {
   return { cluster, gateway: cluster.startGateway() };
 }
 
+async function invalidatesAfterReply(load: Load, command: string): Promise<void> {
+  const { cluster, gateway } = await gatewayOf(load);
+  const [client, writer] = [gateway.connect(), gateway.connect()];
+  await client.run('HELLO 3', command);
+  await writer.run('SET k old');
+  const { sender } = gateway.client;
+  const send = sender.send.bind(sender);
+  sender.send = (request, options, settle) => {
+    const resolve: typeof settle.resolve = (reply) => {
+      gateway.life.after(300, () => settle.resolve(reply));
+    };
+    send(request, options, request.kind === 'redisRead' ? { ...settle, resolve } : settle);
+  };
+  const reading = client.send('GET k');
+  await cluster.pass(50);
+  await writer.run('SET k new');
+  await cluster.pass(100);
+  client.messages.length = 0;
+  assert.deepEqual(await cluster.until(reading), ['old']);
+  await cluster.pass(200);
+  assert.deepEqual(client.messages, [['invalidate', ['k']]]);
+}
+
 export const KEY_EVENT_MUTANTS: readonly Mutant[] = [
   {
     id: 135,
@@ -50,25 +73,20 @@ export const KEY_EVENT_MUTANTS: readonly Mutant[] = [
       },
     ],
     unseenBySimulator: NO_GATEWAY,
-    async kill(load) {
-      const { cluster, gateway } = await gatewayOf(load);
-      const [client, writer] = [gateway.connect(), gateway.connect()];
-      await client.run('HELLO 3', 'CLIENT TRACKING ON');
-      await writer.run('SET k old');
-      const { sender } = gateway.client;
-      const send = sender.send.bind(sender);
-      sender.send = (request, options, settle) => {
-        const resolve: typeof settle.resolve = (reply) => {
-          gateway.life.after(300, () => settle.resolve(reply));
-        };
-        send(request, options, request.kind === 'redisRead' ? { ...settle, resolve } : settle);
-      };
-      const reading = client.send('GET k');
-      await cluster.pass(50);
-      await writer.run('SET k new');
-      assert.deepEqual(await cluster.until(reading), ['old']);
-      await cluster.pass(200);
-      assert.deepEqual(client.messages, [['invalidate', ['k']]]);
-    },
+    kill: (load) => invalidatesAfterReply(load, 'CLIENT TRACKING ON'),
+  },
+  {
+    id: 163,
+    title: 'a broadcast overtakes the old value, and is not repeated',
+    takenFrom: 'rule G35',
+    edits: [
+      {
+        file: 'src/core/services/redis-gateway/tracking/tracking.ts',
+        find: 'isBroadcast && !this.#listensTo(cache, key)',
+        replace: 'isBroadcast',
+      },
+    ],
+    unseenBySimulator: NO_GATEWAY,
+    kill: (load) => invalidatesAfterReply(load, 'CLIENT TRACKING ON BCAST'),
   },
 ];

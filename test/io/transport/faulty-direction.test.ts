@@ -11,6 +11,7 @@ class Bench {
   readonly scheduler = new ManualScheduler();
   /** The delivered frames, as `name@ms`. */
   readonly out: string[] = [];
+  readonly pieceTimesMs: number[] = [];
   readonly direction: FaultyDirection;
   /** The next random draws. Later ones return 0.5. */
   readonly draws: number[] = [];
@@ -24,6 +25,7 @@ class Bench {
         bytes: (count) => new Uint8Array(count),
         fraction: () => this.draws.shift() ?? 0.5,
       },
+      onPiece: () => this.pieceTimesMs.push(this.scheduler.nowMs()),
       deliver: (frame) => {
         const name = frame.length > 4 ? String(frame.length) : new TextDecoder().decode(frame);
         this.out.push(`${name}@${this.scheduler.nowMs()}`);
@@ -43,6 +45,13 @@ class Bench {
 }
 
 describe('a direction of a link', () => {
+  it('shows when the pieces of a large frame would pass its rate limit and delay', () => {
+    const bench = new Bench({ bytesPerSecond: 100_000, delayMs: 100 });
+    for (const sizeBytes of [7_000, 100]) bench.direction.send(new Uint8Array(sizeBytes));
+    expect(bench.after(300)).toEqual(['7000@170', '100@171']);
+    expect(bench.pieceTimesMs).toEqual([120, 140, 160]);
+  });
+
   it('that is cut drops everything silently', () => {
     const bench = new Bench(CUT).send('a', 'b');
     expect(bench.direction.isCut).toBe(true);

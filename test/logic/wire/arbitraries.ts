@@ -282,6 +282,10 @@ export const relayedRequest: fc.Arbitrary<RelayMessage> = fc.record({
   hopsLeft: fc.constantFrom(0 as const, 1 as const),
   request: clientRequest.filter(isOfClient),
 });
+export const transferNotice: fc.Arbitrary<SideMessage> = fc.record({
+  kind: fc.constant('transfer' as const),
+  isReceipt: fc.boolean(),
+});
 export const busyNotice: fc.Arbitrary<SideMessage> = fc.record({
   kind: fc.constant('busy' as const),
   forMs: uint,
