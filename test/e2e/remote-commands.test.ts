@@ -79,6 +79,7 @@ const RUNS: readonly (readonly [name: string, args: readonly string[], output: R
   ['lock list', [], /^/],
   ['export', [], /"key":"k"/],
   ['del', ['k'], /^/],
+  ['replaced', [], /holds no replaced keys/],
   ['quota', [], /^/],
   ['bench', ['--duration', '50ms', '--concurrency', '2', '--keys', '2'], /per second/],
   ['status', [], /all well: node 1 leads/],
@@ -126,6 +127,16 @@ describe('in a guest directory', () => {
     const args = name === 'import' ? [name, '-'] : [name];
     expect(await guest.run(args, { input })).toMatchObject({ status: 0 });
     expect(await guest.ok('get', 'b')).toBe('1');
+  });
+
+  it('import --replace works for an admin, and not for a writer', async () => {
+    const args = ['import', '-', '--replace', '--prefix', 'replaced/', '--yes', ...PATIENT];
+    const input = '{"b":"1"}';
+    expect(await guest.run(args, { input })).toMatchObject({ status: 0 });
+    await join(nowhere, ['writer', 'will'], '--dir', 'will');
+    const { stderr } = await nowhere.run([...args, '--dir', 'will'], { input });
+    expect(stderr).toMatch(/OMNIKV_NOT_ALLOWED .* needs the role admin/);
+    await one.ok('access', 'revoke', 'will');
   });
 
   const NEEDED: Readonly<Record<string, readonly string[]>> = {

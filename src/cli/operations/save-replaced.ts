@@ -1,6 +1,7 @@
 /** The last step of a replacement: the replaced keys move from the cluster into a file (G50). */
 
 import { statSync, type Stats } from 'node:fs';
+import { dirname } from 'node:path';
 
 import { string } from '@oclif/core/flags';
 import { OmnikvError, reasonOf } from '../../core/base/errors.js';
@@ -8,6 +9,7 @@ import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../core/base/limits.js';
 import { commandLine, printable } from '../../core/base/text.js';
 import type { ClusterLocation } from '../../core/management/cluster/directory/find-cluster.js';
 import { openNewSnapshot, saveBackup } from '../../core/tools/backup/index.js';
+import { syncDirectoryIfPossible } from '../../core/tools/files/synced-file.js';
 import {
   countSavedKeys,
   replacedKeysIn,
@@ -82,6 +84,7 @@ async function write(
     const mayBeOwn = isBucketUrl(file) || statusOf(file)?.isFile() === true;
     const keyCount = mayBeOwn ? await countSavedKeys(file, id, key) : undefined;
     if (keyCount === undefined) throw error;
+    if (!isBucketUrl(file)) await syncDirectoryIfPossible(dirname(file));
     return keyCount;
   }
   const deadlineMs = Math.max(flags.timeout, DEFAULT_SNAPSHOT_TIMEOUT_MS);

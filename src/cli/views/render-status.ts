@@ -15,6 +15,7 @@ import { describeDifference } from '../../core/management/admin/status/compare-s
 import {
   describeEviction,
   describeUsage,
+  describeReplacement,
   quotaWarning,
   storeOf,
 } from '../../core/management/admin/status/store-usage.js';
@@ -114,6 +115,7 @@ export function statusNotes(status: ClusterStatus): string[] {
     ...unappliedFaultNotes(status),
     ...unappliedDiskNotes(status),
     ...(warning === undefined ? [] : [warning]),
+    ...(store === undefined ? [] : describeReplacement(store)),
   ];
 }
 

@@ -5,6 +5,7 @@ import {
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
+  FIRST_REPLACEMENT_SEED,
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
 } from '../../../src/core/tools/simulator/base/plan.js';
@@ -17,3 +18,4 @@ describeSeeds(Number(FIRST_OUTAGE_SEED), sweep({ part: 2, whole: 150 }));
 describeSeeds(Number(FIRST_PARTS_SEED), sweep({ part: 1, whole: 100 }));
 describeSeeds(Number(FIRST_ARCHIVE_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_SLOW_LINK_SEED), sweep({ part: 1, whole: 60 }));
+describeSeeds(Number(FIRST_REPLACEMENT_SEED), sweep({ part: 1, whole: 50 }));

@@ -15,6 +15,7 @@ const REDIS = {
   hasQuota: true,
   greedyShare: 0.1,
   hasCache: true,
+  hasReplacements: false,
 };
 
 /** These need faults that the clients' retries cannot hide. later-seeds.test.ts reaches them. */

@@ -13,6 +13,7 @@ import {
   OUTAGE_MARKS,
   PART_MARKS,
   REDIS_MARKS,
+  REPLACEMENT_MARKS,
   SLOW_DISK_MARKS,
 } from '../../../src/core/tools/simulator/base/marks.js';
 import {
@@ -20,6 +21,7 @@ import {
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
+  FIRST_REPLACEMENT_SEED,
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
 } from '../../../src/core/tools/simulator/base/plan.js';
@@ -48,6 +50,7 @@ const RARE: ReadonlySet<string> = new Set([
 /** The marks of the features that the range of seeds from `first` adds. */
 function marksFrom(first: number): readonly string[] {
   if (first >= FIRST_SLOW_LINK_SEED) return BACKLOG_MARKS;
+  if (first >= FIRST_REPLACEMENT_SEED) return REPLACEMENT_MARKS;
   if (first >= FIRST_ARCHIVE_SEED) return ARCHIVE_MARKS;
   if (first >= FIRST_PARTS_SEED) return PART_MARKS;
   if (first >= FIRST_OUTAGE_SEED) return OUTAGE_MARKS;
@@ -59,6 +62,7 @@ function marksFrom(first: number): readonly string[] {
     ...OUTAGE_MARKS,
     ...BACKLOG_MARKS,
     ...PART_MARKS,
+    ...REPLACEMENT_MARKS,
     ...ARCHIVE_MARKS,
   ]);
   return MARKS.filter((mark) => !later.has(mark));

@@ -3,6 +3,7 @@
  * may be added but never removed. Ballots are formatted as human-readable strings.
  */
 
+import type { ReplacementStatus } from '../kv/redis/replacement.js';
 import type { Configuration } from '../../base/membership.js';
 import type { DiskFault } from './disk-fault.js';
 import type { LinkFault } from './link-fault.js';
@@ -189,6 +190,8 @@ export interface StoreStatus {
   /** The part of `usedBytes` that these policies may evict. */
   readonly evictableBytes?: number | undefined;
   readonly evictedKeyCount?: number | undefined;
+  /** Absent unless an `import --replace` is in progress, or has left replaced keys. */
+  readonly replacement?: ReplacementStatus | undefined;
 }
 
 /** What a running Redis gateway reports about itself. The counters begin at its start. */

@@ -14,6 +14,7 @@ import type { TcpEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
 import { KvStateMachine } from '../../logic/kv/index.js';
 import { evictedKeyCountOf, policiesOf } from '../../logic/kv/redis/eviction.js';
+import { replacementStatusOf } from '../../logic/kv/redis/replacement.js';
 import { machine } from '../../io/platform/machine.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
@@ -429,6 +430,7 @@ export class ServerNode {
       eviction: Object.fromEntries(policiesOf(redis)),
       evictableBytes: store.evictable.sizeBytes,
       evictedKeyCount: evictedKeyCountOf(redis),
+      replacement: replacementStatusOf(redis),
     };
   }
 

@@ -1,7 +1,8 @@
 /**
  * Converts an old cluster's state for a new cluster: drops locks, credentials, invitations, and the
  * subscriptions and held replies of Redis gateways (D40), replaces the Redis users, and ages
- * deadlines (D41). The stored settings, such as eviction policies, stay.
+ * deadlines (D41). The stored settings, such as eviction policies, stay. So do the keys that an
+ * import has replaced and not yet saved (G50).
  *
  * A ticket is a client's place in a lock, as a holder or a waiter. Ageing advances the replicated
  * clock by the age of the state, so that keys with a TTL expire when they would have in the old
@@ -14,6 +15,7 @@ import { levelOfUser, NO_ACCESS, type StoredUser } from '../../logic/kv/model/ac
 import { isDue, NO_EXPIRY, type Expiry } from '../../logic/kv/model/expiry.js';
 import { REDIS_DATABASES, SETTINGS_DATABASE } from '../../logic/kv/model/format-constants.js';
 import type { CommandReply } from '../../logic/kv/operations/replies.js';
+import { belongsToReplacement } from '../../logic/kv/redis/replacement.js';
 import { expiriesOf } from '../../logic/kv/redis/snapshot-parts.js';
 import { ageingOf, NO_AGEING, type Ageing } from './ageing.js';
 import type { StatePart } from './state-source.js';
@@ -62,6 +64,7 @@ export class RestoredState {
         for (const expiry of part.expiries ?? []) this.#countExpiry(expiry);
         return part;
       case 'redisKeys':
+        if (belongsToReplacement(part.db)) return part;
         if (part.db >= REDIS_DATABASES && part.db !== SETTINGS_DATABASE) return undefined;
         for (const expiry of expiriesOf(part)) this.#countExpiry(expiry);
         return part;

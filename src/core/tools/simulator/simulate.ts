@@ -13,6 +13,8 @@ import {
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
+  FIRST_REPLACEMENT_SEED,
+  LAST_REPLACEMENT_SEED,
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
   type RunPlan,
@@ -87,6 +89,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
   const prng = new Prng(formatSeed(options.seed));
   const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, onTrace, workload } = options;
   const isFrom = (seed: bigint): boolean => workload === undefined && options.seed >= seed;
+  const hasReplacements = isFrom(FIRST_REPLACEMENT_SEED) && options.seed <= LAST_REPLACEMENT_SEED;
   const plan = drawPlan(prng.split('plan'), {
     nodeCount,
     safetyMs,
@@ -94,7 +97,9 @@ export function simulate(options: SimulationOptions): SimulationReport {
     mayHaveSlowDisks: isFrom(FIRST_SLOW_DISK_SEED),
     countsDowntime: isFrom(FIRST_OUTAGE_SEED),
     hasBacklogs: isFrom(FIRST_SLOW_LINK_SEED),
-    hasSmallParts: isFrom(FIRST_PARTS_SEED),
+    hasReplacements,
+    // Rounds overlap only if their effects fit one entry.
+    hasSmallParts: isFrom(FIRST_PARTS_SEED) && !(hasReplacements && options.seed % 2n === 0n),
   });
   // The box breaks a cycle: the nemesis (the fault injector) needs the world (the simulated
   // cluster), which asks the nemesis to restart exited nodes.

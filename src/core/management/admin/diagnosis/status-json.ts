@@ -51,6 +51,7 @@ function storeToJson(status: ClusterStatus): Json | null {
     quotaBytes,
     eviction,
     evictedKeyCount,
+    ...(store.replacement && { replacement: { ...store.replacement } }),
   };
 }
 

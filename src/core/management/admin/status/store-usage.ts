@@ -50,3 +50,14 @@ export function quotaWarning(usage: Usage): string | undefined {
       : `at least ${100 * WARNING_SHARE} % of the quota is used, and writes beyond it are rejected`;
   return `${problem}; delete keys, or raise the quota with omnikv quota SIZE`;
 }
+
+export function describeReplacement({ replacement }: StoreStatus): string[] {
+  if (replacement === undefined) return [];
+  const { phase, keys, sizeBytes } = replacement;
+  const amount = `${keys} ${keys === 1 ? 'key' : 'keys'} (${formatBytes(sizeBytes)})`;
+  return [
+    phase === 'staging'
+      ? `import --replace has staged ${amount}, and has changed nothing yet`
+      : `the cluster holds ${amount} that an import has replaced; omnikv replaced --save FILE saves and drops them`,
+  ];
+}

@@ -29,6 +29,12 @@ export const REDIS_MARKS = [
 /** Only the runs with small limits on an entry of Redis effects reach these marks. */
 export const PART_MARKS = ['parts committed', 'parts discarded'] as const;
 
+/** These marks need a seed from `FIRST_REPLACEMENT_SEED` on. */
+export const REPLACEMENT_MARKS = [
+  'selection exchanged',
+  'step of an ended replacement rejected',
+] as const;
+
 /** The marks of runs with an archive. */
 export const ARCHIVE_MARKS = [
   'log read for an archive',
@@ -139,6 +145,7 @@ export const MARKS = [
   ...OUTAGE_MARKS,
   ...BACKLOG_MARKS,
   ...PART_MARKS,
+  ...REPLACEMENT_MARKS,
   ...ARCHIVE_MARKS,
 ] as const;
 

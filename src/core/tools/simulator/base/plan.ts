@@ -54,6 +54,10 @@ export const FIRST_PARTS_SEED = 2_501n;
 /** From this seed on, an archive reads the log, so the leaders stamp their writes. */
 export const FIRST_ARCHIVE_SEED = 3_001n;
 
+/** The runs from the first to the last of these seeds have Redis clients that replace keys. */
+export const FIRST_REPLACEMENT_SEED = 3_501n;
+export const LAST_REPLACEMENT_SEED = 4_000n;
+
 /**
  * From this seed on, nodes see the bytes of incomplete frames as they do on sockets, half of the runs
  * have large writes on slow links, and a node may be frozen during an outage.
@@ -64,6 +68,7 @@ export interface DrawOptions {
   readonly nodeCount: number | undefined;
   readonly safetyMs: number;
   readonly mayUseRedis?: boolean;
+  readonly hasReplacements?: boolean;
   readonly mayHaveSlowDisks?: boolean;
   readonly countsDowntime?: boolean;
   readonly hasBacklogs?: boolean;
@@ -77,7 +82,9 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
   const network = drawNetwork(prng.split('network'), faults);
   const nemesis = drawNemesis(prng.split('nemesis'), faults);
   const isCoordinating = prng.split('coordinates').chance(0.4);
-  const usesRedis = options.mayUseRedis === true && prng.split('uses Redis').chance(0.5);
+  const { hasReplacements = false } = options;
+  const usesRedis =
+    hasReplacements || (options.mayUseRedis === true && prng.split('uses Redis').chance(0.5));
   const slowShare = options.mayHaveSlowDisks === true ? 0.25 : 0;
   const slowSyncMs = faults.draw('slow disks on all nodes', slowShare, 0, () => {
     return logUniform(prng.split('slow sync'), 300, 3_000);
@@ -103,7 +110,7 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
      * of these features, even if this is set.
      */
     coordination: isCoordinating ? drawCoordination(prng.split('coordination')) : undefined,
-    redis: usesRedis ? drawRedis(prng.split('Redis')) : undefined,
+    redis: usesRedis ? drawRedis(prng.split('Redis'), hasReplacements) : undefined,
     parts: usesRedis && options.hasSmallParts === true ? drawParts(prng.split('parts')) : undefined,
     slowDisks,
     countsDowntime,
@@ -194,7 +201,7 @@ export function drawCoordination(prng: Prng) {
 }
 
 /** How the clients use Redis commands, which need feature level 4. */
-function drawRedis(prng: Prng) {
+function drawRedis(prng: Prng, hasReplacements: boolean) {
   return {
     startMs: prng.pick([0, 0, 700]),
     /** The users of one client share its connections and sessions. */
@@ -209,6 +216,7 @@ function drawRedis(prng: Prng) {
     greedyShare: prng.pick([0, 0, 0.3]),
     /** Whether a client uses further databases as caches, if there is a quota. */
     hasCache: prng.chance(0.6),
+    hasReplacements,
   };
 }
 

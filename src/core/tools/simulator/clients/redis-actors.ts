@@ -1,5 +1,6 @@
 import { RedisCache } from './redis-cache.js';
 import type { RedisActorOptions } from './redis-calls.js';
+import { RedisReplacer } from './redis-replacer.js';
 import { RedisSubscriber } from './redis-subscriber.js';
 import { RedisUser } from './redis-user.js';
 import { RedisWaiter } from './redis-waiter.js';
@@ -9,11 +10,12 @@ import type { Actor } from './simulated-client.js';
 export function redisActors(clientId: number, shared: Omit<RedisActorOptions, 'name'>): Actor[] {
   const optionsOf = (name: string) => ({ ...shared, name, prng: shared.prng.split(name) });
   const names = Array.from({ length: shared.plan.userCount }, (_, i) => `${clientId}.${i}`);
-  const { hasQuota, hasCache } = shared.plan;
+  const { hasQuota, hasCache, hasReplacements } = shared.plan;
   return [
     ...names.map((name) => new RedisUser(optionsOf(`u${name}`))),
     ...names.map((name) => new RedisWaiter(optionsOf(`w${name}`))),
     new RedisSubscriber(optionsOf(`s${clientId}`)),
     ...(hasQuota && hasCache ? [new RedisCache(optionsOf(`c${clientId}`))] : []),
+    ...(hasReplacements ? names.map((name) => new RedisReplacer(optionsOf(`r${name}`))) : []),
   ];
 }

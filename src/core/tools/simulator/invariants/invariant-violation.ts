@@ -48,6 +48,7 @@ export const INVARIANTS = {
   39: 'the parts of a Redis command count only if their commit follows them directly',
   40: 'a key is evicted only under the policy of its database, and never for a rejected command',
   41: 'an archive reads exactly the decided log',
+  45: 'a replacement shows whole or not at all, and each write is in the store or in the replaced data',
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;

@@ -31,6 +31,7 @@ import { checkLeaseEnd, type Lease } from './leases.js';
 import { RedisModel, type ModelKeys, type ModelValue } from './redis-model.js';
 import { blocked, isBlocked, NULL_ARRAY } from './redis-replies.js';
 import { GROUP, type ModelStream } from './redis-stream.js';
+import { isOfReplacement, ReplacementCheck } from './replacement.js';
 import { isCollection } from '../../../logic/kv/redis/model/values.js';
 
 /** The keys that Redis commands write. Native writes use them too. */
@@ -102,6 +103,7 @@ export function checkForwarded(pid: number, entries: readonly Uint8Array[]): voi
 export class RedisCheck {
   readonly #machine: KvStateMachine;
   readonly #options: CoordinationOptions;
+  readonly #replacement: ReplacementCheck;
   readonly #batches: SentBatch[] = [];
   /** The model's keys, by the number of applied entries. Equal states share one map. */
   readonly #states: ModelKeys[] = [new Map()];
@@ -119,6 +121,7 @@ export class RedisCheck {
   constructor(machine: KvStateMachine, options: CoordinationOptions) {
     this.#machine = machine;
     this.#options = options;
+    this.#replacement = new ReplacementCheck(machine.store, options.mark);
   }
 
   /** The TTLs of the collections. `CoordinationCheck` follows those of strings. */
@@ -164,6 +167,10 @@ export class RedisCheck {
     }
     const model = new RedisModel(keys, readOnly);
     results.forEach((result, at) => {
+      if (isOfReplacement(units[at]!)) {
+        this.#replacement.onRead(units[at]!, sinceIdx, textOf(result));
+        return;
+      }
       const expected = runUnit(model, units[at]!, result);
       if (textOf(result) === expected) return;
       throw new InvariantViolation(34, describe(`at ${sinceIdx}`, units[at]!, result, expected));
@@ -207,6 +214,7 @@ export class RedisCheck {
   }
 
   onEffect(effect: Effect): void {
+    this.#replacement.onEffect(effect);
     if (effect.kind !== 'drop' || effect.db !== 0 || !MODELLED_KEYS.has(effect.key)) return;
     this.#reported.add(effect.key);
     if (effect.isExpired) this.#expired.add(effect.key);
@@ -227,6 +235,7 @@ export class RedisCheck {
     else for (const key of this.#reported) this.#copyNative(keys, key, index);
     if (keys !== last && this.#batches.length > 0) this.#compareData(keys, index);
     this.#states.push(keys);
+    this.#replacement.onFolded(index);
     this.#reported.clear();
     this.#expired.clear();
   }
@@ -314,6 +323,10 @@ export class RedisCheck {
     const { commands, watches } = unit;
     const { mark } = this.#options;
     const text = textOf(result);
+    if (isOfReplacement(unit)) {
+      this.#replacement.onWrite(unit, text);
+      return text;
+    }
     // The model has only database 0.
     if (unit.db !== 0) return text;
     if (watches.some(({ key, sinceIdx }) => (this.#changedIdx.get(key) ?? -1) >= sinceIdx)) {

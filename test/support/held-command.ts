@@ -1,0 +1,51 @@
+/** Holds a command at a line of its output, so that a test can inject a fault at exactly that step. */
+
+import { randomUUID } from 'node:crypto';
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { execa } from 'execa';
+import { onTestFinished } from 'vitest';
+import { cliEnvironment, RUN_JS } from './cli.js';
+import type { TempCluster } from './temp-cluster.js';
+import { until } from './until.js';
+
+/** The process creates the marker, and blocks until the test has removed it. */
+const preloadOf = (start: string, marker: string): string => `
+  import { existsSync, writeFileSync } from 'node:fs';
+  const [start, marker] = ${JSON.stringify([start, marker])};
+  for (const stream of [process.stdout, process.stderr]) {
+    const write = stream.write.bind(stream);
+    stream.write = (text, ...rest) => {
+      if (String(text).startsWith(start)) writeFileSync(marker, '');
+      while (existsSync(marker)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+      return write(text, ...rest);
+    };
+  }`;
+
+/** Resolves when the command is about to print a line that begins with `start`. */
+export async function holdAt(cluster: TempCluster, start: string, args: readonly string[]) {
+  const marker = join(cluster.root, randomUUID());
+  const preload = `data:text/javascript,${encodeURIComponent(preloadOf(start, marker))}`;
+  const options = {
+    cwd: cluster.directory,
+    env: cliEnvironment(),
+    extendEnv: false,
+    reject: false,
+  };
+  const child = execa(process.execPath, ['--import', preload, RUN_JS, ...args], options);
+  const kill = async (): Promise<void> => {
+    child.kill('SIGKILL');
+    await child;
+  };
+  onTestFinished(kill);
+  await until(() => existsSync(marker) || child.exitCode !== null, `the line "${start}"`);
+  if (!existsSync(marker)) throw new Error(`the command has ended: ${(await child).stderr}`);
+  return {
+    kill,
+    async finish() {
+      rmSync(marker);
+      return await child;
+    },
+  };
+}
