@@ -27,6 +27,7 @@ import { REDIS_MUTANTS } from './mutants/redis.js';
 import { OBJECT_STORE_MUTANTS } from './mutants/object-store.js';
 import { OVERLAP_MUTANTS } from './mutants/overlap.js';
 import { REDIS_QUEUE_MUTANTS } from './mutants/redis-queues.js';
+import { REPLACEMENT_MUTANTS } from './mutants/replacement.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
 import { SLOW_DISK_MUTANTS } from './mutants/slow-disks.js';
@@ -60,6 +61,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SLOW_LINK_MUTANTS,
   ...FULL_STORE_MUTANTS,
   ...EVICTION_MUTANTS,
+  ...REPLACEMENT_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
   ...DOWNTIME_MUTANTS,
   ...OVERLAP_MUTANTS,
