@@ -50,6 +50,24 @@ const LIMITS: [string, (world: RedisWorld) => void][] = [
   ['the disk guard', (world) => void (world.leader.diskRoom = 'forDeletes')],
 ];
 
+it('accepts the retry of a job after more takes of other clients than a node examines (G25)', () => {
+  const world = new RedisWorld({}, 1);
+  const others = Array.from({ length: 1_030 }, (_, at) => idOf(100 + at));
+  world.write(`RPUSH jobs ${jobOf(1)}`, `SADD others ${others.join(' ')}`);
+  const job = pop(world);
+  const { leader } = world;
+  const session = world.newSession();
+  for (const at of others.keys())
+    world.results(leader, world.send(leader, session, at + 1, 'SPOP others'));
+  setQuota(world, 1);
+  expect(write(world, `RPUSH jobs ${jobOf(2)}`)).toEqual(REJECTED);
+  expect(write(world, `ZADD retry 1800000000 ${job}`)).toBe(':1');
+  expect([write(world, `RPUSH jobs ${job}`), write(world, `RPUSH jobs ${job}`)]).toEqual([
+    ':1',
+    REJECTED,
+  ]);
+});
+
 describe.each(LIMITS)('a store at %s (G25)', (_, fill) => {
   function full(...lines: Line[]): RedisWorld {
     const world = new RedisWorld();

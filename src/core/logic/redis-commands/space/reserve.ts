@@ -23,6 +23,7 @@ import {
 } from './footprint.js';
 import { jobIdsOf } from './job-ids.js';
 import { creditOf, handsOut, takeOf, type Take } from './takes.js';
+import type { NamedWrite } from './older-credits.js';
 
 /** What the writes without a proven claim have added to the reserve. It outlives a round. */
 export interface Spent {
@@ -42,6 +43,8 @@ export interface ReserveOptions {
   readonly diskError: ByteString;
   readonly hasQueues: () => boolean;
   readonly takes: () => Take[];
+  /** See `Takes.spendOlder`. */
+  readonly spendOlder: (write: NamedWrite) => boolean;
   readonly spent: Spent;
 }
 
@@ -159,12 +162,20 @@ export class Reserve {
    * does. A new job may share an id with it, such as that of its sender, but not most of them.
    */
   #spendNamed(ids: ReadonlySet<string>, sizeBytes: number, { lengthensQueue }: Footprint): boolean {
+    const minCount = lengthensQueue ? ids.size / 2 : 1;
     const take = this.#namedTake(
       ids,
-      lengthensQueue ? ids.size / 2 : 1,
+      minCount,
       (each) => each.namedBytes >= sizeBytes && (!lengthensQueue || each.requeueCount > 0),
     );
-    if (take === undefined) return false;
+    if (take === undefined) {
+      return this.#options.spendOlder({
+        ids: [...ids],
+        minCount,
+        sizeBytes,
+        isRequeue: lengthensQueue,
+      });
+    }
     take.namedBytes -= sizeBytes;
     take.heldBytes = Math.max(0, take.heldBytes - 2 * sizeBytes);
     if (lengthensQueue) take.requeueCount -= 1;

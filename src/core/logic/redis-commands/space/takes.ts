@@ -4,12 +4,14 @@
  *
  * Every node notes the takes in the entries that it applies, whether or not the store is full. A
  * credit therefore exists if the store fills up, or the leader changes, between a pop and its record.
- * Noting a take only keeps its replies, which are examined once the store is full.
+ * Noting a take only keeps its replies, which are examined once the store is full. When later
+ * takes displace it, the credit of its ids moves to `OlderCredits`.
  */
 
 import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
 import { RESERVE_CREDIT_MS, RESERVE_CREDIT_BYTES } from '../../../base/limits.js';
-import { jobIdsOf, SEARCHED_BYTES } from './job-ids.js';
+import { idCandidatesIn, jobIdsOf, SEARCHED_BYTES } from './job-ids.js';
+import { OlderCredits, type NamedWrite } from './older-credits.js';
 
 export interface Take {
   readonly ids: ReadonlySet<string>;
@@ -31,6 +33,8 @@ export interface Taken {
   /** The size of the whole replies. */
   readonly sizeBytes: number;
   readonly count: number;
+  /** See `OlderCredit.source`. */
+  readonly source: number;
   readonly atMs: number;
   /** How long space is held for the records. */
   readonly holdMs: number;
@@ -41,9 +45,13 @@ interface Noted extends Taken {
   take: Take | null | undefined;
 }
 
-/** A worker records an element at once, so the credits of older takes are rarely needed. */
+/** A unit on a full store is compared with each of these takes, so they must be few. */
 const MAX_NOTED = 1_024;
 const MAX_NOTED_BYTES = 8 * 1_024 * 1_024;
+/** A take of this size outlasts smaller ones, whose credits together may not cover its record. */
+const LARGE_TAKE_BYTES = 256 * 1_024;
+const MAX_LARGE_TAKES = 64;
+const DOLLAR = 0x24;
 /** A job may fail after a long run, and Sidekiq has no copy of it until it has stored the retry. */
 const NAMED_CREDIT_MS = 3_600_000;
 const MAX_CREDITED_COUNT = 256;
@@ -74,10 +82,13 @@ export function takeOf(replies: readonly ByteString[], sizeBytes: number, count:
 export class Takes {
   readonly #noted: Noted[] = [];
   #notedBytes = 0;
+  #older: OlderCredits | undefined;
 
-  note({ replies, sizeBytes, count, atMs, holdMs }: Taken): void {
+  note({ replies, sizeBytes, count, source, atMs, holdMs }: Taken): void {
     const ends = endsOf(replies);
-    this.#noted.push({ atMs, holdMs, count, sizeBytes, replies: ends, take: undefined });
+    // Without a bulk string, the replies hand nothing out.
+    if (!ends.includes(DOLLAR)) return;
+    this.#noted.push({ atMs, holdMs, count, source, sizeBytes, replies: ends, take: undefined });
     this.#notedBytes += ends.length;
     this.#forget(atMs);
   }
@@ -100,14 +111,37 @@ export class Takes {
     return takes;
   }
 
+  /** Spends the credit of takes that `open` no longer returns. */
+  spendOlder(write: NamedWrite, nowMs: number): boolean {
+    return this.#older?.spend(write, nowMs) ?? false;
+  }
+
   #forget(nowMs: number): void {
     const noted = this.#noted;
     while (noted.length > 0) {
       const isTooMany = noted.length > MAX_NOTED || this.#notedBytes > MAX_NOTED_BYTES;
       if (!isTooMany && nowMs - noted[0]!.atMs < NAMED_CREDIT_MS) return;
-      this.#notedBytes -= noted.shift()!.replies.length;
+      const at = noted.findIndex(
+        (each, rank) => rank === MAX_LARGE_TAKES || !isLargeAndRecent(each, nowMs),
+      );
+      const oldest = at > 0 ? noted.splice(at, 1)[0]! : noted.shift()!;
+      this.#notedBytes -= oldest.replies.length;
+      this.#keepIds(oldest, nowMs);
     }
   }
+
+  #keepIds({ take, replies, sizeBytes, count, source, atMs }: Noted, nowMs: number): void {
+    const endMs = atMs + NAMED_CREDIT_MS;
+    if (take === null || endMs <= nowMs) return;
+    const namedBytes = take?.namedBytes ?? creditOf(sizeBytes, count);
+    const credit = { source, endMs, namedBytes, mayRequeue: take?.requeueCount !== 0 };
+    for (const id of take?.ids ?? jobIdsOf(idCandidatesIn(replies)))
+      (this.#older ??= new OlderCredits()).add(id, credit, nowMs);
+  }
+}
+
+function isLargeAndRecent({ sizeBytes, atMs }: Noted, nowMs: number): boolean {
+  return sizeBytes >= LARGE_TAKE_BYTES && nowMs - atMs < RESERVE_CREDIT_MS;
 }
 
 function endsOf(bytes: Uint8Array): Uint8Array {

@@ -22,6 +22,7 @@ import type { StateMachine } from '../ports/state-machine.js';
 import type { MemoryHeadroom } from '../requests/headroom.js';
 import type { MemoryGuard } from '../requests/memory-guard.js';
 import { DISK_FULL } from '../requests/proposer.js';
+import { hashKey } from '../../../logic/kv/table/key-hash.js';
 
 export interface SpaceLimitsOptions {
   readonly stateMachine: StateMachine;
@@ -60,6 +61,8 @@ export class SpaceLimits {
   #wasFull = false;
   /** How many elements the entry that is being applied has taken. */
   #takenCount = 0;
+  /** The key from which it has taken them. Of several, a list is the most likely to hold jobs. */
+  #takenKey = '';
   /** The pieces of a reply that this entry stores in the hidden database, because it is large. */
   #largeReply: ByteString[] = [];
 
@@ -70,6 +73,7 @@ export class SpaceLimits {
   onEffect(effect: Effect): void {
     if (effect.kind !== 'edit' || effect.db > REPLIES_DATABASE) return;
     const { db, edit } = effect;
+    if (this.#takenCount === 0 || edit.kind === 'listRemove') this.#takenKey = effect.key;
     if (db !== REPLIES_DATABASE) this.#takenCount += takenCountOf(edit);
     else if (edit.kind === 'listInsert' && this.#takenCount > 0) this.#largeReply.push(edit.value);
   }
@@ -83,7 +87,8 @@ export class SpaceLimits {
     if (answer.kind === 'executed' && answer.reply.kind === 'redisResults') {
       const { replies, sizeBytes } = repliesOf(answer.reply.results, this.#largeReply);
       const atMs = this.#options.clock.nowMs();
-      this.#takes.note({ replies, sizeBytes, count: this.#takenCount, atMs, holdMs });
+      const source = hashKey(this.#takenKey);
+      this.#takes.note({ replies, sizeBytes, count: this.#takenCount, source, atMs, holdMs });
     }
     this.#takenCount = 0;
     if (this.#largeReply.length > 0) this.#largeReply = [];
@@ -145,6 +150,7 @@ export class SpaceLimits {
       maxRecordBytes: () => Math.max(MAX_REDIS_UNIT_BYTES, capacity().diskBytes),
       hasQueues: () => store.redis.hasQueues,
       takes: () => this.#takes.open(clock.nowMs()),
+      spendOlder: (write) => this.#takes.spendOlder(write, clock.nowMs()),
     });
   }
 

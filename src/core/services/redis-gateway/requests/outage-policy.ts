@@ -14,19 +14,39 @@ import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 
 /**
  * Celery and RQ keep their records with ordinary commands on any connection, so only the names of the
- * keys and channels identify them. Celery's queues have any name, but a separator before their priority.
+ * keys and channels identify them. Each pattern is a whole name, which may follow any prefix.
  */
-const WORKER_NAME = /(?<![a-z])rq:|celery|_kombu\.|unacked/;
-const PRIORITY_SEPARATOR = '\x06\x16';
-const EXAMINED_BYTES = 256;
+const WORKER_NAMES = [
+  /(?<![a-z])rq:(?:queues|workers|suspended|groups|clean_groups|cron_jobs|cron_schedulers|rl-keys)$/,
+  /(?<![a-z])rq:(?:job|queue|workers?|results|executions?|group|pubsub|rl|scheduler(?:-lock)?):./,
+  /(?<![a-z])rq:(?:wip|ready|finished|failed|deferred|scheduled|canceled|registry):./,
+  /(?<![a-z])rq:(?:clean_registries|clean_started_registry|cron_job|cron_scheduler):./,
+  /celery-task(?:set)?-meta-./,
+  /celery\.pidbox$/,
+  /celeryev(?:$|\/(?:worker|task)\.|\.[\da-f-]{36}$)/,
+  /_kombu\.binding(?:(?:_permanent)?\..|_deadlines$)/,
+  /unacked_(?:index|mutex)$/,
+  // A queue has any name, but a separator before its priority.
+  // oxlint-disable-next-line no-control-regex
+  /\x06\x16\d+$/,
+];
+/** A cache key may end in these words too, so they count only with the commands for their types. */
+const PLAIN_NAMES = [
+  { name: 'celery', commands: /^(?:llen|rpop)$/i },
+  { name: 'unacked', commands: /^(?:hset|hget|hdel|watch)$/i },
+];
+/** A prefix may have any length, so the end of a name is examined. */
+const EXAMINED_BYTES = 1_024;
 
-export function waitsForQuorum({ commands, watches }: Unit): boolean {
+export function waitsForQuorum({ commands, watches, isUnlisted }: Unit): boolean {
   if (commands.some(isWorkerCommand)) return true;
   // A push comes from a producer, whose caller can handle an error.
   if (commands.some(([name = '']) => findCommand(name)?.isProducer === true)) return false;
+  // The gateway begins a WATCH with unlisted commands on its keys.
   return (
-    commands.some(([, key = '']) => isWorkerName(key)) ||
-    watches.some(({ key }) => isWorkerName(key))
+    commands.some(([name = '', key = '']) =>
+      isWorkerName(isUnlisted === true ? 'watch' : name, key),
+    ) || watches.some(({ key }) => isWorkerName('watch', key))
   );
 }
 
@@ -38,7 +58,10 @@ function isWorkerCommand(args: Arguments): boolean {
   return command?.mayBlock === true || command?.script !== undefined;
 }
 
-function isWorkerName(name: string): boolean {
-  const start = name.slice(0, EXAMINED_BYTES);
-  return WORKER_NAME.test(start) || start.includes(PRIORITY_SEPARATOR);
+function isWorkerName(command: string, key: string): boolean {
+  const end = key.slice(-EXAMINED_BYTES);
+  return (
+    WORKER_NAMES.some((pattern) => pattern.test(end)) ||
+    PLAIN_NAMES.some(({ name, commands }) => end.endsWith(name) && commands.test(command))
+  );
 }
