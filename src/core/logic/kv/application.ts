@@ -31,6 +31,8 @@ export interface Application {
 
   /** Executes the operation of the log entry at `index`. An exception stops the node. */
   execute(operation: ApplicationOperation, index: number): OperationReply;
+  /** What the operation that was just executed costs to replay beyond its size (D44). */
+  replayWorkOf?(operation: ApplicationOperation, reply: OperationReply): number;
   /** Applies the clock entry at `index`. */
   advance(time: LogTime, index: number): void;
   /** May prefetch what the next commands need. Does not change the state. */

@@ -17,6 +17,8 @@ import { fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.
 import type { RedisData } from './redis/redis-data.js';
 import { isCollection, isString, lifetimeOfEffect, patched } from './redis/model/values.js';
 import { MAX_UNPAGED_BYTES, PagedString, type StringValue } from './model/paged-string.js';
+import { workOfCopy, workOfPass, workOfPatch, workOfRemoval } from './model/replay-work.js';
+import { stagingOf } from './redis/replacement.js';
 
 type NativeChange =
   /** `value` is undefined if only the expiry has changed. */
@@ -43,6 +45,8 @@ export class EffectApplier {
   /** The work that precedes the next effect. Each value is a number of steps. */
   #unfinished: Iterator<number, void> | undefined;
   #hasCommitted = false;
+  /** What the effects so far cost beyond their size (D44). */
+  replayWork = 0;
 
   constructor(store: Store, redis: RedisData, effects: Uint8Array, index: number) {
     this.#store = store;
@@ -80,11 +84,22 @@ export class EffectApplier {
       if (effect.hasNative !== true) return;
       this.#changes.clear();
       this.#isFlushed = true;
+      this.replayWork += workOfPass(this.#store.rows.rowCount);
     } else if (effect.kind === 'swap') this.#redis.swap(effect.db, effect.otherDb);
     else if (effect.kind === 'exchange') this.#unfinished = this.#exchange(effect);
-    else if (effect.kind === 'edit' && isLongRange(effect.edit)) {
-      this.#unfinished = this.#removeRange(effect, effect.edit);
+    else if (effect.kind === 'edit' && removesMany(effect.edit)) {
+      this.#unfinished = this.#removeMany(effect, effect.edit);
     } else if (effect.kind !== 'publish' && effect.kind !== 'notify') this.#applyToKey(effect);
+  }
+
+  /** A copy of a collection is free, so no earlier entry need have paid for the removed elements. */
+  *#removeMany(effect: KeyEffect, edit: Edit): Generator<number, void> {
+    const database = this.#redis.database(effect.db);
+    const oldBytes = database.usedBytes;
+    if ('count' in edit) yield* this.#removeRange(effect, edit);
+    else this.#applyToKey(effect);
+    const freedBytes = Math.max(0, oldBytes - database.usedBytes);
+    this.replayWork += workOfRemoval(freedBytes, 'count' in edit ? edit.count : undefined);
   }
 
   *#removeRange({ db, key }: KeyEffect, edit: RangeEdit): Generator<number, void> {
@@ -105,8 +120,17 @@ export class EffectApplier {
     yield* this.#commit();
     this.#changes.clear();
     this.#isFlushed = false;
+    this.replayWork += this.#workOfExchange(effect);
     const applier = new ExchangeApplier(this.#store, this.#redis, effect, this.#index);
     for (const copiedBytes of applier.steps()) yield 1 + copiedBytes / STEP_BYTES;
+  }
+
+  #workOfExchange({ db }: Exchange): number {
+    const [live, staged] = [this.#redis.database(db), this.#redis.database(stagingOf(db))];
+    const keyCount = live.size + staged.size;
+    if (db !== 0) return workOfPass(0, keyCount);
+    const { rows, size, usedBytes } = this.#store;
+    return workOfPass(rows.rowCount, keyCount + size) + workOfCopy(usedBytes + staged.usedBytes);
   }
 
   *#commit(): Generator<number, void> {
@@ -152,6 +176,7 @@ export class EffectApplier {
       case 'patch': {
         const old = database.get(key)?.value ?? this.#nativeValue(native);
         const value = patched(isString(old) ? old : '', effect);
+        this.replayWork += workOfPatch(value.length, effect.replacedCount !== undefined);
         const stored = typeof value === 'string' ? value : value.compacted();
         this.#setString(effect, native, stored, this.#lifetimeOf(effect, native));
         return;
@@ -164,6 +189,8 @@ export class EffectApplier {
         const entry = source.get(effect.fromKey);
         const value = entry?.value ?? this.#nativeValue(nativeKeyOf(effect.fromDb, effect.fromKey));
         if (isString(value)) {
+          // The next patch of either key may have to copy the string.
+          this.replayWork += workOfCopy(value.length);
           const shared = value.length > MAX_UNPAGED_BYTES ? PagedString.of(value) : value;
           this.#setString(effect, native, shared, ENDLESS);
           return;
@@ -237,8 +264,9 @@ export class EffectApplier {
   }
 }
 
-function isLongRange(edit: Edit): edit is RangeEdit {
+function removesMany(edit: Edit): boolean {
   const { kind } = edit;
-  const isRange = kind === 'listRemove' || kind === 'zsetRemoveRange' || kind === 'streamTrim';
-  return isRange && edit.count > MAX_RANGE_COUNT;
+  if (kind === 'listRemove' || kind === 'zsetRemoveRange' || kind === 'streamTrim')
+    return edit.count > 1;
+  return kind === 'groupRemove' || kind === 'consumerRemove';
 }

@@ -45,6 +45,8 @@ export interface StateHead {
   readonly machineName?: string | undefined;
   /** See `KvStateMachine.stampMs`. Absent unless the cluster has been archived (Y1). */
   readonly stampMs?: number | undefined;
+  /** See `KvStateMachine.replayWork`. Absent if it is 0. */
+  readonly replayWork?: number | undefined;
 }
 
 export interface Coordination {

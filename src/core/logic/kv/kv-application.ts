@@ -35,6 +35,7 @@ import { RedisData } from './redis/redis-data.js';
 import { loadRedisPart, redisParts, writeRedisPart } from './redis/snapshot-parts.js';
 import { Store } from './store.js';
 import type { StringValue } from './model/paged-string.js';
+import { workOfCopy } from './model/replay-work.js';
 
 /**
  * The approximate size of a free row (the slot of a deleted key) in a snapshot, from feature level
@@ -141,6 +142,21 @@ export class KvApplication implements Application {
   execute(operation: ApplicationOperation, index: number): OperationReply {
     assert(!isMachineOperation(operation), "the store's log holds no command of a machine");
     return this.#executor.execute(operation, index);
+  }
+
+  /** An operation that reads a large value and leaves it in place can be repeated with small entries. */
+  replayWorkOf(operation: ApplicationOperation, reply: OperationReply): number {
+    if (
+      reply.kind === 'stored' ||
+      reply.kind === 'number' ||
+      reply.kind === 'swapped' ||
+      reply.kind === 'touched'
+    )
+      return 0;
+    return keysOf(operation).reduce(
+      (sum, key) => sum + workOfCopy(this.#store.valueBytesOf(key)),
+      0,
+    );
   }
 
   /** Prepares the encoded Redis effects of the entry at `index`. The leader has checked the quota. */

@@ -57,6 +57,7 @@ export class KvStateMachine {
   #wallMs = 0;
   #clockEndIdx = 0;
   #stampMs = 0;
+  #replayWork = 0;
   /** Undefined until entry 0 has set their limits. */
   #tables: Tables | undefined;
   #appliedIdx = 0;
@@ -133,6 +134,11 @@ export class KvStateMachine {
   /** The time of the last stamp (below level 6, the highest), or 0 if the log has none (Y1). */
   get stampMs(): number {
     return this.#stampMs;
+  }
+
+  /** What all entries since feature level 6 cost to replay beyond their size (D44). */
+  get replayWork(): number {
+    return this.#replayWork;
   }
 
   /** Whether a TTL may be waiting for the clock entry that starts it. */
@@ -246,6 +252,7 @@ export class KvStateMachine {
         ...(coordination && { coordination }),
         ...(this.#access !== NO_ACCESS && { access: this.#access }),
         ...(machineName !== undefined && { machineName }),
+        ...(this.#replayWork > 0 && { replayWork: this.#replayWork }),
         ...(this.#stampMs > 0 && { stampMs: this.#stampMs }),
       },
       sessions: Array.from(sessions.sessions(), (session) => ({ ...session })),
@@ -276,6 +283,7 @@ export class KvStateMachine {
       this.#nowMs = part.coordination?.nowMs ?? 0;
       this.#wallMs = part.coordination?.wallMs ?? 0;
       this.#stampMs = part.stampMs ?? 0;
+      this.#replayWork = part.replayWork ?? 0;
       this.#application.beginLoading(part);
       this.#tables = {
         sessions: new SessionTable(sessionLimit),
@@ -386,7 +394,9 @@ export class KvStateMachine {
       ? undefined
       : sessions.classify(command.sessionId, command.sequence);
     if (verdict?.kind === 'answered') return verdict.reply;
-    (this.#effects ?? this.store.beginEffects(effects, index)).run(Infinity);
+    const applier = this.#effects ?? this.store.beginEffects(effects, index);
+    applier.run(Infinity);
+    this.#addReplayWork(applier.replayWork);
     this.#effects = undefined;
     if (verdict === undefined) return CONFIGURED;
     // A view would keep the whole entry in memory.
@@ -397,9 +407,17 @@ export class KvStateMachine {
     return answer;
   }
 
+  #addReplayWork(work: number): void {
+    if (this.#level >= RECOVERY_LEVEL) this.#replayWork += work;
+  }
+
   #execute(operation: Operation, index: number): OperationReply {
     assert(operation.kind !== 'redis', 'the log holds the effects of Redis commands instead');
-    if (operation.kind !== 'access') return this.#application.execute(operation, index);
+    if (operation.kind !== 'access') {
+      const result = this.#application.execute(operation, index);
+      this.#addReplayWork(this.#application.replayWorkOf?.(operation, result) ?? 0);
+      return result;
+    }
     const context = { index, configuration: this.#configuration };
     const { state, reply } = executeAccess(this.#access, operation.change, context);
     this.#access = state;

@@ -91,6 +91,12 @@ export class Store implements KeySpace {
     return this.#rows.values.largeStringOf(row) ?? bytesOfValue(this.#rows.get(row, copies).value);
   }
 
+  /** The size of the key's text or bytes, or 0. */
+  valueBytesOf(key: string): number {
+    const row = this.#table.find(key);
+    return row === NO_ROW ? 0 : this.#rows.values.sizeOf(row);
+  }
+
   has(key: string): boolean {
     return this.#table.find(key) !== NO_ROW;
   }

@@ -15,6 +15,7 @@
  *                         version 3 adds: the access state, see kv/model/access.ts
  *                         version 4 has a boolean before the access state, which may be absent,
  *                         and which ends with the Redis users if there are any
+ *                         version 6 has the replay work before that boolean
  *            2 sessions   each: id | nonce | last sequence | last committed index | optional reply
  *            3 one-shots  each: index | nonce | reply
  *            4 rows       first row | size of the records | records | for each row with data
@@ -339,6 +340,7 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
       writer.uint(part.firstFreeRow + 1);
       optionalConfiguration.write(writer, part.configuration);
       if (part.coordination !== undefined) coordination.write(writer, part.coordination);
+      if (versionOf(part) >= RECOVERY_VERSION) writer.uint(part.replayWork ?? 0);
       if (versionOf(part) >= REDIS_VERSION) optionalAccess.write(writer, part.access);
       else if (part.access !== undefined) accessStateField.write(writer, part.access);
       return;
@@ -441,6 +443,7 @@ function readHead(reader: ByteReader): SnapshotHead {
     // Snapshots from older versions end before this field.
     configuration: reader.remainingBytes === 0 ? undefined : optionalConfiguration.read(reader),
     ...(version >= COORDINATION_VERSION && { coordination: coordination.read(reader) }),
+    ...(version >= RECOVERY_VERSION && { replayWork: reader.uint() || undefined }),
     ...((version === ACCESS_VERSION || (version >= REDIS_VERSION && reader.bool())) && {
       access: accessStateField.read(reader),
     }),

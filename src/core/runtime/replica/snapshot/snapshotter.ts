@@ -5,7 +5,7 @@
  * SNAPSHOT_POINT_BYTES. All nodes choose the same points without communicating, so the snapshots
  * that start there are byte-identical unless one was postponed. A large state skips some points,
  * and so does a node that is far behind. The total size is in the snapshot, so it survives
- * restarts and leader changes.
+ * restarts and leader changes. Entries that are costly to replay count more than their size (D44).
  *
  * A snapshot is also written on request, when the disk is nearly full (D35), when the state has
  * shrunk to half of the last one, which frees that file (D43), and when the last one is damaged
@@ -102,6 +102,7 @@ interface Making {
   readonly run: ChunkRun;
   readonly writer: SnapshotWriter;
   readonly loggedBytes: number;
+  readonly replayWork: number;
   readonly contentBytes: number;
   readonly beganAtMs: number;
   /** Entries from here on stay in the log. */
@@ -113,6 +114,8 @@ interface Making {
 export class Snapshotter {
   readonly #options: SnapshotterOptions;
   #loggedBytes = 0;
+  /** The state machine's `replayWork` after the last entry. */
+  #replayWork = 0;
   /**
    * The last two "marks", older first: places where the log's total size passed a multiple of
    * `keptBytes`. A snapshot lets the log be compacted up to the older one.
@@ -152,6 +155,7 @@ export class Snapshotter {
     this.#lastSizeBytes = info.sizeBytes;
     this.#lastContentBytes = this.#options.stateMachine.contentBytes;
     this.#loggedBytes = loggedBytes;
+    this.#replayWork = this.#options.stateMachine.replayWork;
     const mark = { idx: info.snapshotIdx, loggedBytes };
     this.#marks = [mark, mark];
     // The exact start of the log is unknown, but at least `keptBytes` were kept (L7).
@@ -165,24 +169,28 @@ export class Snapshotter {
   applied(sizeBytes: number): void {
     const before = this.#loggedBytes;
     this.#loggedBytes += sizeBytes;
-    if (this.#loggedBytes >= this.#quietUntilBytes) this.#passStop(before);
+    const workBefore = this.#replayWork;
+    this.#replayWork = this.#options.stateMachine.replayWork;
+    if (this.#loggedBytes >= this.#quietUntilBytes || this.#replayWork > workBefore)
+      this.#passStop(before, workBefore);
     // A snapshot has no place for the parts of a command, so it begins after their commit (G22).
     if (!this.#isAtPoint || this.#options.stateMachine.hasParts) return;
     this.#isAtPoint = false;
     this.#begin(!this.#isUrgent);
   }
 
-  #passStop(before: number): void {
+  #passStop(before: number, workBefore: number): void {
     this.#quietUntilBytes = this.#nextStop(this.#loggedBytes);
     const { pointBytes, keptBytes } = this.#options.distances;
-    const hasPassed = (distance: number): boolean =>
-      Math.floor(this.#loggedBytes / distance) > Math.floor(before / distance);
-    if (hasPassed(keptBytes)) {
+    if (Math.floor(this.#loggedBytes / keptBytes) > Math.floor(before / keptBytes)) {
       const idx = this.#options.stateMachine.appliedIdx;
       this.#marks = [this.#marks[1], { idx, loggedBytes: this.#loggedBytes }];
     }
-    const point = Math.floor(this.#loggedBytes / pointBytes);
-    if (!hasPassed(pointBytes) || !this.#isTaken(point)) return;
+    const point = Math.floor((this.#loggedBytes + this.#replayWork) / pointBytes);
+    const passedCount = point - Math.floor((before + workBefore) / pointBytes);
+    // The work of one entry may pass many points. Without work only the last counts, as below level 6.
+    if (passedCount === 0 || !this.#isTaken(point, this.#replayWork > workBefore ? passedCount : 1))
+      return;
     this.#isDue = this.#isAtPoint = true;
   }
 
@@ -335,21 +343,22 @@ export class Snapshotter {
 
   #nextStop(loggedBytes: number): number {
     const { pointBytes, keptBytes } = this.#options.distances;
-    const next = (distance: number): number => (Math.floor(loggedBytes / distance) + 1) * distance;
-    return Math.min(next(pointBytes), next(keptBytes));
+    const next = (distance: number, at: number): number => loggedBytes + distance - (at % distance);
+    return Math.min(next(pointBytes, loggedBytes + this.#replayWork), next(keptBytes, loggedBytes));
   }
 
   /**
-   * Whether to snapshot at this point. Larger snapshots use only every 2nd, 4th, 8th … point. With
+   * Whether to snapshot for one of the last `count` points up to this one.
+   * Larger snapshots use only every 2nd, 4th, 8th … point. With
    * powers of two, nodes that have missed points still agree on later ones.
    */
-  #isTaken(point: number): boolean {
+  #isTaken(point: number, count: number): boolean {
     const { pointBytes } = this.#options.distances;
     const size = this.#lastSizeBytes;
     const leastBytes = Math.max(size / 2, Math.min(size, LARGE_SNAPSHOT_BYTES));
     let step = 1;
     while (step * pointBytes < leastBytes) step *= 2;
-    return point % step === 0 && !this.#isFarBehind();
+    return point % step < count && !this.#isFarBehind();
   }
 
   /** Whether the node is catching up on so many entries that a snapshot would soon be outdated. */
@@ -377,6 +386,7 @@ export class Snapshotter {
       run: new ChunkRun(),
       writer: store.create(snapshotIdx),
       loggedBytes: this.#loggedBytes,
+      replayWork: this.#replayWork,
       contentBytes: stateMachine.contentBytes,
       beganAtMs: this.#options.ports.clock.nowMs(),
       keptFrom: this.#marks[0],
@@ -429,8 +439,9 @@ export class Snapshotter {
    * Whether to write faster at the clients' expense: when the snapshot is urgent, or when too much
    * log or too many old values have accumulated since it started.
    */
-  #isInHurry({ frozen, loggedBytes }: Making): boolean {
-    const mostBytes = Math.max(frozen.keptBytes, this.#loggedBytes - loggedBytes);
+  #isInHurry({ frozen, loggedBytes, replayWork }: Making): boolean {
+    const laterBytes = this.#loggedBytes - loggedBytes + this.#replayWork - replayWork;
+    const mostBytes = Math.max(frozen.keptBytes, laterBytes);
     return this.#isAwaited() || mostBytes > MAX_FROZEN_BYTES;
   }
 
@@ -443,7 +454,10 @@ export class Snapshotter {
         return;
       }
       this.#making = undefined;
-      this.#isDue = false;
+      // A restart would have to repeat all the work that was applied during this snapshot.
+      this.#isDue =
+        this.#replayWork - making.replayWork >=
+        Math.max(this.#options.distances.pointBytes, making.sizeBytes);
       const { loggedBytes, sizeBytes, positions, keptFrom, encoder } = making;
       this.#lastSizeBytes = sizeBytes;
       this.#logBeginsAtBytes = keptFrom.loggedBytes;
