@@ -133,6 +133,16 @@ test('a copy of a long string is independent, and logs no bytes from level 6 on'
   expect([redis.run('GET', 'c'), redis.run('TTL', 'c')]).toEqual([bulk(`${LONG}12`), ':100\r\n']);
 });
 
+test('a patched or copied value does not change when another key takes its old slot', () => {
+  const redis = new LocalRedis();
+  const [old, other] = ['\xfe'.repeat(20_000), '\xff'.repeat(20_000)];
+  redis.run('MSET', 'a', old, 'b', other);
+  redis.exec(['COPY', 'a', 'a', 'DB', '1'], ['APPEND', 'a', '!'], ['SET', 'c', other]);
+  expect(redis.run('GET', 'a')).toBe(bulk(`${old}!`));
+  redis.db = 1;
+  expect(redis.run('GET', 'a')).toBe(bulk(old));
+});
+
 test('a watch gets each version of a patched string, until the history drops it', () => {
   const history = new ChangeHistory(0, { changeBytes: 4_096, valueBytes: 3 * LONG.length });
   for (const index of [0, 1, 2, 3]) history.put(index, 'k', PagedString.of(LONG).with(index, 'b'));

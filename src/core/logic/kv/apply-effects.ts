@@ -30,6 +30,8 @@ type RangeEdit = Extract<Edit, { readonly count: number }>;
 const FLUSHED: NativeChange = { kind: 'removed', isExpired: false };
 /** An effect counts as one step, and as another for each such amount of its bytes. */
 const STEP_BYTES = 2_048;
+/** A small effect may copy a long string, so its replay work counts too. */
+const STEP_WORK = workOfCopy(STEP_BYTES);
 /** A longer range of a collection is removed in several steps. */
 const MAX_RANGE_COUNT = 256;
 
@@ -65,10 +67,11 @@ export class EffectApplier {
         else steps += next.value;
       } else if (reader.remainingBytes > 0) {
         const from = reader.offset;
+        const { replayWork } = this;
         const effect = readEffect(reader);
         this.#apply(effect);
         this.#store.observer.onEffect?.(this.#index, effect);
-        steps += 1 + (reader.offset - from) / STEP_BYTES;
+        steps += 1 + (reader.offset - from) / STEP_BYTES + (this.replayWork - replayWork) / STEP_WORK;
       } else if (this.#hasCommitted || (this.#changes.size === 0 && !this.#isFlushed)) return true;
       else {
         this.#hasCommitted = true;
@@ -239,7 +242,8 @@ export class EffectApplier {
     if (native === undefined) return undefined;
     const change = this.#changeOf(native);
     if (change?.kind === 'removed') return undefined;
-    return change?.value ?? this.#store.stringOf(native);
+    const value = change?.value ?? this.#store.stringOf(native);
+    return typeof value === 'object' ? value.detached() : value;
   }
 
   #changeOf(native: string): NativeChange | undefined {

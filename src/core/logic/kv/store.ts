@@ -84,7 +84,7 @@ export class Store implements KeySpace {
     return row === NO_ROW ? undefined : this.#rows.get(row, copies);
   }
 
-  /** The key's value as Redis commands see it. A large one is not copied. */
+  /** The key's value as Redis commands see it. A large one is a view, valid until the store changes. */
   stringOf(key: string, copies?: SlabCopies): StringValue | undefined {
     const row = this.#table.find(key);
     if (row === NO_ROW) return undefined;

@@ -36,7 +36,8 @@ interface Base {
   readonly bytes: ByteString | Uint8Array;
   /** What the bytes take on the heap as a native value, once that is known. */
   heapBytes?: number;
-  readonly isCopy?: boolean;
+  /** Set if the bytes are a view of a slot of the native table, or a copy of one. */
+  readonly slot?: 'view' | 'copy';
 }
 
 const PAGE_BYTES = 256;
@@ -73,9 +74,9 @@ export class PagedString {
     return bytes instanceof PagedString ? bytes : new PagedString({ bytes });
   }
 
-  /** Copies a value out of its slot, in which even text takes no heap. */
+  /** Returns a view of a slot, in which even text takes no heap. It is valid until the store changes. */
   static ofSlot(bytes: Uint8Array): PagedString {
-    return new PagedString({ bytes: new Uint8Array(bytes), heapBytes: 0, isCopy: true });
+    return new PagedString({ bytes, heapBytes: 0, slot: 'view' });
   }
 
   /** `sizeBytes` is the UTF-8 size of the text. */
@@ -95,7 +96,7 @@ export class PagedString {
 
   /** Whether the string was copied from a slot, and so shares no memory with the state. */
   get isCopy(): boolean {
-    return this.#base.isCopy === true && this.pageBytes === 0;
+    return this.#base.slot === 'copy' && this.pageBytes === 0;
   }
 
   /** The position must be below `length`. */
@@ -157,6 +158,16 @@ export class PagedString {
     const { bytes } = this.#base;
     const before = PagedString.of(old);
     return bytes === before.#base.bytes ? this.pageBytes - before.pageBytes : bytes.length;
+  }
+
+  /** Returns an equal string that stays valid when the store changes. */
+  detached(): PagedString {
+    if (this.#base.slot !== 'view') return this;
+    return new PagedString({
+      bytes: this.#copyInto(new Uint8Array(this.length), 0),
+      heapBytes: 0,
+      slot: 'copy',
+    });
   }
 
   /** Returns an equal string whose pages are within their share of the memory. */

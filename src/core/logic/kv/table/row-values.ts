@@ -32,7 +32,6 @@ export interface EncodedValue {
 export const MAX_SLOT_VALUE_BYTES = 16 * 1_024;
 /** Other values get a slot up to the size from which malloc returns a freed buffer to the system. */
 const MAX_SLOT_BUFFER_BYTES = 256 * 1_024;
-const MAX_RECENT_COPIES = 8;
 
 const PAGE_BITS = 10;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;
@@ -50,8 +49,6 @@ export class RowValues {
   /** The slot pools, by slot size. */
   readonly #slots = new Map<number, Slots>();
   readonly #large = new Map<number, TextOrBytes | PagedString>();
-  /** Copies of the longest values in slots, by row, so that commands on a hot key copy it once. */
-  readonly #recent = new Map<number, PagedString>();
   #sizeBytes = 0;
   #heapBytes = 0;
 
@@ -93,11 +90,11 @@ export class RowValues {
     return large instanceof PagedString ? large.toValue() : large;
   }
 
-  /** Returns the bytes of a large value in bounded time, and undefined for any other. */
+  /** Returns a view of a large value, which is valid until any row changes, or undefined for any other. */
   largeStringOf(row: number): StringValue | undefined {
     const form = this.#formOf(row);
     if (form >> KIND_BITS <= MAX_SLOT_VALUE_BYTES) return undefined;
-    if (!isLarge(form)) return this.#recent.get(row) ?? this.#copyOut(row, form);
+    if (!isLarge(form)) return PagedString.ofSlot(this.#bytesOf(row, form));
     const large = this.#large.get(row)!;
     if (large instanceof PagedString) return large;
     return large.kind === 'text' ? large.value : PagedString.of(large.value);
@@ -186,7 +183,6 @@ export class RowValues {
     if (form === 0) return;
     const page = this.#pageOf(row);
     page[formAt(row)] = 0;
-    if (this.#recent.size > 0) this.#recent.delete(row);
     this.#sizeBytes -= form >> KIND_BITS;
     if (isLarge(form)) {
       this.#heapBytes -= heapBytesOf(this.#large.get(row));
@@ -208,15 +204,7 @@ export class RowValues {
     this.#large.set(row, value);
   }
 
-  #copyOut(row: number, form: number): PagedString {
-    const copy = PagedString.ofSlot(this.#bytesOf(row, form));
-    if (this.#recent.size === MAX_RECENT_COPIES) this.#recent.clear();
-    this.#recent.set(row, copy);
-    return copy;
-  }
-
   #allocate(row: number, form: number): void {
-    if (this.#recent.size > 0) this.#recent.delete(row);
     if (this.#formOf(row) === form) return;
     this.remove(row);
     const page = this.#pageOf(row);

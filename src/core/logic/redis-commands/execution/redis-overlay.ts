@@ -35,7 +35,7 @@ import {
 } from '../../kv/redis/model/values.js';
 import { MAX_KEY_BYTES } from '../../../base/limits.js';
 import { activeEventFlags, NOTIFY_SETTING } from '../model/notifications.js';
-import { MAX_UNPAGED_BYTES, PagedString, type StringValue } from '../../kv/model/paged-string.js';
+import { MAX_UNPAGED_BYTES, type StringValue } from '../../kv/model/paged-string.js';
 
 /** The part of the state that commands read. */
 export type State = Pick<
@@ -280,9 +280,8 @@ export class RedisOverlay {
       effect.kind !== 'drop' &&
       !layer.changes.has(key)
     ) {
-      const isCopy = old.value instanceof PagedString && old.value.isCopy;
       this.copiedBytes += isNative(db, key, old.value)
-        ? Math.min(oldBytes, isCopy ? Infinity : MAX_UNPAGED_BYTES)
+        ? Math.min(oldBytes, MAX_UNPAGED_BYTES)
         : copiedBytesOf(old.value);
     }
     const changed = this.#changed(old, effect);
