@@ -10,6 +10,7 @@ import { ARCHIVE_MUTANTS } from './mutants/archive.js';
 import { CHOSEN_PASSWORD_MUTANTS } from './mutants/chosen-passwords.js';
 import { CLIENT_MUTANTS } from './mutants/client.js';
 import { COORDINATION_MUTANTS } from './mutants/coordination.js';
+import { COST_MUTANTS } from './mutants/costs.js';
 import { DISK_MUTANTS } from './mutants/disk.js';
 import { DOWNTIME_MUTANTS } from './mutants/downtime.js';
 import { DURABILITY_MUTANTS } from './mutants/durability.js';
@@ -46,6 +47,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MEMBER_MUTANTS,
   ...MACHINE_MUTANTS,
   ...COORDINATION_MUTANTS,
+  ...COST_MUTANTS,
   ...ACCESS_MUTANTS,
   ...CHOSEN_PASSWORD_MUTANTS,
   ...ARCHIVE_MUTANTS,

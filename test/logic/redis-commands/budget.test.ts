@@ -48,6 +48,33 @@ test('a transaction can append to a large string, and read parts of it, many tim
   expect(redis.exec(...times('GETRANGE', 'large', '-1', '-1'))).toMatch(/^\*10\r\n\$1\r\n!/);
 });
 
+describe('a built-in command that needs more than the fixed budget (G43)', () => {
+  const redis = redisWithCeiling();
+  redis.run('SETBIT', 'bits', '8000000', '1');
+  const count = "redis.call('BITCOUNT', 'bits')";
+
+  test('runs to its end alone, in a transaction and in a script', () => {
+    const command = ['BITCOUNT', 'bits'];
+    expect(redis.run('BITOP', 'OR', 'copy', 'bits', 'bits')).toBe(':1000001\r\n');
+    expect(redis.exec(command, command, ['EVAL', `return ${count}`, '0'])).toBe(
+      `*3\r\n${':1\r\n'.repeat(3)}`,
+    );
+  });
+
+  test('does not keep an endless loop alive', () => {
+    expect(redis.run('EVAL', `while true do ${count} end`, '0')).toMatch(NO_PROGRESS);
+    expect(redis.exec(['BITCOUNT', 'bits'], ['EVAL', 'while true do end', '0'])).toMatch(
+      NO_PROGRESS,
+    );
+  });
+
+  test('ends at the ceiling, and is not called a loop', () => {
+    const reply = redis.run('BITOP', 'OR', 'copy', ...Array<string>(13).fill('bits'));
+    expect(reply).toContain('did not end within');
+    expect(reply).not.toContain('loop');
+  });
+});
+
 describe('an endless loop', () => {
   test.each([
     ['only computes', 'while true do end'],

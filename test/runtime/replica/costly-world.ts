@@ -14,6 +14,8 @@ export interface Cost {
   readonly ms?: number;
   /** Whether each step changes enough data to earn its work. */
   readonly makesProgress?: boolean;
+  /** Otherwise the command stands for a script. */
+  readonly isBuiltIn?: boolean;
   readonly isRead?: boolean;
   readonly user?: number;
 }
@@ -41,7 +43,10 @@ export class CostlyWorld extends RedisWorld {
           work,
           ms = 0,
           makesProgress,
+          isBuiltIn,
         } = JSON.parse(args.next()) as Cost & { name: string };
+        // The work that follows a nested command counts as that of a script.
+        if (isBuiltIn !== true) context.call(findCommand('ping')!, ['ping']);
         for (let done = 0; done < work; done += STEP_WORK) {
           if (makesProgress === true)
             for (let at = 0; at < 25; at++) context.db.set('progress', '');

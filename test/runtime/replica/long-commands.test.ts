@@ -26,6 +26,12 @@ describe('the budget of a command (G13)', () => {
     expect(world.notices).toEqual([5_000, 0, REDIS_CEILING_MS + 5_000, 0]);
   });
 
+  it('covers a built-in command that changes nothing, after a longer notice (G43)', () => {
+    const world = new CostlyWorld();
+    expect(replyOf(world, { work: 3 * LIMIT, isBuiltIn: true })).toContain('done');
+    expect(Math.max(...world.notices)).toBeGreaterThan(REDIS_CEILING_MS);
+  });
+
   it('does not grow for a loop that changes nothing, which costs its user no later progress', () => {
     const world = new CostlyWorld();
     expect(replyOf(world, ENDLESS)).toMatch(/changes little or nothing.*work_limit/);

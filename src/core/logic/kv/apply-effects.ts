@@ -71,7 +71,8 @@ export class EffectApplier {
         const effect = readEffect(reader);
         this.#apply(effect);
         this.#store.observer.onEffect?.(this.#index, effect);
-        steps += 1 + (reader.offset - from) / STEP_BYTES + (this.replayWork - replayWork) / STEP_WORK;
+        steps +=
+          1 + (reader.offset - from) / STEP_BYTES + (this.replayWork - replayWork) / STEP_WORK;
       } else if (this.#hasCommitted || (this.#changes.size === 0 && !this.#isFlushed)) return true;
       else {
         this.#hasCommitted = true;

@@ -4,6 +4,9 @@
  * An endless loop must end soon, but a script that works off a backlog must finish. Progress tells
  * them apart: every unit starts with a fixed budget, and earns more with each change, up to a ceiling.
  * The fixed budget is counted and not timed, so a busy machine never aborts a harmless script.
+ *
+ * A built-in command always ends, so only the ceiling limits it. In a script that holds for the costliest
+ * command alone, or a loop of commands would never use up its budget (G43).
  */
 
 import { HEAP_SETTING } from '../../../base/supervision.js';
@@ -73,6 +76,13 @@ export class Budget implements Meter {
   #largeStepWork = 0;
   #usedBytes = 0;
   #checkAtBytes = 0;
+  /** `#usedWork` when the running built-in commands began, or undefined while Lua code runs. */
+  #builtInFromWork: number | undefined;
+  #isInScript = false;
+  #hasScript = false;
+  /** The work of the finished built-in commands outside scripts, and of the costliest one in a script. */
+  #outsideWork = 0;
+  #costliestWork = 0;
 
   constructor(limits: BudgetLimits) {
     this.#limits = limits;
@@ -96,6 +106,21 @@ export class Budget implements Meter {
 
   allocate(bytes: number): void {
     if ((this.#usedBytes += bytes) > this.#checkAtBytes) this.#checkMemory();
+  }
+
+  /** Reports that the following work is that of a built-in command, or of its reply. */
+  enterBuiltIn(isInScript: boolean): void {
+    this.#builtInFromWork ??= this.#usedWork;
+    this.#isInScript = isInScript;
+  }
+
+  /** Reports that a script starts, or continues after a command. */
+  enterScript(): void {
+    const work = this.#runningWork();
+    if (this.#isInScript) this.#costliestWork = Math.max(this.#costliestWork, work);
+    else this.#outsideWork += work;
+    this.#builtInFromWork = undefined;
+    this.#hasScript = true;
   }
 
   /** Reports an effect, whose encoding has this size, and for which the overlay has copied data. */
@@ -126,11 +151,26 @@ export class Budget implements Meter {
     this.#earnedWork += earnedWork;
   }
 
+  #runningWork(): number {
+    return this.#usedWork - (this.#builtInFromWork ?? this.#usedWork);
+  }
+
+  /** The work that cannot be part of an endless loop. */
+  #finiteWork(): number {
+    const [running, costliest] = [this.#runningWork(), this.#costliestWork];
+    return (
+      this.#outsideWork + (this.#isInScript ? Math.max(running, costliest) : running + costliest)
+    );
+  }
+
   #checkWork(): void {
     const { maxWork, ceiling } = this.#limits;
     const usedWork = this.#usedWork;
     const earns = ceiling !== undefined && ceiling.kind !== 'lowered';
-    const allowedWork = maxWork + (earns ? this.#earnedWork : 0);
+    const finiteWork = this.#finiteWork();
+    // A loop of cheap commands must not get a second attempt for the little that one of them adds.
+    const addedWork = finiteWork > DEFERRAL_SHARE * maxWork ? finiteWork : 0;
+    const allowedWork = maxWork + (earns ? this.#earnedWork + addedWork : 0);
     if (usedWork > allowedWork) {
       // A step that was rejected has not been done.
       this.#usedWork = allowedWork;
@@ -138,13 +178,18 @@ export class Budget implements Meter {
     }
     this.#checkAtWork = Math.min(allowedWork, usedWork + CHECK_WORK);
     if (ceiling?.kind === 'deferred') {
-      if (Math.min(usedWork, this.#earnedWork) > DEFERRAL_SHARE * maxWork) throw new NeedsCeiling();
+      const needsAddedWork = usedWork > allowedWork - addedWork;
+      if (needsAddedWork) this.#usedWork = allowedWork - addedWork;
+      if (needsAddedWork || Math.min(usedWork, this.#earnedWork) > DEFERRAL_SHARE * maxWork)
+        throw new NeedsCeiling();
     } else if (ceiling?.kind === 'fixed' && usedWork > maxWork) {
       const { timeMs } = ceiling;
       if (usedWork <= ceiling.maxWork && ceiling.elapsedMs() <= timeMs) return;
+      this.#usedWork = Math.min(usedWork, ceiling.maxWork);
+      const advice = this.#hasScript ? 'If it has no endless loop, let' : 'Let';
       throw new OutOfWork(
         `${SUBJECT} did not end within ${timeMs / 1_000} s or ${ceiling.maxWork} units of work, and was discarded. ` +
-          `If it has no endless loop, let it handle less data in one call, or ${RAISE_LIMIT}`,
+          `${advice} it handle less data in one call, or ${RAISE_LIMIT}`,
       );
     }
   }
@@ -152,24 +197,29 @@ export class Budget implements Meter {
   #outOfWork(allowedWork: number): OutOfWork {
     const start = `${SUBJECT} needs more than ${allowedWork} units of work`;
     const { ceiling } = this.#limits;
-    if (ceiling?.kind === 'lowered' && this.#earnedWork > DEFERRAL_SHARE * allowedWork) {
+    if (
+      ceiling?.kind === 'lowered' &&
+      this.#earnedWork + this.#finiteWork() > DEFERRAL_SHARE * allowedWork
+    ) {
       return new OutOfWork(
         `${start}, and was discarded. This user gets no more than work_limit for a minute, ` +
           'because one of its commands was discarded after a long run. Try again then',
       );
     }
     const cause = ceiling === undefined ? '' : ' while it changes little or nothing';
+    const advice = this.#hasScript ? 'Look for an endless loop, read' : 'Read';
     return new OutOfWork(
       `${start}${cause}, and was discarded. ` +
-        `Look for an endless loop, read large data in ranges or with the SCAN commands, or ${RAISE_LIMIT}`,
+        `${advice} large data in ranges or with the SCAN commands, or ${RAISE_LIMIT}`,
     );
   }
 
   #checkMemory(): void {
     const { memoryBytes, spareBytes = Infinity } = this.#limits;
     const earnedBytes = BYTES_PER_EARNED_WORK * (this.#earnedWork + this.#largeStepWork);
-    const allowedBytes = Math.min(memoryBytes + earnedBytes, spareBytes);
-    this.#checkAtBytes = allowedBytes;
+    this.#checkAtBytes = Math.min(memoryBytes + earnedBytes, spareBytes);
+    const isFinite = !this.#hasScript && spareBytes < Infinity;
+    const allowedBytes = isFinite ? spareBytes : this.#checkAtBytes;
     if (this.#usedBytes <= allowedBytes) return;
     const start = `${SUBJECT} allocates more than ${allowedBytes} bytes`;
     throw new DiscardError(

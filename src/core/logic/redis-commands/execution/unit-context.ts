@@ -260,6 +260,8 @@ export class UnitContext implements Context, ViewOwner {
       const hasKeys = command.keys[0] > 0 || command.movableKeys !== undefined;
       this.scriptReads.isCounting = this.#depth > 0 && command.access === 'read' && hasKeys;
     }
+    if (command.script === undefined) this.#budget.enterBuiltIn(this.#depth > 0);
+    else this.#budget.enterScript();
     this.#depth += 1;
     try {
       if (command.isFlush === true) return this.#flush(command, args);
@@ -270,6 +272,7 @@ export class UnitContext implements Context, ViewOwner {
       return error.reply;
     } finally {
       this.#depth -= 1;
+      if (this.#depth > 0) this.#budget.enterScript();
       this.#lastEffect = undefined;
       this.#isSwapping = false;
     }

@@ -15,6 +15,7 @@ import { isString } from '../../../kv/redis/model/values.js';
 import { bytesIn } from '../common/costs.js';
 
 const CELLS_PER_WORK = 2;
+const MAX_CELLS = 2 ** 29;
 
 /** Adjacent bytes of the subsequence that are adjacent in both strings too. */
 interface Run {
@@ -82,13 +83,14 @@ function commonRuns(meter: Meter, a: ByteString, b: ByteString): Run[] {
 
 /**
  * Row i and column j hold the result's length for the first i bytes of `a` and j bytes of `b`. A
- * length fits 16 bits, because the meter rejects a table with 2^32 cells.
+ * length fits 16 bits, because the table has fewer than 2^32 cells.
  */
 function prefixTable(meter: Meter, a: ByteString, b: ByteString): Uint16Array {
   const width = b.length + 1;
   const cellCount = (a.length + 1) * width;
   meter.charge(Math.ceil(cellCount / CELLS_PER_WORK));
   meter.allocate(cellCount * Uint16Array.BYTES_PER_ELEMENT);
+  if (cellCount > MAX_CELLS) throw new CommandError('ERR String too long for LCS');
   const lengths = new Uint16Array(cellCount);
   for (let inA = 0; inA < a.length; inA++) {
     const byte = a.charCodeAt(inA);
