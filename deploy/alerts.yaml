@@ -122,8 +122,10 @@ groups:
       - alert: OmnikvMemoryAlmostUsed
         expr: >-
           max by (job) (
-          (omnikv_memory_data_bytes - omnikv_evictable_bytes or omnikv_memory_data_bytes) / omnikv_memory_budget_bytes > 0.8
-          or (omnikv_heap_data_bytes - omnikv_evictable_bytes or omnikv_heap_data_bytes) / omnikv_heap_budget_bytes > 0.8)
+          (omnikv_memory_data_bytes - (omnikv_memory_evictable_bytes or omnikv_evictable_bytes) or omnikv_memory_data_bytes)
+          / omnikv_memory_budget_bytes > 0.8
+          or (omnikv_heap_data_bytes - (omnikv_heap_evictable_bytes or omnikv_evictable_bytes) or omnikv_heap_data_bytes)
+          / omnikv_heap_budget_bytes > 0.8)
         for: 5m
         labels:
           severity: warning
@@ -131,10 +133,13 @@ groups:
           summary: '{{ $labels.job }} uses {{ $value | humanizePercentage }} of its memory budget. Run omnikv status.'
 
       - alert: OmnikvMemoryFull
+        # A node rejects writes just below its budget. The ratios cover nodes before version 0.5.0.
         expr: >-
-          max by (job) (
-          (omnikv_memory_data_bytes - omnikv_evictable_bytes or omnikv_memory_data_bytes) / omnikv_memory_budget_bytes >= 1
-          or (omnikv_heap_data_bytes - omnikv_evictable_bytes or omnikv_heap_data_bytes) / omnikv_heap_budget_bytes >= 1)
+          max by (job) (omnikv_memory_rejecting == 1 or
+          (omnikv_memory_data_bytes - (omnikv_memory_evictable_bytes or omnikv_evictable_bytes) or omnikv_memory_data_bytes)
+          / omnikv_memory_budget_bytes >= 1
+          or (omnikv_heap_data_bytes - (omnikv_heap_evictable_bytes or omnikv_evictable_bytes) or omnikv_heap_data_bytes)
+          / omnikv_heap_budget_bytes >= 1)
         for: 1m
         labels:
           severity: critical
