@@ -1,13 +1,13 @@
 /**
  * Upgrades a cluster of an earlier commit with a rolling restart, while clients write and read. It then
  * uses every new operation, and replaces a node. If the earlier release has a Redis gateway, that
- * gateway keeps running and must serve its connections throughout. An upgrade from the previous release
+ * gateway keeps running and must serve its connections throughout. An upgrade from 0.3.0 or later
  * is also rolled back once, before the feature level rises.
  *
  * No request may fail, the clients' history must be linearizable, and all nodes must have the same state. The
  * earlier commit is built once and cached.
  *
- * node scripts/upgrade.js --from 38d8db21 --concurrency 16 --pause-ms 0
+ * node scripts/upgrade.js --from 7d7b0918 --concurrency 16 --pause-ms 0
  */
 
 import { existsSync } from 'node:fs';
@@ -25,8 +25,10 @@ const FIRST = '35b0596';
 const SECOND = '220eb36';
 /** Release 0.2.0. Its gateway has only strings, and needs feature level 3. */
 const THIRD = '18c3494f';
-/** Release 0.3.0, which has feature level 4. */
-const PREVIOUS = '38d8db21';
+const PREVIOUS = '7d7b0918';
+/** The feature levels of releases 0.3.0 and 0.4.0. */
+const LEVELS = { '38d8db21': 4, [PREVIOUS]: 5 };
+const HIGHEST_LEVEL = 6;
 /** The exit status if the clone lacks the earlier commit. */
 const UNAVAILABLE = 69;
 const GATEWAY_SOCKET = 'run/redis.sock';
@@ -156,7 +158,7 @@ async function restartGateway(lab, pattern, bin) {
   }
 }
 
-/** Has the new gateway write more than the previous release could. */
+/** Has the new gateway write more than feature level 4 allows. */
 async function writeLargeData(lab, expected) {
   const gateway = connectToGateway(join(lab.directory, GATEWAY_SOCKET));
   const script =
@@ -165,27 +167,28 @@ async function writeLargeData(lab, expected) {
   await gateway.expect(`EVAL "${script}" 0`, expected).finally(() => gateway.close());
 }
 
-async function upgradePreviousRelease(lab, earlier) {
+async function upgradeAndRollBack(lab, earlier) {
+  const level = LEVELS[options.from];
   await lab.ok(['restart', '1']);
   await lab.ok(['leader', 'move', '2']);
   await restartGateway(lab, /level was not raised: the leader runs an older omnikv/);
   await lab.ok(['leader', 'move', '1']);
   await restartGateway(lab, /level was not raised: node 2 runs an older omnikv/);
-  await writeLargeData(lab, /^-.*OMNIKV_UPGRADE_PENDING/);
+  await writeLargeData(lab, level < 5 ? /^-.*OMNIKV_UPGRADE_PENDING/ : '+OK');
   await lab.ok(['restart', '--rolling']);
   await useNewOperations(lab);
-  await lab.ok(['backup', 'level-4.backup']);
-  await expectCluster(lab, 4);
+  await lab.ok(['backup', 'upgraded.backup']);
+  await expectCluster(lab, level);
 
   await lab.ok(['restart', '--rolling'], earlier);
   await restartGateway(lab, /started/, earlier);
-  await lab.ok(['export', 'level-4.backup', '--output', 'level-4.ndjson'], earlier);
+  await lab.ok(['export', 'upgraded.backup', '--output', 'upgraded.ndjson'], earlier);
   await lab.ok(['verify'], earlier);
-  await expectCluster(lab, 4, earlier);
+  await expectCluster(lab, level, earlier);
 
   await lab.ok(['restart', '--rolling']);
-  await restartGateway(lab, /the cluster is at feature level 5/);
-  await expectCluster(lab, 5);
+  await restartGateway(lab, new RegExp(`the cluster is at feature level ${HIGHEST_LEVEL}`));
+  await expectCluster(lab, HIGHEST_LEVEL);
   await writeLargeData(lab, '+OK');
   await lab.ok(['leader', 'move']);
 }
@@ -210,14 +213,14 @@ async function underRedisLoad(lab, path, work) {
 }
 
 async function replaceNodes(lab, earlier) {
-  const isPrevious = options.from === PREVIOUS;
+  const isRecent = options.from in LEVELS;
   const work = async () => {
     await sleep(1_000);
-    await (isPrevious ? upgradePreviousRelease(lab, earlier) : upgradeOlderRelease(lab));
+    await (isRecent ? upgradeAndRollBack(lab, earlier) : upgradeOlderRelease(lab));
     await lab.ok(['member', 'replace', '3']);
     await sleep(1_000);
   };
-  if (isPrevious) await withFurtherGateway(lab, earlier, (path) => underRedisLoad(lab, path, work));
+  if (isRecent) await withFurtherGateway(lab, earlier, (path) => underRedisLoad(lab, path, work));
   else if (hasGateway) await underRedisLoad(lab, join(lab.directory, GATEWAY_SOCKET), work);
   else await work();
 }

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 
 import { RAISE_LEVEL } from '../../../src/core/logic/redis-commands/commands/feature-level.js';
-import { LARGE_DATA_VERSION, REDIS_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
+import { PROTOCOL_VERSIONS, REDIS_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
 import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
 import { RedisWorld, repliesOf } from './redis-world.js';
 
@@ -12,7 +12,7 @@ function previousRelease() {
   const versions = { all: REDIS_VERSION };
   const world = new RedisWorld({ versionOf: () => versions.all });
   world.write('SET key value');
-  versions.all = LARGE_DATA_VERSION;
+  versions.all = PROTOCOL_VERSIONS.highest;
   const upgrade = (pid: number) => {
     world.crash(pid);
     world.restart(pid);
@@ -31,10 +31,10 @@ it('the level stays while a member is older, and rises on request once none is',
   expect(repliesOf(world.write('GET key', 'DEL other'))).toEqual(['$5\r\nvalue', ':0']);
   expect(levels()).toEqual([4, 4, 4]);
   for (let request = 0; request < 2; request++) {
-    expect(repliesOf(world.write(RAISE_LEVEL))).toEqual([':5']);
+    expect(repliesOf(world.write(RAISE_LEVEL))).toEqual([':6']);
   }
   world.ticks(5);
-  expect(levels()).toEqual([5, 5, 5]);
+  expect(levels()).toEqual([6, 6, 6]);
 });
 
 it('neither a reader nor a script can raise the level', () => {

@@ -5,6 +5,7 @@
 
 import type { Client } from '../../../runtime/client/index.js';
 import { errorIdOf, OmnikvError } from '../../../base/errors.js';
+import { HIGHEST_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { encodeBatch } from '../../../logic/redis-commands/batch/batch.js';
 import { decodeResults } from '../../../logic/redis-commands/batch/results.js';
 import { RAISE_LEVEL } from '../../../logic/redis-commands/commands/feature-level.js';
@@ -77,8 +78,9 @@ async function requestLevel(client: Pick<Client, 'send'>): Promise<LevelOutcome>
   if (result?.kind === 'discarded') {
     return { kind: 'unchanged', reason: result.error.replace(UPGRADE_PENDING, '') };
   }
-  // A leader of release 0.3.0 replies that the command is unknown.
-  return result?.kind === 'reply' && result.reply.startsWith(':')
-    ? { kind: 'reached', level: Number(result.reply.slice(1)) }
+  // A leader of release 0.3.0 replies that the command is unknown, and a later one with its own level.
+  const level = result?.kind === 'reply' ? Number(result.reply.slice(1)) : 0;
+  return level >= HIGHEST_LEVEL
+    ? { kind: 'reached', level }
     : { kind: 'unchanged', reason: OLDER_LEADER };
 }
