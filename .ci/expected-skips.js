@@ -1,35 +1,35 @@
 /**
- * The tests that CI may skip, each with its reason. Any other skipped test fails the run, because it
- * usually means that a program is missing and that part of the product went untested.
+ * The tests that a step may skip because another step runs them. Any other skipped test fails CI and
+ * the release check, because it usually means that a program is missing.
  *
  * - `file`: the test file.
  * - `name`: a part of the test's full name. Without it, the row covers the whole file.
- * - `step`: the step of `.ci/run`, if the test must run in the other steps.
+ * - `steps`: the steps of `.ci/run`, or the parts of `npm run test:release`, that skip it.
  */
 
-const LONG_ONLY = 'it is slow, so only `npm run test:long` runs it';
+const slowIn = (...steps) => ({ steps, reason: 'it is slow, so only a whole sweep runs it' });
 
 export const EXPECTED_SKIPS = [
   {
     file: 'test/logic/redis-commands/scripting.system.test.ts',
     name: 'a running Redis',
-    reason: LONG_ONLY,
+    ...slowIn('test', 'node-24'),
   },
-  { file: 'test/e2e/demo.test.ts', name: 'has four steps', reason: LONG_ONLY },
-  { file: 'test/e2e/faults.test.ts', name: 'under load loses nothing', reason: LONG_ONLY },
-  { file: 'test/e2e/node-deaths.test.ts', name: 'does not fit its heap', reason: LONG_ONLY },
-  { file: 'test/redis-clients/other-languages.test.js', reason: LONG_ONLY },
-  { file: 'test/redis-clients/outage.test.js', reason: LONG_ONLY },
+  { file: 'test/e2e/demo.test.ts', name: 'has four steps', ...slowIn('e2e') },
+  { file: 'test/e2e/faults.test.ts', name: 'under load loses nothing', ...slowIn('e2e') },
+  { file: 'test/e2e/node-deaths.test.ts', name: 'does not fit its heap', ...slowIn('e2e') },
+  { file: 'test/redis-clients/other-languages.test.js', ...slowIn('redis-clients') },
+  { file: 'test/redis-clients/outage.test.js', ...slowIn('redis-clients') },
   {
     file: 'test/management/cluster/nodes.system.test.ts',
     name: 'was killed a moment ago',
-    step: 'portable',
+    steps: ['portable'],
     reason: 'only the Linux adapter can see that a process is exiting',
   },
   {
     file: 'test/system/server.test.ts',
     name: 'a higher priority',
-    step: 'portable',
+    steps: ['portable'],
     reason: 'only the Linux adapter sets the priorities of threads',
   },
 ];

@@ -1,5 +1,5 @@
 /**
- * Summarises a CI run: the duration of each step, the slowest test files, the skipped tests, the
+ * Summarises a run of CI or of the release check: the duration of each step, the slowest test files, the skipped tests, the
  * failures, and finally `N passed, N failed`. Exits with 1 unless tests ran and nothing failed. A
  * skipped test counts as failed unless expected-skips.js lists it.
  *
@@ -15,7 +15,7 @@ import { EXPECTED_SKIPS } from './expected-skips.js';
 const SLOWEST_FILES = 20;
 const MESSAGE_LINES = 12;
 const UNEXPECTED_SKIP =
-  'The test was skipped. Install what it needs in .ci/run, or give the reason in .ci/expected-skips.js.';
+  'The test was skipped. Install what it needs, or give the reason in .ci/expected-skips.js.';
 
 const directory = process.argv[2];
 
@@ -44,8 +44,7 @@ function skipsOf(file, step) {
     .filter((test) => test.status !== 'passed')
     .map(({ fullName }) => {
       const expected = EXPECTED_SKIPS.find(
-        (row) =>
-          row.file === path && fullName.includes(row.name ?? '') && (row.step ?? step) === step,
+        (row) => row.file === path && fullName.includes(row.name ?? '') && row.steps.includes(step),
       );
       return { name: `${path}: ${fullName} (${step})`, reason: expected?.reason };
     });

@@ -19,7 +19,7 @@ import { TempCluster } from '../support/temp-cluster.js';
 import { forwardingTo, serveCommands } from './command-server.js';
 import { PACKAGE, releaseFile, RELEASES } from './package-under-test.js';
 
-/** The shared CLI process runs only this checkout, and `npm run test:long` does not use it here. */
+/** The shared CLI process runs only this checkout, and `npm run test:release` does not use it here. */
 const isForwarded = !IS_WHOLE_SWEEP && process.env.OMNIKV_PACKAGE === undefined;
 
 /** Git keeps neither modes nor empty directories. */

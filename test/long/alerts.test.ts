@@ -2,12 +2,28 @@
 
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { appendFileSync, readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+} from 'node:fs';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
 import { Redis } from 'ioredis';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  it,
+  onTestFinished,
+} from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
 import { ALERT_NAMES, AlertRules, type Course } from '../support/alert-rules.js';
@@ -20,7 +36,12 @@ const tested = new Set<string>();
 let cluster: TempCluster;
 let rules: AlertRules;
 
-function itFires(names: string, fault: string, cause: () => Promise<unknown>, course?: Course): void {
+function itFires(
+  names: string,
+  fault: string,
+  cause: () => Promise<unknown>,
+  course?: Course,
+): void {
   const alerts = names.split(' ').map((name) => `Omnikv${name}`);
   for (const alert of alerts) tested.add(alert);
   it(`${alerts.join(', ')}: ${fault}`, async () => {
@@ -53,7 +74,10 @@ describe('on three nodes', () => {
     await cluster.ok('init', '--nodes', '3', '--redis');
     const ports = await freePorts(3);
     for (const [at, port] of ports.entries()) {
-      appendFileSync(cluster.path('config', `node${at + 1}.toml`), `listen = "127.0.0.1:${port}"\n`);
+      appendFileSync(
+        cluster.path('config', `node${at + 1}.toml`),
+        `listen = "127.0.0.1:${port}"\n`,
+      );
     }
     rules = new AlertRules(cluster, () => ports);
   });
@@ -95,7 +119,10 @@ describe('on one node under omnikv run', () => {
   let node: RunProcess;
 
   async function start(): Promise<void> {
-    const [http, redis] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
+    const [http, redis] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [
+      string,
+      string,
+    ];
     node = new RunProcess(['--http', http, '--redis', redis], {
       cwd: cluster.directory,
       program: ['prlimit', `--nofile=${FILE_LIMIT}`, ...OMNIKV],
@@ -169,12 +196,17 @@ describe('on one node under omnikv run', () => {
     ageing: /backup_age/,
   });
 
-  itFires('ArchiveMissing', 'a restored cluster has no archiver', async () => {
-    await (await startArchiver()).stop('SIGTERM');
-    await node.stop('SIGTERM');
-    await commands('restore archive --nodes 1 --force')();
-    await start();
-  }, { minutes: 20 });
+  itFires(
+    'ArchiveMissing',
+    'a restored cluster has no archiver',
+    async () => {
+      await (await startArchiver()).stop('SIGTERM');
+      await node.stop('SIGTERM');
+      await commands('restore archive --nodes 1 --force')();
+      await start();
+    },
+    { minutes: 20 },
+  );
   itFires('ArchiveFailing', 'the volume of the archive is full', async () => {
     const volume = cluster.path('archive');
     await execa`mount --mkdir -t tmpfs -o size=1m none ${volume}`;
@@ -183,19 +215,24 @@ describe('on one node under omnikv run', () => {
   });
   itFires('ArchiveGap', 'log objects of the archive are deleted', startArchiver, {
     async repeat() {
-      const logs = () => readdirSync(cluster.path('archive')).filter((name) => /^\d.*\.log/.test(name));
+      const logs = () =>
+        readdirSync(cluster.path('archive')).filter((name) => /^\d.*\.log/.test(name));
       const earlier = logs();
       await commands('put key 1')();
       await until(() => logs().some((name) => !earlier.includes(name)), 'a log object');
       for (const name of logs()) rmSync(cluster.path('archive', name), { force: true });
-      await until(async () => /^omnikv_archive_gaps [1-9]/m.test(await cluster.ok('metrics')), 'the gap');
+      await until(
+        async () => /^omnikv_archive_gaps [1-9]/m.test(await cluster.ok('metrics')),
+        'the gap',
+      );
     },
     growing: /archive_gaps/,
   });
 
   itFires('RedisGatewayRestarts', 'the gateway keeps dying', commands(), {
     async repeat() {
-      const restarts = async () => /^omnikv_redis_restarts_total .*/m.exec(await cluster.ok('metrics'))?.[0];
+      const restarts = async () =>
+        /^omnikv_redis_restarts_total .*/m.exec(await cluster.ok('metrics'))?.[0];
       const before = await restarts();
       process.kill(osPidOf('redis'), 'SIGKILL');
       await until(async () => (await restarts()) !== before, 'a restart');
@@ -211,7 +248,8 @@ describe('on one node under omnikv run', () => {
   });
   itFires('RedisLoginsFail', 'clients send a wrong password ten times a minute', commands(), {
     async repeat() {
-      const failures = async () => Number(/^omnikv_redis_logins_failed_total (.*)/m.exec(await cluster.ok('metrics'))?.[1]);
+      const failures = async () =>
+        Number(/^omnikv_redis_logins_failed_total (.*)/m.exec(await cluster.ok('metrics'))?.[1]);
       const before = await failures();
       await Promise.allSettled(Array.from({ length: 10 }, () => openRedis().auth('app', 'wrong')));
       await until(async () => (await failures()) > before, 'the failed logins');
@@ -221,7 +259,10 @@ describe('on one node under omnikv run', () => {
     const request = 'req -x509 -newkey rsa:2048 -nodes -days 10 -subj /CN=db1 -keyout key -out crt';
     await execa('openssl', request.split(' '), { cwd: cluster.directory });
     await node.stop('SIGTERM');
-    writeFileSync(cluster.path('config', 'redis.toml'), 'certificate_file = "crt"\nkey_file = "key"');
+    writeFileSync(
+      cluster.path('config', 'redis.toml'),
+      'certificate_file = "crt"\nkey_file = "key"',
+    );
     await start();
   });
 });

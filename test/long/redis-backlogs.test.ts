@@ -13,7 +13,7 @@ const FILL_COUNT = 10_000;
 const DATA = JSON.stringify('x'.repeat(298));
 const TIMEOUT = { timeout: 600_000 };
 
-/** `npm run test:long` installs the libraries in that package, which has no types here. */
+/** `npm run test:release` installs the libraries in that package, which has no types here. */
 const { Queue, Worker } = createRequire(join(import.meta.dirname, '../redis-clients/'))('bullmq');
 
 /** This is what Laravel's worker runs before every pop. */

@@ -13,7 +13,6 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } 
 import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.js';
 import { until } from '../support/until.js';
 
-const TRAEFIK = process.env.OMNIKV_TRAEFIK ?? 'traefik';
 const SETTING = 'notify-keyspace-events';
 
 let cluster: TestCluster;
@@ -74,7 +73,7 @@ async function listen(server: Server): Promise<string> {
 
 describe('after the death of the leader', () => {
   it('Traefik picks up a new route', async ({ skip }) => {
-    skip(lacks(TRAEFIK, 'version'), 'Traefik is not on the PATH, and OMNIKV_TRAEFIK is not set');
+    skip(lacks('traefik', 'version'), 'Traefik is not installed');
     const [shop, placeholder] = [
       createServer((_, response) => response.end('shop')),
       createServer(),
@@ -90,7 +89,7 @@ describe('after the death of the leader', () => {
     await redis.set('traefik/http/services/shop/loadbalancer/servers/0/url', `http://${backend}`);
     await addRoute('old');
     const { host, password } = new URL(url);
-    const traefik = new Program(TRAEFIK, [
+    const traefik = new Program('traefik', [
       '--global.checknewversion=false',
       '--global.sendanonymoususage=false',
       `--entrypoints.web.address=${entry}`,

@@ -1,4 +1,4 @@
-/** Libraries for Ruby, Go and Java. They need toolchains, so only `npm run test:long` runs them. */
+/** Libraries for Ruby, Go and Java. They need toolchains, so only `npm run test:release` runs them. */
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,11 +1,11 @@
 /**
  * The size of a sweep, chosen by `OMNIKV_SWEEPS`: `part` for `npm test` and CI, and `whole` for
- * `npm run test:long`.
+ * `npm run test:release`.
  */
 
 const size = process.env.OMNIKV_SWEEPS ?? 'part';
 
-/** True under `npm run test:long`, which also runs the slowest variants of end-to-end tests. */
+/** True under `npm run test:release`, which also runs the slowest variants of end-to-end tests. */
 export const IS_WHOLE_SWEEP = size === 'whole';
 
 interface Sweep {

@@ -45,7 +45,7 @@ export async function untilListening(path: string): Promise<void> {
 
 /**
  * The pause between two requests of a background writer. Without one, a load uses both cores for as
- * long as its test runs, and slows down the other tests. `npm run test:long` loads at full speed.
+ * long as its test runs, and slows down the other tests. `npm run test:release` loads at full speed.
  */
 export const LOAD_PAUSE_MS = sweep({ part: 50, whole: 0 });
 

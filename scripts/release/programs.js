@@ -1,0 +1,76 @@
+/** Finds or installs the programs that the release check needs. */
+
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { execa } from 'execa';
+
+const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'omnikv-programs');
+
+/**
+ * Each program comes from a package of Debian or of conda-forge. `command` is its name on the PATH,
+ * and `check` is a shell command that succeeds if it is usable.
+ */
+const PROGRAMS = {
+  age: { debian: 'age' },
+  cc: { debian: 'build-essential' },
+  chromium: { debian: 'chromium' },
+  go: { conda: 'go-nocgo=1.26' },
+  haproxy: { debian: 'haproxy' },
+  ip: { debian: 'iproute2' },
+  mvn: { debian: 'maven default-jdk-headless' },
+  nft: { debian: 'nftables' },
+  'node-24': { conda: 'nodejs=24.16', command: 'node', check: 'node --version | grep ^v24' },
+  openssl: { debian: 'openssl' },
+  promtool: { debian: 'prometheus' },
+  'python3-redis': { debian: 'python3-redis', check: '/usr/bin/python3 -c "import redis"' },
+  rclone: { conda: 'rclone=1.73' },
+  'redis-server': { debian: 'redis-server' },
+  'redis-server-7.2': {
+    conda: 'redis-server=7.2',
+    command: 'redis-server',
+    check: 'type -ap redis-server | xargs -I{} env {} --version | grep -F v=7.2.',
+  },
+  rsync: { debian: 'rsync' },
+  sidekiq: { debian: 'ruby-sidekiq' },
+  strace: { debian: 'strace' },
+  traefik: { conda: 'traefik=3.7' },
+  weed: { conda: 'seaweedfs=4.18' },
+};
+
+const attempt = execa({ reject: false, stdio: ['ignore', 2, 2] });
+
+/** Only the program itself is linked here, so that the rest of its package hides nothing on the PATH. */
+const linkFolder = (name) => join(CACHE, `${name}.bin`);
+
+async function install(name) {
+  const { debian, conda, command = name } = PROGRAMS[name];
+  if (conda !== undefined) {
+    const prefix = join(CACHE, name);
+    await attempt`micromamba create --yes --quiet --prefix ${prefix} --channel conda-forge ${conda}`;
+    mkdirSync(linkFolder(name), { recursive: true });
+    rmSync(join(linkFolder(name), command), { force: true });
+    symlinkSync(join(prefix, 'bin', command), join(linkFolder(name), command));
+  } else if (process.getuid?.() === 0) {
+    const apt = attempt({ env: { DEBIAN_FRONTEND: 'noninteractive' } });
+    await apt`apt-get update -qq`;
+    await apt`apt-get install -y -qq --no-install-recommends ${debian.split(' ')}`;
+  }
+}
+
+/** Returns a PATH with the programs, and advice for each one that could not be installed. */
+export async function providePrograms(names) {
+  let path = process.env.PATH;
+  const missing = [];
+  for (const name of names) {
+    const { debian, conda, check = `command -v ${name}` } = PROGRAMS[name];
+    if (conda !== undefined) path = linkFolder(name) + delimiter + path;
+    const options = { reject: false, env: { PATH: path } };
+    const isMissing = async () => (await execa('bash', ['-c', check], options)).failed;
+    if (await isMissing()) await install(name);
+    if (!(await isMissing())) continue;
+    const source = conda === undefined ? `Debian's ${debian}` : `conda-forge's ${conda}`;
+    missing.push(`${name} is missing. Install ${source}, and put it on the PATH.`);
+  }
+  return { path, missing };
+}
