@@ -37,7 +37,7 @@ export async function compareJobMemory(jobCount: number, restMs: number): Promis
   );
 }
 
-async function addJobs(path: string, jobCount: number): Promise<void> {
+export async function addJobs(path: string, jobCount: number): Promise<void> {
   const { Queue } = loadBullMq();
   const queue = new Queue('waiting', { connection: { path } });
   try {

@@ -41,7 +41,7 @@ describe('the file of a real server', () => {
   it.each(samples)('%s imports equal to what the server held', async (name) => {
     const expected: unknown = JSON.parse(String(fixture(name.replace(/rdb$/, 'json'))));
     expect(await importFile(redis, fixture(name))).toEqual([]);
-    expect(await summarize(exchangeOf(redis), redis.wallMs)).toEqual(expected);
+    expect(await summarize(exchangeOf(redis))).toEqual(expected);
   });
 
   it.each(['redis-8.8-extras.rdb', 'valkey-9.1-extras.rdb'])(
@@ -149,7 +149,7 @@ describe('an export', () => {
     await importFile(redis, fixture('redis-7.0.rdb'));
     const copy = new LocalRedis();
     await importFile(copy, await exportFile(redis, form));
-    const [before, after] = [redis, copy].map((each) => summarize(exchangeOf(each), each.wallMs));
+    const [before, after] = [redis, copy].map((each) => summarize(exchangeOf(each)));
     expect(await after).toEqual(await before);
   });
 
@@ -179,4 +179,29 @@ describe('an export', () => {
     expect(Math.max(...read.map(({ length }) => length))).toBe(3);
     expect(read.flat().join() === elements.join()).toBe(true);
   });
+});
+
+describe('a file with an odd record', () => {
+const fileWith = (record: string) => fileOf('REDIS0012', record, '\0\x05order\x04paid');
+
+it.each([
+['a stream with a wrong length', '\x13\x01k\0\x03\x01\0\0\0\0\0\x03\0'],
+['a score that is no number', '\x03\x01k\x02\x01a\xfd\x01b\x011'],
+['an invalid listpack', '\x10\x01k\x03abc'],
+])('loses only the key with %s', async (_name, record) => {
+const redis = new LocalRedis();
+redis.run('SET', 'k', 'old');
+expect(await importFile(redis, fileWith(record))).toEqual([expect.stringContaining('"k" in database 0: its value is invalid')]);
+expect(redis.run('MGET', 'k', 'order')).toBe('*2\r\n$3\r\nold\r\n$4\r\npaid\r\n');
+});
+
+it('may come from Redis Enterprise', async () => {
+const redis = new LocalRedis();
+expect(await importFile(redis, fileWith('\x6b\x40\x70'))).toEqual([]);
+expect(redis.run('EXISTS', 'order')).toBe(':1\r\n');
+});
+
+it('is not called damaged if the opcode is unknown', async () => {
+await expect(importFile(new LocalRedis(), fileWith('\x6c\x40\x70'))).rejects.toThrow(/type 108/);
+});
 });

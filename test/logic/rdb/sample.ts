@@ -94,7 +94,6 @@ export const EXTRA_COMMANDS: readonly Arguments[] = [
  */
 export async function summarize(
   exchange: Exchange,
-  nowMs: number,
 ): Promise<Record<string, string>> {
   const contents = new Map<string, unknown[]>();
   const summary: [string, string][] = [];
@@ -110,7 +109,7 @@ export async function summarize(
       const texts = items.map((item) => JSON.stringify(item));
       if (type !== 'list' && type !== 'stream') texts.sort();
       const digest = createHash('sha1').update(texts.join()).digest('hex').slice(0, 12);
-      const hour = piece.ttlMs && ` until ${Math.floor((nowMs + piece.ttlMs) / HOUR_MS)}`;
+      const hour = piece.expiresAtMs && ` until ${Math.floor(piece.expiresAtMs / HOUR_MS)}`;
       summary.push([name, `${type} of ${items.length}: ${digest}${hour ?? ''}`]);
     }
   }

@@ -48,7 +48,7 @@ describe.skipIf(!HAS_REDIS).each(PROGRAMS)('%s', (program) => {
   let form: ListpackForm;
 
   const newLocal = () => Object.assign(new LocalRedis(), { wallMs: source.nowMs });
-  const summaryOf = (local: LocalRedis) => summarize(exchangeOf(local), local.wallMs);
+  const summaryOf = (local: LocalRedis) => summarize(exchangeOf(local));
 
   beforeAll(async () => {
     const [, product, version] = /^(\w+).*? v=(\d+\.\d+)/.exec(
@@ -59,7 +59,7 @@ describe.skipIf(!HAS_REDIS).each(PROGRAMS)('%s', (program) => {
     form = Number(version) < 8 ? 'old' : 'new';
     source = await start(program);
     await source.server.run(sampleCommands());
-    expected = await summarize(source.exchange, source.nowMs);
+    expected = await summarize(source.exchange);
   });
 
   afterAll(async () => await source.stop());
@@ -77,7 +77,7 @@ describe.skipIf(!HAS_REDIS).each(PROGRAMS)('%s', (program) => {
 
     const copy = await start(isOld ? 'redis-server' : program, await exportFile(local, form));
     onTestFinished(copy.stop);
-    const loaded = await summarize(copy.exchange, copy.nowMs);
+    const loaded = await summarize(copy.exchange);
     expect(loaded).toEqual(expected);
   });
 
@@ -107,6 +107,6 @@ describe.skipIf(!HAS_REDIS).each(PROGRAMS)('%s', (program) => {
     }
     expect(await summaryOf(local)).toEqual(expected);
     const copied = Object.entries(expected).filter(([key]) => form === 'old' || !/sizes/.test(key));
-    expect(await summarize(copy.exchange, copy.nowMs)).toEqual(Object.fromEntries(copied));
+    expect(await summarize(copy.exchange)).toEqual(Object.fromEntries(copied));
   });
 });

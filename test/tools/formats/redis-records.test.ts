@@ -47,7 +47,7 @@ it('writes the records that it has read, byte for byte', async () => {
 it('puts the prefix before a key, and counts a repeated key once', async () => {
   const staged = await stage(linesOf([list, { ...list, db: 1 }, list]), 'é/');
   expect(staged).toMatchObject({ keyCount: 2, duplicateCount: 1 });
-  expect([...staged.pieces()].map(({ key }) => key)).toEqual(Array(3).fill('\xc3\xa9/k'));
+  expect([...staged.pieces()].map(({ key }) => key)).toEqual(Array(2).fill('\xc3\xa9/k'));
 });
 
 it('carries values beyond the limit on a native record, and writes zero bytes as base64', async () => {

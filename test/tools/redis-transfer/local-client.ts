@@ -23,8 +23,9 @@ export function answerBatch(redis: LocalRedis, request: Request): object {
   return { results: writer.finish(), bytes: writer.finish(), nextId: 0 };
 }
 
-export function localClient(redis: LocalRedis): Client {
+export function localClient(redis: LocalRedis, onRequest?: () => void): Client {
   const send = (request: Request, _options: unknown, settle: { resolve(answer: object): void }) => {
+onRequest?.();
     queueMicrotask(() => settle.resolve(answerBatch(redis, request)));
   };
   return new Client({ send, close: () => undefined } as Client['sender']);

@@ -11,6 +11,7 @@ import {
   type Exchange,
 } from '../../../src/core/tools/redis-transfer/index.js';
 import { KeyWriter } from '../../../src/core/tools/import/key-writer.js';
+import { AnswerParser } from '../../../src/core/tools/redis-transfer/exchange.js';
 import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
 import { localClient } from './local-client.js';
 
@@ -46,9 +47,9 @@ describe('a source', () => {
     const findings = [];
     for await (const run of source.read([0])) findings.push(...run);
     expect(findings).toMatchObject([
+      { key: 'fine', isLast: true, content: { type: 'string', value: 'v' } },
       { key: 'json', reason: 'omnikv does not have its type, ReJSON-RL' },
       { key: 'retyped', reason: 'reading it failed: WRONGTYPE no list' },
-      { key: 'fine', isLast: true, content: { type: 'string', value: 'v' } },
     ]);
   });
 
@@ -123,7 +124,22 @@ describe('a source', () => {
   });
 });
 
-describe('a writer', () => {
+describe('the parser of replies', () => {
+it('gives the same answers wherever the chunks end', () => {
+const bytes = '+OK\r\n*3\r\n*0\r\n*2\r\n$3\r\n\r\n\xff\r\n$-1\r\n:-12\r\n-ERR no\r\n$0\r\n\r\n';
+for (let length = 1; length <= bytes.length; length++) {
+const parser = new AnswerParser();
+const answers = bytes.match(new RegExp(`[^]{1,${length}}`, 'g'))!.flatMap((chunk) => parser.add(chunk));
+expect(answers).toEqual(['OK', [[], ['\r\n\xff', null], -12], new RejectionError('ERR no'), '']);
+}
+});
+
+it('rejects another protocol', () => {
+expect(() => new AnswerParser().add('HTTP/1.1 400 Bad Request\r\n')).toThrow(/like a Redis/);
+});
+});
+
+describe('a writer' , () => {
   const piece = { db: 0, key: 'k', part: 0, isLast: true, ttlMs: undefined };
 
   it('reports the key that the cluster rejects', async () => {

@@ -17,12 +17,11 @@ import {
   type KeyPiece,
   type KeyPlace,
 } from '../redis-transfer/index.js';
-import { expiryOf, transactionsOf } from './write-commands.js';
+import { expiryOf, transactionsOf, type WriteMode } from './write-commands.js';
 
-export interface DraftOptions {
+export interface DraftOptions extends WriteMode {
   readonly place: KeyPlace;
   readonly name: ByteString;
-  readonly keepsExisting: boolean;
   /** How long a transaction of this size may take. */
   readonly timeoutMsOf: (sizeBytes: number) => number;
   /** Runs a transaction, and returns its last answer. Throws if the cluster rejects it. */
@@ -52,8 +51,8 @@ export class KeyDraft {
   }
 
   async add(piece: KeyPiece): Promise<void> {
-    const { name, place, keepsExisting, run } = this.#options;
-    for (const commands of transactionsOf(piece, name)) {
+    const { name, place, keepsExisting, isPacked, run } = this.#options;
+    for (const commands of transactionsOf(piece, name, isPacked)) {
       try {
         if (this.#rest === undefined) await this.#append(commands);
       } catch (cause) {
@@ -120,8 +119,8 @@ export class KeyDraft {
 }
 
 /** One transaction that stores a small collection unless its key exists. Then its last answer is null. */
-export function additionOf(pieces: readonly KeyPiece[], name: ByteString): Arguments[] {
-  const commands = pieces.flatMap((piece) => transactionsOf(piece, name).flat());
+export function additionOf(pieces: readonly KeyPiece[], name: ByteString, isPacked: boolean): Arguments[] {
+  const commands = pieces.flatMap((piece) => transactionsOf(piece, name, isPacked).flat());
   return [
     ...commands,
     ['PEXPIRE', name, String(SPARE_MS)],

@@ -11,6 +11,7 @@ import { UnknownOutcomeError } from '../../base/errors.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../base/limits.js';
 import { MAX_GRANT_PREFIX_BYTES } from '../../logic/kv/model/format-constants.js';
 import { unitBytes, type Unit } from '../../logic/redis-commands/batch/batch.js';
+import { CAN_LOAD } from '../../logic/redis-commands/commands/keys/load.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import {
   describeKey,
@@ -25,7 +26,7 @@ import {
 } from '../redis-transfer/index.js';
 import { KeyTally } from './compare.js';
 import { additionOf, KeyDraft } from './key-draft.js';
-import { commandsOf, effectBytesOf, expiryCommands, transactionsOf } from './write-commands.js';
+import { commandsOf, effectBytesOf, expiryCommands, transactionsOf, type WriteMode } from './write-commands.js';
 
 export interface WriterOptions extends Pick<SendOptions, 'deadlineMs'> {
   /** Leaves the keys alone that the cluster has. */
@@ -60,6 +61,7 @@ export class KeyWriter {
   readonly #options: WriterOptions;
   readonly #unitOf: typeof unitOf;
   readonly #draftName = `omnikv-import:${randomBytes(8).toString('hex')}`;
+#mode: WriteMode | undefined;
   #isRestricted: boolean | undefined;
   /** The first pieces of the current key, while it may turn out to be small. */
   #held: KeyPiece[] = [];
@@ -73,10 +75,11 @@ export class KeyWriter {
   constructor(client: Pick<Client, 'sender'>, options: WriterOptions) {
     this.#client = client;
     this.#options = options;
-    this.#unitOf = options.stage ?? unitOf;
+    this.#unitOf = options.stage ?? ((db, commands) => unitOf(db, commands, true));
   }
 
   async write(piece: KeyPiece): Promise<void> {
+const mode = (this.#mode ??= await this.#askForMode());
     if (piece.part === 0) {
       this.#held = [];
       this.#keyBytes = 0;
@@ -86,13 +89,12 @@ export class KeyWriter {
     const isString = piece.content.type === 'string';
     if (!isString) this.#keyBytes += effectBytesOf(piece);
     if (this.#keyBytes > SMALL_KEY_BYTES) {
-      for (const each of held.splice(0)) await this.#writeLarge(each);
+      for (const each of held.splice(0)) await this.#writeLarge(each, mode);
     } else if (piece.isLast) {
-      const { keepsExisting = false } = this.#options;
       const commands =
-        keepsExisting && !isString
-          ? additionOf(held, await this.#nameOfDraft(piece))
-          : commandsOf(held, keepsExisting);
+        mode.keepsExisting && !isString
+          ? additionOf(held, await this.#nameOfDraft(piece), mode.isPacked)
+          : commandsOf(held, mode);
       const work = held.reduce((sum, each) => sum + workOf(each), 0);
       await this.send(this.#unitOf(piece.db, commands), piece, work);
     }
@@ -118,10 +120,16 @@ export class KeyWriter {
     if (typeof this.#draft === 'object') await this.#draft.discard();
   }
 
-  async #writeLarge(piece: KeyPiece): Promise<void> {
+async #askForMode(): Promise<WriteMode> {
+// An older leader does not know the command.
+const [answer] = await this.#run([unitOf(0, [[CAN_LOAD]])], 0);
+return { keepsExisting: this.#options.keepsExisting === true, isPacked: answer === 1 };
+}
+
+  async #writeLarge(piece: KeyPiece, mode: WriteMode): Promise<void> {
     if (this.#failure !== undefined) await this.flush();
     if (this.#options.stage === undefined) {
-      if (piece.part === 0) this.#draft = await this.#openDraft(piece);
+      if (piece.part === 0) this.#draft = await this.#openDraft(piece, mode);
       const draft = this.#draft!;
       if (draft !== 'kept') await draft.add(piece);
       if (piece.isLast) {
@@ -131,7 +139,7 @@ export class KeyWriter {
     } else {
       // A scan may repeat a key, whose earlier version must not arrive between these transactions.
       if (piece.part === 0) await this.flush();
-      for (const commands of [...transactionsOf(piece, piece.key), expiryCommands(piece)]) {
+      for (const commands of [...transactionsOf(piece, piece.key, mode.isPacked), expiryCommands(piece)]) {
         if (commands.length > 0) await this.#runAlone(piece, commands);
       }
       if (piece.isLast) this.keyCount += 1;
@@ -139,18 +147,17 @@ export class KeyWriter {
     this.doneWork += workOf(piece);
   }
 
-  async #openDraft({ db, key }: KeyPlace): Promise<KeyDraft | 'kept'> {
+  async #openDraft({ db, key }: KeyPlace, mode: WriteMode): Promise<KeyDraft | 'kept'> {
     const place = { db, key };
-    const { keepsExisting = false } = this.#options;
     const run = (commands: readonly Arguments[]) => this.#runAlone(place, commands);
     // A draft must not take the space that the keys before it need.
     await this.flush();
-    if (keepsExisting && (await run([['EXISTS', key]])) === 1) return 'kept';
+    if (mode.keepsExisting && (await run([['EXISTS', key]])) === 1) return 'kept';
     const name = await this.#nameOfDraft(place);
     return new KeyDraft({
       place,
       name,
-      keepsExisting,
+...mode,
       run,
       timeoutMsOf: (bytes) => this.#timeoutMsOf(bytes),
     });

@@ -1,6 +1,9 @@
-/** Turns a piece of a key into the ordinary Redis commands that write it. */
+/** Turns a piece of a key into the Redis commands that write it. */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
+import { isSmall, itemOf } from '../../logic/kv/redis/collections/leaf.js';
+import { smallFormatOf } from '../../logic/kv/redis/model/values.js';
+import { LOAD } from '../../logic/redis-commands/commands/keys/load.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import {
   bytesIn,
@@ -10,6 +13,13 @@ import {
   type Pair,
   type StreamItem,
 } from '../redis-transfer/key-piece.js';
+
+export interface WriteMode {
+/** Leaves the keys alone that the cluster has. */
+readonly keepsExisting: boolean;
+/** Whether the cluster accepts packed hashes and lists, which cost it far less than their elements. */
+readonly isPacked: boolean;
+}
 
 /** A transaction stays far below the limits on its effects, each of which repeats the key. */
 const TRANSACTION_BYTES = 128 * 1_024;
@@ -21,7 +31,7 @@ const ADDING = { list: 'RPUSH', set: 'SADD', hash: 'HSET', zset: 'ZADD' } as con
  * Returns one transaction that replaces a key by these pieces, which are all that it has. With
  * `keepsExisting`, a string is stored only if its key is missing.
  */
-export function commandsOf(pieces: readonly KeyPiece[], keepsExisting: boolean): Arguments[] {
+export function commandsOf(pieces: readonly KeyPiece[], { keepsExisting, isPacked }: WriteMode): Arguments[] {
   const last = pieces.at(-1)!;
   const { key, content } = last;
   if (content.type === 'string') {
@@ -31,9 +41,10 @@ export function commandsOf(pieces: readonly KeyPiece[], keepsExisting: boolean):
     if (keepsExisting) set.push('NX');
     return [set];
   }
-  let commands = creation(key, content);
-  for (const piece of pieces) commands = commands.concat(additions(key, piece.content));
-  return commands.concat(expiryCommands(last));
+const commands: Arguments[] = [];
+for (const piece of pieces) for (const args of contentCommands(key, piece.content, piece.part === 0, isPacked)) commands.push(args);
+commands.push(...expiryCommands(last));
+return commands;
 }
 
 /**
@@ -43,11 +54,11 @@ export function commandsOf(pieces: readonly KeyPiece[], keepsExisting: boolean):
 export function transactionsOf(
   { part, content }: KeyPiece,
   key: ByteString,
+isPacked: boolean,
 ): readonly Arguments[][] {
-  const transactions = chunksOf(key, content.value as readonly unknown[]).map((value) =>
-    additions(key, { type: content.type, value } as Content),
+  const transactions = chunksOf(key, content.value as readonly unknown[]).map((value, at) =>
+    contentCommands(key, { type: content.type, value } as Content, part === 0 && at === 0, isPacked),
   );
-  if (part === 0) transactions[0]!.unshift(...creation(key, content));
   return transactions.filter((commands) => commands.length > 0);
 }
 
@@ -68,6 +79,37 @@ export function expiryOf({ ttlMs, expiresAtMs }: KeyPiece) {
 export function expiryCommands(piece: KeyPiece): Arguments[] {
   const expiry = expiryOf(piece);
   return expiry === undefined ? [] : [[expiry.command, piece.key, expiry.time]];
+}
+
+function contentCommands(key: ByteString, content: Content, isFirst: boolean, isPacked: boolean): Arguments[] {
+const leaves = isPacked ? leavesOf(content) : undefined;
+// A larger hash has an index, which a node must build field by field.
+if (leaves === undefined || (content.type === 'hash' && (leaves.length > 1 || !isFirst))) return (isFirst ? creation(key, content) : []).concat(additions(key, content));
+return leaves.map((leaf, at) => [LOAD, key, content.type, isFirst && at === 0 ? 'new' : 'more', leaf]);
+}
+
+/** Returns undefined unless the content is of a hash or a list, and each element fits a small leaf. */
+function leavesOf({ type, value }: Content): ByteString[] | undefined {
+if ((type !== 'hash' && type !== 'list') || value.length === 0) return undefined;
+const format = smallFormatOf(type);
+const leaves: ByteString[] = [];
+let leaf = '';
+let size = 0;
+let contentBytes = 0;
+for (const element of value) {
+const item = typeof element === 'string' ? itemOf(element) : itemOf(element[0], element[1]);
+const itemBytes = item.name.length + item.value.length;
+if (!isSmall(1, itemBytes)) return undefined;
+if (!isSmall(size + 1, contentBytes + itemBytes)) {
+leaves.push(leaf);
+[leaf, size, contentBytes] = ['', 0, 0];
+}
+leaf += format.encode(item);
+size += 1;
+contentBytes += itemBytes;
+}
+leaves.push(leaf);
+return leaves;
 }
 
 function creation(key: ByteString, { type }: Content): Arguments[] {

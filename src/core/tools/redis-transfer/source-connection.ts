@@ -5,7 +5,7 @@
 
 import { connect, isIP, type Socket } from 'node:net';
 
-import { bytesOfText } from '../../base/codec/byte-string.js';
+import { bytesOfText, writeByteString } from '../../base/codec/byte-string.js';
 import { isError, OmnikvError, reasonOf } from '../../base/errors.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import { AnswerParser, RejectionError, type Answer, type Exchange } from './exchange.js';
@@ -24,6 +24,13 @@ interface Pending {
   readonly resolve: (answers: readonly Answer[]) => void;
   readonly reject: (error: Error) => void;
 }
+
+const CR = 0x0d;
+const LF = 0x0a;
+const STRING = 0x24;
+const ARRAY = 0x2a;
+/** The header and the end of an argument, and the header of its command. */
+const MAX_FRAMING_BYTES = 24;
 
 export class SourceConnection {
   readonly #socket: Socket;
@@ -100,12 +107,7 @@ export class SourceConnection {
   #send(commands: readonly Arguments[]): Promise<readonly Answer[]> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (commands.length === 0) return Promise.resolve([]);
-    let bytes = '';
-    for (const args of commands) {
-      bytes += `*${args.length}\r\n`;
-      for (const arg of args) bytes += `$${arg.length}\r\n${arg}\r\n`;
-    }
-    this.#socket.write(bytes, 'latin1');
+this.#socket.write(encodeCommands(commands));
     return new Promise((resolve, reject) => {
       this.#pending.push({ count: commands.length, answers: [], resolve, reject });
     });
@@ -145,4 +147,27 @@ export class SourceConnection {
       suggestions: [`Check the host and the port; ${scheme}.`],
     });
   }
+}
+
+function encodeCommands(commands: readonly Arguments[]): Uint8Array {
+  let maxBytes = 0;
+  for (const args of commands) for (const arg of args) maxBytes += arg.length + MAX_FRAMING_BYTES;
+  const bytes = Buffer.allocUnsafe(maxBytes);
+  let at = 0;
+  const writeLine = (text: string): void => {
+    writeByteString(text, bytes, at);
+    at += text.length;
+    bytes[at++] = CR;
+    bytes[at++] = LF;
+  };
+  for (const args of commands) {
+    bytes[at++] = ARRAY;
+    writeLine(String(args.length));
+    for (const arg of args) {
+      bytes[at++] = STRING;
+      writeLine(String(arg.length));
+      writeLine(arg);
+    }
+  }
+  return bytes.subarray(0, at);
 }

@@ -10,6 +10,7 @@ import { LEVEL_COMMAND } from './feature-level.js';
 import { FIGURE_COMMANDS } from './figures.js';
 import { GATEWAY_SERVICES } from './gateways.js';
 import { HELD_REPLY_COMMANDS } from './held-replies.js';
+import { LOAD_COMMANDS } from './keys/load.js';
 import { NAMED_CLIENT_SERVICES } from './named-clients.js';
 import { NOTIFY_SETTING_COMMANDS } from './notification-setting.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
@@ -36,6 +37,7 @@ const COMMANDS: readonly Command[] = [
   ...GATEWAY_SERVICES,
   ...HELD_REPLY_COMMANDS,
   ...REPLACEMENT_COMMANDS,
+...LOAD_COMMANDS,
   LEVEL_COMMAND,
 ];
 

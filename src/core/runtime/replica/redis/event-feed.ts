@@ -355,6 +355,7 @@ function lengthOf(event: MessageEvent): number {
 const WAKING_EFFECTS: ReadonlySet<Effect['kind']> = new Set(['drop', 'copy']);
 
 function mayWake(edit: Edit): boolean {
+  if (edit.kind === 'listAppend') return true;
   return edit.kind === 'listInsert' || edit.kind === 'zsetPut' || mayWakeReaders(edit);
 }
 

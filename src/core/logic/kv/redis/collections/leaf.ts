@@ -123,6 +123,40 @@ export class LeafFormat {
     return sum;
   }
 
+  /** Checks bytes from outside. Returns undefined unless they are a small leaf with at least one item. */
+  measure(leaf: ByteString): SmallContent | undefined {
+    let size = 0;
+    let contentBytes = 0;
+    let at = 0;
+    for (; at < leaf.length && size < MAX_SMALL_SIZE; at += this.tailBytes, size++) {
+      for (let count = this.hasValue ? 2 : 1; count > 0; count--) {
+        const start = startOfString(leaf, at);
+        const end = endOfString(leaf, at);
+        // A padded length would reach the snapshots of only those nodes that keep the leaf as it is.
+        if (start - at === 2 && end - start < 0x80) return undefined;
+        contentBytes += end - start;
+        at = end;
+      }
+    }
+    const isValid = at === leaf.length && size > 0 && isSmall(size, contentBytes);
+    return isValid ? { leaf, size, contentBytes } : undefined;
+  }
+
+  hasUniqueNames(leaf: ByteString): boolean {
+    const count = this.#fillOffsets(leaf);
+    for (let later = 1; later < count; later++) {
+      const from = offsets[later]!;
+      const length = endOfString(leaf, from) - from;
+      for (let earlier = 0; earlier < later; earlier++) {
+        const other = offsets[earlier]!;
+        let at = length - 1;
+        while (at >= 0 && leaf.charCodeAt(from + at) === leaf.charCodeAt(other + at)) at--;
+        if (at < 0) return false;
+      }
+    }
+    return true;
+  }
+
   orderOf(item: Item): number {
     return this.#hasHash ? item.hash : item.score;
   }

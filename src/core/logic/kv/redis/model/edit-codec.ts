@@ -5,6 +5,9 @@ import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { ByteWriter } from '../../../../base/codec/byte-writer.js';
 import { DecodeFailure } from '../../../../base/codec/decode-failure.js';
 import { MAX_REDIS_VALUE_BYTES } from '../../model/format-constants.js';
+import { FLAT_HASH } from '../collections/hash.js';
+import type { LeafFormat } from '../collections/leaf.js';
+import { LIST } from '../collections/list.js';
 import type { CollectionType, Edit } from './effect.js';
 import { STREAM_EDIT_FORMATS } from '../stream/edit.js';
 
@@ -99,6 +102,14 @@ export const EDIT_FORMATS: EditFormats<Edit> = {
     },
     read: (reader) => ({ kind: 'zsetRemoveRange', rank: reader.uint(), count: reader.uint() }),
   },
+hashPutAll: {
+tag: 26, type: 'hash', write: (writer, { value }) => writer.byteString(value),
+read: (reader) => ({ kind: 'hashPutAll', value: readLeaf(reader, FLAT_HASH) }),
+},
+listAppend: {
+tag: 27, type: 'list', write: (writer, { value }) => writer.byteString(value),
+read: (reader) => ({ kind: 'listAppend', value: readLeaf(reader, LIST) }),
+},
   ...STREAM_EDIT_FORMATS,
 };
 
@@ -119,6 +130,12 @@ export function formatOfTag(tag: number): EditFormat<Edit> {
 /** Reads a string value, a field or a member. */
 export function readElement(reader: ByteReader): ByteString {
   return reader.byteString(MAX_REDIS_VALUE_BYTES, 'value length');
+}
+
+function readLeaf(reader: ByteReader, format: LeafFormat): ByteString {
+const leaf = readElement(reader);
+if (format.measure(leaf) === undefined) throw new DecodeFailure('an invalid leaf');
+return leaf;
 }
 
 /** Many small hashes have the same fields. */
