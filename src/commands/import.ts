@@ -28,6 +28,7 @@ import { EXIT, OmnikvError, reasonOf } from '../core/base/errors.js';
 import { Input } from '../core/tools/files/index.js';
 import { IMPORT_FORMATS, QUOTINGS } from '../core/tools/formats/index.js';
 import {
+  findCollections,
   findExisting,
   findExtra,
   PlainImport,
@@ -208,6 +209,18 @@ export default class Import extends BatchCommand {
       });
     const existing = await attempt('exist already', findExisting(cluster, data.keys()));
     if (existing !== undefined && existing.count > 0 && !flags['keep-existing']) {
+      const blocking = data.scope.isNativeOnly
+        ? await findCollections(cluster, data.keys())
+        : undefined;
+      if (blocking !== undefined && blocking.count > 0) {
+        const message = `a file without Redis types cannot replace ${listKeys(blocking, 'Redis collection')}`;
+        const suggestions = [
+          'Delete those keys with omnikv del, or add --prefix or --keep-existing.',
+        ];
+        if (!flags['dry-run'])
+          throw new OmnikvError('OMNIKV_INVALID_KEY', message, { suggestions });
+        this.output.warn(`the import would fail: ${message}`);
+      }
       this.output.note(
         `${flags['dry-run'] ? 'would replace' : 'replaces'} ${listKeys(existing, 'existing key')}`,
       );
@@ -226,9 +239,11 @@ export default class Import extends BatchCommand {
       keepsExisting,
       signal: interruption.signal,
     });
+    let hasBegun = false;
     interruption.begin();
     try {
       const { existing, extra } = await this.#compare(client, data, flags);
+      hasBegun = true;
       await this.#withProgress('importing', () => copy.doneWork / data.work, copy.store(data));
       const warning = await data.changeWarning();
       if (warning !== undefined) this.output.warn(warning);
@@ -236,13 +251,13 @@ export default class Import extends BatchCommand {
     } catch (cause) {
       const imported = copy.keyCount;
       const done = `${imported} of ${counted(data.keyCount, 'key')} imported`;
-      const advice = repeatAdvice(keepsExisting);
+      const advice = hasBegun ? [repeatAdvice(keepsExisting)] : [];
       const isOwn = cause instanceof OmnikvError;
       if (interruption.isInterrupted && !(isOwn && cause.exit === EXIT.unknownOutcome)) {
-        return { imported, error: interruption.error(done, [advice]) };
+        return { imported, error: interruption.error(done, advice) };
       }
       if (!isOwn) throw cause;
-      const details = { suggestions: [...cause.suggestions, advice], cause };
+      const details = { suggestions: [...cause.suggestions, ...advice], cause };
       return { imported, error: new OmnikvError(cause.code, `${done}: ${cause.message}`, details) };
     } finally {
       interruption.end();

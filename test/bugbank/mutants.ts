@@ -17,6 +17,7 @@ import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
 import { EVICTION_MUTANTS } from './mutants/eviction.js';
 import { GATEWAY_MUTANTS } from './mutants/gateway.js';
+import { IMPORT_MUTANTS } from './mutants/import.js';
 import { KEPT_LOG_MUTANTS } from './mutants/kept-log.js';
 import { KEY_EVENT_MUTANTS } from './mutants/key-events.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
@@ -52,6 +53,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CHOSEN_PASSWORD_MUTANTS,
   ...ARCHIVE_MUTANTS,
   ...OBJECT_STORE_MUTANTS,
+  ...IMPORT_MUTANTS,
   ...USER_MACHINE_MUTANTS,
   ...REDIS_MUTANTS,
   ...LONG_COMMAND_MUTANTS,

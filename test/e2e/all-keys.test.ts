@@ -12,7 +12,11 @@ let cluster: TempCluster;
 let client: Client;
 
 function redis(db: number, ...commands: string[][]) {
-  return runWrites(client, commands.map((args) => unitOf(db, [args])), { deadlineMs: 60_000 });
+  return runWrites(
+    client,
+    commands.map((args) => unitOf(db, [args])),
+    { deadlineMs: 60_000 },
+  );
 }
 
 beforeAll(async () => {
@@ -27,14 +31,26 @@ afterAll(async () => {
 });
 
 beforeEach(async () => {
-  await redis(0, ['FLUSHALL'], ['SET', 'q:id', '3'], ['RPUSH', 'q:wait', '1'], ['SET', 'plain', 'v']);
+  await redis(
+    0,
+    ['FLUSHALL'],
+    ['SET', 'q:id', '3'],
+    ['RPUSH', 'q:wait', '1'],
+    ['SET', 'plain', 'v'],
+  );
 });
 
 it('del --prefix removes every type and name in database 0, and names what other databases keep', async () => {
   const prefix = 'q[*]\\';
   const jobs = Array.from({ length: 1_100 }, (_, at) => ['HSET', `${prefix}${at}`, 'f', 'v']);
   const strings = ['id', '\xff', 'n'.repeat(2_000)].map((name) => ['SET', prefix + name, 'v']);
-  await redis(0, ...jobs, ...strings, ['SETRANGE', `${prefix}large`, String(2 ** 20), 'v'], ['SADD', 'q*', 'v']);
+  await redis(
+    0,
+    ...jobs,
+    ...strings,
+    ['SETRANGE', `${prefix}large`, String(2 ** 20), 'v'],
+    ['SADD', 'q*', 'v'],
+  );
   await redis(3, ['SET', `${prefix}far`, 'v']);
   const { stdout, stderr } = await cluster.run(['del', '--prefix', prefix]);
   expect(stdout).toBe('1104\n');
@@ -54,10 +70,13 @@ it.each([
   expect([status, stderr.match(/skips 1 key: "q:wait"/g)?.length]).toEqual([0, 1]);
 });
 
-it.each(['scan plain', 'scan q: --to q:w', 'watch --key q: --for 1ms', 'del --prefix q:'])('%s skips nothing, and does not warn', async (line) => {
-  const { status, stderr } = await cluster.run(line.split(' '));
-  expect([status, stderr]).toEqual([0, expect.not.stringContaining('skip')]);
-});
+it.each(['scan plain', 'scan q: --to q:w', 'watch --key q: --for 1ms', 'del --prefix q:'])(
+  '%s skips nothing, and does not warn',
+  async (line) => {
+    const { status, stderr } = await cluster.run(line.split(' '));
+    expect([status, stderr]).toEqual([0, expect.not.stringContaining('skip')]);
+  },
+);
 
 describe('an import', () => {
   it('of a backup keeps deadlines and kinds, and names the keys that it replaces or leaves', async () => {
@@ -66,12 +85,21 @@ describe('an import', () => {
     await cluster.run(['import'], { input: '{"key":"digits","value":"5","ttlMs":9000000}' });
     await cluster.ok('backup', 'all.omnikv');
     await redis(0, ['FLUSHALL'], ['SADD', 'plain', 'v'], ['SADD', 'newer', 'v']);
-    expect(await cluster.json('import', 'all.omnikv', '--dry-run')).toMatchObject({ keys: 4, imported: 0, replaced: 1, onlyInCluster: 1 });
+    expect(await cluster.json('import', 'all.omnikv', '--dry-run')).toMatchObject({
+      keys: 4,
+      imported: 0,
+      replaced: 1,
+      onlyInCluster: 1,
+    });
     const { stdout, stderr } = await cluster.run(['import', 'all.omnikv']);
     expect(stdout).toBe('imported 4 keys (backup)\n');
     expect(stderr).toContain('replaces 1 existing key: "plain"');
     expect(stderr).toContain('only the cluster has 1 key: "newer"');
-    expect(await redis(0, ...keys.map((key) => ['PEXPIRETIME', key]), ['GET', 'plain'])).toEqual([DEADLINE_MS, DEADLINE_MS, 'v']);
+    expect(await redis(0, ...keys.map((key) => ['PEXPIRETIME', key]), ['GET', 'plain'])).toEqual([
+      DEADLINE_MS,
+      DEADLINE_MS,
+      'v',
+    ]);
     expect(await cluster.ok('export')).toContain('{"kind":"text","value":"5"},"ttlMs"');
   });
 
@@ -80,15 +108,26 @@ describe('an import', () => {
     expect(stderr).toContain('replaced 1 existing key: "plain"');
   });
 
+  it('of plain values writes nothing if a collection is in its way', async () => {
+    const { stderr } = await cluster.run(['import'], { input: 'key,value\nplain,1\nq:wait,1\n' });
+    expect(stderr).toContain('cannot replace 1 Redis collection: "q:wait"');
+    expect(await cluster.ok('get', 'plain')).toBe('v');
+  });
+
   it('with --keep-existing adds only the missing keys', async () => {
     const input = 'put plain 1\nput q:wait 1\nput new 2\n';
     const { stdout, stderr } = await cluster.run(['import', '--keep-existing'], { input });
-    expect([stdout, stderr]).toEqual(['imported 1 key (operations)\n', expect.stringContaining('kept 2 existing keys')]);
+    expect([stdout, stderr]).toEqual([
+      'imported 1 key (operations)\n',
+      expect.stringContaining('kept 2 existing keys'),
+    ]);
     expect(await redis(0, ['MGET', 'plain', 'new'], ['LLEN', 'q:wait'])).toEqual([['v', '2'], 1]);
   });
 
   it('as a dry run needs no cluster, and says that it compared nothing', async () => {
-    const { status, stderr } = await cluster.run(['import', '--dry-run', '--dir', 'none'], { input: 'A=1\n' });
+    const { status, stderr } = await cluster.run(['import', '--dry-run', '--dir', 'none'], {
+      input: 'A=1\n',
+    });
     expect([status, stderr]).toEqual([0, expect.stringContaining('compared nothing')]);
   });
 });

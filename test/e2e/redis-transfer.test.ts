@@ -62,13 +62,13 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     expect(await redis.dumpCluster(first.directory)).toEqual([]);
   });
 
-it('is not written if the connection breaks', async () => {
-redis.onRequest = (bytes) => !/select\r\n\$2\r\n15/i.test(String(bytes));
+  it('is not written if the connection breaks', async () => {
+    redis.onRequest = (bytes) => !/select\r\n\$2\r\n15/i.test(String(bytes));
     const result = await first.json('import', redis.url, '--skip-unsupported');
     redis.onRequest = () => true;
     expect(result.error).toMatchObject({ code: 'OMNIKV_UNREACHABLE' });
     expect(result.error?.message).toMatch(/^the connection to redis:/);
-expect(await redis.dumpCluster(first.directory)).toEqual([]);
+    expect(await redis.dumpCluster(first.directory)).toEqual([]);
   });
 
   it('equals its source after an import, which names what it skips', async () => {

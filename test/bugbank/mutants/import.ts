@@ -13,7 +13,13 @@ export const IMPORT_MUTANTS: readonly Mutant[] = [
     id: 191,
     title: 'an import writes the parts of a large key under its live name',
     takenFrom: 'rule G52',
-    edits: [{ file: 'src/core/tools/import/key-writer.ts', find: 'this.#options.stage === undefined', replace: 'false' }],
+    edits: [
+      {
+        file: 'src/core/tools/import/key-writer.ts',
+        find: 'this.#options.stage === undefined',
+        replace: 'false',
+      },
+    ],
     unseenBySimulator: UNSEEN,
     async kill(load) {
       const { LocalImport, largeList } = await load<typeof ImportModule>(IMPORT);
@@ -26,7 +32,9 @@ export const IMPORT_MUTANTS: readonly Mutant[] = [
     id: 192,
     title: 'an import publishes a draft whose first parts were flushed',
     takenFrom: 'rule G52',
-    edits: [{ file: 'src/core/tools/import/key-draft.ts', find: "renewal.push('XX');", replace: '' }],
+    edits: [
+      { file: 'src/core/tools/import/key-draft.ts', find: "renewal.push('XX');", replace: '' },
+    ],
     unseenBySimulator: UNSEEN,
     async kill(load) {
       const { LocalImport, largeList } = await load<typeof ImportModule>(IMPORT);

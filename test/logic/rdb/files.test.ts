@@ -182,26 +182,30 @@ describe('an export', () => {
 });
 
 describe('a file with an odd record', () => {
-const fileWith = (record: string) => fileOf('REDIS0012', record, '\0\x05order\x04paid');
+  const fileWith = (record: string) => fileOf('REDIS0012', record, '\0\x05order\x04paid');
 
-it.each([
-['a stream with a wrong length', '\x13\x01k\0\x03\x01\0\0\0\0\0\x03\0'],
-['a score that is no number', '\x03\x01k\x02\x01a\xfd\x01b\x011'],
-['an invalid listpack', '\x10\x01k\x03abc'],
-])('loses only the key with %s', async (_name, record) => {
-const redis = new LocalRedis();
-redis.run('SET', 'k', 'old');
-expect(await importFile(redis, fileWith(record))).toEqual([expect.stringContaining('"k" in database 0: its value is invalid')]);
-expect(redis.run('MGET', 'k', 'order')).toBe('*2\r\n$3\r\nold\r\n$4\r\npaid\r\n');
-});
+  it.each([
+    ['a stream with a wrong length', '\x13\x01k\0\x03\x01\0\0\0\0\0\x03\0'],
+    ['a score that is no number', '\x03\x01k\x02\x01a\xfd\x01b\x011'],
+    ['an invalid listpack', '\x10\x01k\x03abc'],
+  ])('loses only the key with %s', async (_name, record) => {
+    const redis = new LocalRedis();
+    redis.run('SET', 'k', 'old');
+    expect(await importFile(redis, fileWith(record))).toEqual([
+      expect.stringContaining('"k" in database 0: its value is invalid'),
+    ]);
+    expect(redis.run('MGET', 'k', 'order')).toBe('*2\r\n$3\r\nold\r\n$4\r\npaid\r\n');
+  });
 
-it('may come from Redis Enterprise', async () => {
-const redis = new LocalRedis();
-expect(await importFile(redis, fileWith('\x6b\x40\x70'))).toEqual([]);
-expect(redis.run('EXISTS', 'order')).toBe(':1\r\n');
-});
+  it('may come from Redis Enterprise', async () => {
+    const redis = new LocalRedis();
+    expect(await importFile(redis, fileWith('\x6b\x40\x70'))).toEqual([]);
+    expect(redis.run('EXISTS', 'order')).toBe(':1\r\n');
+  });
 
-it('is not called damaged if the opcode is unknown', async () => {
-await expect(importFile(new LocalRedis(), fileWith('\x6c\x40\x70'))).rejects.toThrow(/type 108/);
-});
+  it('is not called damaged if the opcode is unknown', async () => {
+    await expect(importFile(new LocalRedis(), fileWith('\x6c\x40\x70'))).rejects.toThrow(
+      /type 108/,
+    );
+  });
 });

@@ -88,13 +88,8 @@ export const EXTRA_COMMANDS: readonly Arguments[] = [
   ].map(words),
 ];
 
-/**
- * Reads every key with ordinary commands, and returns a digest of each by its name. `nowMs` is the
- * server's time.
- */
-export async function summarize(
-  exchange: Exchange,
-): Promise<Record<string, string>> {
+/** Reads every key with ordinary commands, and returns a digest of each by its name. */
+export async function summarize(exchange: Exchange): Promise<Record<string, string>> {
   const contents = new Map<string, unknown[]>();
   const summary: [string, string][] = [];
   const source = new RedisSource(exchange, { db: undefined, name: 'the server' });

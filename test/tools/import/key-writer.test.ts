@@ -3,7 +3,14 @@ import { describe, expect, it } from 'vitest';
 import type { Content } from '../../../src/core/tools/redis-transfer/key-piece.js';
 import { LARGE_LENGTH, largeList, LocalImport } from './local-import.js';
 
-const whole = (key: string, content: Content) => ({ db: 0, key, part: 0, isLast: true, ttlMs: undefined, content });
+const whole = (key: string, content: Content) => ({
+  db: 0,
+  key,
+  part: 0,
+  isLast: true,
+  ttlMs: undefined,
+  content,
+});
 
 describe('a large key', () => {
   it('replaces the old one in one step, with its exact deadline', async () => {
@@ -15,15 +22,25 @@ describe('a large key', () => {
       expect(local.redis.run('LRANGE', 'k', '0', '-1')).toBe('*1\r\n$3\r\nold\r\n');
     };
     await local.write(largeList('k', { expiresAtMs }));
-    expect([local.number('LLEN', 'k'), local.number('PEXPIRETIME', 'k'), local.number('DBSIZE')]).toEqual([LARGE_LENGTH, expiresAtMs, 1]);
+    expect([
+      local.number('LLEN', 'k'),
+      local.number('PEXPIRETIME', 'k'),
+      local.number('DBSIZE'),
+    ]).toEqual([LARGE_LENGTH, expiresAtMs, 1]);
   });
 
   it('is whole or absent, whenever the database is flushed', async () => {
     for (let flushAt = 0; flushAt < LARGE_LENGTH + 4; flushAt++) {
       const local = new LocalImport();
       local.onRequest = (number) => void (number === flushAt && local.redis.run('FLUSHALL'));
-      const count = await local.write(largeList('k')).then(() => 1, () => 0);
-      expect([local.number('DBSIZE'), local.number('LLEN', 'k')]).toEqual([count, count * LARGE_LENGTH]);
+      const count = await local.write(largeList('k')).then(
+        () => 1,
+        () => 0,
+      );
+      expect([local.number('DBSIZE'), local.number('LLEN', 'k')]).toEqual([
+        count,
+        count * LARGE_LENGTH,
+      ]);
     }
   });
 
@@ -50,9 +67,16 @@ describe('a large key', () => {
     const { redis } = local;
     redis.run('RPUSH', 'k', 'v'.repeat(500_000));
     local.onRequest = () => {
-      redis.freeSpace = { sizeBytes: quotaBytes - redis.store.usedBytes, isOnlyForDeletes: false, error: 'OOM full' };
+      redis.freeSpace = {
+        sizeBytes: quotaBytes - redis.store.usedBytes,
+        isOnlyForDeletes: false,
+        error: 'OOM full',
+      };
     };
-    const code = await local.write(largeList('k')).then(() => 'stored', (error: unknown) => (error as { code: string }).code);
+    const code = await local.write(largeList('k')).then(
+      () => 'stored',
+      (error: unknown) => (error as { code: string }).code,
+    );
     expect(code).toBe(length === 1 ? 'OMNIKV_QUOTA_EXCEEDED' : 'stored');
     expect([local.number('LLEN', 'k'), local.number('DBSIZE')]).toEqual([length, 1]);
   });
@@ -67,36 +91,52 @@ it('keeps existing keys of every size, even one that appears during the import',
     whole(`${prefix}set`, { type: 'set', value: ['v'] }),
     ...largeList(`${prefix}large`),
   ]);
-  const { kept, keyCount } = await local.write([...largeList('late'), ...pieces], { keepsExisting: true });
-  expect(kept.named.map(({ key }) => [key, local.number('INCR', key)])).toEqual(['late', 'string', 'set', 'large'].map((key) => [key, 2]));
+  const { kept, keyCount } = await local.write([...largeList('late'), ...pieces], {
+    keepsExisting: true,
+  });
+  expect(kept.named.map(({ key }) => [key, local.number('INCR', key)])).toEqual(
+    ['late', 'string', 'set', 'large'].map((key) => [key, 2]),
+  );
   expect([keyCount, local.number('DBSIZE'), local.number('TTL', 'new-set')]).toEqual([3, 7, -1]);
 });
 
 describe('packed values', () => {
   it('give the same keys as the commands of level 5', async () => {
-    const values = [1, 128, 129, 700].map((length) => Array.from({ length }, (_, at) => `${at}\xff`));
-    values.push(['', 'a', 'b', 'a'], ...[127, 128, 6_000, 13_000].map((length) => ['a', 'b', 'c'].map((each) => each.repeat(length))));
+    const values = [1, 128, 129, 700].map((length) =>
+      Array.from({ length }, (_, at) => `${at}\xff`),
+    );
+    values.push(
+      ['', 'a', 'b', 'a'],
+      ...[127, 128, 6_000, 13_000].map((length) =>
+        ['a', 'b', 'c'].map((each) => each.repeat(length)),
+      ),
+    );
     const pieces = values.flatMap((value, at) => [
       whole(`list${at}`, { type: 'list', value }),
       whole(`hash${at}`, { type: 'hash', value: value.map((field, n) => [field, String(n)]) }),
     ]);
-    const [old, packed] = await Promise.all([5, 6].map(async (level) => {
-      const local = new LocalImport();
-      const { redis } = local;
-      redis.level = level;
-      redis.run('HSET', 'hash0', 'old', 'field');
-      await local.write(pieces);
-      return [redis.store.usedBytes, ...pieces.map(({ key }) => redis.run('DUMP', key))];
-    }));
+    const [old, packed] = await Promise.all(
+      [5, 6].map(async (level) => {
+        const local = new LocalImport();
+        const { redis } = local;
+        redis.level = level;
+        redis.run('HSET', 'hash0', 'old', 'field');
+        await local.write(pieces);
+        return [redis.store.usedBytes, ...pieces.map(({ key }) => redis.run('DUMP', key))];
+      }),
+    );
     expect(packed).toEqual(old);
   });
 
-  it.each(['', '\x01f', '\x01f\x05v', '\x81\x00f\x01v', '\x01f\x80', '\0\0'.repeat(129)])('are rejected if malformed (%#)', (leaf) => {
-    const { redis } = new LocalImport();
-    redis.run('SET', 'k', 'v');
-    expect(redis.run('omnikv.load', 'k', 'hash', 'new', leaf)).toBe('-ERR Bad data format\r\n');
-    expect(redis.run('GET', 'k')).toBe('$1\r\nv\r\n');
-  });
+  it.each(['', '\x01f', '\x01f\x05v', '\x81\x00f\x01v', '\x01f\x80', '\0\0'.repeat(129)])(
+    'are rejected if malformed (%#)',
+    (leaf) => {
+      const { redis } = new LocalImport();
+      redis.run('SET', 'k', 'v');
+      expect(redis.run('omnikv.load', 'k', 'hash', 'new', leaf)).toBe('-ERR Bad data format\r\n');
+      expect(redis.run('GET', 'k')).toBe('$1\r\nv\r\n');
+    },
+  );
 
   it('need the role writer', () => {
     const { redis } = new LocalImport();

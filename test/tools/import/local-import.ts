@@ -23,7 +23,10 @@ export class LocalImport {
 
   async write(pieces: readonly KeyPiece[], options: WriterOptions = {}): Promise<KeyWriter> {
     let count = 0;
-    const writer = new KeyWriter(localClient(this.redis, () => this.onRequest(count++)), options);
+    const writer = new KeyWriter(
+      localClient(this.redis, () => this.onRequest(count++)),
+      options,
+    );
     try {
       for (const piece of pieces) await writer.write(piece);
       await writer.flush();

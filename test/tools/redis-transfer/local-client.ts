@@ -25,7 +25,7 @@ export function answerBatch(redis: LocalRedis, request: Request): object {
 
 export function localClient(redis: LocalRedis, onRequest?: () => void): Client {
   const send = (request: Request, _options: unknown, settle: { resolve(answer: object): void }) => {
-onRequest?.();
+    onRequest?.();
     queueMicrotask(() => settle.resolve(answerBatch(redis, request)));
   };
   return new Client({ send, close: () => undefined } as Client['sender']);

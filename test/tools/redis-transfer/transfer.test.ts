@@ -125,21 +125,28 @@ describe('a source', () => {
 });
 
 describe('the parser of replies', () => {
-it('gives the same answers wherever the chunks end', () => {
-const bytes = '+OK\r\n*3\r\n*0\r\n*2\r\n$3\r\n\r\n\xff\r\n$-1\r\n:-12\r\n-ERR no\r\n$0\r\n\r\n';
-for (let length = 1; length <= bytes.length; length++) {
-const parser = new AnswerParser();
-const answers = bytes.match(new RegExp(`[^]{1,${length}}`, 'g'))!.flatMap((chunk) => parser.add(chunk));
-expect(answers).toEqual(['OK', [[], ['\r\n\xff', null], -12], new RejectionError('ERR no'), '']);
-}
+  it('gives the same answers wherever the chunks end', () => {
+    const bytes = '+OK\r\n*3\r\n*0\r\n*2\r\n$3\r\n\r\n\xff\r\n$-1\r\n:-12\r\n-ERR no\r\n$0\r\n\r\n';
+    for (let length = 1; length <= bytes.length; length++) {
+      const parser = new AnswerParser();
+      const answers = bytes
+        .match(new RegExp(`[^]{1,${length}}`, 'g'))!
+        .flatMap((chunk) => parser.add(chunk));
+      expect(answers).toEqual([
+        'OK',
+        [[], ['\r\n\xff', null], -12],
+        new RejectionError('ERR no'),
+        '',
+      ]);
+    }
+  });
+
+  it('rejects another protocol', () => {
+    expect(() => new AnswerParser().add('HTTP/1.1 400 Bad Request\r\n')).toThrow(/like a Redis/);
+  });
 });
 
-it('rejects another protocol', () => {
-expect(() => new AnswerParser().add('HTTP/1.1 400 Bad Request\r\n')).toThrow(/like a Redis/);
-});
-});
-
-describe('a writer' , () => {
+describe('a writer', () => {
   const piece = { db: 0, key: 'k', part: 0, isLast: true, ttlMs: undefined };
 
   it('reports the key that the cluster rejects', async () => {

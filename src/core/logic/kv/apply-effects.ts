@@ -32,6 +32,8 @@ const FLUSHED: NativeChange = { kind: 'removed', isExpired: false };
 const STEP_BYTES = 2_048;
 /** A small effect may copy a long string, so its replay work counts too. */
 const STEP_WORK = workOfCopy(STEP_BYTES);
+/** What it takes to append the up to 128 elements of a packed leaf. */
+const LEAF_STEPS = 16;
 /** A longer range of a collection is removed in several steps. */
 const MAX_RANGE_COUNT = 256;
 
@@ -73,6 +75,7 @@ export class EffectApplier {
         this.#store.observer.onEffect?.(this.#index, effect);
         steps +=
           1 + (reader.offset - from) / STEP_BYTES + (this.replayWork - replayWork) / STEP_WORK;
+        if (effect.kind === 'edit' && effect.edit.kind === 'listAppend') steps += LEAF_STEPS;
       } else if (this.#hasCommitted || (this.#changes.size === 0 && !this.#isFlushed)) return true;
       else {
         this.#hasCommitted = true;

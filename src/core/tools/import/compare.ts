@@ -47,6 +47,25 @@ export async function findExisting(
   return tally;
 }
 
+/** Finds those of the keys that hold a collection, which a native write cannot replace. */
+export async function findCollections(
+  cluster: Exchange,
+  keys: Iterable<KeyPlace>,
+): Promise<KeyTally> {
+  const tally = new KeyTally();
+  for (const { db, names } of groupsOf(keys)) {
+    const types = await cluster(
+      db,
+      names.map((key) => ['TYPE', key]),
+    );
+    for (const [at, type] of types.entries()) {
+      if (typeof type === 'string' && type !== 'none' && type !== 'string')
+        tally.add({ db, key: names[at]! });
+    }
+  }
+  return tally;
+}
+
 /** Finds the keys within the source's scope that only the cluster has. */
 export async function findExtra(cluster: Exchange, data: ImportData): Promise<KeyTally> {
   const tally = new KeyTally();

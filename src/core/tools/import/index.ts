@@ -1,6 +1,6 @@
 /** Opens any source of `omnikv import` as `ImportData`, compares it with a cluster, and stores it. */
 
-export { findExisting, findExtra, KeyTally } from './compare.js';
+export { findCollections, findExisting, findExtra, KeyTally } from './compare.js';
 export { dataOfText, type ImportData } from './import-data.js';
 export { PlainImport } from './plain-import.js';
 export { countSavedKeys, replacedKeysIn, withSavedSelection } from './replaced-file.js';

@@ -119,7 +119,11 @@ export class KeyDraft {
 }
 
 /** One transaction that stores a small collection unless its key exists. Then its last answer is null. */
-export function additionOf(pieces: readonly KeyPiece[], name: ByteString, isPacked: boolean): Arguments[] {
+export function additionOf(
+  pieces: readonly KeyPiece[],
+  name: ByteString,
+  isPacked: boolean,
+): Arguments[] {
   const commands = pieces.flatMap((piece) => transactionsOf(piece, name, isPacked).flat());
   return [
     ...commands,

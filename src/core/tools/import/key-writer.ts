@@ -26,7 +26,13 @@ import {
 } from '../redis-transfer/index.js';
 import { KeyTally } from './compare.js';
 import { additionOf, KeyDraft } from './key-draft.js';
-import { commandsOf, effectBytesOf, expiryCommands, transactionsOf, type WriteMode } from './write-commands.js';
+import {
+  commandsOf,
+  effectBytesOf,
+  expiryCommands,
+  transactionsOf,
+  type WriteMode,
+} from './write-commands.js';
 
 export interface WriterOptions extends Pick<SendOptions, 'deadlineMs'> {
   /** Leaves the keys alone that the cluster has. */
@@ -61,7 +67,7 @@ export class KeyWriter {
   readonly #options: WriterOptions;
   readonly #unitOf: typeof unitOf;
   readonly #draftName = `omnikv-import:${randomBytes(8).toString('hex')}`;
-#mode: WriteMode | undefined;
+  #mode: WriteMode | undefined;
   #isRestricted: boolean | undefined;
   /** The first pieces of the current key, while it may turn out to be small. */
   #held: KeyPiece[] = [];
@@ -79,7 +85,7 @@ export class KeyWriter {
   }
 
   async write(piece: KeyPiece): Promise<void> {
-const mode = (this.#mode ??= await this.#askForMode());
+    const mode = (this.#mode ??= await this.#askForMode());
     if (piece.part === 0) {
       this.#held = [];
       this.#keyBytes = 0;
@@ -120,11 +126,11 @@ const mode = (this.#mode ??= await this.#askForMode());
     if (typeof this.#draft === 'object') await this.#draft.discard();
   }
 
-async #askForMode(): Promise<WriteMode> {
-// An older leader does not know the command.
-const [answer] = await this.#run([unitOf(0, [[CAN_LOAD]])], 0);
-return { keepsExisting: this.#options.keepsExisting === true, isPacked: answer === 1 };
-}
+  async #askForMode(): Promise<WriteMode> {
+    // An older leader does not know the command.
+    const [answer] = await this.#run([unitOf(0, [[CAN_LOAD]])], 0);
+    return { keepsExisting: this.#options.keepsExisting === true, isPacked: answer === 1 };
+  }
 
   async #writeLarge(piece: KeyPiece, mode: WriteMode): Promise<void> {
     if (this.#failure !== undefined) await this.flush();
@@ -139,7 +145,10 @@ return { keepsExisting: this.#options.keepsExisting === true, isPacked: answer =
     } else {
       // A scan may repeat a key, whose earlier version must not arrive between these transactions.
       if (piece.part === 0) await this.flush();
-      for (const commands of [...transactionsOf(piece, piece.key, mode.isPacked), expiryCommands(piece)]) {
+      for (const commands of [
+        ...transactionsOf(piece, piece.key, mode.isPacked),
+        expiryCommands(piece),
+      ]) {
         if (commands.length > 0) await this.#runAlone(piece, commands);
       }
       if (piece.isLast) this.keyCount += 1;
@@ -157,7 +166,7 @@ return { keepsExisting: this.#options.keepsExisting === true, isPacked: answer =
     return new KeyDraft({
       place,
       name,
-...mode,
+      ...mode,
       run,
       timeoutMsOf: (bytes) => this.#timeoutMsOf(bytes),
     });

@@ -1,6 +1,6 @@
 /** Stores the keys of a source one by one, and leaves the cluster's other keys alone. */
 
-import { UnknownOutcomeError } from '../../base/errors.js';
+import { errorIdOf, UnknownOutcomeError } from '../../base/errors.js';
 import { isEqualValue } from '../../logic/kv/model/value.js';
 import { bytesOfValue, valueOfBytes } from '../../logic/kv/redis/native-keys.js';
 import { expectReply, type Client } from '../../runtime/client/index.js';
@@ -86,13 +86,18 @@ export class PlainImport {
     const ttlMs = expiresAtMs === undefined ? item.ttlMs : Math.max(1, expiresAtMs - Date.now());
     const condition = keepsExisting ? ({ kind: 'absent' } as const) : undefined;
     const put = { kind: 'put', key, value, condition, ttlMs } as const;
-    const reply = await this.#client.send(put, { deadlineMs });
+    const reply = await this.#client.send(put, { deadlineMs }).catch((error: unknown) => {
+      // The name has been validated, so this error means that the key holds a Redis value.
+      const isOccupied = errorIdOf(error) === 'OMNIKV_INVALID_KEY';
+      if (isOccupied && (keepsExisting || replacesAnyType)) return undefined;
+      throw error;
+    });
     this.#putWork += 1;
-    if (keepsExisting && (reply.kind === 'conditionFailed' || reply.kind === 'wrongType')) {
+    if (keepsExisting && (reply === undefined || reply.kind === 'conditionFailed')) {
       this.kept.add(placeOf(item));
       return;
     }
-    if (reply.kind === 'wrongType' && replacesAnyType) {
+    if (reply === undefined) {
       const statements = [{ kind: 'delete', keys: [key] }, put] as const;
       const both = { kind: 'transaction', checks: [], statements, onError: 'abort' } as const;
       expectReply(await this.#client.send(both, { deadlineMs }), 'committed', key);

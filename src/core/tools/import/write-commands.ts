@@ -15,10 +15,10 @@ import {
 } from '../redis-transfer/key-piece.js';
 
 export interface WriteMode {
-/** Leaves the keys alone that the cluster has. */
-readonly keepsExisting: boolean;
-/** Whether the cluster accepts packed hashes and lists, which cost it far less than their elements. */
-readonly isPacked: boolean;
+  /** Leaves the keys alone that the cluster has. */
+  readonly keepsExisting: boolean;
+  /** Whether the cluster accepts packed hashes and lists, which cost it far less than their elements. */
+  readonly isPacked: boolean;
 }
 
 /** A transaction stays far below the limits on its effects, each of which repeats the key. */
@@ -31,7 +31,10 @@ const ADDING = { list: 'RPUSH', set: 'SADD', hash: 'HSET', zset: 'ZADD' } as con
  * Returns one transaction that replaces a key by these pieces, which are all that it has. With
  * `keepsExisting`, a string is stored only if its key is missing.
  */
-export function commandsOf(pieces: readonly KeyPiece[], { keepsExisting, isPacked }: WriteMode): Arguments[] {
+export function commandsOf(
+  pieces: readonly KeyPiece[],
+  { keepsExisting, isPacked }: WriteMode,
+): Arguments[] {
   const last = pieces.at(-1)!;
   const { key, content } = last;
   if (content.type === 'string') {
@@ -41,10 +44,12 @@ export function commandsOf(pieces: readonly KeyPiece[], { keepsExisting, isPacke
     if (keepsExisting) set.push('NX');
     return [set];
   }
-const commands: Arguments[] = [];
-for (const piece of pieces) for (const args of contentCommands(key, piece.content, piece.part === 0, isPacked)) commands.push(args);
-commands.push(...expiryCommands(last));
-return commands;
+  const commands: Arguments[] = [];
+  for (const piece of pieces)
+    for (const args of contentCommands(key, piece.content, piece.part === 0, isPacked))
+      commands.push(args);
+  commands.push(...expiryCommands(last));
+  return commands;
 }
 
 /**
@@ -54,10 +59,15 @@ return commands;
 export function transactionsOf(
   { part, content }: KeyPiece,
   key: ByteString,
-isPacked: boolean,
+  isPacked: boolean,
 ): readonly Arguments[][] {
   const transactions = chunksOf(key, content.value as readonly unknown[]).map((value, at) =>
-    contentCommands(key, { type: content.type, value } as Content, part === 0 && at === 0, isPacked),
+    contentCommands(
+      key,
+      { type: content.type, value } as Content,
+      part === 0 && at === 0,
+      isPacked,
+    ),
   );
   return transactions.filter((commands) => commands.length > 0);
 }
@@ -81,35 +91,47 @@ export function expiryCommands(piece: KeyPiece): Arguments[] {
   return expiry === undefined ? [] : [[expiry.command, piece.key, expiry.time]];
 }
 
-function contentCommands(key: ByteString, content: Content, isFirst: boolean, isPacked: boolean): Arguments[] {
-const leaves = isPacked ? leavesOf(content) : undefined;
-// A larger hash has an index, which a node must build field by field.
-if (leaves === undefined || (content.type === 'hash' && (leaves.length > 1 || !isFirst))) return (isFirst ? creation(key, content) : []).concat(additions(key, content));
-return leaves.map((leaf, at) => [LOAD, key, content.type, isFirst && at === 0 ? 'new' : 'more', leaf]);
+function contentCommands(
+  key: ByteString,
+  content: Content,
+  isFirst: boolean,
+  isPacked: boolean,
+): Arguments[] {
+  const leaves = isPacked ? leavesOf(content) : undefined;
+  // A larger hash has an index, which a node must build field by field.
+  if (leaves === undefined || (content.type === 'hash' && (leaves.length > 1 || !isFirst)))
+    return (isFirst ? creation(key, content) : []).concat(additions(key, content));
+  return leaves.map((leaf, at) => [
+    LOAD,
+    key,
+    content.type,
+    isFirst && at === 0 ? 'new' : 'more',
+    leaf,
+  ]);
 }
 
 /** Returns undefined unless the content is of a hash or a list, and each element fits a small leaf. */
 function leavesOf({ type, value }: Content): ByteString[] | undefined {
-if ((type !== 'hash' && type !== 'list') || value.length === 0) return undefined;
-const format = smallFormatOf(type);
-const leaves: ByteString[] = [];
-let leaf = '';
-let size = 0;
-let contentBytes = 0;
-for (const element of value) {
-const item = typeof element === 'string' ? itemOf(element) : itemOf(element[0], element[1]);
-const itemBytes = item.name.length + item.value.length;
-if (!isSmall(1, itemBytes)) return undefined;
-if (!isSmall(size + 1, contentBytes + itemBytes)) {
-leaves.push(leaf);
-[leaf, size, contentBytes] = ['', 0, 0];
-}
-leaf += format.encode(item);
-size += 1;
-contentBytes += itemBytes;
-}
-leaves.push(leaf);
-return leaves;
+  if ((type !== 'hash' && type !== 'list') || value.length === 0) return undefined;
+  const format = smallFormatOf(type);
+  const leaves: ByteString[] = [];
+  let leaf = '';
+  let size = 0;
+  let contentBytes = 0;
+  for (const element of value) {
+    const item = typeof element === 'string' ? itemOf(element) : itemOf(element[0], element[1]);
+    const itemBytes = item.name.length + item.value.length;
+    if (!isSmall(1, itemBytes)) return undefined;
+    if (!isSmall(size + 1, contentBytes + itemBytes)) {
+      leaves.push(leaf);
+      [leaf, size, contentBytes] = ['', 0, 0];
+    }
+    leaf += format.encode(item);
+    size += 1;
+    contentBytes += itemBytes;
+  }
+  leaves.push(leaf);
+  return leaves;
 }
 
 function creation(key: ByteString, { type }: Content): Arguments[] {

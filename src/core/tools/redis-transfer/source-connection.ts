@@ -107,7 +107,7 @@ export class SourceConnection {
   #send(commands: readonly Arguments[]): Promise<readonly Answer[]> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (commands.length === 0) return Promise.resolve([]);
-this.#socket.write(encodeCommands(commands));
+    this.#socket.write(encodeCommands(commands));
     return new Promise((resolve, reject) => {
       this.#pending.push({ count: commands.length, answers: [], resolve, reject });
     });

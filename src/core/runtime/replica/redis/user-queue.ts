@@ -39,7 +39,8 @@ export function accountOfBatch(
 ): Account {
   const { user, name } = headOfBatch(batch);
   // A gateway lists keys for its clients, and not for itself.
-  const isOwn = user === 0 && name !== FEW_KEYS && name !== LOAD && findCommand(name)?.isInternal === true;
+  const isOwn =
+    user === 0 && name !== FEW_KEYS && name !== LOAD && findCommand(name)?.isInternal === true;
   // The account of the gateways is never charged, so it gives no long command a turn.
   return isOwn && !isLong ? GATEWAYS : accountOfUser(serial, user);
 }

@@ -45,8 +45,8 @@ export interface Page<Item> {
 
 export type HashEdit =
   | { readonly kind: 'hashPut'; readonly field: ByteString; readonly value: ByteString }
-/** Puts the fields of a small leaf, from feature level 6 on. */
-| { readonly kind: 'hashPutAll'; readonly value: ByteString }
+  /** Puts the fields of a small leaf, from feature level 6 on. */
+  | { readonly kind: 'hashPutAll'; readonly value: ByteString }
   | { readonly kind: 'hashRemove'; readonly field: ByteString };
 
 export type HashField = readonly [field: ByteString, value: ByteString];
@@ -65,8 +65,8 @@ export interface Hash extends Editable<Hash, HashEdit>, Packable<HashEdit> {
 /** Positions count from 0 at the head. An insertion at `size` appends. */
 export type ListEdit =
   | { readonly kind: 'listInsert'; readonly at: number; readonly value: ByteString }
-/** Appends the elements of a small leaf, from feature level 6 on. */
-| { readonly kind: 'listAppend'; readonly value: ByteString }
+  /** Appends the elements of a small leaf, from feature level 6 on. */
+  | { readonly kind: 'listAppend'; readonly value: ByteString }
   | { readonly kind: 'listReplace'; readonly at: number; readonly value: ByteString }
   | { readonly kind: 'listRemove'; readonly at: number; readonly count: number };
 

@@ -64,10 +64,10 @@ export class StoredHash implements Hash {
   }
 
   apply(edit: HashEdit): void {
-if (edit.kind === 'hashPutAll') {
-this.#putAll(edit.value);
-return;
-}
+    if (edit.kind === 'hashPutAll') {
+      this.#putAll(edit.value);
+      return;
+    }
     const { field } = edit;
     const fields = this.#fields;
     const isIndexed = fields.format === INDEXED;
@@ -97,11 +97,13 @@ return;
     return this.#fields.range(({ name, value }) => ({ kind: 'hashPut', field: name, value }));
   }
 
-#putAll(leaf: ByteString): void {
-const given = new PackedTree(FLAT_HASH, FLAT_HASH.measure(leaf));
-if (this.size === 0 && FLAT_HASH.hasUniqueNames(leaf)) this.#fields = given;
-else for (const { name, value } of given.items()) this.apply({ kind: 'hashPut', field: name, value });
-}
+  #putAll(leaf: ByteString): void {
+    const given = new PackedTree(FLAT_HASH, FLAT_HASH.measure(leaf));
+    if (this.size === 0 && FLAT_HASH.hasUniqueNames(leaf)) this.#fields = given;
+    else
+      for (const { name, value } of given.items())
+        this.apply({ kind: 'hashPut', field: name, value });
+  }
 }
 
 function pairOf({ name, value }: Item): HashField {

@@ -46,8 +46,8 @@ export class StoredList implements List {
   apply(edit: ListEdit): void {
     if (edit.kind === 'listInsert') this.#values.insert(edit.at, itemOf(edit.value));
     else if (edit.kind === 'listReplace') this.#values.replace(edit.at, itemOf(edit.value));
-else if (edit.kind === 'listRemove') this.#values.remove(edit.at, edit.count);
-else this.#values.append(new PackedTree(LIST, LIST.measure(edit.value)).items());
+    else if (edit.kind === 'listRemove') this.#values.remove(edit.at, edit.count);
+    else this.#values.append(new PackedTree(LIST, LIST.measure(edit.value)).items());
   }
 
   extend(edits: readonly ListEdit[]): boolean {

@@ -102,14 +102,18 @@ export const EDIT_FORMATS: EditFormats<Edit> = {
     },
     read: (reader) => ({ kind: 'zsetRemoveRange', rank: reader.uint(), count: reader.uint() }),
   },
-hashPutAll: {
-tag: 26, type: 'hash', write: (writer, { value }) => writer.byteString(value),
-read: (reader) => ({ kind: 'hashPutAll', value: readLeaf(reader, FLAT_HASH) }),
-},
-listAppend: {
-tag: 27, type: 'list', write: (writer, { value }) => writer.byteString(value),
-read: (reader) => ({ kind: 'listAppend', value: readLeaf(reader, LIST) }),
-},
+  hashPutAll: {
+    tag: 26,
+    type: 'hash',
+    write: (writer, { value }) => writer.byteString(value),
+    read: (reader) => ({ kind: 'hashPutAll', value: readLeaf(reader, FLAT_HASH) }),
+  },
+  listAppend: {
+    tag: 27,
+    type: 'list',
+    write: (writer, { value }) => writer.byteString(value),
+    read: (reader) => ({ kind: 'listAppend', value: readLeaf(reader, LIST) }),
+  },
   ...STREAM_EDIT_FORMATS,
 };
 
@@ -133,9 +137,9 @@ export function readElement(reader: ByteReader): ByteString {
 }
 
 function readLeaf(reader: ByteReader, format: LeafFormat): ByteString {
-const leaf = readElement(reader);
-if (format.measure(leaf) === undefined) throw new DecodeFailure('an invalid leaf');
-return leaf;
+  const leaf = readElement(reader);
+  if (format.measure(leaf) === undefined) throw new DecodeFailure('an invalid leaf');
+  return leaf;
 }
 
 /** Many small hashes have the same fields. */

@@ -3,7 +3,13 @@
 import { RECOVERY_LEVEL } from '../../../kv/model/format-constants.js';
 import { smallFormatOf } from '../../../kv/redis/model/values.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { NO_KEYS, readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
+import {
+  NO_KEYS,
+  readCommand,
+  writeCommand,
+  type Command,
+  type Context,
+} from '../../model/command.js';
 import { CommandError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 import { deleteKey } from '../common/events.js';
@@ -19,7 +25,10 @@ const MODES = ['new', 'more'] as const;
 
 export const LOAD_COMMANDS: readonly Command[] = [
   writeCommand(LOAD, 5, load, { isInternal: true, standsFor: 'restore' }),
-  readCommand(CAN_LOAD, 1, (_, { level }) => Number(level >= RECOVERY_LEVEL), { keys: NO_KEYS, isInternal: true }),
+  readCommand(CAN_LOAD, 1, (_, { level }) => Number(level >= RECOVERY_LEVEL), {
+    keys: NO_KEYS,
+    isInternal: true,
+  }),
 ];
 
 function load(args: ArgumentCursor, context: Context): Reply {
