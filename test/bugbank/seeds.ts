@@ -99,4 +99,6 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [164, 4007n],
   [165, 4007n],
   [166, 4007n],
+  [177, 3004n],
+  [178, 3005n],
 ]);

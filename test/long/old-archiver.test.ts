@@ -63,8 +63,9 @@ it('an archiver of 0.4.0 misses nothing while the nodes are upgraded, nor at lev
   archiver.kill('SIGCONT');
   await archive('after a pause');
 
-  // A cluster without data moves to the highest level.
-  await cluster.ok('del', 'key');
+  await cluster.ok('backup', 'same.omnikv');
+  await cluster.ok('import', 'same.omnikv', '--replace', '--yes');
+  expect(await cluster.statusOnce(0)).toMatchObject({ store: { level: 6 } });
   await archive('at level 6');
   await until(
     () => output.includes('version 6 of snapshots'),
