@@ -133,6 +133,17 @@ describe('the default mode', () => {
     expect(await invalidated(client)).toEqual(['k']);
   });
 
+  it('repeats an invalidation that directly followed the reply, unless the key is read again', async () => {
+    const client = await tracking();
+    delay('redisRead', () => 300);
+    const reading = client.send('MGET a b');
+    await cluster.pass(50);
+    await writer.run('MSET a 1 b 1');
+    await cluster.until(reading);
+    await client.run('GET b');
+    expect(await invalidated(client, 3_000)).toEqual(['a', 'b', 'a']);
+  });
+
   it('invalidates the oldest keys when they outgrow their memory', async () => {
     gateway = cluster.startGateway({ trackingBytes: 10_000 });
     const client = await tracking();
@@ -288,6 +299,8 @@ describe('a gateway that may have missed a change names the keys that were read'
     await client.run('GET k');
     await writer.run('SET k v');
     expect([await invalidated(client), await invalidated(listener)]).toEqual([['k'], ['k']]);
+    // The client may not have stored this key yet when its first invalidation arrived.
+    expect(await invalidated(client, 1_500)).toContain('other');
   });
 
   it('when it is cut off', async () => {

@@ -29,7 +29,7 @@ const MAX_MESSAGE_KEYS = 1_024;
 const MAX_OWN_ENTRIES = 256;
 
 export class Tracker implements ReadTracker, Cache {
-  readonly keys = new Set<ByteString>();
+  readonly keys = new Map<ByteString, number>();
   readonly prefixes = new Set<ByteString>();
   mode: TrackingMode = 'all';
   isNoLoop = false;

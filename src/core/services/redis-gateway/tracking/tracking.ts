@@ -21,8 +21,8 @@ import type { Cluster, ClusterPorts } from '../requests/cluster.js';
 
 /** A connection that has tracking on. */
 export interface Cache {
-  /** The keys that the client has read. Only `Tracking` changes them, and the prefixes. */
-  readonly keys: Set<ByteString>;
+  /** The keys that the client has read, and when. Only `Tracking` changes them, and the prefixes. */
+  readonly keys: Map<ByteString, number>;
   readonly prefixes: Set<ByteString>;
   /** Whether the client may learn of changes in this database, and of this key if one is given. */
   maySee(db: number, key?: ByteString): boolean;
@@ -42,6 +42,8 @@ const CHECK_MS = 500;
 const START_MS = 1_000;
 /** The feed can be faster than the reply to a write, which NOLOOP needs to recognise the change. */
 const OWN_REPLY_MS = 50;
+/** A client has put a reply into its cache after this long. */
+const STORE_MS = 1_000;
 /** The memory of a tracked key or prefix, besides its name. */
 const ENTRY_BYTES = 320;
 
@@ -60,6 +62,9 @@ export class Tracking {
   /** The caches with queued invalidations. */
   readonly #due = new Set<Cache>();
   readonly #postponed: { readonly cache: Cache; readonly change: KeyChange }[] = [];
+  /** The invalidations that are sent once more, in the order of their times. */
+  readonly #repeats: { readonly cache: Cache; readonly key: ByteString; readonly atMs: number }[] =
+    [];
 
   /** Every change before this index has been handled. Undefined until the feed has answered. */
   #cursor: number | undefined;
@@ -131,7 +136,7 @@ export class Tracking {
   remove(cache: Cache): void {
     this.#caches.delete(cache);
     this.#due.delete(cache);
-    for (const key of cache.keys) this.#forget(cache, key);
+    for (const key of cache.keys.keys()) this.#forget(cache, key);
     for (const prefix of cache.prefixes) {
       const byPrefix = this.#listeners.get(prefix.length)!;
       const caches = byPrefix.get(prefix)!;
@@ -148,7 +153,7 @@ export class Tracking {
     const isBroadcast = cache.prefixes.size > 0;
     if (isBroadcast && !this.#listensTo(cache, key)) return;
     if (this.#mayHaveChanged(key, sinceIdx)) {
-      this.#invalidate(cache, key);
+      this.#invalidateTwice(cache, copyOf(key));
       return;
     }
     if (cache.keys.has(key)) return;
@@ -157,7 +162,7 @@ export class Tracking {
     const name = copyOf(key);
     const readers = this.#readers.get(name) ?? new Map<Cache, number>();
     this.#readers.set(name, readers.set(cache, sinceIdx));
-    cache.keys.add(name);
+    cache.keys.set(name, this.#ports.clock.nowMs());
     this.#keyBytes += sizeOf(name);
     if (this.#keyBytes + this.#prefixBytes > this.#maxBytes) this.#evict();
   }
@@ -184,6 +189,7 @@ export class Tracking {
   close(): void {
     this.#timer?.cancel();
     this.#changes.stop();
+    this.#repeats.length = 0;
     this.#timer = this.#cursor = this.#probe = undefined;
   }
 
@@ -206,6 +212,7 @@ export class Tracking {
     this.#timer = this.#ports.scheduler.after(CHECK_MS, this.#check);
     const nowMs = this.#ports.clock.nowMs();
     if (nowMs - this.#currentAtMs >= REDIS_TRACKING_LEASE_MS) this.#invalidateAll();
+    this.#sendRepeats(nowMs);
     if (this.#probe === undefined) this.#sendProbe();
   };
 
@@ -306,10 +313,32 @@ export class Tracking {
 
   /** Redis reports a flush to every client, and a broadcast also concerns keys that were not read. */
   #clear(cache: Cache, { isFlush }: { readonly isFlush: boolean }): void {
-    for (const key of cache.keys) this.#invalidate(cache, key);
+    const storedMs = this.#ports.clock.nowMs() - STORE_MS;
+    for (const [key, readAtMs] of cache.keys) {
+      if (isFlush || readAtMs < storedMs) this.#invalidate(cache, key);
+      else this.#invalidateTwice(cache, key);
+    }
     if (!isFlush && cache.prefixes.size === 0) return;
     cache.invalidate();
     this.#due.add(cache);
+  }
+
+  /**
+   * Lettuce stores a reply on another thread than the one that handles invalidations. An invalidation
+   * that directly follows the reply finds nothing to remove, and the value would stay for ever.
+   */
+  #invalidateTwice(cache: Cache, key: ByteString): void {
+    this.#invalidate(cache, key);
+    this.#repeats.push({ cache, key, atMs: this.#ports.clock.nowMs() + STORE_MS });
+  }
+
+  #sendRepeats(nowMs: number): void {
+    const count = this.#repeats.findLastIndex(({ atMs }) => atMs <= nowMs) + 1;
+    for (const { cache, key } of this.#repeats.splice(0, count)) {
+      // A client that has read the key again has noticed the first invalidation.
+      if (this.#caches.has(cache) && !cache.keys.has(key)) this.#invalidate(cache, key);
+    }
+    this.send();
   }
 
   #invalidate(cache: Cache, key: ByteString): void {
