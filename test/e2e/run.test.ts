@@ -14,6 +14,7 @@ import {
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import { commandLine } from '../../src/core/base/text.js';
 import { OMNIKV, RunProcess, type RunOptions } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
@@ -119,6 +120,35 @@ describe('omnikv run', () => {
     await withHeap(256);
     expect(await budget()).toBeGreaterThan(smallBytes);
     expect((await cluster.run(put('more'), { input })).status).toBe(0);
+  });
+
+  it("gets the flags of a spawned node from the unit's command, and keeps its statuses", async () => {
+    await cluster.ok('init', '--nodes', '1');
+    const startOf = (osPid: unknown): string[] => {
+      const words = (file: string) =>
+        readFileSync(`/proc/${String(osPid)}/${file}`, 'utf8').split('\0');
+      const flags = words('cmdline').slice(1);
+      flags.length = flags.findIndex((word) => !word.startsWith('--'));
+      return [...flags, ...words('environ').filter((word) => word.startsWith('MALLOC_'))].sort();
+    };
+    await cluster.ok('start');
+    const spawned = startOf((await cluster.statusOnce(0)).nodes[0]!.osPid);
+    await cluster.ok('stop');
+
+    const unit = readFileSync(new URL('../../deploy/omnikv.service', import.meta.url), 'utf8');
+    const script = JSON.parse(/^ExecStart=\/bin\/sh -c (".*")/m.exec(unit)![1]!) as string;
+    const byUnit = [
+      '/bin/sh',
+      '-c',
+      script.replaceAll('$$', '$').replace('omnikv', commandLine(OMNIKV)),
+    ];
+    expect(await run(['--wrong'], { program: byUnit }).ended).toBe(64);
+    for (const program of 'execve' in process ? [byUnit, OMNIKV] : [byUnit]) {
+      const node = run([], { program });
+      await node.logged('started');
+      expect(startOf(node.child.pid)).toEqual(spawned);
+      expect(await node.stop('SIGTERM')).toBe(0);
+    }
   });
 
   it('warns about a token that every user can read', async () => {

@@ -45,9 +45,9 @@ async function repeat(count, sizeBytes, commandOf) {
   return { sent, accepted };
 }
 
-async function fill(value, count = Infinity) {
+async function fill(value, count = Infinity, commandOf = (key) => ['SET', key, value]) {
   last = { prefix: last.prefix + 1, value };
-  const result = await repeat(count, value.length, (at) => ['SET', keyOf(at), value]);
+  const result = await repeat(count, value.length, (at) => commandOf(keyOf(at)));
   last.count = result.sent;
   return result;
 }
@@ -57,7 +57,9 @@ const STEPS = {
   select: (db) => repeat(1, 1, () => ['SELECT', String(db)]),
   text: (size, count) => fill('x'.repeat(size), count),
   binary: (size, count) => fill('\xff'.repeat(size), count),
-  push: (size) => repeat(Infinity, size, (at) => ['RPUSH', `list${at % 8}`, 'x'.repeat(size)]),
+  /** Fills with little traffic, because the node creates the bytes itself. */
+  zeros: (size, count) =>
+    fill('x'.repeat(size), count, (key) => ['SETRANGE', key, `${size - 1}`, 'x']),
   overwrite: () => repeat(last.count, last.value.length, (at) => ['SET', keyOf(at), last.value]),
   get: () => repeat(last.count, last.value.length, (at) => ['GET', keyOf(at)]),
   expire: () => repeat(last.count, 1, (at) => ['EXPIRE', keyOf(at), '86400']),

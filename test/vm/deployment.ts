@@ -29,8 +29,8 @@ export class Deployment {
     this.machine = new Machine(hostCount);
   }
 
-  /** Boots a guest that has the package of each built checkout in /opt. */
-  async create(checkouts: readonly string[]): Promise<void> {
+  /** Boots a guest that has the package of each built checkout, and the files, in /opt. */
+  async create(checkouts: readonly string[], files: readonly string[] = []): Promise<void> {
     const directory = mkdtempSync(join(tmpdir(), 'omnikv-packages-'));
     try {
       const archives = [];
@@ -39,7 +39,7 @@ export class Deployment {
         const { stdout } = await execa('npm', ['pack', ...flags], { cwd });
         archives.push(join(directory, stdout.split('\n').at(-1)!));
       }
-      await this.machine.create(archives);
+      await this.machine.create([...archives, ...files]);
     } finally {
       rmSync(directory, { recursive: true });
     }

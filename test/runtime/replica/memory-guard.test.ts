@@ -2,9 +2,10 @@
  * The leader rejects writes before the state outgrows the memory of a node (R12).
  */
 
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 
 import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import { Snapshots } from '../../../src/core/runtime/replica/snapshot/snapshots.js';
 import { increment, put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
 import { CacheWorld, range } from './cache-world.js';
 
@@ -209,4 +210,18 @@ it('what the process holds in excess stops both kinds of clients until it is rel
   world.run(1, `SET a ${LARGE}`);
   expect(write(35_000)).toMatch(/MISCONF.*DISK_FULL/s);
   expect(write(0)).not.toMatch(/MISCONF|DISK_FULL/);
+});
+
+it('rejects overwrites only while the old values of a snapshot take the process to its ceiling', () => {
+  const world = new CacheWorld(1);
+  const overwrite = () =>
+    `${world.run(1, `SET a ${LARGE}`)[0]} ${world.writeNatively(putText('b', LARGE))}`;
+  overwrite();
+  world.limitMemory({ heapBytes: Infinity, totalBytes: 1e9, spareBytes: 0 });
+  const kept = vi.spyOn(Snapshots.prototype, 'keptBytes', 'get').mockReturnValue(1e8);
+  onTestFinished(() => kept.mockRestore());
+  expect(overwrite()).toMatch(/MISCONF.*snapshot.*DISK_FULL/s);
+  expect(world.run(1, 'DEL a')[0]).toMatch(/^:1/);
+  kept.mockRestore();
+  expect(overwrite()).not.toMatch(/MISCONF|DISK_FULL/);
 });

@@ -28,6 +28,8 @@ export const SNAPSHOT_PAUSE_MS = 12;
  * this much since it began.
  */
 export const MAX_FROZEN_BYTES = 64 * MiB;
+/** While a snapshot's old values fill the leader's memory, only smaller overwrites are accepted (R13). */
+export const SMALL_OVERWRITE_BYTES = 512;
 /** The delay before a snapshot is retried after the disk had no space for it. */
 export const SNAPSHOT_RETRY_MS = 5_000;
 /**

@@ -97,7 +97,14 @@ export class ReplicaParts {
     this.diskRoom = options.diskRoom ?? ((): DiskRoom => 'enough');
     const budget = options.memoryBudget;
     this.memoryGuard =
-      budget && new MemoryGuard({ consensus, stateMachine, budget, clock: options.ports.clock });
+      budget &&
+      new MemoryGuard({
+        consensus,
+        stateMachine,
+        budget,
+        clock: options.ports.clock,
+        snapshotBytes: () => this.snapshots?.keptBytes ?? 0,
+      });
     const { versionOf, historySizes, wallMs = () => 0 } = options;
     this.levels = new FeatureLevels({
       pid,

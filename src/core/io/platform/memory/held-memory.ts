@@ -54,6 +54,7 @@ export class HeldMemory {
   /** The same since `#settlesAtMs` was set, whatever was collected. */
   #candidateBytes = Infinity;
   #lastBytes = 0;
+  #dataAtCollectionBytes = 0;
   #settlesAtMs = 0;
   #recheckMs = MIN_RECHECK_MS;
   #recheckAtMs = 0;
@@ -100,7 +101,9 @@ export class HeldMemory {
     this.#ports.limitHeapGrowth(allowedBytes / 2);
     const leftBytes = this.#lowestBytes + allowedBytes - extraBytes;
     const isUnusual = this.#overheadBytes > this.#options.usualOverheadBytes();
-    if (leftBytes < 0) this.#collect(MIN_RECHECK_MS);
+    // Growing data will soon need the part of the overhead that has become garbage.
+    const hasGrown = this.#options.dataBytes() > this.#dataAtCollectionBytes + allowedBytes / 2;
+    if (leftBytes < 0 || (isUnusual && hasGrown)) this.#collect(MIN_RECHECK_MS);
     else if (isUnusual && nowMs >= this.#recheckAtMs) this.#collect(2 * this.#recheckMs);
     const minMs = extraBytes === this.#lastBytes ? MIN_IDLE_SAMPLE_MS : MIN_SAMPLE_MS;
     this.#lastBytes = extraBytes;
@@ -113,6 +116,7 @@ export class HeldMemory {
     ports.collect();
     const endMs = ports.nowMs();
     this.#lowestBytes = this.#measure() || this.#lowestBytes;
+    this.#dataAtCollectionBytes = this.#options.dataBytes();
     this.#recheckMs = Math.min(recheckMs, MAX_RECHECK_MS);
     this.#recheckAtMs = endMs + Math.max(this.#recheckMs, RECHECK_PAUSE_FACTOR * (endMs - startMs));
   }

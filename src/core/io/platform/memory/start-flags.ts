@@ -18,6 +18,7 @@ interface Flag {
 }
 
 const MiB = 1_024 * 1_024;
+const MIN_HEAP_BYTES = 256 * MiB;
 
 // Most code runs once per batch, which V8 would optimise only after some hundred thousand writes.
 // These flags divide the thresholds by four.
@@ -46,7 +47,7 @@ const FLAGS: Record<Program, (machineBytes: number) => readonly Flag[]> = {
     ...TIERING,
     // Node.js limits the heap to 4 GB or less, but any share of the data may be stored there. The
     // memory budget bounds the data, and `HeldMemory` the garbage.
-    { flag: `--max-old-space-size=${Math.floor(machineBytes / MiB)}` },
+    { flag: `--max-old-space-size=${Math.floor(Math.max(machineBytes, MIN_HEAP_BYTES) / MiB)}` },
   ],
   gateway: (machineBytes) =>
     gatewayShareOf(machineBytes) <= 1_024 * MiB ? [SMALL_YOUNG_HEAP, ...TIERING] : TIERING,

@@ -1,6 +1,7 @@
 /** Checks the effects of a unit against the quota, the memory and the disk (G12). */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
+import { SMALL_OVERWRITE_BYTES } from '../../../base/limits.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Effect } from '../../kv/redis/model/effect.js';
 import { belongsToReplacement } from '../../kv/redis/replacement.js';
@@ -39,6 +40,8 @@ export interface FreeSpace {
   readonly evictor?: Evictor | undefined;
   /** The kinds of memory of which a unit must take no more, even if it adds nothing under the quota. */
   readonly exhausted?: readonly MemoryKind[] | undefined;
+  /** A value that is overwritten keeps its memory for now, and none is spare. */
+  readonly isStrained?: boolean;
   readonly onRejected?: (() => void) | undefined;
   /** The limit for the staging area of a replacement, which the quota does not count. */
   readonly staging?: Pick<FreeSpace, 'sizeBytes' | 'error'> | undefined;
@@ -63,12 +66,12 @@ export function checkSpace(
     checkStaging(draft, mark, freeSpace);
     return;
   }
-  const { isOnlyForDeletes, reserve, evictor, exhausted = [] } = freeSpace;
+  const { isOnlyForDeletes, reserve, evictor, exhausted = [], isStrained = false } = freeSpace;
   const sizeBytes = evictor?.freeBytes ?? freeSpace.sizeBytes;
   const { overlay } = draft;
   const replyBytes = replyBytesOf(result);
   const creditBytes = creditOf(replyBytes, 1);
-  let isNearLimit = isOnlyForDeletes || overlay.growthBytes + creditBytes > sizeBytes;
+  let isNearLimit = isOnlyForDeletes || isStrained || overlay.growthBytes + creditBytes > sizeBytes;
   if (!isNearLimit && replyBytes < LARGE_REPLY_BYTES) return;
   const effects = draft.effects.slice(mark.effectCount);
   let growthBytes = overlay.growthBytes - mark.growthBytes;
@@ -77,6 +80,7 @@ export function checkSpace(
     const memoryBytes = memoryGrowthOf(effects, [new RedisOverlay(state), overlay], exhausted);
     if (memoryBytes > 0) [growthBytes, isTooLarge] = [memoryBytes, true];
   }
+  isTooLarge ||= isStrained && effects.some(storesLargeValue);
   if (evictor !== undefined) {
     isTooLarge &&= !evictor.evictFor(context, growthBytes, keysOf(effects));
     // A worker's record can evict too, so a full cache does not make a queue depend on the reserve.
@@ -132,6 +136,11 @@ function replyBytesOf(result: Outcome): number {
 function repliesOf(result: Outcome): readonly ByteString[] {
   if (result.kind === 'transaction') return result.replies;
   return result.kind === 'reply' ? [result.reply] : [];
+}
+
+function storesLargeValue(effect: Effect): boolean {
+  const change = effect.kind === 'edit' ? effect.edit : effect;
+  return 'value' in change && change.value.length >= SMALL_OVERWRITE_BYTES;
 }
 
 function adds(effect: Effect): boolean {

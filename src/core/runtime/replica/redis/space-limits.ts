@@ -103,8 +103,10 @@ export class SpaceLimits {
     let sizeBytes = quotaBytes - usedBytes;
     let error = QUOTA_USED_UP;
     let onRejected: (() => void) | undefined;
-    if (memoryGuard !== undefined && memory!.freeBytes < sizeBytes) {
-      [sizeBytes, error] = [memory!.freeBytes, `MISCONF ${bytesOfText(memoryGuard.message)}`];
+    const isStrained = memoryGuard?.isStrained === true;
+    const memoryBytes = Math.min(memory?.freeBytes ?? Infinity, isStrained ? 0 : Infinity);
+    if (memoryGuard !== undefined && memoryBytes < sizeBytes) {
+      [sizeBytes, error] = [memoryBytes, `MISCONF ${bytesOfText(memoryGuard.message)}`];
       onRejected = memoryGuard.noteRejection;
     }
     if (isOnlyForDeletes) [sizeBytes, error] = [Math.min(0, sizeBytes), DISK_ERROR];
@@ -113,10 +115,10 @@ export class SpaceLimits {
     const reserve = this.#reserve(memory);
     const exhausted = memory?.exhausted;
     const staging = isOnlyForDeletes ? { sizeBytes, error } : this.#stagingSpace(memory);
+    const space = { sizeBytes, isOnlyForDeletes, error, reserve, staging, exhausted, isStrained };
     // Evicting a key frees no disk space until the next snapshot.
-    if (isOnlyForDeletes)
-      return { sizeBytes, isOnlyForDeletes, error, reserve, staging, exhausted };
-    return { sizeBytes, isOnlyForDeletes, error, reserve, evictor, staging, exhausted, onRejected };
+    if (isOnlyForDeletes) return space;
+    return { ...space, onRejected, evictor: isStrained ? undefined : evictor };
   }
 
   /** Staging stops short of the guard, so that it makes no client's write fail or evict (G51). */

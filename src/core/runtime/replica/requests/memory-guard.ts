@@ -8,6 +8,7 @@
  * further writes wait for the outcome. Reservations are grouped by turn of the event loop.
  */
 
+import { SMALL_OVERWRITE_BYTES } from '../../../base/limits.js';
 import { HEAP_SETTING } from '../../../base/supervision.js';
 import type { Clock } from '../../../io/platform/ports/index.js';
 import { NO_EXPIRY } from '../../../logic/kv/model/expiry.js';
@@ -40,12 +41,16 @@ const WARNING_SHARE = 0.8;
 const FULL_MARGIN_SHARE = 0.01;
 /** A rejection in a store that has space for smaller writes is reported for this long. */
 const REJECTION_MS = 45_000;
+/** A process with less to spare is at its ceiling, and a snapshot that keeps more is a cause. */
+const STRAIN_BYTES = 16 * 1_024 * 1_024;
 
 export interface MemoryGuardOptions {
   readonly consensus: Pick<Consensus, 'getAcceptedIdx'>;
   readonly stateMachine: Pick<StateMachine, 'appliedIdx' | 'memoryUse' | 'store'>;
   readonly budget: () => MemoryBudget;
   readonly clock: Clock;
+  /** The memory of the old values that a snapshot in progress keeps. */
+  readonly snapshotBytes: () => number;
 }
 
 interface Limit {
@@ -67,6 +72,7 @@ export class MemoryGuard {
   #freeReplyBytes = 0;
   #reservableBytes = 0;
   #isExhausted = false;
+  #isStrained = false;
   #lastRejection: { readonly atMs: number; readonly freeBytes: number } | undefined;
 
   constructor(options: MemoryGuardOptions) {
@@ -81,8 +87,19 @@ export class MemoryGuard {
     return this.#options.budget().heapSetting ?? HEAP_SETTING;
   }
 
+  /**
+   * Whether the old values of a snapshot have taken the process to its ceiling. Until the snapshot
+   * releases them, an overwrite takes memory, and an eviction frees none.
+   */
+  get isStrained(): boolean {
+    const { budget, snapshotBytes } = this.#options;
+    return (budget().spareBytes ?? Infinity) < STRAIN_BYTES && snapshotBytes() > STRAIN_BYTES;
+  }
+
   /** The error for a write that does not fit. */
   get message(): string {
+    if (this.isStrained)
+      return 'the leader is out of memory until it has written a snapshot. Try again shortly, or give the nodes more memory';
     return `the leader is out of memory: ${describe(this.#nearestLimit())}`;
   }
 
@@ -120,6 +137,7 @@ export class MemoryGuard {
     const { freeBytes, budgetBytes, exhausted } = headroomOf(budget(), memoryUse);
     this.#freeBytes = freeBytes;
     this.#isExhausted = exhausted.includes('memoryBytes');
+    this.#isStrained = this.isStrained;
     // Deleting keys does not free stored replies, so replies alone must never fill the budget.
     this.#freeReplyBytes = budgetBytes / 2 - memoryUse.replyBytes;
     const isBlind = consensus.getAcceptedIdx() - appliedIdx > pendingCount;
@@ -132,6 +150,8 @@ export class MemoryGuard {
    */
   admit(proposal: Proposal, operation: Operation, isFunded = false): 'admitted' | 'wait' | Refusal {
     if (this.#isExhausted && !isFunded && this.#addsTtl(operation))
+      return this.#reject(this.message);
+    if (this.#isStrained && proposal.sizeBytes >= SMALL_OVERWRITE_BYTES && mayGrow(operation))
       return this.#reject(this.message);
     // Only replies stored in sessions count. The table for idempotency keys has its own bound.
     const replyBytes = proposal.command.kind === 'request' ? this.#replyBytesOf(operation) : 0;

@@ -162,6 +162,10 @@ export class Snapshots {
     return snapshotIdx > this.#options.consensus.getDecidedIdx() ? sizeBytes : undefined;
   }
 
+  get keptBytes(): number {
+    return this.#snapshotter.keptBytes;
+  }
+
   /** What `status` shows after the snapshot file was found damaged (D42). */
   get warning(): string | undefined {
     const damage = this.#lastDamage;

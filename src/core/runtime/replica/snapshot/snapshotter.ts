@@ -225,6 +225,11 @@ export class Snapshotter {
     return this.#isDamaged;
   }
 
+  /** The memory of the old values that the snapshot in progress still needs. */
+  get keptBytes(): number {
+    return this.#making?.frozen.keptBytes ?? 0;
+  }
+
   /**
    * A tick will begin a snapshot as soon as it may, even if nothing was applied since the last one.
    */
