@@ -11,13 +11,15 @@ import { REPLACED_DATABASES, REPLACED_KEYS } from '../invariants/replacement.js'
 import { sendRead, sendWrite, unitOf, type RedisActorOptions } from './redis-calls.js';
 import type { Actor } from './simulated-client.js';
 
+const NO_ID = 'none';
+
 export class RedisReplacer implements Actor {
   readonly #options: RedisActorOptions;
   #isTakingNew = false;
   #isCalling = false;
   #count = 0;
   /** The last replacement of which this actor has heard, which may be another actor's. */
-  #id = 'none';
+  #id = NO_ID;
 
   constructor(options: RedisActorOptions) {
     this.#options = options;
@@ -43,8 +45,9 @@ export class RedisReplacer implements Actor {
       if (!this.#isTakingNew) return;
       this.#isCalling = true;
       if (prng.chance(0.2)) this.#read();
-      else if (prng.chance(0.3)) this.#begin();
-      else sendWrite(this.#options, [...this.#steps(), this.#unit(this.#write())], this.#think);
+      else if (this.#id === NO_ID || prng.chance(0.3)) this.#begin();
+      else if (prng.chance(0.3)) this.#fill();
+      else this.#send([...this.#steps(), this.#unit(this.#write())]);
     });
   };
 
@@ -53,14 +56,29 @@ export class RedisReplacer implements Actor {
     sendRead(this.#options, [this.#unit(...commands)], this.#think);
   }
 
+  #fill(): void {
+    const units = Array.from({ length: 6 }, () => this.#unit(this.#write()));
+    sendWrite(this.#options, units, this.#think);
+  }
+
   #begin(): void {
     const { name, prng } = this.#options;
     const end = [REPLACEMENT.end, this.#id, prng.pick(PHASES)];
-    const begin = [REPLACEMENT.begin, `${name}-${++this.#count}`, 'plan'];
-    sendWrite(this.#options, [this.#unit(end), this.#unit(begin)], (answer) => {
-      const result = answer?.results[1];
-      if (result?.kind === 'reply') this.#id = result.reply.split('\r\n')[4]!;
-      this.#think();
+    this.#id = `${name}-${++this.#count}`;
+    const begin = [REPLACEMENT.begin, this.#id, 'plan'];
+    this.#send([this.#unit(end), this.#unit(begin), ...this.#steps()]);
+  }
+
+  /** An exchange has an entry of its own, so the leader often answers only a part of a batch. */
+  #send(units: readonly Unit[]): void {
+    sendWrite(this.#options, units, (answer) => {
+      const { results = [] } = answer ?? {};
+      const begun =
+        results[units.findIndex(({ commands }) => commands[0]![0] === REPLACEMENT.begin)];
+      if (begun?.kind === 'reply') this.#id = begun.reply.split('\r\n')[4]!;
+      if (results.length > 0 && results.length < units.length)
+        this.#send(units.slice(results.length));
+      else this.#think();
     });
   }
 
@@ -68,11 +86,11 @@ export class RedisReplacer implements Actor {
     const { prng } = this.#options;
     const stage = [REPLACEMENT.stage, this.#id];
     const steps = Array.from({ length: prng.int(0, 3) }, () => this.#unit(stage, this.#write()));
-    if (prng.chance(0.15)) {
+    if (prng.chance(0.4)) {
       const keep = ['SADD', keptNoteOf(prng.pick(REPLACED_DATABASES)), prng.pick(REPLACED_KEYS)];
       steps.push(this.#unit([...stage, 'notes'], keep));
     }
-    if (prng.chance(0.6)) return steps;
+    if (prng.chance(0.4)) return steps;
     const [shared, own] = REPLACED_DATABASES.map(String) as [string, string];
     const selection = prng.pick([
       ['x/', 'all', shared, own],

@@ -442,6 +442,7 @@ function optionsForClients({ coordination, redis, parts }: RunPlan): Partial<Rep
     ...(coordination?.knowsVersions === true && { versionOf: () => Infinity }),
     // With known versions, a new cluster starts at the feature level that parts need.
     ...(parts && { ...parts, versionOf: () => Infinity }),
+    ...(redis?.hasReplacements === true && { versionOf: () => Infinity }),
     // A small limit keeps a clock hold shorter than the time that liveness.ts allows (G13).
     ...(redis && { redisWorkLimit: REDIS_TRIAL_WORK }),
   };
