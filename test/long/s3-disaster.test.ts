@@ -140,7 +140,6 @@ it('every archived job runs after all hosts were lost', { timeout: 900_000 }, as
 
   const store = await openStore(ARCHIVE);
   for (const { name } of await store.list()) {
-    if (name.includes('lease')) continue;
     expect(String(await readAll(store.get(name))), name).toMatch(/^age-encryption/);
   }
   await newDb1.ok('keygen', 'wrong.key');

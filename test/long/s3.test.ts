@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { ListMultipartUploadsCommand } from '@aws-sdk/client-s3';
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import {
   checkNewFile,
@@ -12,6 +12,7 @@ import {
   openStore,
 } from '../../src/core/tools/object-store/index.js';
 import { readAll } from '../../src/core/tools/object-store/store.js';
+import { ArchiverProcess } from '../support/archiver-process.js';
 import { BUCKET, S3_KEYS, S3Server } from '../support/s3-server.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { noise, testContract } from '../tools/object-store/contract.js';
@@ -91,6 +92,24 @@ describe('a backup file', () => {
     await cluster.ok('restore', url, ...key, '--dir', 'trial');
     await cluster.ok('import', url, ...key);
     expect(await cluster.ok('get', 'order')).toBe('paid');
+  });
+
+  it('keeps what an undo from an encrypted archive replaces', async () => {
+    const [archive, saved] = [`s3://${BUCKET}/archive`, `s3://${BUCKET}/saved`];
+    const flags = ['--dir', cluster.directory, '--key-file', cluster.path('backup.key')];
+    const archiver = new ArchiverProcess(archive, flags);
+    onTestFinished(async () => void (await archiver.stop()));
+    await archiver.upToDate();
+    expect(await archiver.stop('SIGTERM')).toBe(0);
+    expect((await cluster.run(['backup', archive, '--follow'])).status).toBe(78);
+    const store = await openStore(archive);
+    for (const { name } of await store.list())
+      expect(String(await readAll(store.get(name))), name).toMatch(/^age-encryption/);
+    await cluster.ok('put', 'order', 'cancelled');
+    await cluster.ok('import', archive, ...key, '--replace', '--yes', '--save', saved);
+    expect(await cluster.ok('get', 'order')).toBe('paid');
+    expect((await cluster.run(['export', saved])).status).toBe(78);
+    expect(await cluster.ok('export', saved, ...key)).toContain('cancelled');
   });
 
   it('is read by the age program', async () => {

@@ -7,7 +7,11 @@ import type { AddressInfo } from 'node:net';
 import { inspect } from 'node:util';
 import { afterAll, afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 
-import { openStore, writeFileAt } from '../../../src/core/tools/object-store/index.js';
+import {
+  isArchiveLocation,
+  openStore,
+  writeFileAt,
+} from '../../../src/core/tools/object-store/index.js';
 import { chunksOf, readAll, type ObjectStore } from '../../../src/core/tools/object-store/store.js';
 import { runCli } from '../../support/cli.js';
 import { S3_KEYS, useS3Endpoint } from '../../support/s3-server.js';
@@ -73,9 +77,18 @@ it('a provider without conditional puts is asked before it is written to', async
 });
 
 it('a backup needs only the right to put', async () => {
-  answers = [fail(403, 'AccessDenied'), ok];
+  answers = [fail(403, 'AccessDenied'), fail(403, 'AccessDenied'), ok];
   await writeFileAt('s3://acme/monday', chunksOf(noise(5)), { isBinary: true });
-  expect(requests[1]!.headers['if-none-match']).toBe('*');
+  expect(requests[2]!.headers['if-none-match']).toBe('*');
+});
+
+it('a file never hides an archive of the same name', async () => {
+  const fields = '<IsTruncated>false</IsTruncated><Contents><Key>shop/a</Key></Contents>';
+  const listing: Answer = (response) => response.end(`<Result>${fields}</Result>`);
+  answers = [fail(404, 'NoSuchKey'), listing, (response) => response.end('x'), listing];
+  const written = writeFileAt(store.location, chunksOf(noise(5)), { isBinary: true });
+  await expect(written).rejects.toThrow('s3://acme/shop/ already exists');
+  await expect(isArchiveLocation(store.location)).rejects.toThrow('both a file and a prefix');
 });
 
 it.each([

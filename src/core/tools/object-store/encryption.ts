@@ -73,7 +73,8 @@ export function withKey(store: ObjectStore, key: EncryptionKey | undefined): Obj
           yield chunk;
         }
       } catch (error) {
-        throw isKeyProven && errorIdOf(error) === 'OMNIKV_KEY_FILE' ? damaged(path) : error;
+        if (!isKeyProven || errorIdOf(error) !== 'OMNIKV_KEY_FILE') throw error;
+        throw damaged(path, 'has a damaged header, or needs another key than the other files');
       }
     },
   };
@@ -112,9 +113,8 @@ function keyError(message: string, advice: string): OmnikvError {
   return new OmnikvError('OMNIKV_KEY_FILE', message, { suggestions: [advice] });
 }
 
-function damaged(name: string): OmnikvError {
-  const message = `${name} is a damaged or incomplete encrypted file`;
-  return new OmnikvError('OMNIKV_CORRUPT_DATA', message, {
+function damaged(name: string, how = 'is a damaged or incomplete encrypted file'): OmnikvError {
+  return new OmnikvError('OMNIKV_CORRUPT_DATA', `${name} ${how}`, {
     suggestions: ['Use another copy of this file, or an earlier backup.'],
   });
 }

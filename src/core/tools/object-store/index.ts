@@ -11,4 +11,3 @@ export {
   resolveLocation,
   writeFileAt,
 } from './locations.js';
-export { failureOf, readAll, StoreError, type ObjectStore, type StoredObject } from './store.js';

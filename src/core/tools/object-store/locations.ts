@@ -14,7 +14,7 @@ import { DirectoryStore } from './directory-store.js';
 import { decrypted, encrypted } from './encryption.js';
 import type { EncryptionKey } from './key-file.js';
 import type { BucketOptions } from './s3/connection.js';
-import { alreadyExists, readAll, type Chunks, type ObjectStore } from './store.js';
+import { alreadyExists, failureOf, readAll, type Chunks, type ObjectStore } from './store.js';
 
 interface KeyOption {
   readonly key?: EncryptionKey | undefined;
@@ -50,7 +50,14 @@ export async function isArchiveLocation(location: string): Promise<boolean> {
     if (isPrefix(location)) return true;
     const { store, name } = await openParent(location);
     // Some providers present a prefix as an empty object.
-    return (await store.probe(name)) !== 'found';
+    if ((await store.probe(name)) !== 'found') return true;
+    if (!(await hasObjectsBelow(location))) return false;
+    // Choosing the file could restore a much older state than the user expects.
+    throw new OmnikvError('OMNIKV_USAGE', `${location} is both a file and a prefix of others`, {
+      suggestions: [
+        'Add a final slash to read an archive there, or copy the file to another name.',
+      ],
+    });
   }
   try {
     return location !== '-' && statSync(location).isDirectory();
@@ -113,7 +120,19 @@ export async function checkNewFile(location: string, signal?: AbortSignal): Prom
 async function openNewObject(url: string, signal: AbortSignal | undefined) {
   const { store, name } = await openParent(url);
   if (['found', 'empty'].includes(await store.probe(name, signal))) throw alreadyExists(url);
+  // The file would hide an archive of the same name.
+  if (await hasObjectsBelow(url, signal)) throw alreadyExists(`${url}/`);
   return { store, name };
+}
+
+/** A user who may not list the bucket can still read and write single files. */
+async function hasObjectsBelow(url: string, signal?: AbortSignal): Promise<boolean> {
+  try {
+    return (await (await openStore(url)).list({ signal })).length > 0;
+  } catch (error) {
+    if (failureOf(error) !== 'rejected') throw error;
+    return false;
+  }
 }
 
 function isPrefix(url: string): boolean {
