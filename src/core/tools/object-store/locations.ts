@@ -13,7 +13,7 @@ import { formatBucketUrl, isBucketUrl, parseBucketUrl, type BucketPath } from '.
 import { DirectoryStore } from './directory-store.js';
 import { decrypted, encrypted } from './encryption.js';
 import type { EncryptionKey } from './key-file.js';
-import type { BucketOptions } from './s3/connection.js';
+import type { BucketOptions } from './bucket-connection.js';
 import { alreadyExists, failureOf, readAll, type Chunks, type ObjectStore } from './store.js';
 
 interface KeyOption {
@@ -152,6 +152,6 @@ async function openParent(url: string) {
 }
 
 async function openBucket(place: BucketPath, options: BucketOptions = {}) {
-  const { BucketStore } = await import('./s3/bucket-store.js');
+  const { BucketStore } = await import('./bucket-store.js');
   return await BucketStore.open(place, options);
 }

@@ -4,10 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { S3Client } from '@aws-sdk/client-s3';
 
-import { backoff } from '../../../base/backoff.js';
-import { nodeRandom } from '../../../io/platform/node/node-random.js';
-import { StoreError } from '../store.js';
-import { explain, isTransient, statusOf, type Settings } from './failures.js';
+import { backoff } from '../../base/backoff.js';
+import { nodeRandom } from '../../io/platform/node/node-random.js';
+import { StoreError } from './store.js';
+import { explain, isTransient, statusOf, type Settings } from './bucket-failures.js';
 
 export interface BucketOptions {
   /** How long a failing request is repeated. */

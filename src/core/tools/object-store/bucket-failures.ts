@@ -1,7 +1,7 @@
 /** Classifies the errors of AWS's client, and names the setting that the user has to correct. */
 
-import { printable } from '../../../base/text.js';
-import { StoreError, type StoreFailure } from '../store.js';
+import { printable } from '../../base/text.js';
+import { StoreError, type StoreFailure } from './store.js';
 
 export interface Settings {
   readonly bucket: string;

@@ -13,9 +13,9 @@ import {
   type S3Client,
 } from '@aws-sdk/client-s3';
 
-import { alreadyExists, type Chunks, type PutOptions } from '../store.js';
-import type { Call, Connection } from './connection.js';
-import { statusOf } from './failures.js';
+import { alreadyExists, type Chunks, type PutOptions } from './store.js';
+import type { Call, Connection } from './bucket-connection.js';
+import { statusOf } from './bucket-failures.js';
 
 /** Some providers need parts of equal size. S3 allows 10,000 of them, which is 78 GiB. */
 const PART_BYTES = 8 * 2 ** 20;

@@ -4,8 +4,8 @@ import type { Readable } from 'node:stream';
 
 import { DeleteObjectCommand, GetObjectCommand, ListObjectsV2Command } from '@aws-sdk/client-s3';
 
-import { formatBucketUrl, type BucketPath } from '../bucket-url.js';
-import { byName, chunksOf, failureOf, StoreError } from '../store.js';
+import { formatBucketUrl, type BucketPath } from './bucket-url.js';
+import { byName, chunksOf, failureOf, StoreError } from './store.js';
 import type {
   Chunks,
   Content,
@@ -13,10 +13,10 @@ import type {
   PutOptions,
   StoreCallOptions,
   StoredObject,
-} from '../store.js';
-import { Connection, type BucketOptions } from './connection.js';
-import { statusOf } from './failures.js';
-import { Upload, type Target } from './upload.js';
+} from './store.js';
+import { Connection, type BucketOptions } from './bucket-connection.js';
+import { statusOf } from './bucket-failures.js';
+import { Upload, type Target } from './bucket-upload.js';
 
 export class BucketStore implements ObjectStore {
   readonly kind = 'bucket';
