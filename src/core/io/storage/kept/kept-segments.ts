@@ -37,8 +37,6 @@ export interface KeptSegmentsOptions {
   readonly failed: (error: Error) => void;
 }
 
-const KEPT_SUFFIX = /\.kept$/;
-
 /**
  * Returns the kept segments among the files of the log's directory, oldest first. A power cut can
  * leave a segment under both names, and the second one is then removed.
@@ -49,7 +47,7 @@ export function recoverKept(
   firstLiveSeq: number,
 ): KeptSegment[] {
   return paths
-    .filter((path) => KEPT_SUFFIX.test(path))
+    .filter((path) => path.endsWith('.kept'))
     .sort()
     .flatMap((path) => {
       const segment = segmentAt(path);
@@ -166,7 +164,7 @@ export class KeptSegments {
 
 function segmentAt(path: string): SegmentFile | undefined {
   const file = path.slice(path.lastIndexOf('/') + 1);
-  const name = parseSegmentFileName(file.replace(KEPT_SUFFIX, '.seg'));
+  const name = parseSegmentFileName(file.replace(/\.kept$/, '.seg'));
   return name && { seq: name.seq, firstIdx: name.firstIdx, path };
 }
 
