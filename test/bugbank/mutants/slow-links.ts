@@ -68,7 +68,8 @@ export const SLOW_LINK_MUTANTS: readonly Mutant[] = [
       void put(120_000);
       await cluster.pass(1_000);
       world.stop(leader);
-      await cluster.pass(2_500);
+      // The late replies that follow the entry lengthen two rounds (E9).
+      await cluster.pass(4_000);
       assert.notEqual(world.node(followers[0]).consensus.getPromise().pid, leader);
     },
   },

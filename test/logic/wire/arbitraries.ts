@@ -284,7 +284,7 @@ export const relayedRequest: fc.Arbitrary<RelayMessage> = fc.record({
 });
 export const transferNotice: fc.Arbitrary<SideMessage> = fc.record({
   kind: fc.constant('transfer' as const),
-  isReceipt: fc.boolean(),
+  form: fc.constantFrom('receipt', 'slowReceipt', 'piece'),
 });
 export const busyNotice: fc.Arbitrary<SideMessage> = fc.record({
   kind: fc.constant('busy' as const),

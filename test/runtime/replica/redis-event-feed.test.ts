@@ -118,7 +118,7 @@ it('a node that is first asked in the middle of an entry admits that it has miss
   node.state.isReadable = false;
   node.feed.submit(waiter, { ...POLL, since: 0, wantsKeys: true, isExtended: true }, undefined);
   Object.assign(node.state, { appliedIdx: 1, isReadable: true });
-  expect(node.read('wantsKeys', 0)).toHaveLength(16);
+  expect(node.read('wantsKeys', 0)).toHaveLength(17);
 });
 
 it('a node of protocol 10 is asked for messages without notifications, and never for all changes', () => {

@@ -42,6 +42,7 @@ function offerOf(digest: number): SnapshotOffer {
 
 function fetcherOf(send: (to: number) => void, unresponsive = new Set<number>()): SnapshotFetcher {
   return new SnapshotFetcher({
+    isOccupied: () => false,
     ...{
       store: STORE,
       offer: offerOf(7),
@@ -78,6 +79,7 @@ it.each([
     const bytes = new SnapshotEncoder(9).encode(HEAD).slice();
     const snapshot = { ...offerOf(7).snapshot, sizeBytes: 2 * bytes.length };
     const fetcher = new SnapshotFetcher({
+      isOccupied: () => false,
       ...{ store: STORE, offer: { ...offerOf(7), snapshot, decidedIdx: 109 }, offeredBy: 2 },
       ...{ isFirst: example.isFirst, connected: new Set([2, leader]), send: () => undefined },
       leader: () => leader,
@@ -102,6 +104,7 @@ it('reports progress as a share of the decided log, not of the snapshot', () => 
   const bytes = new SnapshotEncoder(9).encode(HEAD).slice();
   const snapshot = { ...offerOf(7).snapshot, sizeBytes: bytes.length };
   const fetcher = new SnapshotFetcher({
+    isOccupied: () => false,
     ...{ store: STORE, offer: { ...offerOf(7), snapshot, decidedIdx: 90 }, isFirst: true },
     ...{ offeredBy: 2, connected: new Set([2]), send: () => undefined, leader: () => 0 },
     isResponsive: () => true,
@@ -207,6 +210,7 @@ describe('a source whose timeout has grown', () => {
 it('asks the leader only for the head of its offer, which makes it keep the snapshot (X9)', () => {
   const asked: string[] = [];
   const fetcher = new SnapshotFetcher({
+    isOccupied: () => false,
     ...{
       store: STORE,
       offer: offerOf(7),
@@ -229,6 +233,7 @@ it("requests a dead node's outstanding chunks from another node at once", () => 
   const asked: number[] = [];
   const connected = new Set([2, leader]);
   const fetcher = new SnapshotFetcher({
+    isOccupied: () => false,
     ...{ store: STORE, offer: offerOf(7), isFirst: true, offeredBy: 2, connected },
     send: (to) => asked.push(to),
     leader: () => leader,
@@ -251,6 +256,7 @@ it('does not keep re-requesting chunks over a slow link', () => {
   const link: number[] = [];
   let [askedCount, isOver] = [0, false];
   const fetcher = new SnapshotFetcher({
+    isOccupied: () => false,
     store: {
       ...STORE,
       create: () => ({ ...STORE.create(0), write: (_chunk, done) => done(undefined) }),
@@ -280,6 +286,7 @@ it('rejects a snapshot that it cannot read, because naming it in the log is irre
   const bytes = new SnapshotEncoder(9).encode({ kind: 'sessions', sessions: [] }).slice();
   const ends: unknown[] = [];
   const fetcher = new SnapshotFetcher({
+    isOccupied: () => false,
     ...{ store: STORE, offer: offerOf(7), isFirst: true, offeredBy: 2, connected: new Set([2]) },
     send: () => undefined,
     leader: () => 0,
@@ -301,6 +308,7 @@ describe('an offer', () => {
       getConfiguration: () => undefined,
     } as unknown as Consensus;
     const snapshots = new Snapshots({
+      isOccupied: () => false,
       ...{ pid: 1, consensus, stateMachine: new KvStateMachine(), connected: new Set([2, leader]) },
       settings: { store: STORE, clusterId: '0'.repeat(32) },
       roundTripMs: () => 0,

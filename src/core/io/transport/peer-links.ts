@@ -95,7 +95,7 @@ export class PeerLinks {
       deliver: (to, frame) => this.#links.get(to)?.send(frame),
       onPiece: (to) => {
         if (this.versionOf(to) < RECOVERY_VERSION) return;
-        this.#links.get(to)?.send(encodeRelay({ kind: 'transfer', isReceipt: false }));
+        this.#links.get(to)?.send(encodeRelay({ kind: 'transfer', form: 'piece' }));
       },
       onUnblocked: (peer) => this.#links.get(peer)?.unblocked(),
     });

@@ -12,7 +12,7 @@
  *     chunk request:   snapshotIdx | digest | chunk number
  *     chunk:           the same fields | 0 if the sender lacks the chunk, otherwise 1 | the chunk
  *     busy notice:     milliseconds
- *     transfer notice: 1 for a receipt, otherwise 0
+ *     transfer notice: 1 for a receipt, 2 for that of a slow frame, 3 for a piece
  *
  * The relaying node assigns its own request ids. The limits of client frames apply, because only
  * valid client requests are relayed.
@@ -35,6 +35,7 @@ import {
 import { clockMessageField, type ClockMessage } from './clock-codec.js';
 import { DecodeFailure } from '../../base/codec/decode-failure.js';
 import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
+import { oneOf } from '../../base/codec/fields.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { REQUESTS } from './requests.js';
 import { readReply, writeReply } from './server-reply-codec.js';
@@ -77,13 +78,19 @@ export interface BusyNotice {
 }
 
 /**
- * A receipt says that its sender is receiving data, behind which heartbeats may wait (E15). The other
- * form stands for a piece of a frame that an injected rate limit holds back (N11).
+ * A receipt says that its sender is receiving data, behind which heartbeats may wait (E15). A slow
+ * receipt adds that one frame is taking long. A piece stands for a part of a frame that an injected
+ * rate limit holds back (N11).
  */
 export interface TransferNotice {
   readonly kind: 'transfer';
-  readonly isReceipt: boolean;
+  readonly form: 'receipt' | 'slowReceipt' | 'piece';
 }
+
+const transferForm = oneOf<TransferNotice['form']>(
+  { receipt: 1, slowReceipt: 2, piece: 3 },
+  'form of transfer notice',
+);
 
 /** With 1, the receiver may forward the request to the leader. With 0, it must be the leader. */
 export type HopsLeft = 0 | 1;
@@ -135,7 +142,7 @@ export function encodeRelay(message: SideMessage): Uint8Array {
       writer.uint(message.forMs);
       return endFrame(writer, FRAME_KIND.busy, MAX_BODY_BYTES);
     case 'transfer':
-      writer.bool(message.isReceipt);
+      transferForm.write(writer, message.form);
       return endFrame(writer, FRAME_KIND.transfer, MAX_BODY_BYTES);
     case 'clockNotice':
     case 'clockQuery':
@@ -170,7 +177,8 @@ export function decodeRelay(
   return decodeAll<ReceivedSideMessage>(body, (reader) => {
     if (frameKind === FRAME_KIND.relayedReply) return { kind: 'reply', reply: readReply(reader) };
     if (frameKind === FRAME_KIND.busy) return { kind: 'busy', forMs: reader.uint() };
-    if (frameKind === FRAME_KIND.transfer) return { kind: 'transfer', isReceipt: reader.bool() };
+    if (frameKind === FRAME_KIND.transfer)
+      return { kind: 'transfer', form: transferForm.read(reader) };
     if (frameKind === FRAME_KIND.clock) return clockMessageField.read(reader);
     if (frameKind === FRAME_KIND.chunkRequest) {
       return { kind: 'chunkRequest', ...readChunkName(reader) };

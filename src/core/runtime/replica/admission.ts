@@ -54,7 +54,9 @@ function admitWrites(parts: ReplicaParts, disposition: Disposition, nowMs: numbe
   const { consensus, proposer } = parts;
   const { pid } = parts.options;
   const leader = consensus.getCurrentLeader();
-  if (leader !== undefined && leader.pid !== pid) proposer.forwardAgain(nowMs, parts.roundTripMs);
+  if (leader !== undefined && leader.pid !== pid) {
+    proposer.forwardAgain(nowMs, parts.roundTripMs, parts.transfers.isOccupied(leader.pid));
+  }
   const mayPropose = isAdopted(consensus, pid) && !parts.logClock.isSettling;
   const isServed = mayPropose || disposition.kind === 'serve';
   if (isServed && proposer.waitingCount > 0) stampWrites(parts);

@@ -310,6 +310,7 @@ export class ReplicaParts {
       roundTripMs: () => this.roundTripMs,
       canSendTo: (to) => this.connected.has(to) && (canRelayTo?.(to) ?? true),
       send: (to, message) => handlers.onRelay(to, message),
+      isOccupied: (peer) => this.transfers.isOccupied(peer),
       serve: this.#owner.submit,
     });
   }
@@ -335,6 +336,7 @@ export class ReplicaParts {
       roundTripMs: () => this.roundTripMs,
       canSendTo: (to) => this.connected.has(to) && (canSendChunkTo?.(to) ?? true),
       send: (to, message) => handlers.onRelay(to, message),
+      isOccupied: (peer) => this.transfers.isOccupied(peer),
       onFailure: this.#owner.fail,
       input: this.#owner.input,
       onSkipped: () => {

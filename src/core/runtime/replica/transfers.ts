@@ -13,7 +13,9 @@ import type { Consensus } from './ports/consensus.js';
 /** Less data than this since a peer's last heartbeat does not hold up its next one. */
 const BULK_BYTES = 16 * 1_024;
 /** A frame that takes this long to arrive shows that the link is fully occupied. */
-const SLOW_FRAME_MS = TICK_MS;
+const SLOW_FRAME_MS = 2 * TICK_MS;
+/** A link counts as occupied for this long after a piece of a slow frame. */
+const OCCUPIED_MS = 500;
 /** A heartbeat round has several reports. */
 const REPORT_MS = 4 * TICK_MS;
 
@@ -31,6 +33,8 @@ interface Inbound {
   /** When the frame that is incomplete began to arrive, or Infinity if there is none. */
   openedAtMs: number;
   reportedAtMs: number;
+  /** When a slow frame last made progress, in either direction. */
+  slowAtMs: number;
 }
 
 export class Transfers {
@@ -39,6 +43,11 @@ export class Transfers {
 
   constructor(options: TransfersOptions) {
     this.#options = options;
+  }
+
+  /** Whether a slow frame is passing to or from the peer, so that a late answer was not lost (L8). */
+  isOccupied(pid: number): boolean {
+    return this.#options.clock.nowMs() - this.#inboundOf(pid).slowAtMs < OCCUPIED_MS;
   }
 
   /** See `Replica.bytesArrived`. */
@@ -52,9 +61,10 @@ export class Transfers {
     if (isSlow || link.sizeBytes >= BULK_BYTES) this.#report(from, nowMs, isSlow);
   }
 
-  onNotice(from: number, { isReceipt }: TransferNotice): void {
+  onNotice(from: number, { form }: TransferNotice): void {
     const { consensus, clock } = this.#options;
-    if (isReceipt) consensus.noteTransfer(from, true);
+    if (form === 'slowReceipt') this.#inboundOf(from).slowAtMs = clock.nowMs();
+    if (form !== 'piece') consensus.noteTransfer(from, true);
     else this.#report(from, clock.nowMs(), true);
   }
 
@@ -73,15 +83,17 @@ export class Transfers {
     link.reportedAtMs = nowMs;
     // Receipts are bytes too, and must not cause each other without end.
     link.sizeBytes = 0;
+    if (isSlow) link.slowAtMs = nowMs;
+    const form = isSlow ? 'slowReceipt' : 'receipt';
     input(() => {
-      if (consensus.noteTransfer(from, isSlow)) send(from, { kind: 'transfer', isReceipt: true });
+      if (consensus.noteTransfer(from, isSlow)) send(from, { kind: 'transfer', form });
     });
   }
 
   #inboundOf(pid: number): Inbound {
     let link = this.#inbound.get(pid);
     if (link === undefined) {
-      link = { sizeBytes: 0, openedAtMs: Infinity, reportedAtMs: -Infinity };
+      link = { sizeBytes: 0, openedAtMs: Infinity, reportedAtMs: -Infinity, slowAtMs: -Infinity };
       this.#inbound.set(pid, link);
     }
     return link;

@@ -191,9 +191,10 @@ export class Proposer {
    * Forwards pending writes to the leader, one batch after the previous one is applied. After a
    * timeout the same batch is sent again, because an overloaded leader drops forwarded proposals.
    */
-  forwardAgain(nowMs: number, roundTripMs: number): void {
+  forwardAgain(nowMs: number, roundTripMs: number, isLinkOccupied = false): void {
     if (this.#again.length + this.#forwarded.length === 0) return;
-    if (this.#forwarded.at(-1)?.isSettled === false && nowMs < this.#forwardAgainAtMs) return;
+    const isUnderWay = isLinkOccupied || nowMs < this.#forwardAgainAtMs;
+    if (this.#forwarded.at(-1)?.isSettled === false && isUnderWay) return;
     this.#again = [...this.#forwarded.filter(({ isSettled }) => !isSettled), ...this.#again];
     this.#forwarded = this.#takeBatch();
     this.#forwardAgainAtMs = nowMs + FORWARD_TIMEOUT_MS + 2 * roundTripMs;

@@ -38,6 +38,8 @@ export interface RelayOptions {
   readonly consensus: Pick<Consensus, 'routesToLeader' | 'getCurrentLeader'>;
   /** Whether the peer is connected, supports relayed requests, and has space in its send buffer. */
   readonly canSendTo: (pid: number) => boolean;
+  /** See `Transfers.isOccupied`. */
+  readonly isOccupied: (pid: number) => boolean;
   readonly send: (to: number, message: RelayMessage) => void;
   /** Executes a request here, like one of this node's own clients. */
   readonly serve: (sink: ReplySink, request: ReplicaRequest) => void;
@@ -146,6 +148,7 @@ export class Relay {
   onTick(nowMs: number): void {
     for (const relayed of this.#relayed.all()) {
       if (nowMs >= relayed.deadlineAtMs) this.#lose(relayed, DEADLINE_PASSED);
+      else if (this.#options.isOccupied(relayed.via)) relayed.sentAtMs = nowMs;
       else if (relayed.isOwn && nowMs - relayed.sentAtMs >= relayed.timeoutMs) {
         this.#suspect(relayed.via, nowMs);
         relayed.timeoutMs *= 2;

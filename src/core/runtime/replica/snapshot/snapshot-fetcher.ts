@@ -33,6 +33,8 @@ export interface SnapshotFetcherOptions {
   readonly connected: ReadonlySet<number>;
   /** Returns false for a peer that has not responded to anything lately, not even a heartbeat. */
   readonly isResponsive: (pid: number) => boolean;
+  /** See `Transfers.isOccupied`. */
+  readonly isOccupied: (pid: number) => boolean;
   /** Returns the pid of the presumed leader. */
   readonly leader: () => number;
   readonly send: (to: number, message: ChunkRequest) => void;
@@ -135,6 +137,7 @@ export class SnapshotFetcher {
   poll(nowMs: number): void {
     if (this.#isEnded) return;
     for (const [number, { to, atMs, timeoutMs }] of this.#asked) {
+      if (this.#options.isOccupied(to) && !this.#canAskOtherThan(to)) continue;
       const waitedMs = nowMs - atMs;
       if (waitedMs > CHUNK_TIMEOUT_MS && this.#seemsDead(to, nowMs)) this.#silent.add(to);
       // An increased timeout ends early if the peer is unresponsive and another one can be asked.
@@ -200,10 +203,14 @@ export class SnapshotFetcher {
 
   /** The timeout for a request. It stays short as long as another peer can be asked instead. */
   #timeoutFor(pid: number): number {
-    const canAskOther = [...this.#options.connected].some(
+    if (this.#canAskOtherThan(pid)) return CHUNK_TIMEOUT_MS;
+    return this.#timeoutsMs.get(pid) ?? CHUNK_TIMEOUT_MS;
+  }
+
+  #canAskOtherThan(pid: number): boolean {
+    return [...this.#options.connected].some(
       (other) => other !== pid && !this.#without.has(other) && !this.#silent.has(other),
     );
-    return canAskOther ? CHUNK_TIMEOUT_MS : (this.#timeoutsMs.get(pid) ?? CHUNK_TIMEOUT_MS);
   }
 
   #sourceOfHead(): number | undefined {

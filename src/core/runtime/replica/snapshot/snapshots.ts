@@ -46,6 +46,8 @@ export interface SnapshotsOptions {
   readonly stateMachine: StateMachine;
   readonly ports: ReplicaPorts;
   readonly connected: ReadonlySet<number>;
+  /** See `Transfers.isOccupied`. */
+  readonly isOccupied: (pid: number) => boolean;
   readonly roundTripMs: () => number;
   readonly canSendTo: (to: number) => boolean;
   readonly send: (to: number, message: ChunkMessage | ChunkRequest) => void;
@@ -407,6 +409,7 @@ export class Snapshots {
       offeredBy: from,
       isFirst,
       connected,
+      isOccupied: this.#options.isOccupied,
       isResponsive: (pid) => this.#responses.isResponsive(pid, ports.clock.nowMs()),
       send,
       // A node that is not a member yet follows no leader, so use the owner of the offer's ballot.
