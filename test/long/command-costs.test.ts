@@ -155,6 +155,7 @@ const SUBJECTS: Record<string, Subject> = {
 
 const linesOf = (lines = '') => lines.split(/;\s*/).filter((line) => line !== '');
 
+/* oxlint-disable no-restricted-properties -- only the ratios of these times are compared */
 /** The least CPU time of several runs in microseconds. Each begins with the original key. */
 function costOf(redis: LocalRedis, line: string, scale: number): number {
   const reset = () => {

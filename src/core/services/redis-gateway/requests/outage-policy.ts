@@ -27,7 +27,6 @@ const WORKER_NAMES = [
   /_kombu\.binding(?:(?:_permanent)?\..|_deadlines$)/,
   /unacked_(?:index|mutex)$/,
   // A queue has any name, but a separator before its priority.
-  // oxlint-disable-next-line no-control-regex
   /\x06\x16\d+$/,
 ];
 /** A cache key may end in these words too, so they count only with the commands for their types. */
