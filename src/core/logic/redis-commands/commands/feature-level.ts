@@ -8,11 +8,12 @@ import { checkWriter } from '../model/rights.js';
 
 /** Raises the feature level to the highest that any Redis command needs, and returns that level. */
 export const RAISE_LEVEL = 'omnikv.raiselevel';
+export const RAISED_LEVEL = HIGHEST_LEVEL;
 
 function raiseLevel(_args: ArgumentCursor, context: Context): Reply {
   checkWriter(context.rights);
-  context.requireLevel(HIGHEST_LEVEL);
-  return HIGHEST_LEVEL;
+  context.requireLevel(RAISED_LEVEL);
+  return RAISED_LEVEL;
 }
 
 export const LEVEL_COMMAND = writeCommand(RAISE_LEVEL, 1, raiseLevel, {

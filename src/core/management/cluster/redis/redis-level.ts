@@ -5,10 +5,9 @@
 
 import type { Client } from '../../../runtime/client/index.js';
 import { errorIdOf, OmnikvError } from '../../../base/errors.js';
-import { HIGHEST_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { encodeBatch } from '../../../logic/redis-commands/batch/batch.js';
 import { decodeResults } from '../../../logic/redis-commands/batch/results.js';
-import { RAISE_LEVEL } from '../../../logic/redis-commands/commands/feature-level.js';
+import { RAISE_LEVEL, RAISED_LEVEL } from '../../../logic/redis-commands/commands/feature-level.js';
 import { connectToCluster } from '../directory/connect-to-cluster.js';
 import type { ClusterLocation } from '../directory/find-cluster.js';
 
@@ -80,7 +79,7 @@ async function requestLevel(client: Pick<Client, 'send'>): Promise<LevelOutcome>
   }
   // A leader of release 0.3.0 replies that the command is unknown, and a later one with its own level.
   const level = result?.kind === 'reply' ? Number(result.reply.slice(1)) : 0;
-  return level >= HIGHEST_LEVEL
+  return level >= RAISED_LEVEL
     ? { kind: 'reached', level }
     : { kind: 'unchanged', reason: OLDER_LEADER };
 }
