@@ -18,10 +18,9 @@ import {
   statusNotes,
   usageLines,
 } from '../cli/views/render-status.js';
-import { collectOverview, statusToJson } from '../core/management/admin/index.js';
+import { archiveLines, collectOverview, statusToJson } from '../core/management/admin/index.js';
 import { renderGatewayStatus } from '../cli/redis-gateway.js';
 import { dataDirectoryOf } from '../core/management/cluster/index.js';
-import { archiveLines } from '../core/management/admin/status/archive-health.js';
 
 export default class Status extends ClusterCommand {
   static override readonly effect = 'reads';

@@ -53,3 +53,4 @@ export { verifyCluster, type VerifiedNode, type VerifyReport } from './status/ve
 export { watchCluster, type ClusterSample } from './status/watch-cluster.js';
 export * as typedNames from './typed-names.js';
 export { adviceOn } from './diagnosis/describe-symptoms.js';
+export { archiveLines } from './status/archive-health.js';

@@ -18,7 +18,6 @@ import {
 } from '../format/record.js';
 import { SEGMENT_HEADER_BYTES } from '../format/segment-header.js';
 import { corruptData } from '../format/storage-errors.js';
-import { bodyOf } from '../recovery/log-replay.js';
 import type { BackgroundCalls, DiskCall } from '../snapshot/background-calls.js';
 import { DecidedPage, type PageRange } from './decided-page.js';
 import type { SegmentFile } from './kept-segments.js';
@@ -155,11 +154,8 @@ export class KeptReader {
         const record = bytes.subarray(at, at + sizeBytes);
         if (!isBodyIntact(record, 0, header))
           throw corruptData(path, offset, 'a record is damaged');
-        const operations = bodyOf(
-          readBatchBody(record, 0, header.sizeBytes),
-          { offset, header },
-          path,
-        );
+        const operations = readBatchBody(record, 0, header.sizeBytes);
+        if ('what' in operations) throw corruptData(path, offset, operations.what);
         page.add(record, operations, cursor.acceptedIdx);
       }
       cursor.prevHeaderCrc = header.headerCrc;
