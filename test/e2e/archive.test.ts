@@ -22,7 +22,7 @@ beforeAll(async () => {
   const { invitation } = await cluster.json('invite', 'admin', 'archive');
   await cluster.ok('join', String(invitation), '--dir', guest);
   await cluster.ok('access', 'password', 'former', '--role', 'writer');
-  archiver = new ArchiverProcess(archive, ['--dir', guest]);
+  archiver = new ArchiverProcess(archive, ['--dir', guest, '--interval', '100ms']);
   await archiver.upToDate();
   await cluster.ok('put', 'order', 'paid');
   await cluster.ok('put', 'session', 'open', '--ttl', '1h');
@@ -82,6 +82,9 @@ it('explains each misuse', async () => {
     [['entries', '1', '--key', 'order'], 64, 'needs the directory of an archive'],
     [['backup', 'file', '--keep', '1d'], 64, '--keep goes with --follow'],
     [['backup', archive, '--follow', '--keep', '7'], 64, 'is not a time'],
+    [['backup', 'file', '--max-size', '1GiB'], 64, '--max-size goes with --follow'],
+    [['export', archive, '--history', '7'], 4, 'has no history 7'],
+    [['entries', archive, '--flushes', '--check'], 64, 'use only one'],
     [['backup', '-', '--follow'], 64, 'needs a directory'],
     [['backup', cluster.directory, '--follow'], 64, 'not empty'],
   ] as const) {
@@ -97,7 +100,7 @@ it('goes on after a restart of the cluster, and has the last write when it is st
   await cluster.ok('stop');
   await until(() => archiver.output.includes('waiting for the cluster'), 'the warning');
   await cluster.ok('start');
-  await archiver.passed(wallClockMs());
+  await until(() => archiver.output.split('waiting for').at(-1)!.includes('up to date'), 'the recovery');
   await cluster.ok('put', 'last', '1');
   expect(await archiver.stop('SIGTERM')).toBe(0);
   expect(await cluster.ok('export', archive)).toContain('"last"');
@@ -107,19 +110,13 @@ it('goes on after a restart of the cluster, and has the last write when it is st
   });
 });
 
-it('names a lost file instead of restoring an older state', async () => {
-  const path = join(
-    archive,
-    readdirSync(archive)
-      .sort()
-      .findLast((name) => name.endsWith('.log'))!,
-  );
-  rmSync(path);
+it('says that the snapshot is lost', async () => {
+  rmSync(join(archive, readdirSync(archive).find((name) => name.endsWith('.snapshot'))!));
   for (const words of [
     ['export', archive],
     ['entries', archive],
   ]) {
     const { error } = await cluster.json(...words);
-    expect(error).toMatchObject({ exit: 65, message: `${path} is missing` });
+    expect(error).toMatchObject({ exit: 65, message: expect.stringMatching(/the snapshot .* is missing/) });
   }
 });

@@ -1,20 +1,20 @@
 /** Replicas in virtual time, with a wall clock that the test sets, and a real archiver on them. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import {
-  runArchiver,
-  type ArchivedCluster,
-  type ArchiveEvent,
-} from '../../../src/core/tools/archive/archiver.js';
-import { readCatalog } from '../../../src/core/tools/archive/catalog.js';
+import { runArchiver, type FollowOptions } from '../../../src/core/tools/archive/follow-cluster.js';
 import {
   archiveSource,
   openCatalog,
+  type ArchiveEvent,
   type Moment,
-} from '../../../src/core/tools/archive/open-archive.js';
+} from '../../../src/core/tools/archive/index.js';
+import type { ArchivedCluster } from '../../../src/core/tools/archive/model/ports.js';
+import { awaited } from '../../../src/core/tools/archive/real-store.js';
+import { PACE } from '../../../src/core/tools/archive/write/context.js';
+import { unpackEntries } from '../../../src/core/logic/wire/packed-entries.js';
 import { OmnikvError } from '../../../src/core/base/errors.js';
 import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
 import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
@@ -24,6 +24,8 @@ import { until } from '../../support/until.js';
 
 export const START_MS = Date.parse('2026-01-01T00:00:00Z');
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
+
+const done = <Result>(result: Result) => awaited(Promise.resolve(result));
 
 export class StampedWorld {
   wallMs = START_MS;
@@ -69,35 +71,36 @@ export class ArchivedWorld extends StampedWorld {
   readonly root = mkdtempSync(join(tmpdir(), 'omnikv-archive-'));
   readonly directory = join(this.root, 'archive');
   readonly events: ArchiveEvent[] = [];
-  reportCount = 0;
   readonly cluster: ArchivedCluster = {
     clusterId: CLUSTER_ID,
-    readLog: async (fromIdx) => {
-      const answer = await Promise.resolve(this.ask({ kind: 'decidedLog', fromIdx }));
+    readLog: (fromIdx) => {
+      const answer = this.ask({ kind: 'decidedLog', fromIdx });
       if (answer.kind !== 'decidedLog') throw new Error(answer.kind);
-      return answer;
+      const entries = unpackEntries(answer.entries);
+      if (!entries.ok) throw new Error(entries.error.reason);
+      return done({ ...answer, entries: entries.value, connectionCount: 1 });
     },
-    saveSnapshot: async (file) => {
-      const answer = await Promise.resolve(this.ask({ kind: 'snapshot' }));
+    openSnapshot: () => {
+      const answer = this.ask({ kind: 'snapshot' });
       if (answer.kind !== 'snapshotMade') throw new Error(answer.kind);
-      const bytes = this.world.node(answer.node).snapshots.files.get(answer.snapshotIdx)!;
-      writeFileSync(file, bytes, { mode: 0o600 });
-      return { snapshotIdx: answer.snapshotIdx, sizeBytes: bytes.length };
+      const { node, snapshotIdx } = answer;
+      const chunks = [this.world.node(node).snapshots.files.get(snapshotIdx)!];
+      return done({ snapshotIdx, next: () => done(chunks.shift()), close: () => undefined });
     },
-    report: async () => void (this.reportCount += await Promise.resolve(1)),
+    report: () => done(undefined),
   };
 
   /** Runs an archiver until it is up to date, then `work`, and then stops it. */
   async follow(
     work: () => unknown = () => undefined,
-    { keepMs = 1e12, cluster = this.cluster } = {},
+    { cluster = this.cluster, ...changes }: Partial<FollowOptions & { cluster: ArchivedCluster }> = {},
   ): Promise<void> {
     const stop = new AbortController();
     const earlierCount = this.events.length;
     const onEvent = (event: ArchiveEvent): void => void this.events.push(event);
-    const options = { directory: this.directory, keepMs, signal: stop.signal, onEvent, pollMs: 1 };
+    const options = { location: this.directory, keepMs: 1e12, maxBytes: Infinity, signal: stop.signal, onEvent, pace: { ...PACE, pollMs: 2 }, ...changes };
     let hasEnded = false;
-    const running = runArchiver(cluster, options).finally(() => (hasEnded = true));
+    const running = runArchiver(() => cluster, options).finally(() => (hasEnded = true));
     running.catch(() => undefined);
     try {
       const isCurrent = () =>
@@ -108,14 +111,6 @@ export class ArchivedWorld extends StampedWorld {
       stop.abort();
       await running;
     }
-  }
-
-  /** Waits until a running archiver has reached the world's present. */
-  async caughtUp(): Promise<void> {
-    await until(() => {
-      const last = readCatalog(this.directory).ranges.at(-1);
-      return last?.toIdx === this.state.idx && last.toMs >= this.wallMs;
-    }, 'the archiver to catch up');
   }
 
   get state(): { idx: number; digest: string } {
@@ -129,7 +124,7 @@ export class ArchivedWorld extends StampedWorld {
 }
 
 export async function restored(directory: string, moment: Moment = { kind: 'latest' }) {
-  const source = await archiveSource(openCatalog(directory), moment);
+  const source = await archiveSource(await openCatalog(directory), moment);
   const stateMachine = new KvStateMachine();
   for (const part of source.parts()) stateMachine.load(part);
   stateMachine.endLoading(source.snapshotIdx);

@@ -3,18 +3,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { readCatalog } from '../../../src/core/tools/archive/catalog.js';
-import { pathOf } from '../../../src/core/tools/archive/format.js';
-import { checkArchive } from '../../../src/core/tools/archive/index.js';
+import { checkArchive, openCatalog } from '../../../src/core/tools/archive/index.js';
 import { crc32 } from '../../../src/core/base/codec/checksum.js';
 import { restored, START_MS } from './archived-world.js';
 
 const FIXTURE = join(import.meta.dirname, '../../fixtures/archive-1');
 
 it('reads an archive of version 1, with its gap', async () => {
-  const catalog = readCatalog(FIXTURE);
-  expect([...catalog.warnings, ...(await checkArchive(catalog))]).toEqual([]);
-  expect(catalog.ranges.map(({ fromMs, toMs }) => [fromMs - START_MS, toMs - START_MS])).toEqual([
+  const catalog = await openCatalog(FIXTURE);
+  expect([...catalog.warnings, ...(await checkArchive(catalog, true))]).toEqual([]);
+  expect(catalog.contents.ranges.map(({ fromMs, toMs }) => [fromMs - START_MS, toMs - START_MS])).toEqual([
     [1, 5_000],
     [10_001, 12_000],
   ]);
@@ -29,15 +27,15 @@ it('reads an archive of version 1, with its gap', async () => {
   expect(await contentAt(12)).toEqual(['last', 0]);
 });
 
-it('rejects a later version instead of calling it damaged', () => {
+it('rejects a later version instead of calling it damaged', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   cpSync(FIXTURE, directory, { recursive: true });
-  const path = pathOf(directory, 'end', readCatalog(directory).segments[0]!.firstIdx);
+  const path = join(directory, '0000000000000003.end');
   const bytes = readFileSync(path);
-  bytes[20] = 2;
+  bytes[20] = 3;
   bytes.writeUInt32LE(crc32(bytes.subarray(12)), 4);
   bytes.writeUInt32LE(crc32(bytes.subarray(0, 8)), 8);
   writeFileSync(path, bytes);
-  expect(() => readCatalog(directory)).toThrow('version 2 of archives is not known');
+  await expect(openCatalog(directory)).rejects.toThrow('version 3 of archives is not known');
 });

@@ -2,6 +2,7 @@
 
 import {
   FIRST_ARCHIVE_SEED,
+  FIRST_ARCHIVER_SEED,
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
@@ -19,3 +20,4 @@ describeSeeds(Number(FIRST_PARTS_SEED), sweep({ part: 1, whole: 100 }));
 describeSeeds(Number(FIRST_ARCHIVE_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_SLOW_LINK_SEED), sweep({ part: 1, whole: 60 }));
 describeSeeds(Number(FIRST_REPLACEMENT_SEED), sweep({ part: 1, whole: 50 }));
+describeSeeds(Number(FIRST_ARCHIVER_SEED), sweep({ part: 1, whole: 50 }));

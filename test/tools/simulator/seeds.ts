@@ -9,6 +9,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import {
   ARCHIVE_MARKS,
+  ARCHIVER_MARKS,
   BACKLOG_MARKS,
   OUTAGE_MARKS,
   PART_MARKS,
@@ -18,6 +19,7 @@ import {
 } from '../../../src/core/tools/simulator/base/marks.js';
 import {
   FIRST_ARCHIVE_SEED,
+  FIRST_ARCHIVER_SEED,
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
@@ -49,6 +51,7 @@ const RARE: ReadonlySet<string> = new Set([
 
 /** The marks of the features that the range of seeds from `first` adds. */
 function marksFrom(first: number): readonly string[] {
+  if (first >= FIRST_ARCHIVER_SEED) return ARCHIVER_MARKS;
   if (first >= FIRST_SLOW_LINK_SEED) return BACKLOG_MARKS;
   if (first >= FIRST_REPLACEMENT_SEED) return REPLACEMENT_MARKS;
   if (first >= FIRST_ARCHIVE_SEED) return ARCHIVE_MARKS;
@@ -64,6 +67,7 @@ function marksFrom(first: number): readonly string[] {
     ...PART_MARKS,
     ...REPLACEMENT_MARKS,
     ...ARCHIVE_MARKS,
+    ...ARCHIVER_MARKS,
   ]);
   return MARKS.filter((mark) => !later.has(mark));
 }

@@ -18,6 +18,8 @@ const LOCK_STALE_MS = 3_000;
 const LOCK_UPDATE_MS = 1_000;
 const LOCK_POLL_MS = 50;
 
+const ignore = (): void => undefined;
+
 /** Throws OMNIKV_USAGE if the path holds something other than an archive. */
 export function directoryLock(directory: string): Lease {
   withIo(directory, 'listing', () => {
@@ -26,6 +28,8 @@ export function directoryLock(directory: string): Lease {
       throw unusable(`${directory} is a file, and an archive is a directory`);
     if (status !== undefined) rejectForeign(directory, readdirSync(directory));
   });
+  // proper-lockfile would make a file that exceeds `ulimit -f` end the process, not only its write.
+  process.off('SIGXFSZ', ignore).on('SIGXFSZ', ignore);
   let release: (() => Promise<void>) | undefined;
   return {
     *hold() {

@@ -22,7 +22,11 @@ interface Backlog {
   readonly leader: AnswerTo<'decidedLog'>;
   readonly pages: AsyncGenerator<Uint8Array[], void>;
   nextIdx: number;
+  usedAtMs: number;
 }
+
+/** Pages that have waited longer may be from before an interruption that no request has noticed. */
+const MAX_BACKLOG_PAUSE_MS = 1_000;
 
 export class RealCluster implements ArchivedCluster {
   readonly clusterId: string;
@@ -96,7 +100,7 @@ export class RealCluster implements ArchivedCluster {
   }
 
   async #read(client: Client, fromIdx: number): Promise<Omit<LogPage, 'connectionCount'>> {
-    if (this.#backlog?.nextIdx === fromIdx) {
+    if (this.#backlog?.nextIdx === fromIdx && performance.now() - this.#backlog.usedAtMs < MAX_BACKLOG_PAUSE_MS) {
       const { leader } = this.#backlog;
       const entries = await this.#continue(this.#backlog);
       if (entries.length > 0) return { ...leader, entries };
@@ -108,7 +112,7 @@ export class RealCluster implements ArchivedCluster {
     const backlogOf = (node: number | undefined): Backlog => {
       const range = { fromIdx: nextIdx, toIdx: leader.decidedIdx };
       const pages = readLogPages((request) => client.send(request, { node }), range);
-      return (this.#backlog = { leader, pages, nextIdx });
+      return (this.#backlog = { leader, pages, nextIdx, usedAtMs: performance.now() });
     };
     backlogOf(undefined);
     if (nextIdx > fromIdx || fromIdx >= leader.decidedIdx)
@@ -126,6 +130,7 @@ export class RealCluster implements ArchivedCluster {
     try {
       const { value: entries = [] } = await backlog.pages.next();
       backlog.nextIdx += entries.length;
+      backlog.usedAtMs = performance.now();
       return entries;
     } catch (error) {
       if (this.#signal.aborted || errorIdOf(error) === undefined) throw error;

@@ -7,9 +7,11 @@
  */
 
 import { checkHistory } from '../checker/index.js';
+import { ArchiveRun } from './archive/archive-run.js';
 import {
   drawPlan,
   FIRST_ARCHIVE_SEED,
+  FIRST_ARCHIVER_SEED,
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
@@ -150,6 +152,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
     if (world.violation === undefined) requireConvergence(world);
   }
   if (world.violation === undefined) checkEnd(world);
+  if (isFrom(FIRST_ARCHIVER_SEED)) archiveLog(world, prng.split('archiver'), onTrace);
   return report(options, world, plan.faults);
 }
 
@@ -169,6 +172,17 @@ function startRedisClients(world: World, { redis, safetyMs }: RunPlan): void {
   world.queue.after(Math.min(redis.startMs, safetyMs / 2) * 1_000, () => {
     for (const id of REDIS_CLIENTS) world.addRedisClient(id, redis).start();
   });
+}
+
+function archiveLog(world: World, prng: Prng, onTrace: SimulationOptions['onTrace']): void {
+  if (world.violation !== undefined) return;
+  const { decided } = world.invariants;
+  try {
+    new ArchiveRun({ prng, decided, onTrace, onMark: (mark) => world.marks.hit(mark) }).run();
+  } catch (error) {
+    if (!(error instanceof InvariantViolation)) throw error;
+    world.violation = error;
+  }
 }
 
 /** Runs the checks that need the complete run. */

@@ -12,6 +12,8 @@ export interface Position {
   tailCrc: number;
   /** How often the time has fallen. */
   era: number;
+  /** The time from which it last fell, or 0. The objects that show the fall may be pruned. */
+  peakMs: number;
   /** The latest time of this era, from an entry or from the leader's answer to the archiver. */
   timeMs: number;
   /** The latest time of this era's entries. */
@@ -26,7 +28,7 @@ export const CLOCK_TOLERANCE_MS = 100;
 const MAX_DECISION_MS = 60_000;
 
 export function positionAt(idx: number, timeMs = 0): Position {
-  return { idx, anchorIdx: 0, tailCrc: 0, era: 0, timeMs, entryMs: 0, stampMs: 0 };
+  return { idx, anchorIdx: 0, tailCrc: 0, era: 0, peakMs: 0, timeMs, entryMs: 0, stampMs: 0 };
 }
 
 /**
@@ -50,6 +52,7 @@ export function fallOf(position: Position, entry: Uint8Array): number | undefine
 
 export function beginEra(position: Position, timeMs: number): void {
   position.era += 1;
+  position.peakMs = position.timeMs;
   position.timeMs = timeMs;
   position.entryMs = 0;
 }

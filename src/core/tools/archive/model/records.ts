@@ -57,6 +57,7 @@ const start = record<Position>({
   anchorIdx: uint,
   tailCrc: uint,
   era: uint,
+  peakMs: uint,
   timeMs: uint,
   entryMs: uint,
   stampMs: uint,

@@ -113,8 +113,10 @@ class StepSearch {
     }
     const entryMs = entry === undefined || isHeld ? 0 : wallTimeOf(entry);
     for (const toMs of [position.timeMs, entryMs]) {
-      if (toMs >= this.#timeMs)
-        this.step ??= { ...here, fromMs: this.#lastMs, toMs, doubt: this.#held };
+      const fromMs = this.#lastMs;
+      const isCorrection = position.peakMs > 0 && isJumpOver({ fromMs, toMs }, position.peakMs);
+      const doubt = this.#held ?? (isCorrection ? { ...here, idx: position.anchorIdx } : undefined);
+      if (toMs >= this.#timeMs) this.step ??= { ...here, fromMs, toMs, doubt };
       else if (toMs > this.#lastMs) [this.#lastMs, this.#held] = [toMs, undefined];
     }
     if (isHeld && position.stampMs >= this.#timeMs) this.#held ??= here;
@@ -130,14 +132,16 @@ class StepSearch {
 
 /** Returns the place of a fall that shows the step in era `stepAt` to be a jump. */
 function findFall(eras: readonly Era[], stepAt: number, step: Step): Place | undefined {
-  if (step.toMs - step.fromMs < MIN_JUMP_MS) return undefined;
   for (let at = 1; at < eras.length; at++) {
     const [peakMs, { history, firstIdx, fromMs }] = [eras[at - 1]!.at(-1)!.toMs, eras[at]![0]!];
-    const trueMs = at > stepAt ? fromMs : peakMs;
-    const isWithin = step.fromMs <= trueMs && trueMs < step.toMs;
+    const isWithin = isJumpOver(step, at > stepAt ? fromMs : peakMs);
     if (isWithin && fromMs < peakMs - CLOCK_TOLERANCE_MS) return { history, idx: firstIdx };
   }
   return undefined;
+}
+
+function isJumpOver({ fromMs, toMs }: Pick<Step, 'fromMs' | 'toMs'>, trueMs: number): boolean {
+  return toMs - fromMs >= MIN_JUMP_MS && fromMs <= trueMs && trueMs < toMs;
 }
 
 function uncertain(timeMs: number, ...places: [Place, Place]): OmnikvError {
@@ -147,7 +151,7 @@ function uncertain(timeMs: number, ...places: [Place, Place]): OmnikvError {
     .map(
       ({ history, idx }) => `index ${idx}${isOneHistory ? '' : ` of history ${numberOf(history)}`}`,
     );
-  const reason = `the leader's clock was set back between ${one} and ${other}`;
+  const reason = `the leader's clock was changed between ${one} and ${other}`;
   return new OmnikvError(
     'OMNIKV_NOT_ARCHIVED',
     `${formatTime(timeMs)} cannot be placed: ${reason}`,

@@ -69,6 +69,11 @@ export class Archiver {
   #isMarked = false;
   /** Whether --max-size has cut off moments that --keep still asks for. */
   #isShortened = false;
+  /** The remaining fields are readings of the monotonic clock. */
+  #listedAtMs = -Infinity;
+  #freedAtMs = -Infinity;
+  #blockedAtMs = -Infinity;
+  #maintainedAtMs = -Infinity;
   #verifiedAtMs = -Infinity;
   #reportedAtMs = -Infinity;
 
@@ -106,11 +111,11 @@ export class Archiver {
 
   /** The loops that run beside `followLog`. */
   otherLoops(): Task[] {
-    const { pace, catalog } = this.#context;
+    const { pace } = this.#context;
     return [
       this.#every(pace.pollMs, () => this.#maintain()),
       this.#every(pace.pollMs, () => this.#report()),
-      this.#every(pace.listMs, () => this.#attempt('list', catalog.refresh())),
+      this.#every(pace.listMs, () => this.#attempt('list', this.#list())),
       this.#every(5 * pace.pollMs, () => this.#attempt('lease', this.#lease.hold())),
     ];
   }
@@ -132,10 +137,16 @@ export class Archiver {
     if (host.isStopping()) return;
     // The previous writer may have added objects meanwhile.
     yield* this.#checkPlace();
+    this.#listedAtMs = host.nowMs();
     catalog.clusterId = cluster.clusterId;
     catalog.onLoss = (problem) => this.#note('loss', problem);
     for (const problem of lossesOf(catalog.contents)) this.#note('loss', problem);
     yield* this.#follower.resume();
+  }
+
+  *#list(): Task {
+    yield* this.#context.catalog.refresh();
+    this.#listedAtMs = this.#context.host.nowMs();
   }
 
   *#checkPlace(): Task {
@@ -201,12 +212,17 @@ export class Archiver {
     return history !== undefined && history.endCause === undefined && !isBlocked;
   }
 
+  /** Only a failure since the last deletion shows that more must go. */
   #isFull(...topics: Topic[]): boolean {
-    return topics.some((topic) => this.#problems.get(topic)?.id === 'full');
+    const problems = topics.map((topic) => this.#problems.get(topic));
+    return problems.some((problem) => problem?.id === 'full' && problem.lastMs > this.#freedAtMs);
   }
 
   *#maintain(): Task {
     const { host, pace } = this.#context;
+    // Each plan walks all objects, and only a missing snapshot is urgent.
+    if (this.#isRestorable() && host.nowMs() - this.#maintainedAtMs < 5 * pace.pollMs) return;
+    this.#maintainedAtMs = host.nowMs();
     if (host.nowMs() - this.#verifiedAtMs >= pace.verifyMs && this.#mayRetry('verify')) {
       if (yield* this.#attempt('verify', this.#upkeep.verifyLatest()))
         this.#verifiedAtMs = host.nowMs();
@@ -225,7 +241,7 @@ export class Archiver {
   #mayRetry(topic: Topic): boolean {
     const { host, pace } = this.#context;
     const problem = this.#problems.get(topic);
-    if (problem === undefined) return true;
+    if (problem === undefined || problem.lastMs < this.#freedAtMs) return true;
     return (
       host.nowMs() - problem.lastMs >= Math.min(problem.lastMs - problem.sinceMs, pace.retryMs)
     );
@@ -243,12 +259,10 @@ export class Archiver {
     const pruning = yield* this.#upkeep.prune(this.#earlierTime(), isFull && !hasDropped);
     if (pruning?.isForSize === true) this.#isShortened = true;
     // The backlog would use up the freed space, and leave none for the snapshot that frees more.
-    const maxStallMs = pruning === undefined ? keepMs : Math.min(keepMs / 4, pace.retryMs);
+    const hasFreed = pruning?.objects[0]?.kind === 'snapshot';
+    const maxStallMs = hasFreed ? Math.min(keepMs / 4, pace.retryMs) : keepMs;
     if (stalledMs > maxStallMs && history?.stored !== undefined) history.endCause ??= 'full';
-    if (!isFull || (pruning === undefined && !hasDropped)) return;
-    // Only another failure shows that more must go.
-    this.#problems.delete('store');
-    this.#problems.delete('snapshot');
+    if (hasDropped || pruning !== undefined) this.#freedAtMs = host.nowMs();
   }
 
   /** Neither a dead cluster nor one wrong clock can make the archive look old (Y5). */
@@ -268,7 +282,7 @@ export class Archiver {
       isVerified &&
       this.#isRestorable() &&
       this.#isFollowing() &&
-      history?.completeAtMs !== undefined;
+      (history?.completeAtMs ?? -Infinity) > this.#blockedAtMs;
     const hasChanged = isCurrent !== this.#isCurrent;
     this.#isCurrent = isCurrent;
     if (!hasChanged && host.nowMs() - this.#reportedAtMs < pace.reportMs) return;
@@ -277,24 +291,24 @@ export class Archiver {
     if (!isVerified && this.#problems.size === 0) return;
     this.#reportedAtMs = host.nowMs();
     yield* cluster.report(this.#health());
-    if (isCurrent && hasChanged) onEvent({ kind: 'current', idx: history.stored!.idx });
+    if (isCurrent && hasChanged) onEvent({ kind: 'current', idx: history!.stored!.idx });
   }
 
   #health(): ArchiveReport {
-    const { host, catalog } = this.#context;
-    const { history, clusterMs = host.wallMs() } = this.#follower;
+    const { host, catalog, pace } = this.#context;
+    const { history } = this.#follower;
     const { ranges } = catalog.contents;
     const window = this.#verifiedAtMs > -Infinity ? ranges.at(-1) : undefined;
     const completeAtMs = this.#isRestorable() ? history!.completeAtMs : undefined;
     // A store that cannot be listed may have lost anything.
-    const knownAtMs = Math.min(completeAtMs ?? 0, this.#problems.get('list')?.sinceMs ?? Infinity);
+    const knownAtMs = Math.min(completeAtMs ?? 0, this.#listedAtMs + pace.listMs);
     const topic = (Object.keys(TOPICS) as Topic[]).find((each) => this.#problems.has(each));
     const anchorIdx = history?.stored?.anchorIdx;
     return {
       keepFromIdx: anchorIdx === 0 ? undefined : anchorIdx,
       ageMs:
         window &&
-        (completeAtMs === undefined ? Math.abs(clusterMs - window.toMs) : host.nowMs() - knownAtMs),
+        (completeAtMs === undefined ? Math.abs(host.wallMs() - window.toMs) : host.nowMs() - knownAtMs),
       windowStartMs: window?.fromMs,
       gapCount: Math.max(0, ranges.length - Number(this.#isRestorable())),
       error: topic && this.#problems.get(topic)!.message,
@@ -359,6 +373,7 @@ export class Archiver {
     const [known, lastMs] = [this.#problems.get(topic), this.#context.host.nowMs()];
     const message = TOPICS[topic] + reason;
     this.#problems.set(topic, { id, message, sinceMs: known?.sinceMs ?? lastMs, lastMs });
+    if (topic === 'cluster' || topic === 'store') this.#blockedAtMs = lastMs;
     if (known?.id === id) return;
     this.#reportedAtMs = -Infinity;
     this.#context.onEvent({ kind: 'problem', message });

@@ -6,7 +6,7 @@
 import { byEnd, historiesOf } from '../model/contents.js';
 import { FORMAT_1_HISTORY, historyAfter, nameOf, numberOf } from '../model/names.js';
 import type { LogPage, Task } from '../model/ports.js';
-import { isSameLog, pass, positionAt, type Position } from '../model/position.js';
+import { CLOCK_TOLERANCE_MS, isSameLog, pass, positionAt, type Position } from '../model/position.js';
 import { encodeFirst, LOG_HEAD } from '../model/records.js';
 import { scanLog } from '../read/read-entries.js';
 import type { Context, GapCause } from './context.js';
@@ -193,6 +193,8 @@ export class Follower {
     // The earlier times of this log may have belonged to another history.
     const start = { ...(yield* this.#findTail(decidedIdx)), timeMs: wallMs, entryMs: 0 };
     const old = this.history;
+    const { timeMs: lastMs = 0, peakMs = 0 } = old?.buffer.end ?? {};
+    start.peakMs = lastMs > wallMs + CLOCK_TOLERANCE_MS ? lastMs : peakMs;
     const known = [
       ...historiesOf(catalog.contents),
       ...(old?.stored === undefined ? [] : [old.id]),

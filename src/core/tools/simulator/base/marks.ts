@@ -35,6 +35,9 @@ export const REPLACEMENT_MARKS = [
   'step of an ended replacement rejected',
 ] as const;
 
+/** The marks of runs with the archiver and its store. */
+export const ARCHIVER_MARKS = ['archive restored', 'archive merged', 'archive began a new history'] as const;
+
 /** The marks of runs with an archive. */
 export const ARCHIVE_MARKS = [
   'log read for an archive',
@@ -147,6 +150,7 @@ export const MARKS = [
   ...PART_MARKS,
   ...REPLACEMENT_MARKS,
   ...ARCHIVE_MARKS,
+  ...ARCHIVER_MARKS,
 ] as const;
 
 export type Mark = (typeof MARKS)[number];

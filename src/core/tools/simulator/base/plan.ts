@@ -64,6 +64,9 @@ export const LAST_REPLACEMENT_SEED = 4_000n;
  */
 export const FIRST_SLOW_LINK_SEED = 4_001n;
 
+/** From this seed on, a run ends by archiving its log in a simulated store with faults. */
+export const FIRST_ARCHIVER_SEED = 5_001n;
+
 export interface DrawOptions {
   readonly nodeCount: number | undefined;
   readonly safetyMs: number;

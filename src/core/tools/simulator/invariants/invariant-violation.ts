@@ -49,6 +49,9 @@ export const INVARIANTS = {
   40: 'a key is evicted only under the policy of its database, and never for a rejected command',
   41: 'an archive reads exactly the decided log',
   45: 'a replacement shows whole or not at all, and each write is in the store or in the replaced data',
+  46: 'a restore gives a state that the cluster had at that moment, or fails',
+  47: 'a window that the archiver reported can be restored',
+  48: 'an archiver that returns within the bound of the nodes has no gap',
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;

@@ -1,0 +1,211 @@
+/**
+ * Archives a run's log under a random subset of faults, and restores from it meanwhile.
+ *
+ * - Invariant 46: a restore gives a state that the cluster had at that moment, or it fails.
+ * - Invariant 47: a reported window can be restored, unless the store was damaged after its last
+ *   check. Once the faults have ended, so can the latest state.
+ * - Invariant 48: an archiver that returns within the nodes' bound has no gap.
+ */
+
+import { errorIdOf, reasonOf } from '../../../base/errors.js';
+import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
+import { numberOf } from '../../archive/model/names.js';
+import type { Moment } from '../../archive/model/plan-restore.js';
+import type { Task } from '../../archive/model/ports.js';
+import { Catalog } from '../../archive/read/catalog.js';
+import { replayMoment, replayTo } from '../../archive/read/replay.js';
+import type { ArchiveEvent } from '../../archive/write/context.js';
+import type { Mark } from '../base/marks.js';
+import type { Prng } from '../base/prng.js';
+import { InvariantViolation } from '../invariants/invariant-violation.js';
+import { ArchiveWorld, atOnce, type ArchiverPlan, type SimulatedProcess } from './archive-world.js';
+import { StoreClient } from './simulated-store.js';
+
+const STEP_MS = 100;
+const STEP_COUNT = 120;
+const HEALING_MS = 9_000;
+const CLOCK_ERROR_MS = 86_400_000;
+const PACE = {
+  pollMs: 50,
+  quietMs: 1_000,
+  reportMs: 1_000,
+  listMs: 700,
+  mergeMs: 800,
+  verifyMs: 3_000,
+  retryMs: 500,
+  leaseMs: 400,
+};
+
+const HARMLESS_FAULTS = ['kill', 'clusterOutage', 'storeOutage', 'wrongClock'] as const;
+/** These faults may cause a gap. */
+const HARMFUL_FAULTS = ['rollback', 'bound', 'loss', 'flip', 'full', 'secondWriter'] as const;
+
+type Fault = (typeof HARMLESS_FAULTS | typeof HARMFUL_FAULTS)[number];
+
+export interface ArchiveRunOptions {
+  readonly prng: Prng;
+  readonly decided?: readonly Uint8Array[];
+  readonly onMark?: (mark: Mark) => void;
+  readonly onTrace?: ((line: string) => void) | undefined;
+}
+
+export class ArchiveRun {
+  readonly #options: ArchiveRunOptions;
+  readonly #prng: Prng;
+  readonly #world: ArchiveWorld;
+  readonly #plan: ArchiverPlan;
+  readonly #met = new Set<Fault>();
+  readonly #flipped: string[] = [];
+  #archivers: SimulatedProcess[] = [];
+
+  constructor(options: ArchiveRunOptions) {
+    const { prng, decided } = options;
+    this.#options = options;
+    this.#prng = prng;
+    this.#world = new ArchiveWorld(prng.split('world'), decided);
+    this.#plan = {
+      pace: PACE,
+      intervalMs: prng.pick([50, 200]),
+      keepMs: prng.pick([3_000, 10_000, 1e9]),
+      maxBytes: prng.pick([10_000, Infinity, Infinity]),
+      onEvent: (event) => this.#checkEvent(event),
+      onReport: (report, client) => this.#checkReport(report, client),
+    };
+  }
+
+  /** Throws an `InvariantViolation`. */
+  run(): void {
+    const [prng, world] = [this.#prng, this.#world];
+    const { cluster, store } = world;
+    const faults = [...HARMLESS_FAULTS.filter(() => prng.chance(0.6)), ...HARMFUL_FAULTS.filter(() => prng.chance(0.25))];
+    cluster.holdsStamps = prng.chance(0.5);
+    store.ignoresConditions = prng.chance(0.5);
+    for (let step = 0; step < STEP_COUNT + HEALING_MS / STEP_MS; step++) {
+      this.#archivers = this.#archivers.filter(({ isAlive }) => isAlive);
+      if (this.#archivers.length === 0) this.#archivers.push(world.startArchiver(this.#plan));
+      world.run(STEP_MS);
+      if (step >= STEP_COUNT) continue;
+      if (prng.chance(0.7)) cluster.write();
+      if (prng.chance(0.15)) world.spawn(this.#checkRestore());
+      if (faults.length > 0 && prng.chance(0.07)) this.#inject(prng.pick(faults));
+    }
+    const latest = requireRestore('the latest state', () => world.restore({ kind: 'latest' }));
+    if (latest !== cluster.stateMachine.digest())
+      throw new InvariantViolation(47, 'the archive lacks the latest state long after the last fault');
+  }
+
+  #inject(fault: Fault): void {
+    const [prng, world] = [this.#prng, this.#world];
+    const { cluster, store, queue } = world;
+    const durationUs = prng.int(100, 2_500) * 1_000;
+    const names = [...store.objects.keys()].filter((name) => !name.endsWith('.lease'));
+    const name = prng.pick(['none', ...names]);
+    const forAWhile = <Owner, Key extends keyof Owner>(owner: Owner, key: Key, during: Owner[Key], after: Owner[Key]): void => {
+      if (owner[key] !== after) return;
+      owner[key] = during;
+      queue.after(durationUs, () => (owner[key] = after));
+    };
+    const actions: Record<Fault, () => void> = {
+      kill: () => (prng.pick(this.#archivers).isAlive = false),
+      clusterOutage: () => {
+        cluster.reconnect();
+        forAWhile(cluster, 'isReachable', false, true);
+      },
+      storeOutage: () => forAWhile(store, 'failureChance', prng.pick([0.2, 1]), 0),
+      wrongClock: () => {
+// An archive that begins under a wrong clock has nothing to compare it with.
+if (names.length > 0) forAWhile(cluster, 'clockErrorMs', prng.pick([-1, 1]) * CLOCK_ERROR_MS, 0);
+},
+      rollback: () => {
+        cluster.rollBack(prng.int(1, 6));
+        if (prng.chance(0.7)) actions.clusterOutage();
+      },
+      bound: () => cluster.dropKeptLog(),
+      loss: () => store.delete(name),
+      flip: () => {
+        const bytes = store.objects.get(name);
+        if (bytes !== undefined) bytes[prng.int(0, bytes.length - 1)]! ^= 16;
+        this.#flipped.push(name);
+      },
+      full: () => forAWhile(store, 'capacityBytes', store.sizeBytes, Infinity),
+      secondWriter: () => {
+        prng.pick(this.#archivers).pausedUntilUs = queue.nowUs + durationUs;
+        this.#archivers.push(world.startArchiver(this.#plan));
+      },
+    };
+    this.#trace(`fault: ${fault}`);
+    this.#met.add(fault);
+    actions[fault]();
+  }
+
+  /** The reader takes time, so the writer may merge and prune under it. */
+  *#checkRestore(): Task {
+    const prng = this.#prng;
+    const { cluster, store } = this.#world;
+    const instant = prng.pick(cluster.instants.slice(-prng.pick([20, 200])));
+    try {
+      const catalog = new Catalog(new StoreClient(store, prng));
+      yield* catalog.open();
+      const { ranges, logs } = catalog.contents;
+      // An archive that ends under a wrong clock cannot know that the clock was wrong.
+      const isClockKnown = Math.abs((logs.at(-1)?.toMs ?? 0) - cluster.trueMs) < CLOCK_ERROR_MS / 2;
+      const history = ranges.length > 0 ? numberOf(prng.pick(ranges).history) : undefined;
+      const moment = prng.pick<Moment>([
+        { kind: 'latest' },
+        { kind: 'before', idx: instant.idx + prng.int(0, 2), history },
+        ...(isClockKnown && instant.isClockRight ? [{ kind: 'at', timeMs: instant.trueMs } as const] : []),
+      ]);
+      const { stateMachine } = yield* replayMoment(catalog, moment);
+      const digest = stateMachine.digest();
+      const isRight =
+        cluster.digests.has(digest) &&
+        (moment.kind !== 'before' || stateMachine.appliedIdx === moment.idx) &&
+        (moment.kind !== 'at' || instant.isUndone || digest === instant.digest);
+      const what = `${JSON.stringify(moment)} gives a wrong state at index ${stateMachine.appliedIdx}`;
+      if (!isRight) throw new InvariantViolation(46, what);
+      this.#options.onMark?.('archive restored');
+      if (logs.some(({ form }) => form === 'merged')) this.#options.onMark?.('archive merged');
+    } catch (error) {
+      if (errorIdOf(error) === undefined) throw error;
+    }
+  }
+
+  #checkReport({ ageMs, windowStartMs }: ArchiveReport, client: StoreClient): void {
+    const { cluster, store } = this.#world;
+    if (ageMs === undefined || !client.isInformed) return;
+    if (this.#flipped.some((name) => store.objects.has(name))) return;
+    const catalog = this.#world.catalog();
+    const instant = cluster.instants.findLast(({ trueMs }) => trueMs < cluster.trueMs - ageMs - 1);
+    const isTimed = !this.#met.has('wrongClock');
+    const endIdx = isTimed && instant?.isUndone === false ? instant.writtenIdx : 0;
+    const range = catalog.contents.ranges.findLast(({ fromMs, toIdx }) => {
+      return (!isTimed || fromMs <= windowStartMs!) && toIdx >= endIdx;
+    });
+    const window = `the window from ${windowStartMs} with an age of ${ageMs} ms`;
+    if (range === undefined) throw new InvariantViolation(47, `the store lacks ${window}`);
+    const replay = requireRestore(window, () => atOnce(replayTo(catalog, { history: range.history, idx: range.fromIdx })));
+    requireRestore(window, () => atOnce(replay.run(range.toIdx)));
+    if (!cluster.digests.has(replay.stateMachine.digest()))
+      throw new InvariantViolation(46, `${window} ends in a state that the cluster never had`);
+  }
+
+  #checkEvent(event: ArchiveEvent): void {
+    this.#trace(JSON.stringify(event));
+    if (event.kind !== 'gap') return;
+    this.#options.onMark?.('archive began a new history');
+    if (!HARMFUL_FAULTS.some((fault) => this.#met.has(fault)))
+      throw new InvariantViolation(48, `a gap follows index ${event.fromIdx}: ${event.cause}`);
+  }
+
+  #trace(line: string): void {
+    this.#options.onTrace?.(`archive at ${Math.floor(this.#world.queue.nowUs / 1_000)} ms: ${line}`);
+  }
+}
+
+function requireRestore<Result>(what: string, restore: () => Result): Result {
+  try {
+    return restore();
+  } catch (cause) {
+    throw new InvariantViolation(47, `${what} cannot be restored: ${reasonOf(cause)}`, { cause });
+  }
+}

@@ -1,0 +1,123 @@
+/** Runs the real archiver and reader in virtual time. The simulated ports yield a delay in ms. */
+
+import { errorIdOf } from '../../../base/errors.js';
+import { LARGE_DATA_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
+import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
+import type { Moment } from '../../archive/model/plan-restore.js';
+import type { Task } from '../../archive/model/ports.js';
+import { Catalog } from '../../archive/read/catalog.js';
+import { replayMoment } from '../../archive/read/replay.js';
+import { Archiver } from '../../archive/write/archiver.js';
+import { BucketLease } from '../../archive/write/bucket-lease.js';
+import type { Context } from '../../archive/write/context.js';
+import { EventQueue } from '../base/event-queue.js';
+import type { Prng } from '../base/prng.js';
+import { PlayedCluster } from './played-cluster.js';
+import { SimulatedStore, StoreClient } from './simulated-store.js';
+
+export interface SimulatedProcess {
+  isAlive: boolean;
+  pausedUntilUs: number;
+}
+
+export interface ArchiverPlan extends Omit<Context, 'cluster' | 'catalog' | 'host'> {
+  readonly onReport: (report: ArchiveReport, client: StoreClient) => void;
+}
+
+const SHORTEST_LOG = [
+  encodeCommand({ kind: 'configure', sessionLimit: 8, oneShotLimit: 8 }),
+  encodeCommand({ kind: 'level', level: LARGE_DATA_LEVEL }),
+];
+
+export class ArchiveWorld {
+  readonly queue = new EventQueue();
+  readonly store = new SimulatedStore();
+  readonly cluster: PlayedCluster;
+  readonly #prng: Prng;
+
+  constructor(prng: Prng, decided: readonly Uint8Array[] = SHORTEST_LOG) {
+    this.#prng = prng;
+    this.cluster = new PlayedCluster(this.queue, prng.split('cluster'), decided);
+  }
+
+  run(durationMs: number): void {
+    const untilUs = this.queue.nowUs + durationMs * 1_000;
+    while (this.queue.step(untilUs));
+  }
+
+  /** The archiver exits if it meets another writer. Any other error is thrown by `run`. */
+  startArchiver(plan: ArchiverPlan): SimulatedProcess {
+    const { cluster, queue } = this;
+    const client = new StoreClient(this.store, this.#prng);
+    const context: Context = {
+      ...plan,
+      catalog: new Catalog(client),
+      cluster: {
+        clusterId: cluster.clusterId,
+        readLog: (fromIdx) => cluster.readLog(fromIdx),
+        openSnapshot: () => cluster.openSnapshot(),
+        *report(report) {
+          plan.onReport(report, client);
+          yield 1;
+          if (cluster.isReachable) cluster.keepFromIdx = report.keepFromIdx ?? cluster.keepFromIdx;
+        },
+      },
+      host: {
+        nowMs: () => queue.nowUs / 1_000,
+        wallMs: () => cluster.trueMs,
+        randomId: () => this.#prng.next().toString(16).padStart(8, '0'),
+        isStopping: () => false,
+        *sleep(durationMs) {
+          yield durationMs;
+        },
+      },
+    };
+    const archiver = new Archiver(context, new BucketLease(context));
+    const owner = { isAlive: true, pausedUntilUs: 0 };
+    this.spawn(this.#archive(archiver, owner), owner);
+    return owner;
+  }
+
+  spawn(task: Task, owner: SimulatedProcess = { isAlive: true, pausedUntilUs: 0 }): void {
+    const step = (): void => {
+      if (this.queue.nowUs < owner.pausedUntilUs) this.queue.at(owner.pausedUntilUs, step);
+      else if (owner.isAlive) {
+        try {
+          const next = task.next();
+          if (next.done !== true) this.queue.after((next.value as number) * 1_000, step);
+        } catch (error) {
+          if (errorIdOf(error) !== 'OMNIKV_DATA_IN_USE') throw error;
+          owner.isAlive = false;
+        }
+      }
+    };
+    this.queue.after(0, step);
+  }
+
+  /** Opens the store as a new reader whose calls never fail. */
+  catalog(): Catalog {
+    const catalog = new Catalog(new StoreClient(this.store));
+    atOnce(catalog.open());
+    return catalog;
+  }
+
+  /** Returns the digest of the restored state. */
+  restore(moment: Moment): string {
+    return atOnce(replayMoment(this.catalog(), moment)).stateMachine.digest();
+  }
+
+  *#archive(archiver: Archiver, owner: SimulatedProcess): Task {
+    yield* archiver.open();
+    for (const loop of archiver.otherLoops()) this.spawn(loop, owner);
+    yield* archiver.followLog();
+  }
+}
+
+/** Runs a task while time stands still. */
+export function atOnce<Result>(task: Task<Result>): Result {
+  for (;;) {
+    const next = task.next();
+    if (next.done === true) return next.value;
+  }
+}

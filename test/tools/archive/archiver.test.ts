@@ -1,0 +1,206 @@
+import { describe, expect, it } from 'vitest';
+
+import { packEntries } from '../../../src/core/logic/wire/packed-entries.js';
+import { digitsOf } from '../../../src/core/tools/archive/model/names.js';
+import {
+  encodeBlock,
+  encodeFirst,
+  LOG_END_1,
+  LOG_HEAD_1,
+  VERSION_MARK,
+} from '../../../src/core/tools/archive/model/records.js';
+import { replayMoment } from '../../../src/core/tools/archive/read/replay.js';
+import { PACE } from '../../../src/core/tools/archive/write/context.js';
+import { ArchiveRun } from '../../../src/core/tools/simulator/archive/archive-run.js';
+import { atOnce } from '../../../src/core/tools/simulator/archive/archive-world.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { sweep } from '../../support/sweep.js';
+import { LATEST, Scenario, STORIES, YEAR_MS } from './scenarios.js';
+
+describe('the archiver', () => {
+  it.each(Object.entries(STORIES))('%s', (_, story) => story(new Scenario()));
+
+  it('keeps the invariants of the simulator under random faults', { timeout: 600_000 }, () => {
+    for (let seed = 1; seed <= sweep({ part: 1, whole: 200 }); seed++)
+      expect(() => new ArchiveRun({ prng: new Prng(seed) }).run(), `seed ${seed}`).not.toThrow();
+  });
+
+  it('places those times too if the stamps stay at the wrong one', () => {
+    const s = new Scenario();
+    s.cluster.holdsStamps = true;
+    STORIES['places the times after a clock that was ahead, and none during it (Y7)'](s);
+  });
+
+  it('rejects a time that the clock has shown twice', () => {
+    const s = new Scenario();
+    s.start();
+    const twice = s.write(5);
+    s.cluster.clockErrorMs = -5_000;
+    s.write(5);
+    expect(() => s.at(twice)).toThrow('cannot be placed');
+  });
+
+  it('needs --history for an index that two histories have', () => {
+    const s = new Scenario();
+    s.start();
+    const { idx, digest } = s.write(5);
+    s.cluster.rollBack(3);
+    s.world.run(2_000);
+    s.assertLatest();
+    s.write(5);
+    expect(() => s.world.restore({ kind: 'before', idx })).toThrow('histories 1 and 2');
+    expect(s.world.restore({ kind: 'before', idx, history: 1 })).toBe(digest);
+    expect(s.report).toMatchObject({ gapCount: 1, error: undefined });
+  });
+
+  it('reports a gap beyond the bound of the nodes', () => {
+    const s = new Scenario();
+    s.start().isAlive = false;
+    const lost = s.write(3);
+    s.cluster.dropKeptLog();
+    s.start();
+    expect(s.gaps).toEqual(['compacted']);
+    expect(() => s.at(lost)).toThrow('is in a gap');
+    s.assertLatest();
+  });
+
+  it('writes one object a minute while the cluster is idle, and stays young', () => {
+    const s = new Scenario();
+    s.start();
+    s.world.run(130_000);
+    const count = s.names('.log').length;
+    s.world.run(120_000);
+    expect(s.names('.log')).toHaveLength(count + 2);
+    expect(s.report!.ageMs).toBeLessThan(1_000);
+  });
+
+  it('merges objects under a reader, which lists again (Y3)', () => {
+    const s = new Scenario();
+    s.start({ pace: { ...PACE, mergeMs: 8_000 } });
+    s.write(3);
+    const [catalog, digest] = [s.world.catalog(), s.cluster.stateMachine.digest()];
+    s.write(20);
+    expect(s.names('.log')).not.toContain(catalog.contents.logs.at(-1)!.name);
+    expect(atOnce(replayMoment(catalog, LATEST)).stateMachine.digest()).toBe(digest);
+  });
+
+  it('keeps every moment of --keep, and prunes past a clock that was ahead', () => {
+    const s = new Scenario();
+    s.start({ keepMs: 20_000 });
+    const old = s.write(2);
+    s.cluster.clockErrorMs = YEAR_MS;
+    s.write(2);
+    s.cluster.clockErrorMs = 0;
+    const kept = s.write(12);
+    s.write(12);
+    expect(s.at(kept)).toBe(kept.digest);
+    expect(() => s.at(old)).toThrow('before the start');
+  });
+
+  it.each([
+    [12_000, 'shorter than --keep'],
+    [100, '--max-size'],
+  ])('keeps the latest state at a --max-size of %i, and says what it gives up', (maxBytes, text) => {
+    const s = new Scenario();
+    s.start({ maxBytes });
+    s.write(80);
+    expect(s.store.sizeBytes).toBeLessThan(12_000);
+    expect(s.report!.error).toContain(text);
+    s.assertLatest();
+  });
+
+  it('outlasts a full store without a gap, and reports it meanwhile', () => {
+    const s = new Scenario();
+    s.start();
+    s.store.capacityBytes = s.store.sizeBytes;
+    const waiting = s.write(10);
+    expect(s.report!.error).toContain('full');
+    expect(s.report!.ageMs).toBeGreaterThan(10_000);
+    s.store.capacityBytes = Infinity;
+    s.world.run(10_000);
+    expect([s.at(waiting), s.report!.error]).toEqual([waiting.digest, undefined]);
+  });
+
+  it('frees a full store by itself when its objects are older than --keep', () => {
+    const s = new Scenario();
+    s.store.capacityBytes = 12_000;
+    s.start({ keepMs: 100_000 });
+    s.write(70);
+    expect(s.report!.error).toContain('full');
+    s.world.run(70_000);
+    s.assertLatest();
+  });
+
+  it.each([false, true])('rejects a second writer (conditions ignored: %s) (Y8)', (isIgnored) => {
+    const s = new Scenario();
+    s.store.ignoresConditions = isIgnored;
+    const [first, second] = [s.start(), s.start()];
+    first.pausedUntilUs = s.world.queue.nowUs + 40e6;
+    expect([first.isAlive, second.isAlive]).toEqual([true, false]);
+    const third = s.start();
+    s.write(15);
+    expect([first.isAlive, third.isAlive]).toEqual([false, true]);
+    s.assertLatest();
+  });
+});
+
+describe('an archive of format 1', () => {
+  /** Stores a snapshot, and then what `work` writes, as a killed omnikv 0.4.0 leaves them. */
+  function record<Result>(s: Scenario, work: () => Result): Result {
+    const { cluster, store } = s;
+    const snapshot = atOnce(cluster.openSnapshot());
+    const head = { clusterId: cluster.clusterId, firstIdx: snapshot.snapshotIdx };
+    const files = { snapshot: [] as Uint8Array[], log: [encodeFirst(LOG_HEAD_1, head)] };
+    for (let chunk; (chunk = atOnce(snapshot.next())) !== undefined;) files.snapshot.push(chunk);
+    s.world.run(1_000);
+    const result = work();
+    let endIdx = head.firstIdx;
+    while (endIdx < cluster.stateMachine.appliedIdx) {
+      const { entries } = atOnce(cluster.readLog(endIdx));
+      files.log.push(encodeBlock({ firstIdx: endIdx, untilMs: 0, entries: packEntries(entries) }));
+      endIdx += entries.length;
+    }
+    files.log.push(new Uint8Array(40));
+    const untilMs = Math.max(cluster.trueMs, cluster.stateMachine.stampMs);
+    const end = [encodeFirst(LOG_END_1, { ...head, endIdx, untilMs, snapshotIdx: head.firstIdx, isComplete: false })];
+    for (const [kind, chunks] of Object.entries({ ...files, end }))
+      store.objects.set(`${digitsOf(head.firstIdx)}.${kind}`, Buffer.concat(chunks));
+    return result;
+  }
+
+  it.each([0, 3])('is continued after %i writes without a gap, and pruned in its time', (count) => {
+    const s = new Scenario();
+    record(s, () => s.write(count));
+    const unseen = s.write(2);
+    s.start({ keepMs: 30_000 });
+    expect([s.gaps, s.at(unseen)]).toEqual([[], unseen.digest]);
+    s.write(35);
+    expect(s.names('').filter((name) => /^\d+\.(?!lease)/.test(name))).toEqual([VERSION_MARK.name]);
+    expect(s.events.filter(({ kind }) => kind === 'problem')).toEqual([]);
+    s.assertLatest();
+  });
+
+  it('gives no old state for a time after a clock that was ahead', () => {
+    const s = new Scenario();
+    s.cluster.holdsStamps = true;
+    const [before, after] = record(s, () => {
+      const first = s.write(2);
+      s.cluster.clockErrorMs = YEAR_MS;
+      s.write(2);
+      s.cluster.clockErrorMs = 0;
+      return [first, s.write(2)] as const;
+    });
+    expect(s.at(before)).toBe(before.digest);
+    expect(() => s.at(after)).toThrow('cannot be placed');
+  });
+
+  it('names a missing log file, and warns about one that a copy has cut short', () => {
+    const s = new Scenario();
+    record(s, () => s.write(2));
+    const name = s.names('.log')[0]!;
+    s.store.objects.set(name, s.store.objects.get(name)!.subarray(0, -50));
+    expect(s.world.catalog().warnings).toEqual([expect.stringContaining('ends too early')]);
+    s.store.delete(name);
+    expect(() => s.world.restore(LATEST)).toThrow(`${name} is missing`);
+  });
+});

@@ -1,0 +1,140 @@
+/** The archiver at its real pace in virtual time, and the stories that the bug bank shares. */
+
+import assert from 'node:assert/strict';
+
+import type { ArchiveReport } from '../../../src/core/logic/wire/client-messages.js';
+import { PACE, type ArchiveEvent } from '../../../src/core/tools/archive/write/context.js';
+import { ArchiveWorld, type ArchiverPlan } from '../../../src/core/tools/simulator/archive/archive-world.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+
+export const LATEST = { kind: 'latest' } as const;
+export const YEAR_MS = 365 * 86_400_000;
+
+export class Scenario {
+  readonly world = new ArchiveWorld(new Prng(1));
+  readonly cluster = this.world.cluster;
+  readonly store = this.world.store;
+  readonly events: ArchiveEvent[] = [];
+  report: ArchiveReport | undefined;
+
+  /** Starts an archiver, and lets it wait out the lease of a killed one. */
+  start(changes: Partial<ArchiverPlan> = {}) {
+    const hasLease = this.names('.lease').length > 0;
+    const archiver = this.world.startArchiver({
+      pace: PACE,
+      intervalMs: 1_000,
+      keepMs: YEAR_MS,
+      maxBytes: Infinity,
+      onEvent: (event) => this.events.push(event),
+      onReport: (report) => (this.report = report),
+      ...changes,
+    });
+    this.world.run(hasLease ? 30_000 : 2_000);
+    return archiver;
+  }
+
+  /** Writes every 1.5 s, and returns the instant of the last write. */
+  write(count: number) {
+    for (let n = 0; n < count; n++) {
+      this.cluster.write();
+      this.world.run(1_500);
+    }
+    return this.cluster.instants.at(-1)!;
+  }
+
+  names(ending: string): string[] {
+    return [...this.store.objects.keys()].filter((name) => name.endsWith(ending));
+  }
+
+  flip(name: string): void {
+    const bytes = this.store.objects.get(name)!;
+    bytes[bytes.length >> 1]! ^= 1;
+  }
+
+  get gaps(): string[] {
+    return this.events.flatMap((event) => (event.kind === 'gap' ? event.cause : []));
+  }
+
+  at({ trueMs }: { readonly trueMs: number }): string {
+    return this.world.restore({ kind: 'at', timeMs: trueMs });
+  }
+
+  assertLatest(): void {
+    assert.equal(this.world.restore(LATEST), this.cluster.stateMachine.digest());
+  }
+}
+
+export const STORIES = {
+  'keeps the history of older disks apart, although their log has grown longer (Y6)'(s: Scenario) {
+    const first = s.start();
+    const undone = s.write(8);
+    first.isAlive = false;
+    s.cluster.rollBack(3);
+    s.write(8);
+    s.start();
+    s.assertLatest();
+    assert.equal(s.at(undone), undone.digest);
+    assert.deepEqual(s.gaps, ['differs']);
+  },
+
+  'notices a deleted snapshot within 20 s, and begins again (Y9)'(s: Scenario) {
+    s.start();
+    s.write(2);
+    const lostAtMs = s.cluster.trueMs;
+    s.store.delete(s.names('.snapshot')[0]!);
+    s.world.run(20_000);
+    assert.ok(s.report!.windowStartMs! > lostAtMs);
+    s.assertLatest();
+  },
+
+  'has no gap after it was away, because the nodes keep what it will compare (Y10)'(s: Scenario) {
+    const first = s.start();
+    s.write(3);
+    s.world.run(5_000);
+    first.isAlive = false;
+    const unseen = s.write(5);
+    s.start();
+    assert.deepEqual(s.gaps, []);
+    assert.equal(s.at(unseen), unseen.digest);
+  },
+
+  'gives no older state for a damaged object (Y4)'(s: Scenario) {
+    s.start();
+    s.write(6);
+    s.flip(s.world.catalog().contents.logs.find(({ firstIdx, endIdx }) => endIdx > firstIdx)!.name);
+    assert.throws(() => s.world.restore(LATEST), /\.log is damaged/);
+  },
+
+  'deletes nothing below a snapshot that is damaged (Y5)'(s: Scenario) {
+    s.start({ keepMs: 20_000 });
+    while (s.names('.snapshot').length < 2) s.write(1);
+    const first = s.names('.snapshot')[0]!;
+    s.world.run(3_000);
+    s.flip(s.names('.snapshot')[1]!);
+    s.world.run(25_000);
+    assert.ok(s.store.objects.has(first));
+    s.assertLatest();
+  },
+
+  'keeps the parts of a merged object that is damaged (Y3)'(s: Scenario) {
+    s.start({ pace: { ...PACE, mergeMs: 8_000 } });
+    while (s.names('-merged.log').length === 0) s.write(1);
+    s.flip(s.names('-merged.log')[0]!);
+    s.write(10);
+    s.assertLatest();
+  },
+
+  'places the times after a clock that was ahead, and none during it (Y7)'(s: Scenario) {
+    s.start();
+    const before = s.write(2);
+    s.cluster.clockErrorMs = YEAR_MS;
+    const during = s.write(2);
+    s.cluster.clockErrorMs = 0;
+    s.write(2);
+    s.world.run(1_000);
+    const after = { trueMs: s.cluster.trueMs - 1_000, digest: s.cluster.stateMachine.digest() };
+    s.write(1);
+    for (const instant of [before, after]) assert.equal(s.at(instant), instant.digest);
+    assert.throws(() => s.at(during), /cannot be placed: .* index \d+ and index \d+/);
+  },
+};
