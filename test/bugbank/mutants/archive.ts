@@ -27,5 +27,5 @@ id: 170, title: "old objects are deleted below a snapshot that was not read back
 {
 id: 171, title: "the parts of a merged object are deleted although it is damaged", takenFrom: "rule Y3", edits: [{ file: "src/core/tools/archive/write/upkeep.ts", find: "yield* this.#readBack(merged);", replace: "" }], unseenBySimulator: HEALED, kill: story("keeps the parts of a merged object that is damaged (Y3)") },
 {
-id: 172, title: "a time is placed at the jump of a clock that was ahead", takenFrom: "omnikv 0.4.0, rule Y7", edits: [{ file: "src/core/tools/archive/read/place-time.ts", find: "findFall(eras, at, step) ?? step.doubt", replace: "step.doubt" }], firstSeed: FIRST_ARCHIVER_SEED, kill: story("places the times after a clock that was ahead, and none during it (Y7)") },
+id: 172, title: "a time is placed at the jump of a clock that was ahead", takenFrom: "omnikv 0.4.0, rule Y7", edits: [{ file: "src/core/tools/archive/read/place-time.ts", find: "withFalls(eras, at, step)", replace: "step" }], firstSeed: FIRST_ARCHIVER_SEED, kill: story("places the times after a clock that was ahead, and none during it (Y7)") },
 ];

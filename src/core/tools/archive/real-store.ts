@@ -11,8 +11,8 @@ import { isFormat1 } from './model/names.js';
 import { damaged } from './model/plan-restore.js';
 import type { ArchiveStore, Sink, Source, Task } from './model/ports.js';
 
-/** The archiver may share its CPU with a node, and higher levels save little space. */
-const GZIP_OPTIONS = { level: 3, chunkSize: 2 ** 16 };
+/** Each chunk of output is a round trip to the thread pool. */
+const GZIP_OPTIONS = { chunkSize: 2 ** 16 };
 
 export async function runTask<Result>(task: Task<Result>): Promise<Result> {
   let step = task.next();

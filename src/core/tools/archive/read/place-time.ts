@@ -28,6 +28,8 @@ interface Step extends Place {
   readonly toMs: number;
   /** If set, the time may begin anywhere between the step and this place. */
   doubt?: Place | undefined;
+  /** Whether the doubt is a fall that shows the step to be a jump, so that another step may count. */
+  readonly isJump: boolean;
 }
 
 export function* placeTime(catalog: Catalog, moment: Extract<Moment, { kind: 'at' }>): Task<Place> {
@@ -43,14 +45,14 @@ export function* placeTime(catalog: Catalog, moment: Extract<Moment, { kind: 'at
       return yield* placeTime(catalog, moment);
     }
     if (step === 'gap') throw outside(contents, moment);
-    steps.push({ ...step, doubt: findFall(eras, at, step) ?? step.doubt });
+    steps.push(withFalls(eras, at, step));
   }
-  const [first, ...others] = steps.filter(({ doubt }) => doubt === undefined);
+  const [first, ...others] = steps.filter(({ isJump }) => !isJump);
   const other = others.find(({ history, idx }) => history !== first!.history || idx !== first!.idx);
   if (other !== undefined) throw uncertain(timeMs, first!, other);
-  if (first !== undefined && rangeAt(contents, first) !== undefined) return first;
-  if (first === undefined && steps.length > 0)
-    throw uncertain(timeMs, steps.at(-1)!, steps.at(-1)!.doubt!);
+  const best = first ?? steps.at(-1);
+  if (best?.doubt !== undefined) throw uncertain(timeMs, best, best.doubt);
+  if (best !== undefined && rangeAt(contents, best) !== undefined) return best;
   const lone = contents.ranges.find(({ fromMs, toMs }) => fromMs === timeMs && toMs === timeMs);
   if (lone === undefined) throw outside(contents, moment);
   return { history: lone.history, idx: lone.toIdx };
@@ -107,8 +109,8 @@ class StepSearch {
     const { step } = this;
     if (step !== undefined) {
       const landingMs = (entry && fallOf(position, entry)) ?? Infinity;
-      const isJump = !this.isOver(position) && (isHeld || landingMs < step.toMs);
-      if (isJump || landingMs < this.#timeMs) step.doubt ??= here;
+      const mayBeJump = !this.isOver(position) && (isHeld || landingMs < step.toMs);
+      if (mayBeJump || landingMs < this.#timeMs) step.doubt ??= here;
       return this.isOver(position);
     }
     const entryMs = entry === undefined || isHeld ? 0 : wallTimeOf(entry);
@@ -116,7 +118,7 @@ class StepSearch {
       const fromMs = this.#lastMs;
       const isCorrection = position.peakMs > 0 && isJumpOver({ fromMs, toMs }, position.peakMs);
       const doubt = this.#held ?? (isCorrection ? { ...here, idx: position.anchorIdx } : undefined);
-      if (toMs >= this.#timeMs) this.step ??= { ...here, fromMs, toMs, doubt };
+      if (toMs >= this.#timeMs) this.step ??= { ...here, fromMs, toMs, doubt, isJump: isCorrection };
       else if (toMs > this.#lastMs) [this.#lastMs, this.#held] = [toMs, undefined];
     }
     if (isHeld && position.stampMs >= this.#timeMs) this.#held ??= here;
@@ -130,14 +132,20 @@ class StepSearch {
   }
 }
 
-/** Returns the place of a fall that shows the step in era `stepAt` to be a jump. */
-function findFall(eras: readonly Era[], stepAt: number, step: Step): Place | undefined {
+/** Adds what the falls between the eras show about a step in the era `stepAt`. */
+function withFalls(eras: readonly Era[], stepAt: number, step: Step): Step {
+  let { doubt } = step;
+  const lengthMs = step.toMs - step.fromMs;
   for (let at = 1; at < eras.length; at++) {
     const [peakMs, { history, firstIdx, fromMs }] = [eras[at - 1]!.at(-1)!.toMs, eras[at]![0]!];
-    const isWithin = isJumpOver(step, at > stepAt ? fromMs : peakMs);
-    if (isWithin && fromMs < peakMs - CLOCK_TOLERANCE_MS) return { history, idx: firstIdx };
+    if (fromMs >= peakMs - CLOCK_TOLERANCE_MS) continue;
+    const fall = { history, idx: firstIdx };
+    if (isJumpOver(step, at > stepAt ? fromMs : peakMs)) return { ...step, doubt: fall, isJump: true };
+    // The correction of a jump may have gone too far.
+    const isSoon = at > stepAt && lengthMs >= MIN_JUMP_MS && peakMs - step.toMs < lengthMs;
+    if (isSoon && fromMs < step.fromMs) doubt ??= fall;
   }
-  return undefined;
+  return { ...step, doubt };
 }
 
 function isJumpOver({ fromMs, toMs }: Pick<Step, 'fromMs' | 'toMs'>, trueMs: number): boolean {

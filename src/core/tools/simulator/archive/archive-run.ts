@@ -85,7 +85,8 @@ export class ArchiveRun {
       if (this.#archivers.length === 0) this.#archivers.push(world.startArchiver(this.#plan));
       world.run(STEP_MS);
       if (step >= STEP_COUNT) continue;
-      if (prng.chance(0.7)) cluster.write();
+      // In a pause, the reports catch up with the end of the log.
+      if (step % 40 < 25) cluster.write();
       if (prng.chance(0.15)) world.spawn(this.#checkRestore());
       if (faults.length > 0 && prng.chance(0.07)) this.#inject(prng.pick(faults));
     }
@@ -99,7 +100,9 @@ export class ArchiveRun {
     const { cluster, store, queue } = world;
     const durationUs = prng.int(100, 2_500) * 1_000;
     const names = [...store.objects.keys()].filter((name) => !name.endsWith('.lease'));
-    const name = prng.pick(['none', ...names]);
+    // Most objects are not needed, because they were merged or hold no entry.
+    const snapshots = names.filter((name) => name.endsWith('.snapshot'));
+    const name = prng.pick(['none', ...(prng.chance(0.5) ? snapshots : names)]);
     const forAWhile = <Owner, Key extends keyof Owner>(owner: Owner, key: Key, during: Owner[Key], after: Owner[Key]): void => {
       if (owner[key] !== after) return;
       owner[key] = during;
@@ -153,7 +156,7 @@ if (names.length > 0) forAWhile(cluster, 'clockErrorMs', prng.pick([-1, 1]) * CL
       const moment = prng.pick<Moment>([
         { kind: 'latest' },
         { kind: 'before', idx: instant.idx + prng.int(0, 2), history },
-        ...(isClockKnown && instant.isClockRight ? [{ kind: 'at', timeMs: instant.trueMs } as const] : []),
+        ...(isClockKnown ? [{ kind: 'at', timeMs: instant.trueMs } as const] : []),
       ]);
       const { stateMachine } = yield* replayMoment(catalog, moment);
       const digest = stateMachine.digest();

@@ -20,7 +20,6 @@ const KEY_COUNT = 30;
 /** The cluster's state just before the writes of one instant. */
 export interface Instant {
   readonly trueMs: number;
-  readonly isClockRight: boolean;
   readonly idx: number;
   readonly digest: string;
   /** The end of the last put of a key before the instant. */
@@ -69,7 +68,6 @@ export class PlayedCluster {
     const { appliedIdx: idx } = this.stateMachine;
     this.instants.push({
       trueMs: this.trueMs,
-      isClockRight: this.clockErrorMs === 0,
       idx,
       digest: this.stateMachine.digest(),
       writtenIdx: this.#writtenIdx,
