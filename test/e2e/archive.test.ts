@@ -100,7 +100,10 @@ it('goes on after a restart of the cluster, and has the last write when it is st
   await cluster.ok('stop');
   await until(() => archiver.output.includes('waiting for the cluster'), 'the warning');
   await cluster.ok('start');
-  await until(() => archiver.output.split('waiting for').at(-1)!.includes('up to date'), 'the recovery');
+  await until(
+    () => archiver.output.split('waiting for').at(-1)!.includes('up to date'),
+    'the recovery',
+  );
   await cluster.ok('put', 'last', '1');
   expect(await archiver.stop('SIGTERM')).toBe(0);
   expect(await cluster.ok('export', archive)).toContain('"last"');
@@ -111,12 +114,20 @@ it('goes on after a restart of the cluster, and has the last write when it is st
 });
 
 it('says that the snapshot is lost', async () => {
-  rmSync(join(archive, readdirSync(archive).find((name) => name.endsWith('.snapshot'))!));
+  rmSync(
+    join(
+      archive,
+      readdirSync(archive).find((name) => name.endsWith('.snapshot'))!,
+    ),
+  );
   for (const words of [
     ['export', archive],
     ['entries', archive],
   ]) {
     const { error } = await cluster.json(...words);
-    expect(error).toMatchObject({ exit: 65, message: expect.stringMatching(/the snapshot .* is missing/) });
+    expect(error).toMatchObject({
+      exit: 65,
+      message: expect.stringMatching(/the snapshot .* is missing/),
+    });
   }
 });

@@ -4,7 +4,8 @@ import { FIRST_ARCHIVER_SEED } from '../../../src/core/tools/simulator/base/plan
 import type * as Scenarios from '../../tools/archive/scenarios.js';
 import type { Mutant } from '../mutant.js';
 
-const HEALED = 'the simulator excuses a loss after damage to the store, which the archiver then heals';
+const HEALED =
+  'the simulator excuses a loss after damage to the store, which the archiver then heals';
 
 function story(name: keyof typeof Scenarios.STORIES): Mutant['kill'] {
   return async (load) => {
@@ -14,18 +15,102 @@ function story(name: keyof typeof Scenarios.STORIES): Mutant['kill'] {
 }
 
 export const ARCHIVE_MUTANTS: readonly Mutant[] = [
-{
-id: 140, title: "a restore ends quietly at a damaged log object, and so gives an older state", takenFrom: "rule Y4", edits: [{ file: "src/core/tools/archive/read/read-entries.ts", find: "throw lacking(catalog, idx, toIdx);", replace: "return;" }], firstSeed: FIRST_ARCHIVER_SEED, kill: story("gives no older state for a damaged object (Y4)") },
-{
-id: 167, title: "the archiver compares indices alone, and joins the log of older disks to its own", takenFrom: "omnikv 0.4.0, rule Y6", edits: [{ file: "src/core/tools/archive/write/follower.ts", find: "if (!isSameLog(theirs, end)) return 'differs';", replace: "" }], firstSeed: FIRST_ARCHIVER_SEED, kill: story("keeps the history of older disks apart, although their log has grown longer (Y6)") },
-{
-id: 168, title: "the archiver reports a window from its memory, although objects were deleted", takenFrom: "litestream#251, rule Y9", edits: [{ file: "src/core/tools/archive/read/catalog.ts", find: "for (const name of gone) this.#forget(name);", replace: "" }], firstSeed: FIRST_ARCHIVER_SEED, kill: story("notices a deleted snapshot within 20 s, and begins again (Y9)") },
-{
-id: 169, title: "the archiver lets the nodes drop the entries that it must compare on its return", takenFrom: "litestream#1463, rule Y10", edits: [{ file: "src/core/tools/archive/write/archiver.ts", find: "history?.stored?.anchorIdx", replace: "history?.stored?.idx" }], firstSeed: FIRST_ARCHIVER_SEED, kill: story("has no gap after it was away, because the nodes keep what it will compare (Y10)") },
-{
-id: 170, title: "old objects are deleted below a snapshot that was not read back", takenFrom: "rule Y5", edits: [{ file: "src/core/tools/archive/write/upkeep.ts", find: " || !(yield* catalog.verify(pruning.base))", replace: "" }], unseenBySimulator: HEALED, kill: story("deletes nothing below a snapshot that is damaged (Y5)") },
-{
-id: 171, title: "the parts of a merged object are deleted although it is damaged", takenFrom: "rule Y3", edits: [{ file: "src/core/tools/archive/write/upkeep.ts", find: "yield* this.#readBack(merged);", replace: "" }], unseenBySimulator: HEALED, kill: story("keeps the parts of a merged object that is damaged (Y3)") },
-{
-id: 172, title: "a time is placed at the jump of a clock that was ahead", takenFrom: "omnikv 0.4.0, rule Y7", edits: [{ file: "src/core/tools/archive/read/place-time.ts", find: "withFalls(eras, at, step)", replace: "step" }], firstSeed: FIRST_ARCHIVER_SEED, kill: story("places the times after a clock that was ahead, and none during it (Y7)") },
+  {
+    id: 140,
+    title: 'a restore ends quietly at a damaged log object, and so gives an older state',
+    takenFrom: 'rule Y4',
+    edits: [
+      {
+        file: 'src/core/tools/archive/read/read-entries.ts',
+        find: 'throw lacking(catalog, idx, toIdx);',
+        replace: 'return;',
+      },
+    ],
+    unseenBySimulator: 'a simulated restore too seldom needs the one damaged record',
+    kill: story('gives no older state for a damaged object (Y4)'),
+  },
+  {
+    id: 167,
+    title: 'the archiver compares indices alone, and joins the log of older disks to its own',
+    takenFrom: 'omnikv 0.4.0, rule Y6',
+    edits: [
+      {
+        file: 'src/core/tools/archive/write/follower.ts',
+        find: "if (!isSameLog(theirs, end)) return 'differs';",
+        replace: '',
+      },
+    ],
+    firstSeed: FIRST_ARCHIVER_SEED,
+    kill: story('keeps the history of older disks apart, although their log has grown longer (Y6)'),
+  },
+  {
+    id: 168,
+    title: 'the archiver reports a window from its memory, although objects were deleted',
+    takenFrom: 'litestream#251, rule Y9',
+    edits: [
+      {
+        file: 'src/core/tools/archive/read/catalog.ts',
+        find: 'for (const name of gone) this.#forget(name);',
+        replace: '',
+      },
+    ],
+    firstSeed: FIRST_ARCHIVER_SEED,
+    kill: story('notices a deleted snapshot within 20 s, and begins again (Y9)'),
+  },
+  {
+    id: 169,
+    title: 'the archiver lets the nodes drop the entries that it must compare on its return',
+    takenFrom: 'litestream#1463, rule Y10',
+    edits: [
+      {
+        file: 'src/core/tools/archive/write/archiver.ts',
+        find: 'history?.stored?.anchorIdx',
+        replace: 'history?.stored?.idx',
+      },
+    ],
+    firstSeed: FIRST_ARCHIVER_SEED,
+    kill: story('has no gap after it was away, because the nodes keep what it will compare (Y10)'),
+  },
+  {
+    id: 170,
+    title: 'old objects are deleted below a snapshot that was not read back',
+    takenFrom: 'rule Y5',
+    edits: [
+      {
+        file: 'src/core/tools/archive/write/upkeep.ts',
+        find: ' || !(yield* catalog.verify(pruning.base))',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: HEALED,
+    kill: story('deletes nothing below a snapshot that is damaged (Y5)'),
+  },
+  {
+    id: 171,
+    title: 'the parts of a merged object are deleted although it is damaged',
+    takenFrom: 'rule Y3',
+    edits: [
+      {
+        file: 'src/core/tools/archive/write/upkeep.ts',
+        find: 'yield* this.#readBack(merged);',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: HEALED,
+    kill: story('keeps the parts of a merged object that is damaged (Y3)'),
+  },
+  {
+    id: 172,
+    title: 'a time is placed at the jump of a clock that was ahead',
+    takenFrom: 'omnikv 0.4.0, rule Y7',
+    edits: [
+      {
+        file: 'src/core/tools/archive/read/place-time.ts',
+        find: 'withFalls(eras, at, step)',
+        replace: 'step',
+      },
+    ],
+    firstSeed: FIRST_ARCHIVER_SEED,
+    kill: story('places the times after a clock that was ahead, and none during it (Y7)'),
+  },
 ];

@@ -1,4 +1,12 @@
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
@@ -95,7 +103,9 @@ describe('an archive of three writers', () => {
   async function search(key: string | undefined): Promise<Change[]> {
     const changes: Change[] = [];
     const catalog = await openCatalog(cluster.directory);
-    await searchArchive(catalog, { key, fromIdx: 0, toIdx: Infinity }, (change) => changes.push(change));
+    await searchArchive(catalog, { key, fromIdx: 0, toIdx: Infinity }, (change) =>
+      changes.push(change),
+    );
     return changes;
   }
 
@@ -189,7 +199,9 @@ describe('the archiver', () => {
     await cluster.follow();
     await cluster.follow(() => cluster.put('k', '1'), { location, key });
     for (const wrong of [{ key }, { location }])
-      await expect(cluster.follow(undefined, wrong)).rejects.toMatchObject({ code: 'OMNIKV_KEY_FILE' });
+      await expect(cluster.follow(undefined, wrong)).rejects.toMatchObject({
+        code: 'OMNIKV_KEY_FILE',
+      });
     expect(await checkArchive(await openCatalog(location, key), true)).toEqual([]);
   });
 
@@ -239,7 +251,8 @@ describe('the archiver', () => {
     await cluster.follow(() => cluster.put('k', '1'));
     await cluster.follow(undefined, { cluster: newWorld().cluster });
     for (const name of readdirSync(cluster.directory)) {
-      if (name.startsWith('000002') && !name.includes('early')) rmSync(join(cluster.directory, name));
+      if (name.startsWith('000002') && !name.includes('early'))
+        rmSync(join(cluster.directory, name));
     }
     const catalog = await openCatalog(cluster.directory);
     const warnings = [expect.stringContaining('no snapshot follows the gap')];

@@ -93,12 +93,23 @@ export class ArchivedWorld extends StampedWorld {
   /** Runs an archiver until it is up to date, then `work`, and then stops it. */
   async follow(
     work: () => unknown = () => undefined,
-    { cluster = this.cluster, ...changes }: Partial<FollowOptions & { cluster: ArchivedCluster }> = {},
+    {
+      cluster = this.cluster,
+      ...changes
+    }: Partial<FollowOptions & { cluster: ArchivedCluster }> = {},
   ): Promise<void> {
     const stop = new AbortController();
     const earlierCount = this.events.length;
     const onEvent = (event: ArchiveEvent): void => void this.events.push(event);
-    const options = { location: this.directory, keepMs: 1e12, maxBytes: Infinity, signal: stop.signal, onEvent, pace: { ...PACE, pollMs: 2 }, ...changes };
+    const options = {
+      location: this.directory,
+      keepMs: 1e12,
+      maxBytes: Infinity,
+      signal: stop.signal,
+      onEvent,
+      pace: { ...PACE, pollMs: 2 },
+      ...changes,
+    };
     let hasEnded = false;
     const running = runArchiver(() => cluster, options).finally(() => (hasEnded = true));
     running.catch(() => undefined);

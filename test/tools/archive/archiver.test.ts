@@ -100,14 +100,17 @@ describe('the archiver', () => {
   it.each([
     [12_000, 'shorter than --keep'],
     [100, '--max-size'],
-  ])('keeps the latest state at a --max-size of %i, and says what it gives up', (maxBytes, text) => {
-    const s = new Scenario();
-    s.start({ maxBytes });
-    s.write(80);
-    expect(s.store.sizeBytes).toBeLessThan(12_000);
-    expect(s.report!.error).toContain(text);
-    s.assertLatest();
-  });
+  ])(
+    'keeps the latest state at a --max-size of %i, and says what it gives up',
+    (maxBytes, text) => {
+      const s = new Scenario();
+      s.start({ maxBytes });
+      s.write(80);
+      expect(s.store.sizeBytes).toBeLessThan(12_000);
+      expect(s.report!.error).toContain(text);
+      s.assertLatest();
+    },
+  );
 
   it('outlasts a full store without a gap, and reports it meanwhile', () => {
     const s = new Scenario();
@@ -162,7 +165,15 @@ describe('an archive of format 1', () => {
     }
     files.log.push(new Uint8Array(40));
     const untilMs = Math.max(cluster.trueMs, cluster.stateMachine.stampMs);
-    const end = [encodeFirst(LOG_END_1, { ...head, endIdx, untilMs, snapshotIdx: head.firstIdx, isComplete: false })];
+    const end = [
+      encodeFirst(LOG_END_1, {
+        ...head,
+        endIdx,
+        untilMs,
+        snapshotIdx: head.firstIdx,
+        isComplete: false,
+      }),
+    ];
     for (const [kind, chunks] of Object.entries({ ...files, end }))
       store.objects.set(`${digitsOf(head.firstIdx)}.${kind}`, Buffer.concat(chunks));
     return result;

@@ -12,7 +12,9 @@ const FIXTURE = join(import.meta.dirname, '../../fixtures/archive-1');
 it('reads an archive of version 1, with its gap', async () => {
   const catalog = await openCatalog(FIXTURE);
   expect([...catalog.warnings, ...(await checkArchive(catalog, true))]).toEqual([]);
-  expect(catalog.contents.ranges.map(({ fromMs, toMs }) => [fromMs - START_MS, toMs - START_MS])).toEqual([
+  expect(
+    catalog.contents.ranges.map(({ fromMs, toMs }) => [fromMs - START_MS, toMs - START_MS]),
+  ).toEqual([
     [1, 5_000],
     [10_001, 12_000],
   ]);

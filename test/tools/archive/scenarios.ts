@@ -4,7 +4,10 @@ import assert from 'node:assert/strict';
 
 import type { ArchiveReport } from '../../../src/core/logic/wire/client-messages.js';
 import { PACE, type ArchiveEvent } from '../../../src/core/tools/archive/write/context.js';
-import { ArchiveWorld, type ArchiverPlan } from '../../../src/core/tools/simulator/archive/archive-world.js';
+import {
+  ArchiveWorld,
+  type ArchiverPlan,
+} from '../../../src/core/tools/simulator/archive/archive-world.js';
 import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 
 export const LATEST = { kind: 'latest' } as const;

@@ -100,7 +100,10 @@ export class RealCluster implements ArchivedCluster {
   }
 
   async #read(client: Client, fromIdx: number): Promise<Omit<LogPage, 'connectionCount'>> {
-    if (this.#backlog?.nextIdx === fromIdx && performance.now() - this.#backlog.usedAtMs < MAX_BACKLOG_PAUSE_MS) {
+    if (
+      this.#backlog?.nextIdx === fromIdx &&
+      performance.now() - this.#backlog.usedAtMs < MAX_BACKLOG_PAUSE_MS
+    ) {
       const { leader } = this.#backlog;
       const entries = await this.#continue(this.#backlog);
       if (entries.length > 0) return { ...leader, entries };
@@ -128,7 +131,8 @@ export class RealCluster implements ArchivedCluster {
   /** Returns no entries if the node lacks the next one, is down, or is too old for the request. */
   async #continue(backlog: Backlog): Promise<Uint8Array[]> {
     try {
-      const { value: entries = [] } = await backlog.pages.next();
+      const next = await backlog.pages.next();
+      const entries = next.done === true ? [] : next.value;
       backlog.nextIdx += entries.length;
       backlog.usedAtMs = performance.now();
       return entries;

@@ -118,7 +118,8 @@ class StepSearch {
       const fromMs = this.#lastMs;
       const isCorrection = position.peakMs > 0 && isJumpOver({ fromMs, toMs }, position.peakMs);
       const doubt = this.#held ?? (isCorrection ? { ...here, idx: position.anchorIdx } : undefined);
-      if (toMs >= this.#timeMs) this.step ??= { ...here, fromMs, toMs, doubt, isJump: isCorrection };
+      if (toMs >= this.#timeMs)
+        this.step ??= { ...here, fromMs, toMs, doubt, isJump: isCorrection };
       else if (toMs > this.#lastMs) [this.#lastMs, this.#held] = [toMs, undefined];
     }
     if (isHeld && position.stampMs >= this.#timeMs) this.#held ??= here;
@@ -140,7 +141,8 @@ function withFalls(eras: readonly Era[], stepAt: number, step: Step): Step {
     const [peakMs, { history, firstIdx, fromMs }] = [eras[at - 1]!.at(-1)!.toMs, eras[at]![0]!];
     if (fromMs >= peakMs - CLOCK_TOLERANCE_MS) continue;
     const fall = { history, idx: firstIdx };
-    if (isJumpOver(step, at > stepAt ? fromMs : peakMs)) return { ...step, doubt: fall, isJump: true };
+    if (isJumpOver(step, at > stepAt ? fromMs : peakMs))
+      return { ...step, doubt: fall, isJump: true };
     // The correction of a jump may have gone too far.
     const isSoon = at > stepAt && lengthMs >= MIN_JUMP_MS && peakMs - step.toMs < lengthMs;
     if (isSoon && fromMs < step.fromMs) doubt ??= fall;

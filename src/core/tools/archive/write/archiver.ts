@@ -308,7 +308,9 @@ export class Archiver {
       keepFromIdx: anchorIdx === 0 ? undefined : anchorIdx,
       ageMs:
         window &&
-        (completeAtMs === undefined ? Math.abs(host.wallMs() - window.toMs) : host.nowMs() - knownAtMs),
+        (completeAtMs === undefined
+          ? Math.abs(host.wallMs() - window.toMs)
+          : host.nowMs() - knownAtMs),
       windowStartMs: window?.fromMs,
       gapCount: Math.max(0, ranges.length - Number(this.#isRestorable())),
       error: topic && this.#problems.get(topic)!.message,

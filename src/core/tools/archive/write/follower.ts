@@ -6,7 +6,13 @@
 import { byEnd, historiesOf } from '../model/contents.js';
 import { FORMAT_1_HISTORY, historyAfter, nameOf, numberOf } from '../model/names.js';
 import type { LogPage, Task } from '../model/ports.js';
-import { CLOCK_TOLERANCE_MS, isSameLog, pass, positionAt, type Position } from '../model/position.js';
+import {
+  CLOCK_TOLERANCE_MS,
+  isSameLog,
+  pass,
+  positionAt,
+  type Position,
+} from '../model/position.js';
 import { encodeFirst, LOG_HEAD } from '../model/records.js';
 import { scanLog } from '../read/read-entries.js';
 import type { Context, GapCause } from './context.js';

@@ -77,7 +77,10 @@ export class ArchiveRun {
   run(): void {
     const [prng, world] = [this.#prng, this.#world];
     const { cluster, store } = world;
-    const faults = [...HARMLESS_FAULTS.filter(() => prng.chance(0.6)), ...HARMFUL_FAULTS.filter(() => prng.chance(0.25))];
+    const faults = [
+      ...HARMLESS_FAULTS.filter(() => prng.chance(0.6)),
+      ...HARMFUL_FAULTS.filter(() => prng.chance(0.25)),
+    ];
     cluster.holdsStamps = prng.chance(0.5);
     store.ignoresConditions = prng.chance(0.5);
     for (let step = 0; step < STEP_COUNT + HEALING_MS / STEP_MS; step++) {
@@ -92,7 +95,10 @@ export class ArchiveRun {
     }
     const latest = requireRestore('the latest state', () => world.restore({ kind: 'latest' }));
     if (latest !== cluster.stateMachine.digest())
-      throw new InvariantViolation(47, 'the archive lacks the latest state long after the last fault');
+      throw new InvariantViolation(
+        47,
+        'the archive lacks the latest state long after the last fault',
+      );
   }
 
   #inject(fault: Fault): void {
@@ -103,7 +109,12 @@ export class ArchiveRun {
     // Most objects are not needed, because they were merged or hold no entry.
     const snapshots = names.filter((name) => name.endsWith('.snapshot'));
     const name = prng.pick(['none', ...(prng.chance(0.5) ? snapshots : names)]);
-    const forAWhile = <Owner, Key extends keyof Owner>(owner: Owner, key: Key, during: Owner[Key], after: Owner[Key]): void => {
+    const forAWhile = <Owner, Key extends keyof Owner>(
+      owner: Owner,
+      key: Key,
+      during: Owner[Key],
+      after: Owner[Key],
+    ): void => {
       if (owner[key] !== after) return;
       owner[key] = during;
       queue.after(durationUs, () => (owner[key] = after));
@@ -116,9 +127,10 @@ export class ArchiveRun {
       },
       storeOutage: () => forAWhile(store, 'failureChance', prng.pick([0.2, 1]), 0),
       wrongClock: () => {
-// An archive that begins under a wrong clock has nothing to compare it with.
-if (names.length > 0) forAWhile(cluster, 'clockErrorMs', prng.pick([-1, 1]) * CLOCK_ERROR_MS, 0);
-},
+        // An archive that begins under a wrong clock has nothing to compare it with.
+        if (names.length > 0)
+          forAWhile(cluster, 'clockErrorMs', prng.pick([-1, 1]) * CLOCK_ERROR_MS, 0);
+      },
       rollback: () => {
         cluster.rollBack(prng.int(1, 6));
         if (prng.chance(0.7)) actions.clusterOutage();
@@ -186,7 +198,9 @@ if (names.length > 0) forAWhile(cluster, 'clockErrorMs', prng.pick([-1, 1]) * CL
     });
     const window = `the window from ${windowStartMs} with an age of ${ageMs} ms`;
     if (range === undefined) throw new InvariantViolation(47, `the store lacks ${window}`);
-    const replay = requireRestore(window, () => atOnce(replayTo(catalog, { history: range.history, idx: range.fromIdx })));
+    const replay = requireRestore(window, () =>
+      atOnce(replayTo(catalog, { history: range.history, idx: range.fromIdx })),
+    );
     requireRestore(window, () => atOnce(replay.run(range.toIdx)));
     if (!cluster.digests.has(replay.stateMachine.digest()))
       throw new InvariantViolation(46, `${window} ends in a state that the cluster never had`);
@@ -201,7 +215,9 @@ if (names.length > 0) forAWhile(cluster, 'clockErrorMs', prng.pick([-1, 1]) * CL
   }
 
   #trace(line: string): void {
-    this.#options.onTrace?.(`archive at ${Math.floor(this.#world.queue.nowUs / 1_000)} ms: ${line}`);
+    this.#options.onTrace?.(
+      `archive at ${Math.floor(this.#world.queue.nowUs / 1_000)} ms: ${line}`,
+    );
   }
 }
 

@@ -52,7 +52,9 @@ export class PlayedCluster {
     this.#queue = queue;
     this.#prng = prng;
     const commands = decided.map(commandOf);
-    const at = commands.findIndex((command, idx) => isTimed(command) && idx >= commands.length - PLAYED_COUNT);
+    const at = commands.findIndex(
+      (command, idx) => isTimed(command) && idx >= commands.length - PLAYED_COUNT,
+    );
     this.#script = at < 0 ? [] : commands.splice(at);
     for (const command of commands) this.#append(command);
     this.write();
@@ -77,7 +79,8 @@ export class PlayedCluster {
     const played = this.#script.splice(0, next < 0 ? Infinity : next);
     for (const command of played.length > 0 ? played : this.#drawWrites()) {
       let wallMs = this.trueMs + this.clockErrorMs;
-      if (command.kind === 'stamp') wallMs = this.#stampMs = Math.max(wallMs, this.holdsStamps ? this.#stampMs : 0);
+      if (command.kind === 'stamp')
+        wallMs = this.#stampMs = Math.max(wallMs, this.holdsStamps ? this.#stampMs : 0);
       this.#append(isTimed(command) ? { ...command, wallMs } : command);
       this.digests.add(this.stateMachine.digest());
     }
@@ -91,12 +94,17 @@ export class PlayedCluster {
 
   /** The nodes reach their bound, and keep only the last writes. */
   dropKeptLog(): void {
-    this.#compactedIdx = Math.max(this.#compactedIdx, this.instants.findLast(({ isUndone }) => !isUndone)!.idx);
+    this.#compactedIdx = Math.max(
+      this.#compactedIdx,
+      this.instants.findLast(({ isUndone }) => !isUndone)!.idx,
+    );
   }
 
   /** Goes back to disks that lack the last instants. */
   rollBack(instantCount: number): void {
-    const undone = this.instants.filter(({ isUndone }, at) => !isUndone && at > 0).slice(-instantCount);
+    const undone = this.instants
+      .filter(({ isUndone }, at) => !isUndone && at > 0)
+      .slice(-instantCount);
     if (undone.length === 0) return;
     for (const instant of undone) instant.isUndone = true;
     const kept = this.#log.splice(0).slice(0, undone[0]!.idx);
@@ -111,7 +119,10 @@ export class PlayedCluster {
   *readLog(fromIdx: number): Task<LogPage> {
     yield* this.#travel();
     const page = {
-      entries: fromIdx < this.#compactedIdx ? [] : this.#log.slice(fromIdx, fromIdx + this.#prng.int(1, 30)),
+      entries:
+        fromIdx < this.#compactedIdx
+          ? []
+          : this.#log.slice(fromIdx, fromIdx + this.#prng.int(1, 30)),
       compactedIdx: this.#compactedIdx,
       decidedIdx: this.#log.length,
       wallMs: this.trueMs + this.clockErrorMs,
@@ -129,7 +140,11 @@ export class PlayedCluster {
     const frozen = stateMachine.freeze();
     const chunks: Uint8Array[] = [];
     for (let part = frozen.next(); part !== undefined; part = frozen.next())
-      chunks.push(encoder.encode(part.kind === 'head' ? { ...part, clusterId, loggedBytes: 0 } : part).slice());
+      chunks.push(
+        encoder
+          .encode(part.kind === 'head' ? { ...part, clusterId, loggedBytes: 0 } : part)
+          .slice(),
+      );
     frozen.thaw();
     chunks.push(encoder.end());
     yield this.#prng.exponential(100);

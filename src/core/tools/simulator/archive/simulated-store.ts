@@ -97,7 +97,8 @@ export class StoreClient implements ArchiveStore {
     yield* this.#travel();
     const bytes = this.#store.objects.get(name);
     if (bytes === undefined) throw new StoreError('missing', `${name} does not exist`);
-    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) chunks.push(bytes.subarray(at, at + CHUNK_BYTES));
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES)
+      chunks.push(bytes.subarray(at, at + CHUNK_BYTES));
   }
 
   *#travel(): Task {

@@ -36,7 +36,11 @@ export const REPLACEMENT_MARKS = [
 ] as const;
 
 /** The marks of runs with the archiver and its store. */
-export const ARCHIVER_MARKS = ['archive restored', 'archive merged', 'archive began a new history'] as const;
+export const ARCHIVER_MARKS = [
+  'archive restored',
+  'archive merged',
+  'archive began a new history',
+] as const;
 
 /** The marks of runs with an archive. */
 export const ARCHIVE_MARKS = [
