@@ -271,7 +271,8 @@ export default class Import extends BatchCommand {
     { imported, error, existing, extra }: Outcome,
   ): void {
     const { format, keyCount: keys, duplicateCount: duplicates, obstacleCount: skipped } = data;
-    const dryRun = Boolean(flags['dry-run']);
+    // oclif leaves a switch undefined if it is not given.
+    const dryRun = (flags['dry-run'] as boolean | undefined) === true;
     const kept = flags['keep-existing'] ? existing : undefined;
     if (kept !== undefined && kept.count > 0) {
       this.output.note(`${dryRun ? 'would keep' : 'kept'} ${listKeys(kept, 'existing key')}`);

@@ -53,6 +53,20 @@ describe('a source', () => {
     ]);
   });
 
+  it('gives the exact deadline of a key', async () => {
+    const source = scripted({
+      SCAN: ['0', ['k']],
+      TYPE: 'string',
+      PTTL: 5,
+      PEXPIRETIME: 4_102_444_800_123,
+      MEMORY: 60,
+      GET: 'v',
+    });
+    const findings = [];
+    for await (const run of source.read([0])) findings.push(...run);
+    expect(findings).toMatchObject([{ ttlMs: undefined, expiresAtMs: 4_102_444_800_123 }]);
+  });
+
   it('is asked for one large element at a time, and never for a string beyond the limit', async () => {
     const large = 'v'.repeat(2 ** 21);
     const source = scripted({
