@@ -105,4 +105,9 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [172, 5013n],
   [177, 3004n],
   [178, 3005n],
+  [185, 3502n],
+  [187, 3502n],
+  [188, 3502n],
+  [189, 3502n],
+  [190, 3502n],
 ]);

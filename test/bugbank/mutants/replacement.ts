@@ -37,7 +37,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
         replace: 'if (draft.overlay.hasExchange) effects.length = 0;',
       },
     ],
-    firstSeed,
+    unseenBySimulator: 'no known seed writes a replaced key in a round that overlaps the exchange',
     kill: async (load) => (await scenariosOf(load)).overlapsNoRound(),
   },
   {

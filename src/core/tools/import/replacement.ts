@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { z } from 'zod';
+import * as z from 'zod/mini';
 import { OmnikvError } from '../../base/errors.js';
 import {
   DEFAULT_SNAPSHOT_TIMEOUT_MS,
@@ -32,7 +32,7 @@ const PLAN = z.object({
   /** A digest of the command's source and flags, by which a repeat recognises its own work. */
   command: z.string(),
   selection: z.object({
-    databases: z.array(z.number().int()).readonly(),
+    databases: z.readonly(z.array(z.int())),
     prefix: z.string(),
     isNativeOnly: z.boolean(),
   }),
