@@ -134,13 +134,7 @@ export class ReplicaParts {
     });
     this.handOver = new HandOver({ pid, consensus, connected: this.connected, roundTripMs });
     this.relay = this.#buildRelay();
-    this.messageGate = new MessageGate({
-      consensus,
-      proposer: this.proposer,
-      diskRoom: this.diskRoom,
-      snapshotLeavesSpace: () => this.snapshots?.leavesSpaceForLog !== false,
-      mayLead: owner.mayLead,
-    });
+    this.messageGate = this.#buildMessageGate();
   }
 
   /** The applied index, or the index of the snapshot that is loading (K7). */
@@ -185,6 +179,16 @@ export class ReplicaParts {
   endPending(message: string): void {
     this.proposer.endPending(message);
     this.redis.rounds.endPending(message);
+  }
+
+  #buildMessageGate(): MessageGate {
+    return new MessageGate({
+      consensus: this.consensus,
+      proposer: this.proposer,
+      diskRoom: this.diskRoom,
+      snapshotLeavesSpace: () => this.snapshots?.leavesSpaceForLog !== false,
+      mayLead: this.#owner.mayLead,
+    });
   }
 
   #buildTransfers(): Transfers {

@@ -136,14 +136,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
   }
   world.run(safetyMs * 1_000);
   nemesis.end();
-  if (world.violation === undefined) repairMachines(world);
-  if (world.violation === undefined) requireSettledMembers(world);
-  if (world.violation === undefined) requireProgress(world, plan, prng.split('core'));
-  const isChanging = plan.nemesis.changeEveryMs < Infinity;
-  if (world.violation === undefined && isChanging) requireNewMember(world);
-  if (world.violation === undefined) requireConvergence(world);
-  if (world.violation === undefined) requireExpiry(world, plan);
-  if (world.violation === undefined) checkFetches(world, plan);
+  runLivenessPhase(world, plan, prng);
   for (const runPhase of longPhasesOf(world, plan, prng)) {
     // A node with corrupted data would otherwise restart every few milliseconds of a long phase.
     delete nemesisBox.nemesis;
@@ -154,6 +147,17 @@ export function simulate(options: SimulationOptions): SimulationReport {
   if (world.violation === undefined) checkEnd(world);
   if (isFrom(FIRST_ARCHIVER_SEED)) archiveLog(world, prng.split('archiver'), onTrace);
   return report(options, world, plan.faults);
+}
+
+function runLivenessPhase(world: World, plan: RunPlan, prng: Prng): void {
+  if (world.violation === undefined) repairMachines(world);
+  if (world.violation === undefined) requireSettledMembers(world);
+  if (world.violation === undefined) requireProgress(world, plan, prng.split('core'));
+  const isChanging = plan.nemesis.changeEveryMs < Infinity;
+  if (world.violation === undefined && isChanging) requireNewMember(world);
+  if (world.violation === undefined) requireConvergence(world);
+  if (world.violation === undefined) requireExpiry(world, plan);
+  if (world.violation === undefined) checkFetches(world, plan);
 }
 
 function longPhasesOf(world: World, plan: RunPlan, prng: Prng): readonly (() => void)[] {
