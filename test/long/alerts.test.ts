@@ -36,12 +36,7 @@ const tested = new Set<string>();
 let cluster: TempCluster;
 let rules: AlertRules;
 
-function itFires(
-  names: string,
-  fault: string,
-  cause: () => Promise<unknown>,
-  course?: Course,
-): void {
+function itFires(names: string, fault: string, cause: () => unknown, course?: Course): void {
   const alerts = names.split(' ').map((name) => `Omnikv${name}`);
   for (const alert of alerts) tested.add(alert);
   it(`${alerts.join(', ')}: ${fault}`, async () => {
@@ -94,7 +89,9 @@ describe('on three nodes', () => {
   itFires('LinkDown', 'a link is cut', commands('cut 2-3'));
   itFires('NodeFrozen', 'a node is paused', commands('pause 3'), { ageing: /link_silent/ });
   itFires('DiskStalled', 'a sync does not end', commands('disk 3 --stall', 'put key 2'));
-  itFires('RedisGatewayNotReady RedisUnavailable', 'the gateway is dead', commands('crash redis'));
+  itFires('RedisGatewayNotReady RedisUnavailable', 'the gateway is dead', () =>
+    process.kill(osPidOf('redis'), 'SIGKILL'),
+  );
   itFires('FrequentLeaderChanges', 'the leader keeps changing', commands(), {
     repeat: commands('leader move'),
   });

@@ -280,6 +280,13 @@ describe('back-pressure', () => {
 });
 
 describe('at the connection limit', () => {
+  it('rejected clients that stay connected hold only a few file descriptors', async () => {
+    const harness = new GatewayHarness({ maxConnections: 1 });
+    const [, ...rejected] = Array.from({ length: 100 }, () => harness.connect());
+    await harness.settle();
+    expect(rejected.filter(({ stream }) => !stream.destroyed)).toHaveLength(16);
+  });
+
   it('a new client replaces an unauthenticated one, and is otherwise told why it cannot connect', async () => {
     const harness = new GatewayHarness({ maxConnections: 2, password: 'secret' });
     const sockets = [

@@ -9,6 +9,7 @@
  */
 
 import type { ClusterLayout } from '../../io/config/cluster-layout.js';
+import { residentBytes } from '../../io/platform/memory/resident-bytes.js';
 import type { NodeConfig } from '../../io/config/node-config.js';
 import type { TcpEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
@@ -439,7 +440,7 @@ export class ServerNode {
     const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
     const whyNotListening = this.#network?.whyWaiting;
     const status: NodeStatus = {
-      memoryBytes: process.memoryUsage.rss(),
+      memoryBytes: residentBytes(),
       ...describeProtocol(this.#replica.status(), this.#host.links, this.#watch.peers),
       osPid: process.pid,
       state: 'running',

@@ -6,6 +6,7 @@
  */
 
 import type { KvStateMachine } from '../../../logic/kv/index.js';
+import { residentBytes } from '../../../io/platform/memory/resident-bytes.js';
 import { evictedKeyCountOf } from '../../../logic/kv/redis/eviction.js';
 import { ballotsEqual, ZERO_BALLOT, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
 import type { Replica } from '../../replica/replica.js';
@@ -99,7 +100,7 @@ export class NodeMonitor implements HealthSource {
     ]);
     out.gauge('omnikv_uptime_seconds', 'Time since the process started.', process.uptime());
     out.gauge('omnikv_is_ready', 'Whether /readyz succeeds.', this.whyNotReady() === undefined);
-    out.gauge('omnikv_memory_bytes', 'Resident memory of the process.', process.memoryUsage.rss());
+    out.gauge('omnikv_memory_bytes', 'Resident memory of the process.', residentBytes());
     out.counter('omnikv_cpu_seconds_total', 'CPU time of the process.', (user + system) / 1e6);
     out.histogram('omnikv_event_loop_delay_seconds', 'How late the ticks ran.', this.loopDelays);
   }

@@ -5,6 +5,7 @@
  */
 
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { residentBytes } from '../../../io/platform/memory/resident-bytes.js';
 import type { Reply } from '../../../logic/redis-commands/model/reply.js';
 import { visibleClients, type ClientState, type GatewayState } from './client-state.js';
 import { readCommandFields, readLookupFields } from './counters.js';
@@ -53,7 +54,7 @@ const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => F
     if (usage) gateway.peakUsedBytes = Math.max(gateway.peakUsedBytes, usage.usedBytes);
     return {
       ...(usage && size('used_memory', usage.usedBytes)),
-      ...size('used_memory_rss', process.memoryUsage.rss()),
+      ...size('used_memory_rss', residentBytes()),
       ...(usage && size('used_memory_peak', gateway.peakUsedBytes)),
       ...(!isConfined && {
         ...size('used_memory_scripts', gateway.scripts.sizeBytes),

@@ -24,6 +24,9 @@ import { MemoryBudget } from './memory-budget.js';
 import { GatewayConnection, type ConnectionContext, type Peer } from './gateway-connection.js';
 import { Unauthenticated } from './unauthenticated.js';
 
+/** Rejected clients that have not closed yet must leave the gateway its reserved file descriptors. */
+const MAX_REJECTED_SOCKETS = 16;
+
 export interface GatewayOptions {
   readonly client: Client;
   readonly scheduler: Scheduler;
@@ -66,6 +69,7 @@ export class Gateway implements GatewayState {
   readonly #context: ConnectionContext;
   readonly #clock: Clock;
   readonly #startedAtMs: number;
+  readonly #rejected = new Set<Duplex>();
   #lastClientId = 0;
   #onEmpty: (() => void) | undefined;
 
@@ -181,8 +185,15 @@ export class Gateway implements GatewayState {
     this.totals.rejectedConnections++;
     this.#context.warn('too-many-clients', { limit: this.maxConnections });
     const timer = this.#context.scheduler.after(CLOSE_TIMEOUT_MS, () => socket.destroy());
-    socket.on('error', () => socket.destroy()).on('close', () => timer.cancel());
+    socket
+      .on('error', () => socket.destroy())
+      .on('close', () => {
+        timer.cancel();
+        this.#rejected.delete(socket);
+      });
     socket.resume().end('-ERR max number of clients reached\r\n');
+    const [oldest] = this.#rejected.add(socket);
+    if (this.#rejected.size > MAX_REJECTED_SOCKETS) this.#rejected.delete(oldest!.destroy());
   }
 }
 

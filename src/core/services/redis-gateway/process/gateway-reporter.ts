@@ -4,6 +4,7 @@ import { constants } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 
 import type { Client } from '../../../runtime/client/index.js';
+import { residentBytes } from '../../../io/platform/memory/resident-bytes.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { epochMs, realClock, sleep } from '../../../io/platform/node/real-time.js';
 import type { GatewayReport } from '../../../logic/wire/node-status.js';
@@ -35,7 +36,7 @@ export async function keepReporting(options: ReporterOptions): Promise<void> {
     const own = {
       osPid: process.pid,
       atEpochMs: epochMs(),
-      memoryBytes: process.memoryUsage.rss(),
+      memoryBytes: residentBytes(),
     };
     const text = JSON.stringify({ ...describe(hasQuorum), ...own }).padEnd(REPORT_BYTES);
     // Without a report the gateway counts as down, which is no reason to stop serving.
