@@ -6,12 +6,13 @@ import { execaNode } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import { MALLOC_ENVIRONMENT } from '../../src/core/io/platform/memory/start-flags.js';
 import { ROOT } from '../style/sources.js';
 import { RunProcess } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
-const LIMIT_BYTES = 512 * 2 ** 20;
+const LIMIT_BYTES = 768 * 2 ** 20;
 const SUPPORT = join(ROOT, 'test/support');
 
 function heldBytesOf(osPid: number): number {
@@ -26,6 +27,8 @@ it('stays below nine tenths of the limit, and an emptied store accepts as much a
   const node = new RunProcess(['--http', '127.0.0.1:0', '--redis', `127.0.0.1:${port}`], {
     cwd: cluster.directory,
     environment: {
+      // The unit adds these where `run` cannot.
+      ...MALLOC_ENVIRONMENT,
       NODE_OPTIONS: options,
       OMNIKV_NODE_OPTIONS: options,
       OMNIKV_TEST_MEMORY_BYTES: String(LIMIT_BYTES),
@@ -55,12 +58,13 @@ it('stays below nine tenths of the limit, and an emptied store accepts as much a
 
   const newCount = await load('select:1 zeros:8000');
   await load(
-    'flush binary:50000 delete select:1 zeros:15000 expire delete:2 text:5000000 get publish:4000000:10 flush',
+    'flush binary:50000:1000 delete select:1 text:15000 expire delete:2 zeros:3000 flush',
   );
   // A snapshot in progress may still hold the flushed values.
   await until(
     async () => (await load('select:1 zeros:8000')) >= 0.99 * newCount,
     'the whole budget',
   );
+  await load('flush select:1 text:5000000:12 overwrite get zeros:8000 publish:4000000:10');
   expect(peakBytes).toBeLessThan(0.9 * LIMIT_BYTES);
 });

@@ -9,7 +9,7 @@ import { Deployment, guideScript } from './deployment.js';
 const LIMIT_BYTES = 512 * 2 ** 20;
 const GROUP = '/sys/fs/cgroup/db.slice';
 /** The first values are stored in slabs, and the second on the heap. */
-const STEPS = 'select:1 zeros:8000 expire delete zeros:15000 publish:4000000:4';
+const STEPS = 'select:1 zeros:8000 expire delete text:15000 publish:4000000:4';
 
 const deployment = new Deployment(1);
 const { machine } = deployment;

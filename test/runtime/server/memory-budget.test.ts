@@ -78,7 +78,7 @@ it('takes what survives a collection from the budget, and returns it even on an 
   const { own, pass, budget } = nodeIn(1_024);
   Object.assign(own, { data: 200, overhead: 400 });
   pass(120_000);
-  expect(budget().excessBytes).toBeGreaterThan(120 * MiB);
+  expect(budget().excessBytes).toBeGreaterThan(100 * MiB);
   expect(budget().spareBytes).toBeLessThan(90 * MiB);
   expect(own.collections).toBeLessThan(12);
   Object.assign(own, { overhead: 60, garbage: 340 });

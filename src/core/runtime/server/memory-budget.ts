@@ -16,6 +16,8 @@ const MiB = 1_024 * 1_024;
  */
 const BASE_HEAP_BYTES = 32 * MiB;
 const BASE_PROCESS_BYTES = 128 * MiB;
+/** An allowance for the histories of changes and messages, and for the buffers of large values. */
+const CACHE_BYTES = 160 * MiB;
 /**
  * The state normally gets half of the usable memory. With much memory it gets this share minus
  * LARGE_HEADROOM_BYTES instead, because garbage and the old values that a snapshot retains do not
@@ -82,10 +84,14 @@ export class NodeMemory {
   }
 }
 
-/** The overhead may take half of what a full store leaves below the ceiling, before the data yields. */
+/**
+ * The overhead may take half of what a full store leaves below the ceiling, before the data yields. On a
+ * small node it may take two thirds, because the caches have the same size on every node.
+ */
 function toleratedOverheadOf(shareBytes: number): number {
   const fullBytes = BASE_PROCESS_BYTES + budgetWithin(shareBytes, BASE_PROCESS_BYTES);
-  return BASE_PROCESS_BYTES + Math.max(0, CEILING_SHARE * shareBytes - fullBytes) / 2;
+  const leftBytes = Math.max(0, CEILING_SHARE * shareBytes - fullBytes);
+  return BASE_PROCESS_BYTES + Math.max(leftBytes / 2, Math.min((2 * leftBytes) / 3, CACHE_BYTES));
 }
 
 function budgetWithin(limitBytes: number, baseBytes: number): number {
