@@ -87,7 +87,10 @@ export default class Run extends ClusterCommand {
     process.on('SIGHUP', () => undefined);
     const { args, flags } = await this.parse(Run);
     checkDirectoryFlag(flags);
-    if (flags['print-command']) return this.#printCommand();
+    if (flags['print-command']) {
+      this.#printCommand();
+      return;
+    }
     const http = flags.http === undefined ? undefined : requireHttpAddress(flags.http);
     const logger = streamLogger(process.stderr);
     const gateway = gatewayConfigOf(flags, 'redis-');

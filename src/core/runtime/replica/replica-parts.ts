@@ -95,16 +95,7 @@ export class ReplicaParts {
     });
     this.transfers = this.#buildTransfers();
     this.diskRoom = options.diskRoom ?? ((): DiskRoom => 'enough');
-    const budget = options.memoryBudget;
-    this.memoryGuard =
-      budget &&
-      new MemoryGuard({
-        consensus,
-        stateMachine,
-        budget,
-        clock: options.ports.clock,
-        snapshotBytes: () => this.snapshots?.keptBytes ?? 0,
-      });
+    this.memoryGuard = this.#buildMemoryGuard();
     const { versionOf, historySizes, wallMs = () => 0 } = options;
     this.levels = new FeatureLevels({
       pid,
@@ -263,6 +254,15 @@ export class ReplicaParts {
       readRedis: (read) => this.redis.read(read),
       readLog: (read, request) => logReads.answer(read, request),
     });
+  }
+
+  #buildMemoryGuard(): MemoryGuard | undefined {
+    const { consensus, stateMachine, ports, memoryBudget: budget } = this.options;
+    const snapshotBytes = (): number => this.snapshots?.keptBytes ?? 0;
+    return (
+      budget &&
+      new MemoryGuard({ consensus, stateMachine, budget, clock: ports.clock, snapshotBytes })
+    );
   }
 
   #buildRedis(): RedisService {

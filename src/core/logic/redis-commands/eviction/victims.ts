@@ -14,7 +14,7 @@ import { NO_EXPIRY, timeLeftMs, type Expiry } from '../../kv/model/expiry.js';
 import type { Policies } from '../../kv/redis/eviction.js';
 import { isNative, type RedisOverlay } from '../execution/redis-overlay.js';
 import type { UnitContext } from '../execution/unit-context.js';
-import { sizesIn } from '../space/key-memory.js';
+import { sizesIn } from '../execution/key-memory.js';
 import type { Recency } from './recency.js';
 
 export interface Victim extends Footprint {

@@ -8,7 +8,7 @@ import { belongsToReplacement } from '../../kv/redis/replacement.js';
 import type { UnitResult } from '../batch/results.js';
 import { DiscardError } from '../model/errors.js';
 import type { KeyFacts } from '../space/footprint.js';
-import { memoryGrowthOf, type MemoryKind } from '../space/key-memory.js';
+import { memoryGrowthOf, type MemoryKind } from './key-memory.js';
 import type { Reserve } from '../space/reserve.js';
 import { creditOf } from '../space/takes.js';
 import type { Draft, DraftMark } from './draft.js';

@@ -12,7 +12,7 @@ import { valueOfBytes } from '../../kv/redis/native-keys.js';
 import type { RedisEntry } from '../../kv/redis/redis-data.js';
 import { MAX_SLOT_VALUE_BYTES, storedHeapBytesOf } from '../../kv/table/row-values.js';
 import { MAX_INLINE_KEY } from '../../kv/table/rows.js';
-import { isNative, usageIn, type RedisOverlay } from '../execution/redis-overlay.js';
+import { isNative, usageIn, type RedisOverlay } from './redis-overlay.js';
 
 export type MemoryKind = 'heapBytes' | 'memoryBytes';
 
