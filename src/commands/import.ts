@@ -313,12 +313,12 @@ export default class Import extends BatchCommand {
   }
 }
 
-function cannotCopy({ format, obstacleCount }: ImportData): OmnikvError {
+function cannotCopy({ format, obstacleCount, isDamaged }: ImportData): OmnikvError {
   const isRedis = format === 'redis' || format === 'rdb';
   const items = `${counted(obstacleCount, 'item')} of the ${isRedis ? 'Redis' : format}`;
   const remedy = isRedis ? 'Change or delete them in Redis' : 'Use a shorter --prefix';
   return new OmnikvError(
-    'OMNIKV_INVALID_VALUE',
+    isDamaged === true ? 'OMNIKV_CORRUPT_DATA' : 'OMNIKV_INVALID_VALUE',
     `${items} cannot be copied; nothing was imported`,
     {
       suggestions: [`${remedy}, or add --skip-unsupported to copy the rest.`],

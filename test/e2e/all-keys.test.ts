@@ -1,10 +1,12 @@
 /** omnikv's own commands act on the keys of Redis clients too, or say that they skip them. */
 
+import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.js';
 import type { Client } from '../../src/core/runtime/client/index.js';
 import { runWrites, unitOf } from '../../src/core/tools/redis-transfer/index.js';
+import { fileOf } from '../logic/rdb/local-files.js';
 import { TempCluster } from '../support/temp-cluster.js';
 
 const DEADLINE_MS = 4_102_444_800_123;
@@ -130,4 +132,10 @@ describe('an import', () => {
     });
     expect([status, stderr]).toEqual([0, expect.stringContaining('compared nothing')]);
   });
+});
+
+it('an RDB file with an invalid value is corrupt, unless that key may be skipped', async () => {
+  writeFileSync(cluster.path('odd.rdb'), fileOf('REDIS0012', '\x10\x01k\x03abc', '\0\x01a\x01b'));
+  expect((await cluster.json('import', 'odd.rdb')).error?.code).toBe('OMNIKV_CORRUPT_DATA');
+  expect(await cluster.json('import', 'odd.rdb', '--skip-unsupported')).toMatchObject({ imported: 1 });
 });

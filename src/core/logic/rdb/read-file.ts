@@ -26,7 +26,7 @@ export interface KeyRecord {
   readonly parts: Iterable<ValuePart>;
   skip(): void;
   /** Says what omnikv cannot store of the key, once all parts have been read. */
-  readonly findings: Pick<ValueInput, 'obstacle' | 'loss'>;
+  readonly findings: Pick<ValueInput, 'obstacle' | 'isDamaged' | 'loss'>;
 }
 
 export type FileRecord =
@@ -189,6 +189,7 @@ function* readOrSkip(input: ValueInput, type: number): Generator<ValuePart, void
     if (!(error instanceof MalformedError)) throw error;
     cursor.position = start;
     if (!skipValue(cursor, type)) throw error;
+    input.isDamaged = true;
     input.obstacle ??= `its value is invalid: ${error.message}`;
   }
 }

@@ -24,6 +24,8 @@ const MAX_PACKED_BYTES = 2 * MAX_STREAM_ENTRY_BYTES;
 export class ValueInput {
   /** Why the value cannot be stored. The reader still finds its end, so that the next key can be. */
   obstacle: string | undefined;
+  /** Whether the value is invalid, and not merely unsupported. */
+  isDamaged = false;
   /** What the value would lose if it were stored, such as `the TTLs of hash fields`. */
   loss: string | undefined;
 

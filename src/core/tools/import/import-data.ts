@@ -38,6 +38,8 @@ export interface ImportData {
   readonly duplicateCount: number;
   /** What cannot be copied: keys, and other things such as function libraries. */
   readonly obstacleCount: number;
+  /** Whether one of those is a key with an invalid value. */
+  readonly isDamaged?: boolean;
   /**
    * Yields whole keys in runs of bounded size, as often as it is called. The pieces of a key are
    * adjacent. The scan of a running Redis may repeat a key.

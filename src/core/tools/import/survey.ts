@@ -63,6 +63,7 @@ class SurveyedStore implements ImportData {
   keyCount = 0;
   work = 0;
   obstacleCount = 0;
+  isDamaged = false;
   isPartial = false;
   readonly #source: ImportSource;
   readonly #options: SurveyOptions;
@@ -136,6 +137,7 @@ class SurveyedStore implements ImportData {
     const place = { db: found.db, key: this.scope.prefix + found.key };
     if (found.pieceCount > 0) this.#unfinished.add(idOf(place));
     if (found.reason === undefined) return;
+    this.isDamaged ||= found.isDamaged === true;
     this.#report(`${describeKey(found)}: ${found.reason}`);
     if (place.key.length <= MAX_REDIS_KEY_BYTES)
       this.#skipped.add(place, PLACE_BYTES + place.key.length);

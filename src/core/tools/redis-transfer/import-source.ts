@@ -22,6 +22,7 @@ export interface Unfinished {
   readonly key: ByteString;
   /** Why the key cannot be copied, or undefined if it has ceased to exist. */
   readonly reason: string | undefined;
+  readonly isDamaged?: boolean;
   readonly pieceCount: number;
 }
 

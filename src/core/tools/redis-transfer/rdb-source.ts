@@ -196,8 +196,8 @@ class Pass {
       pieceCount += 1;
       yield piece;
     }
-    const { obstacle, loss } = findings;
-    if (obstacle !== undefined) yield { db, key, reason: obstacle, pieceCount };
+    const { obstacle, isDamaged, loss } = findings;
+    if (obstacle !== undefined) yield { db, key, reason: obstacle, isDamaged, pieceCount };
     else if (loss !== undefined) {
       const reason = `omnikv does not have them, and would store ${describeKey(record)} without`;
       yield* this.#once(`${loss} in database ${db}`, reason);
