@@ -15,10 +15,9 @@ import {
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
-  FIRST_REPLACEMENT_SEED,
-  LAST_REPLACEMENT_SEED,
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
+  replacesKeys,
   type RunPlan,
 } from './base/plan.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
@@ -91,7 +90,7 @@ export function simulate(options: SimulationOptions): SimulationReport {
   const prng = new Prng(formatSeed(options.seed));
   const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, onTrace, workload } = options;
   const isFrom = (seed: bigint): boolean => workload === undefined && options.seed >= seed;
-  const hasReplacements = isFrom(FIRST_REPLACEMENT_SEED) && options.seed <= LAST_REPLACEMENT_SEED;
+  const hasReplacements = replacesKeys(options.seed);
   const plan = drawPlan(prng.split('plan'), {
     nodeCount,
     safetyMs,

@@ -54,9 +54,16 @@ export const FIRST_PARTS_SEED = 2_501n;
 /** From this seed on, an archive reads the log, so the leaders stamp their writes. */
 export const FIRST_ARCHIVE_SEED = 3_001n;
 
-/** The runs from the first to the last of these seeds have Redis clients that replace keys. */
 export const FIRST_REPLACEMENT_SEED = 3_501n;
-export const LAST_REPLACEMENT_SEED = 4_000n;
+const LAST_REPLACEMENT_SEED = 4_000n;
+/** The bug bank records no seed above this one. */
+const LAST_RECORDED_SEED = 5_500n;
+
+/** Redis clients replace keys in one range of seeds, and in a quarter of the unrecorded ones. */
+export function replacesKeys(seed: bigint): boolean {
+  if (seed > LAST_RECORDED_SEED) return seed % 8n < 2n;
+  return seed >= FIRST_REPLACEMENT_SEED && seed <= LAST_REPLACEMENT_SEED;
+}
 
 /**
  * From this seed on, nodes see the bytes of incomplete frames as they do on sockets, half of the runs
