@@ -9,7 +9,7 @@ import { lstatSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 import { MAX_PORTABLE_SOCKET_PATH_BYTES, MAX_SOCKET_PATH_BYTES } from '../../base/limits.js';
-import { residentBytes } from './memory/resident-bytes.js';
+import { residentBytes } from './node/resident-bytes.js';
 import type { HeldDirectories } from './ports/held-directories.js';
 import { readCpuQuota, readMemoryLimit } from './linux/control-group.js';
 import { NodeDirectFiles } from './linux/direct-files.js';

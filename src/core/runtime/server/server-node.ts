@@ -9,7 +9,7 @@
  */
 
 import type { ClusterLayout } from '../../io/config/cluster-layout.js';
-import { residentBytes } from '../../io/platform/memory/resident-bytes.js';
+import { residentBytes } from '../../io/platform/node/resident-bytes.js';
 import type { NodeConfig } from '../../io/config/node-config.js';
 import type { TcpEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';

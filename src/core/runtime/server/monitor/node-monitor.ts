@@ -6,7 +6,7 @@
  */
 
 import type { KvStateMachine } from '../../../logic/kv/index.js';
-import { residentBytes } from '../../../io/platform/memory/resident-bytes.js';
+import { residentBytes } from '../../../io/platform/node/resident-bytes.js';
 import { evictedKeyCountOf } from '../../../logic/kv/redis/eviction.js';
 import { ballotsEqual, ZERO_BALLOT, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
 import type { Replica } from '../../replica/replica.js';

@@ -5,7 +5,7 @@
  */
 
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { residentBytes } from '../../../io/platform/memory/resident-bytes.js';
+import { residentBytes } from '../../../io/platform/node/resident-bytes.js';
 import type { Reply } from '../../../logic/redis-commands/model/reply.js';
 import { visibleClients, type ClientState, type GatewayState } from './client-state.js';
 import { readCommandFields, readLookupFields } from './counters.js';

@@ -4,7 +4,7 @@ import { constants } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 
 import type { Client } from '../../../runtime/client/index.js';
-import { residentBytes } from '../../../io/platform/memory/resident-bytes.js';
+import { residentBytes } from '../../../io/platform/node/resident-bytes.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { epochMs, realClock, sleep } from '../../../io/platform/node/real-time.js';
 import type { GatewayReport } from '../../../logic/wire/node-status.js';
