@@ -175,7 +175,8 @@ export class Replication<T> {
     const ageTicks = this.#ticks - chunk.sentAtTick;
     if (ageTicks <= targetTicks) {
       // A long series of small writes proves nothing about the link's capacity.
-      const provenBytes = Math.max(windowBytes, 2 * chunk.inflightBytes);
+      const isSmall = chunk.sizeBytes < MAX_CHUNK_BYTES / 2;
+      const provenBytes = isSmall ? Math.max(windowBytes, 2 * chunk.inflightBytes) : Infinity;
       return Math.min(MAX_INFLIGHT_BYTES, provenBytes, windowBytes + chunk.sizeBytes);
     }
     const inTimeBytes = Math.floor((chunk.inflightBytes * targetTicks) / ageTicks);
