@@ -165,7 +165,11 @@ const EXPECTED: Readonly<Record<string, readonly number[]>> = {
   'Unsent replies': [limits.MAX_UNREAD_ANSWER_BYTES, local('reads', 'MEMORY_SHARE')],
   'A write that needs': [limits.MAX_REDIS_UNIT_BYTES],
 
-  'Work without': [limits.DEFAULT_REDIS_WORK_LIMIT],
+  'Work of a command': [
+    limits.REDIS_CEILING_MS,
+    limits.REDIS_CEILING_FACTOR * limits.DEFAULT_REDIS_WORK_LIMIT,
+  ],
+  'Work of a script': [limits.DEFAULT_REDIS_WORK_LIMIT],
   'Work with changes': [
     local('budget', 'WORK_PER_CHANGE'),
     local('budget', 'WORK_PER_CHANGED_BYTE'),

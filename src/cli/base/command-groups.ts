@@ -19,8 +19,8 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   },
   {
     title: 'Keys',
-    about: 'Count, let keys expire, and read or change several keys at once.',
-    commands: ['mget', 'incr', 'decr', 'cas', 'expire', 'transaction', 'shell', 'batch'],
+    about: 'Count, let keys expire, read or change several keys at once, and limit their size.',
+    commands: ['mget', 'incr', 'decr', 'cas', 'expire', 'transaction', 'shell', 'batch', 'quota'],
   },
   {
     title: 'Coordination',
@@ -30,27 +30,17 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Setup',
     about: 'Create and remove a cluster, and run nodes and the Redis gateway as services.',
-    commands: ['demo', 'init', 'destroy', 'run', 'token', 'redis', 'config', 'completion'],
+    commands: ['demo', 'init', 'destroy', 'run', 'redis', 'token', 'keygen', 'completion'],
   },
   {
     title: 'Diagnosis',
     about: 'See what the cluster does, and why.',
-    commands: ['why', 'explain', 'top', 'metrics', 'logs', 'entries', 'clusters', 'wait'],
+    commands: ['why', 'explain', 'top', 'metrics', 'logs', 'entries', 'config', 'clusters'],
   },
   {
     title: 'Maintenance',
-    about: 'Restart nodes, limit the data, back it up, and move keys in and out.',
-    commands: [
-      'restart',
-      'leader move',
-      'quota',
-      'backup',
-      'keygen',
-      'restore',
-      'export',
-      'import',
-      'replaced',
-    ],
+    about: 'Restart nodes, back up the data, and move keys in and out.',
+    commands: ['restart', 'leader move', 'backup', 'restore', 'export', 'import', 'replaced'],
   },
   {
     title: 'Members',
@@ -70,6 +60,6 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Testing',
     about: 'Load or partition the cluster, and check that its guarantees held.',
-    commands: ['bench', 'scenario', 'check', 'verify', 'simulate'],
+    commands: ['bench', 'scenario', 'wait', 'check', 'verify', 'simulate'],
   },
 ];

@@ -9,6 +9,7 @@ import {
   MALLOC_ENVIRONMENT,
   type Program,
 } from '../../core/io/platform/memory/start-flags.js';
+import { systemKind } from '../../core/io/platform/system.js';
 
 /** Node.js has `process.execve` since version 22.15. */
 type Execve = (file: string, words: readonly string[], environment: NodeJS.ProcessEnv) => never;
@@ -19,7 +20,7 @@ export function restartWithFlags(program: Program, argv: readonly string[]): voi
   // The new program would get no descriptors besides the standard streams.
   const needsDescriptor =
     process.channel !== undefined || argv.some((word) => /\/(?:dev|proc\/\w+)\/fd\//.test(word));
-  if (execve === undefined || needsDescriptor || process.platform === 'win32') return;
+  if (execve === undefined || needsDescriptor || systemKind() === 'unsupported') return;
   const { words, variables, isComplete } = startOf(program, argv);
   if (!isComplete) execve(process.execPath, words, { ...process.env, ...variables });
 }

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { deleteKeys, keysWithPrefix, readKeys } from '../../../src/cli/operations/delete-keys.js';
 import type { Client } from '../../../src/core/runtime/client/index.js';
-import { UnknownOutcomeError } from '../../../src/core/base/errors.js';
+import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.js';
 import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../../src/core/base/limits.js';
 
 const options = { deadlineMs: 1_000 };
@@ -55,10 +55,13 @@ describe('deleting many keys', () => {
     });
   });
 
-  it('finds the keys by prefix across all pages', async () => {
-    const pages = [['a1', 'a2'], ['a3'], []];
+  it('finds the keys by prefix across all pages, also in a cluster without Redis reads', async () => {
+    // The first request only checks the prefix.
+    const pages = [['a1'], ['a1', 'a2'], ['a3'], []];
     const client = {
-      send: () => {
+      send: ({ kind }: { kind: string }) => {
+        if (kind !== 'scan')
+          return Promise.reject(new OmnikvError('OMNIKV_UPGRADE_PENDING', 'too old'));
         const value = { kind: 'u64', value: 1n };
         const items = pages.shift()!.map((key) => ({ key, value, version: 1 }));
         return Promise.resolve({ items, appliedIdx: 1, hasMore: pages.length > 0 });

@@ -40,7 +40,7 @@ describe('the encoding of effects', () => {
   });
 
   it.each<[string, Effect]>([
-    ['database 19 is above 18', set('k', 'v', 19)],
+    ['database 37 is above 36', set('k', 'v', 37)],
     ['key length', set('k'.repeat(65_537), 'v')],
     ['value length', add('k', 'v'.repeat(MAX_REDIS_VALUE_BYTES + 1))],
     ['a patch is too long', patch('k', MAX_REDIS_VALUE_BYTES, 'v')],
