@@ -30,7 +30,7 @@ import { quoteForMessage, type JsonObject, type Output } from '../terminal/outpu
 import { runStep } from '../terminal/progress.js';
 import { listKeys } from '../views/render-import.js';
 import type { SourceContext, SourceFlags } from './import-sources.js';
-import { fileFor, saveFlag, saveReplaced, type SaveContext } from './save-replaced.js';
+import { fileFor, saveCommand, saveFlag, saveReplaced, type SaveContext } from './save-replaced.js';
 
 export function replaceFlags() {
   return {
@@ -69,9 +69,22 @@ type Changes = Readonly<Record<'added' | 'replaced' | 'removed', number>>;
 
 const EXAMPLE_COUNT = 5;
 /** A command with the same source, time and values of these flags is a repeat. */
-const IDENTIFYING_FLAGS = ['before', 'history', 'prefix', 'db', 'only'];
+const IDENTIFYING_FLAGS = [
+  'before',
+  'history',
+  'prefix',
+  'db',
+  'only',
+  'keep-deadlines',
+  'format',
+  'encoding',
+  'delimiter',
+  'quoting',
+  'header',
+  'key-column',
+  'value-column',
+];
 const SMALLER_SELECTION = 'Replace a smaller selection at a time, with --db N or --only PREFIX.';
-const SAVE_ELSEWHERE = 'omnikv replaced --save FILE';
 
 export function checkReplaceFlags(flags: ReplaceFlags): void {
   if (flags.replace !== true) {
@@ -184,7 +197,9 @@ export class ReplaceRun {
     const { flags, output } = this.#context;
     const current = await this.#replacements.current();
     if (current?.phase === 'exchanged') {
-      if (current.command !== this.#command) throw busy(current);
+      // Standard input may hold other data in each run, so it never counts as a repeat.
+      if (current.command !== this.#command || this.#context.source === '-')
+        throw busy(current, flags);
       output.note(
         'an earlier run of this command has replaced the keys; this one only saves the previous ones',
       );
@@ -230,7 +245,7 @@ export class ReplaceRun {
     const other = await runStep(output, 'waiting for the staging area', () =>
       replacements.begin(this.#id, plan, signal),
     );
-    if (other !== undefined) throw busy(other);
+    if (other !== undefined) throw busy(other, flags);
     await withProgress(
       'staging',
       () => replacements.stagedCount / Math.max(1, data.keyCount),
@@ -261,9 +276,7 @@ export class ReplaceRun {
           'OMNIKV_UNKNOWN_OUTCOME',
           `the keys were replaced completely or not at all: ${reasonOf(cause)}`,
           {
-            suggestions: [
-              'Run the same command again. If they were replaced, it only saves the previous ones.',
-            ],
+            suggestions: ['Run the same command again. It does not replace them twice.'],
             cause,
           },
         );
@@ -284,7 +297,7 @@ export class ReplaceRun {
     } catch (cause) {
       if (errorIdOf(cause) === 'OMNIKV_PARTLY_DONE') throw cause;
       const message = 'the keys are replaced, but this command has not saved the previous ones';
-      const suggestions = ['omnikv replaced', SAVE_ELSEWHERE];
+      const suggestions = ['omnikv replaced', saveCommand('FILE', this.#context.flags)];
       throw (
         interruption.error(message, suggestions) ??
         new OmnikvError('OMNIKV_PARTLY_DONE', `${message}: ${reasonOf(cause)}`, {
@@ -338,14 +351,14 @@ function digestOf({ source, argv, flags }: ReplaceContext): string {
   return createHash('sha256').update(JSON.stringify(identity)).digest('hex');
 }
 
-function busy({ phase }: Replacement): OmnikvError {
+function busy({ phase }: Replacement, flags: ReplaceFlags): OmnikvError {
   if (phase === 'staging')
     return new OmnikvError('OMNIKV_CLUSTER_BUSY', 'another import --replace is running');
   return new OmnikvError(
     'OMNIKV_CLUSTER_BUSY',
     'the cluster still holds the keys that another import has replaced',
     {
-      suggestions: [SAVE_ELSEWHERE, 'omnikv replaced --discard --yes'],
+      suggestions: [saveCommand('FILE', flags), 'omnikv replaced --discard --yes'],
     },
   );
 }

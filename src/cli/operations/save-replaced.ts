@@ -53,20 +53,30 @@ export function fileFor(id: string, place = '.'): string {
   return isFolder ? `${location.replace(/\/$/, '')}/replaced-${id}.omnikv` : location;
 }
 
+/** The command that saves the replaced keys with the encryption that the user has asked for. */
+export function saveCommand(file: string, flags: KeyFileFlags): string {
+  return commandLine(['omnikv', 'replaced', '--save', file, ...keyFlagOf(flags)]);
+}
+
+function keyFlagOf(flags: KeyFileFlags): string[] {
+  return flags['key-file'] === undefined ? [] : ['--key-file', flags['key-file']];
+}
+
 /** Drops the keys from the cluster only when the file is durable and verified. Returns the JSON result. */
 export async function saveReplaced(id: string, context: SaveContext) {
   const { flags, output } = context;
   const file = fileFor(id, flags.save);
   const saved = await runStep(output, 'saving the replaced keys', () => write(file, id, context));
-  const keyFlag = flags['key-file'] === undefined ? [] : ['--key-file', flags['key-file']];
+  if (context.key === undefined && file.endsWith('.age'))
+    output.warn(`${printable(file)} is not encrypted, despite its name: that needs --key-file`);
   output.line(`saved the ${counted(saved, 'previous key')} in ${printable(file)}`);
   output.note(
-    `to bring them back: ${commandLine(['omnikv', 'import', file, '--replace', ...keyFlag])}`,
+    `to bring them back: ${commandLine(['omnikv', 'import', file, '--replace', ...keyFlagOf(flags)])}`,
     { isCommand: true },
   );
   await context.replacements.end(id, 'exchanged').catch((cause: unknown) => {
     const message = `the replaced keys are saved in ${file}, but the cluster may still hold them: ${reasonOf(cause)}`;
-    const suggestions = [commandLine(['omnikv', 'replaced', '--save', file, ...keyFlag])];
+    const suggestions = [saveCommand(file, flags)];
     throw new OmnikvError('OMNIKV_PARTLY_DONE', message, { suggestions, cause });
   });
   return { saved, file };

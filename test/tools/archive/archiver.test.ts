@@ -20,8 +20,8 @@ import { LATEST, Scenario, STORIES, YEAR_MS } from './scenarios.js';
 describe('the archiver', () => {
   it.each(Object.entries(STORIES))('%s', (_, story) => story(new Scenario()));
 
-  it('keeps the invariants of the simulator under random faults', { timeout: 600_000 }, () => {
-    for (let seed = 1; seed <= sweep({ part: 1, whole: 200 }); seed++)
+  it('keeps the invariants of the simulator under random faults', () => {
+    for (let seed = 1; seed <= sweep({ part: 1, whole: 1_000 }); seed++)
       expect(() => new ArchiveRun({ prng: new Prng(seed) }).run(), `seed ${seed}`).not.toThrow();
   });
 

@@ -49,8 +49,8 @@ export class StateKeys implements ImportSource {
     this.notes.clear(SAVED_NOTES_DATABASE);
     const run: ImportItem[] = [];
     const pieces = new SnapshotPieces(({ expiry, unixMs, ...piece }) => {
-      if (piece.isLast) this.#count(expiry);
-      if (isDue(expiry, this.ageing.logMs)) return;
+      if (piece.isLast) this.#count({ expiry, unixMs });
+      if (this.#isOverdue({ expiry, unixMs })) return;
       run.push({ ...piece, ...(piece.isLast ? this.#timesOf({ expiry, unixMs }) : NO_TIMES) });
     });
     for (const part of this.#state.parts()) {
@@ -59,8 +59,8 @@ export class StateKeys implements ImportSource {
       if (part.kind === 'redisKeys' && part.db === SAVED_NOTES_DATABASE)
         loadRedisPart(this.notes, part);
       for (const { key, value, expiry, unixMs } of part.kind === 'rows' ? rowsOf(part) : []) {
-        this.#count(expiry);
-        if (!isDue(expiry, this.ageing.logMs))
+        this.#count({ expiry, unixMs });
+        if (!this.#isOverdue({ expiry, unixMs }))
           run.push({ key, value, ...this.#timesOf({ expiry, unixMs }) });
       }
       yield run.splice(0);
@@ -78,14 +78,21 @@ export class StateKeys implements ImportSource {
     this.#state.close();
   }
 
-  #count(expiry: number): void {
-    if (expiry !== NO_EXPIRY) this.expiringKeyCount += 1;
-    if (isDue(expiry, this.ageing.logMs)) this.overdueKeyCount += 1;
+  /** A TTL that has not started can still have an absolute time that has passed. */
+  #isOverdue({ expiry, unixMs = Infinity }: Lifetime): boolean {
+    return isDue(expiry, this.ageing.logMs) || (expiry < 0 && unixMs <= (this.#wallMs ?? 0));
+  }
+
+  #count(lifetime: Lifetime): void {
+    if (lifetime.expiry !== NO_EXPIRY) this.expiringKeyCount += 1;
+    if (this.#isOverdue(lifetime)) this.overdueKeyCount += 1;
   }
 
   #timesOf({ expiry, unixMs }: Lifetime): Times {
     const ttlMs = timeLeftMs(expiry, this.ageing.logMs);
     if (ttlMs === undefined || this.#wallMs === undefined) return { ttlMs };
+    // A deadline from a clock that is behind would end the key early at the leader.
+    if (this.ageing.isClockBehind) return { ttlMs };
     const deadlineMs = this.#wallMs + ttlMs;
     // A TTL that has not started has no deadline to compare with.
     const isGiven =

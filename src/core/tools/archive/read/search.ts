@@ -2,9 +2,10 @@
 
 import { bytesOfText } from '../../../base/codec/byte-string.js';
 import { CommandParts } from '../../../logic/kv/command-parts.js';
-import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import { REDIS_DATABASES, REPLACEMENT_DATABASE } from '../../../logic/kv/model/format-constants.js';
 import { readEffects } from '../../../logic/kv/redis/effect-codec.js';
 import type { Effect } from '../../../logic/kv/redis/model/effect.js';
+import { keptNoteOf } from '../../../logic/kv/redis/replacement.js';
 import { NO_OBSERVER } from '../../../logic/kv/state-observer.js';
 import { numberOf } from '../model/names.js';
 import { inHistory, latestPlace, type Place } from '../model/plan-restore.js';
@@ -30,7 +31,7 @@ export interface Change {
     | 'replaced';
 }
 
-type Cause = 'write' | 'ttl' | 'drop' | 'expiry' | 'eviction' | 'flush' | 'swap';
+type Cause = 'write' | 'ttl' | 'drop' | 'expiry' | 'eviction' | 'flush' | 'swap' | 'exchange';
 
 export interface Search {
   /** Without a key, the search is for flushes, swaps and replacements. */
@@ -105,7 +106,9 @@ function observe(replay: Replay, key: string, onChange: OnChange): void {
       else if (effect.kind === 'swap')
         for (const db of [effect.db, effect.otherDb]) add(db, 'swap');
       else if (effect.kind === 'exchange') {
-        if (!effect.isNativeOnly && bytes.startsWith(effect.prefix)) add(effect.db, 'swap');
+        const kept = store.redis.database(REPLACEMENT_DATABASE).get(keptNoteOf(effect.db))?.value;
+        if (typeof kept === 'object' && kept.type === 'set' && kept.has(bytes)) return;
+        if (!effect.isNativeOnly && bytes.startsWith(effect.prefix)) add(effect.db, 'exchange');
       } else if (effect.kind !== 'publish' && effect.kind !== 'notify' && effect.key === bytes)
         add(effect.db, causeOf(effect));
     },
@@ -132,6 +135,7 @@ function changeOf(
 ): Change['change'] | undefined {
   if (!before && !after && !causes.has('write')) return undefined;
   if (causes.has('flush') && (before || !after)) return 'flushed';
+  if (causes.has('exchange')) return after ? 'replaced' : 'deleted';
   if (causes.has('swap')) return 'swapped';
   if (!after && causes.has('eviction')) return 'evicted';
   if (!after) return causes.has('expiry') ? 'expired' : 'deleted';
