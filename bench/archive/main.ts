@@ -60,7 +60,10 @@ await runScript('archive', async () => {
       const bytesPerJob = Math.round(sizeBytes / Number(lastId));
       const { ratio, low, high } = intervalOf(ratios);
       const targets = [
-        figure('jobs ÷ no archive', `${ratio.toFixed(2)} (${low.toFixed(2)} to ${high.toFixed(2)})`),
+        figure(
+          'jobs ÷ no archive',
+          `${ratio.toFixed(2)} (${low.toFixed(2)} to ${high.toFixed(2)})`,
+        ),
         figure('archive for each job', `${bytesPerJob} bytes`),
       ];
       reportTargets({ targets, figures: { ratio, low, high, bytesPerJob } }, options.isJson);

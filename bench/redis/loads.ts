@@ -46,7 +46,11 @@ export const LOAD_ROWS: readonly LoadRow[] = [
 ];
 
 /** The time includes completing the jobs that are still waiting when the producers stop. */
-export async function jobRate(path: string, producerCount: number, durationMs: number): Promise<number> {
+export async function jobRate(
+  path: string,
+  producerCount: number,
+  durationMs: number,
+): Promise<number> {
   const { Queue, Worker } = loadBullMq();
   const connection = { path };
   const queue = new Queue('rate', { connection });

@@ -135,7 +135,10 @@ describe('an import', () => {
 });
 
 it('an RDB file with an invalid value is corrupt, unless that key may be skipped', async () => {
-  writeFileSync(cluster.path('odd.rdb'), fileOf('REDIS0012', '\x10\x01k\x03abc', '\0\x01a\x01b'));
+  writeFileSync(
+    cluster.path('odd.rdb'),
+    fileOf('REDIS0012\xfe\0', '\x10\x01k\x03abc', '\0\x01a\x01b'),
+  );
   expect((await cluster.json('import', 'odd.rdb')).error?.code).toBe('OMNIKV_CORRUPT_DATA');
   expect(await cluster.json('import', 'odd.rdb', '--skip-unsupported')).toMatchObject({
     imported: 1,

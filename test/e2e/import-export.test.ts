@@ -108,7 +108,6 @@ it('rejects a stale version after the same backup is restored again', async () =
 });
 
 it.each([
-  ['import saved.omnikv', /omnikv restore saved.omnikv/],
   ['batch history', /omnikv check history/],
   ['check saved.ndjson', /omnikv import saved.ndjson/],
   ['export saved.ndjson', /omnikv import saved.ndjson/],

@@ -152,6 +152,7 @@ describe('the replaced keys', () => {
     await (await holdAt(cluster, 'saved the', ['import', ...args, ...REPLACE])).kill();
     await cluster.ok('put', 'app/mode', 'newer');
     rmSync(cluster.path('three.json'));
+    expect((await replace(...args, '--format', 'csv')).error?.code).toBe('OMNIKV_CLUSTER_BUSY');
     expect(await replace(...args)).toMatchObject({ resumed: true, saved: 1 });
     expect(readdirSync(cluster.path('once'))).toHaveLength(1);
     expect(await cluster.ok('get', 'app/mode')).toBe('newer');

@@ -1,0 +1,15 @@
+import { expect, it } from 'vitest';
+
+import { memorySource } from '../../../src/core/tools/backup/state-source.js';
+import { StateKeys } from '../../../src/core/tools/import/state-keys.js';
+import { RedisWorld } from '../../runtime/replica/redis-world.js';
+
+it('a host whose clock is behind the backup imports a TTL, and no early deadline', async () => {
+  const world = new RedisWorld();
+  world.write('SET session 1 EX 60');
+  world.ticks(5);
+  const state = memorySource(world.leader.stateMachine, { clusterId: '', loggedBytes: 0 });
+  const items = [];
+  for await (const run of new StateKeys(state, 1).read()) items.push(...run);
+  expect(items).toMatchObject([{ key: 'session', ttlMs: expect.closeTo(60_000, -3) as number }]);
+});
