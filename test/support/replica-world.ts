@@ -161,6 +161,7 @@ export class ReplicaWorld {
       | 'redisSliceEffects'
       | 'spareDisk'
       | 'scrypt'
+      | 'wallMs'
     > = {},
     readonly optionsOf: (
       pid: number,

@@ -25,9 +25,12 @@ function takesAfter(job: string, otherReply: string): Takes {
   return takes;
 }
 
-test('removals that hand nothing out displace no take', () => {
-  expect(takesAfter('job', ':1\r\n').open(0)).toHaveLength(1);
-});
+test.each([':1\r\n', '$-1\r\n', '$\x01\x04:1\r\n'])(
+  'removals that reply %j displace no take',
+  (reply) => {
+    expect(takesAfter('job', reply).open(0)).toHaveLength(1);
+  },
+);
 
 test('small takes do not displace a large one without an id', () => {
   expect(takesAfter('x'.repeat(300_000), '$1\r\na\r\n').open(0)[0]!.unnamedBytes).toBeGreaterThan(

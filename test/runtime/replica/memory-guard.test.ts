@@ -163,6 +163,12 @@ it('the TTLs of native clients stop at the budget', () => {
     world.writeNatively({ kind: 'touch', key, ttlMs: 1e6 } as Operation);
   expect(keys.map(touch).at(-1)).toBe('OMNIKV_DISK_FULL');
   expect(touch(keys[0]!)).not.toBe('OMNIKV_DISK_FULL');
+  const statements = [
+    { kind: 'touch', key: keys[0], ttlMs: 1e6 },
+    { kind: 'delete', keys: keys.slice(-1) },
+  ];
+  const renewal = { kind: 'transaction', checks: [], statements } as Operation;
+  expect(world.writeNatively(renewal)).not.toMatch(/^OMNIKV_/);
 });
 
 it('a cache evicts for the memory of new TTLs', () => {
@@ -224,4 +230,15 @@ it('rejects overwrites only while the old values of a snapshot take the process 
   expect(world.run(1, 'DEL a')[0]).toMatch(/^:1/);
   kept.mockRestore();
   expect(overwrite()).not.toMatch(/MISCONF|DISK_FULL/);
+});
+
+it('a cache evicts nothing for a native write that is rejected during a snapshot', () => {
+  const world = new CacheWorld(1);
+  world.run(1, `SET a ${LARGE}`, `SET b ${LARGE}`);
+  world.setPolicy('allkeys-lru', 1, world.usedBytes + 1_000);
+  world.limitMemory({ heapBytes: Infinity, totalBytes: 1e9, spareBytes: 0 });
+  const kept = vi.spyOn(Snapshots.prototype, 'keptBytes', 'get').mockReturnValue(1e8);
+  onTestFinished(() => kept.mockRestore());
+  expect(world.writeNatively(putText('c', LARGE))).toMatch(/^OMNIKV_/);
+  expect(world.evictedCount).toBe(0);
 });

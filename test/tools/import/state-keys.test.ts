@@ -5,7 +5,7 @@ import { StateKeys } from '../../../src/core/tools/import/state-keys.js';
 import { RedisWorld } from '../../runtime/replica/redis-world.js';
 
 it('a host whose clock is behind the backup imports a TTL, and no early deadline', async () => {
-  const world = new RedisWorld();
+  const world = new RedisWorld({ wallMs: () => 1_800_000_000_000 });
   world.write('SET session 1 EX 60');
   world.ticks(5);
   const state = memorySource(world.leader.stateMachine, { clusterId: '', loggedBytes: 0 });

@@ -41,19 +41,26 @@ export function memoryGrowthOf(
   kinds: readonly MemoryKind[],
 ): number {
   const growth = { heapBytes: 0, memoryBytes: 0 };
-  const add = (overlay: RedisOverlay, db: number, key: ByteString, sign: 1 | -1): void => {
-    const entry = overlay.find(db, key);
+  const add = (db: number, key: ByteString, entry: RedisEntry | undefined, sign: 1 | -1): void => {
     const sizes = entry && sizesIn(db, key, entry);
     for (const kind of kinds) growth[kind] += sign * (sizes?.[kind] ?? 0);
   };
-  const seen = new Set<string>();
+  const changed = new Map<string, { db: number; key: ByteString; isOnlyTtl: boolean }>();
   for (const effect of effects) {
     if (!('key' in effect) || effect.kind === 'edit' || effect.db >= REDIS_DATABASES) continue;
     const { db, key } = effect;
-    if (seen.has(`${db} ${key}`)) continue;
-    seen.add(`${db} ${key}`);
-    add(before, db, key, -1);
-    add(after, db, key, 1);
+    if (effect.kind === 'notify') continue;
+    const isOnlyTtl = effect.kind === 'expire' && changed.get(`${db} ${key}`)?.isOnlyTtl !== false;
+    changed.set(`${db} ${key}`, { db, key, isOnlyTtl });
+  }
+  for (const { db, key, isOnlyTtl } of changed.values()) {
+    const entry = after.find(db, key);
+    // An earlier unit of the round may have written the value, and has paid for it.
+    const old = isOnlyTtl
+      ? entry && { ...entry, expiry: before.expiryOf(db, key) }
+      : before.find(db, key);
+    add(db, key, old, -1);
+    add(db, key, entry, 1);
   }
   return Math.max(0, growth.heapBytes, growth.memoryBytes);
 }

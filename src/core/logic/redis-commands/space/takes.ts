@@ -41,8 +41,8 @@ export interface Taken {
 }
 
 interface Noted extends Taken {
-  /** Null if the replies hand nothing out, and undefined until they are examined. */
-  take: Take | null | undefined;
+  /** Undefined until the replies are examined. */
+  take: Take | undefined;
 }
 
 /** A unit on a full store is compared with each of these takes, so they must be few. */
@@ -52,6 +52,8 @@ const MAX_NOTED_BYTES = 8 * 1_024 * 1_024;
 const LARGE_TAKE_BYTES = 256 * 1_024;
 const MAX_LARGE_TAKES = 64;
 const DOLLAR = 0x24;
+/** The longest head of a bulk string: a dollar sign, ten digits and CRLF. */
+const BULK_HEAD_BYTES = 13;
 /** A job may fail after a long run, and Sidekiq has no copy of it until it has stored the retry. */
 const NAMED_CREDIT_MS = 3_600_000;
 const MAX_CREDITED_COUNT = 256;
@@ -60,6 +62,15 @@ const BULK_STRING = /\$\d+\r\n/;
 /** Whether a reply has an element, and not only a number as that of LREM or XACK. */
 export function handsOut(reply: ByteString): boolean {
   return BULK_STRING.test(reply);
+}
+
+/** A dollar sign alone may be a null reply, or a byte of the encoded index. */
+function hasBulkString(bytes: Uint8Array): boolean {
+  for (let at = bytes.indexOf(DOLLAR); at >= 0; at = bytes.indexOf(DOLLAR, at + 1)) {
+    const to = Math.min(at + BULK_HEAD_BYTES, bytes.length);
+    if (handsOut(readByteString(bytes, at, to))) return true;
+  }
+  return false;
 }
 
 /** `sizeBytes` is that of the replies, which may be more than the elements, as in Dramatiq. */
@@ -86,8 +97,7 @@ export class Takes {
 
   note({ replies, sizeBytes, count, source, atMs, holdMs }: Taken): void {
     const ends = endsOf(replies);
-    // Without a bulk string, the replies hand nothing out.
-    if (!ends.includes(DOLLAR)) return;
+    if (!hasBulkString(ends)) return;
     this.#noted.push({ atMs, holdMs, count, source, sizeBytes, replies: ends, take: undefined });
     this.#notedBytes += ends.length;
     this.#forget(atMs);
@@ -98,11 +108,7 @@ export class Takes {
     this.#forget(nowMs);
     const takes: Take[] = [];
     for (const noted of this.#noted) {
-      if (noted.take === undefined) {
-        const text = readByteString(noted.replies);
-        noted.take = handsOut(text) ? takeOf([text], noted.sizeBytes, noted.count) : null;
-      }
-      if (noted.take === null) continue;
+      noted.take ??= takeOf([readByteString(noted.replies)], noted.sizeBytes, noted.count);
       if (nowMs - noted.atMs >= noted.holdMs) noted.take.heldBytes = 0;
       const isRecent = nowMs - noted.atMs < RESERVE_CREDIT_MS;
       if (!isRecent) noted.take.unnamedBytes = 0;
@@ -132,7 +138,7 @@ export class Takes {
 
   #keepIds({ take, replies, sizeBytes, count, source, atMs }: Noted, nowMs: number): void {
     const endMs = atMs + NAMED_CREDIT_MS;
-    if (take === null || endMs <= nowMs) return;
+    if (endMs <= nowMs) return;
     const namedBytes = take?.namedBytes ?? creditOf(sizeBytes, count);
     const credit = { source, endMs, namedBytes, mayRequeue: take?.requeueCount !== 0 };
     for (const id of take?.ids ?? jobIdsOf(idCandidatesIn(replies)))

@@ -20,7 +20,7 @@ import { REDIS_DATABASES, SETTINGS_DATABASE } from '../../../logic/kv/model/form
 import type { Operation } from '../../../logic/kv/operations/index.js';
 import type { Effect } from '../../../logic/kv/redis/model/effect.js';
 import { policiesOf, type Policies } from '../../../logic/kv/redis/eviction.js';
-import { REDIS_ROUND_BYTES } from '../../../base/limits.js';
+import { REDIS_ROUND_BYTES, SMALL_OVERWRITE_BYTES } from '../../../base/limits.js';
 import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
 import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
 import type { ClientRequest } from '../../../logic/wire/client-messages.js';
@@ -182,9 +182,15 @@ export class Eviction {
     const excess = evictor.excessOf(draft.overlay);
     let growth = new NativeGrowth();
     let hasFunded = false;
+    const isStrained = this.#options.memoryGuard?.isStrained === true;
     for (const proposal of this.#options.waitingWrites()) {
       const operation = operationOf(proposal);
       if (operation === undefined || maxGrowthOf(operation) === 0) continue;
+      // The memory guard will reject this write, so no key may be evicted for it (G37).
+      if (isStrained && proposal.sizeBytes >= SMALL_OVERWRITE_BYTES) {
+        this.#cleared.set(proposal, false);
+        continue;
+      }
       if (hasFunded && (evictor.isSpent || evictor.reservedBytes >= REDIS_ROUND_BYTES)) return;
       const growthBytes = growth.measure(operation, draft.overlay);
       const { keys } = growth;

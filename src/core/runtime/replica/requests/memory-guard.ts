@@ -20,6 +20,7 @@ import {
   type Operation,
   type Statement,
 } from '../../../logic/kv/operations/index.js';
+import { STATEMENTS } from '../../../logic/kv/operations/statements.js';
 import { storedHeapBytesOf } from '../../../logic/kv/table/row-values.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
@@ -250,7 +251,13 @@ export class MemoryGuard {
   #addsTtl(operation: Operation): boolean {
     const { store } = this.#options.stateMachine;
     if (ttlCountOf(operation) === 0 || this.#keptShare() < 1) return false;
-    return keysOf(operation).some((key) => store.expiryOf(key) === NO_EXPIRY);
+    const keys =
+      operation.kind === 'transaction'
+        ? operation.statements.flatMap((each) =>
+            'key' in each && STATEMENTS.declarationOf(each).ttlCount(each) > 0 ? [each.key] : [],
+          )
+        : keysOf(operation);
+    return keys.some((key) => store.expiryOf(key) === NO_EXPIRY);
   }
 
   /** Uses OMNIKV_DISK_FULL ("no space, do not retry"), as released clients fail on unknown ids. */
