@@ -40,6 +40,39 @@ describe('the archiver', () => {
     expect(() => s.at(twice)).toThrow('cannot be placed');
   });
 
+  it('gives no new state for a pruned time after a clock was ahead and then behind (Y7)', () => {
+    const s = new Scenario();
+    s.start({ keepMs: 20_000 });
+    const pruned = s.write(2);
+    for (const errorMs of [YEAR_MS, -YEAR_MS, 0]) {
+      s.cluster.clockErrorMs = errorMs;
+      s.write(3);
+    }
+    const kept = s.write(1);
+    for (const { name, era } of s.world.catalog().contents.logs) {
+      if (era === 0) s.store.delete(name);
+    }
+    expect(() => s.at(pruned)).toThrow('cannot be placed');
+    expect(s.at(kept)).toBe(kept.digest);
+  });
+
+  it('claims no time for a snapshot that has lost the writes during its transfer (Y9)', () => {
+    const s = new Scenario();
+    const openSnapshot = s.cluster.openSnapshot.bind(s.cluster);
+    s.cluster.openSnapshot = function* () {
+      const source = yield* openSnapshot();
+      s.cluster.write();
+      return source;
+    };
+    s.start();
+    s.cluster.isReachable = false;
+    s.world.run(1_000);
+    for (const name of s.names('.log')) s.store.delete(name);
+    s.world.run(20_000);
+    expect(() => s.at({ trueMs: s.world.catalog().contents.ranges[0]!.toMs })).toThrow('gap');
+    expect(s.report).toMatchObject({ ageMs: undefined, windowStartMs: undefined });
+  });
+
   it('needs --history for an index that two histories have', () => {
     const s = new Scenario();
     s.start();

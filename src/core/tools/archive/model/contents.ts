@@ -2,6 +2,7 @@
 
 import {
   FORMAT_1_HISTORY,
+  isFormat1,
   numberOf,
   type ArchiveObject,
   type LogObject,
@@ -15,6 +16,8 @@ export interface Range {
   readonly toIdx: number;
   readonly fromMs: number;
   readonly toMs: number;
+  /** False if the log up to the snapshot's time is lost, so the states may be older than the times. */
+  readonly isDated: boolean;
 }
 
 /** An object that is known to be missing or damaged, with a sentence that says so. */
@@ -60,20 +63,22 @@ export function byEnd(a: LogObject, b: LogObject): number {
 
 function rangesOf(snapshots: readonly SnapshotObject[], logs: readonly LogObject[]): Range[] {
   const ranges: Range[] = [];
-  for (const { history, idx, timeMs } of snapshots) {
+  for (const { name, history, idx, timeMs } of snapshots) {
     if (ranges.at(-1)?.history === history && idx <= ranges.at(-1)!.toIdx) continue;
     let last: LogObject | undefined;
     let eraStartMs = timeMs;
+    let isDated = isFormat1(name);
     for (const log of logs) {
       if (log.history !== history || log.endIdx < idx) continue;
       if (log.firstIdx > (last?.endIdx ?? idx)) break;
       if (last !== undefined && log.era > last.era) eraStartMs = log.fromMs;
       if (last === undefined || byEnd(log, last) > 0) last = log;
+      isDated ||= log.toMs >= timeMs;
     }
     const { endIdx: toIdx = idx, toMs = timeMs } = last ?? {};
     // A moment excludes the writes that carry its own time, and the snapshot includes them.
     const fromMs = (toMs < timeMs ? eraStartMs : timeMs) + 1;
-    ranges.push({ history, fromIdx: idx, toIdx, fromMs, toMs: Math.max(fromMs, toMs) });
+    ranges.push({ history, fromIdx: idx, toIdx, fromMs, toMs: Math.max(fromMs, toMs), isDated });
   }
   return ranges;
 }

@@ -26,6 +26,8 @@ type Era = readonly LogObject[];
 interface Step extends Place {
   readonly fromMs: number;
   readonly toMs: number;
+  /** The time from which the log last fell before the step, or 0. */
+  readonly peakMs: number;
   /** If set, the time may begin anywhere between the step and this place. */
   doubt?: Place | undefined;
   /** Whether the doubt is a fall that shows the step to be a jump, so that another step may count. */
@@ -45,6 +47,9 @@ export function* placeTime(catalog: Catalog, moment: Extract<Moment, { kind: 'at
       return yield* placeTime(catalog, moment);
     }
     if (step === 'gap') throw outside(contents, moment);
+    // The log has passed the time before, in objects that are gone and cannot show a jump.
+    if (steps.length === 0 && timeMs <= step.peakMs && mayCorrectFall(era, step))
+      step.doubt ??= { history: step.history, idx: era[0]!.firstIdx };
     steps.push(withFalls(eras, at, step));
   }
   const [first, ...others] = steps.filter(({ isJump }) => !isJump);
@@ -54,7 +59,7 @@ export function* placeTime(catalog: Catalog, moment: Extract<Moment, { kind: 'at
   if (best?.doubt !== undefined) throw uncertain(timeMs, best, best.doubt);
   if (best !== undefined && rangeAt(contents, best) !== undefined) return best;
   const lone = contents.ranges.find(({ fromMs, toMs }) => fromMs === timeMs && toMs === timeMs);
-  if (lone === undefined) throw outside(contents, moment);
+  if (lone?.isDated !== true) throw outside(contents, moment);
   return { history: lone.history, idx: lone.toIdx };
 }
 
@@ -119,7 +124,14 @@ class StepSearch {
       const isCorrection = position.peakMs > 0 && isJumpOver({ fromMs, toMs }, position.peakMs);
       const doubt = this.#held ?? (isCorrection ? { ...here, idx: position.anchorIdx } : undefined);
       if (toMs >= this.#timeMs)
-        this.step ??= { ...here, fromMs, toMs, doubt, isJump: isCorrection };
+        this.step ??= {
+          ...here,
+          fromMs,
+          toMs,
+          peakMs: position.peakMs,
+          doubt,
+          isJump: isCorrection,
+        };
       else if (toMs > this.#lastMs) [this.#lastMs, this.#held] = [toMs, undefined];
     }
     if (isHeld && position.stampMs >= this.#timeMs) this.#held ??= here;
@@ -148,6 +160,11 @@ function withFalls(eras: readonly Era[], stepAt: number, step: Step): Step {
     if (isSoon && fromMs < step.fromMs) doubt ??= fall;
   }
   return { ...step, doubt };
+}
+
+/** Whether the step comes soon enough to be the correction of a fall that went too far. */
+function mayCorrectFall(era: Era, { fromMs, toMs }: Step): boolean {
+  return toMs - fromMs >= Math.max(MIN_JUMP_MS, fromMs - era[0]!.fromMs);
 }
 
 function isJumpOver({ fromMs, toMs }: Pick<Step, 'fromMs' | 'toMs'>, trueMs: number): boolean {

@@ -298,7 +298,8 @@ export class Archiver {
     const { host, catalog, pace } = this.#context;
     const { history } = this.#follower;
     const { ranges } = catalog.contents;
-    const window = this.#verifiedAtMs > -Infinity ? ranges.at(-1) : undefined;
+    const last = this.#isRestorable() ? ranges.at(-1) : ranges.findLast(({ isDated }) => isDated);
+    const window = this.#verifiedAtMs > -Infinity ? last : undefined;
     const completeAtMs = this.#isRestorable() ? history!.completeAtMs : undefined;
     // A store that cannot be listed may have lost anything.
     const knownAtMs = Math.min(completeAtMs ?? 0, this.#listedAtMs + pace.listMs);
