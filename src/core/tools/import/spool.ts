@@ -7,7 +7,8 @@ const MEMORY_BYTES = 24 * 1_024 * 1_024;
 
 /** Keeps a sequence for later: its beginning in memory, and the rest in a temporary file. */
 export class Spool<Item> {
-  readonly #held: Item[][] = [];
+  /** These runs are serialised too: objects take several times their size, and slices keep whole reads. */
+  readonly #held: Uint8Array[] = [];
   /** Where each run in the file ends. */
   readonly #ends: number[] = [];
   #file: TemporaryFile | undefined;
@@ -23,11 +24,12 @@ export class Spool<Item> {
     this.#run.push(item);
     this.#runBytes += sizeBytes;
     if (this.#runBytes < RUN_BYTES) return;
-    this.#freeBytes -= this.#runBytes;
-    if (this.#freeBytes >= 0) this.#held.push(this.#run);
+    const bytes = serialize(this.#run);
+    this.#freeBytes -= bytes.length;
+    if (this.#freeBytes >= 0) this.#held.push(bytes);
     else {
       this.#file ??= new TemporaryFile();
-      this.#file.append(serialize(this.#run));
+      this.#file.append(bytes);
       this.#ends.push(this.#file.sizeBytes);
     }
     this.#run = [];
@@ -35,7 +37,7 @@ export class Spool<Item> {
   }
 
   *runs(): Generator<readonly Item[], void> {
-    yield* this.#held;
+    for (const bytes of this.#held) yield deserialize(bytes) as Item[];
     for (const [at, end] of this.#ends.entries()) {
       const start = this.#ends[at - 1] ?? 0;
       yield deserialize(this.#file!.read(start, end - start)) as Item[];
