@@ -14,13 +14,12 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import ts from 'typescript';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { forwardingTo, serveCommands } from './command-server.js';
 import { PACKAGE, releaseFile, RELEASES } from './package-under-test.js';
 
-/** The shared CLI process runs only this checkout, and `npm run test:release` does not use it here. */
-const isForwarded = !IS_WHOLE_SWEEP && process.env.OMNIKV_PACKAGE === undefined;
+/** The shared CLI process runs only this checkout. */
+const isForwarded = process.env.OMNIKV_PACKAGE === undefined;
 
 /** Git keeps neither modes nor empty directories. */
 function restoreAttributes(directory: string): void {

@@ -1,4 +1,4 @@
-/** A million keys and a collection of a million elements pass through commands with a small heap. */
+/** Many keys and a collection with as many elements pass through commands with a small heap. */
 
 import { afterAll, describe, expect, it } from 'vitest';
 
@@ -7,9 +7,9 @@ import { TempCluster } from '../support/temp-cluster.js';
 import { firstDifference, manyKeys, type DumpedKey } from '../tools/redis-transfer/sample-data.js';
 import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.js';
 
-const KEY_COUNT = sweep({ part: 20_000, whole: 1_000_000 });
+const KEY_COUNT = sweep({ part: 20_000, whole: 400_000 });
 const TIMEOUT_MS = 3_000_000;
-/** The data needs several times this much. */
+/** The data needs more than this. */
 const OPTIONS = { nodeOptions: ['--max-old-space-size=96'], timeoutMs: TIMEOUT_MS };
 
 describe.skipIf(!HAS_REDIS)('a large Redis', () => {

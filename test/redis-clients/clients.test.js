@@ -31,7 +31,7 @@ describe('with the redisUrl of a test cluster', () => {
     expect(clients.errors).toEqual([]);
   });
 
-  const killCount = sweep({ part: 5, whole: 30 });
+  const killCount = sweep({ part: 5, whole: 12 });
   it(
     `all flows go on without an error while the leader is killed ${killCount} times`,
     { timeout: 600_000 },

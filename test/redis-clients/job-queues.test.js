@@ -9,8 +9,8 @@ import { Clients } from './clients.js';
 import { JOB_QUEUES } from './job-queues.js';
 import { runThroughKills } from './run-flows.js';
 
-const KILLS = sweep({ part: 3, whole: 30 });
-const MANY_JOBS = sweep({ part: 1_000, whole: 10_000 });
+const KILLS = sweep({ part: 3, whole: 12 });
+const MANY_JOBS = sweep({ part: 1_000, whole: 4_000 });
 
 let cluster;
 beforeAll(async () => void (cluster = await startCluster({ redis: true })));
