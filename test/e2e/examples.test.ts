@@ -12,7 +12,6 @@ import { freePorts } from '../../bench/processes.js';
 import { HISTORY_HEADER } from '../../src/core/tools/checker/index.js';
 import { RUN_JS, cliEnvironment } from '../support/cli.js';
 import { countingEntries, writeBackup } from '../support/state-files.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
@@ -128,7 +127,6 @@ async function withFreePort(line: string): Promise<string> {
 
 /** Shortens the benchmarks and simulations, which use every core for as long as they run. */
 function shortened(line: string): string {
-  if (IS_WHOLE_SWEEP) return line;
   if (line.startsWith('omnikv simulate')) return `${line.replace(/ --for \S+/, '')} --for 100ms`;
   return line.replace(/--duration \S+/, '--duration 100ms');
 }
