@@ -86,6 +86,21 @@ describe('the archiver', () => {
     expect(s.report).toMatchObject({ gapCount: 1, error: undefined });
   });
 
+  it('does not continue a history whose last entries are damaged (Y6)', () => {
+    const s = new Scenario();
+    const first = s.start();
+    s.write(3);
+    s.cluster.write();
+    const lastLog = () => s.world.catalog().contents.logs.at(-1)!;
+    while (lastLog().endIdx < s.cluster.stateMachine.appliedIdx) s.world.run(50);
+    first.isAlive = false;
+    s.flip(lastLog().name);
+    s.cluster.rollBack(1);
+    s.start();
+    s.assertLatest();
+    expect(s.gaps).toEqual(['damaged']);
+  });
+
   it('reports a gap beyond the bound of the nodes', () => {
     const s = new Scenario();
     s.start().isAlive = false;

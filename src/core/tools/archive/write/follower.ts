@@ -3,7 +3,7 @@
  * cluster's log continues the archived one (Y6).
  */
 
-import { byEnd, historiesOf } from '../model/contents.js';
+import { byEnd, endOf, historiesOf } from '../model/contents.js';
 import { FORMAT_1_HISTORY, historyAfter, nameOf, numberOf } from '../model/names.js';
 import type { LogPage, Task } from '../model/ports.js';
 import {
@@ -55,7 +55,7 @@ export class Follower {
     this.#writtenAtMs = context.host.nowMs();
   }
 
-  /** Continues the store's last history from the end of its last intact object. */
+  /** Continues the store's last history if its last entries are intact. */
   *resume(): Task {
     const { catalog } = this.#context;
     const id = historiesOf(catalog.contents).at(-1);
@@ -84,6 +84,9 @@ export class Follower {
       hasHadSnapshot: snapshot !== undefined || logs.some(({ form }) => form !== 'early'),
       endCause: isComparable ? undefined : 'incomparable',
     };
+    // The entries of a damaged object cannot be compared, and the cluster may have others by now.
+    if (catalog.contents.unusable.some((lost) => lost.history === id && endOf(lost) > end.idx))
+      this.history.endCause ??= 'damaged';
   }
 
   /** Asks the cluster once. Returns true if more should be fetched without a pause. */
