@@ -16,7 +16,7 @@ import { ArchiverProcess } from '../support/archiver-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until, wallClockMs } from '../support/until.js';
 
-/** `npm run test:long` installs the libraries in that package, which has no types here. */
+/** `npm run test:release` installs the libraries in that package, which has no types here. */
 const { Queue, Worker } = createRequire(join(import.meta.dirname, '../redis-clients/'))('bullmq');
 
 /** Each of these values needs several entries, and its command also increments a counter. */
