@@ -25,10 +25,11 @@ const SWEEPS = {
     pattern: /^(long|e2e)\/.*(hosts|addresses|network|one-url|sentinel|link|alerts)/,
     programs: ['redis-server', 'ip', 'nft', 'haproxy', 'promtool', 'openssl'],
   },
-  capacity: {
-    pattern: /^long\/.*(redis-|memory|cost|too-many)/,
+  'large-values': {
+    pattern: /^long\/redis-(large|gateway)/,
     programs: ['redis-server', 'ip', 'nft'],
   },
+  capacity: { pattern: /^long\/.*(redis-|memory|cost|too-many)/, programs: ['redis-server'] },
   processes: { pattern: /^(long|e2e|compat)\//, programs: ['redis-server', 'chromium'] },
   redis: { pattern: /redis|lua|rdb/, programs: ['redis-server', 'redis-server-7.2'] },
   core: { pattern: /./, programs: [] },
