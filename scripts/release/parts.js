@@ -12,6 +12,7 @@ const HAS_SWEEP = /\bsweep\(|\bIS_WHOLE_SWEEP\b|\/(crash-checks|host-cluster)\.j
  * always runs, and runs once. `programs` are names from programs.js.
  */
 const SWEEPS = {
+  seeds: { pattern: /^tools\/simulator\/.*seeds/, programs: [] },
   simulator: { pattern: /^(tools\/simulator\/|long\/bugbank)/, programs: [] },
   backups: {
     pattern: /^(long\/.*(archive|s3|undo|drill|import|transfer)|tools\/archive|e2e\/backup)/,

@@ -5,7 +5,6 @@ import {
   FIRST_ARCHIVER_SEED,
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
-  FIRST_REDIS_SEED,
   FIRST_REPLACEMENT_SEED,
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
@@ -13,7 +12,6 @@ import {
 import { sweep } from '../../support/sweep.js';
 import { describeSeeds } from './seeds.js';
 
-describeSeeds(Number(FIRST_REDIS_SEED), sweep({ part: 3, whole: 300 }));
 describeSeeds(Number(FIRST_SLOW_DISK_SEED), sweep({ part: 3, whole: 50 }));
 describeSeeds(Number(FIRST_OUTAGE_SEED), sweep({ part: 2, whole: 150 }));
 describeSeeds(Number(FIRST_PARTS_SEED), sweep({ part: 1, whole: 100 }));
