@@ -79,8 +79,14 @@ export class NodeFileHandle implements FileHandle {
 }
 
 function status(path: string): FileStatus | undefined {
-  const stat = fs.statSync(path, { bigint: true, throwIfNoEntry: false });
-  if (stat === undefined) return undefined;
+  let stat: fs.BigIntStats;
+  try {
+    stat = fs.statSync(path, { bigint: true });
+  } catch (error) {
+    // On Node.js 24, `throwIfNoEntry: false` would also hide a file that is in a directory's place.
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
   const kind = stat.isFile() ? 'file' : stat.isDirectory() ? 'directory' : 'other';
   return {
     kind,
