@@ -72,8 +72,8 @@ it(
       await archiver;
     });
     await until(
-      async () => (await cluster.run(['entries', 'archive'])).status === 0,
-      'the archive',
+      async () => (await cluster.run(['entries', 'archive', '--check'])).status === 0,
+      'a state that can be restored',
     );
     const killLeader = async () => {
       await cluster.ok('wait', '--for', 'leader');
