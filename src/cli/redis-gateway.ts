@@ -1,14 +1,11 @@
 /** The part that the Redis gateway has in start, stop, restart, status and logs. */
 
-import { relative } from 'node:path';
-
 import {
   describeGateway,
   type GatewayOverview,
 } from '../core/management/admin/status/gateway-overview.js';
 import {
   configuredSettings,
-  configureLocalPort,
   findGateway,
   gatewayDirectoryOf,
   isGatewayConfigured,
@@ -25,8 +22,7 @@ import {
   type StartedGateway,
 } from '../core/management/cluster/index.js';
 import { OmnikvError } from '../core/base/errors.js';
-import { workingDirectory } from '../core/io/platform/surroundings.js';
-import { printable, shellQuote } from '../core/base/text.js';
+import { printable } from '../core/base/text.js';
 import type { JsonObject, Output } from './terminal/output.js';
 
 /** The argument NODES, in which the word `redis` names the gateway. */
@@ -124,37 +120,9 @@ function supervisedError(): OmnikvError {
   });
 }
 
-/**
- * Configures a port of 127.0.0.1, and stops a gateway that runs without it. Returns the line that
- * tells the user how to connect.
- */
-export async function prepareLocalPort(cluster: Cluster, port: number): Promise<string> {
-  const running = await findGateway(cluster);
-  if (running !== undefined && !running.isManaged) {
-    const message = `process ${running.osPid} is a Redis gateway that omnikv start did not start`;
-    throw new OmnikvError('OMNIKV_GATEWAY_RUNS', message);
-  }
-  const mustStop = running !== undefined && running.port !== port;
-  if (mustStop) await requireRedisLevel(cluster);
-  const howToConnect = await setLocalPort(cluster, port);
-  // Read the settings first, so that a mistake in them leaves the gateway running.
-  await configuredSettings(cluster);
-  if (mustStop) await stopGateway(cluster);
-  return howToConnect;
-}
-
-/** Edits the configuration, and returns the line that tells the user how to connect. */
-export async function setLocalPort(cluster: Cluster, port: number): Promise<string> {
-  const file = relative(workingDirectory(), await configureLocalPort(cluster, port));
-  const password = process.env.OMNIKV_REDIS_PASSWORD
-    ? '$OMNIKV_REDIS_PASSWORD'
-    : `$(cat ${shellQuote(file)})`;
-  return printable(`export REDIS_URL=redis://default:${password}@127.0.0.1:${port}`);
-}
-
-export function describeAddress({ socket, port, url }: GatewayAddress): string {
+export function describeAddress({ socket, port, url, noPassword }: GatewayAddress): string {
   const addresses = [socket, port && `127.0.0.1:${port}`, url];
-  return printable(addresses.filter(Boolean).join(' and '));
+  return printable(addresses.filter(Boolean).join(' and ')) + (noPassword ? ', without a password' : '');
 }
 
 /** Prints what happened, and returns the fields for the command's JSON result. */
@@ -163,12 +131,13 @@ export function renderGatewayStart(
   started: ReportedGateway | undefined,
 ): JsonObject {
   if (started === undefined) return {};
-  const { outcome, osPid, socket, port, url } = started;
+  const { outcome, osPid, socket, port, url, noPassword } = started;
   const details = `(process ${osPid}) at ${describeAddress(started)}`;
   if (outcome === 'started') output.line(`Redis gateway started ${details}`);
   else output.note(`the Redis gateway is already running ${details}`);
   if (started.howToConnect !== undefined) output.line(started.howToConnect);
-  const redis = { outcome, osPid, socket, port: port ?? null, url };
+  if (noPassword) output.warn('every user of this machine can read and write all keys at that port');
+  const redis = { outcome, osPid, socket, port: port ?? null, url, ...(noPassword && { noPassword }) };
   return { redis, ...(started.level && renderLevel(output, started.level)) };
 }
 
@@ -203,15 +172,15 @@ export async function renderGatewayStatus(
   const own = local.find(({ restartCount }) => restartCount === undefined);
   let json: JsonObject = {};
   if (running !== undefined) {
-    const { osPid, socket, port, url } = running;
+    const { osPid, socket, port, url, noPassword } = running;
     const state = own === undefined || own.state === 'down' ? '' : `; ${own.summary}`;
     // A supervised gateway is listed with those of the other nodes.
-    if (!running.isSupervised || local.length === 0) {
+    if (!running.isSupervised || local.length === 0 || noPassword) {
       output.line(
         `Redis gateway: running (process ${osPid}) at ${describeAddress(running)}${state}`,
       );
     }
-    json = { redis: { state: 'running', osPid, socket, port: port ?? null, url } };
+    json = { redis: { state: 'running', osPid, socket, port: port ?? null, url, ...(noPassword && { noPassword }) } };
   } else if (cluster !== undefined && isGatewayConfigured(cluster)) {
     if (own !== undefined || local.length === 0)
       output.line('Redis gateway: down; next: omnikv start redis');

@@ -15,6 +15,8 @@ import {
 } from '../core/management/cluster/index.js';
 import { withPortOffset } from '../core/io/config/network-config.js';
 import { formatEndpoint } from '../core/base/endpoint.js';
+import { OmnikvError } from '../core/base/errors.js';
+import { shellQuote } from '../core/base/text.js';
 import { MAX_INIT_NODES } from '../core/base/limits.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 
@@ -33,6 +35,15 @@ export default class Init extends BaseCommand {
     redis: boolean({ description: 'let start and stop also run a gateway for Redis clients' }),
     ...networkFlags(),
   };
+
+  /** In `start`, `run` and `join`, `--redis` has a value, so users give it one here too. */
+  override async catch(thrown: Error): Promise<void> {
+    const [, port] = /(?:^| )--redis[ =]((?:\S*:)?\d+)(?: |$)/.exec(this.argv.join(' ')) ?? [];
+    if (port === undefined) return await super.catch(thrown);
+    const message = '--redis takes no port in init; start opens a port';
+    const suggestions = [`omit --redis here, and then run omnikv start --redis ${shellQuote(port)}`];
+    await super.catch(new OmnikvError('OMNIKV_USAGE', message, { suggestions }));
+  }
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Init);

@@ -1,17 +1,16 @@
 import { resolve } from 'node:path';
 
 import { string as argument } from '@oclif/core/args';
-import { boolean, integer, string } from '@oclif/core/flags';
+import { boolean, string } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { readInput } from '../cli/operations/read-input.js';
-import { planGateway, setUpGateway } from '../cli/join-gateway.js';
+import { planGateway, setUpGateway, wantedPortOf } from '../cli/gateway-port.js';
 import { renderJoin } from '../cli/views/render-access.js';
 import { joinCluster, loopbackWarning } from '../core/management/cluster/index.js';
-import { MAX_PORT } from '../core/base/endpoint.js';
 import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/base/limits.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 
@@ -35,11 +34,9 @@ export default class Join extends BaseCommand {
       description: 'read the invitation from this file or from -, so that ps does not show it',
       helpValue: 'FILE',
     }),
-    redis: integer({
-      min: 1_024,
-      max: MAX_PORT,
-      helpValue: '[PORT]',
-      description: 'serve Redis clients at this port of 127.0.0.1 (the previous one, or 6379)',
+    redis: string({
+      helpValue: '[PORT|HOST:PORT]',
+      description: 'serve Redis clients here (as before, or at port 6379 of 127.0.0.1)',
     }),
     start: boolean({
       description: "start a client's gateway; --no-start leaves that to systemd",
@@ -54,9 +51,9 @@ export default class Join extends BaseCommand {
   };
 
   async run(): Promise<void> {
-    // oclif has no flags whose value is optional.
+    // oclif has no flags whose value is optional. Unlike an address, an invitation contains a slash.
     const argv = this.argv.filter((word, at) => {
-      return word !== '--redis' || /^\d+$/.test(this.argv[at + 1] ?? '');
+      return word !== '--redis' || /^[^-/][^/]*$/.test(this.argv[at + 1] ?? '');
     });
     const hasBareRedis = argv.length < this.argv.length;
     const { args, flags } = await this.parse(Join, argv);
@@ -65,7 +62,8 @@ export default class Join extends BaseCommand {
     const invitation = await invitationOf(args.invitation, flags['token-file']);
     const directory = resolve(workingDirectory(), flags.dir ?? '');
     const hasRedis = hasBareRedis || flags.redis !== undefined;
-    const plan = hasRedis ? await planGateway(directory, flags.redis, flags.start) : undefined;
+    const host = { isNode: network !== undefined, mayStart: flags.start };
+    const plan = hasRedis ? await planGateway(directory, wantedPortOf(flags), host) : undefined;
     const report = await this.step('redeeming the invitation', () => {
       return joinCluster({
         directory,

@@ -1,6 +1,6 @@
-import { constants, statSync } from 'node:fs';
+import { constants, existsSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 
 import { integer } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
@@ -12,11 +12,13 @@ import { readInput } from '../cli/operations/read-input.js';
 import {
   findCluster,
   foundOrJoin,
+  initCluster,
   removeGroupAccess,
   runHere,
 } from '../core/management/cluster/index.js';
 import { requireHttpAddress } from '../core/io/config/http-address.js';
 import { parseNetwork } from '../core/io/config/network-config.js';
+import type { RedisConfig } from '../core/io/config/redis-config.js';
 import { formatEndpoint } from '../core/base/endpoint.js';
 import { EXIT } from '../core/base/errors.js';
 import {
@@ -54,6 +56,10 @@ export default class Run extends ClusterCommand {
     http: string({
       description: 'serve /metrics, /livez and /readyz here, instead of at listen under [http]',
       helpValue: 'IP:PORT',
+    }),
+    init: boolean({
+      description: 'first create a cluster of one node, if the directory has none',
+      exclusive: ['members'],
     }),
     members: string({
       description: 'the addresses of all nodes, in the same order on each',
@@ -94,7 +100,7 @@ export default class Run extends ClusterCommand {
     const http = flags.http === undefined ? undefined : requireHttpAddress(flags.http);
     const logger = streamLogger(process.stderr);
     const gateway = gatewayConfigOf(flags, 'redis-');
-    const redis = gateway.listen === undefined ? undefined : { flags: gateway, logger };
+    const redis = (gateway.listen ?? gateway.port) === undefined ? undefined : { flags: gateway, logger };
     const fitAdvice = (pid?: number): void => {
       this.output.findSupervision = () => detectSupervision(flags.members !== undefined, pid);
     };
@@ -103,7 +109,10 @@ export default class Run extends ClusterCommand {
       const count = removeGroupAccess(directory);
       if (count > 0) logger.info('group-access-removed', { count });
     };
+    // With --init and --members the parents are not searched, because this directory is to become a node.
+    const directory = resolve(workingDirectory(), flags.dir ?? '');
     if (flags.members === undefined) {
+      if (flags.init) await initIfAbsent(directory, redis?.flags, logger);
       const cluster = this.findCluster(flags);
       fitAdvice(args.node ?? cluster.pids[0]);
       makePrivate(cluster.layout.directory);
@@ -115,8 +124,6 @@ export default class Run extends ClusterCommand {
     const address = formatEndpoint(own);
     const network = parseNetwork(flags.listen ?? formatEndpoint(defaultListen(own)), address);
     const token = await readToken(flags['token-file'], logger);
-    // The parents are not searched, because an empty directory is to become a node.
-    const directory = resolve(workingDirectory(), flags.dir ?? '');
     makePrivate(directory);
     const [key, isListenGiven] = [keyOfToken(token), flags.listen !== undefined];
     await foundOrJoin({ directory, members, network, isListenGiven, key, http, logger });
@@ -139,6 +146,18 @@ export default class Run extends ClusterCommand {
   protected override interrupt(): void {
     process.exit(EXIT.done);
   }
+}
+
+async function initIfAbsent(directory: string, gateway: RedisConfig | undefined, logger: Logger): Promise<void> {
+  const isConfigured = (name: string) => existsSync(join(directory, 'config', name));
+  if (isConfigured('cluster.toml')) return;
+  // A new cluster has no users, so no client could log in.
+  const login = gateway?.noPassword ?? gateway?.passwordFile ?? process.env.OMNIKV_REDIS_PASSWORD ?? '';
+  if (gateway !== undefined && login === '' && !isConfigured('redis.toml')) {
+    throw usageError('run', '--init --redis needs OMNIKV_REDIS_PASSWORD or --redis-password-file, or --no-password on loopback');
+  }
+  const { clusterId } = await initCluster({ directory, nodeCount: 1, mode: 'new' });
+  logger.info('founded', { clusterId });
 }
 
 async function readToken(file: string | undefined, logger: Logger): Promise<string> {

@@ -1,4 +1,4 @@
-import { boolean, integer } from '@oclif/core/flags';
+import { boolean, string } from '@oclif/core/flags';
 import {
   ClusterCommand,
   describeWork,
@@ -6,9 +6,10 @@ import {
   type DirectoryFlags,
 } from '../cli/base/cluster-command.js';
 import { startTimeoutFlag } from '../cli/base/flags.js';
+import { noPasswordFlag } from '../cli/base/gateway-flags.js';
+import { preparePort, requireNoUsers, wantedPortOf } from '../cli/gateway-port.js';
 import { renderStart } from '../cli/views/render-report.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { MAX_PORT } from '../core/base/endpoint.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import {
@@ -22,7 +23,6 @@ import {
 } from '../core/management/cluster/index.js';
 import {
   chooseProcesses,
-  prepareLocalPort,
   renderGatewayStart,
   startChosenGateway,
 } from '../cli/redis-gateway.js';
@@ -46,12 +46,11 @@ export default class Start extends ClusterCommand {
   static override flags = {
     wait: boolean({ description: 'wait until a leader serves', default: true, allowNo: true }),
     foreground: boolean({ description: 'keep the nodes as children, until Ctrl-C or SIGTERM' }),
-    redis: integer({
-      min: 1_024,
-      max: MAX_PORT,
-      helpValue: 'PORT',
-      description: 'from now on, serve Redis clients at this port of 127.0.0.1, with a password',
+    redis: string({
+      helpValue: 'PORT|HOST:PORT',
+      description: 'from now on, serve Redis clients here, with a password; HOST defaults to 127.0.0.1',
     }),
+    'no-password': noPasswordFlag(['redis']),
     timeout: startTimeoutFlag(),
   };
 
@@ -60,6 +59,7 @@ export default class Start extends ClusterCommand {
     if (flags.foreground && !flags.wait) {
       throw usageError('start', '--foreground and --no-wait exclude each other');
     }
+    const wanted = flags.redis === undefined ? undefined : wantedPortOf(flags);
     const named = flags.foreground
       ? args.nodes
       : this.namedProcesses(args.nodes, flags, flags.redis);
@@ -67,8 +67,8 @@ export default class Start extends ClusterCommand {
     const choice = flags.redis === undefined ? chosen : ({ ...chosen, gateway: 'named' } as const);
     const startGateway = async () => {
       const directory = this.findGatewayDirectory(flags);
-      const howToConnect =
-        flags.redis === undefined ? undefined : await prepareLocalPort(directory, flags.redis);
+      if (flags['no-password'] && !flags.foreground) await requireNoUsers(this.reachCluster(flags));
+      const howToConnect = wanted && (await preparePort(directory, wanted));
       const options = { timeoutMs: flags.timeout, isForeground: flags.foreground };
       const started = await startChosenGateway(directory, choice, options);
       return started && { ...started, howToConnect };

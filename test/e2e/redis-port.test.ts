@@ -1,8 +1,10 @@
 /** The gateway's network port: TLS, passwords, and its lifecycle under `omnikv run`. */
 
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
@@ -229,5 +231,81 @@ describe('omnikv start --redis PORT', () => {
     });
     await cluster.ok('destroy', '--yes');
     expect(readdirSync(cluster.directory)).toEqual([]);
+  });
+});
+
+describe('the first minute', () => {
+  const PATIENT = ['--timeout', '60s'];
+  const startOpen = () => cluster.run(['start', '--redis', String(port), '--no-password', ...PATIENT]);
+  const ping = () => ask(connect(port, host), 'PING');
+
+  it('--no-password serves localhost until a start with a port omits it', async () => {
+    await cluster.ok('init', '--nodes', '1');
+    const { stdout, stderr } = await startOpen();
+    expect(stdout).toContain(`REDIS_URL=redis://${host}:${port}`);
+    expect(stderr).toContain('warning: every user of this machine');
+    const hasIpv6 = networkInterfaces().lo?.some(({ address }) => address === '::1');
+    expect(await ask(connect(port, hasIpv6 ? '::1' : host), 'INCR n')).toBe(':1\r\n');
+    for (const method of ['POST', 'PUT']) {
+      await ask(connect(port, host), `${method} / HTTP/1.1\r\nHost: localhost\r\n\r\nINCR n`);
+    }
+    await cluster.ok('restart', 'redis', ...PATIENT);
+    expect(await ask(connect(port, host), 'INCR n')).toBe(':2\r\n');
+    expect((await cluster.run(['status'])).stdout).toContain('without a password');
+    await cluster.ok('start', '--redis', `localhost:${port}`, ...PATIENT);
+    expect(await ping()).toMatch(/^-NOAUTH/);
+  });
+
+  it('--no-password excludes Redis users, also one that another host creates (N32)', async () => {
+    const [nodePort] = await freePorts(1);
+    await cluster.ok('init', '--nodes', '1', '--listen', `127.0.0.49:${nodePort}`);
+    await startOpen();
+    const open = connect(port, host).on('error', () => undefined);
+    open.write('PING\n');
+    await once(open, 'data');
+    const create = ['access', 'password', 'shop', '--role', 'reader', ...PATIENT];
+    // LOCAL
+    const { invitation } = await cluster.json('invite', 'admin', 'laptop', ...PATIENT);
+    await cluster.ok('join', String(invitation), '--dir', 'laptop', ...PATIENT);
+    await cluster.ok(...create, '--dir', 'laptop');
+    await until(() => open.closed, 'the connection to close');
+    expect(await ping()).toMatch(/^-NOAUTH/);
+    expect((await startOpen()).stderr).toContain('the cluster has the user shop');
+    await cluster.run(['restart', 'redis', ...PATIENT]);
+    expect(await ping()).toMatch(/^-NOAUTH/);
+  });
+
+  it.each([
+    ['start --redis 0.0.0.0:6379 --no-password', 'needs a password'],
+    ['start --no-password', '--redis'],
+    ['start --redis 80', 'from 1024'],
+    ['init --redis 6379', 'omnikv start --redis 6379'],
+    ['init --redis=[::]:6379', "omnikv start --redis '[::]:6379'"],
+  ])('%s fails before it creates anything', async (command, advice) => {
+    expect((await cluster.run(command.split(' '))).stderr).toContain(advice);
+    expect(readdirSync(cluster.directory)).toEqual([]);
+  });
+
+  it('run --init creates one node, and keeps its data in the next run', async () => {
+    for (const count of [1, 2]) {
+      const node = run('--init', '--redis', String(port), '--http', `${host}:0`);
+      await node.readiness(200);
+      expect(await ask(connect(port, host), 'AUTH secret\nINCR n')).toBe(`+OK\r\n:${count}\r\n`);
+      expect(await node.stop('SIGTERM')).toBe(0);
+    }
+  });
+
+  it("git sees all of the user's files, and none of the cluster's", async () => {
+    const own = ['config/app.toml', 'data/node1.csv', 'logs/app.log', 'run/app.sh', 'tls/app.pem'];
+    const address = `127.0.0.49:${port}`;
+    writeFileSync(cluster.path('.gitignore'), '.env');
+    await cluster.ok('init', '--nodes', '1');
+    await cluster.ok('init', '--force', '--nodes', '1', '--listen', `127.0.0.50:${port}`);
+    expect(await cluster.ok('start', '--redis', address, ...PATIENT)).toContain(`@${address}`);
+    await cluster.ok('stop');
+    for (const path of [...own, '.env']) writeFileSync(cluster.path(path), '');
+    const git = (...words: string[]) => execFileSync('git', words, { cwd: cluster.directory, encoding: 'utf8', stdio: 'pipe' });
+    git('init');
+    expect(git('ls-files', '--others', '--exclude-standard').split('\n')).toEqual(['.gitignore', ...own, '']);
   });
 });

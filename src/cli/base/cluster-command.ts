@@ -112,7 +112,7 @@ export abstract class ClusterCommand extends BaseCommand {
   protected namedProcesses(
     nodes: readonly string[] | undefined,
     flags: DirectoryFlags,
-    newPort?: number,
+    newPort?: string,
   ): readonly string[] | undefined {
     if (nodes !== undefined) return nodes;
     let location: ReachedCluster;

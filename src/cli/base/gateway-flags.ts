@@ -1,4 +1,4 @@
-/** The flags for the network port of a Redis gateway, which `redis` and `run` share. */
+/** The flags for the network port of a Redis gateway, which several commands share. */
 
 import { boolean, string } from '@oclif/core/flags';
 import type { Interfaces } from '@oclif/core';
@@ -17,7 +17,7 @@ export function gatewayFlags(prefix: Prefix): Interfaces.FlagInput {
   return {
     [listenFlag(prefix)]: string({
       description: 'serve Redis clients at this address, with TLS unless it is loopback',
-      helpValue: 'HOST:PORT',
+      helpValue: prefix === '' ? 'HOST:PORT' : 'PORT|HOST:PORT',
     }),
     [`${prefix}advertise`]: text(
       'HOST:PORT',
@@ -35,8 +35,13 @@ export function gatewayFlags(prefix: Prefix): Interfaces.FlagInput {
       'FILE',
       'the file that holds the password of the user default',
     ),
+    'no-password': noPasswordFlag(dependsOn),
     [`${prefix}master-name`]: text('NAME', 'the name for Sentinel clients (mymaster)'),
   };
+}
+
+export function noPasswordFlag(dependsOn: string[]) {
+  return boolean({ description: 'let every user of this machine in, at a loopback port', dependsOn });
 }
 
 /** Throws `OMNIKV_USAGE`. */
@@ -46,10 +51,12 @@ export function gatewayConfigOf(
 ): RedisConfig {
   const flag = (name: string) => [prefix + name, flags[prefix + name]] as const;
   const [namesFlag, names] = flag('names');
+  const isPort = typeof flags.redis === 'string' && /^\d+$/.test(flags.redis);
   return readRedisFlags(
     {
-      port: flag('port'),
-      listen: [listenFlag(prefix), flags[listenFlag(prefix)]],
+      port: isPort ? ['redis', Number(flags.redis)] : flag('port'),
+      listen: [listenFlag(prefix), isPort ? undefined : flags[listenFlag(prefix)]],
+      noPassword: ['no-password', flags['no-password']],
       advertise: flag('advertise'),
       names: [namesFlag, typeof names === 'string' ? names.split(',') : undefined],
       tls: flag('tls'),

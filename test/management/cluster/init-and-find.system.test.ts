@@ -55,7 +55,7 @@ describe('init', () => {
     const { layout } = cluster;
     expect(cluster.pids).toEqual([1, 2, 3]);
     expect(cluster.clusterId).toMatch(/^[0-9a-f]{32}$/);
-    expect(readdirSync(directory).sort()).toEqual(['config', 'data', 'logs', 'run']);
+    expect(readdirSync(directory).sort()).toEqual(['.gitignore', 'config', 'data', 'logs', 'run']);
     const dirIds = cluster.pids.map((pid) => {
       const path = layout.nodeDataDirectory(pid);
       const identity = readIdentity({ fileSystem, path });

@@ -16,6 +16,8 @@ const MAX_NAMES = 64;
 export interface RedisConfig {
   readonly port?: number | undefined;
   readonly passwordFile?: string | undefined;
+  /** Clients of a loopback port need not log in, as long as the cluster has no Redis users. */
+  readonly noPassword?: boolean | undefined;
   readonly listen?: string | undefined;
   readonly advertise?: string | undefined;
   /** Further hosts for the certificate. An IPv6 address has no brackets. */
@@ -41,6 +43,11 @@ const PATH = {
   },
 };
 
+const SWITCH = {
+  allowed: 'true or false',
+  read: (value: unknown) => (typeof value === 'boolean' ? value : undefined),
+};
+
 const SETTINGS: { readonly [Name in keyof RedisConfig]-?: Setting<RedisConfig[Name]> } = {
   port: {
     key: 'port',
@@ -48,6 +55,7 @@ const SETTINGS: { readonly [Name in keyof RedisConfig]-?: Setting<RedisConfig[Na
     read: (value) => (isPort(value) ? value : undefined),
   },
   passwordFile: { key: 'password_file', ...PATH },
+  noPassword: { key: 'no_password', ...SWITCH },
   listen: {
     key: 'listen',
     allowed: '"HOST:PORT" or "[IPV6]:PORT", such as "[::]:6379"',
@@ -63,11 +71,7 @@ const SETTINGS: { readonly [Name in keyof RedisConfig]-?: Setting<RedisConfig[Na
     allowed: `a list of up to ${MAX_NAMES} host names or IP addresses, without ports`,
     read: readNames,
   },
-  tls: {
-    key: 'tls',
-    allowed: 'true or false',
-    read: (value) => (typeof value === 'boolean' ? value : undefined),
-  },
+  tls: { key: 'tls', ...SWITCH },
   certificateFile: { key: 'certificate_file', ...PATH },
   keyFile: { key: 'key_file', ...PATH },
   masterName: {

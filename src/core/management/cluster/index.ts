@@ -38,8 +38,6 @@ export { startNodes, type StartReport } from './processes/start-nodes.js';
 export { crashNodes, stopNodes, type StopReport } from './processes/stop-nodes.js';
 export {
   configuredSettings,
-  chooseLocalPort,
-  configureLocalPort,
   renewSupervisedGateway,
   startGateway,
   stopGateway,

@@ -21,7 +21,8 @@ import {
   writing,
 } from './cluster-files.js';
 import type { Cluster } from './find-cluster.js';
-import { isSetAside } from './move-aside.js';
+import { removeGitIgnore } from './git-ignore.js';
+import { isSetAside, listSetAside } from './move-aside.js';
 
 type Remains = Pick<Cluster, 'layout' | 'fileSystem'>;
 
@@ -91,6 +92,7 @@ export function removeAll({ layout, fileSystem }: Remains, plan: RemovalPlan): r
   }
   for (const path of plan.files) removeIfThere(fileSystem, path);
   for (const directory of plan.directories) removeIfEmpty(directory);
+  if (listSetAside({ layout, fileSystem }).length === 0) removeGitIgnore(layout);
   removeIfThere(fileSystem, destroyedFile);
   removeIfEmpty(layout.configDirectory);
   const left = plan.directories.flatMap((directory) => {

@@ -50,6 +50,12 @@ export function gatewayNetwork(
   if (listen.port === config.port && (isWildcard(listen) || listen.host === '127.0.0.1')) {
     throw invalid(`port and listen both use port ${listen.port}`, 'Remove port, or change it.');
   }
+  if (config.noPassword === true && !isLoopback(listen)) {
+    throw invalid(
+      `other hosts can reach ${formatEndpoint(listen)}, so the gateway needs a password`,
+      'Omit --no-password, and remove no_password from config/redis.toml if it is there.',
+    );
+  }
   const nodeHosts = cluster === undefined ? [] : advertisedHosts(cluster);
   const ownHost = isWildcard(listen) ? (nodeHosts[0] ?? hostname().toLowerCase()) : listen.host;
   const advertise =

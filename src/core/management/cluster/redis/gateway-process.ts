@@ -156,19 +156,6 @@ function startTimeout(timeoutMs: number): OmnikvError {
   return new OmnikvError('OMNIKV_START_TIMEOUT', message, { suggestions: ['omnikv logs redis'] });
 }
 
-/** Loads the configuration's parser only when it is needed. See `local-port.ts`. */
-export async function configureLocalPort(cluster: Cluster, port: number): Promise<string> {
-  return await (await import('./local-port.js')).configureLocalPort(cluster, port);
-}
-
-/** See `local-port.ts`. */
-export async function chooseLocalPort(
-  cluster: PlacedCluster,
-  wanted: number | undefined,
-): Promise<number> {
-  return await (await import('./local-port.js')).chooseLocalPort(cluster, wanted);
-}
-
 /** Sends SIGTERM, and SIGKILL if the gateway has not exited after `timeoutMs`. */
 export async function stopGateway(
   cluster: PlacedCluster,

@@ -17,6 +17,8 @@ export interface GatewayAddress {
   readonly port: number | undefined;
   /** The `redis://` or `rediss://` URL of the network port, without a password. */
   readonly url: string | undefined;
+  /** Whether the ports let clients in without a password. */
+  readonly noPassword: boolean;
 }
 
 export interface GatewayRecord extends GatewayAddress, ProcessIdentity {
@@ -58,6 +60,7 @@ export function readGatewayRecord({
     socket,
     port: typeof port === 'number' ? port : undefined,
     url: typeof url === 'string' ? url : undefined,
+    noPassword: fields.noPassword === true,
     isManaged: isManaged === true,
     isSupervised: isSupervised === true,
   };

@@ -16,6 +16,7 @@ export interface GatewaySettings {
   readonly port?: number | undefined;
   /** The password of the user `default`. */
   readonly password?: string | undefined;
+  readonly noPassword?: boolean | undefined;
   readonly network?: GatewayNetwork | undefined;
   /** The name under which Sentinel clients look for the cluster. */
   readonly masterName?: string | undefined;
@@ -68,10 +69,11 @@ function settingsOf(
   config: RedisConfig,
   sources: PasswordSources,
 ): GatewaySettings {
-  const { port, masterName } = config;
+  const { port, noPassword, masterName } = config;
   const network = gatewayNetwork(config, cluster);
   const isExposed = network !== undefined && !isLoopback(network.listen);
-  return { port, password: passwordOf(config, sources, isExposed), network, masterName };
+  const password = passwordOf(config, sources, isExposed);
+  return { port, password, noPassword, network, masterName };
 }
 
 function passwordFileOf({ passwordFile }: RedisConfig, flags: RedisConfig): string | undefined {
@@ -88,11 +90,12 @@ function passwordOf(
   const file = passwordFileOf(config, sources.flags);
   if (file !== undefined) return checked(sources.readFile(file), file, isExposed);
   if (variable !== '') return checked(variable, VARIABLE, isExposed);
-  if (port === undefined) return undefined;
+  if (port === undefined || config.noPassword === true) return undefined;
   const message = `port ${port} needs a password, because every user of this machine can connect to it`;
   throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
     suggestions: [
-      `Set ${VARIABLE}, or name a file with --password-file or with password_file in config/redis.toml.`,
+      `Set ${VARIABLE}, or name a file with password_file in config/redis.toml.`,
+'On a machine of your own, --no-password lets every local user in.',
     ],
   });
 }

@@ -76,6 +76,7 @@ async function publish(options: DirectoryGatewayOptions): Promise<GatewayRecord>
       socket,
       port: server.port,
       url: server.url,
+      noPassword: server.noPassword,
       isManaged,
       isSupervised,
     };
@@ -110,7 +111,8 @@ async function watchFiles(options: DirectoryGatewayOptions): Promise<void> {
       throw new OmnikvError('OMNIKV_NOT_A_CLUSTER', message);
     }
     try {
-      if (!server.hasSocket || readGatewayRecord(cluster) === undefined) await publish(options);
+      const isRecorded = readGatewayRecord(cluster)?.noPassword === server.noPassword;
+      if (!server.hasSocket || !isRecorded) await publish(options);
       isFailing = false;
     } catch (error) {
       // The connected clients are still served, so this is no reason to exit.

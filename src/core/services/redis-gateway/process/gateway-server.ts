@@ -1,6 +1,6 @@
 /** A gateway with its listeners, on the real clock and real sockets. */
 
-import type { Server } from 'node:net';
+import type { AddressInfo, Server, Socket } from 'node:net';
 
 import type { Client } from '../../../runtime/client/index.js';
 import type { Cluster } from '../../../management/cluster/directory/find-cluster.js';
@@ -15,11 +15,13 @@ import { nodeRandom } from '../../../io/platform/node/node-random.js';
 import { realClock, realScheduler } from '../../../io/platform/node/real-time.js';
 import { nodeSocketFiles } from '../../../io/platform/node/socket-file.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
+import { MissingAddressError } from '../../../io/transport/port/bind.js';
 import { Gateway } from '../gateway/gateway.js';
 import { ceilingOf, memoryLimitsFor } from '../model/memory-limits.js';
 import { keepReporting } from './gateway-reporter.js';
 import { acceptTcp, listenOnPort, listenOnSocket } from './listeners.js';
 import { NetworkPort } from './network-port.js';
+import { OpenAccess } from './open-access.js';
 
 const MAX_HANDSHAKES = 4_096;
 
@@ -36,8 +38,10 @@ export class GatewayServer {
   readonly #gateway: Gateway;
   readonly #held: HeldMemory;
   readonly #network: NetworkPort | undefined;
+  readonly #openAccess: OpenAccess | undefined;
   #networkOpened: Promise<void> | undefined;
   #tcp: Server | undefined;
+  #tcp6: Server | undefined;
   #unix: { readonly server: Server; readonly path: string; readonly identity: unknown } | undefined;
 
   constructor(options: GatewayServerOptions) {
@@ -64,6 +68,10 @@ export class GatewayServer {
       maxConnections: Math.min(MAX_REDIS_CONNECTIONS, fileCount - handshakeLimit),
       memoryLimits: memoryLimitsFor(memory),
     });
+    if (options.noPassword === true && (options.port ?? network) !== undefined) {
+      logger.warn('no-password', { risk: 'every user of this machine can read and write all keys' });
+      this.#openAccess = new OpenAccess(this.#gateway, options.client, logger);
+    }
     if (network === undefined) return;
     this.#gateway.port = network.listen.port;
     this.#network = new NetworkPort({
@@ -72,7 +80,7 @@ export class GatewayServer {
       handshakeLimit,
       logger,
       onListening: () => this.#gateway.announce(network.advertise),
-      onConnection: (socket) => acceptTcp(this.#gateway, socket),
+      onConnection: (socket) => this.#acceptTcp(socket),
     });
   }
 
@@ -83,6 +91,10 @@ export class GatewayServer {
   get url(): string | undefined {
     const { network } = this.#options;
     return network && `${network.tls ? 'rediss' : 'redis'}://${formatEndpoint(network.advertise)}`;
+  }
+
+  get noPassword(): boolean {
+    return this.#openAccess !== undefined && this.#openAccess.isOpen !== false;
   }
 
   /** False before `listen`, and if the socket's file has been removed or replaced. */
@@ -98,12 +110,32 @@ export class GatewayServer {
     this.#unix = undefined;
     const server = await listenOnSocket(this.#gateway, path, logger);
     this.#unix = { server, path, identity: nodeSocketFiles.identityOf(path) };
-    if (port !== undefined) this.#tcp ??= await listenOnPort(this.#gateway, port, logger);
+    if (port !== undefined && this.#tcp === undefined) await this.#listenOnLoopback(port);
     if (this.port !== undefined && this.#network === undefined) {
       this.#gateway.announce(tcpEndpoint('127.0.0.1', this.port));
     }
     await (this.#networkOpened ??= this.#network?.listen());
     logger.info('listening', { socket: path, port: this.port, url: this.url, osPid: process.pid });
+  }
+
+  async #listenOnLoopback(port: number): Promise<void> {
+    const listen = (host: string) => {
+      return listenOnPort(tcpEndpoint(host, port), (socket) => this.#acceptTcp(socket), this.#options.logger);
+    };
+    this.#tcp = await listen('127.0.0.1');
+    this.#gateway.port = (this.#tcp.address() as AddressInfo).port;
+    if (this.#openAccess === undefined) return;
+    // A client with its default settings dials localhost, which can resolve to either address.
+    try {
+      this.#tcp6 = await listen('::1');
+    } catch (error) {
+      if (!(error instanceof MissingAddressError)) throw error;
+    }
+  }
+
+  #acceptTcp(socket: Socket): void {
+    if (this.#openAccess === undefined) acceptTcp(this.#gateway, socket);
+    else void this.#openAccess.accept(socket);
   }
 
   /** Writes the gateway's report to `path` every second, until `signal` aborts. */
@@ -143,6 +175,8 @@ export class GatewayServer {
     const { client, logger } = this.#options;
     this.#unix?.server.close();
     this.#tcp?.close();
+    this.#tcp6?.close();
+    this.#openAccess?.close();
     this.#network?.close();
     const cutCount = await this.#gateway.close(SHUTDOWN_GRACE_MS);
     client.close();

@@ -1,12 +1,12 @@
 /** The Unix socket and the loopback port of a gateway. */
 
-import { once } from 'node:events';
-import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { createServer, type Server, type Socket } from 'node:net';
 
-import { formatEndpoint, tcpEndpoint } from '../../../base/endpoint.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
+import { formatEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
+import { errorIdOf, OmnikvError } from '../../../base/errors.js';
 import { nodeSocketFiles } from '../../../io/platform/node/socket-file.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
+import { bind } from '../../../io/transport/port/bind.js';
 import { listenAt } from '../../../io/transport/socket-listener.js';
 import type { Gateway } from '../gateway/gateway.js';
 import { bytesOfText } from '../../../base/codec/byte-string.js';
@@ -28,11 +28,10 @@ export async function listenOnSocket(
   return server.on('error', (error) => logger.warn('accept-failed', { error }));
 }
 
-/** Every TCP connection has to authenticate. */
-export function acceptTcp(gateway: Gateway, socket: Socket): void {
+export function acceptTcp(gateway: Gateway, socket: Socket, needsPassword = true): void {
   const address = addressOf(socket.remoteAddress, socket.remotePort);
   const localAddress = addressOf(socket.localAddress, socket.localPort);
-  gateway.accept(socket, { address, localAddress, needsPassword: true });
+  gateway.accept(socket, { address, localAddress, needsPassword });
 }
 
 /** A listener for both IP versions sees an IPv4 address as `::ffff:a.b.c.d`. */
@@ -41,20 +40,12 @@ function addressOf(host = '?', port = 0): string {
 }
 
 export async function listenOnPort(
-  gateway: Gateway,
-  port: number,
+  endpoint: TcpEndpoint,
+  onConnection: (socket: Socket) => void,
   logger: Logger,
 ): Promise<Server> {
-  const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) =>
-    acceptTcp(gateway, socket),
-  );
-  try {
-    await once(server.listen(port, '127.0.0.1'), 'listening');
-  } catch (error) {
-    const message = `port ${port} of 127.0.0.1 cannot be opened: ${reasonOf(error)}`;
-    const suggestions = ['Choose another port, or stop the program that uses this one.'];
-    throw new OmnikvError('OMNIKV_PORT_IN_USE', message, { suggestions, cause: error });
-  }
-  gateway.port = (server.address() as AddressInfo).port;
+  const server = createServer({ allowHalfOpen: true, noDelay: true }, onConnection);
+  const remedy = 'Choose another port, or stop the program that uses this one.';
+  await bind(server, endpoint, { remedy, isClosed: () => false });
   return server.on('error', (error) => logger.warn('accept-failed', { error }));
 }

@@ -74,7 +74,7 @@ async function serveSocket(server: GatewayServer, options: RunGatewayOptions): P
   try {
     if (options.socket === undefined) ensureDirectory(fileSystem, dirname(socket));
     await server.listen(socket);
-    options.onReady({ socket, port: server.port, url: server.url });
+    options.onReady({ socket, port: server.port, url: server.url, noPassword: server.noPassword });
     if (!signal.aborted) await once(signal, 'abort');
   } finally {
     await server.close();

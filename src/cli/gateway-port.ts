@@ -1,0 +1,136 @@
+/** The port that `--redis` gives the Redis gateway in `start` and `join`. */
+
+import { relative } from 'node:path';
+
+import { formatEndpoint } from '../core/base/endpoint.js';
+import { errorIdOf, OmnikvError } from '../core/base/errors.js';
+import { printable, shellQuote } from '../core/base/text.js';
+import { listUsers } from '../core/management/admin/index.js';
+import {
+  configuredSettings,
+  findGateway,
+  gatewayDirectoryOf,
+  isGatewayConfigured,
+  locateCluster,
+  requireRedisLevel,
+  startGateway,
+  stopGateway,
+  type Cluster,
+  type JoinReport,
+  type ReachedCluster,
+} from '../core/management/cluster/index.js';
+import { gatewayNetwork } from '../core/management/cluster/redis/gateway-network.js';
+import { configurePort, planPort, type ConfiguredPort, type WantedPort } from '../core/management/cluster/redis/port-setup.js';
+import { ClusterLayout } from '../core/io/config/cluster-layout.js';
+import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.js';
+import { workingDirectory } from '../core/io/platform/surroundings.js';
+import { gatewayConfigOf } from './base/gateway-flags.js';
+import { renderGatewayStart } from './redis-gateway.js';
+import type { JsonObject, Output } from './terminal/output.js';
+
+/** Throws `OMNIKV_USAGE`, or `OMNIKV_INVALID_CONFIG` for `--no-password` beyond loopback. */
+export function wantedPortOf(flags: { readonly redis: string | undefined }): WantedPort {
+  const redis = flags.redis?.replace(/^(?:127\.0\.0\.1|localhost):(?=\d+$)/, '');
+  const wanted = gatewayConfigOf({ ...flags, redis }, 'redis-');
+  if (wanted.noPassword === true) gatewayNetwork(wanted, undefined);
+  return wanted;
+}
+
+/** Reports at once what the gateway would only log (N32). The gateway decides if no leader answers. */
+export async function requireNoUsers(cluster: ReachedCluster): Promise<void> {
+  const client = await cluster.connect();
+  let problem: string;
+  try {
+    const [user] = await listUsers(client);
+    if (user === undefined) return;
+    problem = `excludes Redis users, and the cluster has the user ${user.name}`;
+  } catch (error) {
+    if (errorIdOf(error) !== 'OMNIKV_NOT_ALLOWED') return;
+    problem = "needs a node's directory, or an admin's credential";
+  } finally {
+    client.close();
+  }
+  throw new OmnikvError('OMNIKV_INVALID_CONFIG', `--no-password ${problem}`, {
+    suggestions: ['Omit --no-password, and use the URL that the command then prints.'],
+  });
+}
+
+/**
+ * Configures the port, and stops a gateway that runs with other settings. Returns the line that tells
+ * the user how to connect.
+ */
+export async function preparePort(cluster: Cluster, wanted: WantedPort): Promise<string> {
+  const running = await findGateway(cluster);
+  if (running !== undefined && !running.isManaged) {
+    const message = `process ${running.osPid} is a Redis gateway that omnikv start did not start`;
+    throw new OmnikvError('OMNIKV_GATEWAY_RUNS', message);
+  }
+  const isServed =
+    running?.noPassword === (wanted.noPassword ?? false) &&
+    (wanted.listen === undefined ? running.port === wanted.port : running.url !== undefined);
+  const mayStop = running !== undefined && (!isServed || wanted.listen !== undefined);
+  if (mayStop) await requireRedisLevel(cluster);
+  const configured = await configurePort(cluster, wanted);
+  // Read the settings first, so that a mistake in them leaves the gateway running.
+  await configuredSettings(cluster);
+  if (!isServed || configured.isChanged) await stopGateway(cluster);
+  return howToConnect(configured);
+}
+
+function howToConnect({ endpoint, hasTls, passwordFile }: ConfiguredPort): string {
+  const password = (file: string): string => {
+    if (process.env.OMNIKV_REDIS_PASSWORD) return '$OMNIKV_REDIS_PASSWORD';
+    return `$(cat ${shellQuote(relative(workingDirectory(), file))})`;
+  };
+  const login = passwordFile === undefined ? '' : `default:${password(passwordFile)}@`;
+  return printable(`export REDIS_URL=${hasTls ? 'rediss' : 'redis'}://${login}${formatEndpoint(endpoint)}`);
+}
+
+export interface GatewayPlan {
+  readonly wanted: WantedPort;
+  readonly starts: boolean;
+}
+
+/** Runs before the invitation is redeemed, so that a port which cannot be served does not waste it. */
+export async function planGateway(
+  directory: string,
+  wanted: WantedPort,
+  { isNode, mayStart }: { readonly isNode: boolean; readonly mayStart: boolean },
+): Promise<GatewayPlan> {
+  const place = { layout: new ClusterLayout({ directory, fileSystem }), fileSystem };
+  const config = await planPort(place, wanted);
+  // A client has no authority that could issue a certificate.
+  if (!isNode) gatewayNetwork(config, undefined);
+  // The join stops a running gateway. If that is `omnikv redis`, its supervisor starts the next.
+  const isSupervised = (await findGateway(place))?.isManaged === false;
+  return { wanted, starts: mayStart && !isSupervised };
+}
+
+/** Prints what happened, and returns the fields for the command's JSON result. */
+export async function setUpGateway(
+  output: Output,
+  { directory, pid }: JoinReport,
+  plan: GatewayPlan | undefined,
+): Promise<JsonObject> {
+  const cluster = gatewayDirectoryOf(locateCluster({ directory }))!;
+  const isClient = pid === undefined;
+  if (plan === undefined) {
+    if (isClient && isGatewayConfigured(cluster))
+      output.note('the Redis gateway is down; next: omnikv start');
+    return {};
+  }
+  try {
+    const configured = await configurePort(cluster, plan.wanted);
+    if (isClient && plan.starts) {
+      const started = await startGateway(cluster);
+      return renderGatewayStart(output, { ...started, howToConnect: howToConnect(configured) });
+    }
+    output.line(howToConnect(configured));
+    if (isClient) output.note('the gateway serves once its unit or omnikv start has started it');
+    return { redis: { outcome: 'configured', port: configured.endpoint.port } };
+  } catch (error) {
+    const place = shellQuote(String(plan.wanted.listen ?? plan.wanted.port ?? 'PORT'));
+    output.note(`the host has joined, but has no gateway; next: omnikv start --redis ${place}`);
+    throw error;
+  }
+}

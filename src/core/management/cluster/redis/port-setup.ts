@@ -1,0 +1,99 @@
+/** Gives a directory's Redis gateway a port and a password, for `start --redis` and `join --redis`. */
+
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+
+import { createKeyFile } from '../../../io/certificates/index.js';
+import { DEFAULT_REDIS_PORT, readRedisConfig, type RedisConfig } from '../../../io/config/redis-config.js';
+import { readTemplate } from '../../../io/config/templates.js';
+import { parseTcpEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
+import { requireOwner } from '../../../io/platform/node/ownership.js';
+import { bind } from '../../../io/transport/port/bind.js';
+import { readIfThere, writeFileAtomically } from '../directory/cluster-files.js';
+import type { Cluster } from '../directory/find-cluster.js';
+import { hideFromGit } from '../directory/git-ignore.js';
+import { gatewayNetwork } from './gateway-network.js';
+import { findGateway, type PlacedCluster } from './gateway-record.js';
+
+const PASSWORD_FILE = 'config/gateway.password';
+
+/** What `--redis` and `--no-password` ask for. Without `port` and `listen`, the configured port stays. */
+export type WantedPort = Pick<RedisConfig, 'port' | 'listen' | 'noPassword'>;
+
+export interface ConfiguredPort {
+  /** The address that clients dial. */
+  readonly endpoint: TcpEndpoint;
+  readonly hasTls: boolean;
+  /** Undefined if clients need no password. */
+  readonly passwordFile: string | undefined;
+  readonly isChanged: boolean;
+}
+
+/**
+ * Edits `config/redis.toml`. A configured password is kept. Throws `OMNIKV_PORT_IN_USE` or
+ * `OMNIKV_INVALID_CONFIG`, and then changes nothing.
+ */
+export async function configurePort(cluster: Cluster, wanted: WantedPort): Promise<ConfiguredPort> {
+  const { layout, fileSystem, pids } = cluster;
+  requireOwner(layout, pids);
+  const config = await planPort(cluster, wanted);
+  const network = gatewayNetwork(config, cluster);
+  const path = layout.redisConfigFile;
+  const before =
+    readIfThere(fileSystem, path, (bytes) => new TextDecoder().decode(bytes)) ??
+    readTemplate(fileSystem, 'redis.toml');
+  let text = withSetting(before, 'port', config.port);
+  text = withSetting(text, 'no_password', config.noPassword);
+  if (wanted.listen !== undefined) text = withSetting(text, 'listen', wanted.listen);
+  const passwordFile =
+    config.noPassword === true ? undefined : (config.passwordFile ?? join(layout.directory, PASSWORD_FILE));
+  if (passwordFile !== undefined && config.passwordFile === undefined) {
+    hideFromGit(layout);
+    createKeyFile(passwordFile, `${randomBytes(16).toString('hex')}\n`);
+    text = withSetting(text, 'password_file', PASSWORD_FILE);
+  }
+  writeFileAtomically(fileSystem, path, new TextEncoder().encode(text));
+  const served = wanted.listen === undefined && config.port !== undefined ? undefined : network;
+  const endpoint = served?.advertise ?? tcpEndpoint('127.0.0.1', config.port);
+  return { endpoint, hasTls: served?.tls !== undefined, passwordFile, isChanged: text !== before };
+}
+
+/**
+ * Returns the configuration with the wanted port, or else with its own, or else with 6379. Throws
+ * `OMNIKV_PORT_IN_USE` if any program but the directory's gateway listens there.
+ */
+export async function planPort(cluster: PlacedCluster, wanted: WantedPort): Promise<RedisConfig> {
+  const stored = readRedisConfig(cluster) ?? {};
+  const endpointOf = ({ port, listen }: WantedPort): TcpEndpoint | undefined => {
+    if (port !== undefined) return tcpEndpoint('127.0.0.1', port);
+    return listen === undefined ? undefined : parseTcpEndpoint(listen, DEFAULT_REDIS_PORT);
+  };
+  const endpoint = endpointOf(wanted) ?? endpointOf(stored);
+  if (endpoint === undefined) return await planPort(cluster, { ...wanted, port: DEFAULT_REDIS_PORT });
+  const running = await findGateway(cluster);
+  const ownPorts = running && [running.port, endpointOf({ listen: stored.listen })?.port];
+  if (ownPorts?.includes(endpoint.port) !== true) await requireFree(endpoint);
+  const replacesPort = wanted.listen !== undefined && stored.port === endpoint.port;
+  return { ...stored, noPassword: undefined, ...(replacesPort && { port: undefined }), ...wanted };
+}
+
+async function requireFree(endpoint: TcpEndpoint): Promise<void> {
+  const server = createServer((socket) => socket.destroy());
+  const remedy = 'Choose another port, or stop the program that uses this one.';
+  await bind(server, endpoint, { remedy, isClosed: () => false });
+  await once(server.close(), 'close');
+}
+
+/**
+ * Replaces the key's line, or else its example in a comment. Without a value, the line becomes a
+ * comment. The file has no tables.
+ */
+function withSetting(text: string, key: string, value: string | number | boolean | undefined): string {
+  const setting = new RegExp(`^[ \\t]*["']?${key}["']?[ \\t]*=.*$`, 'm');
+  if (value === undefined) return text.replace(setting, '# $&');
+  const line = `${key} = ${JSON.stringify(value)}`;
+  const found = [setting, new RegExp(`^# ${key} = .*$`, 'm')].find((each) => each.test(text));
+  return found === undefined ? `${text.trimEnd()}\n${line}\n` : text.replace(found, line);
+}
