@@ -20,7 +20,12 @@ import {
   type ReachedCluster,
 } from '../core/management/cluster/index.js';
 import { gatewayNetwork } from '../core/management/cluster/redis/gateway-network.js';
-import { configurePort, planPort, type ConfiguredPort, type WantedPort } from '../core/management/cluster/redis/port-setup.js';
+import {
+  configurePort,
+  planPort,
+  type ConfiguredPort,
+  type WantedPort,
+} from '../core/management/cluster/redis/port-setup.js';
 import { ClusterLayout } from '../core/io/config/cluster-layout.js';
 import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
@@ -83,7 +88,9 @@ function howToConnect({ endpoint, hasTls, passwordFile }: ConfiguredPort): strin
     return `$(cat ${shellQuote(relative(workingDirectory(), file))})`;
   };
   const login = passwordFile === undefined ? '' : `default:${password(passwordFile)}@`;
-  return printable(`export REDIS_URL=${hasTls ? 'rediss' : 'redis'}://${login}${formatEndpoint(endpoint)}`);
+  return printable(
+    `export REDIS_URL=${hasTls ? 'rediss' : 'redis'}://${login}${formatEndpoint(endpoint)}`,
+  );
 }
 
 export interface GatewayPlan {

@@ -122,7 +122,9 @@ function supervisedError(): OmnikvError {
 
 export function describeAddress({ socket, port, url, noPassword }: GatewayAddress): string {
   const addresses = [socket, port && `127.0.0.1:${port}`, url];
-  return printable(addresses.filter(Boolean).join(' and ')) + (noPassword ? ', without a password' : '');
+  return (
+    printable(addresses.filter(Boolean).join(' and ')) + (noPassword ? ', without a password' : '')
+  );
 }
 
 /** Prints what happened, and returns the fields for the command's JSON result. */
@@ -136,8 +138,16 @@ export function renderGatewayStart(
   if (outcome === 'started') output.line(`Redis gateway started ${details}`);
   else output.note(`the Redis gateway is already running ${details}`);
   if (started.howToConnect !== undefined) output.line(started.howToConnect);
-  if (noPassword) output.warn('every user of this machine can read and write all keys at that port');
-  const redis = { outcome, osPid, socket, port: port ?? null, url, ...(noPassword && { noPassword }) };
+  if (noPassword)
+    output.warn('every user of this machine can read and write all keys at that port');
+  const redis = {
+    outcome,
+    osPid,
+    socket,
+    port: port ?? null,
+    url,
+    ...(noPassword && { noPassword }),
+  };
   return { redis, ...(started.level && renderLevel(output, started.level)) };
 }
 
@@ -180,7 +190,16 @@ export async function renderGatewayStatus(
         `Redis gateway: running (process ${osPid}) at ${describeAddress(running)}${state}`,
       );
     }
-    json = { redis: { state: 'running', osPid, socket, port: port ?? null, url, ...(noPassword && { noPassword }) } };
+    json = {
+      redis: {
+        state: 'running',
+        osPid,
+        socket,
+        port: port ?? null,
+        url,
+        ...(noPassword && { noPassword }),
+      },
+    };
   } else if (cluster !== undefined && isGatewayConfigured(cluster)) {
     if (own !== undefined || local.length === 0)
       output.line('Redis gateway: down; next: omnikv start redis');

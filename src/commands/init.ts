@@ -41,7 +41,9 @@ export default class Init extends BaseCommand {
     const [, port] = /(?:^| )--redis[ =]((?:\S*:)?\d+)(?: |$)/.exec(this.argv.join(' ')) ?? [];
     if (port === undefined) return await super.catch(thrown);
     const message = '--redis takes no port in init; start opens a port';
-    const suggestions = [`omit --redis here, and then run omnikv start --redis ${shellQuote(port)}`];
+    const suggestions = [
+      `omit --redis here, and then run omnikv start --redis ${shellQuote(port)}`,
+    ];
     await super.catch(new OmnikvError('OMNIKV_USAGE', message, { suggestions }));
   }
 

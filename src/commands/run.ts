@@ -100,7 +100,8 @@ export default class Run extends ClusterCommand {
     const http = flags.http === undefined ? undefined : requireHttpAddress(flags.http);
     const logger = streamLogger(process.stderr);
     const gateway = gatewayConfigOf(flags, 'redis-');
-    const redis = (gateway.listen ?? gateway.port) === undefined ? undefined : { flags: gateway, logger };
+    const redis =
+      (gateway.listen ?? gateway.port) === undefined ? undefined : { flags: gateway, logger };
     const fitAdvice = (pid?: number): void => {
       this.output.findSupervision = () => detectSupervision(flags.members !== undefined, pid);
     };
@@ -148,13 +149,21 @@ export default class Run extends ClusterCommand {
   }
 }
 
-async function initIfAbsent(directory: string, gateway: RedisConfig | undefined, logger: Logger): Promise<void> {
+async function initIfAbsent(
+  directory: string,
+  gateway: RedisConfig | undefined,
+  logger: Logger,
+): Promise<void> {
   const isConfigured = (name: string) => existsSync(join(directory, 'config', name));
   if (isConfigured('cluster.toml')) return;
   // A new cluster has no users, so no client could log in.
-  const login = gateway?.noPassword ?? gateway?.passwordFile ?? process.env.OMNIKV_REDIS_PASSWORD ?? '';
+  const login =
+    gateway?.noPassword ?? gateway?.passwordFile ?? process.env.OMNIKV_REDIS_PASSWORD ?? '';
   if (gateway !== undefined && login === '' && !isConfigured('redis.toml')) {
-    throw usageError('run', '--init --redis needs OMNIKV_REDIS_PASSWORD or --redis-password-file, or --no-password on loopback');
+    throw usageError(
+      'run',
+      '--init --redis needs OMNIKV_REDIS_PASSWORD or --redis-password-file, or --no-password on loopback',
+    );
   }
   const { clusterId } = await initCluster({ directory, nodeCount: 1, mode: 'new' });
   logger.info('founded', { clusterId });

@@ -21,11 +21,7 @@ import {
   type Cluster,
   type StartedGateway,
 } from '../core/management/cluster/index.js';
-import {
-  chooseProcesses,
-  renderGatewayStart,
-  startChosenGateway,
-} from '../cli/redis-gateway.js';
+import { chooseProcesses, renderGatewayStart, startChosenGateway } from '../cli/redis-gateway.js';
 import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Start extends ClusterCommand {
@@ -48,7 +44,8 @@ export default class Start extends ClusterCommand {
     foreground: boolean({ description: 'keep the nodes as children, until Ctrl-C or SIGTERM' }),
     redis: string({
       helpValue: 'PORT|HOST:PORT',
-      description: 'from now on, serve Redis clients here, with a password; HOST defaults to 127.0.0.1',
+      description:
+        'from now on, serve Redis clients here, with a password; HOST defaults to 127.0.0.1',
     }),
     'no-password': noPasswordFlag(['redis']),
     timeout: startTimeoutFlag(),

@@ -2,6 +2,7 @@ import { boolean } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { AGO_INDENT, renderPast } from '../cli/views/event-lines.js';
 import { timeoutFlag } from '../cli/base/flags.js';
+import { stepsForLostHosts, type RecoveryStep } from '../cli/views/lost-hosts.js';
 import { openPastEvents } from '../cli/views/read-past-events.js';
 import { checkHosts, lostMajority } from '../cli/views/render-status.js';
 import {
@@ -18,8 +19,16 @@ import {
   withFailureRemedies,
   type ClusterExplanation,
 } from '../core/management/admin/index.js';
-import { dataDirectoryOf } from '../core/management/cluster/index.js';
+import {
+  dataDirectoryOf,
+  isRemote,
+  type Cluster,
+  type ReachedCluster,
+} from '../core/management/cluster/index.js';
 import { OmnikvError } from '../core/base/errors.js';
+import { formatEndpoint } from '../core/base/endpoint.js';
+import { printable } from '../core/base/text.js';
+import { loadNodeConfig } from '../core/io/config/node-config.js';
 
 const SHOWN_PAST = 6;
 const MOVED =
@@ -32,7 +41,7 @@ export default class Why extends ClusterCommand {
     'For a leader: who answers and follows it, and what keeps the others from taking over. For a ' +
     'cluster that is stuck: the missing nodes and links, the addresses that were dialled, and the smallest remedies, as commands. ' +
     'Then what the nodes have logged lately: crashes, pauses, cuts, new leaders, and how long no client could ' +
-    'write. ' +
+    'write. For hosts that may be lost: the commands that replace them or restore the cluster. ' +
     'Exit status: 0 a leader serves, 3 full or stalled disks block writes, 69 no node leads with a quorum.';
   static override examples = ['<%= config.bin %> why', '<%= config.bin %> why --json'];
   static override flags = {
@@ -55,7 +64,36 @@ export default class Why extends ClusterCommand {
     for (const line of renderPast(past, shownCount)) this.output.prose(line, AGO_INDENT);
     const lately = past.events.slice(-shownCount).map(pastEventToJson);
     const answer = flags['as-leader'] ? whyLeaderCommandToJson(why) : whyToJson(why);
-    this.conclude({ ...answer, lately }, errorOf(why, dataDirectoryOf(cluster)));
+    const recovery = this.#adviseOnLostHosts(why, cluster);
+    this.conclude({ ...answer, lately, recovery }, errorOf(why, dataDirectoryOf(cluster)));
+  }
+
+  #adviseOnLostHosts(why: ClusterExplanation, cluster: ReachedCluster): readonly RecoveryStep[] {
+    const { output } = this;
+    const local = isRemote(cluster) ? undefined : cluster;
+    const steps = stepsForLostHosts(why, {
+      directory: local?.layout.directory,
+      listenOf: (pid) => local && listenOf(local, pid),
+      supervision: output.findSupervision(),
+      advise: (command) => output.advise(command),
+    });
+    for (const { text, commands = [] } of steps) {
+      output.line('');
+      output.prose(printable(text));
+      // A wrapped command could not be pasted.
+      for (const command of commands) output.line(`  ${command}`);
+    }
+    return steps;
+  }
+}
+
+function listenOf({ fileSystem, layout }: Cluster, pid: number): string | undefined {
+  try {
+    const { network } = loadNodeConfig({ fileSystem, layout, pid });
+    return network && formatEndpoint(network.listen);
+  } catch {
+    // A damaged file must not hide the diagnosis.
+    return undefined;
   }
 }
 

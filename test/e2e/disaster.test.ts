@@ -1,5 +1,5 @@
 /**
- * An operator loses all three hosts and follows docs/operate/back-up-and-restore.md, while the
+ * An operator loses all three hosts and follows docs/operate/emergency.md, while the
  * application keeps its settings and its clients. Each "host" is a directory with ports on loopback.
  * The tests build on each other.
  */

@@ -139,7 +139,10 @@ describe('a cluster that gets a port', { sequential: true }, () => {
     expect(read(layout.authorityKeyFile)).not.toBe(old);
     expect(credentialsOf(2).identity).toMatchObject({ role: 'node', pid: 2 });
     await cluster.ok('destroy', '--yes');
-    expect(readdirSync(cluster.directory)).toEqual(['.gitignore', expect.stringMatching(/^data\.old-/)]);
+    expect(readdirSync(cluster.directory)).toEqual([
+      '.gitignore',
+      expect.stringMatching(/^data\.old-/),
+    ]);
   });
 });
 

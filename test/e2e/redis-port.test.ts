@@ -236,7 +236,8 @@ describe('omnikv start --redis PORT', () => {
 
 describe('the first minute', () => {
   const PATIENT = ['--timeout', '60s'];
-  const startOpen = () => cluster.run(['start', '--redis', String(port), '--no-password', ...PATIENT]);
+  const startOpen = () =>
+    cluster.run(['start', '--redis', String(port), '--no-password', ...PATIENT]);
   const ping = () => ask(connect(port, host), 'PING');
 
   it('--no-password serves localhost until a start with a port omits it', async () => {
@@ -304,8 +305,13 @@ describe('the first minute', () => {
     expect(await cluster.ok('start', '--redis', address, ...PATIENT)).toContain(`@${address}`);
     await cluster.ok('stop');
     for (const path of [...own, '.env']) writeFileSync(cluster.path(path), '');
-    const git = (...words: string[]) => execFileSync('git', words, { cwd: cluster.directory, encoding: 'utf8', stdio: 'pipe' });
+    const git = (...words: string[]) =>
+      execFileSync('git', words, { cwd: cluster.directory, encoding: 'utf8', stdio: 'pipe' });
     git('init');
-    expect(git('ls-files', '--others', '--exclude-standard').split('\n')).toEqual(['.gitignore', ...own, '']);
+    expect(git('ls-files', '--others', '--exclude-standard').split('\n')).toEqual([
+      '.gitignore',
+      ...own,
+      '',
+    ]);
   });
 });

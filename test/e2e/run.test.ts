@@ -190,7 +190,9 @@ describe.skipIf(!isRoot)('omnikv run in a container', () => {
     const words = ['--mount', 'sh', '-ec', script, 'sh', ...OMNIKV];
     const options = { cwd: cluster.directory, encoding: 'utf8', stdio: 'pipe' } as const;
     expect(execFileSync('unshare', words, options)).toContain('kept');
-    expect(readdirSync(cluster.directory).filter((name) => name.startsWith('.'))).toEqual(['.gitignore']);
+    expect(readdirSync(cluster.directory).filter((name) => name.startsWith('.'))).toEqual([
+      '.gitignore',
+    ]);
   });
 
   it('works as process 1, under a uid without a name, on a volume that an fsGroup has changed', async () => {

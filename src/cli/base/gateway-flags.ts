@@ -41,7 +41,10 @@ export function gatewayFlags(prefix: Prefix): Interfaces.FlagInput {
 }
 
 export function noPasswordFlag(dependsOn: string[]) {
-  return boolean({ description: 'let every user of this machine in, at a loopback port', dependsOn });
+  return boolean({
+    description: 'let every user of this machine in, at a loopback port',
+    dependsOn,
+  });
 }
 
 /** Throws `OMNIKV_USAGE`. */

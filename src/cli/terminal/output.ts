@@ -151,7 +151,7 @@ export class Output {
    * not wrapped, so that it can be pasted.
    */
   note(note: string, options: { readonly isCommand?: boolean } = {}): void {
-    const text = this.#advise(note);
+    const text = this.advise(note);
     if (this.isJson) this.#notes.push(text);
     else {
       const { stderr } = this.#options;
@@ -171,7 +171,7 @@ export class Output {
 
   failure(error: OmnikvError, answer: JsonObject = {}): void {
     const fitted = fitSuggestions(error, this.findSupervision());
-    const suggestions = [...new Set(fitted.map((text) => this.#advise(text)))];
+    const suggestions = [...new Set(fitted.map((text) => this.advise(text)))];
     if (this.isJson) {
       const { code, message, exit } = error;
       const described = { code, message, exit, suggestions };
@@ -215,7 +215,8 @@ export class Output {
     return parts.map((part, at) => (at % 2 === 0 ? fitText(part, supervision) : part)).join('');
   }
 
-  #advise(advice: string): string {
+  /** Like `fit`, and also adds the flag that named the cluster. */
+  advise(advice: string): string {
     const text = this.fit(advice);
     return this.#clusterFlag === undefined ? text : withClusterFlag(text, this.#clusterFlag);
   }

@@ -177,7 +177,13 @@ describe('a path that cannot be changed', () => {
     } finally {
       unlock();
     }
-    expect(readdirSync(fake.directory).sort()).toEqual(['.gitignore', 'config', 'data', 'logs', 'run']);
+    expect(readdirSync(fake.directory).sort()).toEqual([
+      '.gitignore',
+      'config',
+      'data',
+      'logs',
+      'run',
+    ]);
     for (const pid of [1, 2, 3]) {
       const path = layout.nodeDataDirectory(pid);
       expect(readIdentity({ fileSystem, path })).toMatchObject({ clusterId, pid });

@@ -59,6 +59,7 @@ export interface ClusterExplanation {
   readonly deadNodes?: readonly DeadNode[];
   readonly sickNodes?: readonly SickNode[];
   readonly connections?: ConnectionProblems;
+  readonly members?: ClusterOverview['nodes'];
 }
 
 export async function explainCluster(
@@ -74,5 +75,6 @@ export async function explainCluster(
     deadNodes,
     sickNodes: sickNodesOf(overview),
     connections,
+    members: overview.nodes,
   };
 }

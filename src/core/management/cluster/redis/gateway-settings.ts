@@ -95,7 +95,7 @@ function passwordOf(
   throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
     suggestions: [
       `Set ${VARIABLE}, or name a file with password_file in config/redis.toml.`,
-'On a machine of your own, --no-password lets every local user in.',
+      'On a machine of your own, --no-password lets every local user in.',
     ],
   });
 }

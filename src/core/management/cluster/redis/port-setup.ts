@@ -6,7 +6,11 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 
 import { createKeyFile } from '../../../io/certificates/index.js';
-import { DEFAULT_REDIS_PORT, readRedisConfig, type RedisConfig } from '../../../io/config/redis-config.js';
+import {
+  DEFAULT_REDIS_PORT,
+  readRedisConfig,
+  type RedisConfig,
+} from '../../../io/config/redis-config.js';
 import { readTemplate } from '../../../io/config/templates.js';
 import { parseTcpEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
 import { requireOwner } from '../../../io/platform/node/ownership.js';
@@ -48,7 +52,9 @@ export async function configurePort(cluster: Cluster, wanted: WantedPort): Promi
   text = withSetting(text, 'no_password', config.noPassword);
   if (wanted.listen !== undefined) text = withSetting(text, 'listen', wanted.listen);
   const passwordFile =
-    config.noPassword === true ? undefined : (config.passwordFile ?? join(layout.directory, PASSWORD_FILE));
+    config.noPassword === true
+      ? undefined
+      : (config.passwordFile ?? join(layout.directory, PASSWORD_FILE));
   if (passwordFile !== undefined && config.passwordFile === undefined) {
     hideFromGit(layout);
     createKeyFile(passwordFile, `${randomBytes(16).toString('hex')}\n`);
@@ -71,7 +77,8 @@ export async function planPort(cluster: PlacedCluster, wanted: WantedPort): Prom
     return listen === undefined ? undefined : parseTcpEndpoint(listen, DEFAULT_REDIS_PORT);
   };
   const endpoint = endpointOf(wanted) ?? endpointOf(stored);
-  if (endpoint === undefined) return await planPort(cluster, { ...wanted, port: DEFAULT_REDIS_PORT });
+  if (endpoint === undefined)
+    return await planPort(cluster, { ...wanted, port: DEFAULT_REDIS_PORT });
   const running = await findGateway(cluster);
   const ownPorts = running && [running.port, endpointOf({ listen: stored.listen })?.port];
   if (ownPorts?.includes(endpoint.port) !== true) await requireFree(endpoint);
@@ -90,7 +97,11 @@ async function requireFree(endpoint: TcpEndpoint): Promise<void> {
  * Replaces the key's line, or else its example in a comment. Without a value, the line becomes a
  * comment. The file has no tables.
  */
-function withSetting(text: string, key: string, value: string | number | boolean | undefined): string {
+function withSetting(
+  text: string,
+  key: string,
+  value: string | number | boolean | undefined,
+): string {
   const setting = new RegExp(`^[ \\t]*["']?${key}["']?[ \\t]*=.*$`, 'm');
   if (value === undefined) return text.replace(setting, '# $&');
   const line = `${key} = ${JSON.stringify(value)}`;

@@ -69,7 +69,9 @@ export class GatewayServer {
       memoryLimits: memoryLimitsFor(memory),
     });
     if (options.noPassword === true && (options.port ?? network) !== undefined) {
-      logger.warn('no-password', { risk: 'every user of this machine can read and write all keys' });
+      logger.warn('no-password', {
+        risk: 'every user of this machine can read and write all keys',
+      });
       this.#openAccess = new OpenAccess(this.#gateway, options.client, logger);
     }
     if (network === undefined) return;
@@ -120,7 +122,11 @@ export class GatewayServer {
 
   async #listenOnLoopback(port: number): Promise<void> {
     const listen = (host: string) => {
-      return listenOnPort(tcpEndpoint(host, port), (socket) => this.#acceptTcp(socket), this.#options.logger);
+      return listenOnPort(
+        tcpEndpoint(host, port),
+        (socket) => this.#acceptTcp(socket),
+        this.#options.logger,
+      );
     };
     this.#tcp = await listen('127.0.0.1');
     this.#gateway.port = (this.#tcp.address() as AddressInfo).port;

@@ -39,7 +39,8 @@ export class OpenAccess {
     if (this.isOpen === undefined) await this.#check();
     if (this.isOpen === undefined || this.#closing.signal.aborted) socket.destroy();
     if (socket.destroyed) return;
-    if (this.isOpen === true) this.#sockets.add(socket.on('close', () => this.#sockets.delete(socket)));
+    if (this.isOpen === true)
+      this.#sockets.add(socket.on('close', () => this.#sockets.delete(socket)));
     acceptTcp(this.#gateway, socket, this.isOpen !== true);
   }
 

@@ -1,0 +1,182 @@
+/**
+ * The steps that `why` prints for hosts that do not answer. No host can tell a lost host from a
+ * partition, so the steps always begin with that warning. This module is pure.
+ */
+
+import { join } from 'node:path';
+
+import { formatEndpoint, readTcpEndpoint } from '../../core/base/endpoint.js';
+import { fitText, type Supervision } from '../../core/base/supervision.js';
+import { commandLine } from '../../core/base/text.js';
+import { defaultListen } from '../../core/io/founding/member-list.js';
+import type { ClusterExplanation } from '../../core/management/admin/index.js';
+
+export interface RecoveryStep {
+  readonly text: string;
+  readonly commands?: readonly string[];
+}
+
+/** What is known about the host on which `why` runs. */
+export interface Surroundings {
+  /** The cluster directory and the `listen` setting, if a node is on this host. */
+  readonly directory: string | undefined;
+  readonly listenOf: (pid: number) => string | undefined;
+  readonly supervision: Supervision | undefined;
+  /** Adapts a command to the supervisor, and to the flag that named the cluster. */
+  readonly advise: (command: string) => string;
+}
+
+interface Host {
+  readonly pid: number;
+  readonly name: string;
+  readonly pod: string;
+  readonly isHere: boolean;
+  readonly addressFlags: readonly string[];
+}
+
+const PAGE = 'docs/operate/emergency.md';
+
+export function stepsForLostHosts(
+  { stuck, members = [] }: Pick<ClusterExplanation, 'stuck' | 'members'>,
+  here: Surroundings,
+): readonly RecoveryStep[] {
+  const silent = members.filter(({ pid, state, isRemote }) => {
+    return (
+      isRemote === true &&
+      state === 'unreachable' &&
+      !members.some(({ reaches }) => reaches.includes(pid))
+    );
+  });
+  const lost = hostsOf(silent, here);
+  if (lost.length === 0 || stuck.kind === 'willMove') return [];
+  if (stuck.kind === 'moves') return replaceSteps(lost, here);
+  const left = members.filter((member) => member.hasData && !silent.includes(member));
+  if (left.length >= stuck.needed) return [];
+  const warning = `${namesOf(lost)} may only be cut off from this host, and may still be serving. If enough hosts return, nothing is lost. Otherwise stop them for good first, or two clusters could accept writes.`;
+  return [{ text: warning }, ...restoreSteps(hostsOf(left, here), hostsOf(members, here), here)];
+}
+
+function hostsOf(members: NonNullable<ClusterExplanation['members']>, here: Surroundings): Host[] {
+  return members.flatMap(({ pid, address = '', isRemote }) => {
+    const endpoint = readTcpEndpoint(address);
+    if (typeof endpoint === 'string') return [];
+    const isHere = isRemote !== true;
+    const listen =
+      (isHere ? here.listenOf(pid) : undefined) ?? formatEndpoint(defaultListen(endpoint));
+    const addressFlags = ['--listen', listen, '--advertise', address];
+    return {
+      pid,
+      name: `${address} (node ${pid})`,
+      pod: endpoint.host.split('.')[0]!,
+      isHere,
+      addressFlags,
+    };
+  });
+}
+
+function namesOf(hosts: readonly Host[]): string {
+  return hosts.map(({ name }) => name).join(' and ');
+}
+
+function replaceSteps(lost: readonly Host[], here: Surroundings): RecoveryStep[] {
+  return [
+    {
+      text: `${namesOf(lost)} may only be cut off, and may still be running. A node that returns catches up by itself. Otherwise stop it for good, and replace it, which loses no acknowledged write.`,
+    },
+    ...lost.flatMap((host) =>
+      joinSteps(host, here.advise(`omnikv invite node --replace ${host.pid}`), here),
+    ),
+    {
+      text: `After a theft this is not enough, because the host has the cluster's key: restore a new backup without the --keep- flags. See ${PAGE}.`,
+    },
+  ];
+}
+
+function joinSteps(host: Host, invite: string, { supervision }: Surroundings): RecoveryStep[] {
+  const { name, pod, addressFlags } = host;
+  if (supervision?.hasMembers !== true) {
+    const redeem = commandLine(['omnikv', 'join', 'INVITATION', '--force', ...addressFlags]);
+    return [
+      { text: `Invite a successor of ${name}:`, commands: [invite] },
+      {
+        text: 'On its host, with the printed invitation, and with its own address if that differs:',
+        commands: [redeem, fitText('omnikv start', supervision)],
+      },
+    ];
+  }
+  const text = `Start ${name} with its usual command line and an empty directory. It joins by itself.`;
+  if (supervision.supervisor !== 'kubernetes') return [{ text }];
+  return [
+    {
+      text,
+      commands: [`kubectl delete pvc data-${pod} --wait=false`, `kubectl delete pod ${pod}`],
+    },
+  ];
+}
+
+function restoreSteps(
+  left: readonly Host[],
+  all: readonly Host[],
+  here: Surroundings,
+): RecoveryStep[] {
+  const survivor = left.find(({ isHere }) => isHere);
+  const { directory } = here;
+  if (survivor === undefined || directory === undefined) {
+    const place = left.length > 0 ? namesOf(left) : 'a host that still has its data';
+    return [
+      {
+        text: `On ${place}, omnikv why prints the commands that restore the cluster. If no such host is left, restore a backup as in ${PAGE}.`,
+      },
+    ];
+  }
+  const others = left.filter(({ isHere }) => !isHere);
+  const copyOf = ({ pid }: Host): string => join(directory, `data-of-node${pid}`);
+  const sources = [join(directory, 'data'), ...others.map(copyOf)].flatMap((path) => [
+    '--from',
+    path,
+  ]);
+  const target = ['--dir', directory, '--force', '--nodes', '1', ...survivor.addressFlags];
+  const kept = ['--keep-users', '--keep-authority', join(directory, 'tls')];
+  const restore = commandLine(['omnikv', 'restore', ...sources, ...target, ...kept]);
+  const replaced = all.filter((host) => host !== survivor);
+  const joining = here.supervision?.supervisor === 'kubernetes' ? [] : replaced;
+  return [
+    {
+      text: 'A restore loses the acknowledged writes that only the lost hosts had, and can apply writes that were never acknowledged. After a theft, omit both --keep- flags, or the thief can enter the new cluster.',
+    },
+    ...others.map((host) => ({
+      text: `Stop ${host.name}, which may have later writes, and copy its data/ to ${copyOf(host)} on this host.`,
+    })),
+    {
+      text: "Run these one at a time. The restore moves this node's old data and settings aside:",
+      commands: whileStopped(restore, replaced, here),
+    },
+    ...joining.flatMap((host) => joinSteps(host, here.advise('omnikv invite node'), here)),
+    {
+      text: `Clients with certificates, gateways beside applications and the archiver need new invitations. See ${PAGE}.`,
+    },
+  ];
+}
+
+/** A container ends with its node, so the command runs in another one that has the same volume. */
+function whileStopped(
+  command: string,
+  replaced: readonly Host[],
+  { supervision, advise }: Surroundings,
+): string[] {
+  const [stop, start] = [advise('omnikv stop'), advise('omnikv start')];
+  if (supervision?.supervisor === 'container') {
+    return [stop, `docker run --rm --volumes-from CONTAINER ${command}`, start];
+  }
+  if (supervision?.supervisor !== 'kubernetes') return [stop, command, start];
+  const pod = supervision.name;
+  return [
+    `kubectl debug ${pod} --copy-to=rescue --same-node --container=omnikv -- sleep infinity`,
+    stop,
+    `kubectl wait --for=delete pod/${pod} && kubectl wait --for=condition=Ready pod/rescue`,
+    `kubectl exec rescue -- ${command}`,
+    'kubectl delete pod rescue',
+    `kubectl delete pvc ${replaced.map((host) => `data-${host.pod}`).join(' ')}`,
+    stop.replace(/0$/, String(replaced.length + 1)),
+  ];
+}

@@ -1,0 +1,53 @@
+import { expect, it } from 'vitest';
+
+import { stepsForLostHosts } from '../../../src/cli/views/lost-hosts.js';
+import { fitText, type Supervision } from '../../../src/core/base/supervision.js';
+import type { ClusterExplanation } from '../../../src/core/management/admin/index.js';
+
+/** The commands for a stuck cluster whose node 1 is on this host. */
+function commandsFor(states: string, supervisor?: Supervision['supervisor']): string[] {
+  const members = states.split(' ').map((state, at) => {
+    return {
+      pid: at + 1,
+      state,
+      isRemote: at > 0,
+      hasData: true,
+      reaches: [],
+      address: `db-${at}:16664`,
+    };
+  });
+  const stuck = { kind: 'stuck', needed: Math.floor(members.length / 2) + 1 };
+  const supervision = supervisor && { supervisor, name: 'db-0', hasMembers: true };
+  return stepsForLostHosts({ stuck, members } as unknown as ClusterExplanation, {
+    directory: '/kv',
+    listenOf: () => '0.0.0.0:16664',
+    supervision,
+    advise: (command) => fitText(command, supervision),
+  }).flatMap(({ commands = [] }) => commands);
+}
+
+it('suggests no restore if starting the node of this host gives a quorum', () => {
+  expect(commandsFor('down running unreachable')).toEqual([]);
+});
+
+it('restores from the data of every survivor', () => {
+  expect(commandsFor('running running unreachable unreachable unreachable')[1]).toBe(
+    'omnikv restore --from /kv/data --from /kv/data-of-node2 --dir /kv --force --nodes 1 ' +
+      '--listen 0.0.0.0:16664 --advertise db-0:16664 --keep-users --keep-authority /kv/tls',
+  );
+});
+
+it('stops and starts a node through its supervisor', () => {
+  expect(commandsFor('running unreachable unreachable', 'systemd')).toEqual([
+    'sudo systemctl stop db-0',
+    expect.stringMatching(/^omnikv restore /),
+    'sudo systemctl start db-0',
+  ]);
+});
+
+it('deletes the volumes of the other pods before any pod starts again', () => {
+  expect(commandsFor('running unreachable unreachable', 'kubernetes').slice(-2)).toEqual([
+    'kubectl delete pvc data-db-1 data-db-2',
+    'kubectl scale statefulset db --replicas=3',
+  ]);
+});
