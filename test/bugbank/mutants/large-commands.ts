@@ -30,7 +30,13 @@ export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
     id: 113,
     title: 'native writes are appended between the parts of a command',
     takenFrom: 'rule G20',
-    edits: [{ file: ROUNDS, find: "return state === 'unfinished';", replace: 'return false;' }],
+    edits: [
+      {
+        file: ROUNDS,
+        find: "'unfinished') return 'reserved';",
+        replace: "'unfinished') return 'open';",
+      },
+    ],
     unseenBySimulator: 'the command is only abandoned and sent again, which is safe',
     kill: async (load) => (await scenariosOf(load)).keepsPartsTogether(),
   },

@@ -59,7 +59,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
         find: "if (disposition.kind === 'wait') {",
         replace: "if (disposition.kind === 'wait' && disposition.refusal.leader === 0) {",
       },
-      { file: ROUNDS, find: ' || !this.#options.consensus.appendNow([])', replace: '' },
+      { file: ROUNDS, find: ' || !consensus.appendNow([])', replace: '' },
       {
         file: ROUNDS,
         find: 'if (!consensus.appendNow(entries)) {',
@@ -277,8 +277,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: ROUNDS,
-        find: 'if (this.#isApplied() || earlier !== undefined) {',
-        replace: 'if (!this.#pending.size) {',
+        find: 'if (this.#isApplied() || earlier !== undefined)',
+        replace: 'if (!this.#pending.size)',
       },
     ],
     firstSeed,

@@ -22,7 +22,7 @@ export function admitRequests(parts: ReplicaParts): boolean {
   const hasRequests = parts.hasRequests || rounds.isWaiting;
   const disposition = hasRequests ? currentDisposition(parts) : undefined;
   const nowMs = hasRequests ? parts.nowMs() : 0;
-  const isDraining = disposition !== undefined && rounds.admit(disposition, nowMs);
+  const isDraining = disposition !== undefined && rounds.admit(disposition, nowMs) === 'reserved';
   if (!isDraining) {
     logClock.beforeWrites(proposer.waitingCount > 0, proposer.readsClock);
     if (disposition !== undefined) admitWrites(parts, disposition, nowMs);

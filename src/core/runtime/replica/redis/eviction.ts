@@ -67,6 +67,8 @@ export class Eviction {
   #ballot: Ballot | undefined;
   /** The applied index at which an excess over the quota yielded no victim. */
   #stuckAtIdx = -1;
+  /** Whether a large write or an exchange has ended the last round before its evictions. */
+  #wasCutShort = false;
 
   constructor(options: EvictionOptions) {
     this.#options = options;
@@ -83,6 +85,11 @@ export class Eviction {
     const writes = waitingWrites().map(operationOf);
     const growthBytes = writes.reduce((sum, each) => sum + (each ? maxGrowthOf(each) : 0), 0);
     return growthBytes > 0 && this.#unappliedBytes + growthBytes > this.#freeBytes;
+  }
+
+  /** Whether the next round must only evict, so that no command can cut it short again (G38). */
+  get isOverdue(): boolean {
+    return this.#wasCutShort && this.wantsRound;
   }
 
   /** Called before a turn appends anything. */
@@ -156,9 +163,15 @@ export class Eviction {
    * Ends the round with the evictions that no command has caused, and clears the native writes that
    * may follow it. Returns the effects, which are valid until the draft changes.
    */
-  endRound(executor: BatchExecutor, draft: Draft, nowMs: number): Uint8Array | undefined {
+  endRound(
+    executor: BatchExecutor,
+    draft: Draft,
+    nowMs: number,
+    isLarge: boolean,
+  ): Uint8Array | undefined {
     const evictor = this.#evictor;
-    if (evictor === undefined) return undefined;
+    this.#wasCutShort = isLarge || draft.overlay.hasExchange;
+    if (evictor === undefined || this.#wasCutShort) return undefined;
     const mark = draft.mark();
     if (this.#options.diskRoom() === 'enough') {
       if (evictor.excessOf(draft.overlay) === 'evictable') {

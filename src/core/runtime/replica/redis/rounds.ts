@@ -93,6 +93,32 @@ interface Batch extends Waiter, WaitingBatch {
 
 type Outcome = Pick<Executed, 'effects' | 'results'>;
 
+type State =
+  /** No batch waits, or only a new input can let it run. */
+  | { readonly kind: 'idle' }
+  /** The next round lacks only an applied log. */
+  | { readonly kind: 'awaitingApply' }
+  /** The last round filled the links (R10). Native writes go next, or they would starve (G9). */
+  | { readonly kind: 'yielding' }
+  | AppendingParts;
+
+/** The last batch of the round is large, and its entries are appended over several turns. */
+interface AppendingParts {
+  readonly kind: 'appendingParts';
+  readonly batch: Batch;
+  readonly write: LargeWrite;
+}
+
+/**
+ * Whether other entries may be appended in this turn. The log is `reserved` while a round waits for it
+ * to be applied, and while the parts of a large command must follow each other.
+ */
+type LogAccess = 'open' | 'reserved';
+
+const IDLE: State = { kind: 'idle' };
+const AWAITING_APPLY: State = { kind: 'awaitingApply' };
+const YIELDING: State = { kind: 'yielding' };
+
 /** With the limits on a round's output, this keeps a round within the undecided log. */
 const MAX_ROUND_BATCHES = 1_024;
 
@@ -119,17 +145,8 @@ export class Rounds {
   #waitingBytes = 0;
   /** The batches of the last two rounds that are not applied yet, by the index of their entry. */
   readonly #pending = new Map<number, Batch>();
-  /** The last batch of the round, while its parts are being appended. */
-  #large: { readonly batch: Batch; readonly write: LargeWrite } | undefined;
+  #state = IDLE;
   #ballot: Ballot | undefined;
-  /** Whether the waiting batches lack only an applied log. */
-  #awaitsApply = false;
-  /** Whether the last round filled the links, so that no native write could follow it (R10). */
-  #hasFilledLinks = false;
-  /** The feature level that a command of the last round waits for, or 0. */
-  #neededLevel = 0;
-  /** Whether a large write or an exchange has ended the last round before its evictions (G38). */
-  #owesEvictions = false;
   #ttlCount = 0;
 
   constructor(options: RoundsOptions) {
@@ -138,7 +155,7 @@ export class Rounds {
   }
 
   get pendingCount(): number {
-    return this.#pending.size + Number(this.#large !== undefined);
+    return this.#pending.size + Number(this.#state.kind === 'appendingParts');
   }
 
   get isWaiting(): boolean {
@@ -147,8 +164,10 @@ export class Rounds {
 
   /** Whether the log takes another part, or is applied now that batches were waiting for that. */
   get isDue(): boolean {
-    if (this.#large !== undefined) return this.#large.write.isDue;
-    if (!this.#awaitsApply || !this.#needsRound()) return false;
+    const state = this.#state;
+    if (state.kind === 'appendingParts') return state.write.isDue;
+    if (state.kind === 'idle' || !this.#needsRound()) return false;
+    if (state.kind === 'yielding') return this.#options.consensus.canReplicateMore;
     return this.#isApplied() || this.#findEarlier() !== undefined;
   }
 
@@ -180,57 +199,31 @@ export class Rounds {
       });
   }
 
-  /**
-   * Runs a round, lets the batches wait, or rejects them. Returns true if the caller must append
-   * nothing in this turn, so that the log is applied and a round can run, or because the parts of a
-   * large command must follow each other.
-   */
-  admit(disposition: Disposition, nowMs: number): boolean {
-    this.#awaitsApply = false;
+  /** Runs a round, lets the batches wait, or rejects them. */
+  admit(disposition: Disposition, nowMs: number): LogAccess {
+    const { consensus, eviction, logClock } = this.#options;
     if (this.pendingCount > 0 && !this.#leadsIn(this.#ballot)) {
       this.endPending('the leader changed before the request was decided');
     }
-    this.#options.eviction.beginTurn();
-    if (this.#large !== undefined) return this.#appendPart();
-    if (!this.#needsRound()) return false;
-    if (disposition.kind === 'wait') {
-      const { timeoutMs, refusal } = disposition;
-      this.#refuseIf(({ arrivedAtMs }) => nowMs - arrivedAtMs >= timeoutMs, refusal);
-      return false;
-    }
-    const admission = this.#admission();
-    if (typeof admission !== 'string') this.refuseWaiting(admission);
-    if (admission !== 'admitted') return false;
+    eviction.beginTurn();
+    const state = this.#state;
+    if (state.kind === 'appendingParts') return this.#appendPart(state);
+    if (!this.#needsRound()) return 'open';
+    this.#state = IDLE;
+    if (!this.#mayServe(disposition, nowMs)) return 'open';
     this.expire(nowMs);
-    if (this.#hasFilledLinks) {
-      // Native writes get one turn with capacity, or large rounds would starve them (G9).
-      this.#hasFilledLinks = !this.#options.consensus.canReplicateMore;
-      this.#awaitsApply = !this.#hasFilledLinks;
-      return false;
+    if (state.kind === 'yielding') {
+      this.#awaitNextRound();
+      return 'open';
     }
     // This also appends the proposals that the protocol has buffered, which would precede the round.
-    if (!this.#needsRound() || !this.#options.consensus.appendNow([])) return false;
+    if (!this.#needsRound() || !consensus.appendNow([])) return 'open';
     const earlier = this.#isApplied() ? undefined : this.#findEarlier();
-    if (this.#isApplied() || earlier !== undefined) {
-      // Another entry would make a long command wait for the log again, and its notice lapse.
-      const { runner, eviction } = this.#options;
-      const isOnlyEvicting = this.#owesEvictions && eviction.wantsRound;
-      if (
-        !isOnlyEvicting &&
-        runner.arrange(this.#waiting, 'writes', this.#awaitsRelease) === 'announced'
-      )
-        return true;
-      if (this.#runRound(isOnlyEvicting ? [] : this.#takeWaiting(), nowMs, earlier) === 'large')
-        return this.#appendPart();
-      // The level entry must follow the round, whose entries name their own indices (G7).
-      if (this.#neededLevel > 0) this.#options.levels.admit(this.#neededLevel);
-      this.#awaitsApply = !this.#isApplied();
-      return false;
-    }
+    if (this.#isApplied() || earlier !== undefined) return this.#startRound(nowMs, earlier);
     // The log time advances only while the leader keeps reading its clock (V4).
-    this.#options.logClock.nowMs();
-    this.#awaitsApply = true;
-    return true;
+    logClock.nowMs();
+    this.#state = AWAITING_APPLY;
+    return 'reserved';
   }
 
   /**
@@ -239,7 +232,8 @@ export class Rounds {
    */
   afterApply(): boolean {
     const { consensus, stateMachine } = this.#options;
-    if (!stateMachine.hasParts || this.#large !== undefined || !this.#isApplied()) return false;
+    if (!stateMachine.hasParts || this.#state.kind === 'appendingParts' || !this.#isApplied())
+      return false;
     // An entry with the current level changes nothing else.
     return consensus.appendNow([encodeCommand({ kind: 'level', level: stateMachine.level })]);
   }
@@ -285,24 +279,52 @@ export class Rounds {
     }
   }
 
-  /** Returns true while further entries of the large write must follow. */
-  #appendPart(): boolean {
-    const { consensus, diskRoom } = this.#options;
-    const { batch, write } = this.#large!;
-    const state = diskRoom() === 'none' ? 'abandoned' : write.appendNext();
-    if (state === 'abandoned') this.#abandon('the commands must be executed again');
-    else if (state === 'committed') {
-      this.#large = undefined;
-      this.#pending.set(write.index, batch);
-      this.#hasFilledLinks = !consensus.canReplicateMore;
+  /** Rejects the batches that this node cannot serve, and that should wait no longer. */
+  #mayServe(disposition: Disposition, nowMs: number): boolean {
+    if (disposition.kind === 'wait') {
+      const { timeoutMs, refusal } = disposition;
+      this.#refuseIf(({ arrivedAtMs }) => nowMs - arrivedAtMs >= timeoutMs, refusal);
+      return false;
     }
-    this.#awaitsApply = state !== 'unfinished';
-    return state === 'unfinished';
+    const admission = this.#admission();
+    if (typeof admission !== 'string') this.refuseWaiting(admission);
+    return admission === 'admitted';
+  }
+
+  #startRound(nowMs: number, earlier: EarlierRound | undefined): LogAccess {
+    const { runner, eviction, levels } = this.#options;
+    const isOnlyEvicting = eviction.isOverdue;
+    // Another entry would make a long command wait for the log again, and its notice lapse.
+    if (
+      !isOnlyEvicting &&
+      runner.arrange(this.#waiting, 'writes', this.#awaitsRelease) === 'announced'
+    )
+      return 'reserved';
+    const neededLevel = this.#runRound(isOnlyEvicting ? [] : this.#takeWaiting(), nowMs, earlier);
+    if (this.#state.kind === 'appendingParts') return this.#appendPart(this.#state);
+    // The level entry must follow the round, whose entries name their own indices (G7).
+    if (neededLevel > 0) levels.admit(neededLevel);
+    if (!this.#isApplied()) this.#awaitNextRound();
+    return 'open';
+  }
+
+  #awaitNextRound(): void {
+    this.#state = this.#options.consensus.canReplicateMore ? AWAITING_APPLY : YIELDING;
+  }
+
+  #appendPart({ batch, write }: AppendingParts): LogAccess {
+    const progress = this.#options.diskRoom() === 'none' ? 'abandoned' : write.appendNext();
+    if (progress === 'unfinished') return 'reserved';
+    if (progress === 'committed') this.#pending.set(write.index, batch);
+    else this.#abandon('the commands must be executed again');
+    this.#awaitNextRound();
+    return 'open';
   }
 
   #abandon(message: string): void {
-    if (this.#large !== undefined) answerUnknown(this.#large.batch, message);
-    this.#large = undefined;
+    if (this.#state.kind !== 'appendingParts') return;
+    answerUnknown(this.#state.batch, message);
+    this.#state = IDLE;
   }
 
   #needsRound(): boolean {
@@ -339,14 +361,14 @@ export class Rounds {
     return levels.admit(REDIS_LEVEL);
   }
 
-  #runRound(batches: readonly Batch[], nowMs: number, earlier?: EarlierRound): 'large' | 'done' {
+  /** Returns the feature level that a command waits for, or 0. */
+  #runRound(batches: readonly Batch[], nowMs: number, earlier?: EarlierRound): number {
     const { consensus, stateMachine, runner, space, eviction } = this.#options;
     if (earlier === undefined) this.endPending('another entry took the place of the request');
     this.#overlap.clear();
     const freeSpace = space.freeSpace(eviction.beginRound());
     const { executor, draft } = runner.begin('round', freeSpace, earlier);
     const startIdx = earlier?.nextIdx ?? stateMachine.appliedIdx;
-    this.#neededLevel = 0;
     const round: Batch[] = [];
     const entries = this.#options.stamps.prepare();
     const firstIdx = startIdx + entries.length;
@@ -383,28 +405,27 @@ export class Rounds {
         replyBytes += results.length;
       }
     }
-    this.#owesEvictions = large !== undefined || draft.overlay.hasExchange;
-    const evictions = this.#owesEvictions ? undefined : eviction.endRound(executor, draft, nowMs);
+    const evictions = eviction.endRound(executor, draft, nowMs, large !== undefined);
     if (evictions !== undefined)
       entries.push(encodeCommand(ownEffects(startIdx + entries.length, evictions)));
-    if (round.length === 0 && evictions === undefined && large === undefined) return 'done';
+    if (round.length === 0 && evictions === undefined && large === undefined)
+      return executor.neededLevel;
     if (!consensus.appendNow(entries)) {
       eviction.cancelRound();
       for (const batch of large === undefined ? round : [...round, large.batch]) this.#keep(batch);
-      return 'done';
+      return 0;
     }
     this.#onAppended(round, firstIdx, draft);
     const endIdx = startIdx + entries.length;
-    if (large !== undefined) return this.#beginLarge(large.batch, large.outcome, endIdx);
-    this.#overlap.onAppended({ firstIdx, endIdx, sessions, replyBytes, draft, freeSpace });
-    return 'done';
+    if (large !== undefined) this.#beginLarge(large.batch, large.outcome, endIdx);
+    else this.#overlap.onAppended({ firstIdx, endIdx, sessions, replyBytes, draft, freeSpace });
+    return executor.neededLevel;
   }
 
   #onAppended(round: readonly Batch[], firstIdx: number, draft: Draft): void {
     const { consensus, stamps } = this.#options;
     stamps.appended();
     this.#ballot = consensus.getCurrentLeader()?.ballot;
-    this.#hasFilledLinks = !consensus.canReplicateMore;
     round.forEach((batch, at) => this.#pending.set(firstIdx + at, batch));
     for (const { kind } of draft.ownEffects) if (kind === 'expire') this.#ttlCount += 1;
   }
@@ -429,14 +450,14 @@ export class Rounds {
     return heldBytes > Math.min(MAX_REDIS_CHANGE_BYTES, capacity().memoryBytes);
   }
 
-  #beginLarge(batch: Batch, { effects, results }: Outcome, index: number): 'large' | 'done' {
+  #beginLarge(batch: Batch, { effects, results }: Outcome, index: number): void {
     const { consensus, stateMachine, partBytes } = this.#options;
     const { sessionId, sequence } = batch.command;
     const isHeld = this.#isHeld(batch, results);
     batch.awaitsRelease = isHeld && this.#holdsTooMuch();
     if (batch.awaitsRelease) {
       this.#keep(batch);
-      return 'done';
+      return;
     }
     const replyName = isHeld ? `${stateMachine.nonceOfSession(sessionId)}${sequence}` : undefined;
     const write = new LargeWrite({
@@ -449,9 +470,8 @@ export class Rounds {
       results,
       replyName,
     });
-    this.#large = { batch, write };
+    this.#state = { kind: 'appendingParts', batch, write };
     this.#ttlCount += Number(isHeld);
-    return 'large';
   }
 
   /** Every batch gets an entry, even one without effects, so that no duplicate can run (G10). */
@@ -468,7 +488,6 @@ export class Rounds {
       return { effects: new Uint8Array(0), results: needsUploadResults(index) };
     const outcome = runner.run(executor, batch, index);
     if (outcome.kind === 'malformed') return outcome.refusal;
-    if (outcome.kind === 'needsLevel') this.#neededLevel = executor.neededLevel;
     if (outcome.kind === 'executed') batch.flushes = outcome.flushes;
     return outcome.kind === 'executed' ? outcome : 'wait';
   }
