@@ -49,6 +49,14 @@ export function residentMb(osPid: number): number {
   return (Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1]) * 1_024) / 1e6;
 }
 
+/** The CPU time of all threads of these processes. Linux reports it in units of 10 ms. */
+export function cpuMsOf(osPids: readonly number[]): number {
+  return osPids.reduce((sum, osPid) => {
+    const fields = readFileSync(`/proc/${osPid}/stat`, 'utf8').split(') ').at(-1)!.split(' ');
+    return sum + 10 * (Number(fields[11]) + Number(fields[12]));
+  }, 0);
+}
+
 /** Returns different loopback ports that are free at the moment. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const servers = Array.from({ length: count }, () => createServer());

@@ -9,18 +9,12 @@ import { figure, reportTargets, say } from '../harness/targets.js';
 import { BIN, runOmnikv } from '../omnikv/omnikv-system.js';
 import { startProcess, stopProcess, untilReady } from '../processes.js';
 import { withRedis } from '../redis/ioredis.js';
-import { jobRate } from '../redis/loads.js';
+import { jobRate } from '../redis/jobs.js';
+import { startOmnikv } from '../redis/servers.js';
 
 const PRODUCER_COUNT = 50;
 const ROUND_MS = 2_000;
 const WARM_UP_MS = 10_000;
-
-async function startCluster(directory: string) {
-  await runOmnikv(directory, 'init', '--redis');
-  await runOmnikv(directory, 'start');
-  const path = join(directory, 'run/redis.sock');
-  return { path, stop: async () => void (await runOmnikv(directory, 'stop')) };
-}
 
 /** Runs `work` while the cluster in `directory` is archived, and returns the archive's size. */
 async function whileArchived(directory: string, work: () => Promise<void>): Promise<number> {
@@ -42,16 +36,16 @@ async function whileArchived(directory: string, work: () => Promise<void>): Prom
 
 await runScript('archive', async () => {
   const options = readArguments({ pairs: '12' });
-  await withStarted(startCluster, (plain) =>
-    withStarted(startCluster, async (archived, directory) => {
+  await withStarted(startOmnikv, (plain) =>
+    withStarted(startOmnikv, async (archived, directory) => {
       const ratios: number[] = [];
       const sizeBytes = await whileArchived(directory, async () => {
         const sides = [plain, archived];
-        for (const { path } of sides) await jobRate(path, PRODUCER_COUNT, WARM_UP_MS);
+        for (const side of sides) await jobRate(side, PRODUCER_COUNT, WARM_UP_MS);
         while (ratios.length < options.count('pairs')) {
           const rates = new Map<object, number>();
           for (const side of sides.reverse())
-            rates.set(side, Math.round(await jobRate(side.path, PRODUCER_COUNT, ROUND_MS)));
+            rates.set(side, Math.round(await jobRate(side, PRODUCER_COUNT, ROUND_MS)));
           say(`${rates.get(archived)} jobs/s with an archive, ${rates.get(plain)} without`);
           ratios.push(rates.get(archived)! / rates.get(plain)!);
         }

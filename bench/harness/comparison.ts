@@ -72,9 +72,13 @@ export async function compare(
     if (round > 0) pairs.push(pair);
   }
   const [owns, others] = [pairs.map(({ own }) => own), pairs.map(({ other }) => other)];
+  return { what, unit, against, goal, ...summaryOf(owns, others) };
+}
+
+export function summaryOf(owns: readonly number[], others: readonly number[]): Pick<Comparison, 'own' | 'other' | 'isWithinNoise'> {
   const isWithinNoise =
     Math.max(...owns) >= Math.min(...others) && Math.max(...others) >= Math.min(...owns);
-  return { what, unit, against, own: median(owns), other: median(others), goal, isWithinNoise };
+  return { own: median(owns), other: median(others), isWithinNoise };
 }
 
 export function format(value: number, unit: Comparison['unit']): string {

@@ -31,7 +31,7 @@ type Omnikv = (directory: string, ...args: readonly string[]) => Promise<string>
  * Runs a checkout's command line. The function returns the command's output, and rejects if it
  * fails.
  */
-function commandOf(rootPath: string): Omnikv {
+export function commandOf(rootPath: string): Omnikv {
   return async (directory, ...args) => {
     const binPath = join(rootPath, 'bin/run.js');
     const { stdout } = await run(process.execPath, [binPath, ...args, '--dir', directory]);

@@ -1,4 +1,4 @@
-/** One Redis that syncs every write, and replicates nothing. */
+/** One Redis that syncs every write. */
 
 import { once } from 'node:events';
 import { mkdir } from 'node:fs/promises';
@@ -24,13 +24,13 @@ async function answersPing(socketPath: string): Promise<boolean> {
   }
 }
 
-export async function startRedis(directory: string): Promise<RunningRedis> {
+export async function startRedis(directory: string, settings: readonly string[] = []): Promise<RunningRedis> {
   const dataPath = join(directory, 'data');
   const socketPath = join(directory, 'redis.sock');
   await mkdir(dataPath);
   const disk = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
   const where = ['--port', '0', '--unixsocket', socketPath, '--dir', dataPath];
-  const child = startProcess('redis-server', [...where, ...disk], join(directory, 'redis.log'));
+  const child = startProcess('redis-server', [...where, ...disk, ...settings], join(directory, 'redis.log'));
   try {
     await untilReady('redis', () => answersPing(socketPath));
   } catch (error) {

@@ -16,7 +16,7 @@ export interface Queue extends Closable {
 
 interface Worker extends Closable {
   on(event: 'error', listener: (error: Error) => void): this;
-  on(event: 'completed', listener: () => void): this;
+  on(event: 'completed', listener: (job: { readonly data: { readonly id: number } }) => void): this;
 }
 
 interface BullMq {

@@ -7,6 +7,7 @@ export interface RedisClient {
   get(key: string): Promise<string | null>;
   incr(key: string): Promise<number>;
   call(...args: readonly string[]): Promise<unknown>;
+  sendCommand(command: { readonly name: string }, stream?: unknown): Promise<unknown>;
   on(event: 'error', listener: () => void): RedisClient;
   disconnect(): void;
 }
@@ -30,12 +31,12 @@ export const requireLibrary = createRequire(
   new URL('../../../test/redis-clients/package.json', import.meta.url),
 );
 
-/** Every option but the address has its default. The client reconnects by itself. */
-function openRedis(address: RedisAddress): RedisClient {
+/** The client reconnects by itself. */
+export function openRedis(address: RedisAddress, options: object = {}): RedisClient {
   const { Redis } = requireLibrary('ioredis') as {
     Redis: new (address: RedisAddress) => RedisClient;
   };
-  return new Redis(address).on('error', () => undefined);
+  return new Redis({ ...address, ...options }).on('error', () => undefined);
 }
 
 export async function withRedis<R>(

@@ -4,57 +4,53 @@
  *
  * npm run bench -- redis --only jobs,set,memory --repetitions 3 --duration 2 --warm-up 2
  *
+ * `--vs replicated` compares the loads with a Redis that has two synced replicas, and `--vs COMMIT` with
+ * another build of omnikv.
  * `--warm-up` counts rounds. `--jobs` and `--rest` (seconds) apply to the row `memory`. `--delay` delays
  * every link between omnikv's nodes by this many milliseconds in each direction.
  */
 
 import { readArguments } from '../harness/arguments.js';
 import { runScript, withStarted } from '../harness/script.js';
-import { compare, targetOf, type Comparison, type Rounds } from '../harness/comparison.js';
+import { compare, summaryOf, targetOf, type Comparison, type Rounds } from '../harness/comparison.js';
 import { runOmnikv } from '../omnikv/omnikv-system.js';
 import { missingFor } from '../peers/missing.js';
-import { startRedis } from '../peers/redis-system.js';
-import { median } from '../harness/figures.js';
-import { figure, reportTargets, type Target } from '../harness/targets.js';
-import { infoField, withRedis, type RedisClient } from './ioredis.js';
+import { reportTargets } from '../harness/targets.js';
+import { withRedis } from './ioredis.js';
 import { compareJobMemory } from './job-memory.js';
-import { LOAD_ROWS, type Load, type LoadRow } from './loads.js';
-import { omnikvWithGateway, redisWithSentinel, socketOf, type Replicated } from './replicated.js';
+import { pacedJobs, type PacedFigures } from './jobs.js';
+import { LOAD_ROWS } from './loads.js';
+import { omnikvWithGateway, redisWithSentinel, type Replicated } from './replicated.js';
+import { peerNamed, startOmnikv, type Servers } from './servers.js';
 
 /** The first row meets new processes, and V8 needs about ten seconds to compile their hot code. */
 const COLD_START_ROUNDS = 3;
+const JOBS_PER_SECOND = [1_000, 200];
+const PACED_FIGURES: readonly (readonly [keyof PacedFigures, string])[] = [
+  ['addMedianMs', 'median time to add a job'],
+  ['completedMedianMs', 'median time until it is completed'],
+  ['completedP99Ms', 'p99 until it is completed'],
+  ['cpuMs', 'CPU time of all servers for each job'],
+];
+/** The goal for jobs, as a share of the rate of a Redis with as many synced copies. */
+const REPLICATED_GOAL = { atLeast: 0.7 };
 
-async function usageOf(client: RedisClient): Promise<{ cpuUs: number; commands: number }> {
-  const read = async (name: string) => Number(await infoField(client, name));
-  const cpuUs = 1e6 * ((await read('used_cpu_user')) + (await read('used_cpu_sys')));
-  return { cpuUs, commands: await read('total_commands_processed') };
-}
-
-/** Also appends the CPU time per command of the process behind the socket to `costsUs`. */
-function metered(path: string, load: Load, durationMs: number, costsUs: number[]) {
-  return () =>
-    withRedis({ path }, async (client) => {
-      const before = await usageOf(client);
-      const rate = await load(durationMs);
-      const after = await usageOf(client);
-      costsUs.push((after.cpuUs - before.cpuUs) / (after.commands - before.commands));
-      return rate;
-    });
-}
-
-async function compareLoad(
-  row: LoadRow,
-  paths: readonly [own: string, other: string],
-  rounds: Rounds,
-): Promise<{ comparison: Comparison; cost: Target }> {
-  const { what, atLeast } = row;
-  const costsUs: [number[], number[]] = [[], []];
-  const side = (at: 0 | 1) =>
-    metered(paths[at], row.loadOn(paths[at]), rounds.durationMs, costsUs[at]);
-  const comparison = await compare(what, '/s', 'Redis', [side(0), side(1)], rounds, { atLeast });
-  const [own, other] = costsUs.map((all) => median(all.slice(-rounds.count)).toFixed(1));
-  const cost = figure(`${what}: CPU per command`, `gateway ${own} µs, Redis ${other} µs`);
-  return { comparison, cost };
+async function comparePaced(
+  rate: number,
+  against: string,
+  [own, other]: readonly [Servers, Servers],
+  { count, durationMs, warmUpRounds }: Required<Rounds>,
+): Promise<Comparison[]> {
+  const [owns, others]: [PacedFigures[], PacedFigures[]] = [[], []];
+  while (owns.length < warmUpRounds + count) {
+    owns.push(await pacedJobs(own, rate, durationMs));
+    others.push(await pacedJobs(other, rate, durationMs));
+  }
+  return PACED_FIGURES.map(([key, label]) => {
+    const valuesOf = (all: PacedFigures[]) => all.slice(warmUpRounds).map((round) => round[key]);
+    const what = `${rate.toLocaleString('en')} jobs/s: ${label}`;
+    return { what, unit: 'ms', against, goal: undefined, ...summaryOf(valuesOf(owns), valuesOf(others)) };
+  });
 }
 
 function failoverOf(system: Replicated) {
@@ -85,7 +81,8 @@ async function compareFailover(count: number): Promise<Comparison> {
 
 await runScript('redis', async () => {
   const given = readArguments({
-    only: [...LOAD_ROWS.map(({ name }) => name), 'memory', 'failover'].join(','),
+    only: [...LOAD_ROWS.map(({ name }) => name), ...JOBS_PER_SECOND.map((rate) => `jobs-${rate}`), 'memory', 'failover'].join(','),
+    vs: 'redis',
     repetitions: '3',
     duration: '2',
     'warm-up': '2',
@@ -93,7 +90,9 @@ await runScript('redis', async () => {
     rest: '12',
     delay: '0',
   });
-  const names = given.subset('only');
+  const [vs = 'redis'] = given.list('vs');
+  // Only the client of the jobs sends WAIT.
+  const names = given.subset('only').filter((name) => vs !== 'replicated' || name.startsWith('jobs'));
   const rounds = {
     count: given.count('repetitions'),
     durationMs: given.count('duration') * 1_000,
@@ -101,29 +100,30 @@ await runScript('redis', async () => {
   };
   const missing =
     missingFor({ program: 'redis-benchmark', debianPackage: 'redis-tools' }) ??
-    redisWithSentinel.missing();
+    (names.includes('failover') ? redisWithSentinel.missing() : undefined);
   if (missing !== undefined) throw new Error(missing);
   const figures: Comparison[] = [];
-  const costs: Target[] = [];
   const rows = LOAD_ROWS.filter(({ name }) => names.includes(name));
-  if (rows.length > 0) {
-    await withStarted(omnikvWithGateway.start, (omnikv, directory) =>
-      withStarted(startRedis, async (redis) => {
+  const rates = JOBS_PER_SECOND.filter((rate) => names.includes(`jobs-${rate}`));
+  if (rows.length + rates.length > 0) {
+    const peer = peerNamed(vs);
+    const nextRounds = () => ({ ...rounds, warmUpRounds: rounds.warmUpRounds + (figures.length === 0 ? COLD_START_ROUNDS : 0) });
+    await withStarted(startOmnikv, (own, directory) =>
+      withStarted(peer.start, async (other) => {
         const delayMs = given.count('delay');
         if (delayMs > 0) await runOmnikv(directory, 'link', 'all', '--delay', `${delayMs}ms`);
-        const paths = [socketOf(omnikv), redis.socketPath] as const;
         for (const row of rows) {
-          const warmUpRounds = rounds.warmUpRounds + (row === rows[0] ? COLD_START_ROUNDS : 0);
-          const { comparison, cost } = await compareLoad(row, paths, { ...rounds, warmUpRounds });
-          figures.push(comparison);
-          // Redis also counts the commands inside a script, so its figure for jobs would mislead.
-          if (!row.name.startsWith('jobs')) costs.push(cost);
+          const [ofOwn, ofOther] = [row.loadOn(own), row.loadOn(other)];
+          const sides = [() => ofOwn(rounds.durationMs), () => ofOther(rounds.durationMs)] as const;
+          const goal = vs === 'replicated' && row.name === 'jobs' ? REPLICATED_GOAL : undefined;
+          figures.push(await compare(row.what, '/s', peer.name, sides, nextRounds(), goal));
         }
+        for (const rate of rates) figures.push(...(await comparePaced(rate, peer.name, [own, other], nextRounds())));
       }),
     );
   }
   if (names.includes('memory'))
     figures.push(await compareJobMemory(given.count('jobs'), given.count('rest') * 1_000));
   if (names.includes('failover')) figures.push(await compareFailover(rounds.count));
-  reportTargets({ targets: [...figures.map(targetOf), ...costs], figures }, given.isJson);
+  reportTargets({ targets: figures.map(targetOf), figures }, given.isJson);
 });

@@ -71,6 +71,11 @@ export const SECTIONS: readonly Section[] = [
     measure: comparisonsOf('redis/main.js'),
   },
   {
+    name: 'replicated',
+    title: 'Jobs against a replicated Redis',
+    measure: comparisonsOf('redis/main.js', () => '--vs replicated'),
+  },
+  {
     name: 'hosts',
     title: 'Several hosts',
     measure: comparisonsOf('hosts/main.js', () => '--vs unix'),
