@@ -75,7 +75,10 @@ export async function compare(
   return { what, unit, against, goal, ...summaryOf(owns, others) };
 }
 
-export function summaryOf(owns: readonly number[], others: readonly number[]): Pick<Comparison, 'own' | 'other' | 'isWithinNoise'> {
+export function summaryOf(
+  owns: readonly number[],
+  others: readonly number[],
+): Pick<Comparison, 'own' | 'other' | 'isWithinNoise'> {
   const isWithinNoise =
     Math.max(...owns) >= Math.min(...others) && Math.max(...others) >= Math.min(...owns);
   return { own: median(owns), other: median(others), isWithinNoise };

@@ -24,13 +24,20 @@ async function answersPing(socketPath: string): Promise<boolean> {
   }
 }
 
-export async function startRedis(directory: string, settings: readonly string[] = []): Promise<RunningRedis> {
+export async function startRedis(
+  directory: string,
+  settings: readonly string[] = [],
+): Promise<RunningRedis> {
   const dataPath = join(directory, 'data');
   const socketPath = join(directory, 'redis.sock');
   await mkdir(dataPath);
   const disk = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
   const where = ['--port', '0', '--unixsocket', socketPath, '--dir', dataPath];
-  const child = startProcess('redis-server', [...where, ...disk, ...settings], join(directory, 'redis.log'));
+  const child = startProcess(
+    'redis-server',
+    [...where, ...disk, ...settings],
+    join(directory, 'redis.log'),
+  );
   try {
     await untilReady('redis', () => answersPing(socketPath));
   } catch (error) {

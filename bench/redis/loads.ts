@@ -41,7 +41,14 @@ export const LOAD_ROWS: readonly LoadRow[] = [
   ...['SET', 'GET', 'HSET', 'LPUSH', 'ZADD'].map((command) => benchmarkRow(command, PIPELINED)),
   // Without -r, every ZADD repeats one member and score, so Redis has nothing to sync.
   { ...benchmarkRow('ZADD', [...PIPELINED, '-r', String(KEY_COUNT)]), name: 'zadd-random' },
-  { name: 'hashes', what: 'Loading new hashes of five fields', loadOn: ({ path }) => () => hashRate(path) },
+  {
+    name: 'hashes',
+    what: 'Loading new hashes of five fields',
+    loadOn:
+      ({ path }) =>
+      () =>
+        hashRate(path),
+  },
 ];
 
 async function hashRate(path: string): Promise<number> {
@@ -63,14 +70,16 @@ function ioredisRow(command: 'SET' | 'GET'): LoadRow {
   return {
     name: `ioredis-${command.toLowerCase()}`,
     what: `${CALLER_COUNT} callers in one ioredis, ${command}`,
-    loadOn: ({ path }) => (durationMs) =>
-      withRedis({ path }, async (client) => {
-        const keyOf = (n: number) => `key:${n % KEY_COUNT}`;
-        const set: Call = (n) => client.set(keyOf(n), `value:${n}`);
-        await Promise.all(Array.from({ length: KEY_COUNT }, (_, n) => set(n)));
-        const call: Call = command === 'SET' ? set : (n) => client.get(keyOf(n));
-        return await closedLoopRate(Array<Call>(CALLER_COUNT).fill(call), durationMs);
-      }),
+    loadOn:
+      ({ path }) =>
+      (durationMs) =>
+        withRedis({ path }, async (client) => {
+          const keyOf = (n: number) => `key:${n % KEY_COUNT}`;
+          const set: Call = (n) => client.set(keyOf(n), `value:${n}`);
+          await Promise.all(Array.from({ length: KEY_COUNT }, (_, n) => set(n)));
+          const call: Call = command === 'SET' ? set : (n) => client.get(keyOf(n));
+          return await closedLoopRate(Array<Call>(CALLER_COUNT).fill(call), durationMs);
+        }),
   };
 }
 

@@ -12,7 +12,13 @@
 
 import { readArguments } from '../harness/arguments.js';
 import { runScript, withStarted } from '../harness/script.js';
-import { compare, summaryOf, targetOf, type Comparison, type Rounds } from '../harness/comparison.js';
+import {
+  compare,
+  summaryOf,
+  targetOf,
+  type Comparison,
+  type Rounds,
+} from '../harness/comparison.js';
 import { runOmnikv } from '../omnikv/omnikv-system.js';
 import { missingFor } from '../peers/missing.js';
 import { reportTargets } from '../harness/targets.js';
@@ -49,7 +55,13 @@ async function comparePaced(
   return PACED_FIGURES.map(([key, label]) => {
     const valuesOf = (all: PacedFigures[]) => all.slice(warmUpRounds).map((round) => round[key]);
     const what = `${rate.toLocaleString('en')} jobs/s: ${label}`;
-    return { what, unit: 'ms', against, goal: undefined, ...summaryOf(valuesOf(owns), valuesOf(others)) };
+    return {
+      what,
+      unit: 'ms',
+      against,
+      goal: undefined,
+      ...summaryOf(valuesOf(owns), valuesOf(others)),
+    };
   });
 }
 
@@ -81,7 +93,12 @@ async function compareFailover(count: number): Promise<Comparison> {
 
 await runScript('redis', async () => {
   const given = readArguments({
-    only: [...LOAD_ROWS.map(({ name }) => name), ...JOBS_PER_SECOND.map((rate) => `jobs-${rate}`), 'memory', 'failover'].join(','),
+    only: [
+      ...LOAD_ROWS.map(({ name }) => name),
+      ...JOBS_PER_SECOND.map((rate) => `jobs-${rate}`),
+      'memory',
+      'failover',
+    ].join(','),
     vs: 'redis',
     repetitions: '3',
     duration: '2',
@@ -92,7 +109,9 @@ await runScript('redis', async () => {
   });
   const [vs = 'redis'] = given.list('vs');
   // Only the client of the jobs sends WAIT.
-  const names = given.subset('only').filter((name) => vs !== 'replicated' || name.startsWith('jobs'));
+  const names = given
+    .subset('only')
+    .filter((name) => vs !== 'replicated' || name.startsWith('jobs'));
   const rounds = {
     count: given.count('repetitions'),
     durationMs: given.count('duration') * 1_000,
@@ -107,7 +126,10 @@ await runScript('redis', async () => {
   const rates = JOBS_PER_SECOND.filter((rate) => names.includes(`jobs-${rate}`));
   if (rows.length + rates.length > 0) {
     const peer = peerNamed(vs);
-    const nextRounds = () => ({ ...rounds, warmUpRounds: rounds.warmUpRounds + (figures.length === 0 ? COLD_START_ROUNDS : 0) });
+    const nextRounds = () => ({
+      ...rounds,
+      warmUpRounds: rounds.warmUpRounds + (figures.length === 0 ? COLD_START_ROUNDS : 0),
+    });
     await withStarted(startOmnikv, (own, directory) =>
       withStarted(peer.start, async (other) => {
         const delayMs = given.count('delay');
@@ -118,7 +140,8 @@ await runScript('redis', async () => {
           const goal = vs === 'replicated' && row.name === 'jobs' ? REPLICATED_GOAL : undefined;
           figures.push(await compare(row.what, '/s', peer.name, sides, nextRounds(), goal));
         }
-        for (const rate of rates) figures.push(...(await comparePaced(rate, peer.name, [own, other], nextRounds())));
+        for (const rate of rates)
+          figures.push(...(await comparePaced(rate, peer.name, [own, other], nextRounds())));
       }),
     );
   }

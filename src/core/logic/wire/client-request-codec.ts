@@ -63,7 +63,7 @@ export interface ReceivedRequest<
 export type ReplicaRequest = ReceivedRequest<RequestFor<'proposer' | 'reader' | 'longPolls'>>;
 
 export function isReplicaRequest(request: ReceivedRequest): request is ReplicaRequest {
-  return !isHandledBy(request.body, 'clientService');
+  return request.body.kind === 'execute' || !isHandledBy(request.body, 'clientService');
 }
 
 /** Encodes one request as a frame of its own. Throws the same errors as `clientRequestBatch`. */

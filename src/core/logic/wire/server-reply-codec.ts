@@ -334,7 +334,9 @@ export function decodeServerReplies(
 }
 
 export function writeReply(writer: ByteWriter, { id, body }: ServerReply): void {
-  const codec: ReplyCodec<ServerReplyBody> = REPLIES[body.kind];
+  // V8 looks up a varying name through a slow, shared cache, which the reply to a write avoids.
+  const codec: ReplyCodec<ServerReplyBody> =
+    body.kind === 'executed' ? REPLIES.executed : REPLIES[body.kind];
   writer.uint(id);
   writer.u8(codec.code);
   codec.write(writer, body);

@@ -132,6 +132,7 @@ export function isEffectsEntry(entry: Uint8Array): boolean {
 }
 
 function codeOf(command: Command): number {
+  if (command.kind === 'request') return COMMAND_KIND.request;
   if (command.kind === 'configure' && command.machineName !== undefined) return CONFIGURE_MACHINE;
   if (command.kind === 'effects' && command.partBytes !== undefined) return COMMIT_PARTS;
   return COMMAND_KIND[command.kind];

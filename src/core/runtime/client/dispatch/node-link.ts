@@ -95,6 +95,10 @@ export class NodeLink {
   submit(call: Call, nowMs: number): void {
     call.link = this;
     call.wakeAtMs = undefined;
+    if (this.#unsent.length === 0 && this.#hasRoom && !call.isEnded) {
+      this.#send(call, nowMs);
+      return;
+    }
     if (call.route.lane === 'urgent') this.#unsent.unshift(call);
     else this.#unsent.push(call);
     if (this.#isOpen) this.#sendWaiting(nowMs);
@@ -205,13 +209,16 @@ export class NodeLink {
     };
   }
 
+  /** One slot is reserved for a ping. */
+  get #hasRoom(): boolean {
+    return this.#isOpen && !this.#isClogged && this.#sent.count < MAX_CLIENT_INFLIGHT_REQUESTS - 1;
+  }
+
   #sendWaiting(knownNowMs?: number): void {
     if (!this.#isOpen || this.#unsent.length === 0) return;
     const nowMs = knownNowMs ?? this.#owner.nowMs();
     let count = 0;
-    // One slot is reserved for a ping.
-    while (count < this.#unsent.length && this.#sent.count < MAX_CLIENT_INFLIGHT_REQUESTS - 1) {
-      if (this.#isClogged) break;
+    while (count < this.#unsent.length && this.#hasRoom) {
       const call = this.#unsent[count]!;
       count += 1;
       if (!call.isEnded) this.#send(call, nowMs);
