@@ -43,7 +43,8 @@ afterAll(async () => {
 
 /** The words of the manual's example for this command, with the test's address. */
 function fromManual(command: string): string[] {
-  const lines = codeBlocks('docs/operate/buckets-and-encryption.md', 'sh').join('').split('\n');
+  const page = command === 'restore' ? 'emergency' : 'buckets-and-encryption';
+  const lines = codeBlocks(`docs/operate/${page}.md`, 'sh').join('').split('\n');
   const line = lines.find((each) => each.startsWith(`omnikv ${command} `))!;
   const filled = line.replace(/ +#.*/, '').replaceAll(/'\[::\]:16664'|db1/g, addressOf(1));
   return filled.split(' ').slice(1);

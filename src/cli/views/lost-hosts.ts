@@ -138,7 +138,7 @@ function restoreSteps(
   const target = ['--dir', directory, '--force', '--nodes', '1', ...survivor.addressFlags];
   const kept = ['--keep-users', '--keep-authority', join(directory, 'tls')];
   const restore = commandLine(['omnikv', 'restore', ...sources, ...target, ...kept]);
-  const replaced = all.filter((host) => host !== survivor);
+  const replaced = all.filter(({ pid }) => pid !== survivor.pid);
   const joining = here.supervision?.supervisor === 'kubernetes' ? [] : replaced;
   return [
     {
