@@ -22,7 +22,11 @@ export async function runAsUser(
 /** Installs into a new global prefix, and returns the path of the `omnikv` command. */
 export async function installGlobally(source: string, prefix: string): Promise<string> {
   mkdirSync(prefix, { recursive: true });
-  await runAsUser('npm', ['install', '-g', '--install-links', '--prefix', prefix, source], prefix);
+  await runAsUser(
+    'npm',
+    ['install', '-g', '--install-links', '--allow-git=root', '--prefix', prefix, source],
+    prefix,
+  );
   return join(prefix, 'bin/omnikv');
 }
 
@@ -30,6 +34,7 @@ export async function installGlobally(source: string, prefix: string): Promise<s
 export async function installInProject(source: string, project: string): Promise<string> {
   mkdirSync(project, { recursive: true });
   writeFileSync(join(project, 'package.json'), '{ "private": true }\n');
+  writeFileSync(join(project, '.npmrc'), 'allow-git=root\n');
   await runAsUser('npm', ['install', '--no-audit', source], project);
   return join(project, 'node_modules/.bin/omnikv');
 }
