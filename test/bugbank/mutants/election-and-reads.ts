@@ -154,4 +154,26 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
     ],
     kill: assertReadWaitsForReadiness,
   },
+  {
+    id: 204,
+    title: 'a read keeps waiting for a fastest peer that has fallen silent',
+    takenFrom: 'rule Q7',
+    edits: [
+      {
+        file: 'src/core/logic/omnipaxos/roles/leader-reads.ts',
+        find: 'if (this.hasUnaskedPeers) this.resend();',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: 'the read is only late, because the resend timer asks all peers',
+    async kill(load) {
+      const { StepNode } = await loadSteps(load);
+      const node = new StepNode();
+      const ballot = node.leadAndBeReady();
+      node.input(() => node.omniPaxos.requestRead(7));
+      node.receive(3, { kind: 'readConfirmation', ballot, readRound: 1 });
+      node.input(() => node.omniPaxos.requestRead(8));
+      assert.equal(node.tick(1).sentOf('readRequest', 1).at(-1)?.readRound, 2);
+    },
+  },
 ];

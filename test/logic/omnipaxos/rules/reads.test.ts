@@ -227,3 +227,40 @@ describe('Q4: a new leader', () => {
     expect(node.omniPaxos.getCurrentLeader()?.isReady).toBe(false);
   });
 });
+
+describe('Q7: the later rounds of a tick', () => {
+  const askedPeers = (node: StepNode) =>
+    node.sentMessages().flatMap(({ to, body }) => (body.kind === 'readRequest' ? [to] : []));
+
+  /** The peers confirm the first round in this order, and a second round is open. */
+  function afterRace(...order: number[]) {
+    const { node, n } = leader({ peers: [...new Set(order)].sort((a, b) => a - b) });
+    ask(node, 1);
+    const round = askedRound(node);
+    for (const pid of order) confirm(node, pid, n, round);
+    node.omniPaxos.takeReadyReads();
+    ask(node, 2);
+    return { node, n, asked: askedPeers(node) };
+  }
+
+  test('ask only the fastest quorum', () => {
+    expect(afterRace(3, 1).asked).toEqual([3]);
+    expect(afterRace(5, 5, 3, 1, 4).asked).toEqual([5, 3]);
+  });
+
+  test('ask the others at the next tick, which the node does not sleep through', () => {
+    const { node, n } = afterRace(3, 1);
+    expect(node.omniPaxos.quietTicks).toBe(0);
+    node.tick(1);
+    confirm(node, 1, n, askedRound(node));
+    expect(node.omniPaxos.takeReadyReads()).toMatchObject([{ kind: 'ready', id: 2 }]);
+    ask(node, 3);
+    expect(askedPeers(node)).toEqual([1, 3]);
+  });
+
+  test('ask the others at once if a link breaks', () => {
+    const { node } = afterRace(3, 1);
+    node.input(() => node.omniPaxos.disconnected(3));
+    expect(askedPeers(node)).toContain(1);
+  });
+});

@@ -4,6 +4,10 @@
  * The server confirms reads while it leads, and rejects them otherwise (Q1). It confirms them in
  * rounds, each of which asks the peers whether their promise is still its ballot. Every read gets
  * exactly one outcome, which is queued here until the application collects it.
+ *
+ * The first round of each tick asks all peers. Once a quorum has answered it, the other rounds of that
+ * tick ask only this quorum. The next tick asks the remaining peers for a round that is still open, so a
+ * peer that fails or slows down delays reads once, by at most one tick (Q7).
  */
 
 import { MAX_WAITING_READS } from '../../../base/limits.js';
@@ -19,6 +23,10 @@ export class LeaderReads<T> {
   readonly #leadership: () => Leader<T> | undefined;
   #rounds: ReadRounds;
   #outcomes: ReadOutcome[] = [];
+  /** The first round of this tick, and the peers that were the first to confirm it. */
+  #race: { readonly round: number; readonly fastest: Set<Pid> } | undefined;
+  /** Whether the latest round went to the fastest peers only. */
+  #isNarrow = false;
 
   constructor(context: ProtocolContext<T>, leadership: () => Leader<T> | undefined) {
     this.#context = context;
@@ -40,6 +48,7 @@ export class LeaderReads<T> {
 
   /** Discards the confirmations of earlier ballots, which do not count in a new one. */
   beginBallot(): void {
+    this.#race = undefined;
     this.#rounds = new ReadRounds(this.#context.members);
   }
 
@@ -53,12 +62,26 @@ export class LeaderReads<T> {
    */
   startRound(): void {
     const round = this.#rounds.startRound(this.#context.log.decidedIdx);
-    if (round !== undefined) this.#send(round);
+    if (round !== undefined) {
+      const { fastest } = (this.#race ??= { round, fastest: new Set() });
+      this.#send(round, this.#isQuorum(fastest) ? fastest : undefined);
+    }
     this.takeConfirmed();
   }
 
   get isWaiting(): boolean {
     return this.#rounds.openRound !== undefined;
+  }
+
+  /** Whether a round is open for which some peers have not been asked. */
+  get hasUnaskedPeers(): boolean {
+    return this.#isNarrow && this.isWaiting;
+  }
+
+  /** Stops relying on the fastest peers. Called at every tick, and when a link breaks. */
+  widen(): void {
+    this.#race = undefined;
+    if (this.hasUnaskedPeers) this.resend();
   }
 
   resend(): void {
@@ -70,6 +93,8 @@ export class LeaderReads<T> {
     const leadership = this.#leadership();
     if (leadership === undefined || !ballotsEqual(ballot, leadership.ballot)) return;
     this.#rounds.confirm(from, readRound);
+    const race = this.#race;
+    if (race?.round === readRound && !this.#isQuorum(race.fastest)) race.fastest.add(from);
   }
 
   takeConfirmed(): void {
@@ -86,10 +111,15 @@ export class LeaderReads<T> {
     return this.#rounds.waitingCount >= MAX_WAITING_READS ? 'OMNIKV_OVERLOADED' : undefined;
   }
 
-  #send(readRound: number): void {
+  #isQuorum(peers: ReadonlySet<Pid>): boolean {
+    return this.#context.members.isAcceptQuorum(1 + peers.size);
+  }
+
+  #send(readRound: number, only?: ReadonlySet<Pid>): void {
+    this.#isNarrow = only !== undefined;
     const ballot = this.#leadership()?.ballot;
     if (ballot === undefined) return;
-    for (const pid of this.#context.members.peers) {
+    for (const pid of only ?? this.#context.members.peers) {
       this.#context.outbox.send(pid, { kind: 'readRequest', ballot, readRound });
     }
   }

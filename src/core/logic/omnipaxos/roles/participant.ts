@@ -188,6 +188,7 @@ export class Participant<T> {
 
   disconnected(pid: Pid): void {
     this.#leadership?.handleDisconnected(pid);
+    this.#reads.widen();
     if (this.#context.election.disconnected(pid)) this.#openRound();
     this.#endHurriedRound();
   }
@@ -198,6 +199,7 @@ export class Participant<T> {
     this.#flushTime.tick(log.durablePosition, log.lastPosition);
     this.#follower.tick();
     this.#leadership?.tick();
+    this.#reads.widen();
     const step = election.tick();
     if (step === 'endRound') this.#endRound();
     if (step === 'startRound') this.#openRound();
@@ -212,6 +214,7 @@ export class Participant<T> {
     const { election, log } = this.#context;
     const isFlushing = log.lastPosition > log.durablePosition;
     if (isFlushing || this.proposals.isWaiting || this.#leadership?.isCounting === true) return 0;
+    if (this.#reads.hasUnaskedPeers) return 0;
     const isAsking = (this.#leadership ?? this.#follower).isWaiting || this.#reads.isWaiting;
     if (!isAsking) return election.quietTicks;
     const untilResend = Math.max(0, this.#context.resendTimeoutTicks() - this.#resendTicks - 1);
