@@ -101,4 +101,32 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     firstSeed,
     kill: snapshotShowsItsMoment,
   },
+  {
+    id: 202,
+    title: 'a round forgets what the victims of the round in flight free',
+    takenFrom: 'rule G57',
+    edits: [
+      {
+        file: 'src/core/runtime/replica/redis/rounds.ts',
+        find: 'beginRound(earlier?.evicted)',
+        replace: 'beginRound(undefined)',
+      },
+    ],
+    unseenBySimulator: 'its quotas are so small that the rounds of a full cache never overlap',
+    kill: async (load) => (await scenariosOf(load)).evictsAsOneRoundWould(),
+  },
+  {
+    id: 203,
+    title: 'a native write counts on space that an overlapping round has taken',
+    takenFrom: 'rule G57',
+    edits: [
+      {
+        file: 'src/core/runtime/replica/redis/eviction.ts',
+        find: ' - Math.min(0, draft.earlierGrowthBytes)',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: 'its quotas are so small that the rounds of a full cache never overlap',
+    kill: async (load) => (await scenariosOf(load)).evictsForALaterNativeWrite(),
+  },
 ];

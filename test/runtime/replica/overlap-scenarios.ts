@@ -4,11 +4,12 @@ import assert from 'node:assert/strict';
 
 import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { put } from '../../support/replica-world.js';
-import { RedisWorld, repliesOf, type Line } from './redis-world.js';
+import { CacheWorld, inDb, range } from './cache-world.js';
+import { repliesOf, type Line } from './redis-world.js';
 
 /** Nothing is decided until `replies` is called. */
 class HeldWorld {
-  readonly world = new RedisWorld();
+  readonly world = new CacheWorld();
   readonly leader = this.world.leader;
   readonly #sessions = [1, 2, 3].map(() => this.world.newSession());
   readonly #ids: number[] = [];
@@ -118,4 +119,64 @@ export function keepsThePreviousRoundAfterADiscard(): void {
   );
   assert.equal(subject.send(discarded, 'INCR n'), true);
   assert.equal(subject.replies()[1]![1], ':2');
+}
+
+const PAGE = 'x'.repeat(50_000);
+
+/** Returns a cache in database 1 that is large enough for its rounds to overlap. */
+function cache(): HeldWorld {
+  const subject = new HeldWorld();
+  subject.world.setPolicy('allkeys-lru', 1);
+  subject.world.run(1, ...range(30, 10).map((at) => `SET p${at} ${PAGE}`));
+  return subject;
+}
+
+function fullCache(): HeldWorld {
+  const subject = cache();
+  subject.world.setPolicy('allkeys-lru', 1, subject.world.usedBytes);
+  subject.hold();
+  return subject;
+}
+
+export function evictsOnTopOfThePreviousRound(): void {
+  const subject = fullCache();
+  const { world } = subject;
+  const quotaBytes = world.usedBytes;
+  subject.send(inDb(1, `SET p98 ${PAGE}`));
+  assert.equal(subject.send(inDb(1, `SET p99 ${PAGE}`)), true);
+  assert.deepEqual(subject.replies(), [['+OK'], ['+OK']]);
+  assert.deepEqual([world.evictedCount, world.usedBytes], [2, quotaBytes]);
+}
+
+/** A victim frees more memory than it counts under the quota, which the second round must know. */
+export function evictsAsOneRoundWould(): void {
+  const [inOne, inTwo] = [false, true].map((isSplit) => {
+    const subject = cache();
+    const { world, leader } = subject;
+    const { totalBytes } = leader.stateMachine.memoryUse;
+    world.limitMemory({ heapBytes: Infinity, totalBytes });
+    subject.hold();
+    const pages = range(3, 90).map((at) => inDb(1, `SET p${at} ${PAGE}`));
+    const small = inDb(1, 'SET s 1');
+    if (isSplit) assert.ok(subject.send(...pages) && subject.send(small));
+    else subject.send(...pages, small);
+    subject.replies();
+    return world.evictedCount;
+  });
+  assert.equal(inTwo, inOne);
+}
+
+export function evictsForALaterNativeWrite(): void {
+  const subject = fullCache();
+  const { world, leader } = subject;
+  subject.send(inDb(1, 'DEL p10'));
+  const firstEndIdx = leader.omniPaxos.getAcceptedIdx();
+  assert.equal(subject.send(inDb(1, `SET p99 ${PAGE}`)), true);
+  for (const { disk } of world.nodes) disk.completeFlush();
+  world.settle();
+  assert.equal(leader.stateMachine.appliedIdx, firstEndIdx);
+  const id = leader.write(put('n', 5n));
+  world.settle();
+  subject.replies();
+  assert.equal(world.outcomeOf(id), 'stored');
 }

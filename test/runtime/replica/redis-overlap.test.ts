@@ -17,6 +17,12 @@ describe('G9: a round that arrives while another is in flight', () => {
       "still sees the other's effects after a discard",
       scenarios.keepsThePreviousRoundAfterADiscard,
     ],
+    [
+      'runs at once in a full cache, and keeps the quota (G57)',
+      scenarios.evictsOnTopOfThePreviousRound,
+    ],
+    ['evicts as much as one round would (G57)', scenarios.evictsAsOneRoundWould],
+    ['leaves no native write without its victims (G57)', scenarios.evictsForALaterNativeWrite],
   ])('%s', (_, scenario) => {
     expect(scenario).not.toThrow();
   });

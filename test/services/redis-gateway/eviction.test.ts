@@ -31,6 +31,26 @@ describe('maxmemory-policy', () => {
     ]);
   });
 
+  it('keeps the quota and rejects no write while the rounds of several gateways overlap (G57)', async () => {
+    const cluster = new SimulatedCluster('overlap', { segmentBytes: 4 << 20 });
+    const gateways = [1, 2, 3].map(() => cluster.startGateway());
+    const quotaBytes = 1_300_000;
+    const eviction = { policy: 'allkeys-lru', db: undefined, keepsQuota: false } as const;
+    await cluster.until(gateways[0]!.client.send({ kind: 'setQuota', quotaBytes, eviction }));
+    const writers = gateways.map(async (gateway, id) => {
+      const client = gateway.connect();
+      for (let at = 0; at < 20; at++) {
+        if (id === 0 && at === 16) cluster.world.kill(cluster.leader!);
+        expect(await client.send(`SET ${id}:${at} ${PAGE.repeat(30 + at)}`)).toEqual(['+OK']);
+      }
+    });
+    await cluster.until(Promise.all(writers));
+    const [info] = await gateways[0]!.connect().run('INFO memory');
+    const usedBytes = Number(/used_memory:(\d+)/.exec(info as string)![1]);
+    expect(usedBytes).toBeLessThanOrEqual(quotaBytes);
+    expect(usedBytes).toBeGreaterThan(quotaBytes - 50 * PAGE.length);
+  });
+
   it('cannot be set by a user', async () => {
     const gateway = new SimulatedCluster('user').startGateway();
     const user = await gateway.logIn(await gateway.addUser('app'));

@@ -39,11 +39,19 @@ export class RoundEvictor implements Evictor {
   readonly #policies: Policies;
   readonly #recency: Recency | undefined;
   readonly #headroom: Headroom;
-  readonly #evicted = { sizeBytes: 0, memoryBytes: 0, heapBytes: 0 };
+  readonly evicted = { sizeBytes: 0, memoryBytes: 0, heapBytes: 0 };
+  /** All victims that the overlay shows, including those of the round in flight (G57). */
+  readonly #unapplied: Record<Limit, number>;
   #reservedBytes = 0;
   #isSpent = false;
 
-  constructor(policies: Policies, recency: Recency | undefined, headroom: Headroom) {
+  constructor(
+    policies: Policies,
+    recency: Recency | undefined,
+    headroom: Headroom,
+    earlier?: Footprint,
+  ) {
+    this.#unapplied = { ...(earlier ?? this.evicted) };
     this.#policies = policies;
     this.#recency = recency;
     this.#headroom = headroom;
@@ -63,7 +71,7 @@ export class RoundEvictor implements Evictor {
   }
 
   attainableBytes(overlay: RedisOverlay): number {
-    return this.#attainableFrom(sourcesOf(overlay, this.#policies)) - this.#evicted.sizeBytes;
+    return this.#attainableFrom(sourcesOf(overlay, this.#policies)) - this.#unapplied.sizeBytes;
   }
 
   evictFor(context: UnitContext, growthBytes: number, keptKeys: ReadonlySet<ByteString>): boolean {
@@ -90,7 +98,7 @@ export class RoundEvictor implements Evictor {
       for (const limit of LIMITS) missing[limit] -= victim[limit];
     }
     this.#evict(context, victims);
-    this.#isSpent = this.#evicted.sizeBytes > MAX_EVICTED_SHARE * sumOf(sources, 'sizeBytes');
+    this.#isSpent = this.#unapplied.sizeBytes > MAX_EVICTED_SHARE * sumOf(sources, 'sizeBytes');
     return true;
   }
 
@@ -111,7 +119,7 @@ export class RoundEvictor implements Evictor {
     const excessBytes = overlay.growthBytes - this.#headroom.sizeBytes;
     if (excessBytes <= 0) return 'none';
     const evictableBytes = sumOf(sourcesOf(overlay, this.#policies), 'sizeBytes');
-    return excessBytes + this.#evicted.sizeBytes <= evictableBytes ? 'evictable' : 'permanent';
+    return excessBytes + this.#unapplied.sizeBytes <= evictableBytes ? 'evictable' : 'permanent';
   }
 
   /** Evicts a part of the excess over the quota. */
@@ -136,7 +144,7 @@ export class RoundEvictor implements Evictor {
 
   /** The overlay's growth has each victim's size under the quota subtracted, which this corrects. */
   #freeUnder(limit: Limit): number {
-    const unfreedBytes = this.#evicted.sizeBytes - this.#evicted[limit];
+    const unfreedBytes = this.#unapplied.sizeBytes - this.#unapplied[limit];
     return this.#headroom[limit] - unfreedBytes - this.#reservedBytes;
   }
 
@@ -158,7 +166,12 @@ export class RoundEvictor implements Evictor {
         context.notify('evicted', 'evicted', key, context.database(db));
       }
     }
-    for (const victim of victims) for (const limit of LIMITS) this.#evicted[limit] += victim[limit];
+    for (const victim of victims) {
+      for (const limit of LIMITS) {
+        this.evicted[limit] += victim[limit];
+        this.#unapplied[limit] += victim[limit];
+      }
+    }
   }
 }
 

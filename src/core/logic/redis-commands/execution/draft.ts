@@ -27,6 +27,8 @@ export class Draft {
   readonly #writer: ByteWriter;
   readonly #earlier: EarlierEffects;
   readonly #effects: Effect[];
+  /** The share of the earlier round in the overlay's growth. */
+  readonly earlierGrowthBytes: number;
   overlay: RedisOverlay;
 
   /** The draft encodes its effects into `buffer` until they outgrow it. */
@@ -36,6 +38,7 @@ export class Draft {
     this.#earlier = earlier;
     this.#effects = earlier.effects.slice();
     this.overlay = this.#replay();
+    this.earlierGrowthBytes = this.overlay.growthBytes;
   }
 
   /** Everything that the overlay shows, including the effects of the earlier round. */

@@ -2,6 +2,7 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { SMALL_OVERWRITE_BYTES } from '../../../base/limits.js';
+import type { Footprint } from '../../kv/model/eviction.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Effect } from '../../kv/redis/model/effect.js';
 import { belongsToReplacement } from '../../kv/redis/replacement.js';
@@ -22,6 +23,8 @@ export interface Evictor {
   readonly freeBytes: number;
   /** Whether further writes should wait for the next round. */
   readonly isSpent: boolean;
+  /** What the victims of this round take. */
+  readonly evicted: Footprint;
   /** What `freeBytes` would be if the round evicted all that it still can. */
   attainableBytes(overlay: RedisOverlay): number;
   /** Makes space for the last `growthBytes` of the round, or returns false and evicts nothing. */

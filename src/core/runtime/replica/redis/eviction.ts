@@ -16,6 +16,7 @@ import {
 } from '../../../logic/redis-commands/eviction/round-evictor.js';
 import type { Draft, DraftMark } from '../../../logic/redis-commands/execution/draft.js';
 import type { BatchExecutor } from '../../../logic/redis-commands/execution/batch-executor.js';
+import type { Footprint } from '../../../logic/kv/model/eviction.js';
 import { REDIS_DATABASES, SETTINGS_DATABASE } from '../../../logic/kv/model/format-constants.js';
 import type { Operation } from '../../../logic/kv/operations/index.js';
 import type { Effect } from '../../../logic/kv/redis/model/effect.js';
@@ -153,10 +154,12 @@ export class Eviction {
   }
 
   /** Returns the evictor for the commands of a new round, if a database has a policy. */
-  beginRound(): RoundEvictor | undefined {
+  beginRound(evictedEarlier: Footprint | undefined): RoundEvictor | undefined {
     if (this.#policies.size === 0) return (this.#evictor = undefined);
     this.cancelRound();
-    return (this.#evictor = new RoundEvictor(this.#policies, this.#recency, this.#headroom()));
+    const headroom = this.#headroom();
+    this.#evictor = new RoundEvictor(this.#policies, this.#recency, headroom, evictedEarlier);
+    return this.#evictor;
   }
 
   /**
@@ -181,7 +184,9 @@ export class Eviction {
       }
       this.#clearWrites(evictor, { executor, draft, mark }, nowMs);
     }
-    this.#unappliedBytes = Math.max(0, draft.overlay.growthBytes) + evictor.reservedBytes;
+    // The bound must still hold when the space that the earlier round frees has become visible (G57).
+    const growthBytes = draft.overlay.growthBytes - Math.min(0, draft.earlierGrowthBytes);
+    this.#unappliedBytes = Math.max(0, growthBytes) + evictor.reservedBytes;
     return draft.effects.length > mark.effectCount ? draft.encodedSince(mark) : undefined;
   }
 

@@ -9,6 +9,7 @@
 
 import type { Draft, EarlierEffects } from '../../../logic/redis-commands/execution/draft.js';
 import type { FreeSpace } from '../../../logic/redis-commands/execution/space-check.js';
+import type { Footprint } from '../../../logic/kv/model/eviction.js';
 import { SETTINGS_DATABASE } from '../../../logic/kv/model/format-constants.js';
 import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import { REDIS_ROUND_BYTES } from '../../../base/limits.js';
@@ -26,6 +27,7 @@ interface Effects extends EarlierEffects {
   readonly sessions: ReadonlySet<number>;
   /** The size of the replies that the sessions will store. */
   readonly replyBytes: number;
+  readonly evicted?: Footprint | undefined;
 }
 
 export interface AppendedRound extends Pick<Effects, 'sessions' | 'replyBytes'> {
@@ -44,7 +46,7 @@ export interface OverlapOptions {
 
 /** The next round repeats the effects, which must take less time than waiting for them would. */
 const MAX_EFFECTS = 4_096;
-/** Near a limit, the reserve and eviction need to see what each round has applied. */
+/** Near a limit that eviction cannot keep, the reserve needs to see what each round has applied. */
 const MIN_FREE_BYTES = 2 * REDIS_ROUND_BYTES;
 const MAX_OTHER_ENTRIES = 8;
 /** No clock entry or stamp is larger. */
@@ -67,9 +69,11 @@ export class Overlap {
   /** The caller must call `clear` when its ballot ends, because the entries may then be replaced. */
   onAppended({ firstIdx, endIdx, sessions, replyBytes, draft, freeSpace }: AppendedRound): void {
     const effects = draft.ownEffects;
+    const { evictor } = freeSpace;
+    const freeBytes = evictor?.attainableBytes(draft.overlay) ?? freeSpace.sizeBytes;
     const isNearLimit =
-      freeSpace.evictor !== undefined ||
-      draft.overlay.growthBytes + MIN_FREE_BYTES > freeSpace.sizeBytes ||
+      evictor?.isSpent === true ||
+      draft.overlay.growthBytes + MIN_FREE_BYTES > freeBytes ||
       freeSpace.isOnlyForDeletes;
     this.clear();
     if (isNearLimit || effects.length > MAX_EFFECTS || draft.sizeBytes > REDIS_ROUND_BYTES) return;
@@ -80,7 +84,8 @@ export class Overlap {
       if ('db' in effect && effect.db === SETTINGS_DATABASE) return;
       if (effect.kind === 'expire') minTtlMs = Math.min(minTtlMs, effect.ttlMs ?? Infinity);
     }
-    this.#last = { firstIdx, endIdx, effects, sessions, replyBytes, minTtlMs };
+    const evicted = evictor?.evicted;
+    this.#last = { firstIdx, endIdx, effects, sessions, replyBytes, evicted, minTtlMs };
   }
 
   clear(): void {

@@ -336,7 +336,7 @@ export class Rounds {
     return !stateMachine.isLoading && stateMachine.appliedIdx === consensus.getAcceptedIdx();
   }
 
-  /** A long command or an eviction always waits for the applied log. */
+  /** A long command, or an eviction that no command causes, waits for the applied log. */
   #findEarlier(): EarlierRound | undefined {
     if (!this.#leadsIn(this.#ballot) || this.#options.eviction.wantsRound) return undefined;
     const isShort = ({ attempt, batch }: Batch): boolean =>
@@ -366,7 +366,7 @@ export class Rounds {
     const { consensus, stateMachine, runner, space, eviction } = this.#options;
     if (earlier === undefined) this.endPending('another entry took the place of the request');
     this.#overlap.clear();
-    const freeSpace = space.freeSpace(eviction.beginRound());
+    const freeSpace = space.freeSpace(eviction.beginRound(earlier?.evicted));
     const { executor, draft } = runner.begin('round', freeSpace, earlier);
     const startIdx = earlier?.nextIdx ?? stateMachine.appliedIdx;
     const round: Batch[] = [];
