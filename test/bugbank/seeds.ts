@@ -110,4 +110,5 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [188, 3502n],
   [189, 3502n],
   [190, 3502n],
+  [200, 1001n],
 ]);

@@ -1,12 +1,16 @@
-/** Mutants of the gateway's behaviour in an outage and among costly users (G30 to G32). */
+/** Mutants of the gateway's behaviour in an outage, among costly users and for idle workers. */
 
 import assert from 'node:assert/strict';
 
 import type * as Errors from '../../../src/core/base/errors.js';
+import type * as EmptyPops from '../../services/redis-gateway/empty-pop-scenarios.js';
 import type * as Simulated from '../../services/redis-gateway/simulated-gateway.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const NO_GATEWAY = "the simulator's Redis clients send their batches without a gateway";
+
+const emptyPopsOf = (load: Load) =>
+  load<typeof EmptyPops>('test/services/redis-gateway/empty-pop-scenarios.ts');
 
 async function gatewayOf(load: Load) {
   const { SimulatedCluster } = await load<typeof Simulated>(
@@ -77,5 +81,33 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
       await costly.run(...Array.from({ length: 40 }, (_, at) => `PSUBSCRIBE ${pattern}${at}`));
       assert.deepEqual(await gateway.connect().run(`PUBLISH ${'0123456789'.repeat(20)} paid`), [0]);
     },
+  },
+  {
+    id: 200,
+    title: 'a pop that is tried as a read hands out an element without removing it',
+    takenFrom: 'rule G56',
+    edits: [
+      {
+        file: 'src/core/logic/redis-commands/execution/unit-context.ts',
+        find: "if (mode !== 'round') throw new DiscardError(WOULD_WRITE);",
+        replace: '',
+      },
+    ],
+    firstSeed: 1_001n,
+    kill: async (load) => (await emptyPopsOf(load)).takesAnElementOnce(),
+  },
+  {
+    id: 201,
+    title: 'waiters are served in the order in which their first attempts were answered',
+    takenFrom: 'rule G56',
+    edits: [
+      {
+        file: 'src/core/services/redis-gateway/events/waiters.ts',
+        find: 'of line.inOrder())',
+        replace: 'of line.waiters)',
+      },
+    ],
+    unseenBySimulator: NO_GATEWAY,
+    kill: async (load) => (await emptyPopsOf(load)).keepsItsPlace(),
   },
 ];

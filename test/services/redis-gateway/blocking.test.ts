@@ -5,6 +5,7 @@ import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { OmnikvError } from '../../../src/core/base/errors.js';
 import { REDIS_UNANSWERED_BUDGET_BYTES } from '../../../src/core/base/limits.js';
 import { sweep } from '../../support/sweep.js';
+import * as emptyPops from './empty-pop-scenarios.js';
 import {
   SimulatedCluster,
   type SimulatedGateway,
@@ -161,4 +162,14 @@ test('a timeout, CLIENT UNBLOCK and MULTI end a wait as in Redis', async () => {
     '-UNBLOCKED client unblocked via CLIENT UNBLOCK',
   ]);
   expect((await redis.run('MULTI', 'BLPOP q 0', 'EXEC')).at(-1)).toEqual(['*-1']);
+});
+
+test.each([
+  ['writes no log entry if it finds nothing', emptyPops.writesNoEntry],
+  ['takes an element once, and counts as one call', emptyPops.takesAnElementOnce],
+  ['keeps its place before a later pop that is answered first', emptyPops.keepsItsPlace],
+  ['waits through a failover', emptyPops.survivesAFailover],
+  ['is not tried as a read while the queue has a backlog', emptyPops.sparesABusyWorker],
+])('G56: a repeated blocking pop %s', async (_, scenario) => {
+  await expect(scenario()).resolves.toBeUndefined();
 });

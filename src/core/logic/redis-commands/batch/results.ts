@@ -36,6 +36,13 @@ export type DiscardCause = 'tooManyNativeKeys';
  */
 export const TOO_MANY_NATIVE_KEYS = 'ERR too many native keys';
 
+/** Leaders of every protocol discard a unit of a read batch with this error if it has an effect. */
+export const WOULD_WRITE = 'ERR a command that only reads tried to write';
+
+export function wouldWrite(result: UnitResult): boolean {
+  return result.kind === 'discarded' && result.error === WOULD_WRITE;
+}
+
 /** Why the unit after the last result did not run. */
 export type Stop =
   /** The batch is complete, or the round was full. The rest can be sent again as it is. */

@@ -20,6 +20,7 @@ import { BatchReader, type Unit } from '../batch/batch.js';
 import {
   beginResults,
   endResults,
+  wouldWrite,
   writeResult,
   writeScriptReads,
   type Stop,
@@ -239,7 +240,8 @@ export class BatchExecutor {
       this.#usedWork += REPLAY_WORK * draft.rewind(mark);
       const outcome = this.#outcomeOf(error, isTrial);
       isDiscarded = outcome.kind === 'discarded';
-      if (outcome.kind === 'discarded') recorder?.finish(outcome, rights);
+      // A pop that was tried as a read is counted when it returns as a write (G56).
+      if (outcome.kind === 'discarded' && !wouldWrite(outcome)) recorder?.finish(outcome, rights);
       else recorder?.abandon();
       return outcome;
     } finally {

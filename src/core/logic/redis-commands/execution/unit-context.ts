@@ -14,6 +14,7 @@ import type { Collection, Effect } from '../../kv/redis/model/effect.js';
 import { belongsToReplacement, type Selection } from '../../kv/redis/replacement.js';
 import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.js';
 import type { Unit } from '../batch/batch.js';
+import { WOULD_WRITE } from '../batch/results.js';
 import { findCommand } from '../commands/table.js';
 import { ArgumentCursor } from '../model/argument-cursor.js';
 import type { Arguments, Command, Context, Database, Login, Wait } from '../model/command.js';
@@ -304,7 +305,7 @@ export class UnitContext implements Context, ViewOwner {
 
   emit(effect: Effect): Collection | undefined {
     const { draft, mode } = this.#scope;
-    if (mode !== 'round') throw new DiscardError('ERR a command that only reads tried to write');
+    if (mode !== 'round') throw new DiscardError(WOULD_WRITE);
     if ((draft.overlay.eventFlags & EVENT_CLASSES.new) !== 0) this.#reportIfNew(effect);
     const before = draft.sizeBytes;
     const { overlay } = draft;

@@ -15,6 +15,8 @@ export interface BlockedCommand {
   readonly isRead: boolean;
   readonly result: Extract<UnitResult, { kind: 'blocked' }>;
   readonly sinceIdx: number;
+  /** The command's number in order of arrival. First attempts may be answered in another order. */
+  readonly ticket: number;
   /** Called once. Without a reply, the connection must close. `reason` is for the log. */
   onEnd(reply: ByteString | undefined, reason?: string): void;
 }
@@ -36,6 +38,7 @@ export class Waiter implements Run {
   readonly units: readonly [Unit];
   readonly isRead: boolean;
   readonly sizeBytes: number;
+  readonly ticket: number;
   /** While an attempt is open, it may pop an element, so the command cannot end otherwise (G17). */
   isAttemptOpen = false;
 
@@ -53,6 +56,7 @@ export class Waiter implements Run {
     this.units = [{ ...unit, isRetry: true, commands: retry ? [retry] : unit.commands }];
     this.isRead = command.isRead;
     this.sizeBytes = unitBytes(this.units[0]);
+    this.ticket = command.ticket;
     this.#host = host;
     // `result.reply` is the reply inside MULTI, which differs for the commands that move an element.
     this.#timeoutReply = encodeReply(NULL_ARRAY, unit.protocol);

@@ -25,7 +25,7 @@ import { Waiter, type BlockedCommand, type WaiterHost } from './waiter.js';
 const FIRST_WAVE = 2;
 
 class Line {
-  readonly waiters = new Set<Waiter>();
+  waiters = new Set<Waiter>();
   /** The number of waiters with an open attempt, which may be for another of their keys. */
   openCount = 0;
   /** The index of the key's latest known change. */
@@ -35,6 +35,8 @@ class Line {
   wave = FIRST_WAVE;
   /** The connections whose next command waits until the line has been served. */
   held: (() => void)[] = [];
+  #lastTicket = 0;
+  #isSorted = true;
 
   constructor(
     readonly db: number,
@@ -44,6 +46,19 @@ class Line {
 
   get isDue(): boolean {
     return this.changedIdx >= this.checkedIdx;
+  }
+
+  add(waiter: Waiter): void {
+    this.waiters.add(waiter);
+    if (waiter.ticket < this.#lastTicket) this.#isSorted = false;
+    else this.#lastTicket = waiter.ticket;
+  }
+
+  inOrder(): Iterable<Waiter> {
+    if (!this.#isSorted)
+      this.waiters = new Set([...this.waiters].sort((a, b) => a.ticket - b.ticket));
+    this.#isSorted = true;
+    return this.waiters;
   }
 }
 
@@ -56,6 +71,7 @@ export class Waiters implements WaiterHost, KeyListener {
     () => new Map<ByteString, Map<string, Line>>(),
   );
   readonly #linesOf = new Map<Waiter, readonly Line[]>();
+  #ticketCount = 0;
 
   constructor(
     cluster: Cluster,
@@ -73,12 +89,16 @@ export class Waiters implements WaiterHost, KeyListener {
     return this.#linesOf.size > 0;
   }
 
+  nextTicket(): number {
+    return ++this.#ticketCount;
+  }
+
   add(command: BlockedCommand): Waiter {
     const waiter = new Waiter(this, command);
     const [{ db, commands }] = waiter.units;
     const want = wantOf(commands[0]!);
     const lines = [...new Set(command.result.wait.keys)].map((key) => this.#lineFor(db, key, want));
-    for (const line of lines) line.waiters.add(waiter);
+    for (const line of lines) line.add(waiter);
     this.#linesOf.set(waiter, lines);
     this.onStillBlocked(waiter, command.sinceIdx);
     return waiter;
@@ -205,7 +225,7 @@ export class Waiters implements WaiterHost, KeyListener {
 
   #wake(line: Line, count: number): void {
     let left = count;
-    for (const waiter of line.waiters) {
+    for (const waiter of line.inOrder()) {
       if (line.openCount === line.waiters.size) return;
       if (waiter.isAttemptOpen) continue;
       // A read takes nothing away, so what serves one reader serves them all.

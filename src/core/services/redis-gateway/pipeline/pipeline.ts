@@ -24,6 +24,7 @@ import { isNoOp, RESUBMIT_MS, type Run } from '../requests/batcher.js';
 import { isUnavailable, isUnknownOutcome } from '../requests/failures.js';
 import { deleteNativeKeys } from '../requests/native-flush.js';
 import { waitsForQuorum } from '../requests/outage-policy.js';
+import { PopForecast, submitAsRead } from './empty-pops.js';
 import { Inbox, type Incoming } from './inbox.js';
 import type { LatePops } from './late-pops.js';
 import { encodeDiscarded, encodeFailure, type Plan, type UnitPlan, type Task } from './plan.js';
@@ -66,6 +67,9 @@ export class Pipeline<C extends Connection> implements Run {
   /** Plans that come before the inbox. The next one to start is the last element. */
   #planned: Plan[] = [];
   #waiter: Waiter | undefined;
+  /** See `BlockedCommand.ticket`. */
+  #ticket = 0;
+  readonly #forecast = new PopForecast();
   /** Whether the next run has only reads, because they cannot share a batch with writes. */
   #isReadNext = false;
   #isBusy = false;
@@ -240,7 +244,11 @@ export class Pipeline<C extends Connection> implements Run {
   /** After an outage, this gateway's subscribers must count again before its messages do (G18). */
   readonly #submit = (): void => {
     const { batcher, subscriptions } = this.#context;
-    if (!subscriptions.mayHaveExpired || !this.units.some(countsSubscribers)) batcher.submit(this);
+    const last = this.#running.at(-1);
+    const mayBlock = typeof last === 'object' && last.mayBlock;
+    if (mayBlock && this.#forecast.expectsNothing(last.unit)) submitAsRead(batcher, this);
+    else if (!subscriptions.mayHaveExpired || !this.units.some(countsSubscribers))
+      batcher.submit(this);
     else {
       subscriptions.recount((error) => {
         if (error === undefined) batcher.submit(this);
@@ -277,6 +285,7 @@ export class Pipeline<C extends Connection> implements Run {
     this.#startedAtMs = this.#context.cluster.ports.clock.nowMs();
     const plan = this.#running.find((each) => typeof each === 'object')!;
     const { waiters, latePops } = this.#context;
+    if (plan.mayBlock) this.#ticket = waiters.nextTicket();
     if (plan.mayBlock && !plan.isRead) latePops.add(this, this.#startedAtMs);
     const yields = waiters.hasWaiters && (plan.isRead || plan.mayBlock);
     if (!yields || !waiters.hold(plan.unit, this.#submit)) this.#submit();
@@ -356,6 +365,7 @@ export class Pipeline<C extends Connection> implements Run {
     else if (result.kind === 'discarded') this.#onDiscarded(plan, result);
     else if (isNoOp(result)) this.#abort();
     else {
+      if (plan.mayBlock) this.#forecast.note('servedAtOnce');
       if (waiters.hasWaiters && !plan.isRead) waiters.noteWrite(plan.unit, sinceIdx);
       if (result.kind === 'transaction') {
         const { replies } = result;
@@ -386,18 +396,21 @@ export class Pipeline<C extends Connection> implements Run {
       this.#abort();
       return;
     }
+    const timeoutReply = encodeReply(NULL_ARRAY, plan.unit.protocol);
     if (this.#isOverdue(result.wait.timeoutMs)) {
-      this.#connection.reply(encodeReply(NULL_ARRAY, plan.unit.protocol));
+      this.#connection.reply(timeoutReply);
       return;
     }
     this.#isBusy = true;
     const onEnd = (reply: ByteString | undefined, reason?: string): void => {
       this.#waiter = undefined;
+      this.#forecast.note(reply === timeoutReply ? 'timedOut' : 'servedLater');
       if (reply === undefined) this.#abort(reason);
       else this.#resume(reply);
     };
     const { unit, isRead } = plan;
-    this.#waiter = this.#context.waiters.add({ unit, isRead, result, sinceIdx, onEnd });
+    const ticket = this.#ticket;
+    this.#waiter = this.#context.waiters.add({ unit, isRead, result, sinceIdx, ticket, onEnd });
   }
 
   /** Whether a blocking command has used up its timeout while it waited for its first attempt. */

@@ -1,12 +1,12 @@
 /**
  * Sends blocking commands, and waits as a gateway does: it follows the changes of keys from the index
  * at which the command found nothing, and tries again once its key is named. It never times out, so
- * only a wake-up ends a wait.
+ * only a wake-up ends a wait. Half of the pops are tried as reads first (G56).
  */
 
 import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
 import type { RedisEvent } from '../../../logic/redis-commands/batch/events.js';
-import type { BatchResult } from '../../../logic/redis-commands/batch/results.js';
+import { wouldWrite, type BatchResult } from '../../../logic/redis-commands/batch/results.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { REDIS_KEYS } from '../invariants/redis.js';
 import { STREAM_COMMANDS } from '../invariants/redis-stream.js';
@@ -73,7 +73,13 @@ export class RedisWaiter implements Actor {
       if (isRetry && result?.kind === 'reply') this.#options.marks.hit('blocked command served');
       this.#think();
     };
-    (args[0] === 'XREAD' ? sendRead : sendWrite)(this.#options, units, onEnd);
+    const isPop = !args[0]!.startsWith('XREAD');
+    if (args[0] === 'XREAD' || (isPop && !isRetry && this.#options.prng.chance(0.5))) {
+      sendRead(this.#options, units, (answer) => {
+        if (answer?.results.some(wouldWrite) === true) sendWrite(this.#options, units, onEnd);
+        else onEnd(answer);
+      });
+    } else sendWrite(this.#options, units, onEnd);
   }
 
   #wait(args: Arguments, keys: readonly string[], sinceIdx: number): void {

@@ -13,7 +13,11 @@
 import { ByteReader } from '../../../base/codec/byte-reader.js';
 import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
 import type { RedisEvent } from '../../../logic/redis-commands/batch/events.js';
-import { decodeResults, type UnitResult } from '../../../logic/redis-commands/batch/results.js';
+import {
+  decodeResults,
+  WOULD_WRITE,
+  type UnitResult,
+} from '../../../logic/redis-commands/batch/results.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
 import { NO_EXPIRY } from '../../../logic/kv/model/expiry.js';
@@ -171,7 +175,11 @@ export class RedisCheck {
         this.#replacement.onRead(units[at]!, sinceIdx, textOf(result));
         return;
       }
-      const expected = runUnit(model, units[at]!, result);
+      const args = units[at]!.commands[0]!;
+      const wouldPop = /^B[LZ]POP/.test(args[0]!) && !this.wouldBlock(args, sinceIdx);
+      const expected = wouldPop
+        ? textOf({ kind: 'discarded', error: WOULD_WRITE })
+        : runUnit(model, units[at]!, result);
       if (textOf(result) === expected) return;
       throw new InvariantViolation(34, describe(`at ${sinceIdx}`, units[at]!, result, expected));
     });

@@ -1,0 +1,53 @@
+/**
+ * Keeps the blocking pops of an idle connection out of the log (G56).
+ *
+ * Every write gets an entry, or a delayed copy of it could later take an element (G10). A pop that will
+ * probably find nothing is therefore sent as a read first, which no leader lets change anything. If it
+ * finds an element after all, it is sent again as a write, so a wrong guess costs one round trip.
+ */
+
+import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
+import { wouldWrite } from '../../../logic/redis-commands/batch/results.js';
+import { findCommand } from '../../../logic/redis-commands/commands/table.js';
+import type { Batcher, Run } from '../requests/batcher.js';
+import { isUnavailable } from '../requests/failures.js';
+
+type PopEnd = 'servedAtOnce' | 'servedLater' | 'timedOut';
+
+/**
+ * Expects that each end of a pop is followed by what followed it the last time. This also fits a BullMQ
+ * worker, whose pops alternate between waiting and finding the marker that it has set itself.
+ */
+export class PopForecast {
+  readonly #isEmptyAfter = { servedAtOnce: false, servedLater: false };
+  #last: PopEnd = 'servedAtOnce';
+
+  /** XREADGROUP is no pop: even without an entry, it stores when its consumer was last seen. */
+  expectsNothing({ commands }: Unit): boolean {
+    if (findCommand(commands[0]![0]!)?.waitsFor === undefined) return false;
+    return this.#last === 'timedOut' || this.#isEmptyAfter[this.#last];
+  }
+
+  note(end: PopEnd): void {
+    if (this.#last !== 'timedOut') this.#isEmptyAfter[this.#last] = end !== 'servedAtOnce';
+    this.#last = end;
+  }
+}
+
+/** Submits a run that consists of one blocking pop. */
+export function submitAsRead(batcher: Batcher, pop: Run): void {
+  batcher.submit({
+    units: pop.units,
+    isRead: true,
+    sizeBytes: pop.sizeBytes,
+    isDropped: (delayMs) => pop.isDropped(delayMs),
+    answered: (answer) => {
+      if (answer.results.some(wouldWrite)) batcher.submit(pop);
+      else pop.answered(answer);
+    },
+    failed: (error) => {
+      if (isUnavailable(error)) pop.failed(error);
+      else batcher.submit(pop);
+    },
+  });
+}
