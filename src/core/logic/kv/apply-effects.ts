@@ -15,7 +15,13 @@ import type { Edit, Effect, Exchange, KeyEffect } from './redis/model/effect.js'
 import { countEviction } from './redis/eviction.js';
 import { fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
 import type { RedisData } from './redis/redis-data.js';
-import { isCollection, isString, lifetimeOfEffect, patched } from './redis/model/values.js';
+import {
+  collectionOfContent,
+  isCollection,
+  isString,
+  lifetimeOfEffect,
+  patched,
+} from './redis/model/values.js';
 import { MAX_UNPAGED_BYTES, PagedString, type StringValue } from './model/paged-string.js';
 import { workOfCopy, workOfPass, workOfPatch, workOfRemoval } from './model/replay-work.js';
 import { stagingOf } from './redis/replacement.js';
@@ -212,6 +218,14 @@ export class EffectApplier {
       case 'expire':
         this.#expireNative(native, lifetimeOfEffect(effect));
         return;
+      case 'content': {
+        const old = database.get(key);
+        const lifetime = effect.keepsTtl ? (old ?? ENDLESS) : ENDLESS;
+        if (effect.content.size === 0) database.remove(key);
+        else database.put(key, collectionOfContent(effect.type, effect.content), lifetime);
+        if (old === undefined) this.#removeNative(native, false);
+        return;
+      }
       case 'edit':
         this.#removeNative(native, false);
     }

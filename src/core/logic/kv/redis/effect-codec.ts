@@ -1,12 +1,12 @@
 /**
  * The encoding of effects. Each begins with a tag; an effect on a key continues with its database
  * and the key. The effects of an entry follow each other without a count, and none refers to an
- * earlier one, so the leader can rewind its writer to discard some.
+ * earlier one.
  */
 
 import { ByteReader } from '../../../base/codec/byte-reader.js';
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import { readTtl, writeTtl } from '../model/expiry.js';
 import {
@@ -17,8 +17,9 @@ import {
   REDIS_DATABASES,
   SAVED_NOTES_DATABASE,
 } from '../model/format-constants.js';
+import { readContent, writeContent } from './content-codec.js';
 import { formatOfEdit, formatOfTag, readElement } from './model/edit-codec.js';
-import type { Effect, KeyEffect } from './model/effect.js';
+import type { Edit, Effect, KeyEffect } from './model/effect.js';
 
 /** An `edit` has the tag of its edit. */
 const TAGS = {
@@ -32,6 +33,7 @@ const TAGS = {
   publish: 8,
   notify: 11,
   exchange: 12,
+  content: 13,
 } as const satisfies Record<Exclude<Effect['kind'], 'edit'>, number>;
 /** This tag is a whole effect: it clears database 0 together with the native keys. */
 const CLEAR_WITH_NATIVE = 9;
@@ -64,6 +66,42 @@ export function writeEffect(writer: ByteWriter, effect: Effect): void {
     writer.byteString(effect.prefix);
     writer.bool(effect.isNativeOnly);
   } else if (effect.kind !== 'clear') writeKeyEffect(writer, effect);
+}
+
+const scratch = new Uint8Array(16 * 1_024);
+
+/** The size of the effect's encoding. The frequent effects are not encoded for this. */
+export function sizeOfEffect(effect: Effect): number {
+  if (effect.kind === 'publish') return 1 + sizeOf(effect.channel) + sizeOf(effect.message);
+  if ('key' in effect) {
+    const fieldBytes = sizeOfFields(effect.kind === 'edit' ? effect.edit : effect);
+    if (fieldBytes !== undefined) return 2 + sizeOf(effect.key) + fieldBytes;
+  }
+  const writer = new ByteWriter(scratch);
+  writeEffect(writer, effect);
+  return writer.sizeBytes;
+}
+
+function sizeOfFields(change: Effect | Edit): number | undefined {
+  const { kind } = change;
+  if (kind === 'set') return sizeOf(change.value) + 1;
+  if (kind === 'hashPut') return sizeOf(change.field) + sizeOf(change.value);
+  if (kind === 'hashPutAll' || kind === 'listAppend') return sizeOf(change.value);
+  if (kind === 'streamAdd') return sizeOf(change.entry);
+  if (kind === 'listInsert' || kind === 'listReplace')
+    return sizeOfUint(change.at) + sizeOf(change.value);
+  if (kind === 'listRemove') return sizeOfUint(change.at) + sizeOfUint(change.count);
+  if (kind === 'zsetPut') return sizeOf(change.member) + 8;
+  if (kind === 'setAdd') return sizeOf(change.member);
+  return kind === 'drop' ? 1 : undefined;
+}
+
+function sizeOf({ length }: ByteString): number {
+  return sizeOfUint(length) + length;
+}
+
+function sizeOfUint(value: number): number {
+  return value < 0x80 ? 1 : 1 + sizeOfUint(value / 0x80);
 }
 
 /** Yields the effects of an entry. Throws `DecodeFailure` when it reaches malformed bytes. */
@@ -111,6 +149,8 @@ export function readEffect(reader: ByteReader): Effect {
     case TAGS.exchange:
       if (db >= REDIS_DATABASES) throw new DecodeFailure('an exchange of a hidden database');
       return { kind: 'exchange', db, prefix: key, isNativeOnly: reader.bool() };
+    case TAGS.content:
+      return readContent(reader, db, key);
     case TAGS.notify:
       return { kind: 'notify', db, key, event: readEventName(reader) };
     default:
@@ -152,6 +192,9 @@ function writeKeyEffect(writer: ByteWriter, effect: KeyEffect): void {
     case 'expire':
       writeTtl(writer, effect.ttlMs);
       if (effect.unixMs !== undefined) writer.uint(effect.unixMs);
+      return;
+    case 'content':
+      writeContent(writer, effect);
       return;
     case 'edit':
       formatOfEdit(effect.edit).write(writer, effect.edit);

@@ -332,6 +332,8 @@ export class RedisOverlay {
         this.copiedBytes += copiedBytesOf(source.value);
         return slotOf(source.value, ENDLESS);
       }
+      case 'content':
+        throw new RangeError('the overlay takes single edits, not their net result');
       case 'edit': {
         const shared = old?.value as Collection | undefined;
         const isOwn = old?.isOwn === true;

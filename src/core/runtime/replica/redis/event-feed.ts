@@ -17,7 +17,7 @@ import {
   type RedisEvent,
 } from '../../../logic/redis-commands/batch/events.js';
 import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
-import type { Edit, Effect, KeyEffect } from '../../../logic/kv/redis/model/effect.js';
+import type { Effect, KeyEffect } from '../../../logic/kv/redis/model/effect.js';
 import { mayWakeReaders } from '../../../logic/kv/redis/stream/edit.js';
 import {
   LARGE_MESSAGE_HISTORY_MS,
@@ -124,8 +124,7 @@ export class EventFeed {
       }
     } else {
       if (this.#writes !== undefined) addWrite(this.#writes, index, effect);
-      const wakes = effect.kind === 'edit' ? mayWake(effect.edit) : WAKING_EFFECTS.has(effect.kind);
-      if (wakes) addKey(this.#keys, index, effect.db, effect.key);
+      if (mayWake(effect)) addKey(this.#keys, index, effect.db, effect.key);
     }
   }
 
@@ -354,7 +353,11 @@ function lengthOf(event: MessageEvent): number {
 /** A drop ends the wait for a stream's group with an error. */
 const WAKING_EFFECTS: ReadonlySet<Effect['kind']> = new Set(['drop', 'copy']);
 
-function mayWake(edit: Edit): boolean {
+function mayWake(effect: KeyEffect): boolean {
+  if (effect.kind === 'content')
+    return effect.content.size > 0 && (effect.type === 'list' || effect.type === 'zset');
+  if (effect.kind !== 'edit') return WAKING_EFFECTS.has(effect.kind);
+  const { edit } = effect;
   if (edit.kind === 'listAppend') return true;
   return edit.kind === 'listInsert' || edit.kind === 'zsetPut' || mayWakeReaders(edit);
 }

@@ -71,6 +71,10 @@ export class SpaceLimits {
   }
 
   onEffect(effect: Effect): void {
+    if (effect.kind === 'content' && effect.takenCount > 0) {
+      if (this.#takenCount === 0 || effect.type === 'list') this.#takenKey = effect.key;
+      this.#takenCount += effect.takenCount;
+    }
     if (effect.kind !== 'edit' || effect.db > REPLIES_DATABASE) return;
     const { db, edit } = effect;
     if (this.#takenCount === 0 || edit.kind === 'listRemove') this.#takenKey = effect.key;

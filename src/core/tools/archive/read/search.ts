@@ -133,7 +133,8 @@ function changeOf(
   causes: ReadonlySet<Cause>,
   { before, after }: { readonly before: boolean; readonly after: boolean },
 ): Change['change'] | undefined {
-  if (!before && !after && !causes.has('write')) return undefined;
+  // Only the drop is logged of a collection that one entry creates and deletes.
+  if (!before && !after && !causes.has('write') && !causes.has('drop')) return undefined;
   if (causes.has('flush') && (before || !after)) return 'flushed';
   if (causes.has('exchange')) return after ? 'replaced' : 'deleted';
   if (causes.has('swap')) return 'swapped';

@@ -10,6 +10,7 @@
 import {
   LARGE_DATA_LEVEL,
   NETWORK_LEVEL,
+  RECOVERY_LEVEL,
   REDIS_LEVEL,
 } from '../../../logic/kv/model/format-constants.js';
 import { decodeChanges, type KeyChange, type KeySelector } from '../../../logic/kv/model/change.js';
@@ -175,8 +176,11 @@ export class CoordinationCheck {
       this.#level = command.level;
       if (this.changes.length > 0) this.#options.mark('level raised in a cluster with data');
     }
-    const needed =
-      'operation' in command ? levelOf(command.operation) : (LEVELS[command.kind] ?? 1);
+    let needed = 'operation' in command ? levelOf(command.operation) : (LEVELS[command.kind] ?? 1);
+    if (this.#effects.some(isNetResult)) {
+      this.#options.mark('net result logged');
+      needed = RECOVERY_LEVEL;
+    }
     if (needed <= this.#level) return;
     throw new InvariantViolation(
       26,
@@ -353,8 +357,12 @@ export class CoordinationCheck {
   /** Only a store that has had a collection has workers, and a plain push is never theirs (G25). */
   #mayUseReserve(): boolean {
     const effects = this.#effects;
-    this.#hasHadCollection ||= effects.some(({ kind }) => kind === 'edit');
-    const isPush = effects.every((each) => each.kind === 'edit' && each.edit.kind === 'listInsert');
+    this.#hasHadCollection ||= effects.some(({ kind }) => kind === 'edit' || kind === 'content');
+    const isPush = effects.every((each) =>
+      each.kind === 'content'
+        ? each.type === 'list' && each.takenCount === 0
+        : each.kind === 'edit' && each.edit.kind === 'listInsert',
+    );
     return this.#hasHadCollection && !isPush;
   }
 
@@ -380,4 +388,9 @@ export function isSelected({ key, isPrefix }: KeySelector, candidate: string): b
 function contentBytesOf({ kind, value }: Value): number {
   if (kind === 'u64') return 0;
   return kind === 'text' ? utf8.encode(value).length : value.length;
+}
+
+function isNetResult(effect: Effect): boolean {
+  const { kind } = effect.kind === 'edit' ? effect.edit : effect;
+  return kind === 'content' || kind === 'hashPutAll' || kind === 'streamAddAll';
 }

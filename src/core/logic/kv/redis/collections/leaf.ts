@@ -36,6 +36,8 @@ export interface SmallContent {
   readonly contentBytes: number;
 }
 
+export const NO_CONTENT: SmallContent = { leaf: '', size: 0, contentBytes: 0 };
+
 export interface LeafFields {
   readonly hasValue?: true;
   readonly hasScore?: true;
@@ -248,7 +250,7 @@ function lengthOf({ length }: ByteString): ByteString {
   return length < 0x80 ? fromCharCode(length) : fromCharCode((length & 0x7f) | 0x80, length >>> 7);
 }
 
-function startOfString(leaf: ByteString, offset: number): number {
+export function startOfString(leaf: ByteString, offset: number): number {
   return offset + 1 + (leaf.charCodeAt(offset) >>> 7);
 }
 

@@ -67,7 +67,7 @@ export class StoredSet implements MemberSet {
     const isIndexed = members.format === INDEXED;
     if (members.size > MAX_FLAT_MEMBERS === isIndexed) return;
     const items = members.items();
-    if (isIndexed) items.sort((a, b) => compare(a.name, b.name));
+    if (isIndexed) items.sort((a, b) => compareMembers(a.name, b.name));
     this.#members = isIndexed ? PackedTree.of(FLAT_SET, items) : indexOfItems(INDEXED, items);
   }
 
@@ -91,13 +91,13 @@ export class StoredSet implements MemberSet {
   #rankOf(member: ByteString, hash: number): number {
     const members = this.#members;
     if (members.format === INDEXED) return members.rankOf(hash, member);
-    const rank = members.countBefore(({ name }) => compare(name, member) < 0);
+    const rank = members.countBefore(({ name }) => compareMembers(name, member) < 0);
     return members.at(rank)?.name === member ? rank : ~rank;
   }
 }
 
 /** Orders all strings in such a way that canonical integers are in numeric order. */
-function compare(a: ByteString, b: ByteString): number {
+export function compareMembers(a: ByteString, b: ByteString): number {
   const isNegative = a.charCodeAt(0) === MINUS;
   if (isNegative !== (b.charCodeAt(0) === MINUS)) return isNegative ? -1 : 1;
   const order = a.length - b.length || compareBytes(a, b);

@@ -15,7 +15,7 @@ import {
   type LeafFormat,
   type SmallContent,
 } from './leaf.js';
-import { Branch, NodeEditor, weightOf, type TreeNode } from './tree-nodes.js';
+import { Branch, MIN_WIDTH, NodeEditor, weightOf, type TreeNode } from './tree-nodes.js';
 
 let lastOwner = 0;
 
@@ -194,6 +194,21 @@ export class PackedTree {
     this.#forgetSearch();
     this.#size += items.length;
     for (const item of items) this.#contentBytes += weightOf(item);
+  }
+
+  /** Like `append`. A large tree adopts the leaf, unless a leaf of so few items would waste memory. */
+  appendLeaf({ leaf, size, contentBytes }: SmallContent): void {
+    const root = this.#root;
+    if (typeof root === 'string' || size < MIN_WIDTH) {
+      for (let at = 0; at < leaf.length; at = this.format.next(leaf, at))
+        this.insert(this.#size, this.format.read(leaf, at));
+      return;
+    }
+    const editor = this.#ownEditor();
+    this.#root = editor.appendToRoot(editor.own(root), leaf);
+    this.#forgetSearch();
+    this.#size += size;
+    this.#contentBytes += contentBytes;
   }
 
   /** Appends the items if that keeps a sorted tree sorted. Otherwise it returns false. */

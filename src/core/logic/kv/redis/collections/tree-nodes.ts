@@ -11,7 +11,7 @@ const MAX_LEAF_SIZE = 32;
 const MAX_LEAF_BYTES = 2_048;
 const MAX_WIDTH = 32;
 /** A node with fewer items or children is merged with a neighbour, if both fit. */
-const MIN_WIDTH = 8;
+export const MIN_WIDTH = 8;
 
 /** A leaf, an item that is too large for one, or a branch. */
 export type TreeNode = ByteString | Item | Branch;
@@ -65,12 +65,11 @@ export class NodeEditor {
     let run: ByteString[] = [];
     let runBytes = 0;
     const add = (node: TreeNode): void => {
-      this.#appendNode(root, node);
-      if (this.isTooWide(root)) root = this.parentOf(root);
+      root = this.appendToRoot(root, node);
     };
     for (const item of items) {
       const node = this.#nodeOf(item);
-      if (typeof node !== 'string' || !fits(run.length + 1, runBytes + node.length)) {
+      if (typeof node !== 'string' || !fitsLeaf(run.length + 1, runBytes + node.length)) {
         add(run.join(''));
         [run, runBytes] = [[], 0];
       }
@@ -82,6 +81,12 @@ export class NodeEditor {
     }
     add(run.join(''));
     return root;
+  }
+
+  /** Returns the new root. */
+  appendToRoot(root: Branch, node: TreeNode): Branch {
+    this.#appendNode(root, node);
+    return this.isTooWide(root) ? this.parentOf(root) : root;
   }
 
   /** Returns a root whose only child is the leaf, or that has none if the leaf is empty. */
@@ -151,7 +156,7 @@ export class NodeEditor {
       growth = (item === undefined ? 0 : weightOf(item)) - format.contentBytesOf(child, from, to);
       const added = item === undefined ? '' : this.#nodeOf(item);
       const keptBytes = child.length - (to - from);
-      if (typeof added !== 'string' || !fits(size, keptBytes + added.length)) {
+      if (typeof added !== 'string' || !fitsLeaf(size, keptBytes + added.length)) {
         this.#replaceChild(branch, at, [
           copyOf(child, 0, from),
           added,
@@ -252,7 +257,7 @@ export class NodeEditor {
     const b = children[left + 1]!;
     if (typeof a === 'string' && typeof b === 'string') {
       const isNarrow = Math.min(sizes[left]!, sizes[left + 1]!) < MIN_WIDTH;
-      if (!isNarrow || !fits(sizes[left]! + sizes[left + 1]!, a.length + b.length))
+      if (!isNarrow || !fitsLeaf(sizes[left]! + sizes[left + 1]!, a.length + b.length))
         return undefined;
       return [a, b].join('');
     }
@@ -273,7 +278,7 @@ export class NodeEditor {
   }
 }
 
-function fits(size: number, leafBytes: number): boolean {
+export function fitsLeaf(size: number, leafBytes: number): boolean {
   return size <= MAX_LEAF_SIZE && leafBytes <= MAX_LEAF_BYTES;
 }
 

@@ -14,6 +14,7 @@ import type {
   SortedSet,
   SortedSetEdit,
 } from '../collections/collection.js';
+import type { SmallContent } from '../collections/leaf.js';
 import type { StreamEdit } from '../stream/edit.js';
 import type { Stream } from '../stream/stream.js';
 import type { StringValue } from '../../model/paged-string.js';
@@ -49,6 +50,17 @@ export type KeyEffect = { readonly db: number; readonly key: ByteString } & (
       readonly kind: 'expire';
       readonly ttlMs: number | undefined;
       readonly unixMs?: number | undefined;
+    }
+  /**
+   * The result of several edits, from feature level 6 on. It replaces whatever the key holds by a small
+   * collection, or drops the key if that is empty. The edits have taken `takenCount` elements (G25).
+   */
+  | {
+      readonly kind: 'content';
+      readonly type: Exclude<CollectionType, 'stream'>;
+      readonly content: SmallContent;
+      readonly keepsTtl: boolean;
+      readonly takenCount: number;
     }
   /** Creates the collection if the key is missing, and drops any but a stream if it ends empty. */
   | { readonly kind: 'edit'; readonly edit: Edit }

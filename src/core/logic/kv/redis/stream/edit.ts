@@ -4,7 +4,7 @@ import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { DecodeFailure } from '../../../../base/codec/decode-failure.js';
 import { optional, record, uint, type Field, type Fields } from '../../../../base/codec/fields.js';
 import { MAX_REDIS_KEY_BYTES, MAX_STREAM_ENTRY_BYTES } from '../../model/format-constants.js';
-import type { StreamEntry } from './entry.js';
+import { isLeafOfEntries, type StreamEntry } from './entry.js';
 import { ID_BYTES, type StreamId } from './id.js';
 
 export interface StreamCounters {
@@ -61,6 +61,8 @@ export type GroupEdit =
 export type StreamEdit =
   /** Is ignored unless the entry's id is above `lastId`. */
   | { readonly kind: 'streamAdd'; readonly entry: StreamEntry }
+  /** Adds a small leaf of entries if the first id is above `lastId`, from feature level 6 on. */
+  | { readonly kind: 'streamAddAll'; readonly value: ByteString }
   | { readonly kind: 'streamRemove'; readonly id: StreamId }
   /** Removes the oldest entries. */
   | { readonly kind: 'streamTrim'; readonly count: number }
@@ -70,7 +72,9 @@ export type StreamEdit =
 
 /** Whether a blocked XREAD or XREADGROUP may have an answer after this edit of its key. */
 export function mayWakeReaders({ kind }: { readonly kind: string }): boolean {
-  return kind === 'streamAdd' || kind === 'groupPut' || kind === 'groupRemove';
+  return (
+    kind === 'streamAdd' || kind === 'streamAddAll' || kind === 'groupPut' || kind === 'groupRemove'
+  );
 }
 
 /** Returns the edit that stores a consumer. Older nodes can read it if both times are equal. */
@@ -118,6 +122,16 @@ export const STREAM_EDIT_FORMATS: { readonly [Kind in StreamEdit['kind']]: Forma
     type: 'stream',
     write: (writer, edit) => writer.byteString(edit.entry),
     read: (reader) => ({ kind: 'streamAdd', entry: entry.read(reader) }),
+  },
+  streamAddAll: {
+    tag: 28,
+    type: 'stream',
+    write: (writer, edit) => writer.byteString(edit.value),
+    read(reader) {
+      const value = entry.read(reader);
+      if (!isLeafOfEntries(value)) throw new DecodeFailure('an invalid leaf');
+      return { kind: 'streamAddAll', value };
+    },
   },
   streamRemove: format(33, 'streamRemove', { id }),
   streamTrim: format(34, 'streamTrim', { count: uint }),

@@ -6,9 +6,28 @@
  */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
+import { LeafFormat, startOfString } from '../collections/leaf.js';
 import { ID_BYTES, type StreamId } from './id.js';
 
 export type StreamEntry = ByteString;
+
+/** The name of an item is the whole entry, so the items are sorted by their ids. */
+export const ENTRIES = new LeafFormat({});
+
+/** Checks bytes from outside, which must be a small leaf of entries with ascending ids (G54). */
+export function isLeafOfEntries(leaf: ByteString): boolean {
+  if (ENTRIES.measure(leaf) === undefined) return false;
+  for (let at = 0, lastIdAt = -1; at < leaf.length;) {
+    const idAt = startOfString(leaf, at);
+    at = ENTRIES.next(leaf, at);
+    let order = lastIdAt < 0 ? 1 : 0;
+    for (let byte = 0; order === 0 && byte < ID_BYTES; byte++)
+      order = leaf.charCodeAt(idAt + byte) - leaf.charCodeAt(lastIdAt + byte);
+    if (at - idAt < ID_BYTES || order <= 0) return false;
+    lastIdAt = idAt;
+  }
+  return true;
+}
 
 /** Fields and values alternate in `items`. */
 export function packEntry(id: StreamId, items: readonly ByteString[]): StreamEntry {

@@ -1,17 +1,16 @@
 /** A Redis stream: its entries in the order of their ids, its counters and its consumer groups. */
 
+import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Editable } from '../collections/collection.js';
-import { itemOf, LeafFormat } from '../collections/leaf.js';
+import { itemOf } from '../collections/leaf.js';
 import { nameOf } from '../collections/name-index.js';
 import { PackedTree } from '../collections/packed-tree.js';
 import { ELEMENT_BYTES, STREAM_BYTES } from '../collections/usage.js';
 import type { StreamCounters, StreamEdit } from './edit.js';
-import { idOfEntry, type StreamEntry } from './entry.js';
+import { ENTRIES, idOfEntry, type StreamEntry } from './entry.js';
 import { Groups, type ReadonlyGroups } from './groups.js';
 import { ID_BYTES, MIN_ID, type StreamId } from './id.js';
 
-/** The name of an item is the whole entry, so the items are sorted by their ids. */
-const ENTRIES = new LeafFormat({});
 const NO_GROUPS: ReadonlyGroups = new Groups();
 
 export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
@@ -101,6 +100,9 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
       case 'streamAdd':
         this.#add(edit.entry);
         return;
+      case 'streamAddAll':
+        this.#addAll(edit.value);
+        return;
       case 'streamRemove':
         if (this.get(edit.id) === undefined) return;
         this.#entries.remove(this.countBelow(edit.id));
@@ -133,6 +135,14 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
     this.#addedCount = incremented(this.#addedCount);
   }
 
+  #addAll(leaf: ByteString): void {
+    if (idOfEntry(ENTRIES.read(leaf, 0).name) <= this.#lastId) return;
+    const content = ENTRIES.measure(leaf)!;
+    this.#entries.appendLeaf(content);
+    this.#lastId = idOfEntry(ENTRIES.read(leaf, ENTRIES.skip(leaf, 0, content.size - 1)).name);
+    this.#addedCount = incremented(this.#addedCount, content.size);
+  }
+
   #setCounters({ lastId, addedCount, maxDeletedId }: StreamCounters): void {
     this.#lastId = lastId;
     this.#addedCount = addedCount;
@@ -141,6 +151,6 @@ export class Stream implements Editable<Stream, StreamEdit>, StreamCounters {
 }
 
 /** A client can set a counter to the highest number that the format holds. It then stays there. */
-export function incremented(counter: number): number {
-  return Math.min(counter + 1, Number.MAX_SAFE_INTEGER);
+export function incremented(counter: number, by = 1): number {
+  return Math.min(counter + by, Number.MAX_SAFE_INTEGER);
 }
