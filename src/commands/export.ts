@@ -26,6 +26,8 @@ import { printable } from '../core/base/text.js';
 import { describeKey, type KeyPiece } from '../core/tools/redis-transfer/index.js';
 
 const FORMATS = [...EXPORT_FORMATS, 'rdb'] as const;
+const FIELD_TTLS_WARNING =
+  'some hash fields have a TTL, so only Redis 7.4 or later and omnikv load this file, and Valkey does not';
 
 type Format = (typeof FORMATS)[number];
 
@@ -44,7 +46,7 @@ export default class Export extends ClusterCommand {
     'omnikv import restores every key, value, kind and remaining TTL from each format. The TTLs ' +
     'in a backup are shortened by its age, and keys that have expired since then are left out. ' +
     'CSV cannot hold the data types, databases and binary keys of Redis. RDB is the format of ' +
-    'dump.rdb, which Redis 7.0 or later and Valkey load.';
+    'dump.rdb, which Redis 7.0 or later and Valkey load. The TTLs of hash fields need Redis 7.4.';
   static override examples = [
     '<%= config.bin %> export > data.ndjson',
     '<%= config.bin %> export --format csv',
@@ -155,8 +157,11 @@ export default class Export extends ClusterCommand {
       if (hasPieces) this.#keyCount += redisKeyCount;
       else if (redisKeyCount > 0) this.output.note(`left out ${redisKeys}`);
       if (format === 'rdb') {
+        const withFieldTtls = hasPieces && pieces.hasFieldTtls;
+        if (withFieldTtls) this.output.warn(FIELD_TTLS_WARNING);
         yield* writeRdb(sorter.sorted(), hasPieces ? pieces.sorted() : [], {
           nowMs,
+          withFieldTtls,
           chooseForm: (key) => (this.#listpackForm ??= flags.listpacks ?? this.#assumeOldForm(key)),
         });
         return;

@@ -16,6 +16,7 @@ import { DOWNTIME_MUTANTS } from './mutants/downtime.js';
 import { DURABILITY_MUTANTS } from './mutants/durability.js';
 import { ELECTION_AND_READ_MUTANTS } from './mutants/election-and-reads.js';
 import { EVICTION_MUTANTS } from './mutants/eviction.js';
+import { FIELD_EXPIRY_MUTANTS } from './mutants/field-expiry.js';
 import { GATEWAY_MUTANTS } from './mutants/gateway.js';
 import { IMPORT_MUTANTS } from './mutants/import.js';
 import { KEPT_LOG_MUTANTS } from './mutants/kept-log.js';
@@ -65,6 +66,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SLOW_LINK_MUTANTS,
   ...FULL_STORE_MUTANTS,
   ...EVICTION_MUTANTS,
+  ...FIELD_EXPIRY_MUTANTS,
   ...REPLACEMENT_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
   ...DOWNTIME_MUTANTS,

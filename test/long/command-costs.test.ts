@@ -69,6 +69,14 @@ const SUBJECTS: Record<string, Subject> = {
       HSETNX k a 1; HDEL k m7; HINCRBY k m7 1; HINCRBYFLOAT k m7 1; HRANDFIELD k; HRANDFIELD k 5; HRANDFIELD k -5; HSCAN k 0`,
     linear: 'HGETALL k; HKEYS k; HVALS k; DUMP k; RESTORE d 0 PAYLOAD; HRANDFIELD k HALF',
   },
+  'a hash with expiring fields': {
+    fill: elements('HSETEX k EX 9999 FIELDS 1', 'm# #'),
+    constant: `${ANY_TYPE}; HSET k m7 1; HINCRBY k m7 1; HSCAN k 0; HEXPIRE k 99 FIELDS 1 m7; HPEXPIRE k 99000 FIELDS 1 m7;
+      HEXPIREAT k 9000000000 FIELDS 1 m7; HPEXPIREAT k 9000000000000 FIELDS 1 m7; HPERSIST k FIELDS 1 m7;
+      HTTL k FIELDS 1 m7; HPTTL k FIELDS 1 m7; HEXPIRETIME k FIELDS 1 m7; HPEXPIRETIME k FIELDS 1 m7;
+      HGETDEL k FIELDS 1 m7; HGETEX k EX 99 FIELDS 1 m7; HSETEX k EX 99 FIELDS 1 a 1`,
+    linear: 'HGETALL k; DUMP k; RESTORE d 0 PAYLOAD',
+  },
   'a list': {
     fill: elements('RPUSH k', '# x'),
     constant: `${ANY_TYPE}; LPUSH k a; RPUSH k a; LPUSHX k a; RPUSHX k a; LPOP k; RPOP k 5; LLEN k; LINDEX k -1; LSET k 0 a;

@@ -43,6 +43,12 @@ const ADDITIONS = {
     field: `field:${n}`,
     value: `value:${valueCount++}`,
   }),
+  'hash with TTLs': (n: number): Edit => ({
+    kind: 'hashPutExpiring',
+    field: `field:${n}`,
+    value: `value:${valueCount++}`,
+    expiry: -60_000,
+  }),
   list: (n: number): Edit => ({ kind: 'listInsert', at: n >> 1, value: `value:${n}` }),
   set: (n: number): Edit => ({ kind: 'setAdd', member: `member:${n}` }),
   zset: (n: number): Edit => ({

@@ -105,8 +105,8 @@ describe('RESTORE', () => {
       `\x0f\x00\x00\x00\x00\x01${compressed(250)}\x00\x00\x00\x00`,
     ],
     [
-      'omnikv does not have the TTLs of hash fields',
-      `\x18${'\xff'.repeat(6)}\x00\x00\x01\x01\x01f\x01v`,
+      'omnikv does not have the TTLs of set members',
+      `\x23${'\xff'.repeat(6)}\x00\x00\x01\x01\x01m`,
     ],
   ])('says that %s', (reason, value) => {
     const redis = new LocalRedis();

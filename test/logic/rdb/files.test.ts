@@ -17,7 +17,7 @@ import {
   importFile,
   sourceOf,
 } from './local-files.js';
-import { summarize } from './sample.js';
+import { DEADLINE_MS, summarize } from './sample.js';
 
 const HEAD = 'REDIS0012';
 const STRING = '\x00\x01k\x01v';
@@ -45,11 +45,12 @@ describe('the file of a real server', () => {
   });
 
   it.each(['redis-8.8-extras.rdb', 'valkey-9.1-extras.rdb'])(
-    '%s has its TTLs of fields and its functions named, and the rest copied',
+    '%s has its functions named, and the rest copied',
     async (name) => {
       const notes = (await importFile(redis, fixture(name))).join('\n');
       expect(notes).toContain('cannot copy the function libraries');
-      expect(notes).toContain('cannot copy the TTLs of hash fields in database 0');
+      expect(ask('HPEXPIRETIME small FIELDS 2 a b')).toEqual([Number(DEADLINE_MS), -1]);
+      expect(ask('HPEXPIRETIME large FIELDS 2 a b')).toEqual([-1, Number(DEADLINE_MS)]);
       expect(ask('HGETALL small')).toEqual(expect.arrayContaining(['a', '1', 'b', '2']));
       expect(ask('HMGET large a b')).toEqual(['1', 'v'.repeat(70)]);
     },

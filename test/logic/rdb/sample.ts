@@ -13,7 +13,7 @@ import {
 const HOUR_MS = 3_600_000;
 /** Both times are in the middle of an hour, because a summary has only the hour. */
 const DELIVERED_MS = String(Date.UTC(2024, 0, 1, 0, 30));
-const DEADLINE_MS = String(Date.UTC(2500, 0, 1, 0, 30));
+export const DEADLINE_MS = String(Date.UTC(2500, 0, 1, 0, 30));
 const BINARY = '\xff\0\r\n\xc3';
 const MAX = '18446744073709551615';
 const INTEGERS = [0, 7, 12, 13, 14, 15, 16, 23, 24, 31, 32, 63].flatMap((bits) => {

@@ -23,6 +23,7 @@ export const COMMAND_RIGHTS = {
     get @s, mget @s @t, strlen @s, getrange @s 0 1, substr @s 0 1, lcs @s @t
     getbit @s 0, bitcount @s, bitpos @s 1, bitfield_ro @s get u8 0
     hget @h f, hexists @h f, hstrlen @h f, hmget @h f, hlen @h, hgetall @h, hkeys @h, hvals @h
+    httl @h fields 1 f, hpttl @h fields 1 f, hexpiretime @h fields 1 f, hpexpiretime @h fields 1 f
     hrandfield @h, hscan @h 0, llen @l, lindex @l 0, lrange @l 0 1, lpos @l 1
     scard @e, sismember @e a, smismember @e a, smembers @e, srandmember @e, sscan @e 0
     sinter @e @f, sintercard 2 @e @f, sunion @e @f, sdiff @e @f
@@ -44,6 +45,9 @@ export const COMMAND_RIGHTS = {
     incr @s, decr @s, incrby @s 1, decrby @s 1, incrbyfloat @s 1
     setbit @s 0 1, bitop and @n @s @t, bitfield @s set u8 0 1
     hset @h f 2, hmset @h f 2, hsetnx @h g 1, hdel @h f, hincrby @h f 1, hincrbyfloat @h f 1
+    hexpire @h 9 fields 1 f, hpexpire @h 9000 fields 1 f, hpersist @h fields 1 f, hgetdel @h fields 1 f
+    hexpireat @h 9000000000 fields 1 f, hpexpireat @h 9000000000000 fields 1 f
+    hgetex @h fields 1 f, hsetex @h ex 9 fields 1 f 2
     lpush @l a, rpush @l a, lpushx @l a, rpushx @l a, linsert @l before 1 a, lset @l 0 a, lrem @l 0 1
     ltrim @l 0 0, lpop @l, rpop @l, lmpop 2 @n @l left, rpoplpush @l @m, lmove @l @m left left
     sadd @e c, srem @e a, smove @e @f b, spop @e

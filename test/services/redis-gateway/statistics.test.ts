@@ -316,8 +316,6 @@ test.each([
   ['JSON.GET k', 'modules'],
   ['FCALL f 0', 'functions'],
   ['FUNCTION LOAD x', 'functions'],
-  ['HEXPIRE k 1 FIELDS 1 f', 'the expiry of hash fields'],
-  ['HPTTL k FIELDS 1 f', 'the expiry of hash fields'],
 ])('%s names the missing feature', async (line, feature) => {
   expect(await redis.run(line)).toEqual([
     expect.stringContaining(`omnikv does not support ${feature}`),

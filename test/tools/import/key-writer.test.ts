@@ -29,6 +29,24 @@ describe('a large key', () => {
     ]).toEqual([LARGE_LENGTH, expiresAtMs, 1]);
   });
 
+  it.each([0, 1])(
+    'is stored although its first fields expire meanwhile, and %i stay',
+    async (count) => {
+      const local = new LocalImport();
+      local.onRequest = () => local.redis.advance(1_000);
+      await local.write(
+        largeList('k').map((piece) => {
+          const times = { ttlMs: piece.isLast && count > 0 ? 60_000 : 1 };
+          return {
+            ...piece,
+            content: { type: 'hash', value: [[`${piece.part}`, 'v'.repeat(65_536), times]] },
+          };
+        }),
+      );
+      expect([local.number('HLEN', 'k'), local.number('DBSIZE')]).toEqual([count, count]);
+    },
+  );
+
   it('is whole or absent, whenever the database is flushed', async () => {
     for (let flushAt = 0; flushAt < LARGE_LENGTH + 4; flushAt++) {
       const local = new LocalImport();

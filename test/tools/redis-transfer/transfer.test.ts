@@ -93,8 +93,6 @@ describe('a source', () => {
     ['cluster_enabled:1', 'other nodes'],
     ['master_link_status:down', 'replica'],
     ['number_of_libraries:2', 'function libraries'],
-    ['db3:keys=5,expires=0,avg_ttl=0,subexpiry=1', 'TTLs of hash fields in database 3'],
-    ['db3:keys=5,avg_ttl=0,keys_with_volatile_items=1', 'TTLs of hash fields in database 3'],
   ])('with %s cannot be copied whole', async (line, obstacle) => {
     const overview = await scripted({ INFO: `# Section\r\n${line}\r\n` }).overview();
     expect(overview.obstacles).toEqual([expect.stringContaining(obstacle)]);

@@ -16,6 +16,7 @@ const REDIS = {
   greedyShare: 0.1,
   hasCache: true,
   hasReplacements: false,
+  hasFieldTtls: false,
 };
 
 /** These need faults that the clients' retries cannot hide. later-seeds.test.ts reaches them. */

@@ -172,6 +172,11 @@ export class KvApplication implements Application {
     this.#redis.advance(nowMs, (db, key) => {
       this.#observer.onEffect?.(index, { kind: 'drop', db, key, isExpired: true });
     });
+    this.#redis.advanceFields(nowMs, (db, key, isGone) => {
+      const edit = { kind: 'hashEnd', beforeMs: nowMs } as const;
+      this.#observer.onEffect?.(index, { kind: 'edit', db, key, edit });
+      if (isGone) this.#observer.onEffect?.(index, { kind: 'drop', db, key, isExpired: false });
+    });
   }
 
   /** Prefetches the keys of the next commands into the CPU cache. Does not change the state. */

@@ -20,6 +20,7 @@ import {
   type CommandReply,
   type EffectsCommand,
   type OperationReply,
+  type SlicedCommand,
 } from './operations/command.js';
 import { wrongMachine, type Application } from './application.js';
 import type { EffectApplier } from './apply-effects.js';
@@ -70,6 +71,8 @@ export class KvStateMachine {
   readonly #parts = new CommandParts();
   /** Set while the effects of the next entry are partly applied. */
   #effects: EffectApplier | undefined;
+  /** Whether the next entry is a clock entry that has started some of the TTLs of fields. */
+  #isStartingTtls = false;
 
   /**
    * `hashSeed` is a 32-bit integer for the hash table. It has no effect on the replicated state.
@@ -161,11 +164,19 @@ export class KvStateMachine {
   }
 
   /**
-   * Applies about `stepCount` effects of the next entry, so that a large one need not block the
+   * Applies about `stepCount` changes of the next entry, so that a large one need not block the
    * event loop (R8). Returns true if none is left. The state must not be read until the caller has
    * finished the entry with `apply` (G21).
    */
-  applyAhead(index: number, command: EffectsCommand, stepCount: number): boolean {
+  applyAhead(index: number, command: SlicedCommand, stepCount: number): boolean {
+    if (command.kind === 'clock') {
+      const isDone = this.store.redis.startFieldTtls(
+        Math.max(this.#nowMs, command.logMs),
+        stepCount,
+      );
+      this.#isStartingTtls = !isDone;
+      return isDone;
+    }
     if (this.#effects === undefined) {
       const effects = this.#effectsOf(index, command);
       const counts =
@@ -178,7 +189,7 @@ export class KvStateMachine {
 
   /** False while a snapshot is partly loaded, or an entry is partly applied. */
   get isReadable(): boolean {
-    return !this.#isLoading && this.#effects === undefined;
+    return !this.#isLoading && this.#effects === undefined && !this.#isStartingTtls;
   }
 
   /** Whether the last applied entry is a part of a command, which a snapshot would lose (G22). */
@@ -277,6 +288,7 @@ export class KvStateMachine {
       this.#isLoading = true;
       this.#parts.discard();
       this.#effects = undefined;
+      this.#isStartingTtls = false;
       this.#configuration = part.configuration;
       this.#access = part.access ?? NO_ACCESS;
       this.#level = part.coordination?.level ?? BASE_LEVEL;

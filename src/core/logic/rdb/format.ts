@@ -1,7 +1,10 @@
 /** The constants and errors that the reader and the writer of Redis's RDB format share. */
 
-/** The version of Redis 7.0, which every later Redis and Valkey loads. */
-export const WRITTEN_VERSION = 10;
+/** Every Redis and Valkey since Redis 7.0 loads version 10. The TTLs of fields need that of Redis 7.4. */
+export function writtenVersion(hasFieldTtls: boolean): number {
+  return hasFieldTtls ? 12 : 10;
+}
+
 /** Valkey 9 numbers its versions from here, and gives the types from 22 on its own meanings. */
 export const FIRST_VALKEY_VERSION = 80;
 export const CHECKSUM_BYTES = 8;

@@ -9,7 +9,7 @@ import {
   CHECKSUM_BYTES,
   FIRST_VALKEY_VERSION,
   OPCODE,
-  WRITTEN_VERSION,
+  writtenVersion,
   type Meter,
 } from './format.js';
 import { skipKeyMetadata } from './modules.js';
@@ -19,14 +19,14 @@ import { ValueInput } from './value-input.js';
 export interface Payload {
   readonly parts: Iterable<ValuePart>;
   /** Says what omnikv cannot store of the value, once all parts have been read. */
-  readonly findings: Pick<ValueInput, 'obstacle' | 'loss'>;
+  readonly findings: Pick<ValueInput, 'obstacle' | 'loss' | 'hasExpiredElements'>;
 }
 
 const FOOTER_BYTES = 2 + CHECKSUM_BYTES;
 
 /** Appends the footer to the head and the body of a value. */
-export function sealPayload(value: ByteString, meter: Meter): ByteString {
-  const covered = value + littleEndian(WRITTEN_VERSION, 2);
+export function sealPayload(value: ByteString, meter: Meter, hasFieldTtls = false): ByteString {
+  const covered = value + littleEndian(writtenVersion(hasFieldTtls), 2);
   return covered + new Crc64().add(checkedBytes(covered, meter)).digest();
 }
 

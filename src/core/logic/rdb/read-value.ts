@@ -1,6 +1,8 @@
 /** Reads a value in any of Redis's encodings, as a string or as the edits that build a collection. */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
+import { expiryOfTtl } from '../kv/model/expiry.js';
+import { MAX_FIELD_UNIX_MS } from '../kv/model/format-constants.js';
 import type { Edit } from '../kv/redis/model/effect.js';
 import type { Cursor } from './cursor.js';
 import { check, TYPE, UnknownEncodingError } from './format.js';
@@ -18,8 +20,6 @@ type Unpack = (cursor: Cursor) => Elements;
 /** Turns an element and those that belong to it into an edit, or returns undefined to omit them. */
 type Convert = (input: ValueInput, first: ByteString, rest: Elements) => Edit | undefined;
 
-const FIELD_TTLS = 'the TTLs of hash fields';
-const MEMBER_TTLS = 'the TTLs of set members';
 const PLAIN_NODE = 1;
 const PACKED_NODE = 2;
 const MAX_SCORE_LENGTH = 2_048;
@@ -54,14 +54,14 @@ const COMMON_READERS: Readonly<Record<number, Reader>> = {
 
 const REDIS_READERS: Readonly<Record<number, Reader>> = {
   ...COMMON_READERS,
-  [TYPE.hashWithTtls]: countedWithTtls(FIELD_TTLS, (input) => {
+  [TYPE.hashWithTtls]: countedWithTtls((input) => {
     return hashPut(input.element(), input.element());
   }),
-  [TYPE.setWithTtls]: countedWithTtls(MEMBER_TTLS, (input) => {
+  [TYPE.setWithTtls]: countedWithTtls((input) => {
     return { kind: 'setAdd', member: input.element() };
   }),
-  [TYPE.hashListpackWithTtls]: packedWithTtls(FIELD_TTLS, field),
-  [TYPE.setListpackWithTtls]: packedWithTtls(MEMBER_TTLS, member),
+  [TYPE.hashListpackWithTtls]: packedWithTtls(field),
+  [TYPE.setListpackWithTtls]: packedWithTtls(member),
   [TYPE.hashListpackOfTemplate]: packedTemplateValues,
   [TYPE.hashOfTemplate]: templateValues,
   [TYPE.stream4]: (input) => readStream(input, 4),
@@ -73,7 +73,7 @@ const VALKEY_READERS: Readonly<Record<number, Reader>> = {
   ...COMMON_READERS,
   [TYPE.valkeyHashWithTtls]: counted((input) => {
     const edit = hashPut(input.element(), input.element());
-    return unlessExpired(input, FIELD_TTLS, edit, Number(input.cursor.int64()));
+    return unlessExpired(input, edit, Number(input.cursor.int64()));
   }),
 };
 
@@ -114,20 +114,20 @@ function packed(unpack: Unpack, convert: Convert): Reader {
 }
 
 /** The earliest expiry comes first. Each element follows 0, or 1 more than its distance from that. */
-function countedWithTtls(what: string, read: (input: ValueInput) => Edit): Reader {
+function countedWithTtls(read: (input: ValueInput) => Edit): Reader {
   return (input) => {
     const earliestMs = Number(input.cursor.int64());
     return counted(() => {
       const offset = input.cursor.length();
-      return unlessExpired(input, what, read(input), offset === 0 ? 0 : earliestMs + offset - 1);
+      return unlessExpired(input, read(input), offset === 0 ? 0 : earliestMs + offset - 1);
     })(input);
   };
 }
 
 /** The earliest expiry comes first. Each element is followed by its own, or by 0. */
-function packedWithTtls(what: string, convert: Convert): Reader {
+function packedWithTtls(convert: Convert): Reader {
   const read = packed(listpack, (input, first, rest) =>
-    unlessExpired(input, what, convert(input, first, rest)!, Number(nextInteger(rest))),
+    unlessExpired(input, convert(input, first, rest)!, Number(nextInteger(rest))),
   );
   return (input) => {
     input.cursor.skip(8);
@@ -135,10 +135,17 @@ function packedWithTtls(what: string, convert: Convert): Reader {
   };
 }
 
-function unlessExpired(input: ValueInput, what: string, edit: Edit, atMs: number) {
+function unlessExpired(input: ValueInput, edit: Edit, atMs: number): Edit | undefined {
   if (atMs <= 0) return edit;
-  if (atMs <= input.origin.nowMs) return undefined;
-  input.loss ??= what;
+  const unixMs = Math.min(atMs, MAX_FIELD_UNIX_MS);
+  const ttlMs = Math.ceil(unixMs - input.origin.nowMs);
+  if (ttlMs <= 0) {
+    input.hasExpiredElements = true;
+    return undefined;
+  }
+  if (edit.kind === 'hashPut')
+    return { ...edit, kind: 'hashPutExpiring', expiry: expiryOfTtl(ttlMs), unixMs };
+  input.loss ??= 'the TTLs of set members';
   return edit;
 }
 

@@ -26,8 +26,9 @@ export class ValueInput {
   obstacle: string | undefined;
   /** Whether the value is invalid, and not merely unsupported. */
   isDamaged = false;
-  /** What the value would lose if it were stored, such as `the TTLs of hash fields`. */
+  /** What the value would lose if it were stored, such as `the TTLs of set members`. */
   loss: string | undefined;
+  hasExpiredElements = false;
 
   constructor(
     readonly cursor: Cursor,

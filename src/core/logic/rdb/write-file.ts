@@ -3,12 +3,12 @@
 import { arrayOfBytes, type ByteString } from '../../base/codec/byte-string.js';
 import { Crc64 } from './crc64.js';
 import { byte, encodeLength, encodeString, littleEndian } from './encode.js';
-import { OPCODE, WRITTEN_VERSION } from './format.js';
+import { OPCODE, writtenVersion } from './format.js';
 
 /** Returns the bytes that begin a file, which was created at this Unix time. */
-export function fileHead(nowMs: number): ByteString {
+export function fileHead(nowMs: number, hasFieldTtls = false): ByteString {
   const created = encodeString('ctime') + encodeString(String(Math.floor(nowMs / 1_000)));
-  return `REDIS${String(WRITTEN_VERSION).padStart(4, '0')}${byte(OPCODE.property)}${created}`;
+  return `REDIS${String(writtenVersion(hasFieldTtls)).padStart(4, '0')}${byte(OPCODE.property)}${created}`;
 }
 
 /** Returns the record that precedes the keys of a database. */

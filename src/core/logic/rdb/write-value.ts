@@ -1,14 +1,21 @@
 /** Writes a value in the plainest encoding that Redis has for its type. Redis packs it when it loads it. */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
+import type { Lifetime } from '../kv/model/expiry.js';
+import { MAX_FIELD_UNIX_MS } from '../kv/model/format-constants.js';
 import type { CollectionType } from '../kv/redis/model/effect.js';
 import type { StreamEdit } from '../kv/redis/stream/edit.js';
-import { byte, encodeDouble, encodeLength, encodeString } from './encode.js';
+import { byte, encodeDouble, encodeLength, encodeString, littleEndian } from './encode.js';
 import { TYPE } from './format.js';
 import type { ValuePart } from './read-value.js';
 import { StreamWriter, type WriteOptions } from './write-stream.js';
 
 type ValueType = CollectionType | 'string';
+
+interface ValueOptions extends WriteOptions {
+  /** Selects the encoding of a hash with expiring fields, and returns the Unix time of an expiry. */
+  readonly deadlineOf?: ((lifetime: Lifetime) => number) | undefined;
+}
 
 const TYPES: Readonly<Record<ValueType, number>> = { ...TYPE, stream: TYPE.stream2 };
 
@@ -20,18 +27,20 @@ export class ValueWriter {
   readonly #type: ValueType;
   readonly #write: (bytes: ByteString) => void;
   readonly #stream: StreamWriter | undefined;
+  readonly #deadlineOf: ValueOptions['deadlineOf'];
   #count = 0;
 
-  constructor(type: ValueType, write: (bytes: ByteString) => void, options: WriteOptions) {
+  constructor(type: ValueType, write: (bytes: ByteString) => void, options: ValueOptions) {
     this.#type = type;
     this.#write = write;
+    this.#deadlineOf = options.deadlineOf;
     this.#stream = type === 'stream' ? new StreamWriter(write, options) : undefined;
   }
 
   /** Takes a string, or the edits of a collection in the order of its `rebuild`. */
   add(part: ValuePart): void {
     this.#count += 1;
-    if (this.#stream === undefined) this.#write(encodePart(part));
+    if (this.#stream === undefined) this.#write(this.#encodeExpiry(part) + encodePart(part));
     else this.#stream.add(part as StreamEdit);
   }
 
@@ -39,7 +48,16 @@ export class ValueWriter {
   head(key?: ByteString): ByteString {
     const count =
       this.#type === 'string' ? '' : encodeLength(this.#stream?.nodeCount ?? this.#count);
-    return byte(TYPES[this.#type]) + (key === undefined ? '' : encodeString(key)) + count;
+    const name = key === undefined ? '' : encodeString(key);
+    if (this.#deadlineOf === undefined) return byte(TYPES[this.#type]) + name + count;
+    // A field has 1 more than its distance from this time, which is then its Unix time.
+    return byte(TYPE.hashWithTtls) + name + littleEndian(1, 8) + count;
+  }
+
+  #encodeExpiry(part: ValuePart): ByteString {
+    if (this.#deadlineOf === undefined) return '';
+    const isExpiring = typeof part !== 'string' && part.kind === 'hashPutExpiring';
+    return encodeLength(isExpiring ? Math.min(this.#deadlineOf(part), MAX_FIELD_UNIX_MS) : 0);
   }
 }
 
@@ -51,6 +69,7 @@ function encodePart(part: ValuePart): ByteString {
     case 'setAdd':
       return encodeString(part.member);
     case 'hashPut':
+    case 'hashPutExpiring':
       return encodeString(part.field) + encodeString(part.value);
     case 'zsetPut':
       return encodeString(part.member) + encodeDouble(part.score);

@@ -9,7 +9,12 @@
 import { AssertionError } from '../../base/assert.js';
 import { hasEqualBytes } from '../../base/bytes.js';
 import { SLICE_MS } from '../../base/limits.js';
-import type { Command, CommandReply, EffectsCommand } from '../../logic/kv/operations/command.js';
+import type {
+  Command,
+  CommandReply,
+  EffectsCommand,
+  SlicedCommand,
+} from '../../logic/kv/operations/command.js';
 import type { Clock } from '../../io/platform/ports/index.js';
 import {
   decodeCommand,
@@ -48,8 +53,8 @@ export interface ApplierOptions {
 
 export class Applier {
   readonly #options: ApplierOptions;
-  /** The entry whose effects are partly applied. */
-  #unfinished: { readonly command: EffectsCommand; readonly sizeBytes: number } | undefined;
+  /** The entry that is partly applied. */
+  #unfinished: { readonly command: SlicedCommand; readonly sizeBytes: number } | undefined;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
@@ -66,7 +71,7 @@ export class Applier {
     this.#unfinished = undefined;
     // A snapshot may have replaced the state in the meantime.
     if (unfinished !== undefined && !stateMachine.isReadable) {
-      this.#applyEffects(unfinished.command, unfinished.sizeBytes);
+      this.#applyInSlices(unfinished.command, unfinished.sizeBytes);
       return true;
     }
     const decidedIdx = consensus.getDecidedIdx();
@@ -103,8 +108,8 @@ export class Applier {
     }
     stateMachine.readAhead(commands);
     commands.forEach((command, i) => {
-      if (command.kind === 'effects') {
-        this.#applyEffects(command, entries[from + i]!.length);
+      if (command.kind === 'effects' || command.kind === 'clock') {
+        this.#applyInSlices(command, entries[from + i]!.length);
         return;
       }
       const reply = stateMachine.apply(firstIdx + i, command);
@@ -115,7 +120,7 @@ export class Applier {
     });
   }
 
-  #applyEffects(command: EffectsCommand, sizeBytes: number): void {
+  #applyInSlices(command: SlicedCommand, sizeBytes: number): void {
     const { stateMachine, snapshots, sliceEffects, onEffects } = this.#options;
     const index = stateMachine.appliedIdx;
     if (!stateMachine.applyAhead(index, command, sliceEffects)) {
@@ -124,7 +129,7 @@ export class Applier {
     }
     const reply = stateMachine.apply(index, command);
     snapshots?.applied(sizeBytes);
-    onEffects(command, reply);
+    if (command.kind === 'effects') onEffects(command, reply);
   }
 }
 

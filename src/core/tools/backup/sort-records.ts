@@ -44,7 +44,11 @@ export async function sortRecords(
   let overdueKeyCount = 0;
   let redisKeyCount = 0;
   const pieces = new PieceSorter();
-  const redis = new SnapshotPieces(({ expiry, ...piece }) => {
+  const clock = {
+    isOverdue: ({ expiry }: Lifetime) => isDue(expiry, ageing.logMs),
+    timesOf: ({ expiry }: Lifetime) => ({ ttlMs: timeLeftMs(expiry, ageing.logMs) }),
+  };
+  const redis = new SnapshotPieces(clock, ({ expiry, ...piece }) => {
     const keyCount = Number(piece.isLast);
     if (expiry !== NO_EXPIRY) expiringKeyCount += keyCount;
     if (isDue(expiry, ageing.logMs)) overdueKeyCount += keyCount;

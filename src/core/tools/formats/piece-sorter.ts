@@ -1,7 +1,7 @@
 import { deserialize, serialize } from 'node:v8';
 
 import { TemporaryFile } from '../files/index.js';
-import { bytesIn, type Content, type KeyPiece } from '../redis-transfer/key-piece.js';
+import { bytesIn, hasFieldTtls, type Content, type KeyPiece } from '../redis-transfer/key-piece.js';
 import { RecordSorter } from './record-sorter.js';
 
 type PieceHead = Omit<KeyPiece, 'content'>;
@@ -14,10 +14,13 @@ const MAX_SORTED_BYTES = 256 * 1_024;
 
 /** Sorts the pieces of Redis keys by database and key, in bounded memory. They keep their order. */
 export class PieceSorter {
+  /** Whether a field of some hash expires. */
+  hasFieldTtls = false;
   readonly #sorter = new RecordSorter();
   #largeContents: TemporaryFile | undefined;
 
   add(piece: KeyPiece): void {
+    this.hasFieldTtls ||= hasFieldTtls(piece.content);
     const key = String.fromCharCode(0x41 + piece.db) + piece.key;
     const isLarge = bytesIn(piece.content) > MAX_SORTED_BYTES;
     const stored: Stored = isLarge ? { ...piece, content: this.#setAside(piece.content) } : piece;

@@ -93,6 +93,10 @@ function isScore(text: string): boolean {
 const id = matching(isId, 'must be an id such as "1700000000000-0"');
 const score = matching(isScore, 'must be a number in a string, such as "1.5" or "-inf"');
 const counter = wholeNumber(0);
+const fieldTimes = z.strictObject(
+  { ttlMs: wholeNumber(1) },
+  'must be a TTL such as {"ttlMs":1000}',
+);
 const fields = listOf(bytes).check(
   z.refine(({ length }) => length > 0 && length % 2 === 0, 'must hold fields and their values'),
 );
@@ -145,7 +149,10 @@ const RECORD = z.discriminatedUnion(
     recordOf('string', bytes),
     recordOf('list', listOf(bytes)),
     recordOf('set', listOf(bytes)),
-    recordOf('hash', listOf(z.tuple([bytes, bytes], 'must be a field and its value'))),
+    recordOf(
+      'hash',
+      listOf(z.tuple([bytes, bytes, z.optional(fieldTimes)], 'must be a field and its value')),
+    ),
     recordOf('zset', listOf(z.tuple([bytes, score], 'must be a member and its score'))),
     recordOf('stream', listOf(streamItem)),
   ],

@@ -11,7 +11,7 @@ import {
   ValueWriter,
   type ListpackForm,
 } from '../../logic/rdb/index.js';
-import type { KeyPiece } from '../redis-transfer/key-piece.js';
+import { hasFieldTtls, type KeyPiece } from '../redis-transfer/key-piece.js';
 import { editsOf } from '../redis-transfer/piece-edits.js';
 import type { KeyRecord } from './record.js';
 
@@ -21,6 +21,8 @@ const MAX_HELD_BYTES = 1_024 * 1_024;
 export interface RdbOptions {
   /** The Unix time from which the TTLs count. */
   readonly nowMs: number;
+  /** Must be set if a field of some hash expires. Only Redis 7.4 and later load such a file. */
+  readonly withFieldTtls?: boolean;
   /** Is called for a stream with an element that old and new servers store differently. */
   readonly chooseForm: (key: Pick<KeyPiece, 'db' | 'key'>) => ListpackForm;
 }
@@ -45,17 +47,22 @@ function pieceOf({ key, value, ttlMs }: KeyRecord): KeyPiece {
 
 function* chunksOf(
   pieces: Iterable<KeyPiece>,
-  { nowMs, chooseForm }: RdbOptions,
+  { nowMs, chooseForm, withFieldTtls = false }: RdbOptions,
 ): Generator<Uint8Array, void> {
   const body = new Body();
-  let chunk = fileHead(nowMs);
+  let chunk = fileHead(nowMs, withFieldTtls);
   let selected: number | undefined;
   let writer: ValueWriter | undefined;
   try {
     for (const { db, key, part, isLast, ttlMs, content } of pieces) {
       if (part === 0) {
-        const options = { chooseForm: () => chooseForm({ db, key }) };
-        writer = new ValueWriter(content.type, body.append, options);
+        // The encoding is chosen before the later pieces of a hash show whether they have a TTL.
+        const mayExpire =
+          withFieldTtls && content.type === 'hash' && (!isLast || hasFieldTtls(content));
+        writer = new ValueWriter(content.type, body.append, {
+          chooseForm: () => chooseForm({ db, key }),
+          deadlineOf: mayExpire ? ({ unixMs }) => unixMs! : undefined,
+        });
       }
       for (const edit of editsOf(content, nowMs)) writer!.add(edit);
       if (!isLast) continue;

@@ -17,6 +17,7 @@ import {
   type KeyPiece,
   type KeyPlace,
 } from '../redis-transfer/index.js';
+import { hasFieldTtls } from '../redis-transfer/key-piece.js';
 import { expiryOf, transactionsOf, type WriteMode } from './write-commands.js';
 
 export interface DraftOptions extends WriteMode {
@@ -34,6 +35,7 @@ const LOST = -1;
 const PUBLISH = `
 if redis.call('PERSIST', KEYS[1]) == 0 then return ${LOST} end
 if redis.call(ARGV[1], KEYS[1], KEYS[2]) == 0 then redis.call('DEL', KEYS[1]) return false end
+redis.pcall('HDEL', KEYS[2], KEYS[1])
 if ARGV[2] then redis.call(ARGV[2], KEYS[2], ARGV[3]) end
 return 1`;
 
@@ -52,7 +54,7 @@ export class KeyDraft {
 
   async add(piece: KeyPiece): Promise<void> {
     const { name, place, keepsExisting, isPacked, run } = this.#options;
-    for (const commands of transactionsOf(piece, name, isPacked)) {
+    for (const commands of draftTransactionsOf(piece, name, isPacked)) {
       try {
         if (this.#rest === undefined) await this.#append(commands);
       } catch (cause) {
@@ -124,12 +126,18 @@ export function additionOf(
   name: ByteString,
   isPacked: boolean,
 ): Arguments[] {
-  const commands = pieces.flatMap((piece) => transactionsOf(piece, name, isPacked).flat());
+  const commands = pieces.flatMap((piece) => draftTransactionsOf(piece, name, isPacked).flat());
   return [
     ...commands,
     ['PEXPIRE', name, String(SPARE_MS)],
     publication(name, pieces.at(-1)!, true),
   ];
+}
+
+/** A hash whose fields all expire would look lost, so it has a field with the draft's name until it is published. */
+function draftTransactionsOf(piece: KeyPiece, name: ByteString, isPacked: boolean) {
+  const anchor = hasFieldTtls(piece.content) ? [['HSET', name, name, '']] : [];
+  return transactionsOf(piece, name, isPacked).map((commands) => commands.concat(anchor));
 }
 
 function publication(name: ByteString, last: KeyPiece, keepsExisting: boolean): Arguments {

@@ -2,7 +2,13 @@
 
 import { setImmediate } from 'node:timers/promises';
 
-import { isDue, NO_EXPIRY, timeLeftMs, type Lifetime } from '../../logic/kv/model/expiry.js';
+import {
+  isDue,
+  NO_EXPIRY,
+  timeLeftMs,
+  unixDeadlineOf,
+  type Lifetime,
+} from '../../logic/kv/model/expiry.js';
 import { SAVED_NOTES_DATABASE } from '../../logic/kv/model/format-constants.js';
 import { RedisData } from '../../logic/kv/redis/redis-data.js';
 import { loadRedisPart } from '../../logic/kv/redis/snapshot-parts.js';
@@ -10,17 +16,11 @@ import { ageingOf, NO_AGEING } from '../backup/ageing.js';
 import { SnapshotPieces } from '../backup/redis-pieces.js';
 import { rowsOf } from '../backup/sort-records.js';
 import type { StateSource } from '../backup/state-source.js';
-import { ALL_DATABASES, type ImportSource, type KeyPiece } from '../redis-transfer/index.js';
+import { ALL_DATABASES, type ImportSource } from '../redis-transfer/index.js';
+import type { Times } from '../redis-transfer/key-piece.js';
 import type { ImportItem } from './import-data.js';
 
-type Times = Pick<KeyPiece, 'ttlMs' | 'expiresAtMs'>;
-
 const NO_TIMES: Times = { ttlMs: undefined };
-/**
- * The time that a Redis command gave differs from the key's deadline by the delay of the write. A
- * larger difference means that a clock was wrong or has stopped, and then the deadline counts (V16).
- */
-const MAX_DRIFT_MS = 10_000;
 
 export class StateKeys implements ImportSource {
   readonly databases = ALL_DATABASES;
@@ -48,7 +48,8 @@ export class StateKeys implements ImportSource {
     this.expiringKeyCount = this.overdueKeyCount = 0;
     this.notes.clear(SAVED_NOTES_DATABASE);
     const run: ImportItem[] = [];
-    const pieces = new SnapshotPieces(({ expiry, unixMs, ...piece }) => {
+    const clock = { isOverdue: this.#isOverdue.bind(this), timesOf: this.#timesOf.bind(this) };
+    const pieces = new SnapshotPieces(clock, ({ expiry, unixMs, ...piece }) => {
       if (piece.isLast) this.#count({ expiry, unixMs });
       if (this.#isOverdue({ expiry, unixMs })) return;
       run.push({ ...piece, ...(piece.isLast ? this.#timesOf({ expiry, unixMs }) : NO_TIMES) });
@@ -93,10 +94,7 @@ export class StateKeys implements ImportSource {
     if (ttlMs === undefined || this.#wallMs === undefined) return { ttlMs };
     // A deadline from a clock that is behind would end the key early at the leader.
     if (this.ageing.isClockBehind) return { ttlMs };
-    const deadlineMs = this.#wallMs + ttlMs;
-    // A TTL that has not started has no deadline to compare with.
-    const isGiven =
-      unixMs !== undefined && (expiry < 0 || Math.abs(unixMs - deadlineMs) <= MAX_DRIFT_MS);
-    return { ttlMs: undefined, expiresAtMs: isGiven ? unixMs : deadlineMs };
+    const expiresAtMs = unixDeadlineOf({ expiry, unixMs }, this.ageing.logMs, this.#wallMs);
+    return { ttlMs: undefined, expiresAtMs };
   }
 }

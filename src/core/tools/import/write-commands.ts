@@ -1,17 +1,21 @@
 /** Turns a piece of a key into the Redis commands that write it. */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
+import { MAX_FIELD_UNIX_MS } from '../../logic/kv/model/format-constants.js';
 import { isSmall, itemOf } from '../../logic/kv/redis/collections/leaf.js';
 import { smallFormatOf } from '../../logic/kv/redis/model/values.js';
 import { LOAD } from '../../logic/redis-commands/commands/keys/load.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import {
   bytesIn,
+  hasFieldTtls,
   rankOfId,
   type Content,
+  type Field,
   type KeyPiece,
   type Pair,
   type StreamItem,
+  type Times,
 } from '../redis-transfer/key-piece.js';
 
 export interface WriteMode {
@@ -24,6 +28,9 @@ export interface WriteMode {
 /** A transaction stays far below the limits on its effects, each of which repeats the key. */
 const TRANSACTION_BYTES = 128 * 1_024;
 const EFFECT_BYTES = 16;
+/** A relative time near the limit would exceed it at the leader. */
+const DAY_MS = 86_400_000;
+const LATEST: Times = { ttlMs: undefined, expiresAtMs: MAX_FIELD_UNIX_MS };
 
 const ADDING = { list: 'RPUSH', set: 'SADD', hash: 'HSET', zset: 'ZADD' } as const;
 
@@ -78,7 +85,7 @@ export function effectBytesOf({ key, content }: KeyPiece): number {
 }
 
 /** The time of a piece's expiry, with the command and the option of SET that take it. */
-export function expiryOf({ ttlMs, expiresAtMs }: KeyPiece) {
+export function expiryOf({ ttlMs, expiresAtMs }: Times) {
   if (expiresAtMs !== undefined)
     return { command: 'PEXPIREAT', option: 'PXAT', time: String(expiresAtMs) };
   return ttlMs === undefined
@@ -97,7 +104,7 @@ function contentCommands(
   isFirst: boolean,
   isPacked: boolean,
 ): Arguments[] {
-  const leaves = isPacked ? leavesOf(content) : undefined;
+  const leaves = isPacked && !hasFieldTtls(content) ? leavesOf(content) : undefined;
   // A larger hash has an index, which a node must build field by field.
   if (leaves === undefined || (content.type === 'hash' && (leaves.length > 1 || !isFirst)))
     return (isFirst ? creation(key, content) : []).concat(additions(key, content));
@@ -150,7 +157,19 @@ function additions(key: ByteString, { type, value }: Content): Arguments[] {
     else if (type === 'zset') args.push(item[1], item[0]);
     else args.push(item[0], item[1]);
   }
-  return [args];
+  return type === 'hash' ? [args, ...fieldExpiryCommands(key, value)] : [args];
+}
+
+/** Valkey and hand-written files can have later times than the commands accept. */
+function fieldExpiryCommands(key: ByteString, fields: readonly Field[]): Arguments[] {
+  const commands: Arguments[] = [];
+  for (const [name, , times] of fields) {
+    if (times === undefined) continue;
+    const isTooLate = (times.expiresAtMs ?? Date.now() + times.ttlMs!) > MAX_FIELD_UNIX_MS - DAY_MS;
+    const { command, time } = expiryOf(isTooLate ? LATEST : times)!;
+    commands.push([`H${command}`, key, time, 'FIELDS', '1', name]);
+  }
+  return commands;
 }
 
 /** Returns at least one chunk. */

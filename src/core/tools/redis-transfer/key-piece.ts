@@ -16,24 +16,30 @@ export interface KeyPlace {
   readonly key: ByteString;
 }
 
-export interface KeyPiece extends KeyPlace {
-  /** Counts the pieces of the key from 0. */
-  readonly part: number;
-  readonly isLast: boolean;
-  /** Only the last piece has the TTL, so that a key cannot expire while it is being written. */
+/** When a key or the field of a hash expires. */
+export interface Times {
   readonly ttlMs: number | undefined;
   /** The Unix time of the expiry, instead of `ttlMs`, if the source knows it. */
   readonly expiresAtMs?: number | undefined;
+}
+
+/** Only the last piece has the key's times, so that a key cannot expire while it is being written. */
+export interface KeyPiece extends KeyPlace, Times {
+  /** Counts the pieces of the key from 0. */
+  readonly part: number;
+  readonly isLast: boolean;
   readonly content: Content;
 }
 
 export type Pair = readonly [ByteString, ByteString];
+export type Field = readonly [name: ByteString, value: ByteString, times?: Times];
 
 export type Content =
   | { readonly type: 'string'; readonly value: ByteString }
   | { readonly type: 'list' | 'set'; readonly value: readonly ByteString[] }
-  /** A pair is a field and its value, or a member and its score. */
-  | { readonly type: 'hash' | 'zset'; readonly value: readonly Pair[] }
+  | { readonly type: 'hash'; readonly value: readonly Field[] }
+  /** A pair is a member and its score. */
+  | { readonly type: 'zset'; readonly value: readonly Pair[] }
   | { readonly type: 'stream'; readonly value: readonly StreamItem[] };
 
 export type KeyType = Content['type'];
@@ -82,6 +88,10 @@ export function limitDeadline(unixMs: number): number {
   return Math.min(unixMs, Date.now() + MAX_LONG_TTL_MS);
 }
 
+export function hasFieldTtls({ type, value }: Content): boolean {
+  return type === 'hash' && value.some((field) => field[2] !== undefined);
+}
+
 /** The total length of the strings in a value, and a little for each. */
 export function bytesIn(value: unknown): number {
   if (typeof value === 'string') return value.length + 4;
@@ -106,9 +116,10 @@ export function exceededLimit({ key, content }: KeyPiece): string | undefined {
   );
 }
 
-function exceededByValue(value: ByteString | readonly (ByteString | Pair)[]): string | undefined {
+function exceededByValue(value: ByteString | readonly (ByteString | Field)[]): string | undefined {
   if (bytesIn(value) <= MAX_REDIS_VALUE_BYTES) return undefined;
-  return tooLong('a value', [value].flat(2), MAX_REDIS_VALUE_BYTES);
+  const strings = [value].flat(2).filter((part) => typeof part === 'string');
+  return tooLong('a value', strings, MAX_REDIS_VALUE_BYTES);
 }
 
 function exceededByItem(item: StreamItem): string | undefined {

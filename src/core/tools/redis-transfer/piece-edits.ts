@@ -1,23 +1,31 @@
 /** Converts between the content of a piece and the edits that build a collection. */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
+import type { Lifetime } from '../../logic/kv/model/expiry.js';
 import type { Edit } from '../../logic/kv/redis/model/effect.js';
 import { itemsOfEntry, packEntry } from '../../logic/kv/redis/stream/entry.js';
 import { formatId, idOf, type StreamId } from '../../logic/kv/redis/stream/id.js';
 import { typeOfEdit } from '../../logic/kv/redis/model/values.js';
-import type { Content, Pair, StreamItem } from './key-piece.js';
+import type { Content, Field, StreamItem, Times } from './key-piece.js';
 
-/** Takes a string, or at least one edit. */
-export function contentOf(content: string | readonly Edit[]): Content {
+export type TimesOf = (lifetime: Lifetime) => Times;
+
+const givenTime: TimesOf = ({ unixMs }) => ({ ttlMs: undefined, expiresAtMs: unixMs });
+
+/** Takes a string, or at least one edit. `timesOf` converts the expiry of a field. */
+export function contentOf(content: string | readonly Edit[], timesOf = givenTime): Content {
   if (typeof content === 'string') return { type: 'string', value: content };
-  return { type: typeOfEdit(content[0]!), value: content.map(elementOf) } as Content;
+  const value = content.map((edit) => elementOf(edit, timesOf));
+  return { type: typeOfEdit(content[0]!), value } as Content;
 }
 
 /** The edits that build a collection only add something, and those of a list append. */
-function elementOf(edit: Edit): string | Pair | StreamItem {
+function elementOf(edit: Edit, timesOf: TimesOf): string | Field | StreamItem {
   switch (edit.kind) {
     case 'hashPut':
       return [edit.field, edit.value];
+    case 'hashPutExpiring':
+      return [edit.field, edit.value, timesOf(edit)];
     case 'listInsert':
       return edit.value;
     case 'setAdd':
@@ -74,7 +82,11 @@ export function editsOf(content: Content, nowMs: number): readonly (ByteString |
     case 'set':
       return content.value.map((member) => ({ kind: 'setAdd', member }));
     case 'hash':
-      return content.value.map(([field, value]) => ({ kind: 'hashPut', field, value }));
+      return content.value.map(([field, value, times]) => {
+        if (times === undefined) return { kind: 'hashPut', field, value };
+        const unixMs = times.expiresAtMs ?? nowMs + times.ttlMs!;
+        return { kind: 'hashPutExpiring', field, value, expiry: nowMs - unixMs, unixMs };
+      });
     case 'zset':
       return content.value.map(([member, score]) => {
         return { kind: 'zsetPut', member, score: Number(score.replace('inf', 'Infinity')) };

@@ -4,7 +4,7 @@ import type { ByteString } from '../../base/codec/byte-string.js';
 import type { DatabaseReader, KeyFacts } from './database-reader.js';
 import { RejectionError } from './exchange.js';
 import type { KeyFinding } from './import-source.js';
-import { bytesIn, exceededLimit, limitDeadline } from './key-piece.js';
+import { bytesIn, exceededLimit, limitDeadline, type Field } from './key-piece.js';
 import {
   contentOfAnswer,
   PAGE_BYTES,
@@ -40,6 +40,37 @@ export async function* readDatabase(reader: DatabaseReader): AsyncGenerator<KeyF
       yield* readInPages(reader, others, deadlines);
     }
   }
+}
+
+/** Asks the server when the fields of the hashes among the findings expire. */
+export async function withFieldTtls(
+  reader: DatabaseReader,
+  run: readonly KeyFinding[],
+): Promise<KeyFinding[]> {
+  const hashes = run.flatMap((piece, at) => {
+    if ('reason' in piece || piece.content.type !== 'hash') return [];
+    return piece.content.value.length === 0 ? [] : [{ piece, at, fields: piece.content.value }];
+  });
+  const answers = await reader.callAll(
+    hashes.map(({ piece, fields }) =>
+      ['HPEXPIRETIME', piece.key, 'FIELDS', String(fields.length)].concat(
+        fields.map(([name]) => name),
+      ),
+    ),
+  );
+  const findings = [...run];
+  for (const [rank, { piece, at, fields }] of hashes.entries()) {
+    const times = answers[rank];
+    if (times instanceof RejectionError && !times.message.startsWith('WRONGTYPE')) throw times;
+    const value = fields.map(([name, text], index): Field => {
+      const time = Array.isArray(times) ? Number(times[index]) : 0;
+      if (time === -1) return [name, text];
+      // A field that has vanished since it was read gets a time in the past.
+      return [name, text, { ttlMs: undefined, expiresAtMs: Math.max(1, time) }];
+    });
+    findings[at] = { ...piece, content: { type: 'hash', value } };
+  }
+  return findings;
 }
 
 async function scanPage(reader: DatabaseReader, from: string): Promise<ScanPage> {

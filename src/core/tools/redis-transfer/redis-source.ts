@@ -7,7 +7,7 @@ import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { DatabaseReader } from './database-reader.js';
 import { RejectionError, type Exchange } from './exchange.js';
 import type { KeyFinding } from './import-source.js';
-import { readDatabase } from './read-database.js';
+import { readDatabase, withFieldTtls } from './read-database.js';
 import type { RedisAddress } from './redis-address.js';
 
 export interface Overview {
@@ -35,7 +35,7 @@ interface Activity {
 const MAX_SKEW_MS = 5_000;
 /** The commands of this import, of monitoring, and of saving. None of them changes a key. */
 const HARMLESS_COMMAND =
-  /^(?:auth|hello|select|quit|ping|info|time|dbsize|scan|type|pttl|pexpiretime|hgetall|smembers|zrange|memory|strlen|get|lrange|[hsz]scan|xinfo|xrange|xpending|save|bgsave|bgrewriteaof|lastsave|client|command|config|latency|slowlog|role|replconf|p?sync|publish|subscribe)(?:\||$)/;
+  /^(?:auth|hello|select|quit|ping|info|time|dbsize|scan|type|pttl|h?pexpiretime|hgetall|smembers|zrange|memory|strlen|get|lrange|[hsz]scan|xinfo|xrange|xpending|save|bgsave|bgrewriteaof|lastsave|client|command|config|latency|slowlog|role|replconf|p?sync|publish|subscribe)(?:\||$)/;
 
 /** Says whether the server accepted writes between two overviews. */
 export function writesBetween(
@@ -49,6 +49,8 @@ export function writesBetween(
 export class RedisSource {
   readonly #exchange: Exchange;
   readonly #address: Pick<RedisAddress, 'db' | 'name'>;
+  /** The databases in which an overview has found that fields may expire. */
+  readonly #withFieldTtls = new Set<number>();
 
   constructor(exchange: Exchange, address: Pick<RedisAddress, 'db' | 'name'>) {
     this.#exchange = exchange;
@@ -79,6 +81,8 @@ export class RedisSource {
       );
     }
     let keyCount = 0;
+    // omnikv does not report how many hashes have expiring fields.
+    const isUncounted = info.has('omnikv_version') && parseFloat(info.get('redis_version')!) >= 7.4;
     for (const [field, counts] of info) {
       if (!/^db\d+$/.test(field)) continue;
       const db = Number(field.slice(2));
@@ -90,11 +94,8 @@ export class RedisSource {
       } else {
         databases.push(db);
         keyCount += keys;
-        if (/\b(?:subexpiry|keys_with_volatile_items)=[1-9]/.test(counts)) {
-          obstacles.push(
-            `the TTLs of hash fields in database ${db}: those fields would not expire`,
-          );
-        }
+        if (isUncounted || /\b(?:subexpiry|keys_with_volatile_items)=[1-9]/.test(counts))
+          this.#withFieldTtls.add(db);
       }
     }
     const isPartial =
@@ -112,7 +113,11 @@ export class RedisSource {
   /** Reads every key of the databases. This is not one consistent state if the server is in use. */
   async *read(databases: readonly number[]): AsyncGenerator<readonly KeyFinding[], void> {
     try {
-      for (const db of databases) yield* readDatabase(new DatabaseReader(this.#exchange, db));
+      for (const db of databases) {
+        const reader = new DatabaseReader(this.#exchange, db);
+        for await (const run of readDatabase(reader))
+          yield this.#withFieldTtls.has(db) ? await withFieldTtls(reader, run) : run;
+      }
     } catch (error) {
       throw this.#explained(error);
     }

@@ -108,6 +108,15 @@ export function randomEffect(prng: Prng): Effect {
     [
       { kind: 'hashPut', field: value, value: key },
       { kind: 'hashRemove', field: value },
+      {
+        kind: 'hashPutExpiring',
+        field: value,
+        value: key,
+        expiry: 40 * at - 20 * count,
+        unixMs: at || undefined,
+      },
+      { kind: 'hashExpire', field: value, expiry: 20 * count - 20, unixMs: undefined },
+      { kind: 'hashEnd', beforeMs: 30 * at },
     ],
     [
       { kind: 'listInsert', at, value },

@@ -48,6 +48,25 @@ export function timeLeftMs(expiry: Expiry, nowMs: number): number | undefined {
   return expiry < 0 ? -expiry : Math.max(1, expiry - nowMs);
 }
 
+/**
+ * The time that a Redis command gave differs from the deadline by the delay of the write. A larger
+ * difference means that a clock was wrong or has stopped, and then the deadline counts (V16).
+ */
+const MAX_DRIFT_MS = 10_000;
+
+/** The Unix time that a copy gets for an expiry. `logMs` and `wallMs` are the same moment. */
+export function unixDeadlineOf(
+  { expiry, unixMs }: Lifetime,
+  logMs: number,
+  wallMs: number,
+): number {
+  const deadlineMs = Math.floor(wallMs) + timeLeftMs(expiry, logMs)!;
+  // A TTL that has not started has no deadline to compare with.
+  const isGiven =
+    unixMs !== undefined && (expiry < 0 || Math.abs(unixMs - deadlineMs) <= MAX_DRIFT_MS);
+  return isGiven ? unixMs : deadlineMs;
+}
+
 /** Whether the TTL needs feature level 5. */
 export function isLongTtl(ttl: TtlChange): boolean {
   return typeof ttl === 'number' && ttl > MAX_TTL_MS && ttl <= MAX_LONG_TTL_MS;

@@ -32,6 +32,8 @@ export const HIGHEST_LEVEL = 6;
 export const MAX_TTL_MS = 3_650 * 86_400_000;
 /** The limit on a TTL from Redis or an import, from level 5 on: 100,000 years, which is below 2^52. */
 export const MAX_LONG_TTL_MS = 10_000 * MAX_TTL_MS;
+/** The latest Unix time at which a field of a hash can expire, as in Redis: in the year 4199. */
+export const MAX_FIELD_UNIX_MS = 2 ** 46 - 1;
 /**
  * One clock entry (a log entry that advances time) removes at most this many expired keys, so that
  * no entry blocks the event loop (V5).

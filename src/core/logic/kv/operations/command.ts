@@ -102,3 +102,6 @@ export function isOwnEffects({ sessionId, results }: EffectsCommand): boolean {
 export function isClientCommand(command: Command): command is ClientCommand {
   return command.kind === 'request' || command.kind === 'oneShot' || command.kind === 'register';
 }
+
+/** An entry that may change so much that a node applies it over several turns (G21). */
+export type SlicedCommand = Extract<Command, { kind: 'effects' | 'clock' }>;

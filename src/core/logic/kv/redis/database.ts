@@ -4,9 +4,8 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { KeyPool } from '../model/eviction.js';
 import { ENDLESS, NO_EXPIRY, type Expiry, type Lifetime } from '../model/expiry.js';
 import type { Page } from './collections/collection.js';
-import { itemOf, LeafFormat, type Item } from './collections/leaf.js';
 import { hashOfBytes, hashOfName, nameOf, pageOf } from './collections/name-index.js';
-import { PackedTree } from './collections/packed-tree.js';
+import { ExpiryIndex, type Expiring } from './directory/expiry-index.js';
 import { FrozenKeys } from './directory/frozen-keys.js';
 import { KeyDirectory, type StoredKey } from './directory/key-directory.js';
 import {
@@ -26,7 +25,13 @@ import {
   type StoredEntry,
 } from './directory/record.js';
 import type { Collection, CollectionType, Edit, RedisValue } from './model/effect.js';
-import { applyEdits, createCollection, isDroppedWhenEmpty, typeOfEdit } from './model/values.js';
+import {
+  applyEdits,
+  createCollection,
+  fieldExpiriesOf,
+  isDroppedWhenEmpty,
+  typeOfEdit,
+} from './model/values.js';
 
 export interface RedisDatabase {
   readonly size: number;
@@ -45,24 +50,16 @@ export interface RedisDatabase {
   expiries(): Iterable<Expiring>;
 }
 
-export interface Expiring {
-  readonly expiry: Expiry;
-  readonly key: ByteString;
-}
-
 /** The epoch of a value that others may refer to. */
 const SHARED = 0;
 /** The sums do not count the copies of these keys on the heap, which take up to about 1 MiB. */
 const MAX_CHANGED_KEYS = 64;
-/** The score of an item is its expiry, and the name is its key. */
-const EXPIRIES = new LeafFormat({ hasScore: true });
 
 export class Database implements RedisDatabase {
   #keys = new KeyDirectory();
-  /** TTLs that have not started are negative, and so come first. */
-  readonly #expiring = new PackedTree(EXPIRIES);
-  /** What the start of `#expiring` shows, which is read after every entry. */
-  #front: { readonly unstartedCount: number; readonly first: Expiring | undefined } | undefined;
+  readonly #expiring = new ExpiryIndex();
+  /** The hashes with expiring fields, by the lowest expiry of a field. */
+  readonly #hashes = new ExpiryIndex();
   readonly #sum = new SizeSum();
   readonly #expiringSum = new SizeSum();
   #size = 0;
@@ -83,7 +80,7 @@ export class Database implements RedisDatabase {
   }
 
   get expiringCount(): number {
-    return this.#expiring.size;
+    return this.#expiring.tree.size;
   }
 
   get usedBytes(): number {
@@ -102,12 +99,17 @@ export class Database implements RedisDatabase {
   }
 
   get hasUnstartedTtls(): boolean {
-    return this.#frontOfExpiries().unstartedCount > 0;
+    return this.#expiring.front.unstartedCount + this.#hashes.front.unstartedCount > 0;
   }
 
   /** The key with the earliest deadline. */
   get firstDeadline(): Expiring | undefined {
-    return this.#frontOfExpiries().first;
+    return this.#expiring.front.first;
+  }
+
+  /** The hash with the earliest deadline of a field, among those whose TTLs have all started. */
+  get firstFieldDeadline(): Expiring | undefined {
+    return this.#hashes.front.first;
   }
 
   get(key: ByteString): StoredEntry | undefined {
@@ -130,7 +132,7 @@ export class Database implements RedisDatabase {
     if (count === 0) return undefined;
     this.#completeSums();
     const { sizeBytes, memoryBytes, heapBytes } = isExpiringOnly ? this.#expiringSum : this.#sum;
-    const expiring = this.#expiring;
+    const expiring = this.#expiring.tree;
     return {
       count,
       sizeBytes,
@@ -154,7 +156,7 @@ export class Database implements RedisDatabase {
   }
 
   expiries(): Iterable<Expiring> {
-    return this.#expiring.range(expiringOf);
+    return this.#expiring.list();
   }
 
   /** The keys in the order of a scan. The database must not change meanwhile. */
@@ -184,7 +186,7 @@ export class Database implements RedisDatabase {
     const { type, expiry } = head;
     if (this.#flush().append(hash, record)) {
       this.#count(type, sizesOfRecord(head), expiry, 1);
-      if (expiry !== NO_EXPIRY) this.#moveExpiry(keyOfRecord(record, 0), NO_EXPIRY, expiry);
+      if (expiry !== NO_EXPIRY) this.#expiring.move(keyOfRecord(record, 0), NO_EXPIRY, expiry);
       return;
     }
     const name = keyOfRecord(record, 0);
@@ -206,7 +208,8 @@ export class Database implements RedisDatabase {
     this.#changed.delete(key);
     this.#open = undefined;
     this.#countEntry(old, -1);
-    this.#moveExpiry(key, old.expiry, NO_EXPIRY);
+    this.#expiring.move(key, old.expiry, NO_EXPIRY);
+    this.#hashes.move(key, lowestFieldExpiryOf(old.value), NO_EXPIRY);
     // The index of a directory never shrinks. A frozen view keeps the old directory, and has its keys.
     if (this.#size === 0 && this.#keys.wasLarge) this.#keys = new KeyDirectory();
     return true;
@@ -230,18 +233,36 @@ export class Database implements RedisDatabase {
       this.#addToSums(sizesOfKey(key, collection, expiry), expiry, -1);
       this.#unsummed = this.#open;
     }
+    const oldLowest = lowestFieldExpiryOf(collection);
     applyEdits(collection, edits);
+    this.#hashes.move(key, oldLowest, lowestFieldExpiryOf(collection));
     if (isDroppedWhenEmpty(collection)) this.remove(key);
     return old !== undefined;
   }
 
-  /** Turns every waiting TTL into a deadline. */
+  /** Turns the waiting TTL of every key into a deadline. */
   startTtls(nowMs: number): void {
-    const { unstartedCount } = this.#frontOfExpiries();
+    const { unstartedCount } = this.#expiring.front;
     if (unstartedCount === 0) return;
-    for (const { key, expiry } of [...this.#expiring.range(expiringOf, 0, unstartedCount)]) {
+    for (const { key, expiry } of [...this.#expiring.list(unstartedCount)]) {
       this.setLifetime(key, { expiry: nowMs - expiry, unixMs: this.get(key)!.unixMs });
     }
+  }
+
+  /** Turns up to `maxCount` waiting TTLs of fields into deadlines, and returns their number. */
+  startFieldTtls(nowMs: number, maxCount: number): number {
+    let count = 0;
+    while (count < maxCount && this.#hashes.front.unstartedCount > 0) {
+      const key = this.#hashes.tree.at(0)!.name;
+      const edits = fieldExpiriesOf(this.get(key)!.value)!
+        .unstarted(maxCount - count)
+        .map(([field, { expiry, unixMs }]): Edit => {
+          return { kind: 'hashExpire', field, expiry: nowMs - expiry, unixMs };
+        });
+      this.edit(key, edits);
+      count += edits.length;
+    }
+    return count;
   }
 
   /** Returns the directory, with all changes. */
@@ -277,7 +298,8 @@ export class Database implements RedisDatabase {
     this.#countEntry(entry, 1);
     // The directory must release a large value at once, because the sums no longer count it.
     if (old !== undefined && smallContentOf(key, old.value) === undefined) this.#keys.put(entry);
-    this.#moveExpiry(key, old?.expiry ?? NO_EXPIRY, expiry);
+    this.#expiring.move(key, old?.expiry ?? NO_EXPIRY, expiry);
+    this.#hashes.move(key, lowestFieldExpiryOf(old?.value), lowestFieldExpiryOf(value));
   }
 
   #countEntry({ name, value, expiry }: StoredEntry, sign: 1 | -1): void {
@@ -304,23 +326,8 @@ export class Database implements RedisDatabase {
     this.#unsummed = undefined;
     this.#addToSums(sizesOfKey(name, value, expiry), expiry, 1);
   }
-
-  #moveExpiry(key: ByteString, from: Expiry, to: Expiry): void {
-    if (from === to) return;
-    const expiring = this.#expiring;
-    this.#front = undefined;
-    if (from !== NO_EXPIRY) expiring.remove(expiring.rankOf(from, key));
-    if (to !== NO_EXPIRY) expiring.insert(~expiring.rankOf(to, key), itemOf(key, '', to));
-  }
-
-  #frontOfExpiries(): { unstartedCount: number; first: Expiring | undefined } {
-    if (this.#front !== undefined) return this.#front;
-    const unstartedCount = ~this.#expiring.rankOf(NO_EXPIRY, '');
-    const first = this.#expiring.at(unstartedCount);
-    return (this.#front = { unstartedCount, first: first && expiringOf(first) });
-  }
 }
 
-function expiringOf({ name, score }: Item): Expiring {
-  return { key: name, expiry: score };
+function lowestFieldExpiryOf(value: RedisValue | undefined): Expiry {
+  return fieldExpiriesOf(value)?.lowest ?? NO_EXPIRY;
 }

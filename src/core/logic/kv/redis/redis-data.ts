@@ -13,6 +13,7 @@ import {
 } from '../model/format-constants.js';
 import { Database, type RedisDatabase } from './database.js';
 import type { StoredKey } from './directory/key-directory.js';
+import { fieldExpiriesOf } from './model/values.js';
 
 export type { RedisDatabase } from './database.js';
 export type { RedisEntry } from './directory/record.js';
@@ -80,9 +81,10 @@ export class RedisData {
     return this.#databases.some((database, db) => db < REDIS_DATABASES && database.hasQueues);
   }
 
-  /** The earliest deadline in log time, or Infinity. */
+  /** The earliest deadline of a key or a field in log time, or Infinity. */
   get nextDeadlineMs(): number {
-    return this.#sums().nextDeadlineMs;
+    const { keyDeadlineMs, fieldDeadlineMs } = this.#sums();
+    return Math.min(keyDeadlineMs, fieldDeadlineMs);
   }
 
   /** Ensures, in constant time, that no collection fetched so far is ever edited in place again. */
@@ -141,7 +143,7 @@ export class RedisData {
       this.#totals = undefined;
     }
     for (let count = 0; count < MAX_EXPIRED_PER_ENTRY; count++) {
-      const deadlineMs = this.nextDeadlineMs;
+      const deadlineMs = this.#sums().keyDeadlineMs;
       if (!isDue(deadlineMs, nowMs)) return;
       const db = this.#databases.findIndex((each) => each.firstDeadline?.expiry === deadlineMs);
       const { key } = this.#databases[db]!.firstDeadline!;
@@ -149,6 +151,42 @@ export class RedisData {
       // The staged keys of a replacement end with its lease (G50).
       if (db === REPLACEMENT_DATABASE) this.#databases.length = REPLACEMENT_DATABASE;
       onExpired(db, key);
+    }
+  }
+
+  /** Does `count` steps of `advanceFields` in advance, and returns false if more may be left. */
+  startFieldTtls(nowMs: number, count: number): boolean {
+    if (!this.hasUnstartedTtls) return true;
+    let startedCount = 0;
+    for (const database of this.#databases)
+      startedCount += database.startFieldTtls(nowMs, count - startedCount);
+    if (startedCount > 0) this.#totals = undefined;
+    this.#changeCount += startedCount;
+    return startedCount < count;
+  }
+
+  /** Like `advance`, for the fields of hashes (V19). `isGone` says that the hash has no field left. */
+  advanceFields(
+    nowMs: number,
+    onEnded: (db: number, key: ByteString, isGone: boolean) => void,
+  ): void {
+    this.startFieldTtls(nowMs, Infinity);
+    for (let left = MAX_EXPIRED_PER_ENTRY; left > 0;) {
+      const { fieldDeadlineMs } = this.#sums();
+      if (!isDue(fieldDeadlineMs, nowMs)) return;
+      const db = this.#databases.findIndex(
+        (each) => each.firstFieldDeadline?.expiry === fieldDeadlineMs,
+      );
+      const database = this.#databases[db]!;
+      const { key } = database.firstFieldDeadline!;
+      const expiries = () => fieldExpiriesOf(database.get(key)?.value);
+      if (isDue(expiries()!.nextDeadline, nowMs)) {
+        this.writable(db).edit(key, [{ kind: 'hashEnd', beforeMs: nowMs }]);
+        onEnded(db, key, expiries() === undefined);
+      }
+      const fields = expiries()?.ended(left) ?? [];
+      for (const field of fields) this.writable(db).edit(key, [{ kind: 'hashRemove', field }]);
+      left -= Math.max(1, fields.length);
     }
   }
 
@@ -165,7 +203,8 @@ interface Totals {
   heapBytes: number;
   storedBytes: number;
   hasUnstartedTtls: boolean;
-  nextDeadlineMs: number;
+  keyDeadlineMs: number;
+  fieldDeadlineMs: number;
 }
 
 function totalsOf(databases: readonly Database[]): Totals {
@@ -177,13 +216,16 @@ function totalsOf(databases: readonly Database[]): Totals {
     heapBytes: 0,
     storedBytes: 0,
     hasUnstartedTtls: false,
-    nextDeadlineMs: Infinity,
+    keyDeadlineMs: Infinity,
+    fieldDeadlineMs: Infinity,
   };
   for (let db = 0; db < databases.length; db++) {
     const database = databases[db]!;
     if (database.size === 0) continue;
     const deadlineMs = database.firstDeadline?.expiry ?? Infinity;
-    totals.nextDeadlineMs = Math.min(totals.nextDeadlineMs, deadlineMs);
+    totals.keyDeadlineMs = Math.min(totals.keyDeadlineMs, deadlineMs);
+    const fieldMs = database.firstFieldDeadline?.expiry ?? Infinity;
+    totals.fieldDeadlineMs = Math.min(totals.fieldDeadlineMs, fieldMs);
     totals.hasUnstartedTtls ||= database.hasUnstartedTtls;
     const { memoryBytes, heapBytes, storedBytes } = database.sizes;
     totals.memoryBytes += memoryBytes;

@@ -78,6 +78,7 @@ class PartBuilder {
   /** Adds a record as `add` would add its key, unless the part would have to end first or in it. */
   addWhole(record: Uint8Array): boolean {
     const head = readHead(record, 0);
+    if (head.hasFieldExpiries === true) return false;
     const itemCount = this.#itemCount + Math.max(1, head.size);
     const sizeBytes =
       this.#sizeBytes + PIECE_BYTES + head.keyLength + contentBytesInPiece(head, record);

@@ -4,6 +4,7 @@ import { inGroup, type Grouped } from '../model/command-groups.js';
 import type { Command } from '../model/command.js';
 import { GEO_MEMBER_COMMANDS } from './geo/members.js';
 import { GEO_SEARCH_COMMANDS } from './geo/search.js';
+import { HASH_EXPIRY_COMMANDS } from './hash-expiry.js';
 import { HASH_COMMANDS } from './hashes.js';
 import { HYPERLOGLOG_COMMANDS } from './hyperloglog/commands.js';
 import { DATABASE_COMMANDS } from './keys/databases.js';
@@ -41,7 +42,7 @@ export const DATA_COMMANDS: readonly Grouped<Command>[] = [
   ),
   ...inGroup('expiry', ...EXPIRY_COMMANDS),
   ...inGroup('databases', ...LISTING_COMMANDS, ...DATABASE_COMMANDS),
-  ...inGroup('hashes', ...HASH_COMMANDS),
+  ...inGroup('hashes', ...HASH_COMMANDS, ...HASH_EXPIRY_COMMANDS),
   ...inGroup('lists', ...LIST_ELEMENT_COMMANDS, ...LIST_POP_COMMANDS),
   ...inGroup('sets', ...SET_MEMBER_COMMANDS, ...SET_ALGEBRA_COMMANDS),
   ...inGroup('sortedSets', ...SORTED_SET_MEMBER_COMMANDS, ...SORTED_SET_RANGE_COMMANDS),

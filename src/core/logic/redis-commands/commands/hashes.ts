@@ -1,13 +1,15 @@
 /** The commands on hashes. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
+import { ENDLESS, NO_EXPIRY, type Lifetime } from '../../kv/model/expiry.js';
 import type { Hash, HashField } from '../../kv/redis/collections/collection.js';
+import { lifetimeOfField } from '../../kv/redis/model/values.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import { readCommand, writeCommand, type Command, type Context } from '../model/command.js';
 import { CommandError, wrongArity } from '../model/errors.js';
 import { OK, type Reply } from '../model/reply.js';
 import { addFloats, addIntegers, exactIntegerOf, longDoubleOf } from './common/arithmetic.js';
-import { lookupWork } from './common/costs.js';
+import { lookupWork, withoutEnded } from './common/costs.js';
 import { flattened, mapped, pairsReply } from './common/elements.js';
 import { notifyRemoval } from './common/events.js';
 import { pickMany, pickOne, sampleOf } from './common/sampling.js';
@@ -66,12 +68,30 @@ function lookUp(
   return hash?.get(field);
 }
 
-function valueOf(context: Context, key: ByteString, field: ByteString): ByteString | undefined {
+export function valueOf(
+  context: Context,
+  key: ByteString,
+  field: ByteString,
+): ByteString | undefined {
   return lookUp(context, context.db.collection(key, 'hash'), field);
 }
 
-function put({ db }: Context, key: ByteString, field: ByteString, value: ByteString): Hash {
-  return db.edit(key, 'hash', { kind: 'hashPut', field, value });
+export function putField(
+  { db }: Context,
+  key: ByteString,
+  field: ByteString,
+  value: ByteString,
+  lifetime: Lifetime | 'keep' = ENDLESS,
+): Hash {
+  const { expiry, unixMs } =
+    lifetime === 'keep' ? lifetimeOfField(db.collection(key, 'hash'), field) : lifetime;
+  if (expiry === NO_EXPIRY) return db.edit(key, 'hash', { kind: 'hashPut', field, value });
+  return db.edit(key, 'hash', { kind: 'hashPutExpiring', field, value, expiry, unixMs });
+}
+
+function wholeHash(context: Context, key: ByteString): Hash | undefined {
+  const hash = context.db.collection(key, 'hash');
+  return hash && withoutEnded(context, hash);
 }
 
 /** Returns the number of new fields. */
@@ -80,7 +100,7 @@ function putAll(args: ArgumentCursor, context: Context, name: string): number {
   if (args.left % 2 === 1) throw new CommandError(`ERR ${wrongArity(name)}`);
   const oldSize = context.db.collection(key, 'hash')?.size ?? 0;
   let size = oldSize;
-  while (args.hasNext()) size = put(context, key, args.next(), args.next()).size;
+  while (args.hasNext()) size = putField(context, key, args.next(), args.next()).size;
   context.notify('hash', 'hset', key);
   return size - oldSize;
 }
@@ -90,7 +110,7 @@ function putIfAbsent(args: ArgumentCursor, context: Context): Reply {
   const key = args.next();
   const field = args.next();
   if (valueOf(context, key, field) !== undefined) return 0;
-  put(context, key, field, args.next());
+  putField(context, key, field, args.next());
   context.notify('hash', 'hset', key);
   return 1;
 }
@@ -118,7 +138,7 @@ function increment(args: ArgumentCursor, context: Context): Reply {
   const by = exactIntegerOf(args.next());
   const old = valueOf(context, key, field) ?? '0';
   const sum = addIntegers(exactIntegerOf(old, 'ERR hash value is not an integer'), by);
-  put(context, key, field, String(sum));
+  putField(context, key, field, String(sum), 'keep');
   context.notify('hash', 'hincrby', key);
   return sum;
 }
@@ -131,7 +151,7 @@ function incrementByFloat(args: ArgumentCursor, context: Context): Reply {
   if (by === 'infinite') throw new CommandError('ERR value is NaN or Infinity');
   const old = valueOf(context, key, field) ?? '0';
   const sum = addFloats(longDoubleOf(context, old, 'ERR hash value is not a float'), by);
-  put(context, key, field, sum);
+  putField(context, key, field, sum, 'keep');
   context.notify('hash', 'hincrbyfloat', key);
   return sum;
 }
@@ -151,13 +171,13 @@ function getMany(args: ArgumentCursor, context: Context): Reply {
 
 /** HGETALL key */
 function getAll(args: ArgumentCursor, context: Context): Reply {
-  const hash = context.db.collection(args.next(), 'hash');
+  const hash = wholeHash(context, args.next());
   if (hash === undefined) return { kind: 'map', items: [] };
   return context.items('map', 2 * hash.size, flattened(hash.entries()));
 }
 
 function column(context: Context, key: ByteString, index: 0 | 1): Reply {
-  const hash = context.db.collection(key, 'hash');
+  const hash = wholeHash(context, key);
   if (hash === undefined) return [];
   const strings = mapped(hash.entries(), (pair) => pair[index]);
   return context.items('array', hash.size, strings);
@@ -167,7 +187,7 @@ function column(context: Context, key: ByteString, index: 0 | 1): Reply {
 function randomFields(args: ArgumentCursor, context: Context): Reply {
   const key = args.next();
   const sample = sampleOf(args, 'withvalues');
-  const hash = context.db.collection(key, 'hash');
+  const hash = wholeHash(context, key);
   if (sample === undefined) return hash === undefined ? null : pickOne(context, hash)[0];
   if (hash === undefined) return [];
   const { count, wantsPairs } = sample;

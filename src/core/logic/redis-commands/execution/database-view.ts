@@ -30,7 +30,12 @@ import { expireEffect } from './expire-effect.js';
 import { isNative, type RedisOverlay } from './redis-overlay.js';
 import { checkValueSize } from './size-limits.js';
 import { checkDatabase, checkName, checkWriter, type Rights } from '../model/rights.js';
-import { isCollection, isString } from '../../kv/redis/model/values.js';
+import {
+  fieldExpiriesOf,
+  isCollection,
+  isString,
+  lifetimeOfField,
+} from '../../kv/redis/model/values.js';
 import { MAX_UNPAGED_BYTES, type StringValue } from '../../kv/model/paged-string.js';
 
 /** What a view needs from the command, script or EXEC that uses it. */
@@ -55,12 +60,16 @@ export interface ViewOwner extends Meter {
   emit(effect: Effect): Collection | undefined;
   /** Removes a key whose deadline has passed. Returns false if the key must count as existing. */
   removeOverdue(db: number, key: ByteString, expiry: Expiry): boolean;
+  /** Ends the overdue fields of a hash. `expiry` is the earliest of their deadlines. */
+  endOverdueFields(db: Database, key: ByteString, expiry: Expiry): void;
 }
 
 const LOOKUP_WORK = 20;
 /** A page costs less for a key that it passes than for one that has the prefix. */
 const EXAMINED_KEY_WORK = 5;
 const LISTED_KEY_WORK = 10;
+/** The expiry of a field changes two further trees. */
+const FIELD_EXPIRY_WORK = 100;
 const BYTES_PER_WORK = 32;
 /** SWAPDB examines every key before its first change, and earns the work for that as it goes. */
 const SWAPPED_KEY_WORK = 200;
@@ -120,8 +129,10 @@ export class DatabaseView implements Database {
     return value as CollectionOf<Type>;
   }
 
-  ttl(key: ByteString): Ttl | undefined {
-    const { expiry, unixMs } = this.#find(key) ?? ENDLESS;
+  ttl(key: ByteString, field?: ByteString): Ttl | undefined {
+    const entry = this.#find(key);
+    const { expiry, unixMs } =
+      field === undefined ? (entry ?? ENDLESS) : lifetimeOfField(entry?.value, field);
     const ms = timeLeftMs(expiry, this.#owner.logMs);
     return ms === undefined ? undefined : { ms, unixMs };
   }
@@ -188,6 +199,11 @@ export class DatabaseView implements Database {
     if (edit.kind !== 'streamAdd') checkEdit(edit, this.#owner);
     else if (edit.entry.length > MAX_SMALL_STREAM_ENTRY_BYTES)
       this.#owner.requireLevel(LARGE_DATA_LEVEL);
+    if (edit.kind === 'hashExpire' || edit.kind === 'hashPutExpiring') {
+      this.#owner.requireLevel(RECOVERY_LEVEL);
+      this.#owner.earn(FIELD_EXPIRY_WORK);
+      this.#owner.charge(FIELD_EXPIRY_WORK);
+    }
     const edited = this.#write({ kind: 'edit', db: this.index, key, edit })!;
     this.#chargeConversion(edited, oldSize);
     return edited as CollectionOf<Type>;
@@ -230,7 +246,9 @@ export class DatabaseView implements Database {
     const { overlay, logMs } = this.#owner;
     if (!overlay.mayHaveOverdue(logMs)) return keys;
     this.#owner.charge(keys.length * LISTED_KEY_WORK);
-    return keys.filter((key) => !isDue(overlay.expiryOf(this.index, key), logMs) || this.has(key));
+    return keys.filter(
+      (key) => !isDue(overlay.nextDeadlineOf(this.index, key), logMs) || this.has(key),
+    );
   }
 
   randomKey(): ByteString | undefined {
@@ -260,12 +278,22 @@ export class DatabaseView implements Database {
       length > 0 ? Math.floor(valueLength / BYTES_PER_WORK) : copiedBytesOf(entry?.value) >> 7;
     owner.charge(LOOKUP_WORK + (key.length >> 2) + copiedWork);
     owner.noteLookup(key, entry !== undefined && !isDue(entry.expiry, owner.logMs));
-    if (entry === undefined || !isDue(entry.expiry, owner.logMs)) return entry;
+    if (entry === undefined) return undefined;
+    if (!isDue(entry.expiry, owner.logMs)) return this.#withoutOverdueFields(key, entry);
     // Only a clock entry ends a gateway's record, because its renewal may be waiting (V15).
     if (this.index === SUBSCRIPTIONS_DATABASE) return entry;
     // The same holds for the lease of a replacement, whose staged keys must end with it (G50).
     if (this.index === REPLACEMENT_DATABASE) return entry;
-    return owner.removeOverdue(this.index, key, entry.expiry) ? undefined : entry;
+    return owner.removeOverdue(this.index, key, entry.expiry)
+      ? undefined
+      : this.#withoutOverdueFields(key, entry);
+  }
+
+  #withoutOverdueFields(key: ByteString, entry: RedisEntry): RedisEntry | undefined {
+    const deadline = fieldExpiriesOf(entry.value)?.nextDeadline;
+    if (deadline === undefined || !isDue(deadline, this.#owner.logMs)) return entry;
+    this.#owner.endOverdueFields(this, key, deadline);
+    return this.#owner.overlay.find(this.index, key);
   }
 
   /**

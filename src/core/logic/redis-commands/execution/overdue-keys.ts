@@ -41,6 +41,8 @@ export class OverdueKeys {
   /** Returns false if the key must count as existing. */
   add(db: number, key: ByteString, expiry: Expiry): boolean {
     if (expiry >= this.#cutoffMs) return false;
+    const last = this.#keys.at(-1);
+    if (last?.db === db && last.key === key) return true;
     this.#keys.push({ db, key });
     this.#count += countOf(key);
     return true;

@@ -9,7 +9,7 @@
 import { bytesOfText, textOfBytes, type ByteString } from '../../../base/codec/byte-string.js';
 import type { KvApplication } from '../../kv/kv-application.js';
 import type { KeyPool } from '../../kv/model/eviction.js';
-import { ENDLESS, NO_EXPIRY, type Expiry, type Lifetime } from '../../kv/model/expiry.js';
+import { ENDLESS, isDue, NO_EXPIRY, type Expiry, type Lifetime } from '../../kv/model/expiry.js';
 import {
   KEY_OVERHEAD_BYTES,
   REDIS_DATABASES,
@@ -26,6 +26,7 @@ import type { RedisDatabase, RedisEntry } from '../../kv/redis/redis-data.js';
 import {
   applyEdit,
   createCollection,
+  fieldExpiriesOf,
   isDroppedWhenEmpty,
   isString,
   lifetimeOfEffect,
@@ -135,6 +136,14 @@ export class RedisOverlay {
     const entry = changes.has(key) ? (changes.get(key) ?? ENDLESS) : base?.get(key);
     const nativeKey = entry === undefined && hasNative ? nativeKeyOf(0, key) : undefined;
     return nativeKey === undefined ? (entry?.expiry ?? NO_EXPIRY) : this.#state.expiryOf(nativeKey);
+  }
+
+  /** Like `expiryOf`, unless a field of the key's hash has an earlier deadline. */
+  nextDeadlineOf(db: number, key: ByteString): Expiry {
+    const { base, changes } = this.#layerOf(db);
+    const entry = changes.has(key) ? changes.get(key) : base?.get(key);
+    const [ofKey, ofField] = [this.expiryOf(db, key), fieldExpiriesOf(entry?.value)?.nextDeadline];
+    return ofField && !isDue(ofKey, ofField) ? ofField : ofKey;
   }
 
   mayHaveOverdue(logMs: number): boolean {

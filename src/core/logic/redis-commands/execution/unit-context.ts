@@ -334,6 +334,19 @@ export class UnitContext implements Context, ViewOwner {
     return mode === 'round' || overdueKeys?.add(db, key, expiry) === true;
   }
 
+  endOverdueFields(db: Database, key: ByteString, expiry: Expiry): void {
+    if (this.#scope.mode !== 'round') {
+      // The read waits as it does for an overdue key, and its results are thrown away.
+      this.removeOverdue(db.index, key, expiry);
+      return;
+    }
+    const edit = { kind: 'hashEnd', beforeMs: this.logMs } as const;
+    const { size } = this.emit({ kind: 'edit', db: db.index, key, edit })!;
+    this.#lastEffect = undefined;
+    this.notify('hash', 'hexpired', key, db);
+    if (size === 0) this.notify('generic', 'del', key, db);
+  }
+
   /** Counts bytes of the unit's encoded replies, and returns their sum. */
   countReply(sizeBytes: number): number {
     this.#replyBytes += sizeBytes;

@@ -134,6 +134,8 @@ export interface Context extends Meter {
   protocol: ProtocolVersion;
   /** The leader's Unix time, which stands still during a command, script or EXEC. */
   readonly wallMs: number;
+  /** The same moment in log time, in which deadlines are stored. */
+  readonly logMs: number;
   /** Whether a blocking command is being tried again after one of its keys has changed. */
   readonly isRetry: boolean;
   /** Whether a script has called the command. */
@@ -194,7 +196,7 @@ export interface Context extends Meter {
 
 /**
  * One database, with the effects of earlier commands. Every method checks the user's rights and the
- * limits on keys, values and TTLs, charges for its own work, and treats an overdue key as missing.
+ * limits on keys, values and TTLs, charges for its own work, and treats what is overdue as missing.
  * A collection that was fetched before an edit of its key is stale; use the one that `edit` returns.
  */
 export interface Database {
@@ -211,8 +213,8 @@ export interface Database {
     key: ByteString,
     type: Type,
   ): CollectionOf<Type> | undefined;
-  /** The time left, which is at least 1 ms. Undefined if the key is missing or has no TTL. */
-  ttl(key: ByteString): Ttl | undefined;
+  /** The time left, which is at least 1 ms. Undefined if the key, or its field, has no TTL. */
+  ttl(key: ByteString, field?: ByteString): Ttl | undefined;
 
   /** Replaces whatever the key holds. `ttl` is at least 1 ms, or `keep`, or undefined for none. */
   set(key: ByteString, value: ByteString, ttl?: number | Ttl | 'keep'): void;

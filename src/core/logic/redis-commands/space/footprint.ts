@@ -102,6 +102,7 @@ export function isHousekeeping(effects: readonly Effect[], keys: KeyFacts): bool
     if (effect.kind === 'drop' || effect.kind === 'expire') return true;
     if (effect.kind !== 'set' && effect.kind !== 'edit') return false;
     if (effect.db === SUBSCRIPTIONS_DATABASE) return true;
+    if (effect.kind === 'edit' && effect.edit.kind === 'hashEnd') return true;
     if (effect.kind === 'edit' && isRegistration(effect.edit)) return true;
     const expires = keys.expiryOf(effect.db, effect.key) !== NO_EXPIRY;
     return expires && valueOf(effect).length <= MAX_HEARTBEAT_VALUE_BYTES;
@@ -131,7 +132,8 @@ export function* stringsOf(effects: readonly Effect[], skipsNames = false): Gene
     if (effect.kind !== 'set' && effect.kind !== 'edit') continue;
     if (skipsNames && effect.kind === 'edit' && isRegistration(effect.edit)) continue;
     yield effect.key;
-    if (effect.kind === 'edit' && effect.edit.kind === 'hashPut') yield effect.edit.field;
+    if (effect.kind === 'edit' && 'field' in effect.edit && 'value' in effect.edit)
+      yield effect.edit.field;
     yield valueOf(effect);
   }
 }

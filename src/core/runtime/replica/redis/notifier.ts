@@ -44,7 +44,11 @@ export class Notifier {
 
   onEffect(index: number, effect: Effect): void {
     if (effect.kind === 'notify') this.#record(index, effect.event, effect.db, effect.key);
-    else if (effect.kind !== 'set' && effect.kind !== 'drop') return;
+    else if (effect.kind === 'edit' && index !== this.#effectsIdx) {
+      // The only edit of a clock entry ends fields.
+      if (effect.db < REDIS_DATABASES && this.#isOn('hash'))
+        this.#record(index, 'hexpired', effect.db, effect.key);
+    } else if (effect.kind !== 'set' && effect.kind !== 'drop') return;
     else if (effect.db === SETTINGS_DATABASE && effect.key === NOTIFY_SETTING) {
       this.#flags = activeEventFlags(effect.kind === 'set' ? effect.value : undefined);
     } else if (effect.kind === 'drop' && effect.db < REDIS_DATABASES) {

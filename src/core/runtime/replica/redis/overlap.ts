@@ -7,6 +7,7 @@
  * may hold only that round, stamps, and clock entries that remove no key.
  */
 
+import { setsFieldTtl } from '../../../logic/kv/redis/model/values.js';
 import type { Draft, EarlierEffects } from '../../../logic/redis-commands/execution/draft.js';
 import type { FreeSpace } from '../../../logic/redis-commands/execution/space-check.js';
 import type { Footprint } from '../../../logic/kv/model/eviction.js';
@@ -82,6 +83,8 @@ export class Overlap {
     for (const effect of effects) {
       // A stored setting, such as an eviction policy, takes effect when it is applied.
       if ('db' in effect && effect.db === SETTINGS_DATABASE) return;
+      // The overlay does not start the TTLs of fields.
+      if (setsFieldTtl(effect)) return;
       if (effect.kind === 'expire') minTtlMs = Math.min(minTtlMs, effect.ttlMs ?? Infinity);
     }
     const evicted = evictor?.evicted;

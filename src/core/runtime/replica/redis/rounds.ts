@@ -12,6 +12,7 @@
  */
 
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { setsFieldTtl } from '../../../logic/kv/redis/model/values.js';
 import { takesHeldReply } from '../../../logic/redis-commands/batch/batch.js';
 import {
   beginResults,
@@ -427,7 +428,8 @@ export class Rounds {
     stamps.appended();
     this.#ballot = consensus.getCurrentLeader()?.ballot;
     round.forEach((batch, at) => this.#pending.set(firstIdx + at, batch));
-    for (const { kind } of draft.ownEffects) if (kind === 'expire') this.#ttlCount += 1;
+    for (const effect of draft.ownEffects)
+      if (effect.kind === 'expire' || setsFieldTtl(effect)) this.#ttlCount += 1;
   }
 
   #isLarge(batch: Batch, { effects, results }: Outcome): boolean {

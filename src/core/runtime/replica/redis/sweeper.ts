@@ -100,7 +100,7 @@ export class Sweeper {
     const overlay = new RedisOverlay(stateMachine.store);
     const nowMs = Math.min(hold.cutoffMs, logClock.nowMs());
     for (let last = hold.keys.at(-1); last !== undefined; last = hold.keys.at(-1)) {
-      const expiry: Expiry = overlay.expiryOf(last.db, last.key);
+      const expiry: Expiry = overlay.nextDeadlineOf(last.db, last.key);
       if (isDue(expiry, nowMs)) {
         if (isDue(expiry, stateMachine.nowMs)) this.#passedOver.push(hold);
         return true;

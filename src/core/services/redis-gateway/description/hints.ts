@@ -12,6 +12,7 @@ export const FAST = new Set(
   namesOf(`
     append auth bitfield_ro bzpopmax bzpopmin dbsize decr decrby discard echo exists expire expireat
     expiretime get getbit getdel getex getset hdel hello hexists hget hincrby hincrbyfloat hlen hmget
+    hexpire hexpireat hexpiretime hgetdel hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl
     hmset hset hsetnx hstrlen incr incrby incrbyfloat llen lpop lpush lpushx mget move multi persist
     pexpire pexpireat pexpiretime pfadd ping pttl publish quit renamenx reset role rpop rpush rpushx
     sadd scard select setnx sismember smismember smove spop spublish srem strlen swapdb time touch ttl
@@ -22,7 +23,7 @@ export const FAST = new Set(
 export const NEEDS_MEMORY = new Set(
   namesOf(`
     append bitfield bitop blmove brpoplpush copy decr decrby geoadd georadius georadiusbymember
-    geosearchstore getset hincrby hincrbyfloat hmset hset hsetnx incr incrby incrbyfloat linsert lmove
+    geosearchstore getset hincrby hincrbyfloat hmset hset hsetex hsetnx incr incrby incrbyfloat linsert lmove
     lpush lpushx lset mset msetnx pfadd pfmerge psetex restore rpoplpush rpush rpushx sadd sdiffstore
     set setbit setex setnx setrange sinterstore sort sunionstore xadd xgroup|create
     xgroup|createconsumer xsetid zadd zdiffstore zincrby zinterstore zrangestore zunionstore`),
@@ -37,11 +38,11 @@ const KEY_FLAGS: Readonly<Record<string, string>> = {
   'RW insert': `append hsetnx linsert lpush lpushx pfadd rpush rpushx sadd xgroup|create
     xgroup|createconsumer`,
   'RW update': `expire expireat geoadd hmset hset lset persist pexpire pexpireat setrange xack xadd
-    xclaim xgroup|setid xsetid zadd`,
+    xclaim xgroup|setid xsetid zadd hexpire hexpireat hpersist hpexpire hpexpireat hsetex`,
   'RW delete': `hdel lrem ltrim srem xautoclaim xdel xgroup|delconsumer xgroup|destroy xtrim zrem
     zremrangebylex zremrangebyrank zremrangebyscore`,
   'RW access delete': `blmpop blpop brpop bzmpop bzpopmax bzpopmin getdel lmpop lpop rpop spop zmpop
-    zpopmax zpopmin`,
+    zpopmax zpopmin hgetdel`,
   'RW access update variable_flags': 'bitfield set',
   'OW insert': 'msetnx setnx',
   'OW update': 'mset psetex restore setex',

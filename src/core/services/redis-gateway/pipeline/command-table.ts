@@ -46,7 +46,6 @@ const MISSING_FEATURES: Readonly<Record<string, RegExp>> = {
   'functions; use EVAL': /^fcall(?:_ro)?$/,
   "Redis's own tests of HyperLogLog": /^pf(?:debug|selftest)$/,
   'MIGRATE; use DUMP and RESTORE, or omnikv export': /^migrate$/,
-  'the expiry of hash fields': /^h(?:p?expire(?:at|time)?|p?ttl|persist|[gs]etex)$/,
   'LATENCY; use SLOWLOG and omnikv metrics': /^latency$/,
   "Redis's replication; it has its own": /^(?:replicaof|slaveof|p?sync|replconf|failover)$/,
   "Redis's files; use omnikv backup": /^(?:bgsave|bgrewriteaof|lastsave)$/,

@@ -227,6 +227,8 @@ function drawRedis(prng: Prng, hasReplacements: boolean) {
     /** Whether a client uses further databases as caches, if there is a quota. */
     hasCache: prng.chance(0.6),
     hasReplacements,
+    /** Like replacements, the TTLs of hash fields need feature level 6. */
+    hasFieldTtls: hasReplacements && prng.chance(0.5),
   };
 }
 

@@ -155,6 +155,7 @@ export class RedisUser implements Actor {
   #someCommands(): readonly Arguments[] {
     const { prng } = this.#options;
     if (prng.chance(0.15)) return READS;
+    if (this.#options.plan.hasFieldTtls && prng.chance(0.3)) return this.#fieldWrites();
     return prng.chance(0.5) ? this.#basicWrites() : this.#otherWrites();
   }
 
@@ -175,6 +176,17 @@ export class RedisUser implements Actor {
       ['DEL', prng.pick(BASIC_KEYS)],
       ['EVAL', TAKE_SCRIPT, '2', list, hash, field],
       ['EVAL', prng.chance(plan.greedyShare) ? GREEDY_SCRIPT : FAILING_SCRIPT, '1', counter],
+    ];
+  }
+
+  #fieldWrites(): readonly Arguments[] {
+    const { prng, plan } = this.#options;
+    const ttl = String(prng.int(1, plan.maxTtlMs));
+    const fields = ['FIELDS', '1', `f${prng.int(1, 3)}`];
+    return [
+      ['HSETEX', hash, 'PX', ttl, ...fields, this.#newValue()],
+      ['HSETEX', hash, 'KEEPTTL', ...fields, this.#newValue()],
+      ['HPEXPIRE', hash, ttl, ...fields],
     ];
   }
 

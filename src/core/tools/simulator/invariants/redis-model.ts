@@ -9,10 +9,12 @@ import { array, blocked, bulk, integer, NULL } from './redis-replies.js';
 import { onSet, onSortedSet, type ScoredMember } from './redis-sets.js';
 import { onStream, streamKeyOf, type ModelStream } from './redis-stream.js';
 
+type ModelFields = ReadonlyMap<string, { readonly text: string; readonly ttl: Lease | undefined }>;
+
 export type ModelValue =
   | { readonly type: 'string'; readonly text: string }
   | { readonly type: 'list'; readonly items: readonly string[] }
-  | { readonly type: 'hash'; readonly fields: ReadonlyMap<string, string> }
+  | { readonly type: 'hash'; readonly fields: ModelFields }
   | { readonly type: 'set'; readonly members: readonly string[] }
   | { readonly type: 'zset'; readonly members: readonly ScoredMember[] }
   | { readonly type: 'stream'; readonly stream: ModelStream };
@@ -101,6 +103,8 @@ export class RedisModel {
       case 'LRANGE':
         return this.#onList(name, key, rest, value?.type === 'list' ? value.items : []);
       case 'HSET':
+      case 'HSETEX':
+      case 'HPEXPIRE':
       case 'HGETALL':
         return this.#onHash(name, key, rest, value?.type === 'hash' ? value.fields : new Map());
       case 'SADD':
@@ -143,11 +147,19 @@ export class RedisModel {
     return items.length === 0 ? blocked(key) : array([key, items[0]!]);
   }
 
-  #onHash(name: string, key: string, rest: Arguments, fields: ReadonlyMap<string, string>): string {
-    if (name === 'HGETALL') return array([...fields].flat());
-    const [field = '', text = ''] = rest;
-    this.#edit(key, { type: 'hash', fields: new Map(fields).set(field, text) });
-    return integer(Number(!fields.has(field)));
+  #onHash(name: string, key: string, rest: Arguments, fields: ModelFields): string {
+    if (name === 'HGETALL') return array([...fields].flatMap(([field, { text }]) => [field, text]));
+    const field = rest.at(name === 'HPEXPIRE' ? -1 : -2)!;
+    const old = fields.get(field);
+    const put = (text: string, ttl?: Lease): void =>
+      this.#edit(key, { type: 'hash', fields: new Map(fields).set(field, { text, ttl }) });
+    if (name === 'HPEXPIRE') {
+      if (old !== undefined) put(old.text, this.#leaseOf(Number(rest[0])));
+      return `*1\r\n${integer(old === undefined ? -2 : 1)}`;
+    }
+    if (name === 'HSET') put(rest[1]!);
+    else put(rest.at(-1)!, rest[0] === 'PX' ? this.#leaseOf(Number(rest[1])) : old?.ttl);
+    return integer(Number(name === 'HSETEX' || old === undefined));
   }
 
   #onSet(args: Arguments, old: readonly string[], actual: string): string {

@@ -1,6 +1,6 @@
 /**
  * The invariants of Redis commands (32 to 37 in invariant-violation.ts), and the expiry of
- * collections (21, 22).
+ * collections and hash fields (21, 22).
  *
  * The log holds only effects, so each simulated client announces its batches here, and begins each
  * with an ECHO of its id. When the reference state machine executes an entry, a model replays that
@@ -20,7 +20,7 @@ import {
 } from '../../../logic/redis-commands/batch/results.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import { NO_EXPIRY } from '../../../logic/kv/model/expiry.js';
+import { isDue, NO_EXPIRY, type Expiry } from '../../../logic/kv/model/expiry.js';
 import type { Command } from '../../../logic/kv/operations/command.js';
 import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import type { Collection, Effect } from '../../../logic/kv/redis/model/effect.js';
@@ -36,7 +36,7 @@ import { RedisModel, type ModelKeys, type ModelValue } from './redis-model.js';
 import { blocked, isBlocked, NULL_ARRAY } from './redis-replies.js';
 import { GROUP, type ModelStream } from './redis-stream.js';
 import { isOfReplacement, ReplacementCheck } from './replacement.js';
-import { isCollection } from '../../../logic/kv/redis/model/values.js';
+import { isCollection, lifetimeOfField } from '../../../logic/kv/redis/model/values.js';
 
 /** The keys that Redis commands write. Native writes use them too. */
 export const REDIS_KEYS = {
@@ -118,6 +118,9 @@ export class RedisCheck {
   /** What the state machine has reported about the current entry. */
   readonly #reported = new Set<string>();
   readonly #expired = new Set<string>();
+  #fieldsEndMs = 0;
+  /** The expiries that the hash's fields had before the current entry. */
+  #fieldExpiries: readonly (readonly [field: string, Expiry])[] = [];
   /** The size of the consecutive parts at the end of the log. */
   #partBytes = 0;
 
@@ -128,11 +131,16 @@ export class RedisCheck {
     this.#replacement = new ReplacementCheck(machine.store, options.mark);
   }
 
-  /** The TTLs of the collections. `CoordinationCheck` follows those of strings. */
+  /** The TTLs of collections and fields. `CoordinationCheck` follows those of strings. */
   get leases(): readonly (readonly [string, Lease])[] {
-    return [...this.#states.at(-1)!].flatMap(([key, { value, ttl }]) =>
-      value.type !== 'string' && typeof ttl === 'object' ? [[key, ttl] as const] : [],
-    );
+    return [...this.#states.at(-1)!].flatMap(([key, { value, ttl }]) => {
+      if (value.type === 'string') return [];
+      const ofFields =
+        value.type === 'hash' ? [...value.fields.values()].map((each) => each.ttl) : [];
+      return [ttl, ...ofFields].flatMap((each) =>
+        typeof each === 'object' ? [[key, each] as const] : [],
+      );
+    });
   }
 
   /** The index of the last entry that published a message, or -1. */
@@ -223,6 +231,8 @@ export class RedisCheck {
 
   onEffect(effect: Effect): void {
     this.#replacement.onEffect(effect);
+    if (effect.kind === 'edit' && effect.edit.kind === 'hashEnd')
+      this.#fieldsEndMs = effect.edit.beforeMs;
     if (effect.kind !== 'drop' || effect.db !== 0 || !MODELLED_KEYS.has(effect.key)) return;
     this.#reported.add(effect.key);
     if (effect.isExpired) this.#expired.add(effect.key);
@@ -234,7 +244,9 @@ export class RedisCheck {
     // A test may connect a real gateway instead, whose batches the model does not know.
     const isBatch = executed !== undefined && this.#batches.length > 0;
     const last = this.#states.at(-1)!;
-    const keys = isBatch || this.#reported.size > 0 ? new Map(last) : last;
+    const ended = this.#takeEndedFields(command);
+    const keys = isBatch || this.#reported.size + ended.length > 0 ? new Map(last) : last;
+    for (const field of ended) this.#expireField(keys, field, index);
     for (const key of this.#batches.length > 0 ? this.#expired : []) {
       this.#expire(keys, key, index);
       if (isBatch) this.#options.mark('overdue key deleted by a round');
@@ -285,6 +297,35 @@ export class RedisCheck {
     if (ttl !== 'native') checkLeaseEnd(`key ${key}`, ttl, { index, nowUs: this.#options.nowUs() });
     if (value?.type !== 'string') this.#options.mark('collection expired');
     keys.delete(key);
+    this.#changedIdx.set(key, index);
+  }
+
+  /** Returns the fields whose deadlines the entry has passed, unless their whole hash has expired. */
+  #takeEndedFields(command: Command): string[] {
+    const endMs = command.kind === 'clock' ? this.#machine.nowMs : this.#fieldsEndMs;
+    const ended = this.#fieldExpiries.filter(([, expiry]) => isDue(expiry, endMs));
+    const hash = this.#machine.store.redis.database(0).get(REDIS_KEYS.hash)?.value;
+    const fields =
+      isCollection(hash) && hash.type === 'hash' && hash.expiries ? hash.entries() : [];
+    this.#fieldExpiries = Array.from(fields, ([name]) => [
+      name,
+      lifetimeOfField(hash, name).expiry,
+    ]);
+    this.#fieldsEndMs = 0;
+    return this.#expired.has(REDIS_KEYS.hash) ? [] : ended.map(([field]) => field);
+  }
+
+  #expireField(keys: ModelKeys, field: string, index: number): void {
+    const key = REDIS_KEYS.hash;
+    const { value, ttl } = keys.get(key) ?? {};
+    const fields = new Map(value?.type === 'hash' ? value.fields : []);
+    checkLeaseEnd(`field ${field}`, fields.get(field)?.ttl, {
+      index,
+      nowUs: this.#options.nowUs(),
+    });
+    fields.delete(field);
+    if (fields.size === 0) keys.delete(key);
+    else keys.set(key, { value: { type: 'hash', fields }, ttl });
     this.#changedIdx.set(key, index);
   }
 
@@ -385,7 +426,8 @@ function runUnit(model: RedisModel, { commands, isRetry }: Unit, result: UnitRes
 function contentOf(value: ModelValue | undefined): unknown {
   if (value === undefined || value.type === 'string') return value?.text;
   if (value.type === 'list') return value.items;
-  if (value.type === 'hash') return [...value.fields];
+  if (value.type === 'hash')
+    return Array.from(value.fields, ([field, { text, ttl }]) => [field, text, ttl !== undefined]);
   return value.type === 'stream' ? contentOfStream(value.stream) : value.members;
 }
 
@@ -399,7 +441,10 @@ function contentOfCollection(value: Collection): unknown {
     case 'list':
       return [...value.range(0, value.size)];
     case 'hash':
-      return [...value.entries()];
+      return Array.from(value.entries(), (pair) => [
+        ...pair,
+        lifetimeOfField(value, pair[0]).expiry !== NO_EXPIRY,
+      ]);
     case 'set':
       return [...value.members()].sort();
     case 'zset':

@@ -7,6 +7,8 @@
  */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
+import type { Lifetime } from '../../model/expiry.js';
+import type { FieldExpiries } from './field-expiries.js';
 import type { SmallContent } from './leaf.js';
 
 export interface Editable<Self, Edit> {
@@ -43,17 +45,33 @@ export interface Page<Item> {
   readonly cursor: number;
 }
 
+/** A put replaces the field's expiry. The last three edits need feature level 6. */
 export type HashEdit =
   | { readonly kind: 'hashPut'; readonly field: ByteString; readonly value: ByteString }
   /** Puts the fields of a small leaf, from feature level 6 on. */
   | { readonly kind: 'hashPutAll'; readonly value: ByteString }
-  | { readonly kind: 'hashRemove'; readonly field: ByteString };
+  | { readonly kind: 'hashRemove'; readonly field: ByteString }
+  | ({
+      readonly kind: 'hashPutExpiring';
+      readonly field: ByteString;
+      readonly value: ByteString;
+    } & Lifetime)
+  /** Sets or removes the expiry of a field that exists. */
+  | ({ readonly kind: 'hashExpire'; readonly field: ByteString } & Lifetime)
+  /** Ends all fields whose deadline is below this log time. */
+  | { readonly kind: 'hashEnd'; readonly beforeMs: number };
 
 export type HashField = readonly [field: ByteString, value: ByteString];
 
 /** A small hash keeps the order of insertion, as in Redis. */
 export interface Hash extends Editable<Hash, HashEdit>, Packable<HashEdit> {
   readonly type: 'hash';
+  /** Undefined unless a field has an expiry. Such a hash is never `small`. */
+  readonly expiries: Omit<FieldExpiries, 'set' | 'endBefore'> | undefined;
+  /** Like `small`, but the leaf of the expiries follows that of the fields. */
+  readonly smallWithExpiries: SmallContent | undefined;
+  /** Returns an equal hash that stores no ended field. Like `at` and `entries`, this visits each of them. */
+  withoutEnded(): Hash;
   get(field: ByteString): ByteString | undefined;
   /** `rank` must be below `size`. */
   at(rank: number): HashField;

@@ -13,6 +13,9 @@ export const ELEMENT_BYTES = 32;
 const SCORE_BYTES = 8;
 /** The further cost of an element of a hash, set or sorted set that is not flat. */
 const INDEXED_BYTES = 56;
+/** The expiry of a field under the quota, and in a leaf, without its name and its Unix time. */
+export const FIELD_EXPIRY_BYTES = 64;
+export const STORED_EXPIRY_BYTES = 10;
 export const STREAM_BYTES = 448;
 /** The four trees of a stream that has consumer groups. */
 export const GROUPS_BYTES = 1024;

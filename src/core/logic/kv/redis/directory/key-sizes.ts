@@ -6,7 +6,7 @@ import { NO_EXPIRY, type Expiry } from '../../model/expiry.js';
 import { KEY_OVERHEAD_BYTES } from '../../model/format-constants.js';
 import { sizeBytesOf, storedBytesOf } from '../collections/usage.js';
 import type { RedisValue } from '../model/effect.js';
-import { isString, usageOf } from '../model/values.js';
+import { fieldExpiriesOf, isString, usageOf } from '../model/values.js';
 import { smallContentOf, type RecordHead } from './record.js';
 
 export interface KeySizes extends Footprint {
@@ -30,36 +30,42 @@ const EXPIRY_BYTES = 16;
 export function sizesOfKey(key: ByteString, value: RedisValue, expiry: Expiry): KeySizes {
   const sizeBytes = usageOf(key, value);
   const valueBytes = isString(value) ? value.length : value.storedBytes;
+  const expiries = fieldExpiriesOf(value);
+  const indexCount = Number(expiry !== NO_EXPIRY) + Number(expiries !== undefined);
   if (smallContentOf(key, value) !== undefined)
-    return sizesOfSmall(key.length, sizeBytes, valueBytes, expiry);
+    return sizesOfSmall(key.length, sizeBytes, valueBytes, indexCount);
   let heapBytes = sizeBytes;
   if (!isString(value)) {
-    const leafBytes = (value.type === 'zset' ? 2 : 1) * (valueBytes + ITEM_BYTES * value.size);
+    let leafBytes = (value.type === 'zset' ? 2 : 1) * (valueBytes + ITEM_BYTES * value.size);
+    // `valueBytes` includes only one of the two trees of expiries.
+    if (expiries !== undefined) leafBytes += expiryBytesOf(expiries.size, expiries.contentBytes);
     // Large items are never copied, and their size under the quota is close to their memory.
     heapBytes = Math.min(sizeBytes, OBJECT_BYTES + key.length + LEAF_COPIES * leafBytes);
   }
-  heapBytes += expiry === NO_EXPIRY ? 0 : expiryBytesOf(1, key.length);
+  heapBytes += indexCount * expiryBytesOf(1, key.length);
   const storedBytes = STORED_KEY_BYTES + key.length + valueBytes;
   return { sizeBytes, storedBytes, memoryBytes: RECORD_BYTES + heapBytes, heapBytes };
 }
 
-/** Equals `sizesOfKey` for the record's key. */
+/** Equals `sizesOfKey` for the key of a record without expiring fields. */
 export function sizesOfRecord(head: RecordHead): KeySizes {
   const { type, size, contentBytes, keyLength, expiry } = head;
   const isString = type === 'string';
   const usedBytes = isString ? contentBytes : sizeBytesOf(type, size, contentBytes);
   const valueBytes = isString ? contentBytes : storedBytesOf(type, size, contentBytes);
-  return sizesOfSmall(keyLength, KEY_OVERHEAD_BYTES + keyLength + usedBytes, valueBytes, expiry);
+  const sizeBytes = KEY_OVERHEAD_BYTES + keyLength + usedBytes;
+  return sizesOfSmall(keyLength, sizeBytes, valueBytes, Number(expiry !== NO_EXPIRY));
 }
 
+/** `indexCount` is the number of indexes of expiries that list the key. */
 function sizesOfSmall(
   keyLength: number,
   sizeBytes: number,
   valueBytes: number,
-  expiry: Expiry,
+  indexCount: number,
 ): KeySizes {
   const ownBytes = keyLength + valueBytes;
-  const heapBytes = expiry === NO_EXPIRY ? 0 : expiryBytesOf(1, keyLength);
+  const heapBytes = indexCount * expiryBytesOf(1, keyLength);
   // A slot can be an eighth larger than its record.
   const memoryBytes = RECORD_BYTES + ownBytes + (ownBytes >> 3) + heapBytes;
   return { sizeBytes, storedBytes: STORED_KEY_BYTES + ownBytes, memoryBytes, heapBytes };

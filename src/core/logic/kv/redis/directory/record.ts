@@ -4,8 +4,8 @@
  *     0 type and flags u8 | 1 number of items u8 | 2 bytes in their names and values u16
  *     4 length of the key u16 | 6 key | optional expiry f64 | optional Unix time f64 | body
  *
- * The body is a string, or the single leaf of a collection. Records exist only in memory, so this
- * layout may change at any time.
+ * The body is a string, or the single leaf of a collection. A second leaf has the expiries of a hash's
+ * fields. Records exist only in memory, so this layout may change at any time.
  */
 
 import {
@@ -14,10 +14,11 @@ import {
   type ByteString,
 } from '../../../../base/codec/byte-string.js';
 import { NO_EXPIRY, type Lifetime } from '../../model/expiry.js';
+import { StoredHash } from '../collections/hash.js';
 import { MAX_SMALL_CONTENT_BYTES, type SmallContent } from '../collections/leaf.js';
 import type { Named } from '../collections/name-index.js';
 import type { RedisValue } from '../model/effect.js';
-import { collectionOfContent } from '../model/values.js';
+import { collectionOfContent, fieldExpiriesOf } from '../model/values.js';
 
 export interface RedisEntry extends Lifetime {
   readonly value: RedisValue;
@@ -37,6 +38,7 @@ export interface RecordHead extends Lifetime {
   readonly size: number;
   readonly contentBytes: number;
   readonly keyLength: number;
+  readonly hasFieldExpiries?: boolean;
 }
 
 /** With this limit and those on small content, every record fits a slot of `RowValues`. */
@@ -46,6 +48,7 @@ export const KEY_AT = 6;
 const TYPE_MASK = 7;
 const HAS_EXPIRY = 8;
 const HAS_UNIX_TIME = 16;
+const HAS_FIELD_EXPIRIES = 32;
 const TIME_BYTES = 8;
 
 const time = new Float64Array(1);
@@ -54,6 +57,7 @@ const timeBytes = new Uint8Array(time.buffer);
 /** Returns the content of a key that is stored as a record, and undefined for any other. */
 export function smallContentOf(key: ByteString, value: RedisValue): SmallContent | undefined {
   if (key.length > MAX_RECORD_KEY_BYTES) return undefined;
+  if (value instanceof StoredHash) return value.small ?? value.smallWithExpiries;
   if (typeof value !== 'string')
     return value.type === 'stream' || value.type === 'string' ? undefined : value.small;
   if (value.length > MAX_SMALL_CONTENT_BYTES) return undefined;
@@ -68,7 +72,8 @@ export function copiedBytesOf(value: RedisValue | undefined): number {
 export function headOfEntry(entry: StoredEntry, { size, contentBytes }: SmallContent): RecordHead {
   const { name, value, expiry, unixMs } = entry;
   const type = typeof value === 'string' ? 'string' : (value.type as RecordType);
-  return { type, size, contentBytes, keyLength: name.length, expiry, unixMs };
+  const hasFieldExpiries = fieldExpiriesOf(value) !== undefined;
+  return { type, size, contentBytes, keyLength: name.length, expiry, unixMs, hasFieldExpiries };
 }
 
 /** The offset of the body in its record. */
@@ -81,7 +86,9 @@ export function bodyOffsetOf({ keyLength, expiry, unixMs }: RecordHead): number 
 export function writeHead(bytes: Uint8Array, at: number, head: RecordHead): void {
   const { type, size, contentBytes, keyLength, expiry, unixMs } = head;
   const flags =
-    (expiry === NO_EXPIRY ? 0 : HAS_EXPIRY) | (unixMs === undefined ? 0 : HAS_UNIX_TIME);
+    (expiry === NO_EXPIRY ? 0 : HAS_EXPIRY) |
+    (unixMs === undefined ? 0 : HAS_UNIX_TIME) |
+    (head.hasFieldExpiries === true ? HAS_FIELD_EXPIRIES : 0);
   bytes[at] = RECORD_TYPES.indexOf(type) | flags;
   bytes[at + 1] = size;
   writeU16(bytes, at + 2, contentBytes);
@@ -104,6 +111,7 @@ export function readHead(bytes: Uint8Array, at: number): RecordHead {
     keyLength,
     expiry: hasExpiry ? readTime(bytes, timeAt) : NO_EXPIRY,
     unixMs: (flags & HAS_UNIX_TIME) === 0 ? undefined : readTime(bytes, unixAt),
+    hasFieldExpiries: (flags & HAS_FIELD_EXPIRIES) !== 0,
   };
 }
 
@@ -145,7 +153,9 @@ export function entryOfRecord(
   const head = readHead(bytes, at);
   const { type, size, contentBytes, expiry, unixMs } = head;
   const leaf = readByteString(bytes, at + bodyOffsetOf(head), end);
-  const value = type === 'string' ? leaf : collectionOfContent(type, { leaf, size, contentBytes });
+  let value: RedisValue = leaf;
+  if (head.hasFieldExpiries === true) value = StoredHash.withExpiries({ leaf, size, contentBytes });
+  else if (type !== 'string') value = collectionOfContent(type, { leaf, size, contentBytes });
   return { hash, name, value, expiry, unixMs, epoch };
 }
 

@@ -4,6 +4,7 @@ import type { ByteReader } from '../../../../base/codec/byte-reader.js';
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { ByteWriter } from '../../../../base/codec/byte-writer.js';
 import { DecodeFailure } from '../../../../base/codec/decode-failure.js';
+import { readExpiry, writeExpiry, type Lifetime } from '../../model/expiry.js';
 import { MAX_REDIS_VALUE_BYTES } from '../../model/format-constants.js';
 import { FLAT_HASH } from '../collections/hash.js';
 import type { LeafFormat } from '../collections/leaf.js';
@@ -114,6 +115,25 @@ export const EDIT_FORMATS: EditFormats<Edit> = {
     write: (writer, { value }) => writer.byteString(value),
     read: (reader) => ({ kind: 'listAppend', value: readLeaf(reader, LIST) }),
   },
+  hashPutExpiring: {
+    tag: 64,
+    type: 'hash',
+    write(writer, edit) {
+      writeExpiringField(writer, edit);
+      writer.byteString(edit.value);
+    },
+    read(reader) {
+      const { field, expiry, unixMs } = readExpiringField(reader);
+      return { kind: 'hashPutExpiring', field, value: readElement(reader), expiry, unixMs };
+    },
+  },
+  hashExpire: { tag: 65, type: 'hash', write: writeExpiringField, read: readExpiringField },
+  hashEnd: {
+    tag: 66,
+    type: 'hash',
+    write: (writer, { beforeMs }) => writer.uint(beforeMs),
+    read: (reader) => ({ kind: 'hashEnd', beforeMs: reader.uint() }),
+  },
   ...STREAM_EDIT_FORMATS,
 };
 
@@ -145,6 +165,17 @@ function readLeaf(reader: ByteReader, format: LeafFormat): ByteString {
 /** Many small hashes have the same fields. */
 function readRecurring(reader: ByteReader): ByteString {
   return reader.recurringByteString(MAX_REDIS_VALUE_BYTES, 'value length');
+}
+
+function writeExpiringField(writer: ByteWriter, edit: Lifetime & { field: ByteString }): void {
+  writer.byteString(edit.field);
+  writeExpiry(writer, edit.expiry);
+  writer.uint(edit.unixMs ?? 0);
+}
+
+function readExpiringField(reader: ByteReader): Extract<Edit, { kind: 'hashExpire' }> {
+  const [field, expiry, unixMs] = [readRecurring(reader), readExpiry(reader), reader.uint()];
+  return { kind: 'hashExpire', field, expiry, unixMs: unixMs === 0 ? undefined : unixMs };
 }
 
 function writeMember(writer: ByteWriter, { member }: { member: ByteString }): void {

@@ -1,9 +1,9 @@
 /** The rules for Redis values that applying an effect and the leader's execution share. */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { expiryOfTtl, type Lifetime } from '../../model/expiry.js';
+import { ENDLESS, expiryOfTtl, type Lifetime } from '../../model/expiry.js';
 import { KEY_OVERHEAD_BYTES } from '../../model/format-constants.js';
-import type { Editable, Packable } from '../collections/collection.js';
+import type { Editable, Hash, Packable } from '../collections/collection.js';
 import { EDIT_FORMATS } from './edit-codec.js';
 import type {
   Collection,
@@ -85,6 +85,22 @@ export function isString(value: RedisValue | undefined): value is StringValue {
 
 export function isCollection(value: RedisValue | undefined): value is Collection {
   return value !== undefined && !isString(value);
+}
+
+export function fieldExpiriesOf(value: RedisValue | undefined): Hash['expiries'] {
+  return value instanceof StoredHash ? value.expiries : undefined;
+}
+
+export function lifetimeOfField(value: RedisValue | undefined, field: ByteString): Lifetime {
+  const expiries = fieldExpiriesOf(value);
+  return expiries === undefined || expiries.hasEnded(field) ? ENDLESS : expiries.get(field);
+}
+
+/** Whether the effect gives a field a TTL, which the next clock entry starts. */
+export function setsFieldTtl(effect: Effect): boolean {
+  if (effect.kind !== 'edit') return false;
+  const { edit } = effect;
+  return (edit.kind === 'hashExpire' || edit.kind === 'hashPutExpiring') && edit.expiry < 0;
 }
 
 /** Overwrites part of a string, which is padded with zeros up to `offset`. */

@@ -45,6 +45,7 @@ export function conversionWork(collection: Indexable): number {
   let work = size * SEEK_WORK;
   if (collection.type === 'set') for (const name of collection.members()) work += hashWork(name);
   else if (collection.type === 'hash') {
+    if (collection.expiries?.endedCount) return work;
     for (const [field] of collection.entries()) work += hashWork(field);
   } else for (const { member } of collection.range(0, size)) work += hashWork(member);
   return work;
@@ -63,6 +64,15 @@ export function bytesIn(meter: Meter, value: StringValue, from = 0, to = value.l
     meter.charge((to - from) >>> 5);
   }
   return value.slice(from, to);
+}
+
+/** Prepares a hash for a command that lists or samples it. Ended fields may still be stored (G59). */
+export function withoutEnded(meter: Meter, hash: Hash): Hash {
+  const endedCount = hash.expiries?.endedCount ?? 0;
+  if (endedCount === 0) return hash;
+  meter.charge(endedCount * 3 * SEEK_WORK);
+  reserveItems(meter, 3 * Math.min(endedCount, hash.size), 4 * SEEK_WORK);
+  return hash.withoutEnded();
 }
 
 /** Charges for an array of `count` elements that the caller is about to gather. */

@@ -3,6 +3,7 @@
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { parseI64 } from '../../../kv/model/signed.js';
 import type { RedisValue } from '../../../kv/redis/model/effect.js';
+import { fieldExpiriesOf } from '../../../kv/redis/model/values.js';
 import type { Meter } from '../../model/command.js';
 import { SEEK_WORK, type Indexable } from './costs.js';
 
@@ -19,7 +20,8 @@ export function encodingOf(meter: Meter, value: RedisValue): string {
     case 'string':
       return 'raw';
     case 'hash':
-      return isCompact(meter, value) ? 'listpack' : 'hashtable';
+      if (!isCompact(meter, value)) return 'hashtable';
+      return value.expiries === undefined ? 'listpack' : 'listpackex';
     case 'set':
       return isCompact(meter, value) ? 'intset' : 'hashtable';
     case 'zset':
@@ -32,6 +34,7 @@ export function encodingOf(meter: Meter, value: RedisValue): string {
 /** Whether the collection would be one small array, which a scan returns whole. */
 export function isCompact(meter: Meter, collection: Indexable): boolean {
   const { type, size } = collection;
+  if (fieldExpiriesOf(collection)?.endedCount) return false;
   if (size > MAX_PACKED_SIZES[type]) return false;
   meter.charge(size * SEEK_WORK);
   if (type === 'hash') return [...collection.entries()].every((pair) => pair.every(isShort));

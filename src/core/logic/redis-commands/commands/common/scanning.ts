@@ -3,6 +3,7 @@
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Page } from '../../../kv/redis/collections/collection.js';
 import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../../../../base/limits.js';
+import { fieldExpiriesOf } from '../../../kv/redis/model/values.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerOf, optionOf, parseSmallInteger } from '../../model/arguments.js';
 import type { Context, Meter } from '../../model/command.js';
@@ -88,7 +89,8 @@ export function scanElements<Item>(
       // A flat collection may build a temporary index for each page.
       if (collection.size <= maxFlatSizeOf(collection)) context.charge(conversionWork(collection));
       const { items, cursor: next }: Page<Item> = collection.page(cursor, limit);
-      context.charge(items.length * SEEK_WORK);
+      const endedCount = Math.min(limit, fieldExpiriesOf(collection)?.endedCount ?? 0);
+      context.charge((items.length + 3 * endedCount) * SEEK_WORK);
       return { items: items.map(stringsOf), cursor: next };
     },
     ([name, value = '']) => name.length + value.length,

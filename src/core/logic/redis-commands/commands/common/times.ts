@@ -1,6 +1,7 @@
 /** Converts the times in commands to TTLs. */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
+import { MAX_FIELD_UNIX_MS } from '../../../kv/model/format-constants.js';
 import { isI64 } from '../../../kv/model/signed.js';
 import { integerOf } from '../../model/arguments.js';
 import type { Ttl } from '../../model/command.js';
@@ -45,6 +46,24 @@ export function positiveTtlOf(
 ): Ttl {
   if (integerOf(bytes) <= 0) throw invalidExpireTime(command);
   return ttlOf(bytes, format, wallMs, command);
+}
+
+/** Like `ttlOf`, for the field of a hash. */
+export function fieldTtlOf(
+  bytes: ByteString,
+  format: TimeFormat,
+  wallMs: number,
+  command: string,
+): Ttl {
+  if (integerOf(bytes) < 0) throw new CommandError('ERR invalid expire time, must be >= 0');
+  const ttl = ttlOf(bytes, format, wallMs, command);
+  if (Math.floor(wallMs) + ttl.ms > MAX_FIELD_UNIX_MS) throw invalidExpireTime(command);
+  return ttl;
+}
+
+/** The inverse of `ttlOf`, which the caller must round. */
+export function timeOf({ ms, unixMs }: Ttl, format: TimeFormat, wallMs: number): number {
+  return (format.isAbsolute ? (unixMs ?? ms + Math.floor(wallMs)) : ms) / format.unitMs;
 }
 
 function invalidExpireTime(command: string): CommandError {

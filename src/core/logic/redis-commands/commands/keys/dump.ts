@@ -1,8 +1,9 @@
 /** DUMP and RESTORE, which carry the value of one key in Redis's RDB format. */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
+import { unixDeadlineOf } from '../../../kv/model/expiry.js';
 import type { Edit, RedisValue } from '../../../kv/redis/model/effect.js';
-import { isString, typeOfEdit } from '../../../kv/redis/model/values.js';
+import { fieldExpiriesOf, isString, typeOfEdit } from '../../../kv/redis/model/values.js';
 import { MAX_REDIS_COMMAND_BYTES } from '../../../../base/limits.js';
 import {
   MalformedError,
@@ -17,7 +18,7 @@ import { integerOf } from '../../model/arguments.js';
 import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
 import { CommandError, DiscardError, syntaxError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
-import { bytesIn, copyWork, ITEM_BYTES } from '../common/costs.js';
+import { bytesIn, copyWork, ITEM_BYTES, withoutEnded } from '../common/costs.js';
 import { MILLISECONDS, ttlOf, UNIX_MILLISECONDS } from '../common/times.js';
 import { putScore } from '../sorted-sets/scored-members.js';
 
@@ -34,7 +35,9 @@ export const DUMP_COMMANDS: readonly Command[] = [
 /** `DUMP key` */
 function dump(args: ArgumentCursor, context: Context): Reply {
   const value = context.db.get(args.next());
-  return value === undefined ? null : sealPayload(encoded(value, context), context);
+  if (value === undefined) return null;
+  const live = isString(value) || value.type !== 'hash' ? value : withoutEnded(context, value);
+  return sealPayload(encoded(live, context), context, fieldExpiriesOf(live) !== undefined);
 }
 
 function encoded(value: RedisValue, context: Context): ByteString {
@@ -50,7 +53,11 @@ function encoded(value: RedisValue, context: Context): ByteString {
     body += bytes;
   };
   const type = typeof value === 'string' ? 'string' : value.type;
-  const writer = new ValueWriter(type, write, { meter: context });
+  const writer = new ValueWriter(type, write, {
+    meter: context,
+    deadlineOf:
+      fieldExpiriesOf(value) && ((each) => unixDeadlineOf(each, context.logMs, context.wallMs)),
+  });
   for (const part of isString(value) ? [bytesIn(context, value)] : value.rebuild())
     writer.add(part);
   return writer.head() + body;
@@ -65,7 +72,7 @@ function restore(args: ArgumentCursor, context: Context): Reply {
   if (integerOf(time) < 0) throw new CommandError('ERR Invalid TTL value, must be >= 0');
   const ttl = time === '0' ? undefined : ttlOf(time, format, context.wallMs, 'restore');
   const parts = decoded(payload, context);
-  if (ttl !== undefined && ttl.ms <= 0) {
+  if (parts.length === 0 || (ttl !== undefined && ttl.ms <= 0)) {
     if (db.delete(key)) context.notify('generic', 'del', key);
     return OK;
   }
@@ -124,9 +131,9 @@ function decoded(bytes: ByteString, context: Context): readonly ValuePart[] {
     if (!(error instanceof UnknownEncodingError)) throw error;
     throw new CommandError(`${BAD_FORMAT}: omnikv cannot read ${error.message}`);
   }
-  const { obstacle, loss } = payload.findings;
+  const { obstacle, loss, hasExpiredElements } = payload.findings;
   const reason = obstacle ?? (loss === undefined ? undefined : `omnikv does not have ${loss}`);
   if (reason !== undefined) throw new DiscardError(`ERR the value cannot be restored: ${reason}`);
-  if (parts.length === 0) throw new CommandError(BAD_FORMAT);
+  if (parts.length === 0 && !hasExpiredElements) throw new CommandError(BAD_FORMAT);
   return parts;
 }

@@ -18,6 +18,7 @@ import { deleteKey } from '../common/events.js';
 import {
   MILLISECONDS,
   SECONDS,
+  timeOf,
   ttlOf,
   UNIX_MILLISECONDS,
   UNIX_SECONDS,
@@ -27,7 +28,7 @@ import {
 /** `DB KEY [DB KEY ...]` deletes those of the keys that are overdue. A node sends it to itself (G14). */
 export const SWEEP = 'omnikv.sweep';
 
-const CONDITIONS = ['nx', 'xx', 'gt', 'lt'];
+export const CONDITIONS = ['nx', 'xx', 'gt', 'lt'];
 const MAX_QUOTED_BYTES = 1_024;
 
 export const EXPIRY_COMMANDS: readonly Command[] = [
@@ -76,7 +77,7 @@ function expireCommand(name: string, format: TimeFormat): Command {
   });
 }
 
-function areMet(conditions: ReadonlySet<string>, old: Ttl | undefined, ttl: Ttl): boolean {
+export function areMet(conditions: ReadonlySet<string>, old: Ttl | undefined, ttl: Ttl): boolean {
   if (conditions.has(old === undefined ? 'xx' : 'nx')) return false;
   // Two absolute times are compared exactly. A key without a TTL lives for ever.
   const gainMs =
@@ -116,11 +117,11 @@ function sweep(args: ArgumentCursor, context: Context): Reply {
 }
 
 /** TTL key, and likewise PTTL, EXPIRETIME and PEXPIRETIME */
-function ttlCommand(name: string, { unitMs, isAbsolute }: TimeFormat): Command {
+function ttlCommand(name: string, format: TimeFormat): Command {
   return readCommand(name, 2, (args, { db, wallMs }) => {
     const key = args.next();
     const ttl = db.ttl(key);
     if (ttl === undefined) return db.has(key) ? -1 : -2;
-    return Math.round((isAbsolute ? (ttl.unixMs ?? ttl.ms + Math.floor(wallMs)) : ttl.ms) / unitMs);
+    return Math.round(timeOf(ttl, format, wallMs));
   });
 }
