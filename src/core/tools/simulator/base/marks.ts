@@ -8,7 +8,6 @@
 /** Only the runs with Redis clients reach these marks. */
 export const REDIS_MARKS = [
   'Redis batch executed',
-  'net result logged',
   'Redis batch answered in part',
   'outcome of a Redis batch unknown',
   'Redis read checked',

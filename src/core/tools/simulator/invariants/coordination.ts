@@ -177,10 +177,7 @@ export class CoordinationCheck {
       if (this.changes.length > 0) this.#options.mark('level raised in a cluster with data');
     }
     let needed = 'operation' in command ? levelOf(command.operation) : (LEVELS[command.kind] ?? 1);
-    if (this.#effects.some(isNetResult)) {
-      this.#options.mark('net result logged');
-      needed = RECOVERY_LEVEL;
-    }
+    if (this.#effects.some(isNetResult)) needed = RECOVERY_LEVEL;
     if (needed <= this.#level) return;
     throw new InvariantViolation(
       26,
