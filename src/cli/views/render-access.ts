@@ -100,7 +100,8 @@ export function renderAccess(
     ...state.grants.map((grant) => [...cellsOf(grant), `since ${timeOf(grant.sinceMs)}`]),
     ...users.map((user) => {
       const where = user.db === undefined ? '' : ` for database ${user.db}`;
-      return [...cellsOf(user), `password${where} since ${timeOf(user.sinceMs)}`];
+      const limit = user.isFlushDenied === true ? ' with --no-flush' : '';
+      return [...cellsOf(user), `password${where}${limit} since ${timeOf(user.sinceMs)}`];
     }),
     ...invitations.map((invitation) => {
       const pid = joiningPid(invitation);
@@ -141,7 +142,11 @@ function offerToJson(offer: Offer): JsonObject {
 }
 
 function userToJson(user: UserOffer): JsonObject {
-  return { ...offerToJson(user), db: user.db ?? null };
+  return {
+    ...offerToJson(user),
+    db: user.db ?? null,
+    ...(user.isFlushDenied === true && { noFlush: true }),
+  };
 }
 
 /** ISO 8601, to the second. */

@@ -1,5 +1,5 @@
 import { string as argument } from '@oclif/core/args';
-import { option, string } from '@oclif/core/flags';
+import { boolean, option, string } from '@oclif/core/flags';
 import { indexFlag, timeoutFlag } from '../../cli/base/flags.js';
 import { usageError } from '../../cli/base/to-omnikv-error.js';
 import { readInput } from '../../cli/operations/read-input.js';
@@ -35,6 +35,7 @@ export default class AccessPassword extends StoreCommand {
       helpValue: 'PREFIX',
     }),
     db: indexFlag({ description: 'the only database that the user may use' }),
+    'no-flush': boolean({ description: 'deny the user FLUSHALL, FLUSHDB and SWAPDB' }),
     'password-file': string({
       description: 'use the password in this file or in -, which needs at least 16 characters',
       helpValue: 'FILE',
@@ -49,7 +50,8 @@ export default class AccessPassword extends StoreCommand {
     if (prefix === '') {
       throw usageError('access password', '--prefix is empty; omit it to allow all keys');
     }
-    const user = { role, name: args.name, prefix: prefix ?? '', db };
+    const isFlushDenied = role === 'writer' && flags['no-flush'];
+    const user = { role, name: args.name, prefix: prefix ?? '', db, isFlushDenied };
     const file = flags['password-file'];
     if (file === undefined) {
       const password = await this.withClient(flags, (client) => createUser(client, user));

@@ -27,6 +27,7 @@ import {
   MAX_GRANTS,
   MAX_INVITATIONS,
   MAX_USERS,
+  RECOVERY_LEVEL,
   REDIS_DATABASES,
   REDIS_LEVEL,
   LARGE_DATA_LEVEL,
@@ -63,6 +64,8 @@ export interface UserOffer extends ClientOffer {
   readonly role: Exclude<Role, 'admin'>;
   /** The only database that the user may use, or undefined for all. */
   readonly db: number | undefined;
+  /** Denies a writer the commands that empty a database. */
+  readonly isFlushDenied?: boolean;
 }
 
 export interface User extends UserOffer {
@@ -174,7 +177,11 @@ export function invitationOf(state: AccessState, node: number): Invitation | und
 }
 
 /** The feature level that a state with this user needs. */
-export function levelOfUser({ salt }: Pick<StoredUser, 'salt'>): number {
+export function levelOfUser({
+  salt,
+  isFlushDenied,
+}: Pick<StoredUser, 'salt' | 'isFlushDenied'>): number {
+  if (isFlushDenied === true) return RECOVERY_LEVEL;
   return salt === undefined ? REDIS_LEVEL : LARGE_DATA_LEVEL;
 }
 
@@ -300,19 +307,38 @@ export const certificateAccessField = record<CertificateAccess>({
   ),
 });
 
-export const USER_OFFER_FIELDS: Fields<UserOffer> = {
-  role: oneOf<UserOffer['role']>({ reader: 1, writer: 2 }, 'role'),
+const userRole = oneOf({ reader: 1, writer: 2, writerWithoutFlush: 3 }, 'role');
+const userScope = record<Pick<UserOffer, 'name' | 'prefix' | 'db'>>({
   name: nameField,
   prefix: prefixField,
   db: optional(uintUpTo(REDIS_DATABASES - 1, 'database')),
-};
+});
 
-const USER_FIELDS: Fields<User> = { ...USER_OFFER_FIELDS, serial: uint, sinceMs: uint };
+/** Encodes an offer and further fields. `isFlushDenied` is a role, so other users keep their bytes. */
+export function userField<More extends object>(fields: Fields<More>): Field<UserOffer & More> {
+  const more = record(fields);
+  return {
+    write: (writer, user) => {
+      const isLimited = user.role === 'writer' && user.isFlushDenied === true;
+      userRole.write(writer, isLimited ? 'writerWithoutFlush' : user.role);
+      userScope.write(writer, user);
+      more.write(writer, user);
+    },
+    read: (reader) => {
+      const role = userRole.read(reader);
+      const rest = { ...userScope.read(reader), ...more.read(reader) };
+      if (role === 'writerWithoutFlush') return { role: 'writer', isFlushDenied: true, ...rest };
+      return { role, ...rest };
+    },
+  };
+}
 
-export const usersField = list(record(USER_FIELDS), MAX_USERS);
+const USER_FIELDS = { serial: uint, sinceMs: uint };
 
-const storedUsersField = list(
-  record<Omit<StoredUser, 'salt'>>({ ...USER_FIELDS, passwordHash: sha256Field }),
+export const usersField = list<User>(userField(USER_FIELDS), MAX_USERS);
+
+const storedUsersField = list<StoredUser>(
+  userField({ ...USER_FIELDS, passwordHash: sha256Field }),
   MAX_USERS,
 );
 

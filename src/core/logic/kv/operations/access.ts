@@ -21,14 +21,19 @@ import {
   checkUser,
   saltField,
   sha256Field,
-  USER_OFFER_FIELDS,
+  userField,
   type UserOffer,
   MAX_LISTED_NODES,
   nameField,
   offerField,
   type Offer,
 } from '../model/access.js';
-import { LARGE_DATA_LEVEL, NETWORK_LEVEL, REDIS_LEVEL } from '../model/format-constants.js';
+import {
+  LARGE_DATA_LEVEL,
+  NETWORK_LEVEL,
+  RECOVERY_LEVEL,
+  REDIS_LEVEL,
+} from '../model/format-constants.js';
 import { refuse, type Violation } from '../model/validate.js';
 import type { Declaration, Encoding } from '../model/declaration.js';
 
@@ -112,9 +117,9 @@ const FIELDS: { readonly [Kind in ChangeKind]: Field<FieldsOf<Kind>> } = {
     address: optional(addressField),
     abovePid: pid,
   }),
-  password: record({ user: record(USER_OFFER_FIELDS), passwordHash: sha256Field, nowMs: uint }),
+  password: record({ user: userField({}), passwordHash: sha256Field, nowMs: uint }),
   chosenPassword: record({
-    user: record(USER_OFFER_FIELDS),
+    user: userField({}),
     passwordHash: sha256Field,
     salt: saltField,
     nowMs: uint,
@@ -147,10 +152,13 @@ const ofChosenPasswords: Encoding<Access> = {
   code: 42,
   level: LARGE_DATA_LEVEL,
 };
+const ofRecoveryLevel: Encoding<Access> = { ...ofCertificates, code: 43, level: RECOVERY_LEVEL };
 
 export const access: Declaration<Access> = {
-  encodings: [ofCertificates, ofUsers, ofChosenPasswords],
-  encodingOf: ({ change: { kind } }) => {
+  encodings: [ofCertificates, ofUsers, ofChosenPasswords, ofRecoveryLevel],
+  encodingOf: ({ change }) => {
+    const { kind } = change;
+    if ('user' in change && change.user.isFlushDenied === true) return ofRecoveryLevel;
     if (kind === 'chosenPassword') return ofChosenPasswords;
     return kind === 'password' ? ofUsers : ofCertificates;
   },

@@ -11,6 +11,9 @@ export interface Rights {
   readonly db: number | undefined;
   /** Only a credential can have the role admin. A Redis user never has it. */
   readonly isAdmin?: boolean;
+  readonly isFlushDenied?: boolean | undefined;
+  /** Undefined for a client with the rights of its gateway. */
+  readonly userName?: string | undefined;
 }
 
 export const ALL_RIGHTS: Rights = { mayWrite: true, prefix: '', db: undefined, isAdmin: true };
@@ -20,7 +23,13 @@ export function commonRights(a: Rights, b: Rights): Rights | undefined {
   const [shorter, prefix] = a.prefix < b.prefix ? [a.prefix, b.prefix] : [b.prefix, a.prefix];
   const db = a.db ?? b.db;
   if (!prefix.startsWith(shorter) || (b.db ?? db) !== db) return undefined;
-  return { mayWrite: a.mayWrite && b.mayWrite, prefix, db };
+  return {
+    mayWrite: a.mayWrite && b.mayWrite,
+    prefix,
+    db,
+    isFlushDenied: a.isFlushDenied === true || b.isFlushDenied,
+    userName: a.userName ?? b.userName,
+  };
 }
 
 export function checkName({ prefix }: Rights, name: ByteString): void {
@@ -34,6 +43,15 @@ export function checkDatabase({ db }: Rights, index: number): void {
 
 export function checkWriter({ mayWrite }: Rights): void {
   if (!mayWrite) throw noPermission('has the role reader, and this command needs the role writer');
+}
+
+export function checkFlush({ isFlushDenied }: Rights): void {
+  if (isFlushDenied === true)
+    throw noPermission('has --no-flush, and may not empty or swap a database');
+}
+
+export function isRestricted({ prefix, db, isFlushDenied }: Rights): boolean {
+  return prefix !== '' || db !== undefined || isFlushDenied === true;
 }
 
 function noPermission(reason: ByteString): DiscardError {

@@ -184,6 +184,8 @@ function isPermitted(values: Value[], context: Context): boolean {
   const known = typeof command === 'string' ? context.find(args[0]!) : command;
   if (known === undefined) return true;
   if (known.access === 'write' && !context.rights.mayWrite) return false;
+  const empties = known.isFlush === true || known.name === 'swapdb';
+  if (empties && context.rights.isFlushDenied === true) return false;
   const [first, last, step] = known.keys;
   const end = last < 0 ? args.length + last : Math.min(last, args.length - 1);
   try {

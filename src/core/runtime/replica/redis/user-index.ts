@@ -56,8 +56,17 @@ export class UserIndex {
     this.#byName = new Map(users?.map((user) => [user.name, user]));
     this.#names = new Map(users?.map(({ serial, name }) => [serial, name]));
     this.#rights = new Map(
-      users?.map(({ serial, role, prefix, db }) => {
-        return [serial, { mayWrite: role === 'writer', prefix: bytesOfText(prefix), db }];
+      users?.map(({ serial, name, role, prefix, db, isFlushDenied }) => {
+        return [
+          serial,
+          {
+            mayWrite: role === 'writer',
+            prefix: bytesOfText(prefix),
+            db,
+            isFlushDenied,
+            userName: name,
+          },
+        ];
       }),
     );
   }

@@ -2,7 +2,7 @@
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { REDIS_DATABASES } from '../../../kv/model/format-constants.js';
-import { checkDatabase } from '../../model/rights.js';
+import { checkDatabase, checkFlush } from '../../model/rights.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { integerOf } from '../../model/arguments.js';
 import {
@@ -57,6 +57,7 @@ function select(args: ArgumentCursor, context: Context): Reply {
 
 /** SWAPDB index1 index2 */
 function swap(args: ArgumentCursor, context: Context): Reply {
+  checkFlush(context.rights);
   const a = int32Of(args.next(), 'ERR invalid first DB index');
   const b = int32Of(args.next(), 'ERR invalid second DB index');
   if (checkIndex(a) !== checkIndex(b)) context.swapDatabases(a, b);
@@ -64,7 +65,8 @@ function swap(args: ArgumentCursor, context: Context): Reply {
 }
 
 /** FLUSHDB [ASYNC | SYNC] */
-function flushOne(args: ArgumentCursor, { db }: Context): Reply {
+function flushOne(args: ArgumentCursor, { db, rights }: Context): Reply {
+  checkFlush(rights);
   skipFlushMode(args);
   db.clear();
   return OK;
@@ -72,6 +74,7 @@ function flushOne(args: ArgumentCursor, { db }: Context): Reply {
 
 /** FLUSHALL [ASYNC | SYNC] */
 function flushAll(args: ArgumentCursor, context: Context): Reply {
+  checkFlush(context.rights);
   skipFlushMode(args);
   // The rights come first, because a gateway deletes the keys of a large database 0 in parts.
   for (let index = 0; index < REDIS_DATABASES; index++) checkDatabase(context.rights, index);
