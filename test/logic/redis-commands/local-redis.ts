@@ -54,8 +54,13 @@ export class LocalRedis {
   freeSpace: FreeSpace | undefined;
   /** The size of the effects of the last call. */
   effectBytes = 0;
+  /** The encoded effects of each batch of the last call. */
+  entries: Uint8Array[] = [];
   /** The key-space events of the last call, each as `DB EVENT KEY`. */
   events: string[] = [];
+  onBug = (error: unknown): void => {
+    throw error;
+  };
   #randomCount = 0;
 
   constructor() {
@@ -121,9 +126,7 @@ export class LocalRedis {
       level: this.level,
       node: this,
       random: () => (hashKey(String(this.#randomCount++)) >>> 0) / 2 ** 32,
-      onBug: (error) => {
-        throw error;
-      },
+      onBug: this.onBug,
     });
     const entries = batches.map((units, at) => {
       const options = { sinceIdx: this.index + at, rightsOf: () => this.rights, limits };
@@ -131,6 +134,7 @@ export class LocalRedis {
       if (outcome.kind !== 'executed') throw new Error(`the batch is ${outcome.kind}`);
       return { ...outcome, effects: outcome.effects.slice() };
     });
+    this.entries = entries.map(({ effects }) => effects);
     this.effectBytes = entries.reduce((sum, { effects }) => sum + effects.length, 0);
     const answers = entries.map(({ results, rest }) => {
       const parts = [results];

@@ -6,7 +6,7 @@ import { findCommand } from '../../../src/core/logic/redis-commands/commands/tab
 import type { Edit } from '../../../src/core/logic/kv/redis/model/effect.js';
 import { MIN_ID } from '../../../src/core/logic/kv/redis/stream/id.js';
 import { typeOfEdit } from '../../../src/core/logic/kv/redis/model/values.js';
-import { LocalRedis } from './local-redis.js';
+import { LocalRedis, unitOf } from './local-redis.js';
 
 const OUT_OF_WORK = /^-ERR .*units of work/;
 
@@ -33,6 +33,12 @@ test.each<Edit>([
   // `LocalRedis` throws the exception that a node logs as a bug.
   expect(() => redis.exec(['RPUSH', 'list', 'a'], ['PERSIST', 'key'])).toThrow(/score|id|name/);
   expect(redis.run('DBSIZE')).toBe(':0\r\n');
+
+  redis.onBug = () => undefined;
+  const units = ['INCR n', 'PERSIST key', 'INCR n'].map((line) => unitOf([line.split(' ')]));
+  const { results } = redis.round(units)[0]!;
+  expect(results).toMatchObject([{ reply: ':1\r\n' }, { kind: 'discarded' }, { reply: ':2\r\n' }]);
+  expect(redis.run('DBSIZE')).toBe(':1\r\n');
 });
 
 test.each([

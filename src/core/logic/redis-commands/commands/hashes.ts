@@ -4,8 +4,17 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import { ENDLESS, NO_EXPIRY, type Lifetime } from '../../kv/model/expiry.js';
 import type { Hash, HashField } from '../../kv/redis/collections/collection.js';
 import { lifetimeOfField } from '../../kv/redis/model/values.js';
+import { FLAT_HASH } from '../../kv/redis/collections/hash.js';
+import { isSmall, itemOf } from '../../kv/redis/collections/leaf.js';
+import { RECOVERY_LEVEL } from '../../kv/model/format-constants.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
-import { readCommand, writeCommand, type Command, type Context } from '../model/command.js';
+import {
+  readCommand,
+  writeCommand,
+  type Arguments,
+  type Command,
+  type Context,
+} from '../model/command.js';
 import { CommandError, wrongArity } from '../model/errors.js';
 import { OK, type Reply } from '../model/reply.js';
 import { addFloats, addIntegers, exactIntegerOf, longDoubleOf } from './common/arithmetic.js';
@@ -14,6 +23,8 @@ import { flattened, mapped, pairsReply } from './common/elements.js';
 import { notifyRemoval } from './common/events.js';
 import { pickMany, pickOne, sampleOf } from './common/sampling.js';
 import { scanElements } from './common/scanning.js';
+
+const PACKED_FIELD_WORK = 50;
 
 export const HASH_COMMANDS: readonly Command[] = [
   // HSET key field value [field value ...]
@@ -94,13 +105,30 @@ function wholeHash(context: Context, key: ByteString): Hash | undefined {
   return hash && withoutEnded(context, hash);
 }
 
+/** Returns the fields of an HSET as a small leaf, if it has several and they fit one. */
+function packedFields(command: Arguments, context: Context): ByteString | undefined {
+  const size = command.length / 2 - 1;
+  if (size < 2 || context.level < RECOVERY_LEVEL) return undefined;
+  let [leaf, contentBytes] = ['', 0];
+  for (let at = 2; at < command.length; at += 2) {
+    const item = itemOf(command[at]!, command[at + 1]);
+    contentBytes += item.name.length + item.value.length;
+    if (!isSmall(size, contentBytes)) return undefined;
+    leaf += FLAT_HASH.encode(item);
+  }
+  context.charge(size * PACKED_FIELD_WORK);
+  return leaf;
+}
+
 /** Returns the number of new fields. */
 function putAll(args: ArgumentCursor, context: Context, name: string): number {
   const key = args.next();
   if (args.left % 2 === 1) throw new CommandError(`ERR ${wrongArity(name)}`);
   const oldSize = context.db.collection(key, 'hash')?.size ?? 0;
   let size = oldSize;
-  while (args.hasNext()) size = putField(context, key, args.next(), args.next()).size;
+  const value = oldSize === 0 ? packedFields(args.all, context) : undefined;
+  if (value !== undefined) size = context.db.edit(key, 'hash', { kind: 'hashPutAll', value }).size;
+  else while (args.hasNext()) size = putField(context, key, args.next(), args.next()).size;
   context.notify('hash', 'hset', key);
   return size - oldSize;
 }

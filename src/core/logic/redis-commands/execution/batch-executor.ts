@@ -16,6 +16,7 @@ import {
   REDIS_ROUND_COPIED_BYTES,
   REDIS_ROUND_WORK,
 } from '../../../base/limits.js';
+import { RECOVERY_LEVEL } from '../../kv/model/format-constants.js';
 import { BatchReader, type Unit } from '../batch/batch.js';
 import {
   beginResults,
@@ -120,6 +121,8 @@ export class BatchExecutor {
   /** The flushes of the running batch. */
   #flushes: Flush[] = [];
   readonly #maxCopiedBytes: number;
+  /** Whether the effects of each unit are decoded on their own, to find a faulty one. */
+  #checksEachUnit = false;
   /** The highest feature level for which a unit was delayed. */
   neededLevel = 0;
 
@@ -146,7 +149,11 @@ export class BatchExecutor {
     const { draft } = this.#options;
     const mark = draft.mark();
     try {
-      return this.#runUnits(new BatchReader(batch), options, mark);
+      const outcome = this.#runUnits(new BatchReader(batch), options, mark);
+      if (outcome !== undefined) return outcome;
+      draft.rewind(mark);
+      this.#checksEachUnit = true;
+      return this.run(batch, options);
     } catch (error) {
       draft.rewind(mark);
       throw error;
@@ -171,12 +178,32 @@ export class BatchExecutor {
     return undefined;
   }
 
-  #runUnits(reader: BatchReader, options: BatchOptions, mark: DraftMark): BatchOutcome {
+  /** Returns undefined if a bug has produced effects that the nodes could not decode. */
+  #encodeEffects(mark: DraftMark): Uint8Array | undefined {
+    const { draft, level, onBug } = this.#options;
+    if (this.#checksEachUnit) return draft.encodedSince(mark);
+    try {
+      return draft.encodedSince(mark, level >= RECOVERY_LEVEL);
+    } catch (error) {
+      onBug(error);
+      return undefined;
+    }
+  }
+
+  #runUnits(reader: BatchReader, options: BatchOptions, mark: DraftMark): BatchOutcome | undefined {
     const writer = new ByteWriter(scratch);
-    const executed = (end: Stop | 'rest', rest?: Executed['rest']): Executed => {
+    const executed = (end: Stop | 'rest', rest?: Executed['rest']): Executed | undefined => {
       endResults(writer, end);
-      const effects = this.#options.draft.encodedSince(mark);
-      return { kind: 'executed', effects, results: writer.copy(), flushes: this.#flushes, rest };
+      const effects = this.#encodeEffects(mark);
+      return (
+        effects && {
+          kind: 'executed',
+          effects,
+          results: writer.copy(),
+          flushes: this.#flushes,
+          rest,
+        }
+      );
     };
     this.#flushes = [];
     beginResults(writer, options.sinceIdx);
@@ -231,7 +258,7 @@ export class BatchExecutor {
       context.followsEffects = mark.sizeBytes > entryMark.sizeBytes;
       const result = this.#execute(unit, context);
       checkSpace(this.#options, mark, result, context);
-      draft.checkDecodable(mark);
+      if (this.#checksEachUnit) draft.encodedSince(mark);
       recorder?.finish(result, rights);
       const command = context.flushCommand;
       if (command !== undefined) this.#flushes.push({ command, user: unit.user });

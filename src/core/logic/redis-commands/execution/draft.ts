@@ -2,13 +2,16 @@
 
 import { ByteReader } from '../../../base/codec/byte-reader.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.js';
 import type { Collection, Effect } from '../../kv/redis/model/effect.js';
-import { readEffect, writeEffect } from '../../kv/redis/effect-codec.js';
+import { readEffect, sizeOfEffect, writeEffect } from '../../kv/redis/effect-codec.js';
+import { netEffects } from './net-effects.js';
 import { RedisOverlay, type State } from './redis-overlay.js';
 
 /** A point to which a draft can return. */
 export interface DraftMark {
   readonly effectCount: number;
+  readonly loggedCount: number;
   readonly sizeBytes: number;
   readonly growthBytes: number;
 }
@@ -20,6 +23,8 @@ export interface EarlierEffects {
   readonly ttlsStartMs?: number;
 }
 
+/** No budget counts the search for net results, and nodes apply each of them in one step. */
+const MAX_NETTED_EFFECTS = 8_192;
 const NO_EFFECTS: EarlierEffects = { effects: [] };
 
 export class Draft {
@@ -27,6 +32,9 @@ export class Draft {
   readonly #writer: ByteWriter;
   readonly #earlier: EarlierEffects;
   readonly #effects: Effect[];
+  /** The draft's own effects and its events. */
+  readonly #logged: Effect[] = [];
+  #sizeBytes = 0;
   /** The share of the earlier round in the overlay's growth. */
   readonly earlierGrowthBytes: number;
   overlay: RedisOverlay;
@@ -50,46 +58,56 @@ export class Draft {
     return this.#effects.slice(this.#earlier.effects.length);
   }
 
+  /** The encoded size of the single effects and the events. Net results never take more. */
   get sizeBytes(): number {
-    return this.#writer.sizeBytes;
+    return this.#sizeBytes;
   }
 
   mark(): DraftMark {
     const { sizeBytes, overlay } = this;
-    return { effectCount: this.#effects.length, sizeBytes, growthBytes: overlay.growthBytes };
+    return {
+      effectCount: this.#effects.length,
+      loggedCount: this.#logged.length,
+      sizeBytes,
+      growthBytes: overlay.growthBytes,
+    };
   }
 
   /** Returns the collection that an edit has changed. */
   add(effect: Effect): Collection | undefined {
     // The effect is listed first, so that `rewind` also undoes one that fails halfway.
     this.#effects.push(effect);
-    writeEffect(this.#writer, effect);
+    this.#log(effect);
     return this.overlay.apply(effect);
   }
 
-  /** Encodes an event. It changes nothing, so it is not among `effects`, which the checks examine. */
+  /** Adds an event. It changes nothing, so it is not among `effects`, which the checks examine. */
   addEvent(event: Extract<Effect, { kind: 'notify' }>): void {
-    writeEffect(this.#writer, event);
-  }
-
-  /** Returns a view of the effects since the mark, which is valid until the next `rewind`. */
-  encodedSince(mark: DraftMark): Uint8Array {
-    return this.#writer.view(mark.sizeBytes);
+    this.#log(event);
   }
 
   /**
-   * Decodes the effects since the mark as every node will, and throws if the decoder rejects one. In
-   * the log, such an effect would stop all nodes at every start (G11). Commands build their edits
-   * themselves, whereas the other effects are checked where they are created, so this skips effects
-   * without any edit.
+   * Encodes the effects since the mark, or with `isNet` each key's net result.
+   *
+   * This also decodes the bytes as every node will, and throws if the decoder rejects them. In the log,
+   * they would stop all nodes at every start (G11). Commands build only their edits themselves, and the
+   * other effects are checked where they are created.
    */
-  checkDecodable(mark: DraftMark): void {
-    const effects = this.#effects;
-    let at = mark.effectCount;
-    while (at < effects.length && effects[at]!.kind !== 'edit') at += 1;
-    if (at === effects.length) return;
-    const reader = new ByteReader(this.encodedSince(mark));
-    while (reader.remainingBytes > 0) readEffect(reader);
+  encodedSince(mark: DraftMark, isNet = false): Uint8Array {
+    const singles = this.#logged.slice(mark.loggedCount);
+    const isBounded =
+      singles.length <= MAX_NETTED_EFFECTS &&
+      this.#sizeBytes - mark.sizeBytes <= MAX_REDIS_UNIT_BYTES;
+    const effects =
+      isNet && isBounded && singles.length > 1 ? netEffects(singles, this.overlay) : singles;
+    const from = this.#writer.sizeBytes;
+    for (const effect of effects) writeEffect(this.#writer, effect);
+    const bytes = this.#writer.view(from);
+    if (singles.some(({ kind }) => kind === 'edit')) {
+      const reader = new ByteReader(bytes);
+      while (reader.remainingBytes > 0) readEffect(reader);
+    }
+    return bytes;
   }
 
   /**
@@ -97,11 +115,17 @@ export class Draft {
    * Undoing is rare, so commands do not pay for an undo log.
    */
   rewind(mark: DraftMark): number {
-    this.#writer.rewind(mark.sizeBytes);
+    this.#logged.length = mark.loggedCount;
+    this.#sizeBytes = mark.sizeBytes;
     if (this.#effects.length === mark.effectCount) return 0;
     this.#effects.length = mark.effectCount;
     this.overlay = this.#replay();
     return mark.effectCount;
+  }
+
+  #log(effect: Effect): void {
+    this.#logged.push(effect);
+    this.#sizeBytes += sizeOfEffect(effect);
   }
 
   #replay(): RedisOverlay {

@@ -4,6 +4,7 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import { SMALL_OVERWRITE_BYTES } from '../../../base/limits.js';
 import type { Footprint } from '../../kv/model/eviction.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import { FLAT_HASH } from '../../kv/redis/collections/hash.js';
 import type { Effect } from '../../kv/redis/model/effect.js';
 import { belongsToReplacement } from '../../kv/redis/replacement.js';
 import type { UnitResult } from '../batch/results.js';
@@ -15,7 +16,7 @@ import { creditOf } from '../space/takes.js';
 import type { Draft, DraftMark } from './draft.js';
 import { RedisOverlay } from './redis-overlay.js';
 import type { Scope, UnitContext } from './unit-context.js';
-import { isCollection } from '../../kv/redis/model/values.js';
+import { collectionOfContent, isCollection } from '../../kv/redis/model/values.js';
 
 /** Frees space in the databases that have an eviction policy. One instance serves one round. */
 export interface Evictor {
@@ -76,7 +77,7 @@ export function checkSpace(
   const creditBytes = creditOf(replyBytes, 1);
   let isNearLimit = isOnlyForDeletes || isStrained || overlay.growthBytes + creditBytes > sizeBytes;
   if (!isNearLimit && replyBytes < LARGE_REPLY_BYTES) return;
-  const effects = draft.effects.slice(mark.effectCount);
+  const effects = draft.effects.slice(mark.effectCount).flatMap(unpacked);
   let growthBytes = overlay.growthBytes - mark.growthBytes;
   let isTooLarge = growthBytes > 0 && overlay.growthBytes > sizeBytes;
   if (growthBytes <= 0 && exhausted.length > 0) {
@@ -122,6 +123,13 @@ function checkStaging({ effects, overlay }: Draft, mark: DraftMark, { staging }:
   if (staging === undefined || sizeBytes <= staging.sizeBytes) return;
   if (effects.slice(mark.effectCount).some(({ kind }) => kind !== 'expire'))
     throw new DiscardError(staging.error);
+}
+
+/** The checks examine each field of a hash, also if one edit puts several. */
+function unpacked(effect: Effect): Effect | Effect[] {
+  if (effect.kind !== 'edit' || effect.edit.kind !== 'hashPutAll') return effect;
+  const hash = collectionOfContent('hash', FLAT_HASH.measure(effect.edit.value)!);
+  return [...hash.rebuild()].map((edit) => ({ ...effect, edit }));
 }
 
 /** The keys that the effects write. */
