@@ -27,6 +27,7 @@ import {
   type WantedPort,
 } from '../core/management/cluster/redis/port-setup.js';
 import { ClusterLayout } from '../core/io/config/cluster-layout.js';
+import { readRedisConfig } from '../core/io/config/redis-config.js';
 import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { gatewayConfigOf } from './base/gateway-flags.js';
@@ -39,6 +40,27 @@ export function wantedPortOf(flags: { readonly redis: string | undefined }): Wan
   const wanted = gatewayConfigOf({ ...flags, redis }, 'redis-');
   if (wanted.noPassword === true) gatewayNetwork(wanted, undefined);
   return wanted;
+}
+
+const NEEDS_PASSWORD =
+  'omnikv start --redis PORT, without --no-password, gives the port a password';
+
+export function storesNoPassword(cluster: Cluster): boolean {
+  try {
+    return readRedisConfig(cluster)?.noPassword === true;
+  } catch {
+    // No gateway starts with such a file, and the attempt reports the mistake.
+    return false;
+  }
+}
+
+/** A new Redis user would lock out the clients that connect without a password (N32). */
+export async function requirePasswords(location: ReachedCluster): Promise<void> {
+  const cluster = gatewayDirectoryOf(location);
+  if (cluster === undefined) return;
+  if (!storesNoPassword(cluster) && (await findGateway(cluster))?.noPassword !== true) return;
+  const message = 'the Redis gateway has --no-password, which excludes Redis users';
+  throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, { suggestions: [NEEDS_PASSWORD] });
 }
 
 /** Reports at once what the gateway would only log (N32). The gateway decides if no leader answers. */
@@ -56,7 +78,7 @@ export async function requireNoUsers(cluster: ReachedCluster): Promise<void> {
     client.close();
   }
   throw new OmnikvError('OMNIKV_INVALID_CONFIG', `--no-password ${problem}`, {
-    suggestions: ['Omit --no-password, and use the URL that the command then prints.'],
+    suggestions: [NEEDS_PASSWORD],
   });
 }
 

@@ -39,7 +39,10 @@ export default class Init extends BaseCommand {
   /** In `start`, `run` and `join`, `--redis` has a value, so users give it one here too. */
   override async catch(thrown: Error): Promise<void> {
     const [, port] = /(?:^| )--redis[ =]((?:\S*:)?\d+)(?: |$)/.exec(this.argv.join(' ')) ?? [];
-    if (port === undefined) return await super.catch(thrown);
+    if (port === undefined) {
+      await super.catch(thrown);
+      return;
+    }
     const message = '--redis takes no port in init; start opens a port';
     const suggestions = [
       `omit --redis here, and then run omnikv start --redis ${shellQuote(port)}`,

@@ -7,7 +7,12 @@ import {
 } from '../cli/base/cluster-command.js';
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { noPasswordFlag } from '../cli/base/gateway-flags.js';
-import { preparePort, requireNoUsers, wantedPortOf } from '../cli/gateway-port.js';
+import {
+  preparePort,
+  requireNoUsers,
+  storesNoPassword,
+  wantedPortOf,
+} from '../cli/gateway-port.js';
 import { renderStart } from '../cli/views/render-report.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/base/errors.js';
@@ -64,7 +69,10 @@ export default class Start extends ClusterCommand {
     const choice = flags.redis === undefined ? chosen : ({ ...chosen, gateway: 'named' } as const);
     const startGateway = async () => {
       const directory = this.findGatewayDirectory(flags);
-      if (flags['no-password'] && !flags.foreground) await requireNoUsers(this.reachCluster(flags));
+      const isOpen = wanted
+        ? flags['no-password']
+        : choice.gateway !== 'no' && storesNoPassword(directory);
+      if (isOpen && flags.wait && !flags.foreground) await requireNoUsers(this.reachCluster(flags));
       const howToConnect = wanted && (await preparePort(directory, wanted));
       const options = { timeoutMs: flags.timeout, isForeground: flags.foreground };
       const started = await startChosenGateway(directory, choice, options);

@@ -265,13 +265,15 @@ describe('the first minute', () => {
     open.write('PING\n');
     await once(open, 'data');
     const create = ['access', 'password', 'shop', '--role', 'reader', ...PATIENT];
-    // LOCAL
+    expect((await cluster.run(create)).stderr).toContain('excludes Redis users');
     const { invitation } = await cluster.json('invite', 'admin', 'laptop', ...PATIENT);
     await cluster.ok('join', String(invitation), '--dir', 'laptop', ...PATIENT);
     await cluster.ok(...create, '--dir', 'laptop');
     await until(() => open.closed, 'the connection to close');
     expect(await ping()).toMatch(/^-NOAUTH/);
-    expect((await startOpen()).stderr).toContain('the cluster has the user shop');
+    for (const { stderr } of [await startOpen(), await cluster.run(['start', ...PATIENT])]) {
+      expect(stderr).toContain('the cluster has the user shop');
+    }
     await cluster.run(['restart', 'redis', ...PATIENT]);
     expect(await ping()).toMatch(/^-NOAUTH/);
   });
@@ -314,4 +316,27 @@ describe('the first minute', () => {
       '',
     ]);
   });
+});
+
+it('a rotation closes only the connections of the old password, also after a restore (N33)', async () => {
+  const patiently = (...words: string[]) => cluster.ok(...words, '--timeout', '60s');
+  await cluster.ok('init', '--nodes', '1');
+  await patiently('start', '--redis', String(port));
+  const first = await patiently('access', 'password', 'shop', '--role', 'reader');
+  const second = await patiently('access', 'password', 'shop', '--second');
+  await cluster.ok('stop');
+  const restore = ['restore', '--from', 'data', '--force', '--nodes', '1', '--keep-users'];
+  expect(await cluster.json(...restore)).toMatchObject({ keptUsers: ['shop'] });
+  await patiently('start');
+  const logIn = async (password: string): Promise<Socket> => {
+    const socket = connect(port, host).on('error', () => undefined);
+    socket.write(`AUTH shop ${password}\n`);
+    expect(String(await once(socket, 'data'))).toBe('+OK\r\n');
+    return socket;
+  };
+  const [old, current] = [await logIn(first), await logIn(second)];
+  await patiently('access', 'revoke', 'shop', '--password', 'old');
+  await until(() => old.closed, 'the old connection to close');
+  expect(await ask(current, 'EXISTS a\nSET a 1')).toMatch(/^:0\r\n-NOPERM/);
+  expect(await ask(connect(port, host), `AUTH shop ${first}`)).toMatch(/^-WRONGPASS/);
 });

@@ -25,6 +25,9 @@ function subjectOf(change: AccessChange): readonly string[] {
     case 'password':
     case 'chosenPassword':
       return [change.user.role, change.user.name];
+    case 'revokePassword':
+      return [change.name, change.which];
+    case 'secondPassword':
     case 'revoke':
       return [change.name];
     case 'address':

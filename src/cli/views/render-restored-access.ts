@@ -17,7 +17,7 @@ export function renderRestoredAccess(
   old: AccessState,
 ): JsonObject {
   const { users, keepsUsers, keepsAuthority } = access;
-  const names = users.map(({ name }) => name);
+  const names = [...new Set(users.map(({ name }) => name))];
   if (keepsUsers) output.note(`Redis users kept: ${names.join(', ') || 'there were none'}`);
   else if (names.length > 0) {
     output.warn(`Redis users dropped: ${names.join(', ')}; --keep-users keeps them`);

@@ -2,10 +2,11 @@ import { string as argument } from '@oclif/core/args';
 import { boolean, option, string } from '@oclif/core/flags';
 import { indexFlag, timeoutFlag } from '../../cli/base/flags.js';
 import { usageError } from '../../cli/base/to-omnikv-error.js';
+import { requirePasswords } from '../../cli/gateway-port.js';
 import { readInput } from '../../cli/operations/read-input.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
 import { renderPassword } from '../../cli/views/render-access.js';
-import { createUser, createUserWithPassword } from '../../core/management/admin/index.js';
+import { addSecondPassword, createUser } from '../../core/management/admin/index.js';
 import { textOfFile } from '../../core/io/config/file-text.js';
 
 export default class AccessPassword extends StoreCommand {
@@ -28,7 +29,6 @@ export default class AccessPassword extends StoreCommand {
     role: option({
       description: 'a reader reads and subscribes; a writer also writes and publishes',
       options: ['reader', 'writer'] as const,
-      required: true,
     })(),
     prefix: string({
       description: 'the user may use only keys and channels that start with this',
@@ -36,6 +36,10 @@ export default class AccessPassword extends StoreCommand {
     }),
     db: indexFlag({ description: 'the only database that the user may use' }),
     'no-flush': boolean({ description: 'deny the user FLUSHALL, FLUSHDB and SWAPDB' }),
+    second: boolean({
+      description: 'give an existing user a second password, to rotate the first one out',
+      exclusive: ['role', 'prefix', 'db', 'no-flush'],
+    }),
     'password-file': string({
       description: 'use the password in this file or in -, which needs at least 16 characters',
       helpValue: 'FILE',
@@ -50,17 +54,26 @@ export default class AccessPassword extends StoreCommand {
     if (prefix === '') {
       throw usageError('access password', '--prefix is empty; omit it to allow all keys');
     }
-    const isFlushDenied = role === 'writer' && flags['no-flush'];
-    const user = { role, name: args.name, prefix: prefix ?? '', db, isFlushDenied };
+    if (role === undefined && !flags.second) {
+      throw usageError('access password', 'a new user needs --role reader or --role writer');
+    }
     const file = flags['password-file'];
-    if (file === undefined) {
-      const password = await this.withClient(flags, (client) => createUser(client, user));
-      renderPassword(this.output, user, password);
+    const chosen = file === undefined ? undefined : await readPassword(file);
+    if (role === undefined) {
+      const added = await this.withClient(flags, (client) =>
+        addSecondPassword(client, args.name, chosen),
+      );
+      this.output.note(
+        `once all clients have the new password: omnikv access revoke ${args.name} --password old`,
+      );
+      renderPassword(this.output, added.user, added.password);
       return;
     }
-    const chosen = await readPassword(file);
-    await this.withClient(flags, (client) => createUserWithPassword(client, user, chosen));
-    renderPassword(this.output, user, undefined);
+    await requirePasswords(this.reachCluster(flags));
+    const isFlushDenied = role === 'writer' && flags['no-flush'];
+    const user = { role, name: args.name, prefix: prefix ?? '', db, isFlushDenied };
+    const password = await this.withClient(flags, (client) => createUser(client, user, chosen));
+    renderPassword(this.output, user, password);
   }
 }
 

@@ -1,7 +1,8 @@
 import { string } from '@oclif/core/args';
+import { option } from '@oclif/core/flags';
 import { timeoutFlag } from '../../cli/base/flags.js';
 import { StoreCommand } from '../../cli/operations/store-command.js';
-import { revokeAccess } from '../../core/management/admin/index.js';
+import { revokeAccess, revokePassword } from '../../core/management/admin/index.js';
 
 export default class AccessRevoke extends StoreCommand {
   static override summary = "Revoke a client's credential, a Redis user, or an invitation.";
@@ -20,11 +21,24 @@ export default class AccessRevoke extends StoreCommand {
       ignoreStdin: true,
     }),
   };
-  static override flags = { timeout: timeoutFlag() };
+  static override flags = {
+    password: option({
+      description: "revoke only this one of a Redis user's two passwords",
+      options: ['old', 'new'] as const,
+    })(),
+    timeout: timeoutFlag(),
+  };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AccessRevoke);
     const { name } = args;
+    const { password } = flags;
+    if (password !== undefined) {
+      await this.withClient(flags, (client) => revokePassword(client, name, password));
+      this.output.line(`the ${password} password of ${name} is revoked`);
+      this.output.success({ revoked: name, kind: 'password' });
+      return;
+    }
     const kind = await this.withClient(flags, (client) => revokeAccess(client, name));
     this.output.line(kind === 'name' ? `${name} is revoked` : `invitation ${name} is revoked`);
     this.output.success({ revoked: name, kind });

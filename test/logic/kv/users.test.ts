@@ -10,6 +10,7 @@ import { ALL_RIGHTS, commonRights } from '../../../src/core/logic/redis-commands
 import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
 import {
   accessStateField,
+  levelOfUsers,
   type ClientOffer,
   type UserOffer,
 } from '../../../src/core/logic/kv/model/access.js';
@@ -58,6 +59,55 @@ describe('a user', () => {
   it('is never written to a log that an older node may read', () => {
     expect(levelOf({ kind: 'access', change: creationOf(SHOP) })).toBe(REDIS_LEVEL);
     expect(levelOf({ kind: 'access', change: { kind: 'revoke', name: 'shop' } })).toBe(3);
+  });
+});
+
+describe('a second password (N33)', () => {
+  const second = {
+    kind: 'secondPassword',
+    name: 'shop',
+    passwordHash: 'ef'.repeat(32),
+    salt: undefined,
+    nowMs: 6,
+  } as const;
+
+  function rotating(user: UserOffer = SHOP): AccessLog {
+    const log = new AccessLog();
+    log.change({ ...creationOf(user), kind: 'chosenPassword', salt: 'cd'.repeat(16) });
+    log.change(second);
+    return log;
+  }
+
+  it('has the rights of the first, but not its salt', () => {
+    const user = { ...SHOP, isFlushDenied: true };
+    expect(rotating(user).state.users![1]).toMatchObject({ ...user, salt: undefined });
+  });
+
+  it('needs a user that has exactly one', () => {
+    expect(new AccessLog().change(second)).toEqual(denied('unknownUser'));
+    expect(rotating().change(second)).toEqual(denied('hasTwoPasswords'));
+  });
+
+  it.each([
+    ['old', 6],
+    ['new', 5],
+  ] as const)('leaves one password however often the %s one is revoked', (which, sinceMs) => {
+    const log = rotating();
+    const change = { kind: 'revokePassword', name: 'shop', which } as const;
+    log.change(change);
+    expect(log.change(change)).toEqual(denied('hasOnePassword'));
+    expect(log.state.users).toMatchObject([{ sinceMs }]);
+  });
+
+  it('ends with its user', () => {
+    const log = rotating();
+    log.change({ kind: 'revoke', name: 'shop' });
+    expect(log.state.users).toBeUndefined();
+  });
+
+  it('needs level 6, in the log and in a restored state', () => {
+    expect(levelOf({ kind: 'access', change: second })).toBe(6);
+    expect(levelOfUsers(rotating().state.users!)).toBe(6);
   });
 });
 

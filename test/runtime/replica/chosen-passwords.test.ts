@@ -105,3 +105,18 @@ it('keeps the parameters with which stored passwords were hashed', async () => {
     'ad89d4665f62774f3b437e0e7a3121a3e4d3312626ef3769f8c5eb24ef1bde79',
   );
 });
+
+it('accepts each of two chosen passwords, and no other (N33)', async () => {
+  const world = new PasswordWorld();
+  const change = {
+    kind: 'secondPassword',
+    name: 'a',
+    passwordHash: digestOf(1),
+    salt: 'c'.repeat(32),
+    nowMs: 0,
+  } as const;
+  world.answer(world.leader, world.leader.write({ kind: 'access', change }));
+  const id = world.logIn('a', digestOf(1), RIGHT, digestOf(2));
+  for (let ended = 0; ended < 6; ended++) await world.endHash();
+  expect(world.repliesTo(id)).toEqual([ACCEPTED, ACCEPTED, REJECTED]);
+});

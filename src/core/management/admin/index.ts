@@ -5,11 +5,12 @@
  */
 
 export {
+  addSecondPassword,
   createInvitation,
   createUser,
-  createUserWithPassword,
   listUsers,
   revokeAccess,
+  revokePassword,
   stateOfInvitation,
   type CreatedInvitation,
 } from './members/access.js';

@@ -11,7 +11,7 @@
 
 import { INHERITED_STAMP_MS } from '../../logic/kv/archive-state.js';
 import type { Coordination } from '../../logic/kv/frozen-state.js';
-import { levelOfUser, NO_ACCESS, type StoredUser } from '../../logic/kv/model/access.js';
+import { levelOfUsers, NO_ACCESS, type StoredUser } from '../../logic/kv/model/access.js';
 import { isDue, NO_EXPIRY, type Expiry } from '../../logic/kv/model/expiry.js';
 import { REDIS_DATABASES, SETTINGS_DATABASE } from '../../logic/kv/model/format-constants.js';
 import type { CommandReply } from '../../logic/kv/operations/replies.js';
@@ -110,7 +110,7 @@ function withLevelFor(
   coordination: Coordination | undefined,
 ): Coordination | undefined {
   if (users.length === 0) return coordination;
-  const level = Math.max(coordination?.level ?? 0, ...users.map(levelOfUser));
+  const level = Math.max(coordination?.level ?? 0, levelOfUsers(users));
   return { nowMs: 0, wallMs: 0, quotaBytes: undefined, ...coordination, level };
 }
 

@@ -3,8 +3,8 @@
  * Redis users, and the roster, which lists the members and the joining nodes.
  *
  * Invariants: a node id is given out once (M15); an invitation admits one key, except that the
- * invitation of a node which can never vote opens again (M16); names are unique; and every list
- * stays within its limit.
+ * invitation of a node which can never vote opens again (M16); a name has one holder, with at most
+ * two passwords (N33); and every list stays within its limit.
  */
 
 import { MAX_PID } from '../../../base/limits.js';
@@ -46,6 +46,10 @@ export function executeAccess(
     case 'password':
     case 'chosenPassword':
       return addUser(state, change, context);
+    case 'secondPassword':
+      return addPassword(state, change, context);
+    case 'revokePassword':
+      return revokePassword(state, change);
     case 'revoke':
       return revoke(state, change.name);
     case 'withdraw': {
@@ -178,6 +182,31 @@ function addUser(
   const salted = change.kind === 'chosenPassword' && { salt: change.salt };
   const added = { ...user, serial: index, sinceMs: nowMs, passwordHash, ...salted };
   return changed({ ...state, users: [...users, added] });
+}
+
+function addPassword(
+  state: AccessState,
+  { name, passwordHash, salt, nowMs }: ChangeOf<'secondPassword'>,
+  { index }: AccessContext,
+): AccessResult {
+  const { users = [] } = state;
+  const [first, second] = users.filter((user) => user.name === name);
+  if (first === undefined) return denied(state, 'unknownUser');
+  if (second !== undefined) return denied(state, 'hasTwoPasswords');
+  if (users.length === MAX_USERS) return denied(state, 'tooManyUsers');
+  const added = { ...first, serial: index, sinceMs: nowMs, passwordHash, salt };
+  return changed({ ...state, users: [...users, added] });
+}
+
+function revokePassword(
+  state: AccessState,
+  { name, which }: ChangeOf<'revokePassword'>,
+): AccessResult {
+  const { users = [] } = state;
+  const [first, second] = users.filter((user) => user.name === name);
+  if (second === undefined) return denied(state, first ? 'hasOnePassword' : 'unknownUser');
+  const revoked = which === 'old' ? first : second;
+  return changed({ ...state, users: users.filter((user) => user !== revoked) });
 }
 
 function revoke(state: AccessState, name: string): AccessResult {

@@ -132,7 +132,7 @@ export interface CertificateAccess extends Roster {
 }
 
 export interface AccessState extends CertificateAccess {
-  /** In order of serial. There are none below feature level 4. */
+  /** In order of serial, with one record for each password (N33). There are none below feature level 4. */
   readonly users?: readonly StoredUser[] | undefined;
 }
 
@@ -152,6 +152,9 @@ const DENIALS = {
   /** The leader has not recorded the members yet, so it is not known which ids are free. */
   noRoster: 12,
   tooManyUsers: 13,
+  unknownUser: 14,
+  hasTwoPasswords: 15,
+  hasOnePassword: 16,
 } as const;
 
 export type Denial = keyof typeof DENIALS;
@@ -176,13 +179,11 @@ export function invitationOf(state: AccessState, node: number): Invitation | und
   return state.invitations.find(({ redemption }) => redemption?.pid === node);
 }
 
-/** The feature level that a state with this user needs. */
-export function levelOfUser({
-  salt,
-  isFlushDenied,
-}: Pick<StoredUser, 'salt' | 'isFlushDenied'>): number {
-  if (isFlushDenied === true) return RECOVERY_LEVEL;
-  return salt === undefined ? REDIS_LEVEL : LARGE_DATA_LEVEL;
+/** The feature level that a state with these users needs. */
+export function levelOfUsers(users: readonly StoredUser[]): number {
+  const hasSecondPassword = new Set(users.map(({ name }) => name)).size < users.length;
+  if (hasSecondPassword || users.some((user) => user.isFlushDenied)) return RECOVERY_LEVEL;
+  return users.every(({ salt }) => salt === undefined) ? REDIS_LEVEL : LARGE_DATA_LEVEL;
 }
 
 export function checkName(name: string): Violation | undefined {

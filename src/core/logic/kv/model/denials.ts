@@ -17,6 +17,12 @@ const ERRORS: Record<Denial, readonly [ErrorId, string]> = {
   tooManyInvitations: ['OMNIKV_ACCESS_UNCHANGED', `${MAX_INVITATIONS} invitations are open`],
   tooManyGrants: ['OMNIKV_ACCESS_UNCHANGED', `the cluster has ${MAX_GRANTS} credentials`],
   tooManyUsers: ['OMNIKV_ACCESS_UNCHANGED', `the cluster has ${MAX_USERS} Redis users`],
+  unknownUser: ['OMNIKV_ACCESS_UNCHANGED', 'no Redis user has this name'],
+  hasTwoPasswords: [
+    'OMNIKV_ACCESS_UNCHANGED',
+    'the user already has two passwords; access revoke with --password ends one',
+  ],
+  hasOnePassword: ['OMNIKV_ACCESS_UNCHANGED', 'the user has only one password, which stays valid'],
   tooManyNodes: ['OMNIKV_ACCESS_UNCHANGED', `the cluster has ${MAX_ROSTER_NODES} nodes`],
   needsAddress: ['OMNIKV_USAGE', 'the invitation is for a node, so join needs --listen HOST:PORT'],
   needsNoAddress: ['OMNIKV_USAGE', 'the invitation is for a client, so join takes no --listen'],

@@ -70,6 +70,16 @@ export type AccessChange =
       readonly salt: string;
       readonly nowMs: number;
     }
+  /** Gives a Redis user a second password with the same rights. Only a chosen one has a salt. */
+  | {
+      readonly kind: 'secondPassword';
+      readonly name: string;
+      readonly passwordHash: string;
+      readonly salt: string | undefined;
+      readonly nowMs: number;
+    }
+  /** Ends one of a user's two passwords. */
+  | { readonly kind: 'revokePassword'; readonly name: string; readonly which: 'old' | 'new' }
   /** Ends the credential and the invitations of a client, or a Redis user. */
   | { readonly kind: 'revoke'; readonly name: string }
   /** Ends an invitation. A node that has redeemed it, and is not a member yet, is not admitted. */
@@ -104,6 +114,8 @@ const changeKind = oneOf<ChangeKind>(
     reserve: 8,
     password: 9,
     chosenPassword: 10,
+    secondPassword: 11,
+    revokePassword: 12,
   },
   'access change',
 );
@@ -124,6 +136,13 @@ const FIELDS: { readonly [Kind in ChangeKind]: Field<FieldsOf<Kind>> } = {
     salt: saltField,
     nowMs: uint,
   }),
+  secondPassword: record({
+    name: nameField,
+    passwordHash: sha256Field,
+    salt: optional(saltField),
+    nowMs: uint,
+  }),
+  revokePassword: record({ name: nameField, which: oneOf({ old: 1, new: 2 }, 'password') }),
   revoke: record({ name: nameField }),
   withdraw: record({ id: invitationIdField }),
   address: record({ pid, address: addressField }),
@@ -159,6 +178,7 @@ export const access: Declaration<Access> = {
   encodingOf: ({ change }) => {
     const { kind } = change;
     if ('user' in change && change.user.isFlushDenied === true) return ofRecoveryLevel;
+    if (kind === 'secondPassword' || kind === 'revokePassword') return ofRecoveryLevel;
     if (kind === 'chosenPassword') return ofChosenPasswords;
     return kind === 'password' ? ofUsers : ofCertificates;
   },
@@ -182,6 +202,9 @@ function checkChange(change: AccessChange): Violation | undefined {
       return checkUser(change.user) ?? checkHash(change.passwordHash);
     case 'chosenPassword':
       return checkUser(change.user) ?? checkHash(change.passwordHash) ?? checkSalt(change.salt);
+    case 'secondPassword':
+      return checkName(change.name) ?? checkHash(change.passwordHash) ?? checkSalt(change.salt);
+    case 'revokePassword':
     case 'revoke':
       return checkName(change.name);
     case 'withdraw':
@@ -200,8 +223,8 @@ function checkHash(hash: string): Violation | undefined {
   return { code: 'OMNIKV_USAGE', message: 'the hash of a password is 64 hex digits' };
 }
 
-function checkSalt(salt: string): Violation | undefined {
-  if (/^[0-9a-f]{32}$/.test(salt)) return undefined;
+function checkSalt(salt: string | undefined): Violation | undefined {
+  if (salt === undefined || /^[0-9a-f]{32}$/.test(salt)) return undefined;
   return { code: 'OMNIKV_USAGE', message: 'the salt of a password is 32 hex digits' };
 }
 

@@ -50,24 +50,64 @@ export async function createInvitation(
   return { id, invitation, expiresAtMs };
 }
 
-/** Returns the password, which needs no escapes in a URL. The cluster gets only its hash. */
-export async function createUser(client: Client, user: UserOffer): Promise<string> {
+interface NewPassword {
+  /** A random password, which needs no escapes in a URL. Undefined if the password was chosen. */
+  readonly random: string | undefined;
+  readonly passwordHash: string;
+  readonly salt: string | undefined;
+}
+
+/** Returns a random password unless one is `chosen`. The cluster gets only a hash. */
+export async function createUser(
+  client: Client,
+  user: UserOffer,
+  chosen?: string,
+): Promise<string | undefined> {
   const violation = checkUser(user);
   if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
-  const password = hexOf(nodeRandom.bytes(PASSWORD_BYTES));
-  const passwordHash = sha256Of(password);
-  await changeAccess(client, { kind: 'password', user, passwordHash, nowMs: Date.now() });
-  return password;
+  const { random, passwordHash, salt } = await newPassword(chosen);
+  const change = { kind: 'password', user, passwordHash, nowMs: Date.now() } as const;
+  await changeAccess(
+    client,
+    salt === undefined ? change : { ...change, kind: 'chosenPassword', salt },
+  );
+  return random;
+}
+
+/** Like `createUser`, for an existing user whose first password stays valid. */
+export async function addSecondPassword(
+  client: Client,
+  name: string,
+  chosen: string | undefined,
+): Promise<{ readonly user: User; readonly password: string | undefined }> {
+  const [user] = await recordsOf(client, name);
+  const { random, ...hashed } = await newPassword(chosen);
+  await changeAccess(client, { kind: 'secondPassword', name, ...hashed, nowMs: Date.now() });
+  return { user: user!, password: random };
+}
+
+export async function revokePassword(
+  client: Client,
+  name: string,
+  which: 'old' | 'new',
+): Promise<void> {
+  if ((await recordsOf(client, name)).length === 1) throw denialError('hasOnePassword');
+  await changeAccess(client, { kind: 'revokePassword', name, which });
+}
+
+/** A denied change would still raise the feature level, so a mistyped name fails here. */
+async function recordsOf(client: Client, name: string): Promise<readonly User[]> {
+  const records = (await listUsers(client)).filter((user) => user.name === name);
+  if (records.length === 0) throw denialError('unknownUser');
+  return records;
 }
 
 /** A chosen password may be in a dictionary, so the cluster gets a hash that is slow to test (N31). */
-export async function createUserWithPassword(
-  client: Client,
-  user: UserOffer,
-  password: string,
-): Promise<void> {
-  const violation = checkUser(user);
-  if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
+async function newPassword(password: string | undefined): Promise<NewPassword> {
+  if (password === undefined) {
+    const random = hexOf(nodeRandom.bytes(PASSWORD_BYTES));
+    return { random, passwordHash: sha256Of(random), salt: undefined };
+  }
   const isLongEnough = Array.from(password).length >= MIN_CHOSEN_PASSWORD_LENGTH;
   if (
     !isLongEnough ||
@@ -80,9 +120,7 @@ export async function createUserWithPassword(
     });
   }
   const salt = hexOf(nodeRandom.bytes(SALT_BYTES));
-  const passwordHash = await scrypt(sha256Of(password), salt);
-  const nowMs = Date.now();
-  await changeAccess(client, { kind: 'chosenPassword', user, passwordHash, salt, nowMs });
+  return { random: undefined, passwordHash: await scrypt(sha256Of(password), salt), salt };
 }
 
 function sha256Of(password: string): string {

@@ -16,7 +16,7 @@ export class UserIndex {
   readonly #stateMachine: Pick<StateMachine, 'access'>;
   readonly #passwords: ChosenPasswords;
   #indexed: AccessState['users'];
-  #byName = new Map<ByteString, StoredUser>();
+  #byName = new Map<ByteString, readonly StoredUser[]>();
   #names = new Map<number, ByteString>();
   #rights = new Map<number, Rights>();
 
@@ -39,21 +39,29 @@ export class UserIndex {
   /** Throws a `DiscardError` while a chosen password is being verified. */
   logIn(name: ByteString, passwordHash: ByteString): Login | undefined {
     this.#update();
-    const user = this.#byName.get(name);
-    const isRight =
-      user?.salt === undefined
-        ? isSameHash(user?.passwordHash ?? NO_HASH, passwordHash)
-        : this.#passwords.check(user, passwordHash);
-    if (isRight === undefined) throw new DiscardError(NOT_VERIFIED);
-    if (!isRight) return undefined;
-    return user && { serial: user.serial, rights: this.#rights.get(user.serial)! };
+    let isPending = false;
+    // An unknown name costs a comparison too, so that the duration does not reveal it.
+    for (const user of this.#byName.get(name) ?? [undefined]) {
+      const isRight =
+        user?.salt === undefined
+          ? isSameHash(user?.passwordHash ?? NO_HASH, passwordHash)
+          : this.#passwords.check(user, passwordHash);
+      if (isRight === true)
+        return user && { serial: user.serial, rights: this.#rights.get(user.serial)! };
+      isPending ||= isRight === undefined;
+    }
+    if (isPending) throw new DiscardError(NOT_VERIFIED);
+    return undefined;
   }
 
   #update(): void {
     const { users } = this.#stateMachine.access;
     if (users === this.#indexed) return;
     this.#indexed = users;
-    this.#byName = new Map(users?.map((user) => [user.name, user]));
+    this.#byName = new Map();
+    for (const user of users ?? []) {
+      this.#byName.set(user.name, [...(this.#byName.get(user.name) ?? []), user]);
+    }
     this.#names = new Map(users?.map(({ serial, name }) => [serial, name]));
     this.#rights = new Map(
       users?.map(({ serial, name, role, prefix, db, isFlushDenied }) => {
