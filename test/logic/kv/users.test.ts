@@ -152,7 +152,7 @@ it('the recorded log and snapshot with users keep their meaning', () => {
 });
 
 describe('a gateway', () => {
-  it.each<[Omit<ClientOffer, 'name'>, unknown]>([
+  it.each<[Omit<ClientOffer, 'name'>, object | undefined]>([
     [
       { role: 'admin', prefix: '' },
       { mayWrite: true, prefix: 'shop:', db: 3 },
@@ -178,7 +178,7 @@ describe('a gateway', () => {
     };
     const runner = new BatchRunner(options as unknown as BatchRunnerOptions);
     const [gateway, user] = [log.state.grants[0]!.serial, log.state.users![0]!.serial];
-    expect(runner.rightsOf(gateway, user)).toEqual(rights);
+    expect(runner.rightsOf(gateway, user)).toEqual(rights && { ...rights, userName: 'shop' });
     expect(runner.rightsOf(gateway, gateway)).toBeUndefined();
     log.change({ kind: 'revoke', name: 'gateway' });
     expect(runner.rightsOf(gateway, user)).toBeUndefined();

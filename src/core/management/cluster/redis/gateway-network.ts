@@ -68,8 +68,8 @@ export function gatewayNetwork(
   if (cluster === undefined || cluster.pids.length === 0) {
     throw invalid(
       `${formatEndpoint(listen)} needs a certificate, and only a node's directory can issue one`,
-      'Name one with certificate_file and key_file, or with --certificate and --key.',
-      'On a network that you trust, tls = false or --no-tls allows plain TCP.',
+      'Name one with certificate_file and key_file in config/redis.toml; omnikv redis also has --certificate and --key.',
+      'On a network that you trust, tls = false in that file, or --no-tls, allows plain TCP.',
     );
   }
   const hosts = [advertise.host, ownHost, ...nodeHosts, ...(config.names ?? []), ...LOOPBACK_HOSTS];
