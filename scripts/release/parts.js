@@ -32,7 +32,10 @@ const SWEEPS = {
   },
   capacity: { pattern: /^long\/.*(redis-|memory|cost|too-many)/, programs: ['redis-server'] },
   processes: { pattern: /^(long|e2e|compat)\//, programs: ['redis-server', 'chromium'] },
-  redis: { pattern: /redis|lua|rdb/, programs: ['redis-server', 'redis-server-7.2'] },
+  redis: {
+    pattern: /redis|lua|rdb/,
+    programs: ['redis-server', 'redis-server-7.2', 'redis-server-8'],
+  },
   core: { pattern: /./, programs: [] },
 };
 

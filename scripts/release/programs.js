@@ -30,6 +30,11 @@ const PROGRAMS = {
     command: 'redis-server',
     check: 'type -ap redis-server | xargs -I{} env {} --version | grep -F v=7.2.',
   },
+  'redis-server-8': {
+    conda: 'redis-server=8.8',
+    command: 'redis-server',
+    check: 'type -ap redis-server | xargs -I{} env {} --version | grep -F v=8.8.',
+  },
   sidekiq: { debian: 'ruby-sidekiq' },
   strace: { debian: 'strace' },
   traefik: { conda: 'traefik=3.7' },

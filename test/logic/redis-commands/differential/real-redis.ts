@@ -11,8 +11,8 @@ import type { ProtocolVersion } from '../../../../src/core/logic/redis-commands/
 import { untilListening } from '../../../support/until.js';
 import { SocketExchange, type Exchange } from './exchange.js';
 
-/** omnikv has the commands of 7.2, but spells scores and words errors as 7.0 does. */
-export type RedisVersion = '7.0' | '7.2';
+/** omnikv spells scores and words errors as 7.0 does. Whatever is newer than 7.2 follows 8. */
+export type RedisVersion = '7.0' | '7.2' | '8';
 
 /** Searches the whole PATH. On other processors, Redis's long double has another precision. */
 function findServer(version: RedisVersion): string | undefined {
