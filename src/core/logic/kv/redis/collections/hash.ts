@@ -176,9 +176,14 @@ export class StoredHash implements Hash {
   }
 
   #putAll(leaf: ByteString): void {
-    const given = new PackedTree(FLAT_HASH, FLAT_HASH.measure(leaf));
-    if (this.#fields.size === 0 && FLAT_HASH.hasUniqueNames(leaf)) this.#fields = given;
-    else for (const { name, value } of given.items()) this.#set(name, value, ENDLESS);
+    if (this.#fields.size === 0 && FLAT_HASH.hasUniqueNames(leaf)) {
+      this.#fields = new PackedTree(FLAT_HASH, FLAT_HASH.measure(leaf));
+      return;
+    }
+    for (let at = 0; at < leaf.length; at = FLAT_HASH.next(leaf, at)) {
+      const { name, value } = FLAT_HASH.read(leaf, at);
+      this.#set(name, value, ENDLESS);
+    }
   }
 }
 
