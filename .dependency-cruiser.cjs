@@ -59,17 +59,18 @@ const MODULES = {
   files:     { imports: ['platform'], node: ANY },
   'object-store': { imports: ['files', 'platform'], node: ANY, packages: ['@aws-sdk/client-s3', 'age-encryption'] },
   'redis-transfer': { imports: ['client/(client|large-batches)', 'redis-commands/batch', 'redis-commands/execution/redis-overlay', 'files', 'kv/model', 'kv/redis', 'rdb'], types: ['client', 'redis-commands'], node: ['net', 'timers', 'tls'] },
+  survey:    { imports: ['redis-commands/commands/keys/introspection', 'redis-transfer'] },
   formats:   { imports: ['files', 'kv/model', 'kv/redis/native-keys', 'rdb', 'redis-transfer/(key-piece|piece-edits)'], node: ['buffer', 'stream', 'util', 'v8'], packages: ['@streamparser/json', 'csv-parse', 'zod'] },
   backup:    { imports: ['certificates', 'client', 'cluster', 'files', 'formats', 'kv', 'object-store', 'platform', 'storage', 'redis-transfer/piece-edits', 'wire', BALLOT], types: ['config', 'redis-transfer'], node: ['crypto', 'path', 'timers'] },
   import:    { imports: ['backup', 'client', 'files', 'kv', 'redis-commands', 'redis-transfer', 'wire'], types: ['formats', 'object-store'], node: ['crypto', 'timers', 'v8'], packages: ['zod'] },
   archive:   { imports: ['backup', 'client/archive-calls', 'cluster/directory', 'files', 'kv', 'object-store', 'storage/format', 'wire'], types: ['client'], node: ['crypto', 'events', 'fs', 'path', 'stream', 'timers', 'zlib'], packages: ['proper-lockfile'] },
   'redis-gateway': { imports: ['certificates', 'redis-commands', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
-  dashboard: { imports: ['admin', 'client', 'cluster', 'kv/model', 'platform', 'redis-transfer'], node: ANY, packages: ['execa'] },
+  dashboard: { imports: ['admin', 'client', 'cluster', 'kv/model', 'platform', 'redis-transfer', 'survey'], node: ANY, packages: ['execa'] },
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', REAL_TIME], node: ANY },
 
-  cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'import', 'kv', 'load', 'object-store', 'platform', 'simulator', 'storage', 'testing', 'redis-transfer', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
-  commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|archive|backup|checker|client|cluster|dashboard|files|formats|founding|import|load|object-store|rdb|redis-gateway|redis-transfer|simulator|storage|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
-  page:      { types: ['admin', 'dashboard'], packages: ['preact'] },
+  cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'import', 'kv', 'load', 'object-store', 'platform', 'simulator', 'storage', 'survey', 'testing', 'redis-transfer', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
+  commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|archive|backup|checker|client|cluster|dashboard|files|formats|founding|import|load|object-store|rdb|redis-gateway|redis-transfer|simulator|storage|survey|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
+  page:      { types: ['admin', 'dashboard'], packages: ['preact', 'uplot'] },
 };
 
 const SHARED_FILES = '^src/core/base/(limits/)?[^/]+$';

@@ -13,7 +13,15 @@ const ENTRIES = new Map([
     .map((folder) => [folder, `${folder}/main`]),
   ['redis-demo', 'redis/demo'],
 ]);
-const USERS_OF_REDIS_CLIENTS = ['archive', 'import', 'large-store', 'redis', 'redis-demo', 'table'];
+const USERS_OF_REDIS_CLIENTS = [
+  'archive',
+  'dashboard',
+  'import',
+  'large-store',
+  'redis',
+  'redis-demo',
+  'table',
+];
 
 // The benchmark runs in this process, so it gets the signals and reads the remaining arguments.
 const [name] = process.argv.splice(2, 1);

@@ -1,3 +1,4 @@
+import { databaseFlag } from '../cli/base/flags.js';
 import { writeAnswer } from '../cli/operations/operation-outcome.js';
 import type { StoreFlags } from '../cli/operations/store-command.js';
 import type { VersionedValue } from '../core/runtime/client/index.js';
@@ -10,7 +11,8 @@ export default class Get extends VerbCommand {
   static override summary = 'Print the value of a key.';
   static override description =
     'A read is linearizable: it sees every put that ended before it began. --consistency local ' +
-    'reads the state of one node, however old it is. --meta also lists the nodes that have the value.';
+    'reads the state of one node, however old it is. --meta also lists the nodes that have the value. ' +
+    'With --db, a collection has one element per line, and a large one is read page by page.';
   static override examples = [
     '<%= config.bin %> get key',
     '<%= config.bin %> get key --meta',
@@ -18,11 +20,24 @@ export default class Get extends VerbCommand {
     '<%= config.bin %> get key --consistency local --node 2',
   ];
   static override args = argsOf(GET);
-  static override flags = flagsOf(GET);
+  static override flags = flagsOf(GET, {
+    db: databaseFlag('read a key of any type in this database', ['node']),
+  });
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(Get);
     const operation = readCommand(GET, flags, [args.key ?? '']);
+    const { db } = flags;
+    if (db !== undefined) {
+      const { printKey, withExchange } = await import('../cli/operations/database-reads.js');
+      const result = await this.withClient(flags, (client) =>
+        withExchange(client, flags, (exchange) =>
+          printKey(this.output, exchange, { ...operation, db }),
+        ),
+      );
+      this.output.success(result);
+      return;
+    }
     let answer = await this.answerTo(operation, flags);
     const found = answer.found?.[0];
     if (operation.showsMeta && found !== undefined) {

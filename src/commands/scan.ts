@@ -1,4 +1,4 @@
-import { nullFlag } from '../cli/base/flags.js';
+import { databaseFlag, nullFlag } from '../cli/base/flags.js';
 import { quoteForMessage } from '../cli/terminal/output.js';
 import { itemToJson, scanKey, scanLine } from '../cli/terminal/render-value.js';
 import { scanPages } from '../core/runtime/client/index.js';
@@ -15,8 +15,8 @@ export default class Scan extends VerbCommand {
   static override description =
     'Key and value are separated by a tab; text is quoted as in JSON. A long scan is read page by ' +
     'page, and each page is one read. --null gives each key exactly, for del --stdin --null, xargs ' +
-    '-0 and the like; a zero byte within a key is written as the bytes C0 80. Keys that only ' +
-    'Redis clients can read are skipped, with a warning.';
+    '-0 and the like; a zero byte within a key is written as the bytes C0 80. Without --db, ' +
+    'Redis collections and other databases are skipped, with a warning.';
   static override examples = [
     '<%= config.bin %> scan',
     '<%= config.bin %> scan user: --keys --limit 10',
@@ -27,6 +27,14 @@ export default class Scan extends VerbCommand {
   static override flags = flagsOf(
     SCAN,
     {
+      // `del --stdin --null` would delete the listed names in database 0, whatever their database is.
+      db: databaseFlag('list the keys of every type in this database, unsorted', [
+        'from',
+        'to',
+        'reverse',
+        'node',
+        'null',
+      ]),
       null: nullFlag({
         description: 'end each key with a zero byte instead of a newline',
         needs: 'keys',
@@ -38,6 +46,17 @@ export default class Scan extends VerbCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(Scan);
     const options = { ...readCommand(SCAN, flags, [args.prefix ?? '']), deadlineMs: flags.timeout };
+    const { db } = flags;
+    if (db !== undefined) {
+      const { printKeys, withExchange } = await import('../cli/operations/database-reads.js');
+      const result = await this.withClient(flags, (client) =>
+        withExchange(client, flags, (exchange) =>
+          printKeys(this.output, exchange, { ...options, db }),
+        ),
+      );
+      this.output.success(result);
+      return;
+    }
     const items: unknown[] = [];
     let count = 0;
     let escapedCount = 0;

@@ -24,7 +24,16 @@ function redisRow(
 ): RedisRow {
   const previews = elements.map((element) => element.map(text));
   const hasMore = length > elements.length;
-  return { db: 2, key: text(key), type, length, elements: previews, hasMore, ttlMs: undefined };
+  return {
+    db: 2,
+    key: text(key),
+    exactKey: key,
+    type,
+    length,
+    elements: previews,
+    hasMore,
+    ttlMs: undefined,
+  };
 }
 
 export const LISTING: KeyListing = {

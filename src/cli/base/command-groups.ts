@@ -30,12 +30,12 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Setup',
     about: 'Create and remove a cluster, and run nodes and the Redis gateway as services.',
-    commands: ['demo', 'init', 'destroy', 'run', 'redis', 'token', 'keygen', 'completion'],
+    commands: ['demo', 'init', 'destroy', 'clusters', 'run', 'redis', 'keygen', 'completion'],
   },
   {
     title: 'Diagnosis',
     about: 'See what the cluster does, and why.',
-    commands: ['why', 'explain', 'top', 'metrics', 'logs', 'entries', 'config', 'clusters'],
+    commands: ['why', 'explain', 'top', 'usage', 'metrics', 'logs', 'entries', 'config'],
   },
   {
     title: 'Maintenance',
@@ -50,7 +50,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Other hosts',
     about: 'Let nodes and clients on other hosts join, and take their access away.',
-    commands: ['invite', 'join', 'access password', 'access list', 'access revoke'],
+    commands: ['invite', 'join', 'token', 'access password', 'access list', 'access revoke'],
   },
   {
     title: 'Faults',

@@ -1,6 +1,7 @@
 /** Flags that several commands share. */
 
-import { boolean, custom } from '@oclif/core/flags';
+import { boolean, custom, integer } from '@oclif/core/flags';
+import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,
@@ -53,6 +54,10 @@ export function countFlag(options: CountLimits & { readonly description: string 
     description: `${description}, 1 to ${max}`,
     default: typical,
   });
+}
+
+export function databaseFlag(description: string, exclusive: string[] = []) {
+  return integer({ description, exclusive, helpValue: 'N', min: 0, max: REDIS_DATABASES - 1 });
 }
 
 export function timeoutFlag() {

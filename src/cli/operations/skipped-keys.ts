@@ -34,7 +34,7 @@ const UNREADABLE =
 const COMMANDS = {
   scan: {
     databases: ALL_DATABASES,
-    reason: `Only Redis clients and omnikv export show ${UNREADABLE}`,
+    reason: `omnikv scan --db N shows ${UNREADABLE}`,
   },
   watch: {
     databases: ALL_DATABASES,

@@ -61,6 +61,7 @@ export class LocalRedis {
   onBug = (error: unknown): void => {
     throw error;
   };
+  noteUse: (db: number, key: string) => void = () => undefined;
   #randomCount = 0;
 
   constructor() {
@@ -125,6 +126,7 @@ export class LocalRedis {
       freeSpace,
       level: this.level,
       node: this,
+      noteUse: this.noteUse,
       random: () => (hashKey(String(this.#randomCount++)) >>> 0) / 2 ** 32,
       onBug: this.onBug,
     });

@@ -20,6 +20,11 @@ import { allPids, watchCluster } from '../../management/admin/index.js';
 import type { Past } from '../../management/admin/events/past-events.js';
 import { formatEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
+import {
+  clusterExchange,
+  errorOfRejection,
+  RejectionError,
+} from '../../tools/redis-transfer/index.js';
 import { ActionRunner } from './actions.js';
 import { Guard, newSecret, RUN_PATH, TOKEN_PATH } from './guard.js';
 import {
@@ -32,12 +37,14 @@ import {
 } from './http.js';
 import { KeyBrowser } from './key-browser.js';
 import { readLastRun, writeLastRun } from './last-run.js';
-import { readCode, readKeyQuery, readNodes, readWords } from './requests.js';
+import { openKey } from './redis-keys.js';
+import { readCode, readKeyPageQuery, readKeyQuery, readNodes, readWords } from './requests.js';
 import { runOmnikv } from './run-omnikv.js';
 import type { ActionRecord, TokenResponse } from './scene.js';
 import { Scenes } from './scenes.js';
 import { testFileOf, TEST_FILE_NAME } from './test-file.js';
 import { Timeline } from './timeline.js';
+import { Workload } from './workload.js';
 import { Writers } from './writers.js';
 
 /**
@@ -50,6 +57,7 @@ const IDLE_POLL_MS = 1_000;
 const IDLE_AFTER_MS = 3_000;
 /** How long `close` tries to delete the writers' keys. */
 const CLEANUP_TIMEOUT_MS = 3_000;
+const READ_TIMEOUT_MS = 5_000;
 /** The files of the built page, with their content types. */
 const PAGE_FILES = {
   'index.html': 'text/html; charset=utf-8',
@@ -252,17 +260,24 @@ function pageRoutes(pageDirectory: string): Routes {
 /** The query is a POST body, because two percent-encoded keys could exceed the header limit. */
 function keyRoutes(client: Client): Routes {
   const browser = new KeyBrowser({ client, nowMs: () => performance.now() });
+  const exchange = clusterExchange(client, { deadlineMs: READ_TIMEOUT_MS });
+  const workload = new Workload(exchange, () => performance.timeOrigin + performance.now());
   return {
-    'POST /api/keys': async ({ body }) => {
-      const query = readKeyQuery(body);
-      try {
-        return await json(JSON.stringify(await browser.list(query)));
-      } catch (error) {
-        if (!(error instanceof OmnikvError)) throw error;
-        throw new HttpError(503, error.code, error.message, { suggestions: error.suggestions });
-      }
-    },
+    'POST /api/keys': ({ body }) => clusterAnswer(browser.list(readKeyQuery(body))),
+    'POST /api/key': ({ body }) => clusterAnswer(openKey(exchange, readKeyPageQuery(body))),
+    'POST /api/tree': ({ body }) => clusterAnswer(workload.tree(readWords(body, 'toggled'))),
+    'POST /api/workload': () => clusterAnswer(workload.figures()),
   };
+}
+
+async function clusterAnswer(reading: Promise<unknown>): Promise<Answer> {
+  try {
+    return await json(JSON.stringify(await reading));
+  } catch (error) {
+    if (error instanceof RejectionError) throw errorOfRejection('cannot read the keys', error);
+    if (!(error instanceof OmnikvError)) throw error;
+    throw new HttpError(503, error.code, error.message, { suggestions: error.suggestions });
+  }
 }
 
 async function json(body: string): Promise<Answer> {

@@ -1,8 +1,11 @@
 /**
- * The JSON of `POST /api/keys`. Like scene.ts, this file has only types, which the web page shares.
+ * The JSON of the routes that read keys. Like scene.ts, this file has only types, which the web page shares.
  * A ticket is one client's place in a lock, as a holder or a waiter.
  */
 
+import type { MeasuredKey, PrefixUsage } from '../../tools/survey/index.js';
+
+/** The request of `POST /api/keys`. */
 export interface KeyQuery {
   /** Selects both keys and lock names. */
   readonly prefix: string;
@@ -43,6 +46,8 @@ export interface RedisListing {
 export interface RedisRow {
   readonly db: number;
   readonly key: ValuePreview;
+  /** The `key` of a `KeyPageQuery`. */
+  readonly exactKey: string;
   readonly type: 'string' | 'list' | 'set' | 'hash' | 'zset' | 'stream';
   /** The number of elements, or the bytes of a string. */
   readonly length: number;
@@ -93,4 +98,51 @@ export interface TicketRow {
   readonly fence: number | undefined;
   /** The time until the ticket expires unless its client renews it. */
   readonly timeLeftMs: number;
+}
+
+/** `POST /api/key` responds with a `KeyPage`, or with null if the key does not exist. */
+export interface KeyPageQuery {
+  readonly db: number;
+  /** The exact name, with one character for each byte. */
+  readonly key: string;
+  readonly cursor?: string | undefined;
+}
+
+export interface KeyPage extends MeasuredKey, Pick<RedisRow, 'elements' | 'ttlMs'> {
+  readonly name: ValuePreview;
+  readonly next: string | undefined;
+}
+
+export interface SurveyState {
+  /** The Unix time at which the survey of the keys began. */
+  readonly atMs: number;
+  readonly keyCount: number;
+  readonly isComplete: boolean;
+}
+
+/** The response of `POST /api/tree`. */
+export interface PrefixTree {
+  readonly survey: SurveyState;
+  readonly rows: readonly PrefixUsage[];
+}
+
+export type Point = readonly [atMs: number, value: number];
+
+export interface CollectionTrend extends Omit<MeasuredKey, 'sizeBytes'> {
+  readonly name: ValuePreview;
+  readonly trend: readonly Point[];
+}
+
+/** The response of `POST /api/workload`. */
+export interface WorkloadFigures {
+  readonly survey: SurveyState;
+  /** The milliseconds that the dashboard's own linearizable reads took. */
+  readonly latencies: readonly Point[];
+  readonly longest: readonly CollectionTrend[];
+  readonly slowLog: readonly {
+    readonly id: number;
+    readonly atMs: number;
+    readonly durationMs: number;
+    readonly args: readonly ValuePreview[];
+  }[];
 }

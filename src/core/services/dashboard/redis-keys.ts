@@ -12,11 +12,15 @@ import {
   firstRedisCursor,
   pairsOf,
   RejectionError,
+  scanCommand,
   type Exchange,
   type KeyFacts,
   type KeyType,
 } from '../../tools/redis-transfer/index.js';
+import { measureKeys, readElements, readPage, type Element } from '../../tools/survey/index.js';
 import type {
+  KeyPage,
+  KeyPageQuery,
   KeyQuery,
   RedisListing,
   RedisPosition,
@@ -29,12 +33,24 @@ const PREVIEW_ELEMENTS = 3;
 const ELEMENT_BYTES = 40;
 const NAME_BYTES = 200;
 /** A filtered scan finds few keys, so it examines more of them. */
-const SCAN_COUNT = { all: '1000', filtered: '10000' } as const;
+const SCAN_COUNT = { all: 1_000, filtered: 10_000 } as const;
 /** A page that has needed this many steps within one database ends, even if it is not full. */
 const MAX_SCAN_STEPS = 5;
 /** Larger collections are previewed one at a time, until the budget is used up. */
 const SMALL_KEY_BYTES = 16 * 1_024;
 const PREVIEW_BUDGET_BYTES = 1_024 * 1_024;
+
+/** An opened key shows this many elements on a page, and this much of a string or an element. */
+const OPENED = { count: 100, sizeBytes: 256 * 1_024 } as const;
+
+const LENGTH_COMMANDS = {
+  string: 'STRLEN',
+  list: 'LLEN',
+  set: 'SCARD',
+  hash: 'HLEN',
+  zset: 'ZCARD',
+  stream: 'XLEN',
+} as const;
 
 const MAX_COSTLY_KEYS = 1_000;
 
@@ -64,59 +80,6 @@ interface Budget {
   readonly costlyKeys: CostlyKeys;
 }
 
-type Element = readonly ByteString[];
-
-interface TypeReads {
-  readonly length: string;
-  readonly elements: (reader: DatabaseReader, key: ByteString) => Promise<readonly Element[]>;
-}
-
-const COUNT = String(PREVIEW_ELEMENTS);
-const LAST = String(PREVIEW_ELEMENTS - 1);
-
-const READS: Readonly<Record<KeyType, TypeReads>> = {
-  string: {
-    length: 'STRLEN',
-    elements: async (reader, key) => [
-      [await reader.call<ByteString>('GETRANGE', key, '0', String(NAME_BYTES - 1))],
-    ],
-  },
-  list: {
-    length: 'LLEN',
-    elements: async (reader, key) =>
-      (await reader.call<Element>('LRANGE', key, '0', LAST)).map((value) => [value]),
-  },
-  set: {
-    length: 'SCARD',
-    elements: async (reader, key) =>
-      (await reader.call<Element[]>('SSCAN', key, '0', 'COUNT', COUNT))[1]!.map((each) => [each]),
-  },
-  hash: {
-    length: 'HLEN',
-    elements: async (reader, key) =>
-      pairsOf((await reader.call<Element[]>('HSCAN', key, '0', 'COUNT', COUNT))[1]!),
-  },
-  zset: {
-    length: 'ZCARD',
-    elements: async (reader, key) =>
-      pairsOf(await reader.call<Element>('ZRANGE', key, '0', LAST, 'WITHSCORES')),
-  },
-  stream: {
-    length: 'XLEN',
-    elements: async (reader, key) => {
-      const newest = await reader.call<[string, Element][]>(
-        'XREVRANGE',
-        key,
-        '+',
-        '-',
-        'COUNT',
-        '1',
-      );
-      return newest.flatMap(([id, fields]) => [[id], ...pairsOf(fields)]);
-    },
-  },
-};
-
 interface Place {
   readonly reader: DatabaseReader;
   readonly keys: readonly ByteString[];
@@ -142,12 +105,37 @@ export async function listRedisKeys(
   return { keys: rows.filter((row) => row !== undefined), next };
 }
 
+export async function openKey(
+  exchange: Exchange,
+  { db, key, cursor }: KeyPageQuery,
+): Promise<KeyPage | null> {
+  const reader = new DatabaseReader(exchange, db);
+  const [found] = await measureKeys(reader, [key]);
+  if (found === undefined) return null;
+  const isString = found.type === 'string';
+  const count = isString ? OPENED.sizeBytes : OPENED.count;
+  const [{ elements, next }, ttlMs] = await Promise.all([
+    readElements(reader, found, { cursor, count, isNewestFirst: true }),
+    reader.call<number>('PTTL', key),
+  ]);
+  // A page of a string must be whole, and binary data gets a quarter of the limit.
+  const show = (bytes: ByteString) =>
+    previewOf(bytes, isString ? 4 * bytes.length : OPENED.sizeBytes);
+  const shown = elements.map((element) => element.map(show));
+  return {
+    ...found,
+    name: previewOf(key),
+    ttlMs: ttlMs < 0 ? undefined : ttlMs,
+    elements: shown,
+    next,
+  };
+}
+
 async function findKeys(
   exchange: Exchange,
   { prefix, redisDb, redisFrom }: KeyQuery,
 ): Promise<{ readonly places: readonly Place[]; readonly next: RedisPosition | undefined }> {
-  const pattern = `${bytesOfText(prefix).replace(/[\\*?[\]]/g, '\\$&')}*`;
-  const options = ['MATCH', pattern, 'COUNT', prefix === '' ? SCAN_COUNT.all : SCAN_COUNT.filtered];
+  const count = prefix === '' ? SCAN_COUNT.all : SCAN_COUNT.filtered;
   const startOf = (db: number): RedisPosition | undefined =>
     db > (redisDb ?? REDIS_DATABASES - 1)
       ? undefined
@@ -158,9 +146,7 @@ async function findKeys(
     const { db, cursor, skip } = next;
     const reader = new DatabaseReader(exchange, db);
     const [after, all] = await reader.call<[string, ByteString[]]>(
-      'SCAN',
-      String(cursor),
-      ...options,
+      ...scanCommand(String(cursor), bytesOfText(prefix), count),
     );
     const keys = all.sort().slice(skip, skip + left);
     places.push({ reader, keys });
@@ -186,15 +172,16 @@ async function rowOf(
   const { key, ttlMs } = facts;
   const type = facts.type as KeyType;
   try {
-    const length = await reader.call<number>(READS[type].length, key);
+    const length = await reader.call<number>(LENGTH_COMMANDS[type], key);
     const elements = await (budget === undefined
-      ? READS[type].elements(reader, key)
+      ? firstElements(reader, facts, length)
       : elementsWithin(budget, reader, facts, length));
     const preview = (bytes: ByteString): ValuePreview =>
       type === 'string' ? previewOf(bytes, NAME_BYTES, length) : previewOf(bytes, ELEMENT_BYTES);
     return {
       db: reader.db,
-      key: previewOf(key, NAME_BYTES),
+      key: previewOf(key),
+      exactKey: key,
       type,
       length,
       elements: elements.slice(0, PREVIEW_ELEMENTS).map((element) => element.map(preview)),
@@ -205,6 +192,20 @@ async function rowOf(
     if (error instanceof RejectionError && error.message.startsWith('WRONGTYPE')) return undefined;
     throw error;
   }
+}
+
+async function firstElements(
+  reader: DatabaseReader,
+  facts: KeyFacts,
+  length: number,
+): Promise<readonly Element[]> {
+  const type = facts.type as KeyType;
+  const count = type === 'string' ? NAME_BYTES : type === 'stream' ? 1 : PREVIEW_ELEMENTS;
+  const found = { key: facts.key, type, length };
+  const { elements } = await readPage(reader, found, { count, isNewestFirst: true });
+  return type === 'stream'
+    ? elements.flatMap(([id, ...rest]) => [[id!], ...pairsOf(rest)])
+    : elements;
 }
 
 async function elementsWithin(
@@ -218,7 +219,7 @@ async function elementsWithin(
   // A read that fails has probably run out of time, or exceeded the limit on a reply.
   let sizeBytes = Infinity;
   try {
-    const elements = await READS[facts.type as KeyType].elements(reader, facts.key);
+    const elements = await firstElements(reader, facts, length);
     sizeBytes = bytesIn(elements);
     budget.leftBytes -= sizeBytes;
     return elements;
@@ -233,7 +234,11 @@ function shownLength(type: KeyType, elements: readonly Element[], length: number
   return type === 'stream' ? Math.min(1, elements.length) : elements.length;
 }
 
-function previewOf(bytes: ByteString, maxBytes: number, sizeBytes = bytes.length): ValuePreview {
+export function previewOf(
+  bytes: ByteString,
+  maxBytes = NAME_BYTES,
+  sizeBytes = bytes.length,
+): ValuePreview {
   const isTruncated = sizeBytes > maxBytes;
   // The cut may fall inside a character, which has at most four bytes.
   for (let end = maxBytes; end > maxBytes - (isTruncated ? 4 : 1); end--) {

@@ -7,12 +7,12 @@ import { OmnikvError } from '../../base/errors.js';
 import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { MAX_KEY_BYTES } from '../../base/limits.js';
 import { utf8ByteLength } from '../../base/text.js';
-import type { KeyQuery } from './key-listing.js';
+import type { KeyPageQuery, KeyQuery } from './key-listing.js';
 
-export function readWords(body: unknown): readonly string[] {
-  const words = fieldOf(body, 'words');
+export function readWords(body: unknown, name = 'words'): readonly string[] {
+  const words = fieldOf(body, name);
   const isFine = Array.isArray(words) && words.every((word) => typeof word === 'string');
-  return isFine ? words : reject('words', 'a list of strings');
+  return isFine ? words : reject(name, 'a list of strings');
 }
 
 /** Returns the node ids without duplicates. Throws OMNIKV_UNKNOWN_NODE. */
@@ -51,6 +51,14 @@ export function readKeyQuery(body: unknown): KeyQuery {
             skip: readCount(from, 'skip'),
           },
   };
+}
+
+export function readKeyPageQuery(body: unknown): KeyPageQuery {
+  const [key, cursor] = [fieldOf(body, 'key'), fieldOf(body, 'cursor')];
+  if (typeof key !== 'string' || /[\u0100-\uffff]/.test(key)) reject('key', 'a string of bytes');
+  if (cursor !== undefined && (typeof cursor !== 'string' || !/^(?:\(\d+-)?\d+$/.test(cursor)))
+    reject('cursor', 'the "next" of a page');
+  return { db: readCount(body, 'db', REDIS_DATABASES - 1), key, cursor };
 }
 
 function readCount(body: unknown, name: string, max = Number.MAX_SAFE_INTEGER): number {

@@ -23,10 +23,17 @@ interface Call {
   readonly reject: (error: unknown) => void;
 }
 
-const SCAN_COUNT = '5000';
+const SCAN_COUNT = 5_000;
 
-export function scanCommand(cursor: string, prefix: ByteString): Arguments {
-  return ['SCAN', cursor, 'MATCH', `${prefix.replace(/[\\*?[\]]/g, '\\$&')}*`, 'COUNT', SCAN_COUNT];
+export function scanCommand(cursor: string, prefix: ByteString, count = SCAN_COUNT): Arguments {
+  return [
+    'SCAN',
+    cursor,
+    'MATCH',
+    `${prefix.replace(/[\\*?[\]]/g, '\\$&')}*`,
+    'COUNT',
+    String(count),
+  ];
 }
 
 /** Yields the names that begin with the prefix, in pages, which may be empty. */

@@ -7,7 +7,7 @@ export {
   runWrites,
   unitOf,
 } from './cluster-exchange.js';
-export { DatabaseReader, scanKeys, type KeyFacts } from './database-reader.js';
+export { DatabaseReader, scanCommand, scanKeys, type KeyFacts } from './database-reader.js';
 export { errorOfRejection, RejectionError, type Answer, type Exchange } from './exchange.js';
 export {
   bytesIn,

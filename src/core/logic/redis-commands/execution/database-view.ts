@@ -104,6 +104,10 @@ export class DatabaseView implements Database {
     return value;
   }
 
+  peek(key: ByteString): RedisValue | undefined {
+    return this.#find(key)?.value;
+  }
+
   has(key: ByteString): boolean {
     return this.#find(key) !== undefined;
   }

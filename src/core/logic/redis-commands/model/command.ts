@@ -204,6 +204,8 @@ export interface Database {
   /** The number of keys, and of those with a TTL. */
   counts(): { readonly keyCount: number; readonly expiringCount: number };
   get(key: ByteString): RedisValue | undefined;
+  /** Like `get`, but the LRU policies do not count it as a use. */
+  peek(key: ByteString): RedisValue | undefined;
   has(key: ByteString): boolean;
   /** Throws WRONGTYPE if the key holds something else, as `collection` does. */
   string(key: ByteString): ByteString | undefined;

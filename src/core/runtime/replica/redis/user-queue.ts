@@ -7,6 +7,7 @@
  */
 
 import { headOfBatch } from '../../../logic/redis-commands/batch/batch.js';
+import { MEASURE_KEYS } from '../../../logic/redis-commands/commands/keys/introspection.js';
 import { FEW_KEYS } from '../../../logic/redis-commands/commands/keys/listing.js';
 import { LOAD } from '../../../logic/redis-commands/commands/keys/load.js';
 import { findCommand } from '../../../logic/redis-commands/commands/table.js';
@@ -39,8 +40,8 @@ export function accountOfBatch(
 ): Account {
   const { user, name } = headOfBatch(batch);
   // A gateway lists keys for its clients, and not for itself.
-  const isOwn =
-    user === 0 && name !== FEW_KEYS && name !== LOAD && findCommand(name)?.isInternal === true;
+  const isForClient = name === FEW_KEYS || name === LOAD || name === MEASURE_KEYS;
+  const isOwn = user === 0 && !isForClient && findCommand(name)?.isInternal === true;
   // The account of the gateways is never charged, so it gives no long command a turn.
   return isOwn && !isLong ? GATEWAYS : accountOfUser(serial, user);
 }

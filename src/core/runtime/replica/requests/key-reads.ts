@@ -26,7 +26,7 @@ const TYPE_NAMES: Partial<Record<string, string>> = {
 /** The response to a read or write of a Redis collection or large string. All releases know its error id. */
 export function rejectWrongType({ key, type }: WrongType): ServerReplyBody {
   const name = TYPE_NAMES[type] ?? type;
-  const message = `key ${JSON.stringify(key)} holds a Redis ${name}; use a Redis client for it, or delete it`;
+  const message = `key ${JSON.stringify(key)} holds a Redis ${name}; read it with "get --db 0" or a Redis client, or delete it`;
   return { kind: 'refused', code: 'OMNIKV_INVALID_KEY', message, leader: 0 };
 }
 

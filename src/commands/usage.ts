@@ -1,0 +1,117 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { string } from '@oclif/core/args';
+import { countFlag, databaseFlag, timeoutFlag } from '../cli/base/flags.js';
+import {
+  describeType,
+  keyToJson,
+  keyToLine,
+  withExchange,
+} from '../cli/operations/database-reads.js';
+import { StoreCommand } from '../cli/operations/store-command.js';
+import { counted } from '../cli/terminal/counted.js';
+import { renderTable } from '../cli/terminal/output.js';
+import { runStep } from '../cli/terminal/progress.js';
+import { scanKey } from '../cli/terminal/render-value.js';
+import { bytesOfText } from '../core/base/codec/byte-string.js';
+import { formatBytes } from '../core/base/text.js';
+import { ALL_DATABASES } from '../core/tools/redis-transfer/index.js';
+import {
+  KeySurvey,
+  walkKeys,
+  type MeasuredKey,
+  type PrefixUsage,
+} from '../core/tools/survey/index.js';
+
+/** The leader serves only other clients for at least this long after each step. */
+const PAUSE_MS = 2;
+const PROGRESS_MS = 1_000;
+
+export default class Usage extends StoreCommand {
+  static override readonly effect = 'reads';
+  static override summary = 'Sum keys and bytes by database and prefix; name the largest keys.';
+  static override description =
+    'A prefix ends with a colon or a slash. The sizes are those that count under the quota. The ' +
+    'keys are read in short steps while other clients work, so the sums are not of one moment.';
+  static override examples = [
+    '<%= config.bin %> usage',
+    '<%= config.bin %> usage bull: --db 0 --depth 1 --top 20',
+  ];
+  static override args = {
+    prefix: string({ description: 'only keys with this prefix', ignoreStdin: true }),
+  };
+  static override flags = {
+    db: databaseFlag('only this database'),
+    depth: countFlag({
+      command: 'usage',
+      name: 'depth',
+      description: 'levels of prefixes',
+      typical: 2,
+      max: 8,
+    }),
+    top: countFlag({
+      command: 'usage',
+      name: 'top',
+      description: 'how many keys, and prefixes below each other one, to list',
+      typical: 10,
+      max: 100,
+    }),
+    timeout: timeoutFlag(),
+  };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(Usage);
+    const { prefix = '' } = args;
+    const databases = flags.db === undefined ? ALL_DATABASES : [flags.db];
+    const maxDepth = flags.depth + prefix.split(/[:/]/).length - 1;
+    const survey = new KeySurvey(flags.top);
+    await this.withClient(flags, (client) =>
+      withExchange(client, flags, (exchange) =>
+        this.#count(survey, walkKeys(exchange, databases, bytesOfText(prefix))),
+      ),
+    );
+    const { keyCount, sizeBytes, largest } = survey;
+    const prefixes = survey.rows(({ depth }) => depth < maxDepth);
+    if (keyCount > 0) this.#print(prefixes, largest);
+    this.output.line(totalOf(survey));
+    if (prefixes.some(({ depth, hasUnlisted }) => hasUnlisted && depth < maxDepth))
+      this.output.note(
+        'only the largest prefixes are listed; omnikv usage PREFIX sums any one exactly',
+      );
+    this.output.success({ keyCount, sizeBytes, prefixes, largest: largest.map(keyToJson) });
+  }
+
+  async #count(survey: KeySurvey, steps: ReturnType<typeof walkKeys>): Promise<void> {
+    await runStep(this.output, 'measuring the keys', async (tell) => {
+      const timer = setInterval(() => tell(totalOf(survey)), PROGRESS_MS);
+      try {
+        for await (const keys of steps) {
+          for (const key of keys) survey.add(key);
+          await sleep(PAUSE_MS);
+        }
+      } finally {
+        clearInterval(timer);
+      }
+    });
+  }
+
+  #print(prefixes: readonly PrefixUsage[], largest: readonly MeasuredKey[]): void {
+    const sums = prefixes.map(({ db, prefix, depth, keyCount, sizeBytes, isLowerBound }) => {
+      const mark = isLowerBound ? '≥ ' : '';
+      const name = depth === 0 ? `database ${db}` : '  '.repeat(depth) + scanKey(prefix);
+      return [mark + formatBytes(sizeBytes), mark + keyCount.toLocaleString('en-US'), name];
+    });
+    const keys = largest.map((key) => [
+      formatBytes(key.sizeBytes),
+      String(key.db),
+      describeType(key),
+      keyToLine(key),
+    ]);
+    sums.unshift(['SIZE', 'KEYS', 'PREFIX']);
+    keys.unshift(['SIZE', 'DB', 'TYPE', 'LARGEST KEYS']);
+    for (const table of [sums, keys]) this.output.line(`${renderTable(table).join('\n')}\n`);
+  }
+}
+
+function totalOf({ keyCount, sizeBytes }: KeySurvey): string {
+  return `${counted(keyCount, 'key')}, ${formatBytes(sizeBytes)}`;
+}

@@ -1,0 +1,140 @@
+/**
+ * Reads the figures of the overview and the tree of prefixes. Only the requests of a visible page
+ * advance the survey of the keys, so a closed page costs the cluster nothing.
+ */
+
+import type { ByteString } from '../../base/codec/byte-string.js';
+import { ALL_DATABASES, DatabaseReader, type Exchange } from '../../tools/redis-transfer/index.js';
+import { KeySurvey, measureKeys, walkKeys, type MeasuredKey } from '../../tools/survey/index.js';
+import type {
+  CollectionTrend,
+  Point,
+  PrefixTree,
+  SurveyState,
+  WorkloadFigures,
+} from './key-listing.js';
+import { previewOf } from './redis-keys.js';
+
+/** All open pages share one reading of each kind in this time. */
+const INTERVAL_MS = 900;
+/** The steps of each reading, of about 1,000 keys each. A user is waiting for the first tree. */
+const STEPS = { paced: 3, firstTree: 60 } as const;
+const MIN_SURVEY_INTERVAL_MS = 5_000;
+const HISTORY_MS = 600_000;
+const TOP_COUNT = 30;
+const SHOWN_COUNT = 8;
+
+export class Workload {
+  readonly #exchange: Exchange;
+  readonly #nowMs: () => number;
+  #running: ReturnType<typeof beginSurvey> | undefined;
+  #complete: ReturnType<typeof beginSurvey> | undefined;
+  #latencies: readonly Point[] = [];
+  #trends: readonly CollectionTrend[] = [];
+  readonly #advance = this.#shared((stepCount: number) => this.#survey(stepCount));
+  readonly figures = this.#shared(() => this.#readFigures());
+
+  /** `nowMs` returns the Unix time. */
+  constructor(exchange: Exchange, nowMs: () => number) {
+    this.#exchange = exchange;
+    this.#nowMs = nowMs;
+  }
+
+  /** `toggled` names rows as `DB PREFIX`. A database is open at first, and a prefix is closed. */
+  async tree(toggled: readonly string[]): Promise<PrefixTree> {
+    const { sums, survey } = await this.#advance(this.#complete ? STEPS.paced : STEPS.firstTree);
+    return {
+      survey,
+      rows: sums.rows(({ db, prefix }) => toggled.includes(`${db} ${prefix}`) !== (prefix === '')),
+    };
+  }
+
+  async #survey(stepCount: number): Promise<{ sums: KeySurvey; survey: SurveyState }> {
+    if (this.#nowMs() - (this.#complete?.atMs ?? -Infinity) >= MIN_SURVEY_INTERVAL_MS)
+      this.#running ??= beginSurvey(this.#exchange, this.#nowMs());
+    for (let count = 0; count < stepCount && this.#running !== undefined; count++) {
+      const running = this.#running;
+      const step = await running.steps.next().catch((error: unknown) => {
+        // A generator that has thrown looks finished, and its sums must not count as complete.
+        this.#running = undefined;
+        throw error;
+      });
+      if (step.done === true) [this.#complete, this.#running] = [running, undefined];
+      else for (const key of step.value) running.sums.add(key);
+    }
+    const { sums, atMs } = (this.#complete ?? this.#running)!;
+    return {
+      sums,
+      survey: { atMs, keyCount: sums.keyCount, isComplete: this.#complete !== undefined },
+    };
+  }
+
+  async #readFigures(): Promise<WorkloadFigures> {
+    const { sums, survey } = await this.#advance(STEPS.paced);
+    const reader = new DatabaseReader(this.#exchange, 0);
+    const startMs = this.#nowMs();
+    const slow = await reader.call<[number, number, number, ByteString[]][]>(
+      'SLOWLOG',
+      'GET',
+      String(SHOWN_COUNT),
+    );
+    this.#latencies = this.#extended(this.#latencies, this.#nowMs() - startMs);
+    await this.#follow([...sums.longest, ...(this.#running?.sums.longest ?? [])]);
+    const slowLog = slow.map(([id, seconds, microseconds, args]) => ({
+      id,
+      atMs: seconds * 1_000,
+      durationMs: microseconds / 1_000,
+      args: args.map((bytes) => previewOf(bytes)),
+    }));
+    return {
+      survey,
+      slowLog,
+      latencies: this.#latencies,
+      longest: this.#trends.slice(0, SHOWN_COUNT),
+    };
+  }
+
+  /** A queue that has drained has no key, and stays listed with a length of 0 while its trend shows more. */
+  async #follow(surveyed: readonly MeasuredKey[]): Promise<void> {
+    const known = [...surveyed.map((found) => ({ ...found, trend: [] })), ...this.#trends];
+    const trends: CollectionTrend[] = [];
+    for (const db of new Set(known.map((each) => each.db))) {
+      const byKey = new Map(known.filter((each) => each.db === db).map((each) => [each.key, each]));
+      const measured = await measureKeys(new DatabaseReader(this.#exchange, db), [...byKey.keys()]);
+      for (const { key, type, trend } of byKey.values()) {
+        const length = measured.find((now) => now.key === key && now.type === type)?.length ?? 0;
+        trends.push({
+          db,
+          key,
+          name: previewOf(key),
+          type,
+          length,
+          trend: this.#extended(trend, length),
+        });
+      }
+    }
+    const used = trends.filter(({ trend }) => trend.some(([, length]) => length > 0));
+    this.#trends = used.sort((a, b) => b.length - a.length).slice(0, TOP_COUNT);
+  }
+
+  #extended(points: readonly Point[], value: number): readonly Point[] {
+    const nowMs = Math.round(this.#nowMs());
+    return [...points.filter(([atMs]) => atMs > nowMs - HISTORY_MS), [nowMs, value]];
+  }
+
+  /** Calls share a result while it is pending, and for `INTERVAL_MS` afterwards. */
+  #shared<Args extends unknown[], Result>(read: (...args: Args) => Promise<Result>) {
+    let result: Promise<Result>;
+    let dueMs = -Infinity;
+    return (...args: Args): Promise<Result> => {
+      if (this.#nowMs() < dueMs) return result;
+      dueMs = Infinity;
+      result = read(...args).finally(() => (dueMs = this.#nowMs() + INTERVAL_MS));
+      return result;
+    };
+  }
+}
+
+function beginSurvey(exchange: Exchange, atMs: number) {
+  return { atMs, sums: new KeySurvey(TOP_COUNT), steps: walkKeys(exchange, ALL_DATABASES, '') };
+}

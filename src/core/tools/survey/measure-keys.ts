@@ -1,0 +1,87 @@
+/** Measures keys in short steps of the leader. Eviction does not count that as a use of them. */
+
+import type { ByteString } from '../../base/codec/byte-string.js';
+import { OmnikvError } from '../../base/errors.js';
+import { MEASURE_KEYS } from '../../logic/redis-commands/commands/keys/introspection.js';
+import {
+  DatabaseReader,
+  firstRedisCursor,
+  RejectionError,
+  scanCommand,
+  type Exchange,
+  type KeyPlace,
+  type KeyType,
+} from '../redis-transfer/index.js';
+
+export interface MeasuredKey extends KeyPlace {
+  readonly type: KeyType;
+  /** What the key counts under the quota. */
+  readonly sizeBytes: number;
+  /** The number of elements, or the bytes of a string. */
+  readonly length: number;
+}
+
+const KEYS_PER_STEP = 1_000;
+
+/** Removes as many names from the front of `keys` as the leader measures in one step. */
+async function measureFirst(reader: DatabaseReader, keys: ByteString[]): Promise<MeasuredKey[]> {
+  const [answer] = await reader.callAll([[MEASURE_KEYS, ...keys]]);
+  if (answer instanceof RejectionError) {
+    if (!/^ERR (unknown command|OMNIKV_UPGRADE_PENDING)/.test(answer.message)) throw answer;
+    throw new OmnikvError('OMNIKV_UPGRADE_PENDING', 'the leader is too old to measure keys');
+  }
+  const rows = answer as ([KeyType, number, number] | null)[];
+  const found: MeasuredKey[] = [];
+  for (const [at, key] of keys.splice(0, rows.length).entries()) {
+    const row = rows[at];
+    if (row) found.push({ db: reader.db, key, type: row[0], sizeBytes: row[1], length: row[2] });
+  }
+  return found;
+}
+
+/** Omits the keys that do not exist. */
+export async function measureKeys(
+  reader: DatabaseReader,
+  [...keys]: readonly ByteString[],
+): Promise<readonly MeasuredKey[]> {
+  const found: MeasuredKey[] = [];
+  while (keys.length > 0) found.push(...(await measureFirst(reader, keys)));
+  return found;
+}
+
+/**
+ * Yields the keys of each step, so the caller sets the pace. The native keys come last, because
+ * millions of cached strings would otherwise delay the discovery of the queues.
+ */
+export async function* walkKeys(
+  exchange: Exchange,
+  databases: readonly number[],
+  prefix: ByteString,
+): AsyncGenerator<readonly MeasuredKey[], void> {
+  let firstPage: ReadonlySet<ByteString> | undefined;
+  for (const db of databases) {
+    const reader = new DatabaseReader(exchange, db);
+    for await (const keys of scan(reader, prefix, firstRedisCursor(db), Infinity)) {
+      if (db === 0) firstPage ??= new Set(keys);
+      while (keys.length > 0) yield await measureFirst(reader, keys);
+    }
+  }
+  if (firstPage === undefined) return;
+  const reader = new DatabaseReader(exchange, 0);
+  for await (const page of scan(reader, prefix, 0, firstRedisCursor(0))) {
+    // SCAN joins the last page of the native keys with the first page of the others.
+    const keys = page.filter((key) => !firstPage.has(key));
+    while (keys.length > 0)
+      yield (await measureFirst(reader, keys)).filter(({ type }) => type === 'string');
+  }
+}
+
+async function* scan(reader: DatabaseReader, prefix: ByteString, from: number, to: number) {
+  let cursor = from;
+  do {
+    const command = scanCommand(String(cursor), prefix, KEYS_PER_STEP);
+    const [next, keys] = await reader.call<[string, ByteString[]]>(...command);
+    cursor = Number(next);
+    yield keys;
+  } while (cursor !== 0 && cursor < to);
+}

@@ -1,0 +1,133 @@
+/** The survey counts every key once, in short steps and bounded memory. */
+
+import { expect, it } from 'vitest';
+import { Workload } from '../../../src/core/services/dashboard/workload.js';
+import { openKey } from '../../../src/core/services/dashboard/redis-keys.js';
+import { ALL_DATABASES, clusterExchange } from '../../../src/core/tools/redis-transfer/index.js';
+import { KeySurvey, walkKeys } from '../../../src/core/tools/survey/index.js';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
+import { localClient } from '../redis-transfer/local-client.js';
+
+const names = (prefix: string, length: number) => Array.from({ length }, (_, n) => prefix + n);
+
+function setUp(stringCount = 0) {
+  const redis = new LocalRedis();
+  const state = { nowMs: 0, requestCount: 0, isDown: false };
+  const client = localClient(redis, () => {
+    state.requestCount += 1;
+    if (state.isDown) throw new Error('down');
+  });
+  const exchange = clusterExchange(client, {});
+  if (stringCount > 0) redis.run('MSET', ...names('s:', stringCount).flatMap((key) => [key, 'v']));
+  const walk = async () => {
+    const steps: string[][] = [];
+    for await (const keys of walkKeys(exchange, ALL_DATABASES, ''))
+      steps.push(keys.map(({ key }) => key));
+    return steps;
+  };
+  return { redis, state, exchange, walk, workload: new Workload(exchange, () => state.nowMs) };
+}
+
+it.each([0, 1_500])(
+  'finds each key once beside %i native keys, and makes none look recently used',
+  async (count) => {
+    const { redis, walk } = setUp(count);
+    redis.run('RPUSH', 'list', 'a');
+    redis.run('SET', '\xff', 'a');
+    redis.db = 15;
+    redis.run('SET', 'last', 'a');
+    const used: string[] = [];
+    redis.noteUse = (_db, key) => void used.push(key);
+    expect((await walk()).flat().sort()).toEqual(
+      [...names('s:', count), 'list', '\xff', 'last'].sort(),
+    );
+    redis.run('GET', 'last');
+    expect(used).toEqual(['last']);
+  },
+);
+
+it('measures fewer keys in a step if their values are large', async () => {
+  const { redis, walk } = setUp();
+  for (const key of names('', 3)) redis.run('SET', key, 'v'.repeat(600_000));
+  expect(await walk()).toEqual([['0', '1'], ['2']]);
+});
+
+it('keeps exact sums above a prefix for each key, and marks the sums that may be too low', () => {
+  const survey = new KeySurvey(30_000);
+  const keys = [
+    'few/a',
+    ...names('user:', 25_000).map((name) => `${name}:cart`),
+    'late:a',
+    'user:9000:x',
+  ];
+  for (const key of keys) survey.add({ db: 0, key, type: 'string', sizeBytes: 1, length: 1 });
+  const rows = survey.rows(() => true);
+  expect(rows.length).toBeLessThan(20_000);
+  expect(rows.filter(({ depth }) => depth === 1)).toMatchObject([
+    { prefix: 'user:', keyCount: 25_001, isLowerBound: false, hasUnlisted: true },
+    { prefix: 'few/', keyCount: 1, isLowerBound: false },
+    { prefix: 'late:', keyCount: 1, isLowerBound: false },
+  ]);
+  expect(rows.find(({ prefix }) => prefix === 'user:9000:')).toMatchObject({
+    keyCount: 1,
+    isLowerBound: true,
+  });
+});
+
+it('the overview finds queues first, shares a few steps between pages, and follows a queue down to 0', async () => {
+  const { redis, state, workload } = setUp(4_500);
+  redis.run('RPUSH', 'queue', 'a', 'b');
+  expect((await workload.figures()).survey).toMatchObject({ keyCount: 2_001, isComplete: false });
+  const { requestCount } = state;
+  await workload.figures();
+  expect(state.requestCount).toBe(requestCount);
+  redis.run('DEL', 'queue');
+  state.nowMs = 1_000;
+  expect((await workload.figures()).longest).toMatchObject([
+    {
+      key: 'queue',
+      trend: [
+        [0, 2],
+        [1_000, 0],
+      ],
+    },
+  ]);
+});
+
+it('a survey that an outage has interrupted does not count as complete', async () => {
+  const { state, workload } = setUp(4_500);
+  await workload.figures();
+  Object.assign(state, { nowMs: 1_000, isDown: true });
+  await expect(workload.tree([])).rejects.toThrow('down');
+  Object.assign(state, { nowMs: 2_000, isDown: false });
+  expect((await workload.tree([])).survey).toMatchObject({ keyCount: 4_500, isComplete: true });
+});
+
+it.each([['RPUSH'], ['SADD'], ['ZADD', '1'], ['HSET', undefined, 'v'], ['XADD', '*', 'v']])(
+  'the pages of a key from %s have each element once',
+  async (command, before?: string, after?: string) => {
+    const { redis, exchange } = setUp();
+    const all = names('e'.repeat(70), 230);
+    for (const name of all)
+      redis.run(...[command!, 'key', before, name, after].filter((arg) => arg !== undefined));
+    const texts: string[] = [];
+    let cursor: string | undefined;
+    do {
+      const page = (await openKey(exchange, { db: 0, key: 'key', cursor }))!;
+      texts.push(...page.elements.flat().map(({ text }) => text));
+      cursor = page.next;
+    } while (cursor !== undefined);
+    expect(texts.filter((text) => text.startsWith('e')).sort()).toEqual(all.sort());
+  },
+);
+
+it('the pages of a long string split no character', async () => {
+  const { redis, exchange } = setUp();
+  redis.run('SET', 'key', '\xe2\x82\xac'.repeat(100_000));
+  const first = await openKey(exchange, { db: 0, key: 'key' });
+  const second = await openKey(exchange, { db: 0, key: 'key', cursor: first!.next });
+  expect([first, second].map((page) => page!.elements[0]![0]!.text).join('')).toBe(
+    '€'.repeat(100_000),
+  );
+  expect(second!.next).toBeUndefined();
+});
