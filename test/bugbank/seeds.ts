@@ -111,4 +111,7 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [189, 3502n],
   [190, 3502n],
   [200, 1001n],
+  [211, 3502n],
+  [212, 3502n],
+  [216, 3502n],
 ]);

@@ -160,7 +160,7 @@ function additions(key: ByteString, { type, value }: Content): Arguments[] {
   return type === 'hash' ? [args, ...fieldExpiryCommands(key, value)] : [args];
 }
 
-/** Valkey and hand-written files can have later times than the commands accept. */
+/** Valkey and edited files can have later times than the commands accept. */
 function fieldExpiryCommands(key: ByteString, fields: readonly Field[]): Arguments[] {
   const commands: Arguments[] = [];
   for (const [name, , times] of fields) {

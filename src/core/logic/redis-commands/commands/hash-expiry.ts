@@ -182,7 +182,7 @@ function optionsOf(args: ArgumentCursor, { wallMs }: Context, name: 'hgetex' | '
   const given: { ttl?: Ttl; hasFlag: boolean; mustExist?: boolean } = { hasFlag: false };
   const items = fieldsAmongOptions(args, {
     readCount() {
-      if (args.left < 2) throw invalid(wrongArity(name));
+      if (!args.hasNext()) throw invalid(wrongArity(name));
       return (isSet ? 2 : 1) * integerFrom(1, args.next(), 'ERR invalid number of fields');
     },
     readOption(option) {

@@ -334,7 +334,10 @@ function keyEventsOf(
 
 function addWrite(log: EventLog<RedisEvent>, index: number, effect: KeyEffect): void {
   const { db, key } = effect;
-  const isLost = effect.kind === 'drop' && (effect.isExpired || effect.isEvicted === true);
+  const isLost =
+    effect.kind === 'drop'
+      ? effect.isExpired || effect.isEvicted === true
+      : effect.kind === 'edit' && effect.edit.kind === 'hashEnd';
   if (isLost) log.add({ kind: 'key', index, db, key, isLost });
   else addKey(log, index, db, key);
 }
