@@ -28,6 +28,7 @@ import { MEMBER_MUTANTS } from './mutants/members.js';
 import { LONG_COMMAND_MUTANTS } from './mutants/long-commands.js';
 import { REDIS_MUTANTS } from './mutants/redis.js';
 import { OBJECT_STORE_MUTANTS } from './mutants/object-store.js';
+import { NET_EFFECT_MUTANTS } from './mutants/net-effects.js';
 import { OVERLAP_MUTANTS } from './mutants/overlap.js';
 import { REDIS_QUEUE_MUTANTS } from './mutants/redis-queues.js';
 import { REPLACEMENT_MUTANTS } from './mutants/replacement.js';
@@ -71,6 +72,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LARGE_COMMAND_MUTANTS,
   ...DOWNTIME_MUTANTS,
   ...OVERLAP_MUTANTS,
+  ...NET_EFFECT_MUTANTS,
 ].sort((a, b) => a.id - b.id);
 
 export const NOT_APPLICABLE: readonly NotApplicable[] = [

@@ -34,6 +34,12 @@ test('a script that works off a backlog gets many times the fixed budget', () =>
   expect(redis.run('EVAL', drain, '0')).toBe(':1\r\n');
 });
 
+test('a script earns work for each field of a new hash', () => {
+  const fill = `for id = 1, 200 do for step = 1, 8000 do end
+    redis.call('HSET', id, 'a', 1, 'b', 1, 'c', 1, 'd', 1, 'e', 1, 'f', 1, 'g', 1, 'h', 1) end`;
+  expect(redisWithCeiling().run('EVAL', fill, '0')).toBe('$-1\r\n');
+});
+
 test('SWAPDB earns the work of examining all keys before its first change', () => {
   const redis = redisWithCeiling();
   redis.run('EVAL', "for id = 1, 5000 do redis.call('SET', id, 'v') end", '0');

@@ -26,6 +26,7 @@ import { TOO_MANY_NATIVE_KEYS } from '../batch/results.js';
 import { bytesIn, conversionWork, maxFlatSizeOf } from '../commands/common/costs.js';
 import type { Database, Meter, Ttl } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';
+import { WORK_PER_CHANGE } from './budget.js';
 import { expireEffect } from './expire-effect.js';
 import { isNative, type RedisOverlay } from './redis-overlay.js';
 import { checkValueSize } from './size-limits.js';
@@ -209,6 +210,8 @@ export class DatabaseView implements Database {
       this.#owner.charge(FIELD_EXPIRY_WORK);
     }
     const edited = this.#write({ kind: 'edit', db: this.index, key, edit })!;
+    // Each new field earns a script as much work as an edit of its own would.
+    if (edit.kind === 'hashPutAll') this.#owner.earn(WORK_PER_CHANGE * (edited.size - oldSize - 1));
     this.#chargeConversion(edited, oldSize);
     return edited as CollectionOf<Type>;
   }

@@ -1,0 +1,109 @@
+/** Mutants of the net results that the leader logs for a batch (G53, G54). */
+
+import assert from 'node:assert/strict';
+
+import type * as CodecModule from '../../../src/core/logic/kv/redis/effect-codec.js';
+import type * as ComparisonModule from '../../logic/redis-commands/net-comparison.js';
+import type * as RedisWorldModule from '../../runtime/replica/redis-world.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const EXECUTION = 'src/core/logic/redis-commands/execution';
+const NET_EFFECTS = `${EXECUTION}/net-effects.ts`;
+/** `FIRST_PARTS_SEED`, repeated because the hunt loads this file without the simulator. */
+const firstSeed = 2_501n;
+
+async function compare(load: Load): Promise<void> {
+  const module = await load<typeof ComparisonModule>('test/logic/redis-commands/net-comparison.ts');
+  module.compareWithSingleEdits(1);
+}
+
+export const NET_EFFECT_MUTANTS: readonly Mutant[] = [
+  {
+    id: 194,
+    title: 'a net result loses the TTL of its key',
+    takenFrom: 'rule G53',
+    edits: [{ file: NET_EFFECTS, find: 'entry.expiry !== NO_EXPIRY', replace: 'false' }],
+    firstSeed,
+    kill: compare,
+  },
+  {
+    id: 195,
+    title: 'a net result passes the copy, flush or swap of its key',
+    takenFrom: 'rule G53',
+    edits: [{ file: NET_EFFECTS, find: ') open = [];', replace: ') return;' }],
+    unseenBySimulator: 'the modelled keys are never copied, flushed or swapped',
+    kill: compare,
+  },
+  {
+    id: 196,
+    title: 'net results are logged before every node can read them',
+    takenFrom: 'rule O8',
+    edits: [
+      {
+        file: `${EXECUTION}/batch-executor.ts`,
+        find: 'mark, level >= RECOVERY_LEVEL',
+        replace: 'mark, true',
+      },
+      {
+        file: 'src/core/logic/redis-commands/commands/hashes.ts',
+        find: 'size < 2 || context.level < RECOVERY_LEVEL',
+        replace: 'size < 2',
+      },
+    ],
+    firstSeed: 1_001n,
+    kill: compare,
+  },
+  {
+    id: 197,
+    title: 'the net result of a list wakes no blocked client',
+    takenFrom: 'rule G53',
+    edits: [
+      {
+        file: 'src/core/runtime/replica/redis/event-feed.ts',
+        find: 'effect.content.size > 0',
+        replace: 'false',
+      },
+    ],
+    firstSeed,
+    async kill(load) {
+      const { RedisWorld } = await load<typeof RedisWorldModule>(
+        'test/runtime/replica/redis-world.ts',
+      );
+      const world = new RedisWorld();
+      const { sinceIdx } = world.write('RPUSH jobs a b', 'PUBLISH news a');
+      const events = world.events(world.leader, world.poll(world.leader, sinceIdx));
+      assert.ok(events.some(({ kind }) => kind === 'key'));
+    },
+  },
+  {
+    id: 198,
+    title: 'a net result hides a take from the reserve',
+    takenFrom: 'rule G53',
+    edits: [{ file: NET_EFFECTS, find: 'sum + takenCountOf(each.edit)', replace: 'sum' }],
+    unseenBySimulator: 'the model allows a full store to reject any write that grows it',
+    kill: compare,
+  },
+  {
+    id: 199,
+    title: 'a node stores a leaf from the log whose members are not sorted',
+    takenFrom: 'rule G54',
+    edits: [
+      {
+        file: 'src/core/logic/kv/redis/content-codec.ts',
+        find: '!isCanonical(type, content)',
+        replace: 'false',
+      },
+    ],
+    unseenBySimulator: 'the check is a second defence: no leader creates such a leaf',
+    async kill(load) {
+      const { readEffects } = await load<typeof CodecModule>(
+        'src/core/logic/kv/redis/effect-codec.ts',
+      );
+      const read = (leaf: string) => [
+        ...readEffects(Buffer.from(`\x0d\0\x01k\x03\x04${leaf}\0\0`)),
+      ];
+      assert.equal(read('\x01a\x01b').length, 1);
+      assert.throws(() => read('\x01b\x01a'));
+    },
+  },
+];

@@ -1,0 +1,47 @@
+/** What a job costs every node is mostly the number of its effects in the log. */
+
+import { Queue, Worker } from 'bullmq';
+import Redis from 'ioredis';
+import { expect, it, onTestFinished } from 'vitest';
+
+import { TempCluster } from '../support/temp-cluster.js';
+
+const CONCURRENCY = 50;
+const WAVE_COUNT = 8;
+
+it(`logs at most 9 effects for each BullMQ job, with ${CONCURRENCY} jobs at a time`, async () => {
+  const cluster = new TempCluster();
+  onTestFinished(() => cluster.dispose());
+  await cluster.ok('init', '--redis', '--nodes', '1');
+  await cluster.ok('start', '--timeout', '60s');
+  const path = cluster.path('run', 'redis.sock');
+  const connection = new Redis({ path, maxRetriesPerRequest: null });
+  const queue = new Queue('jobs', { connection });
+  const worker = new Worker('jobs', undefined, { connection });
+  onTestFinished(async () => {
+    await Promise.all([worker.close(), queue.close()]);
+    connection.disconnect();
+  });
+  await Promise.all([queue.waitUntilReady(), worker.waitUntilReady()]);
+  // The commands of a wave leave in one write, so its batches do not depend on the machine's speed.
+  const wave = (call) => {
+    connection.stream.cork();
+    setImmediate(() => connection.stream.uncork());
+    return Promise.all(Array.from({ length: CONCURRENCY }, (_, at) => call(at)));
+  };
+
+  for (let count = 0; count < WAVE_COUNT; count++)
+    await wave((id) => queue.add('job', { id }, { removeOnComplete: true }));
+  for (let count = 0; count < WAVE_COUNT; count++) {
+    const jobs = await wave((at) => worker.getNextJob(`token ${at}`, { block: false }));
+    await wave((at) => jobs[at].moveToCompleted('done', `token ${at}`, false));
+  }
+
+  const [{ entries }] = (await cluster.json('entries', '1')).nodes;
+  const effects = entries
+    .flatMap((entry) => entry.command.effects ?? [])
+    .filter(({ db }) => db === 0);
+  const jobCount = WAVE_COUNT * CONCURRENCY;
+  expect(effects.length).toBeGreaterThan(jobCount);
+  expect(effects.length / jobCount).toBeLessThanOrEqual(9);
+});
