@@ -26,9 +26,10 @@ import {
   type ReachedCluster,
 } from '../core/management/cluster/index.js';
 import { OmnikvError } from '../core/base/errors.js';
-import { formatEndpoint } from '../core/base/endpoint.js';
+import type { TcpEndpoint } from '../core/base/endpoint.js';
 import { printable } from '../core/base/text.js';
 import { loadNodeConfig } from '../core/io/config/node-config.js';
+import { defaultListen } from '../core/io/founding/index.js';
 
 const SHOWN_PAST = 6;
 const MOVED =
@@ -73,7 +74,7 @@ export default class Why extends ClusterCommand {
     const local = isRemote(cluster) ? undefined : cluster;
     const steps = stepsForLostHosts(why, {
       directory: local?.layout.directory,
-      listenOf: (pid) => local && listenOf(local, pid),
+      listenOf: (pid, address) => (local && listenOf(local, pid)) ?? defaultListen(address),
       supervision: output.findSupervision(),
       advise: (command) => output.advise(command),
     });
@@ -87,12 +88,11 @@ export default class Why extends ClusterCommand {
   }
 }
 
-function listenOf({ fileSystem, layout }: Cluster, pid: number): string | undefined {
+function listenOf({ fileSystem, layout }: Cluster, pid: number): TcpEndpoint | undefined {
   try {
-    const { network } = loadNodeConfig({ fileSystem, layout, pid });
-    return network && formatEndpoint(network.listen);
+    return loadNodeConfig({ fileSystem, layout, pid }).network?.listen;
   } catch {
-    // A damaged file must not hide the diagnosis.
+    // The node is on another host, or its file is damaged.
     return undefined;
   }
 }

@@ -5,10 +5,9 @@
 
 import { join } from 'node:path';
 
-import { formatEndpoint, readTcpEndpoint } from '../../core/base/endpoint.js';
+import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../core/base/endpoint.js';
 import { fitText, type Supervision } from '../../core/base/supervision.js';
 import { commandLine } from '../../core/base/text.js';
-import { defaultListen } from '../../core/io/founding/member-list.js';
 import type { ClusterExplanation } from '../../core/management/admin/index.js';
 
 export interface RecoveryStep {
@@ -18,9 +17,10 @@ export interface RecoveryStep {
 
 /** What is known about the host on which `why` runs. */
 export interface Surroundings {
-  /** The cluster directory and the `listen` setting, if a node is on this host. */
+  /** The cluster directory, if a node is on this host. */
   readonly directory: string | undefined;
-  readonly listenOf: (pid: number) => string | undefined;
+  /** Where a node with this address listens. */
+  readonly listenOf: (pid: number, address: TcpEndpoint) => TcpEndpoint;
   readonly supervision: Supervision | undefined;
   /** Adapts a command to the supervisor, and to the flag that named the cluster. */
   readonly advise: (command: string) => string;
@@ -61,8 +61,7 @@ function hostsOf(members: NonNullable<ClusterExplanation['members']>, here: Surr
     const endpoint = readTcpEndpoint(address);
     if (typeof endpoint === 'string') return [];
     const isHere = isRemote !== true;
-    const listen =
-      (isHere ? here.listenOf(pid) : undefined) ?? formatEndpoint(defaultListen(endpoint));
+    const listen = formatEndpoint(here.listenOf(pid, endpoint));
     const addressFlags = ['--listen', listen, '--advertise', address];
     return {
       pid,

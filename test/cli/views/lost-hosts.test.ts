@@ -20,7 +20,7 @@ function commandsFor(states: string, supervisor?: Supervision['supervisor']): st
   const supervision = supervisor && { supervisor, name: 'db-0', hasMembers: true };
   return stepsForLostHosts({ stuck, members } as unknown as ClusterExplanation, {
     directory: '/kv',
-    listenOf: () => '0.0.0.0:16664',
+    listenOf: (_, address) => ({ ...address, host: '0.0.0.0' }),
     supervision,
     advise: (command) => fitText(command, supervision),
   }).flatMap(({ commands = [] }) => commands);

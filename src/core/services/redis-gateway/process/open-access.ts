@@ -10,7 +10,6 @@ import { errorIdOf, reasonOf } from '../../../base/errors.js';
 import { REDIS_USER_CHECK_MS } from '../../../base/limits.js';
 import { sleep } from '../../../io/platform/node/real-time.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
-import { listUsers } from '../../../management/admin/members/access.js';
 import type { Client } from '../../../runtime/client/index.js';
 import type { Gateway } from '../gateway/gateway.js';
 import { acceptTcp } from './listeners.js';
@@ -62,7 +61,8 @@ export class OpenAccess {
 
   async #ask(): Promise<void> {
     try {
-      if ((await listUsers(this.#client)).length === 0) this.isOpen = true;
+      const { users } = await this.#client.send({ kind: 'users' });
+      if (users.length === 0) this.isOpen = true;
       else this.#requirePassword('the cluster has Redis users');
     } catch (error) {
       if (errorIdOf(error) === 'OMNIKV_NOT_ALLOWED') this.#requirePassword(reasonOf(error));
