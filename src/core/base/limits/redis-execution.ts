@@ -67,6 +67,8 @@ export const MAX_COMPILED_SCRIPTS = 4_096;
 export const MAX_COMPILED_SCRIPT_BYTES = 64 * MiB;
 /** The work of compiling one script, which bounds the pause of a gateway at SCRIPT LOAD. */
 export const MAX_SCRIPT_COMPILATION_WORK = 20_000_000;
+/** The code of all shared function libraries, and of those of one restricted user. */
+export const MAX_LIBRARY_BYTES = 8 * MiB;
 /** Tables in a script's reply may nest this deep. A deeper one becomes an error, as in Redis. */
 export const MAX_SCRIPT_REPLY_DEPTH = 1_000;
 

@@ -2,17 +2,19 @@
 
 export { pcall, textOf } from './library/base.js';
 export { type Members, readOnlyTableOf } from './library/define.js';
+export { call } from './runtime/calls.js';
 export { type Meter, withMeter } from './runtime/meter.js';
 export { formatNumber, toInteger, toNumber, toText } from './runtime/numbers.js';
-export { type LuaError, raise } from './runtime/stack.js';
+export { type LuaError, NATIVE_SITE, raise } from './runtime/stack.js';
 export { beforeZero } from './runtime/strings.js';
 export {
   type Field,
   fieldOf,
-  type LuaFunction,
+  LuaFunction,
   LuaTable,
   NO_VALUES,
   type Result,
   type Value,
 } from './runtime/values.js';
-export { compile, type Outcome, Sandbox } from './sandbox.js';
+export { watchValues } from './runtime/watch.js';
+export { callAmong, compile, type Outcome, Sandbox, strictTableOf } from './sandbox.js';

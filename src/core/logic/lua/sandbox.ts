@@ -51,7 +51,7 @@ export class Sandbox {
   constructor(hostGlobals: Members) {
     const string = readOnlyTableOf(STRING);
     this.stringMetatable = readOnlyTableOf({ __index: string });
-    this.globals = readOnlyTableOf({
+    this.globals = strictTableOf({
       ...BASE,
       string,
       table: readOnlyTableOf(TABLE),
@@ -64,7 +64,6 @@ export class Sandbox {
       ...hostGlobals,
     });
     this.globals.set('_G', this.globals);
-    this.globals.metatable = readOnlyTableOf({ __index: failOnUnknownGlobal });
   }
 
   /** Returns the script's first result. Exceptions of the meter and of the host pass through. */
@@ -84,6 +83,24 @@ export class Sandbox {
       clearRunState();
     }
   }
+}
+
+/** Calls a function, during a run, with other globals in place of the sandbox's. */
+export function callAmong(globals: LuaTable, code: LuaFunction): void {
+  const outer = environment.globals;
+  environment.globals = globals;
+  try {
+    call(code, [], NATIVE_SITE);
+  } finally {
+    environment.globals = outer;
+  }
+}
+
+/** Creates a read-only table in which reading a missing member is an error. */
+export function strictTableOf(members: Members): LuaTable {
+  const table = readOnlyTableOf(members);
+  table.metatable = readOnlyTableOf({ __index: failOnUnknownGlobal });
+  return table;
 }
 
 function failOnUnknownGlobal(args: Value[]): never {

@@ -6,8 +6,8 @@
 export { ENDS_EARLY } from './cursor.js';
 export { MalformedError, UnknownEncodingError } from './format.js';
 export { LISTPACK_FORMS, type ListpackForm } from './packed.js';
-export { openPayload, sealPayload } from './payload.js';
+export { librariesInPayload, openPayload, sealPayload } from './payload.js';
 export { FileReader, verifyChecksum, type FileRecord, type KeyRecord } from './read-file.js';
 export type { ValuePart } from './read-value.js';
-export { databaseRecord, expiryRecord, fileHead, sealFile } from './write-file.js';
+export { databaseRecord, expiryRecord, fileHead, libraryRecord, sealFile } from './write-file.js';
 export { ValueWriter } from './write-value.js';

@@ -1,6 +1,7 @@
 /** The payload of DUMP and RESTORE: a type, a value, the version of the format, and a checksum. */
 
 import { arrayOfBytes, type ByteString } from '../../base/codec/byte-string.js';
+import { MAX_LIBRARY_BYTES } from '../../base/limits.js';
 import { Crc64 } from './crc64.js';
 import { Cursor } from './cursor.js';
 import { littleEndian } from './encode.js';
@@ -35,13 +36,35 @@ export function sealPayload(value: ByteString, meter: Meter, hasFieldTtls = fals
  * gets a new type. Reading the parts throws like `readValue`.
  */
 export function openPayload(payload: ByteString, nowMs: number, meter: Meter): Payload | undefined {
-  if (payload.length < FOOTER_BYTES) return undefined;
-  const bytes = checkedBytes(payload.slice(0, -CHECKSUM_BYTES), meter);
-  if (!payload.endsWith(new Crc64().add(bytes).digest())) return undefined;
+  const bytes = verified(payload, meter);
+  if (bytes === undefined) return undefined;
   const isValkey = new Cursor(bytes.subarray(-2), meter).uint(2) >= FIRST_VALKEY_VERSION;
   const cursor = new Cursor(bytes.subarray(0, -2), meter);
   const input = new ValueInput(cursor, { isValkey, nowMs, templates: new Map() });
   return { parts: partsOf(input), findings: input };
+}
+
+/** Returns the code in a payload of FUNCTION DUMP. Throws like `readValue`. */
+export function librariesInPayload(payload: ByteString, meter: Meter): ByteString[] {
+  const bytes = verified(payload, meter);
+  check(bytes !== undefined, 'DUMP payload version or checksum are wrong');
+  const cursor = new Cursor(bytes.subarray(0, -2), meter);
+  const codes: ByteString[] = [];
+  while (cursor.remainingBytes > 0) {
+    check(cursor.u8() === OPCODE.functionLibrary, 'given type is not a function');
+    const code = cursor.string(MAX_LIBRARY_BYTES);
+    check(typeof code === 'string', 'a library is too large');
+    meter.allocate(64);
+    codes.push(code);
+  }
+  return codes;
+}
+
+/** Returns the bytes before the checksum, or undefined if it is wrong. */
+function verified(payload: ByteString, meter: Meter): Uint8Array | undefined {
+  if (payload.length < FOOTER_BYTES) return undefined;
+  const bytes = checkedBytes(payload.slice(0, -CHECKSUM_BYTES), meter);
+  return payload.endsWith(new Crc64().add(bytes).digest()) ? bytes : undefined;
 }
 
 function* partsOf(input: ValueInput): Generator<ValuePart, void> {

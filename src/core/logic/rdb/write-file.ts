@@ -21,6 +21,10 @@ export function expiryRecord(unixMs: number): ByteString {
   return byte(OPCODE.expiryMs) + littleEndian(unixMs, 8);
 }
 
+export function libraryRecord(code: ByteString): ByteString {
+ return byte(OPCODE.functionLibrary) + encodeString(code);
+}
+
 /** Passes the chunks of a file on, and appends its end and its checksum. */
 export function* sealFile(chunks: Iterable<Uint8Array>): Generator<Uint8Array, void> {
   const crc = new Crc64();

@@ -15,6 +15,7 @@ import {
   typeName,
   type Value,
 } from './values.js';
+import { releaseWatched } from './watch.js';
 
 /** The tables of the sandbox in which the current script runs. */
 export const environment = { globals: new LuaTable(), stringMetatable: new LuaTable() };
@@ -92,7 +93,7 @@ export function assign(
 }
 
 export function checkWritable(table: LuaTable, site: Site = NATIVE_SITE): void {
-  if (table.isReadOnly) failAt(site, 'Attempt to modify a readonly table');
+  if (table.isReadOnly && !releaseWatched(table)) failAt(site, 'Attempt to modify a readonly table');
 }
 
 export function checkKey(key: Value, site: Site = NATIVE_SITE): asserts key is Key {

@@ -21,6 +21,7 @@ import {
 } from '../model/command.js';
 import { DiscardError, syntaxError } from '../model/errors.js';
 import { OK, type Reply } from '../model/reply.js';
+import { exchangeLibraries } from './functions/transfer.js';
 
 export const REPLACEMENT = {
   show: 'omnikv.replacement',
@@ -104,6 +105,7 @@ function exchange(args: ArgumentCursor, context: Context): Reply {
   notes.expire('staging', undefined);
   notes.copy('staging', notes, 'exchanged');
   notes.delete('staging');
+  exchangeLibraries(context);
   context.exchange({ databases: [...databases], prefix, isNativeOnly });
   return OK;
 }

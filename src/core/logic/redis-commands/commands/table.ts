@@ -8,6 +8,8 @@ import { CONNECTION_COMMANDS } from './connection.js';
 import { DATA_COMMANDS } from './data-commands.js';
 import { LEVEL_COMMAND } from './feature-level.js';
 import { FIGURE_COMMANDS } from './figures.js';
+import { FUNCTION_COMMANDS } from './functions/commands.js';
+import { LIBRARY_SERVICES } from './functions/transfer.js';
 import { GATEWAY_SERVICES } from './gateways.js';
 import { HELD_REPLY_COMMANDS } from './held-replies.js';
 import { LOAD_COMMANDS } from './keys/load.js';
@@ -22,7 +24,7 @@ import { COUNTER_SERVICES, SLOWLOG_COMMAND } from './statistics.js';
 export const REDIS_COMMANDS: readonly Grouped<Command>[] = [
   ...DATA_COMMANDS,
   ...inGroup('connection', ...CONNECTION_COMMANDS),
-  ...inGroup('scripts', ...SCRIPT_COMMANDS),
+  ...inGroup('scripts', ...SCRIPT_COMMANDS, ...FUNCTION_COMMANDS),
   ...inGroup('pubSub', ...PUBSUB_COMMANDS),
   ...inGroup('server', SLOWLOG_COMMAND),
 ];
@@ -37,6 +39,7 @@ const COMMANDS: readonly Command[] = [
   ...GATEWAY_SERVICES,
   ...HELD_REPLY_COMMANDS,
   ...REPLACEMENT_COMMANDS,
+  ...LIBRARY_SERVICES,
   ...LOAD_COMMANDS,
   LEVEL_COMMAND,
 ];

@@ -102,7 +102,7 @@ export class Recorder {
     const pending = this.#pendingOf(nameOf(command, args, unit));
     pending.calls++;
     this.#countsLookups =
-      command.access === 'read' && command.script === undefined && hasKeys(command);
+      command.access === 'read' && command.runsLua !== true && hasKeys(command);
     this.#lastKey = undefined;
     if (isInScript) return;
     const nowMs = this.#lastEndMs ?? this.#options.clock.nowMs();

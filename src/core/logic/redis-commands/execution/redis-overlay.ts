@@ -37,6 +37,7 @@ import {
 import { MAX_KEY_BYTES } from '../../../base/limits.js';
 import { activeEventFlags, NOTIFY_SETTING } from '../model/notifications.js';
 import { MAX_UNPAGED_BYTES, type StringValue } from '../../kv/model/paged-string.js';
+import { isLibraryKey } from '../../kv/redis/libraries.js';
 
 /** The part of the state that commands read. */
 export type State = Pick<
@@ -299,7 +300,7 @@ export class RedisOverlay {
     if (slot !== old) this.#put(layer, key, slot);
     layer.keyCount += Number(slot !== undefined) - Number(old !== undefined);
     layer.expiringCount += Number(hasTtl(slot)) - Number(hasTtl(old));
-    if (db === SETTINGS_DATABASE) {
+    if (db === SETTINGS_DATABASE && !isLibraryKey(key)) {
       this.#eventFlags = undefined;
       // Settings count as no growth, because one of them may be the remedy for a full store.
       return undefined;

@@ -42,6 +42,7 @@ export interface Scope {
   readonly random: () => number;
   /** Without it, there are no users. */
   readonly logIn?: Context['logIn'];
+  readonly rightsOfUser?: Context['rightsOfUser'];
   /** The feature level of the state. */
   readonly level: number;
   /** Returns why the leader cannot raise the feature level that far, or undefined if it can. */
@@ -222,6 +223,10 @@ export class UnitContext implements Context, ViewOwner {
     return this.#scope.logIn?.(name, passwordHash);
   }
 
+  rightsOfUser(name: ByteString): Rights | undefined {
+ return this.#scope.rightsOfUser?.(name);
+}
+
   publish(channel: ByteString, message: ByteString): void {
     checkWriter(this.#rights);
     this.checkRights(channel);
@@ -261,7 +266,7 @@ export class UnitContext implements Context, ViewOwner {
       const hasKeys = command.keys[0] > 0 || command.movableKeys !== undefined;
       this.scriptReads.isCounting = this.#depth > 0 && command.access === 'read' && hasKeys;
     }
-    if (command.script === undefined) this.#budget.enterBuiltIn(this.#depth > 0);
+    if (command.runsLua !== true) this.#budget.enterBuiltIn(this.#depth > 0);
     else this.#budget.enterScript();
     this.#depth += 1;
     try {

@@ -61,6 +61,10 @@ export interface Command extends CommandSignature {
   readonly access: 'read' | 'write' | 'script';
   readonly keys: KeyPositions;
   readonly movableKeys?: MovableKeys;
+  /** These subcommands only read, whatever `access` says. */
+  readonly readingSubcommands?: readonly string[];
+  /** The command runs a script or a function. */
+  readonly runsLua?: boolean;
   /** The command runs the script in its first argument. `twin` is the command for the other form. */
   readonly script?: { readonly takes: 'body' | 'sha1'; readonly twin: string };
   /** The command may call `Context.block`, so the later commands of its connection must wait. */
@@ -161,6 +165,7 @@ export interface Context extends Meter {
   requireLevel(level: number): void;
   /** Returns the user with this name, if its password has this SHA-256 in hex. */
   logIn(name: ByteString, passwordHash: ByteString): Login | undefined;
+  rightsOfUser(name: ByteString): Rights | undefined;
   publish(channel: ByteString, message: ByteString): void;
   /**
    * Reports a key-space event after the change that it describes, if its class is on. `db` defaults
@@ -243,6 +248,10 @@ export interface Database {
   page(cursor: number, count: number, prefix: ByteString): Page<ByteString>;
   withoutOverdue(keys: readonly ByteString[]): readonly ByteString[];
   randomKey(): ByteString | undefined;
+}
+
+export function onlyReads({ access, readingSubcommands }: Command, args: Arguments): boolean {
+  return access === 'read' || readingSubcommands?.includes(args[1]?.toLowerCase() ?? '') === true;
 }
 
 export function readCommand(

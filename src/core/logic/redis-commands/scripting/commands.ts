@@ -1,18 +1,15 @@
 /** EVAL, EVALSHA and their read-only forms. SCRIPT belongs to the gateway, which keeps the bodies. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import { LuaTable, Sandbox, withMeter } from '../../lua/index.js';
+import { LuaTable } from '../../lua/index.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import { countedKeys, type Command, type Context } from '../model/command.js';
-import { CommandError, DiscardError, MissingScript } from '../model/errors.js';
+import { CommandError, MissingScript } from '../model/errors.js';
 import type { Reply } from '../model/reply.js';
-import { redisGlobals, type Invocation } from './redis-library.js';
+import { keyCountOf, runLua, WRITES_IN_READ } from './run.js';
 import { compileScript, type Script } from './script.js';
-import { CompiledScripts } from './compiled-scripts.js';
-import { sha1Hex } from './sha1.js';
-import { replyOfFailure, replyOfValue } from './to-reply.js';
-
-const SHA1_LENGTH = 40;
+import { cachePerNode } from './compiled-scripts.js';
+import { SHA1_LENGTH, sha1Hex } from './sha1.js';
 
 export const SCRIPT_COMMANDS: readonly Command[] = [
   scriptCommand('eval', 'evalsha', 'body', 'script'),
@@ -21,11 +18,7 @@ export const SCRIPT_COMMANDS: readonly Command[] = [
   scriptCommand('evalsha_ro', 'eval_ro', 'sha1', 'read'),
 ];
 
-const caches = new WeakMap<object, CompiledScripts>();
-
-// Scripts run one at a time and cannot change the sandbox, so all nodes of a process share one.
-let sandbox: Sandbox | undefined;
-let invocation: Invocation | undefined;
+const cacheOf = cachePerNode<Script>();
 
 /** EVAL script numkeys [key ...] [arg ...], and EVALSHA with the script's SHA-1 in its place */
 function scriptCommand(
@@ -43,10 +36,11 @@ function scriptCommand(
     const sha1 = takes === 'sha1' ? given.toLowerCase() : sha1Hex(given, context);
     const script = scriptOf(sha1, takes === 'body' ? given : undefined, context);
     if (access === 'read' && script.intent === 'writes') {
-      throw new CommandError('ERR Can not execute a script with write flag using *_ro command.');
+      throw new CommandError(WRITES_IN_READ);
     }
     const isReadOnly = access === 'read' || script.intent === 'reads';
-    return execute(script, sha1, args, keyCount, { context, isReadOnly });
+    const globals = () => ({ KEYS: new LuaTable(args.take(keyCount)), ARGV: new LuaTable(args.rest()) });
+return runLua(script.code, sha1, args.all, globals, { context, isReadOnly });
   };
   return {
     name,
@@ -54,6 +48,7 @@ function scriptCommand(
     access,
     ...countedKeys(2),
     countsSubscribers: true,
+    runsLua: true,
     script: { takes, twin },
     isBannedInScripts: true,
     run,
@@ -62,21 +57,11 @@ function scriptCommand(
 
 /** Returns the beginning of a script that the node has cached. */
 export function excerptOfScript(node: object, sha1: ByteString): ByteString | undefined {
-  return caches.get(node)?.get(sha1.toLowerCase())?.excerpt;
-}
-
-function keyCountOf(args: ArgumentCursor): number {
-  const count = args.integer();
-  if (count > args.left) {
-    throw new CommandError("ERR Number of keys can't be greater than number of args");
-  }
-  if (count < 0) throw new CommandError("ERR Number of keys can't be negative");
-  return count;
+  return cacheOf(node).get(sha1.toLowerCase())?.excerpt;
 }
 
 function scriptOf(sha1: ByteString, body: ByteString | undefined, context: Context): Script {
-  let cache = caches.get(context.node);
-  if (cache === undefined) caches.set(context.node, (cache = new CompiledScripts()));
+  const cache = cacheOf(context.node);
   let script = cache.get(sha1);
   if (script === undefined) {
     if (body === undefined) throw new MissingScript();
@@ -86,39 +71,3 @@ function scriptOf(sha1: ByteString, body: ByteString | undefined, context: Conte
   return script;
 }
 
-function execute(
-  script: Script,
-  sha1: ByteString,
-  args: ArgumentCursor,
-  keyCount: number,
-  current: Invocation,
-): Reply {
-  const lua = (sandbox ??= new Sandbox(redisGlobals(() => invocation!)));
-  const { context } = current;
-  // SELECT and `redis.setresp` in a script do not affect its caller.
-  const { db, protocol } = context;
-  context.protocol = 2;
-  invocation = current;
-  for (const argument of args.all) context.noteValue(argument.length);
-  try {
-    return withMeter(context, () => {
-      const outcome = lua.run(script.code, {
-        meter: context,
-        globals: {
-          KEYS: new LuaTable(args.take(keyCount)),
-          ARGV: new LuaTable(args.rest()),
-        },
-        seed: () => Math.floor(context.random() * 2 ** 32),
-      });
-      if (outcome.kind === 'done') return replyOfValue(outcome.value, context);
-      if (outcome.kind === 'error') return replyOfFailure(outcome.error, sha1, context);
-      throw new DiscardError(
-        `ERR the script reached a limit, and was discarded: ${outcome.reason}`,
-      );
-    });
-  } finally {
-    invocation = undefined;
-    context.db = db;
-    context.protocol = protocol;
-  }
-}

@@ -1,20 +1,28 @@
 /**
- * The compiled scripts of one node, by SHA-1. Losing one is harmless, because the gateway keeps the
- * body and sends it again.
+ * The compiled scripts or libraries of one node, by SHA-1. Losing one is harmless, because the gateway
+ * keeps the body of a script, and the state has the code of a library.
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../../base/limits.js';
-import type { Script } from './script.js';
 import { evictUnused, type Evictable } from './second-chance.js';
 
-interface Entry extends Evictable {
+interface Sized {
+ readonly sizeBytes: number;
+}
+
+interface Entry<Script> extends Evictable {
   readonly script: Script;
 }
 
-export class CompiledScripts {
+export function cachePerNode<Script extends Sized>(): (node: object) => CompiledScripts<Script> {
+  const caches = new WeakMap<object, CompiledScripts<Script>>();
+  return (node) => caches.get(node) ?? caches.set(node, new CompiledScripts()).get(node)!;
+}
+
+class CompiledScripts<Script extends Sized> {
   /** In the order in which eviction examines them. */
-  readonly #entries = new Map<ByteString, Entry>();
+  readonly #entries = new Map<ByteString, Entry<Script>>();
   #sizeBytes = 0;
 
   get(sha1: ByteString): Script | undefined {
@@ -33,6 +41,6 @@ export class CompiledScripts {
   }
 }
 
-function sizeOf({ script }: Entry): number {
+function sizeOf({ script }: Entry<Sized>): number {
   return script.sizeBytes;
 }

@@ -34,8 +34,8 @@ const REPLICATION = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2,
 /** These commands concern a connection or a server, so the leader's table does not have them. */
 const CONNECTION_COMMANDS = new Set(
   (
-    'acl auth bgrewriteaof bgsave client cluster command config debug discard exec failover fcall ' +
-    'fcall_ro function hello info latency module monitor multi psubscribe psync punsubscribe quit ' +
+    'acl auth bgrewriteaof bgsave client cluster command config debug discard exec failover ' +
+    'hello info latency module monitor multi psubscribe psync punsubscribe quit ' +
     'replconf replicaof reset role save script shutdown slaveof ssubscribe subscribe ' +
     'sunsubscribe sync unsubscribe unwatch wait waitaof watch'
   ).split(' '),
@@ -49,13 +49,18 @@ const UNKNOWN_COMMAND = 'ERR Unknown Redis command called from script';
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
 const WRONG_ARGUMENTS = 'ERR wrong number or type of arguments';
 
+/** The members that the top level of a library can use too. */
+export const COMMON_MEMBERS: Members = {
+...LOG_LEVELS,
+    REDIS_VERSION: '7.2.0',
+    REDIS_VERSION_NUM: 0x07_02_00,
+log };
+
 /** Returns the globals that Redis adds to Lua. `current` gives the invocation that is running. */
 export function redisGlobals(current: () => Invocation): Members {
   const redis = readOnlyTableOf({
-    ...LOG_LEVELS,
+    ...COMMON_MEMBERS,
     ...REPLICATION,
-    REDIS_VERSION: '7.2.0',
-    REDIS_VERSION_NUM: 0x07_02_00,
     call: (args) => callCommand(args, current(), raise),
     pcall: (args) => callCommand(args, current(), (error) => error),
     error_reply: (args) => errorReplyOf(args, current().context),
@@ -75,7 +80,6 @@ export function redisGlobals(current: () => Invocation): Members {
       return NO_VALUES;
     },
     acl_check_cmd: (args) => isPermitted(args, current().context),
-    log,
     set_repl: setReplication,
     replicate_commands: () => true,
     // These two do nothing outside Redis's debugger.
@@ -85,7 +89,7 @@ export function redisGlobals(current: () => Invocation): Members {
   return { redis, pcall: pcallWithMessage, KEYS: false, ARGV: false };
 }
 
-function fail(message: string): never {
+export function fail(message: string): never {
   raise(errorTable(`ERR ${message}`));
 }
 

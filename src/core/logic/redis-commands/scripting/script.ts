@@ -2,7 +2,7 @@
 
 import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.js';
 import { MAX_COMPILED_SCRIPT_BYTES, MAX_SCRIPT_COMPILATION_WORK } from '../../../base/limits.js';
-import { compile, textOf, type LuaFunction } from '../../lua/index.js';
+import { compile, textOf, type LuaFunction, type Outcome } from '../../lua/index.js';
 import type { Meter } from '../model/command.js';
 import { asCString, CommandError, replyOfError } from '../model/errors.js';
 import type { ErrorReply } from '../model/reply.js';
@@ -19,8 +19,8 @@ export interface Script {
 }
 
 /** Only `no-writes` has an effect. The others concern replicas, eviction and Redis Cluster. */
-const FLAGS = ['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'allow-cross-slot-keys'];
-const MAX_SHEBANG_BYTES = 4_096;
+export const FLAGS = ['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'allow-cross-slot-keys'];
+export const MAX_SHEBANG_BYTES = 4_096;
 
 /** Returns the reply with which EVAL and SCRIPT LOAD reject the body, if they do. */
 export function checkScript(body: ByteString): ErrorReply | undefined {
@@ -46,18 +46,23 @@ export function compileScript(body: ByteString, outer?: Meter): Script {
   if (outcome.kind === 'done') {
     return { code: outcome.value, intent, excerpt: shorten(body), sizeBytes: meter.sizeBytes };
   }
-  const reason = outcome.kind === 'error' ? textOf(outcome.error.value) : outcome.reason;
-  throw new CommandError(`ERR Error compiling script (new function): ${reason}`);
+  throw new CommandError(`ERR Error compiling script (new function): ${reasonOfFailure(outcome)}`);
+}
+
+export function reasonOfFailure(outcome: Exclude<Outcome<unknown>, { kind: 'done' }>): ByteString {
+  return outcome.kind === 'error' ? textOf(outcome.error.value) : outcome.reason;
+}
+
+/** Returns undefined if a quotation mark is out of place. */
+export function wordsOf(shebang: ByteString): ByteString[] | undefined {
+  const words = shebang.match(/[^\t-\r ]+/g)!.map((word) => word.replace(/(["'])([^"']*)\1$/, '$2'));
+  return words.some((word) => /["']/.test(word)) ? undefined : words;
 }
 
 function intentOf(shebang: ByteString, meter: Meter): Script['intent'] {
   meter.charge(4 * shebang.length);
-  const words = shebang
-    .match(/[^\t-\r ]+/g)!
-    .map((word) => word.replace(/(["'])([^"']*)\1$/, '$2'));
-  if (words.some((word) => /["']/.test(word))) {
-    throw new CommandError('ERR Invalid engine in script shebang');
-  }
+  const words = wordsOf(shebang);
+  if (words === undefined) throw new CommandError('ERR Invalid engine in script shebang');
   if (words[0] !== '#!lua') throw rejection('Unexpected engine in script shebang', words[0]!);
   let intent: Script['intent'] = 'writes';
   for (const option of words.slice(1)) {
@@ -75,7 +80,7 @@ function rejection(reason: string, word: ByteString): CommandError {
 }
 
 /** Applies the same limits in a gateway and at the leader, so that both accept the same scripts. */
-class CompilationMeter implements Meter {
+export class CompilationMeter implements Meter {
   sizeBytes = 0;
   #work = 0;
   readonly #outer: Meter | undefined;

@@ -3,6 +3,8 @@
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Meter } from '../model/command.js';
 
+export const SHA1_LENGTH = 40;
+
 const BLOCK_BYTES = 64;
 const SCHEDULE = new Int32Array(80);
 

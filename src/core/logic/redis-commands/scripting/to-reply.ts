@@ -86,13 +86,15 @@ function aggregateOf(table: LuaTable, context: Context, depth: number): Reply {
 }
 
 /** The reply for an error that the script did not catch. */
-export function replyOfFailure({ value, site }: LuaError, sha1: string, context: Context): Reply {
-  const message =
-    value instanceof LuaTable
-      ? (toText(value.getField(ERR)) ?? 'ERR unknown error')
-      : `ERR ${textOf(value)}`;
+export function replyOfFailure({ value, site }: LuaError, name: string, context: Context): Reply {
+  const message = messageOf(value);
   const place = `${site.chunk?.name ?? '=[C]'}:${site.chunk === undefined ? -1 : site.line}`;
-  return errorOf(`${beforeZero(message)} script: ${sha1}, on ${place}.`, context);
+  return errorOf(`${beforeZero(message)} script: ${name}, on ${place}.`, context);
+}
+
+export function messageOf(error: Value): ByteString {
+ if (error instanceof LuaTable) return toText(error.getField(ERR)) ?? 'ERR unknown error';
+ return `ERR ${textOf(error)}`;
 }
 
 function errorOf(text: ByteString, context: Context): ErrorReply {

@@ -216,6 +216,7 @@ export class BatchRunner {
       capacity: this.#options.capacity,
       node: this,
       recorder: this.#recorder,
+      rightsOfUser: (name) => this.#users.rightsOfName(name),
       logIn: (name, passwordHash) => this.#users.logIn(name, passwordHash),
       changeLog: changeLog(),
       overdueKeys: this.#options.overdueKeys,

@@ -30,6 +30,11 @@ export class UserIndex {
     return this.#rights.get(serial);
   }
 
+  rightsOfName(name: ByteString): Rights | undefined {
+ this.#update();
+ return [...this.#rights.values()].find(({ userName }) => userName === name);
+}
+
   /** A client with the rights of its gateway has the serial number 0, and is `default` in Redis. */
   nameOf(serial: number): ByteString {
     this.#update();

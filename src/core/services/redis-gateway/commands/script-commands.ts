@@ -1,4 +1,4 @@
-/** SCRIPT, which manages the scripts that the gateways share, and FUNCTION FLUSH. */
+/** SCRIPT, which manages the scripts that the gateways share. */
 
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
@@ -51,16 +51,6 @@ function debug([, , mode = '']: Arguments): Reply {
   return mode.toLowerCase() === 'no' ? OK : unsupported('the Lua debugger');
 }
 
-/** There are no functions, but test suites flush them between tests. */
-function flushFunctions(args: Arguments): Reply {
-  if (hasFlushMode(args)) return OK;
-  return errorReply(
-    args.length === 3
-      ? 'ERR FUNCTION FLUSH only supports SYNC|ASYNC option'
-      : `ERR unknown subcommand or wrong number of arguments for '${args[1]!}'. Try FUNCTION HELP.`,
-  );
-}
-
 export const SCRIPT_CACHE_COMMANDS: readonly GatewayCommand[] = [
   {
     ...withSubcommands('script', {
@@ -71,11 +61,5 @@ export const SCRIPT_CACHE_COMMANDS: readonly GatewayCommand[] = [
       debug: { arity: 3, usage: 'NO', run: debug },
     }),
     beforeExec: loadEarly,
-  },
-  {
-    ...withSubcommands('function', {
-      flush: { arity: -2, usage: '[ASYNC|SYNC]', run: flushFunctions },
-    }),
-    lacks: 'functions; use EVAL',
   },
 ];

@@ -80,7 +80,7 @@ function flagsOf(row: Row, name: string): string[] {
     blocking: data?.mayBlock === true,
     fast: FAST.has(name),
     no_auth: local?.isAllowedBeforeAuth === true,
-    no_mandatory_keys: data?.script !== undefined,
+    no_mandatory_keys: data?.runsLua === true,
     no_multi: local?.inMulti === 'rejected',
     movablekeys: data?.movableKeys !== undefined,
   });

@@ -43,7 +43,6 @@ const TRANSACTION_COMMANDS: readonly TransactionCommand[] = [
 const MISSING_FEATURES: Readonly<Record<string, RegExp>> = {
   'Redis Cluster': /^(?:asking|readonly|readwrite)$/,
   modules: /^(?:module|(?:json|ft|ts|bf|cf|cms|topk|tdigest)\..*)$/,
-  'functions; use EVAL': /^fcall(?:_ro)?$/,
   "Redis's own tests of HyperLogLog": /^pf(?:debug|selftest)$/,
   'MIGRATE; use DUMP and RESTORE, or omnikv export': /^migrate$/,
   'LATENCY; use SLOWLOG and omnikv metrics': /^latency$/,

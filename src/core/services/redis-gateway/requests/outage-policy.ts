@@ -54,7 +54,7 @@ function isWorkerCommand(args: Arguments): boolean {
   // A Sentinel client whose subscription fails asks the next Sentinel.
   if (args[0] === CHECK_TOPICS) return !isSentinelChannel(args[2] ?? '');
   const command = findCommand(args[0]!);
-  return command?.mayBlock === true || command?.script !== undefined;
+  return command?.mayBlock === true || command?.runsLua === true;
 }
 
 function isWorkerName(command: string, key: string): boolean {

@@ -136,7 +136,7 @@ export class Tracker implements ReadTracker, Cache {
       if (command === undefined) continue;
       const keys = this.#permitted(keysOf(command, args));
       let isRead = isTracked;
-      if (command.script !== undefined) {
+      if (command.runsLua === true) {
         // If the leader could not list what the script has read, its declared keys are all that is known.
         isRead &&= result.scriptReads === undefined;
         this.hasMissedReads ||= isRead && (!isBroadcast || tracking.hasChangesSince(othersIdx));

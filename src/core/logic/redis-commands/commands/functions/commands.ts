@@ -1,0 +1,196 @@
+/** FUNCTION and FCALL. A restricted user changes only its own libraries, and also sees the shared ones. */
+
+import type { ByteString } from '../../../../base/codec/byte-string.js';
+import { SETTINGS_DATABASE } from '../../../kv/model/format-constants.js';
+import { CODE_PREFIX, SHARED } from '../../../kv/redis/libraries.js';
+import { call, LuaFunction, LuaTable, NATIVE_SITE } from '../../../lua/index.js';
+import { librariesInPayload, libraryRecord, MalformedError, sealPayload, UnknownEncodingError } from '../../../rdb/index.js';
+import { Catalog, privateOwnerOf } from '../../functions/catalog.js';
+import { nameOfLibrary, type Library } from '../../functions/library.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { countedKeys, NO_KEYS, type Command, type Context } from '../../model/command.js';
+import { asCString, CommandError, DiscardError } from '../../model/errors.js';
+import { Glob } from '../../model/glob.js';
+import { errorReply, OK, type Reply } from '../../model/reply.js';
+import { checkWriter, isRestricted } from '../../model/rights.js';
+import { keyCountOf, runLua, WRITES_IN_READ } from '../../scripting/run.js';
+import { helpReply, subcommandSyntaxError } from '../streams/replies.js';
+
+const HELP = helpReply('FUNCTION', [
+  'LOAD [REPLACE] <code>',
+  'DELETE <library>',
+  'LIST [LIBRARYNAME <pattern>] [WITHCODE]',
+  'STATS',
+  'KILL',
+  'FLUSH [ASYNC|SYNC]',
+  'DUMP',
+  'RESTORE <payload> [FLUSH|APPEND|REPLACE]',
+]);
+const NO_GLOBALS = { KEYS: undefined, ARGV: undefined };
+
+const SUBCOMMANDS: Readonly<Record<string, Command['run']>> = {
+  load, delete: remove, flush, restore, dump, list, stats,
+  // A function is one step with a budget, so no client ever sees one running.
+  kill: () => errorReply('NOTBUSY No scripts in execution right now.'),
+  help: () => HELP,
+};
+
+export const FUNCTION_COMMANDS: readonly Command[] = [
+  callCommand('fcall', 'script'),
+  callCommand('fcall_ro', 'read'),
+  {
+    name: 'function',
+    arity: -2,
+    subcommands: { load: -3, delete: 3, flush: -2, restore: -3, dump: 2, list: -2, stats: 2, kill: 2, help: 2 },
+    readingSubcommands: ['dump', 'list', 'stats', 'kill', 'help'],
+    access: 'script',
+    keys: NO_KEYS,
+    isBannedInScripts: true,
+    run: (args, context) => SUBCOMMANDS[args.option()]!(args, context),
+  },
+];
+
+/** FCALL function numkeys [key ...] [arg ...] */
+function callCommand(name: string, access: 'script' | 'read'): Command {
+  const run = (args: ArgumentCursor, context: Context): Reply => {
+    const key = args.next().toLowerCase();
+    const library = new Catalog(context).find(key) ?? new Catalog(context, SHARED).find(key);
+    const declared = library?.functions.get(key);
+    if (declared === undefined) throw new CommandError('ERR Function not found');
+    const keyCount = keyCountOf(args, 'ERR Bad number of keys provided');
+    const isReadOnly = declared.flags.includes('no-writes');
+    if (access === 'read' && !isReadOnly) throw new CommandError(WRITES_IN_READ);
+    const main = new LuaFunction(() => {
+      const lists = [new LuaTable(args.take(keyCount)), new LuaTable(args.rest())];
+      return library!.use(key, context, (callback) => call(callback, lists, NATIVE_SITE));
+    });
+    return runLua(main, declared.name, args.all, () => NO_GLOBALS, { context, isReadOnly });
+  };
+  return { name, arity: -3, access, ...countedKeys(2), countsSubscribers: true, runsLua: true, isBannedInScripts: true, run };
+}
+
+function writableCatalog(context: Context): Catalog {
+  checkWriter(context.rights);
+  return new Catalog(context);
+}
+
+/** FUNCTION LOAD [REPLACE] code */
+function load(args: ArgumentCursor, context: Context): Reply {
+  const catalog = writableCatalog(context);
+  const replaces = args.left > 1;
+  while (args.left > 1)
+    if (!args.accept('replace')) throw new CommandError(`ERR Unknown option given: ${asCString(args.next())}`);
+  const code = args.next();
+  const name = nameOfLibrary(code);
+  if (!replaces && catalog.codeOf(name) !== undefined) throw new CommandError(`ERR Library '${name}' already exists`);
+  catalog.store([code]);
+  return name;
+}
+
+/** FUNCTION DELETE library */
+function remove(args: ArgumentCursor, context: Context): Reply {
+  const name = args.next();
+  if (writableCatalog(context).delete(name)) return OK;
+  if (new Catalog(context, SHARED).codeOf(name) === undefined) throw new CommandError('ERR Library not found');
+  throw new DiscardError('NOPERM this user is restricted, and may delete only its own libraries');
+}
+
+/** FUNCTION FLUSH [ASYNC | SYNC] */
+function flush(args: ArgumentCursor, context: Context): Reply {
+  if (args.left > 1) throw subcommandSyntaxError(args);
+  if (args.hasNext() && !args.accept('sync') && !args.accept('async'))
+    throw new CommandError('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
+  // Test suites flush between tests, also as a reader, so that is allowed while it changes nothing.
+  if (new Catalog(context).codes().size > 0) writableCatalog(context).clear();
+  if (context.rights.mayWrite && !isRestricted(context.rights)) dropOrphans(context);
+  return OK;
+}
+
+/** Drops the libraries of users that no longer exist with the rights under which they loaded them. */
+function dropOrphans(context: Context): void {
+  let cursor = 0;
+  do {
+    const page = context.database(SETTINGS_DATABASE).page(cursor, Infinity, CODE_PREFIX);
+    for (const owner of page.items.map((key) => key.slice(CODE_PREFIX.length))) {
+      const [name = ''] = owner.split(' ');
+      const rights = context.rightsOfUser(name);
+      const exists = name === '' || (rights !== undefined && owner.startsWith(privateOwnerOf(rights)));
+      if (!exists) new Catalog(context, owner).clear();
+    }
+    ({ cursor } = page);
+  } while (cursor !== 0);
+}
+
+/** FUNCTION DUMP */
+function dump(_args: ArgumentCursor, context: Context): Reply {
+  return sealPayload(Array.from(new Catalog(context).codes().values(), libraryRecord).join(''), context);
+}
+
+/** FUNCTION RESTORE payload [FLUSH | APPEND | REPLACE] */
+function restore(args: ArgumentCursor, context: Context): Reply {
+  const catalog = writableCatalog(context);
+  if (args.left > 2) throw subcommandSyntaxError(args);
+  const payload = args.next();
+  const policy = args.hasNext() ? args.option() : 'append';
+  if (!['flush', 'append', 'replace'].includes(policy))
+    throw new CommandError('ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.');
+  const codes = codesIn(payload, context);
+  for (const name of policy === 'append' ? codes.map(nameOfLibrary) : [])
+    if (catalog.codeOf(name) !== undefined) throw new CommandError(`ERR Library ${name} already exists`);
+  catalog.store(codes, policy === 'flush' ? 'flush' : 'keep');
+  return OK;
+}
+
+function codesIn(payload: ByteString, context: Context): ByteString[] {
+  try {
+    return librariesInPayload(payload, context);
+  } catch (error) {
+    if (!(error instanceof MalformedError || error instanceof UnknownEncodingError)) throw error;
+    throw new CommandError(`ERR ${error.message}`);
+  }
+}
+
+/** A user's own library hides a shared one of the same name. */
+function visibleLibraries(context: Context): { library: Library; catalog: Catalog }[] {
+  const byName = new Map<ByteString, { library: Library; catalog: Catalog }>();
+  const catalogs = [new Catalog(context, SHARED)];
+  if (isRestricted(context.rights)) catalogs.push(new Catalog(context));
+  for (const catalog of catalogs)
+    for (const library of catalog.libraries()) byName.set(library.name, { library, catalog });
+  return [...byName.values()];
+}
+
+/** FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE] */
+function list(args: ArgumentCursor, context: Context): Reply {
+  let hasCode = false;
+  let pattern: Glob | undefined;
+  while (args.hasNext()) {
+    if (!hasCode && args.accept('withcode')) hasCode = true;
+    else if (pattern === undefined && args.accept('libraryname')) {
+      if (!args.hasNext()) throw new CommandError('ERR library name argument was not given');
+      pattern = new Glob(args.next().toLowerCase());
+    } else throw new CommandError(`ERR Unknown argument ${asCString(args.next())}`);
+  }
+  return visibleLibraries(context)
+    .filter(({ library }) => pattern?.matches(library.name.toLowerCase(), context) ?? true)
+    .map(({ library, catalog }) => {
+      const functions = Array.from(library.functions.values(), ({ name, description, flags }) => {
+        const items = flags.map((text): Reply => ({ kind: 'status', text }));
+        return mapOf({ name, description, flags: { kind: 'set', items } });
+      });
+      const code = hasCode && { library_code: catalog.codeOf(library.name)! };
+      return mapOf({ library_name: library.name, engine: 'LUA', functions, ...code });
+    });
+}
+
+/** FUNCTION STATS */
+function stats(_args: ArgumentCursor, context: Context): Reply {
+  const visible = visibleLibraries(context);
+  const count = visible.reduce((sum, { library }) => sum + library.functions.size, 0);
+  const counts = mapOf({ libraries_count: visible.length, functions_count: count });
+  return mapOf({ running_script: null, engines: mapOf({ LUA: counts }) });
+}
+
+function mapOf(fields: Readonly<Record<string, Reply>>): Reply {
+  return { kind: 'map', items: Object.entries(fields).flat() };
+}

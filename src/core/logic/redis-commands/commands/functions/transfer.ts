@@ -1,0 +1,62 @@
+/** The commands with which `omnikv import` compares, stores and exchanges libraries. */
+
+import type { ByteString } from '../../../../base/codec/byte-string.js';
+import { REPLACEMENT_DATABASE, SETTINGS_DATABASE } from '../../../kv/model/format-constants.js';
+import { CODE_PREFIX, INDEX_PREFIX, OWNERS_NOTE, SHARED } from '../../../kv/redis/libraries.js';
+import { Catalog, ownerOf } from '../../functions/catalog.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { NO_KEYS, readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
+import { DiscardError } from '../../model/errors.js';
+import { OK, type Reply } from '../../model/reply.js';
+import { checkWriter, isRestricted } from '../../model/rights.js';
+
+/** `OWNER` returns the code of each library. */
+export const READ_LIBRARIES = 'omnikv.libraries';
+/** `OWNER CODE...` stores libraries, or stages them if the notes of a replacement are selected. */
+export const STORE_LIBRARIES = 'omnikv.storelibraries';
+
+/** What a restricted credential imports is private to it, like what it loads (G62). */
+function ownerIn(args: ArgumentCursor, { rights }: Context): ByteString {
+  const owner = args.next();
+  if (owner === SHARED) return ownerOf(rights);
+  if (!isRestricted(rights)) return owner;
+  throw new DiscardError('NOPERM the libraries of users need a credential without a prefix');
+}
+
+function read(args: ArgumentCursor, context: Context): Reply {
+  return [...new Catalog(context, ownerIn(args, context)).codes().values()];
+}
+
+function store(args: ArgumentCursor, context: Context): Reply {
+  checkWriter(context.rights);
+  const owner = ownerIn(args, context);
+  const isStaged = context.db.index === REPLACEMENT_DATABASE;
+  new Catalog(context, owner, isStaged ? REPLACEMENT_DATABASE : SETTINGS_DATABASE).store(args.rest());
+  if (isStaged) context.db.edit(OWNERS_NOTE, 'set', { kind: 'setAdd', member: owner });
+  return OK;
+}
+
+/** Afterwards the notes have the previous libraries, which are saved with the previous keys (G50). */
+export function exchangeLibraries(context: Context): void {
+  const notes = context.database(REPLACEMENT_DATABASE);
+  const live = context.database(SETTINGS_DATABASE);
+  for (const owner of notes.collection(OWNERS_NOTE, 'set')?.members() ?? []) {
+    for (const key of [CODE_PREFIX + owner, INDEX_PREFIX + owner]) {
+      // The limit of the staging area then applies to the copy, and not the quota of a full store.
+      if (notes.has(key)) context.db = notes;
+      live.copy(key, notes, 'previous');
+      live.delete(key);
+      notes.copy(key, live, key);
+      notes.delete(key);
+      notes.copy('previous', notes, key);
+      notes.delete('previous');
+    }
+  }
+}
+
+const INTERNAL = { keys: NO_KEYS, isInternal: true };
+
+export const LIBRARY_SERVICES: readonly Command[] = [
+  readCommand(READ_LIBRARIES, 2, read, INTERNAL),
+  writeCommand(STORE_LIBRARIES, -2, store, INTERNAL),
+];

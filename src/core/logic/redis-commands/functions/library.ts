@@ -1,0 +1,86 @@
+/** A compiled library of functions. */
+
+import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.js';
+import { compile, LuaFunction, watchValues, type Meter } from '../../lua/index.js';
+import { asCString, CommandError } from '../model/errors.js';
+import { sharedSandbox } from '../scripting/run.js';
+import { CompilationMeter, MAX_SHEBANG_BYTES, reasonOfFailure, wordsOf } from '../scripting/script.js';
+import { messageOf } from '../scripting/to-reply.js';
+import { INVALID_NAME, register, VALID_NAME, type Declaration, type Registration } from './registration.js';
+
+interface Instance {
+  readonly functions: ReadonlyMap<ByteString, Registration>;
+  readonly isIntact: () => boolean;
+}
+
+export class Library {
+  readonly name: ByteString;
+  /** The keys are the names in lower case. */
+  readonly functions = new Map<ByteString, Declaration>();
+  /** An upper bound for the memory of the code and of its variables. */
+  readonly sizeBytes: number;
+  readonly #chunk: LuaFunction;
+  #instance: Instance | undefined;
+
+  /** Throws a `CommandError` if the code is invalid or too large. */
+  constructor(given: ByteString, outer?: Meter) {
+    const meter = new CompilationMeter(outer);
+    meter.allocate(given.length);
+    // The argument is a slice of its batch, which the constants of the library would keep alive.
+    const code = readByteString(arrayOfBytes(given));
+    this.name = nameOfLibrary(code);
+    const compiled = compile(code.slice(code.indexOf('\n')), '@user_function', meter);
+    if (compiled.kind !== 'done') throw new CommandError(`ERR Error compiling function: ${reasonOfFailure(compiled)}`);
+    this.#chunk = compiled.value;
+    const declare = new LuaFunction(() => {
+      for (const [key, { name, description, flags }] of register(this.#chunk, meter))
+        this.functions.set(key, { name, description, flags });
+      return undefined;
+    });
+    const outcome = sharedSandbox().run(declare, { meter, globals: {}, seed: () => 0 });
+    if (outcome.kind !== 'done') {
+      const reason = outcome.kind === 'error' ? messageOf(outcome.error.value) : outcome.reason;
+      throw new CommandError(`ERR Error registering functions: ${asCString(reason, MAX_SHEBANG_BYTES)}`);
+    }
+    if (this.functions.size === 0) throw new CommandError('ERR No functions registered');
+    this.sizeBytes = meter.sizeBytes;
+  }
+
+  /**
+   * Lends a function's callback during a run of the sandbox. Every call finds the variables as the top
+   * level left them (G63), but the top level runs again only after a call has changed one.
+   */
+  use<Result>(key: ByteString, meter: Meter, action: (callback: LuaFunction) => Result): Result {
+    if (this.#instance === undefined) {
+      const functions = register(this.#chunk, meter);
+      const isIntact = watchValues(Array.from(functions.values(), ({ callback }) => callback));
+      this.#instance = { functions, isIntact };
+    }
+    const instance = this.#instance;
+    this.#instance = undefined;
+    try {
+      return action(instance.functions.get(key)!.callback);
+    } finally {
+      if (instance.isIntact()) this.#instance = instance;
+    }
+  }
+}
+
+/** Reads the first line, such as `#!lua name=shop`. Throws a `CommandError` if it is invalid. */
+export function nameOfLibrary(code: ByteString): ByteString {
+  if (!code.startsWith('#!')) throw new CommandError('ERR Missing library metadata');
+  const end = code.slice(0, MAX_SHEBANG_BYTES).indexOf('\n');
+  const words = end < 0 ? undefined : wordsOf(code.slice(0, end));
+  if (words === undefined) throw new CommandError('ERR Invalid library metadata');
+  let name: ByteString | undefined;
+  for (const word of words.slice(1)) {
+    if (!/^name=/i.test(word)) throw new CommandError(`ERR Invalid metadata value given: ${word}`);
+    if (name !== undefined) throw new CommandError('ERR Invalid metadata value, name argument was given multiple times');
+    name = word.slice('name='.length);
+  }
+  if (name === undefined) throw new CommandError('ERR Library name was not given');
+  if (!VALID_NAME.test(name)) throw new CommandError(`ERR ${INVALID_NAME}`);
+  const engine = words[0]!.slice('#!'.length);
+  if (engine.toLowerCase() !== 'lua') throw new CommandError(`ERR Engine '${engine}' not found`);
+  return name;
+}

@@ -1,0 +1,57 @@
+/** Runs the Lua code of a script or a function for a command. */
+
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { Sandbox, withMeter, type LuaFunction, type Value } from '../../lua/index.js';
+import type { ArgumentCursor } from '../model/argument-cursor.js';
+import type { Arguments } from '../model/command.js';
+import { CommandError, DiscardError } from '../model/errors.js';
+import type { Reply } from '../model/reply.js';
+import { redisGlobals, type Invocation } from './redis-library.js';
+import { replyOfFailure, replyOfValue } from './to-reply.js';
+
+export const WRITES_IN_READ = 'ERR Can not execute a script with write flag using *_ro command.';
+
+let sandbox: Sandbox | undefined;
+let invocation: Invocation | undefined;
+
+/** Scripts run one at a time and cannot change the sandbox, so all nodes of a process share one. */
+export function sharedSandbox(): Sandbox {
+  return (sandbox ??= new Sandbox(redisGlobals(() => invocation!)));
+}
+
+export function keyCountOf(args: ArgumentCursor, error?: string): number {
+  const count = args.integer(error);
+  if (count > args.left) {
+    throw new CommandError("ERR Number of keys can't be greater than number of args");
+  }
+  if (count < 0) throw new CommandError("ERR Number of keys can't be negative");
+  return count;
+}
+
+/** `name` identifies the code in errors. `globals` is called under the meter. */
+export function runLua(code: LuaFunction, name: ByteString, args: Arguments, globals: () => Readonly<Record<string, Value>>, current: Invocation): Reply {
+  const { context } = current;
+  // SELECT and `redis.setresp` in a script do not affect its caller.
+  const { db, protocol } = context;
+  context.protocol = 2;
+  invocation = current;
+  for (const argument of args) context.noteValue(argument.length);
+  try {
+    return withMeter(context, () => {
+      const outcome = sharedSandbox().run(code, {
+        meter: context,
+globals: globals(),
+        seed: () => Math.floor(context.random() * 2 ** 32),
+      });
+      if (outcome.kind === 'done') return replyOfValue(outcome.value, context);
+      if (outcome.kind === 'error') return replyOfFailure(outcome.error, name, context);
+      throw new DiscardError(
+        `ERR the script reached a limit, and was discarded: ${outcome.reason}`,
+      );
+    });
+  } finally {
+    invocation = undefined;
+    context.db = db;
+    context.protocol = protocol;
+  }
+}
