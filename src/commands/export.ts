@@ -17,12 +17,15 @@ import { isStandardOutput } from '../core/tools/files/index.js';
 import { isBucketUrl, writeFileAt, type EncryptionKey } from '../core/tools/object-store/index.js';
 import {
   EXPORT_FORMATS,
+  lineOfLibrary,
   writePieces,
   writeRdb,
   writeRecords,
 } from '../core/tools/formats/index.js';
 import { LISTPACK_FORMS, type ListpackForm } from '../core/logic/rdb/index.js';
 import { printable } from '../core/base/text.js';
+import { SHARED, type OwnedLibrary } from '../core/logic/kv/redis/libraries.js';
+import { describeLibraries } from '../core/tools/import/index.js';
 import { describeKey, type KeyPiece } from '../core/tools/redis-transfer/index.js';
 
 const FORMATS = [...EXPORT_FORMATS, 'rdb'] as const;
@@ -156,24 +159,37 @@ export default class Export extends ClusterCommand {
       const hasPieces = redisKeyCount > 0 && !flags['native-only'];
       if (hasPieces) this.#keyCount += redisKeyCount;
       else if (redisKeyCount > 0) this.output.note(`left out ${redisKeys}`);
+      const libraries = this.#exportable(sorted.libraries, format, flags['native-only']);
       if (format === 'rdb') {
         const withFieldTtls = hasPieces && pieces.hasFieldTtls;
         if (withFieldTtls) this.output.warn(FIELD_TTLS_WARNING);
         yield* writeRdb(sorter.sorted(), hasPieces ? pieces.sorted() : [], {
           nowMs,
           withFieldTtls,
+ libraries: libraries.map(({ code }) => code),
           chooseForm: (key) => (this.#listpackForm ??= flags.listpacks ?? this.#assumeOldForm(key)),
         });
         return;
       }
       if (hasPieces && format === 'csv') throw cannotHold(redisKeys);
       // These lines come first, so that `import` sees at once that this is no list of operations.
+      yield* libraries.map(lineOfLibrary);
       if (hasPieces) yield* writePieces(pieces.sorted());
       yield* writeRecords(sorter.sorted(), format);
     } finally {
       sorter.close();
       pieces.close();
     }
+  }
+
+  /** RDB has no owners, so every user of the next server would run a private library (G62). */
+  #exportable(all: readonly OwnedLibrary[], format: Format, isNativeOnly: boolean): OwnedLibrary[] {
+    const fits = ({ owner }: OwnedLibrary): boolean =>
+      !isNativeOnly && (format === 'jsonl' || (format === 'rdb' && owner === SHARED));
+    const omitted = all.filter((library) => !fits(library));
+    if (omitted.length > 0)
+      this.output.warn(`left out ${describeLibraries(omitted)}; a backup or a full export as JSON Lines has all libraries`);
+    return all.filter(fits);
   }
 
   #assumeOldForm(key: Pick<KeyPiece, 'db' | 'key'>): ListpackForm {

@@ -28,6 +28,9 @@ import { EXIT, OmnikvError, reasonOf } from '../core/base/errors.js';
 import { Input } from '../core/tools/files/index.js';
 import { IMPORT_FORMATS, QUOTINGS } from '../core/tools/formats/index.js';
 import {
+  compareLibraries,
+ describeLibraries,
+ storeLibraries,
   findCollections,
   findExisting,
   findExtra,
@@ -41,6 +44,8 @@ import {
   RejectionError,
 } from '../core/tools/redis-transfer/index.js';
 
+/** The errors with which a working cluster rejects function libraries. */
+const REJECTIONS = ['OMNIKV_UPGRADE_PENDING', 'OMNIKV_NOT_ALLOWED', 'OMNIKV_OPERATIONS_FAILED'];
 const PROGRESS_MS = 100;
 const FORMATS = [...IMPORT_FORMATS, 'rdb'] as const;
 
@@ -187,6 +192,7 @@ export default class Import extends BatchCommand {
     let client: Client | undefined;
     try {
       client = await this.openClient(flags);
+      await this.#copyLibraries(client, data, flags);
       return { imported: 0, ...(await this.#compare(client, data, flags)) };
     } catch (error) {
       if (!(error instanceof OmnikvError) || error.code === 'OMNIKV_ABORTED') throw error;
@@ -229,6 +235,25 @@ export default class Import extends BatchCommand {
     return { existing, extra: await attempt('only the cluster has', findExtra(cluster, data)) };
   }
 
+  /** --prefix puts a copy beside the live keys, so it must not replace the live code either. */
+  async #copyLibraries(client: Client, { libraries }: ImportData, flags: ImportFlags): Promise<void> {
+    const options = { deadlineMs: flags.timeout, signal: this.interruption.signal };
+    const keeps = flags['keep-existing'] || (flags.prefix ?? '') !== '';
+    try {
+      const { add, replace } = await compareLibraries(clusterExchange(client, options), { libraries });
+      for (const [verb, list] of Object.entries({ add, [keeps ? 'keep' : 'replace']: replace })) {
+        const action = flags['dry-run'] ? `would ${verb}` : `${verb}s`;
+        if (list.length > 0) this.output.note(`${action} ${describeLibraries(list)}`);
+      }
+      if (flags['dry-run']) return;
+      await storeLibraries(client, { libraries: keeps ? add : [...add, ...replace] }, options);
+    } catch (error) {
+      const isRejected = error instanceof OmnikvError && REJECTIONS.includes(error.code);
+      if (!isRejected || !flags['skip-unsupported']) throw error;
+      this.output.warn(`cannot copy ${describeLibraries(libraries)}: ${error.message}`);
+    }
+  }
+
   async #store(data: ImportData, flags: ImportFlags): Promise<Outcome> {
     const client = await this.openClient(flags);
     const { interruption } = this;
@@ -243,6 +268,7 @@ export default class Import extends BatchCommand {
     interruption.begin();
     try {
       const { existing, extra } = await this.#compare(client, data, flags);
+      await this.#copyLibraries(client, data, flags);
       hasBegun = true;
       await this.#withProgress('importing', () => copy.doneWork / data.work, copy.store(data));
       const warning = await data.changeWarning();
@@ -291,6 +317,7 @@ export default class Import extends BatchCommand {
     if (error === undefined) this.output.line(`${done} (${details.join(', ')})`);
     const counts = {
       ...(data.isStore ? { skipped } : { duplicates }),
+      ...(data.libraries.length > 0 && { libraries: data.libraries.length }),
       ...(existing && { [kept === undefined ? 'replaced' : 'kept']: existing.count }),
       ...(extra && { onlyInCluster: extra.count }),
     };

@@ -22,6 +22,7 @@ import { IMPORT_MUTANTS } from './mutants/import.js';
 import { KEPT_LOG_MUTANTS } from './mutants/kept-log.js';
 import { KEY_EVENT_MUTANTS } from './mutants/key-events.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
+import { FUNCTION_MUTANTS } from './mutants/functions.js';
 import { FULL_STORE_MUTANTS } from './mutants/full-store.js';
 import { MACHINE_MUTANTS } from './mutants/machine.js';
 import { MEMBER_MUTANTS } from './mutants/members.js';
@@ -68,6 +69,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FULL_STORE_MUTANTS,
   ...EVICTION_MUTANTS,
   ...FIELD_EXPIRY_MUTANTS,
+  ...FUNCTION_MUTANTS,
   ...REPLACEMENT_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
   ...DOWNTIME_MUTANTS,

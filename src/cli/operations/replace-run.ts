@@ -12,6 +12,8 @@ import { errorIdOf, EXIT, OmnikvError, reasonOf } from '../../core/base/errors.j
 import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
 import type { Client, SendOptions } from '../../core/runtime/client/index.js';
 import {
+  compareLibraries,
+ describeLibraries,
   findExisting,
   findExtra,
   KeyTally,
@@ -103,7 +105,7 @@ export function checkReplaceFlags(flags: ReplaceFlags): void {
 }
 
 /** Applies --db and --only. A file of replaced keys may be empty, because it names its selection. */
-function selectFrom(source: ImportData, { db, only = '' }: ReplaceFlags): ImportData {
+function selectFrom(source: ImportData, { db, only = '', prefix }: ReplaceFlags, output: Output): ImportData {
   if (source.isPartial === true) {
     throw new OmnikvError(
       'OMNIKV_USAGE',
@@ -114,7 +116,12 @@ function selectFrom(source: ImportData, { db, only = '' }: ReplaceFlags): Import
     );
   }
   const databases = db === undefined ? source.scope.databases : [db];
-  const data = narrow(source, { databases, prefix: bytesOfText(only), isNativeOnly: false });
+  let data = narrow(source, { databases, prefix: bytesOfText(only), isNativeOnly: false });
+  if (db !== undefined || only !== '' || prefix !== undefined) {
+    if (data.libraries.length > 0)
+      output.note(`left out ${describeLibraries(data.libraries)}, because --db, --only and --prefix select only keys`);
+    data = { ...data, libraries: [], libraryOwners: [] };
+  }
   if (data.keyCount > 0 || (data.isSaved === true && data.scope.databases.length > 0)) return data;
   const problem =
     source.keyCount === 0
@@ -136,7 +143,7 @@ export async function rehearseReplace(
   output: Output,
   connect: () => Promise<Client>,
 ): Promise<JsonObject> {
-  const data = selectFrom(source, flags);
+  const data = selectFrom(source, flags, output);
   let client: Client | undefined;
   let changes: Changes | undefined;
   try {
@@ -175,6 +182,8 @@ async function preview(
     const keys = count === 0 ? '0 keys' : listKeys({ count, named: named.slice(0, EXAMPLE_COUNT) });
     output.note(`to ${verb}: ${keys}`);
   }
+  for (const [verb, libraries] of Object.entries(await compareLibraries(cluster, data)))
+ if (libraries.length > 0) output.note(`to ${verb}: ${describeLibraries(libraries)}`);
   return { added: add.count, replaced: replace.count, removed: remove.count };
 }
 
@@ -207,7 +216,7 @@ export class ReplaceRun {
     }
     await checkNewFile(fileFor(this.#id, flags.save));
     const result = await withSource(async (source) => {
-      const data = selectFrom(source, flags);
+      const data = selectFrom(source, flags, output);
       const changes = await this.#replace(data);
       return { ...report(data, output, false), ...changes };
     });

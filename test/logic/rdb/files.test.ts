@@ -45,10 +45,10 @@ describe('the file of a real server', () => {
   });
 
   it.each(['redis-8.8-extras.rdb', 'valkey-9.1-extras.rdb'])(
-    '%s has its functions named, and the rest copied',
+    '%s has a valid library, and its expiring fields copied',
     async (name) => {
       const notes = (await importFile(redis, fixture(name))).join('\n');
-      expect(notes).toContain('cannot copy the function libraries');
+      expect(notes).not.toContain('function librar');
       expect(ask('HPEXPIRETIME small FIELDS 2 a b')).toEqual([Number(DEADLINE_MS), -1]);
       expect(ask('HPEXPIRETIME large FIELDS 2 a b')).toEqual([-1, Number(DEADLINE_MS)]);
       expect(ask('HGETALL small')).toEqual(expect.arrayContaining(['a', '1', 'b', '2']));

@@ -85,10 +85,13 @@ export const COMMAND_RIGHTS = {
     client tracking, pubsub numpat, select, auth, hello, reset
     slowlog get, slowlog len, slowlog reset, monitor, acl whoami`),
   /** The leader checks each command that a script calls. */
-  runsScript: lines('eval, evalsha, eval_ro, evalsha_ro'),
+  runsScript: lines('eval, evalsha, eval_ro, evalsha_ro, fcall, fcall_ro'),
+  /** These concern only the user's own and the shared libraries. */
+  readsLibraries: lines('function list, function stats, function dump'),
+  writesLibraries: lines('function load x, function restore x, function delete rights, function flush'),
   /** These reveal and change nothing that belongs to another user, or always fail. */
   needsNothing: lines(`
-    ping, echo, time, quit, role, wait, waitaof, multi, exec, discard, unwatch, save, shutdown, cluster, function flush
+    ping, echo, time, quit, role, wait, waitaof, multi, exec, discard, unwatch, save, shutdown, cluster, function kill
     unsubscribe, punsubscribe, sunsubscribe, script kill, script debug, config get
     object freq, object idletime
     command count, command list, command info, command getkeys, command getkeysandflags, command docs

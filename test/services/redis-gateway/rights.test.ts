@@ -1,4 +1,4 @@
-/** No command exceeds the rights of its user: directly, in MULTI or in a script. */
+/** No command exceeds the rights of its user: directly, in MULTI, in a script or in a function. */
 
 import { beforeAll, describe, expect, it } from 'vitest';
 
@@ -14,22 +14,26 @@ type Args = readonly string[];
 
 /** The script tries to hide a rejection, which must discard it all the same. */
 const SCRIPT = 'return redis.pcall(unpack(ARGV))';
+const LIBRARY = `#!lua name=rights\nredis.register_function('run', function(_, ARGV) ${SCRIPT} end)`;
 const WAYS = {
   directly: (args: Args) => [args],
   'in MULTI': (args: Args) => [['multi'], args, ['exec']],
   'in a script': (args: Args) => [['eval', SCRIPT, '0', ...args]],
+  'in a function': (args: Args) => [['fcall', 'run', '0', ...args]],
 };
 
 let gateway: SimulatedGateway;
 let authOfDatabase1: string;
 let owner: TestConnection;
-let users: Record<'writer' | 'reader' | 'shop' | 'inDatabase1', TestConnection>;
+let users: Record<'writer' | 'reader' | 'shop' | 'inDatabase1' | 'noFlush', TestConnection>;
 
 beforeAll(async () => {
   gateway = new SimulatedCluster('rights').startGateway();
   owner = gateway.connect();
   authOfDatabase1 = await gateway.addUser('one', { db: 1 });
+  await owner.run(['function', 'load', LIBRARY]);
   users = {
+ noFlush: await gateway.logIn(await gateway.addUser('careful', { isFlushDenied: true })),
     writer: await gateway.logIn(await gateway.addUser('writer')),
     reader: await gateway.logIn(await gateway.addUser('reader', { role: 'reader' })),
     shop: await gateway.logIn(await gateway.addUser('shop', { prefix: 'shop:' })),
@@ -72,6 +76,7 @@ it('the table lists every command and subcommand, so that none is added without 
 });
 
 describe.each(Object.entries(WAYS))('%s', { timeout: 120_000 }, (way, wrap) => {
+  const isLua = way.startsWith('in a ');
   const groups = [
     'readsKeys',
     'writesKeys',
@@ -91,7 +96,7 @@ describe.each(Object.entries(WAYS))('%s', { timeout: 120_000 }, (way, wrap) => {
         const what = `${user}: ${given.join(' ')}`;
         expect.soft(await outcomeOf(users[user], wrap(given)), what).toEqual(outcome);
       };
-      if (way === 'in a script' && findCommand(args[0]!)?.isBannedInScripts === true) {
+      if (isLua && findCommand(args[0]!)?.isBannedInScripts === true) {
         await check('writer', args, expect.stringContaining('not allowed from script'));
         continue;
       }
@@ -99,6 +104,7 @@ describe.each(Object.entries(WAYS))('%s', { timeout: 120_000 }, (way, wrap) => {
         await check('shop', foreign, NOPERM);
       }
       await check('reader', args, isWrite ? NOPERM : 'allowed');
+      if (needsAll) await check('noFlush', args, isWrite ? NOPERM : 'allowed');
       await check('inDatabase1', args, group.endsWith('Channels') ? 'allowed' : NOPERM);
       await check(needsAll ? 'writer' : 'shop', args, 'allowed');
       if (isWrite) await seed();
@@ -119,9 +125,16 @@ describe.each(Object.entries(WAYS))('%s', { timeout: 120_000 }, (way, wrap) => {
   it('a user cannot change the settings or counters of the gateway', async () => {
     for (const line of COMMAND_RIGHTS.changesGateway) {
       const outcome = await outcomeOf(users.writer, wrap(line.split(' ')));
-      expect(outcome).toMatch(way === 'in a script' ? /^-ERR / : /^-NOPERM /);
+      expect(outcome).toMatch(isLua ? /^-ERR / : /^-NOPERM /);
     }
   });
+});
+
+it('a reader can inspect the libraries, but cannot change them', async () => {
+  for (const line of COMMAND_RIGHTS.readsLibraries)
+    expect(await outcomeOf(users.reader, [argumentsOf(line)]), line).toBe('allowed');
+  for (const line of COMMAND_RIGHTS.writesLibraries)
+    expect(await outcomeOf(users.reader, [argumentsOf(line)]), line).toEqual(NOPERM);
 });
 
 it('a subscription or WATCH needs the rights for each of its names', async () => {

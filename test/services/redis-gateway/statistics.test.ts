@@ -314,8 +314,6 @@ test.each([
   ['ASKING', 'Redis Cluster'],
   ['MODULE LIST', 'modules'],
   ['JSON.GET k', 'modules'],
-  ['FCALL f 0', 'functions'],
-  ['FUNCTION LOAD x', 'functions'],
 ])('%s names the missing feature', async (line, feature) => {
   expect(await redis.run(line)).toEqual([
     expect.stringContaining(`omnikv does not support ${feature}`),

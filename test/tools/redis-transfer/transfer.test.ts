@@ -92,10 +92,14 @@ describe('a source', () => {
   it.each([
     ['cluster_enabled:1', 'other nodes'],
     ['master_link_status:down', 'replica'],
-    ['number_of_libraries:2', 'function libraries'],
   ])('with %s cannot be copied whole', async (line, obstacle) => {
     const overview = await scripted({ INFO: `# Section\r\n${line}\r\n` }).overview();
     expect(overview.obstacles).toEqual([expect.stringContaining(obstacle)]);
+  });
+
+  it('has an obstacle if it does not show its libraries', async () => {
+    const source = scripted({ FUNCTION: new RejectionError('NOPERM') });
+    expect(await source.libraries()).toEqual([{ obstacle: 'the function libraries: FUNCTION LIST failed with NOPERM' }]);
   });
 
   it('has no obstacle in a stream that expires between two reads', async () => {

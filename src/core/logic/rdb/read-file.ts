@@ -1,9 +1,10 @@
 /** Reads the records of an RDB file, such as Redis's dump.rdb. */
 
 import { readByteString, type ByteString } from '../../base/codec/byte-string.js';
+import { MAX_LIBRARY_BYTES } from '../../base/limits.js';
 import { MAX_REDIS_KEY_BYTES } from '../kv/model/format-constants.js';
 import { Crc64 } from './crc64.js';
-import { Cursor, type ByteSource } from './cursor.js';
+import { Cursor, type ByteSource, type Oversized } from './cursor.js';
 import {
   check,
   CHECKSUM_BYTES,
@@ -33,7 +34,7 @@ export type FileRecord =
   | KeyRecord
   /** A fact about the file, such as `redis-ver`. */
   | { readonly kind: 'property'; readonly name: ByteString; readonly value: ByteString }
-  | { readonly kind: 'functionLibrary' }
+  | { readonly kind: 'functionLibrary'; readonly code: ByteString | Oversized }
   | { readonly kind: 'moduleData'; readonly module: string };
 
 /** What earlier records say about the next key. */
@@ -103,8 +104,7 @@ export class FileReader {
       case OPCODE.property:
         return { kind: 'property', name: this.#shortString(), value: this.#shortString() };
       case OPCODE.functionLibrary:
-        cursor.skipString();
-        return { kind: 'functionLibrary' };
+return { kind: 'functionLibrary', code: cursor.string(MAX_LIBRARY_BYTES) };
       case OPCODE.moduleData:
         return { kind: 'moduleData', module: skipModuleData(cursor) };
       case OPCODE.database:

@@ -28,7 +28,7 @@ import {
   type RequestOf,
 } from '../../logic/wire/requests.js';
 import type { Operation } from '../../logic/kv/operations/index.js';
-import { COORDINATION_VERSION } from '../../logic/wire/handshake-codec.js';
+import { COORDINATION_VERSION, RECOVERY_VERSION } from '../../logic/wire/handshake-codec.js';
 import type { Invited } from './access/invitations.js';
 import { refusalOf } from './access/own-requests.js';
 import { BusyNotices } from './busy-notices.js';
@@ -272,6 +272,9 @@ export class ClientService {
         body = { ...body, message: fitText(body.message, supervision) };
     } else if (body.kind === 'unknown') this.#options.meter.unknownCount += 1;
     if (connection.version < COORDINATION_VERSION) body = forOlderClient(body);
+    // An older client cannot decode the role of a user with --no-flush, and lists it as a writer.
+    if (body.kind === 'users' && connection.version < RECOVERY_VERSION)
+ body = { ...body, users: body.users.map((user) => ({ ...user, isFlushDenied: false })) };
     connection.queue({ id, body });
     // Consecutive responses usually go to the same connection, so this avoids most duplicates.
     if (this.#answered.at(-1) !== connection) this.#answered.push(connection);

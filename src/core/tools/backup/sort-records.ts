@@ -5,8 +5,10 @@ import { isDue, NO_EXPIRY, timeLeftMs, type Lifetime } from '../../logic/kv/mode
 import type { RowsPart } from '../../logic/kv/table/frozen-rows.js';
 import { Rows } from '../../logic/kv/table/rows.js';
 import type { FileHandle } from '../../io/platform/ports/index.js';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import { ageingOf, NO_AGEING, type Ageing } from './ageing.js';
 import { nextTurn } from './ended.js';
+import { librariesIn } from './libraries.js';
 import { readOpenSnapshot } from './read-snapshot.js';
 import { SnapshotPieces } from './redis-pieces.js';
 
@@ -25,6 +27,7 @@ export interface SortedRecords {
   /** The keys that only Redis clients see. */
   readonly pieces: PieceSorter;
   readonly redisKeyCount: number;
+  readonly libraries: readonly OwnedLibrary[];
   readonly ageing: Ageing;
   /** The keys that have a TTL, including the overdue ones. */
   readonly expiringKeyCount: number;
@@ -43,6 +46,7 @@ export async function sortRecords(
   let expiringKeyCount = 0;
   let overdueKeyCount = 0;
   let redisKeyCount = 0;
+  const libraries: OwnedLibrary[] = [];
   const pieces = new PieceSorter();
   const clock = {
     isOverdue: ({ expiry }: Lifetime) => isDue(expiry, ageing.logMs),
@@ -60,7 +64,10 @@ export async function sortRecords(
   try {
     for (const { part } of readOpenSnapshot(file, name)) {
       if (part.kind === 'head') ageing = ageingOf(part.coordination, wallMs);
-      if (part.kind === 'redisKeys') redis.add(part);
+      if (part.kind === 'redisKeys') {
+redis.add(part);
+ libraries.push(...librariesIn(part));
+}
       for (const { key, value, expiry } of part.kind === 'rows' ? rowsOf(part) : []) {
         if (expiry !== NO_EXPIRY) expiringKeyCount += 1;
         if (isDue(expiry, ageing.logMs)) overdueKeyCount += 1;
@@ -70,7 +77,7 @@ export async function sortRecords(
       signal?.throwIfAborted();
     }
     redis.end();
-    return { sorter, pieces, redisKeyCount, ageing, expiringKeyCount, overdueKeyCount };
+    return { sorter, pieces, redisKeyCount, libraries, ageing, expiringKeyCount, overdueKeyCount };
   } catch (error) {
     sorter.close();
     pieces.close();

@@ -5,6 +5,7 @@ export { PieceSorter } from './piece-sorter.js';
 export { readJsonLine, RedisRecordError } from './read-json.js';
 export { RecordSorter } from './record-sorter.js';
 export { FormatError, type KeyRecord } from './record.js';
+export { lineOfLibrary } from './redis-record.js';
 export { importError, stageImport, type StagedImport } from './stage-import.js';
 export { QUOTINGS } from './table-quoting.js';
 export { writeRdb } from './write-rdb.js';

@@ -5,6 +5,7 @@
 
 import { MAX_LONG_TTL_MS, MAX_REDIS_VALUE_BYTES } from '../../logic/kv/model/format-constants.js';
 import { parseU64, type Value } from '../../logic/kv/model/value.js';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import type { KeyPiece } from '../redis-transfer/key-piece.js';
 
 export interface KeyRecord {
@@ -17,7 +18,7 @@ export interface KeyRecord {
 /** Where a reader delivers what it finds. */
 export interface RecordSink {
   add(record: KeyRecord, line: number): void;
-  addPiece(piece: KeyPiece, line: number): void;
+  addPiece(piece: KeyPiece | OwnedLibrary, line: number): void;
   /** Reports something that was left out or assumed. A repeated note is shown once. */
   note(text: string): void;
 }

@@ -17,6 +17,8 @@ import {
   type KeyPiece,
   type KeyPlace,
 } from '../redis-transfer/key-piece.js';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
+import { checkLibrary } from '../../logic/redis-commands/functions/library.js';
 import { detectLayout, type CsvChoice } from './csv-layout.js';
 import { readSample, type DetectedFormat, type ImportFormat } from './detect-format.js';
 import { PieceSequence } from './piece-sequence.js';
@@ -53,6 +55,7 @@ export interface StagedImport {
   /** The Redis records, in key order, with the last value of each key. */
   pieces(): Iterable<KeyPiece>;
   readonly hasPieces: boolean;
+  readonly libraries: readonly OwnedLibrary[];
   /** The names of the records and pieces. */
   keys(): Iterable<KeyPlace>;
   close(): void;
@@ -91,6 +94,7 @@ export async function stageImport(input: Input, options: StageOptions): Promise<
       records: () => lastOfEachKey(sorter.sorted()),
       pieces: () => (redis.duplicateCount === 0 ? pieces.sorted() : withoutReplaced(pieces)),
       hasPieces: redis.keyCount > 0,
+      libraries: stage.libraries,
       *keys() {
         for (const { key } of lastOfEachKey(sorter.sorted()))
           yield { db: 0, key: bytesOfText(key) };
@@ -109,6 +113,7 @@ class Stage implements RecordSink {
   readonly pieces = new PieceSorter();
   readonly sequence = new PieceSequence();
   readonly notes = new Set<string>();
+  readonly libraries: OwnedLibrary[] = [];
   pieceWork = 0;
   readonly #input: Input;
   readonly #prefix: string;
@@ -127,7 +132,13 @@ class Stage implements RecordSink {
     this.sorter.add({ ...record, key });
   }
 
-  addPiece(found: KeyPiece, line: number): void {
+  addPiece(found: KeyPiece | OwnedLibrary, line: number): void {
+    if ('code' in found) {
+      const problem = checkLibrary(found.code);
+      if (problem !== undefined) throw new FormatError(line, problem);
+      this.libraries.push(found);
+      return;
+    }
     this.sequence.add(found, line);
     const piece = { ...found, key: bytesOfText(this.#prefix) + found.key };
     const reason = exceededLimit(piece);

@@ -7,6 +7,7 @@ import {
   databaseRecord,
   expiryRecord,
   fileHead,
+  libraryRecord,
   sealFile,
   ValueWriter,
   type ListpackForm,
@@ -23,6 +24,8 @@ export interface RdbOptions {
   readonly nowMs: number;
   /** Must be set if a field of some hash expires. Only Redis 7.4 and later load such a file. */
   readonly withFieldTtls?: boolean;
+  /** The code of the function libraries. */
+  readonly libraries?: readonly ByteString[];
   /** Is called for a stream with an element that old and new servers store differently. */
   readonly chooseForm: (key: Pick<KeyPiece, 'db' | 'key'>) => ListpackForm;
 }
@@ -47,10 +50,10 @@ function pieceOf({ key, value, ttlMs }: KeyRecord): KeyPiece {
 
 function* chunksOf(
   pieces: Iterable<KeyPiece>,
-  { nowMs, chooseForm, withFieldTtls = false }: RdbOptions,
+  { nowMs, chooseForm, withFieldTtls = false, libraries = [] }: RdbOptions,
 ): Generator<Uint8Array, void> {
   const body = new Body();
-  let chunk = fileHead(nowMs, withFieldTtls);
+  let chunk = fileHead(nowMs, withFieldTtls) + libraries.map(libraryRecord).join('');
   let selected: number | undefined;
   let writer: ValueWriter | undefined;
   try {

@@ -3,6 +3,7 @@
 import { bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
 import { valueSizeBytes } from '../../logic/kv/model/value.js';
 import type { StagedImport } from '../formats/index.js';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import {
   ALL_DATABASES,
   bytesIn,
@@ -36,7 +37,10 @@ export interface ImportData {
   readonly work: number;
   /** The records of a text file that a later one with the same key replaces. */
   readonly duplicateCount: number;
-  /** What cannot be copied: keys, and other things such as function libraries. */
+  readonly libraries: readonly OwnedLibrary[];
+  /** The source has all libraries of these owners, even if it has none. */
+  readonly libraryOwners?: readonly ByteString[] | undefined;
+  /** What cannot be copied: keys, and other things such as databases. */
   readonly obstacleCount: number;
   /** Whether one of those is a key with an invalid value. */
   readonly isDamaged?: boolean;
@@ -80,6 +84,7 @@ export function dataOfText(staged: StagedImport, prefix: string): ImportData {
     keyCount,
     work,
     duplicateCount,
+    libraries: staged.libraries,
     obstacleCount: 0,
     *read() {
       yield* runsOf(staged.records());

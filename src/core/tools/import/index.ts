@@ -2,6 +2,7 @@
 
 export { findCollections, findExisting, findExtra, KeyTally } from './compare.js';
 export { dataOfText, type ImportData } from './import-data.js';
+export { compareLibraries, describeLibraries, storeLibraries } from './libraries.js';
 export { PlainImport } from './plain-import.js';
 export { countSavedKeys, replacedKeysIn, withSavedSelection } from './replaced-file.js';
 export { newReplacementId, ReplacementClient, type Replacement } from './replacement.js';

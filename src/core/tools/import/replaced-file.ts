@@ -24,6 +24,7 @@ import { openBackup, type OpenBackup } from '../backup/open-backup.js';
 import { readOpenSnapshot } from '../backup/read-snapshot.js';
 import { keyCountOf } from '../backup/take-backup.js';
 import type { EncryptionKey } from '../object-store/index.js';
+import { OWNERS_NOTE } from '../../logic/kv/redis/libraries.js';
 import type { ImportData } from './import-data.js';
 import { parsePlan } from './replacement.js';
 import { narrow } from './selection.js';
@@ -99,14 +100,15 @@ export function withSavedSelection(data: ImportData, notes: RedisData): ImportDa
   if (record === undefined) return data;
   const { selection } = parsePlan(record.plan);
   const { prefix } = data.scope;
-  const keptKeys = selection.databases.flatMap((db) => {
-    const kept = notes.database(SAVED_NOTES_DATABASE).get(keptNoteOf(db))?.value;
-    const names = typeof kept === 'object' && kept.type === 'set' ? kept.members() : [];
-    return Array.from(names, (key) => ({ db, key: prefix + key }));
-  });
+  const membersOf = (note: string): string[] => {
+    const set = notes.database(SAVED_NOTES_DATABASE).get(note)?.value;
+    return typeof set === 'object' && set.type === 'set' ? [...set.members()] : [];
+  };
+  const keptKeys = selection.databases.flatMap((db) => membersOf(keptNoteOf(db)).map((key) => ({ db, key: prefix + key })));
   return {
     ...narrow(data, { ...selection, prefix: prefix + selection.prefix, keptKeys }),
     isSaved: true,
+ libraryOwners: membersOf(OWNERS_NOTE),
   };
 }
 

@@ -27,6 +27,7 @@ import {
 } from '../redis-transfer/index.js';
 import { placeOf, type ImportData } from './import-data.js';
 import { KeyWriter } from './key-writer.js';
+import { storeLibraries } from './libraries.js';
 
 const PLAN = z.object({
   /** A digest of the command's source and flags, by which a repeat recognises its own work. */
@@ -111,6 +112,7 @@ export class ReplacementClient {
       if (value.kind !== valueOfBytes(content.value).kind)
         await note(place, ['HSET', KINDS_NOTE, place.key, value.kind]);
     };
+    await storeLibraries(this.#client, data, { deadlineMs: this.#deadlineMs }, [[...stage, 'notes']]);
     for (const place of data.skippedKeys())
       await note(place, ['SADD', keptNoteOf(place.db), place.key]);
     for await (const run of data.read()) {

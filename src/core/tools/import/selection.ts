@@ -32,6 +32,8 @@ export function narrow(data: ImportData, by: Narrowing): ImportData {
     work,
     duplicateCount,
     obstacleCount,
+    libraries: data.libraries,
+    libraryOwners: data.libraryOwners,
     async *read() {
       for await (const run of data.read()) yield run.filter((item) => isSelected(placeOf(item)));
     },

@@ -18,6 +18,8 @@ import { rowsOf } from '../backup/sort-records.js';
 import type { StateSource } from '../backup/state-source.js';
 import { ALL_DATABASES, type ImportSource } from '../redis-transfer/index.js';
 import type { Times } from '../redis-transfer/key-piece.js';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
+import { librariesIn } from '../backup/libraries.js';
 import type { ImportItem } from './import-data.js';
 
 const NO_TIMES: Times = { ttlMs: undefined };
@@ -44,10 +46,10 @@ export class StateKeys implements ImportSource {
     this.#wallMs = wallMs;
   }
 
-  async *read(): AsyncGenerator<readonly ImportItem[], void> {
+  async *read(): AsyncGenerator<readonly (ImportItem | OwnedLibrary)[], void> {
     this.expiringKeyCount = this.overdueKeyCount = 0;
     this.notes.clear(SAVED_NOTES_DATABASE);
-    const run: ImportItem[] = [];
+    const run: (ImportItem | OwnedLibrary)[] = [];
     const clock = { isOverdue: this.#isOverdue.bind(this), timesOf: this.#timesOf.bind(this) };
     const pieces = new SnapshotPieces(clock, ({ expiry, unixMs, ...piece }) => {
       if (piece.isLast) this.#count({ expiry, unixMs });
@@ -56,7 +58,10 @@ export class StateKeys implements ImportSource {
     });
     for (const part of this.#state.parts()) {
       if (part.kind === 'head') this.ageing = ageingOf(part.coordination, this.#wallMs);
-      if (part.kind === 'redisKeys') pieces.add(part);
+      if (part.kind === 'redisKeys') {
+ pieces.add(part);
+ run.push(...librariesIn(part));
+}
       if (part.kind === 'redisKeys' && part.db === SAVED_NOTES_DATABASE)
         loadRedisPart(this.notes, part);
       for (const { key, value, expiry, unixMs } of part.kind === 'rows' ? rowsOf(part) : []) {

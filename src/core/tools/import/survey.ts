@@ -8,6 +8,7 @@ import { printable } from '../../base/text.js';
 import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
 import { checkKey } from '../../logic/kv/model/validate.js';
 import {
+  ALL_DATABASES,
   describeKey,
   workOf,
   type Finding,
@@ -15,6 +16,8 @@ import {
   type KeyPlace,
   type Unfinished,
 } from '../redis-transfer/index.js';
+import { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
+import { checkLibrary } from '../../logic/redis-commands/functions/library.js';
 import {
   placeOf,
   sizeOf,
@@ -60,6 +63,7 @@ class SurveyedStore implements ImportData {
   readonly scope: ImportScope;
   readonly isStore = true;
   readonly duplicateCount = 0;
+  readonly libraries: OwnedLibrary[] = [];
   keyCount = 0;
   work = 0;
   obstacleCount = 0;
@@ -85,11 +89,18 @@ class SurveyedStore implements ImportData {
     this.#items = source.isLive && options.isDryRun !== true ? new Spool() : undefined;
   }
 
+  /** An obstacle may hide a library, and one database of a server says nothing about the others' needs. */
+  get libraryOwners(): readonly ByteString[] {
+    const isWhole = this.obstacleCount === 0 && this.scope.databases.length === ALL_DATABASES.length;
+    return isWhole ? [SHARED] : [];
+  }
+
   add(finding: Finding): void {
     if ('note' in finding) this.#options.note(printable(finding.note));
     else if ('obstacle' in finding) this.#report(finding.obstacle);
     else if ('isPartial' in finding) this.isPartial = true;
     else if ('reason' in finding) this.#skip(finding);
+    else if ('code' in finding) this.#addLibrary(finding);
     else this.#addItem(finding);
   }
 
@@ -116,6 +127,12 @@ class SurveyedStore implements ImportData {
 
   close(): void {
     for (const each of [this.#source, this.#items, this.#keys, this.#skipped]) each?.close();
+  }
+
+  #addLibrary(library: OwnedLibrary): void {
+    const obstacle = checkLibrary(library.code);
+    if (obstacle === undefined) this.libraries.push(library);
+    else this.#report(obstacle);
   }
 
   #addItem(found: ImportItem): void {

@@ -3,6 +3,7 @@
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import type { Value } from '../../logic/kv/model/value.js';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import type { KeyPiece } from './key-piece.js';
 
 export const ALL_DATABASES: readonly number[] = Array.from(
@@ -31,6 +32,7 @@ export type KeyFinding = KeyPiece | Unfinished;
 export type Finding =
   | KeyFinding
   | NativeKey
+  | OwnedLibrary
   /** Something other than a single key that cannot be copied. */
   | { readonly obstacle: string }
   /** An obstacle hides keys whose names the source cannot give. */

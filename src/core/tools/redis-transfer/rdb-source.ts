@@ -16,6 +16,7 @@ import {
   type FileRecord,
   type KeyRecord,
 } from '../../logic/rdb/index.js';
+import { SHARED } from '../../logic/kv/redis/libraries.js';
 import { ALL_DATABASES, type Finding, type ImportSource } from './import-source.js';
 import { bytesIn, describeKey, limitDeadline, type KeyPiece } from './key-piece.js';
 import { contentOf } from './piece-edits.js';
@@ -163,7 +164,8 @@ class Pass {
   *findingsOf(record: FileRecord): Steps {
     if (record.kind === 'key') yield* this.#findingsOfKey(record);
     else if (record.kind === 'functionLibrary') {
-      yield* this.#once('the function libraries', 'omnikv has no FCALL');
+      const { code } = record;
+ yield typeof code === 'string' ? { owner: SHARED, code } : { obstacle: 'a function library: it is too large' };
     } else if (record.kind === 'moduleData') {
       yield { note: `what the module ${record.module} keeps outside of keys is not copied` };
     } else if (/^aof-(?:base|preamble)$/.test(record.name) && record.value === '1') {

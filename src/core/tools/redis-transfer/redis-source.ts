@@ -4,9 +4,10 @@ import type { ByteString } from '../../base/codec/byte-string.js';
 import { OmnikvError } from '../../base/errors.js';
 import { formatDuration } from '../../base/text.js';
 import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
+import { SHARED } from '../../logic/kv/redis/libraries.js';
 import { DatabaseReader } from './database-reader.js';
 import { RejectionError, type Exchange } from './exchange.js';
-import type { KeyFinding } from './import-source.js';
+import type { Finding, KeyFinding } from './import-source.js';
 import { readDatabase, withFieldTtls } from './read-database.js';
 import type { RedisAddress } from './redis-address.js';
 
@@ -20,6 +21,8 @@ export interface Overview {
   /** Whether other servers may have keys that this one lacks. */
   readonly isPartial: boolean;
   readonly notes: readonly string[];
+  /** omnikv does not count its libraries, so it may always have some. */
+  readonly mayHaveLibraries: boolean;
   readonly activity: Activity;
 }
 
@@ -35,7 +38,7 @@ interface Activity {
 const MAX_SKEW_MS = 5_000;
 /** The commands of this import, of monitoring, and of saving. None of them changes a key. */
 const HARMLESS_COMMAND =
-  /^(?:auth|hello|select|quit|ping|info|time|dbsize|scan|type|pttl|h?pexpiretime|hgetall|smembers|zrange|memory|strlen|get|lrange|[hsz]scan|xinfo|xrange|xpending|save|bgsave|bgrewriteaof|lastsave|client|command|config|latency|slowlog|role|replconf|p?sync|publish|subscribe)(?:\||$)/;
+  /^(?:auth|hello|select|quit|ping|info|time|dbsize|scan|type|pttl|h?pexpiretime|hgetall|smembers|zrange|memory|strlen|get|lrange|[hsz]scan|xinfo|xrange|xpending|save|bgsave|bgrewriteaof|lastsave|client|command|config|latency|slowlog|function\|list|role|replconf|p?sync|publish|subscribe)(?:\||$)/;
 
 /** Says whether the server accepted writes between two overviews. */
 export function writesBetween(
@@ -106,6 +109,7 @@ export class RedisSource {
       obstacles,
       isPartial,
       notes,
+      mayHaveLibraries: isUncounted || Number(info.get('number_of_libraries')) > 0,
       activity: await this.#activity(info),
     };
   }
@@ -121,6 +125,15 @@ export class RedisSource {
     } catch (error) {
       throw this.#explained(error);
     }
+  }
+
+  async libraries(): Promise<Finding[]> {
+    const [answer] = await this.#exchange(0, [['FUNCTION', 'LIST', 'WITHCODE']]);
+    if (answer instanceof RejectionError)
+      return [{ obstacle: `the function libraries: FUNCTION LIST failed with ${answer.message}` }];
+    return (answer as ByteString[][]).map((fields) => {
+      return { owner: SHARED, code: fields[fields.lastIndexOf('library_code') + 1]! };
+    });
   }
 
   async #activity(info: ReadonlyMap<string, string>): Promise<Activity> {
@@ -163,6 +176,5 @@ function obstaclesOfServer(info: ReadonlyMap<string, string>): string[] {
       'the keys on the other nodes of this Redis Cluster: import each primary in turn',
     info.get('master_link_status') === 'down' &&
       'what this replica has not received: its link to the primary is down',
-    Number(info.get('number_of_libraries')) > 0 && 'the function libraries: omnikv has no FCALL',
   ].filter((obstacle) => obstacle !== false);
 }

@@ -171,7 +171,7 @@ const ofChosenPasswords: Encoding<Access> = {
   code: 42,
   level: LARGE_DATA_LEVEL,
 };
-const ofRecoveryLevel: Encoding<Access> = { ...ofCertificates, code: 43, level: RECOVERY_LEVEL };
+const ofRecoveryLevel: Encoding<Access> = { ...ofCertificates, code: 52, level: RECOVERY_LEVEL };
 
 export const access: Declaration<Access> = {
   encodings: [ofCertificates, ofUsers, ofChosenPasswords, ofRecoveryLevel],

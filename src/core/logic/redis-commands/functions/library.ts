@@ -2,7 +2,7 @@
 
 import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.js';
 import { compile, LuaFunction, watchValues, type Meter } from '../../lua/index.js';
-import { asCString, CommandError } from '../model/errors.js';
+import { asCString, CommandError, replyOfError } from '../model/errors.js';
 import { sharedSandbox } from '../scripting/run.js';
 import { CompilationMeter, MAX_SHEBANG_BYTES, reasonOfFailure, wordsOf } from '../scripting/script.js';
 import { messageOf } from '../scripting/to-reply.js';
@@ -63,6 +63,17 @@ export class Library {
     } finally {
       if (instance.isIntact()) this.#instance = instance;
     }
+  }
+}
+
+/** Returns the first line and the reason if FUNCTION LOAD would reject the code. */
+export function checkLibrary(code: ByteString): string | undefined {
+  try {
+    void new Library(code);
+    return undefined;
+  } catch (error) {
+    const [line] = asCString(code).split('\n');
+    return `the function library ${JSON.stringify(line)}: ${replyOfError(error).text}`;
   }
 }
 

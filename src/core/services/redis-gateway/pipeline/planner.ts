@@ -3,7 +3,7 @@
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
 import { integerOf, optionOf } from '../../../logic/redis-commands/model/arguments.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { onlyReads, type Arguments } from '../../../logic/redis-commands/model/command.js';
 import { NULL_ARRAY } from '../../../logic/redis-commands/model/reply.js';
 import { checkSignature, fullNameOf } from '../../../logic/redis-commands/model/signature.js';
 import type { CommandCounts } from '../../../logic/redis-commands/statistics/command-counts.js';
@@ -174,7 +174,7 @@ export class Planner<C extends Connection> {
         return this.#planScript(command, args) ?? replyToUnknownScript(args);
       });
     }
-    const plan = new UnitPlan(commandUnit(args, this.#connection), command.access === 'read');
+    const plan = new UnitPlan(commandUnit(args, this.#connection), onlyReads(command, args));
     plan.isLast = plan.mayBlock = mayBlock(command, args);
     if (isFlush(command)) allowNativeFlush(plan);
     return plan;

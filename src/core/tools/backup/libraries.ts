@@ -1,0 +1,17 @@
+/** Finds the function libraries in a snapshot. */
+
+import { SAVED_NOTES_DATABASE, SETTINGS_DATABASE } from '../../logic/kv/model/format-constants.js';
+import { CODE_PREFIX, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
+import { piecesOf, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.js';
+import { contentOf } from '../redis-transfer/piece-edits.js';
+
+/** A file of replaced keys has its libraries among its notes. */
+export function* librariesIn(part: RedisKeysPart): Generator<OwnedLibrary, void> {
+  if (part.db !== SETTINGS_DATABASE && part.db !== SAVED_NOTES_DATABASE) return;
+  for (const { key, content } of piecesOf(part)) {
+    if (!key.startsWith(CODE_PREFIX)) continue;
+    const owner = key.slice(CODE_PREFIX.length);
+const { type, value } = contentOf(content);
+ if (type === 'hash') for (const [, code] of value) yield { owner, code };
+  }
+}

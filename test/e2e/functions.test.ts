@@ -1,0 +1,84 @@
+/** Function libraries travel with the data, and no export or import drops one silently. */
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+
+import { SocketExchange } from '../logic/redis-commands/differential/exchange.js';
+import { libraryOf, NOT_FOUND } from '../logic/redis-commands/function-scenarios.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { SourceRedis } from '../tools/redis-transfer/source-redis.js';
+
+const REPLACE = ['--replace', '--yes', '--timeout', '60s'];
+const MISSING = NOT_FOUND.trim();
+/** This library needs several log entries, and is not valid UTF-8. */
+const LARGE = libraryOf('large', 'return 2', `--${'\xff'.repeat(1_200_000)}`);
+
+const [cluster, restored] = [new TempCluster(), new TempCluster()];
+const [redis, target] = [new SourceRedis(), new SourceRedis()];
+let auth: string[];
+
+async function ask(commands: string[][], to = cluster): Promise<unknown[]> {
+  const socket = await SocketExchange.open(to.path('run/redis.sock'), 2);
+  return await socket.exchange(commands).finally(() => socket.close());
+}
+
+const load = (name: string, result: number) => ['FUNCTION', 'LOAD', 'REPLACE', libraryOf(name, `return ${result}`)];
+const results = async (names: string, to = cluster) =>
+  (await ask([auth, ...names.split(' ').map((name) => ['FCALL', name, '0'])], to)).slice(1);
+
+beforeAll(async () => {
+  await Promise.all([redis.start(), cluster.ok('init', '--nodes', '1', '--redis')]);
+  await cluster.ok('start');
+  auth = ['AUTH', 'app', await cluster.ok('access', 'password', 'app', '--role', 'writer', '--no-flush')];
+  await redis.run([['SET', 'k', 'v'], load('shop', 1), ['FUNCTION', 'LOAD', LARGE]]);
+  await ask([auth, load('own', 3)]);
+});
+afterAll(() => Promise.all([cluster, restored, redis, target].map((each) => each.dispose())));
+
+it('imports the libraries of a Redis, and replaces one only where it replaces keys', async () => {
+  await ask([load('shop', 0)]);
+  for (const flags of [['--dry-run'], ['--keep-existing'], ['--prefix', 'p'], ['--db', '0', ...REPLACE]]) {
+    expect((await cluster.run(['import', redis.url, ...flags])).stderr).toContain('shop');
+    expect(await results('shop')).toEqual([':0']);
+  }
+  await cluster.ok('import', redis.url);
+  expect(await results('shop large')).toEqual([':1', ':2']);
+});
+
+it('replaces libraries together with the keys, and the saved file brings them back', async () => {
+  writeFileSync(cluster.path('dump.rdb'), await redis.save());
+  await ask([load('shop', 5), load('extra', 6)]);
+  await cluster.ok('quota', '1KiB');
+  const { stderr } = await cluster.run(['import', 'dump.rdb', ...REPLACE, '--save', 'old.omnikv']);
+  expect(stderr).toContain('to remove: the function library extra');
+  expect(await results('shop extra own'), stderr).toEqual([':1', MISSING, ':3']);
+  await cluster.ok('import', 'old.omnikv', ...REPLACE);
+  expect(await results('shop extra large own')).toEqual([':5', ':6', ':2', ':3']);
+  await cluster.ok('quota', '1GiB');
+});
+
+it('gives Redis the shared libraries, in a file or a payload, and names the private ones', async () => {
+  const { stderr } = await cluster.run(['export', '--output', 'out.rdb']);
+  expect(stderr).toContain('left out the function library own (private to app)');
+  await target.start('redis-server', readFileSync(cluster.path('out.rdb')));
+  expect(await target.ask('FCALL', 'large', '0')).toBe(':2');
+  expect(await target.ask('FCALL', 'own', '0')).toBe(MISSING);
+  const restore = (payload: unknown) => ['FUNCTION', 'RESTORE', String(payload).slice(1), 'FLUSH'];
+  await target.run([restore(await ask([['FUNCTION', 'DUMP']]))]);
+  expect(await ask([restore(await target.ask('FUNCTION', 'DUMP'))])).toEqual(['+OK']);
+});
+
+it('keeps every library with its owner in JSON Lines and in a backup', async () => {
+  await cluster.ok('export', '--output', 'all.jsonl');
+  await cluster.ok('backup', 'all.omnikv');
+  for (const file of ['all.jsonl', 'all.omnikv']) {
+    await ask([['FUNCTION', 'FLUSH'], auth, ['FUNCTION', 'FLUSH']]);
+    await cluster.ok('import', file);
+    expect(await results('large own')).toEqual([':2', ':3']);
+    expect(await ask([['FCALL', 'own', '0']])).toEqual([MISSING]);
+  }
+  await restored.ok('restore', cluster.path('all.omnikv'), '--nodes', '1', '--keep-users');
+  await restored.ok('start', '--redis');
+  expect(await results('large own', restored)).toEqual([':2', ':3']);
+  expect((await ask([auth, ['FLUSHALL']], restored))[1]).toMatch(/^-NOPERM/);
+});

@@ -1,0 +1,73 @@
+/** What functions promise beyond the replies that are compared with Redis. */
+
+import { expect, it } from 'vitest';
+
+import { MAX_LIBRARY_BYTES } from '../../../src/core/base/limits.js';
+import { SimulatedCluster } from '../../services/redis-gateway/simulated-gateway.js';
+import { revokeAccess } from '../../../src/core/management/admin/index.js';
+import { leavesNothingForTheNextCall, libraryOf, NOT_FOUND, runsPrivateCodeOnlyForItsOwner } from './function-scenarios.js';
+import { LocalRedis } from './local-redis.js';
+
+const ONE = libraryOf('f', 'return 1');
+
+it('runs the code of a restricted user only for that user', runsPrivateCodeOnlyForItsOwner);
+it('leaves nothing in a variable for the next call', leavesNothingForTheNextCall);
+
+it('does not repeat the top level for calls that change no variable', () => {
+  const redis = new LocalRedis();
+  redis.run('FUNCTION', 'LOAD', libraryOf('f', 'return t[7]', 'local t = {} for i = 1, 9999 do t[i] = i end'));
+  redis.run('FCALL', 'f', '0');
+  redis.limits = { ...redis.limits, maxWork: 2_000 };
+  expect(redis.run('FCALL', 'f', '0')).toBe(':7\r\n');
+});
+
+it('ends an endless loop at the top level and in a function, and keeps no write', () => {
+  const redis = new LocalRedis();
+  redis.limits = { ...redis.limits, maxWork: 100_000 };
+  const endless = 'while true do end';
+  expect(redis.run('FUNCTION', 'LOAD', libraryOf('f', '', endless))).toMatch(/^-ERR .*work/);
+  redis.run('FUNCTION', 'LOAD', libraryOf('f', `redis.call('set', 'k', 1) ${endless}`));
+  expect(redis.run('FCALL', 'f', '0')).toMatch(/^-ERR .*work/);
+  expect(redis.run('EXISTS', 'k')).toBe(':0\r\n');
+});
+
+it('restores all libraries of a payload or none', () => {
+  const redis = new LocalRedis();
+  redis.exec(['FUNCTION', 'LOAD', ONE], ['FUNCTION', 'LOAD', libraryOf('g', 'return 2')]);
+  const payload = redis.run('FUNCTION', 'DUMP').replace(/^.*\r\n/, '').slice(0, -2);
+  expect(redis.run('FUNCTION', 'RESTORE', payload)).toBe('-ERR Library f already exists\r\n');
+  redis.exec(['FUNCTION', 'FLUSH'], ['FUNCTION', 'LOAD', libraryOf('g', '').replace('=g', '=other')]);
+  expect(redis.run('FUNCTION', 'RESTORE', payload, 'REPLACE')).toBe('-ERR Function g already exists\r\n');
+  expect(redis.run('FCALL', 'f', '0')).toBe(NOT_FOUND);
+  redis.exec(['FUNCTION', 'RESTORE', payload, 'FLUSH'], ['FLUSHALL']);
+  expect(redis.run('FCALL', 'g', '0')).toBe(':2\r\n');
+});
+
+it('accepts only unchanged code and deletions in a full store', () => {
+  const redis = new LocalRedis();
+  redis.run('FUNCTION', 'LOAD', ONE);
+  redis.freeSpace = { sizeBytes: 0, isOnlyForDeletes: false, error: 'OOM' };
+  expect(redis.run('FUNCTION', 'LOAD', 'REPLACE', ONE)).toBe('$1\r\nf\r\n');
+  expect(redis.run('FUNCTION', 'LOAD', libraryOf('g', ''))).toBe('-OOM\r\n');
+  expect(redis.run('FUNCTION', 'DELETE', 'f')).toBe('+OK\r\n');
+});
+
+it('keeps the old library if the new one exceeds the limit', () => {
+  const redis = new LocalRedis();
+  redis.run('FUNCTION', 'LOAD', ONE);
+  const large = libraryOf('f', '', '-'.repeat(MAX_LIBRARY_BYTES));
+  expect(redis.run('FUNCTION', 'LOAD', 'REPLACE', large)).toContain('would exceed');
+  expect(redis.run('FCALL', 'f', '0')).toBe(':1\r\n');
+});
+
+it("keeps a revoked user's libraries for the same rights, until an unrestricted flush", async () => {
+  const cluster = new SimulatedCluster('functions');
+  const gateway = cluster.startGateway();
+  const logIn = async (isFlushDenied: boolean) => gateway.logIn(await gateway.addUser('app', { isFlushDenied }));
+  const again = (isFlushDenied: boolean) => cluster.until(revokeAccess(gateway.client, 'app')).then(() => logIn(isFlushDenied));
+  await (await logIn(true)).run(['function', 'load', ONE]);
+  await gateway.connect().run('function flush');
+  expect(await (await again(true)).run('fcall f 0')).toEqual([1]);
+  expect(await (await again(false)).run('fcall f 0', 'function flush')).toEqual([NOT_FOUND.trim(), '+OK']);
+  expect(await (await again(true)).run('fcall f 0')).toEqual([NOT_FOUND.trim()]);
+});
