@@ -166,7 +166,7 @@ export default class Export extends ClusterCommand {
         yield* writeRdb(sorter.sorted(), hasPieces ? pieces.sorted() : [], {
           nowMs,
           withFieldTtls,
- libraries: libraries.map(({ code }) => code),
+          libraries: libraries.map(({ code }) => code),
           chooseForm: (key) => (this.#listpackForm ??= flags.listpacks ?? this.#assumeOldForm(key)),
         });
         return;
@@ -188,7 +188,9 @@ export default class Export extends ClusterCommand {
       !isNativeOnly && (format === 'jsonl' || (format === 'rdb' && owner === SHARED));
     const omitted = all.filter((library) => !fits(library));
     if (omitted.length > 0)
-      this.output.warn(`left out ${describeLibraries(omitted)}; a backup or a full export as JSON Lines has all libraries`);
+      this.output.warn(
+        `left out ${describeLibraries(omitted)}; a backup or a full export as JSON Lines has all libraries`,
+      );
     return all.filter(fits);
   }
 

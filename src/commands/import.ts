@@ -29,8 +29,8 @@ import { Input } from '../core/tools/files/index.js';
 import { IMPORT_FORMATS, QUOTINGS } from '../core/tools/formats/index.js';
 import {
   compareLibraries,
- describeLibraries,
- storeLibraries,
+  describeLibraries,
+  storeLibraries,
   findCollections,
   findExisting,
   findExtra,
@@ -236,11 +236,17 @@ export default class Import extends BatchCommand {
   }
 
   /** --prefix puts a copy beside the live keys, so it must not replace the live code either. */
-  async #copyLibraries(client: Client, { libraries }: ImportData, flags: ImportFlags): Promise<void> {
+  async #copyLibraries(
+    client: Client,
+    { libraries }: ImportData,
+    flags: ImportFlags,
+  ): Promise<void> {
     const options = { deadlineMs: flags.timeout, signal: this.interruption.signal };
     const keeps = flags['keep-existing'] || (flags.prefix ?? '') !== '';
     try {
-      const { add, replace } = await compareLibraries(clusterExchange(client, options), { libraries });
+      const { add, replace } = await compareLibraries(clusterExchange(client, options), {
+        libraries,
+      });
       for (const [verb, list] of Object.entries({ add, [keeps ? 'keep' : 'replace']: replace })) {
         const action = flags['dry-run'] ? `would ${verb}` : `${verb}s`;
         if (list.length > 0) this.output.note(`${action} ${describeLibraries(list)}`);

@@ -22,14 +22,23 @@ async function ask(commands: string[][], to = cluster): Promise<unknown[]> {
   return await socket.exchange(commands).finally(() => socket.close());
 }
 
-const load = (name: string, result: number) => ['FUNCTION', 'LOAD', 'REPLACE', libraryOf(name, `return ${result}`)];
+const load = (name: string, result: number) => [
+  'FUNCTION',
+  'LOAD',
+  'REPLACE',
+  libraryOf(name, `return ${result}`),
+];
 const results = async (names: string, to = cluster) =>
   (await ask([auth, ...names.split(' ').map((name) => ['FCALL', name, '0'])], to)).slice(1);
 
 beforeAll(async () => {
   await Promise.all([redis.start(), cluster.ok('init', '--nodes', '1', '--redis')]);
   await cluster.ok('start');
-  auth = ['AUTH', 'app', await cluster.ok('access', 'password', 'app', '--role', 'writer', '--no-flush')];
+  auth = [
+    'AUTH',
+    'app',
+    await cluster.ok('access', 'password', 'app', '--role', 'writer', '--no-flush'),
+  ];
   await redis.run([['SET', 'k', 'v'], load('shop', 1), ['FUNCTION', 'LOAD', LARGE]]);
   await ask([auth, load('own', 3)]);
 });
@@ -37,7 +46,12 @@ afterAll(() => Promise.all([cluster, restored, redis, target].map((each) => each
 
 it('imports the libraries of a Redis, and replaces one only where it replaces keys', async () => {
   await ask([load('shop', 0)]);
-  for (const flags of [['--dry-run'], ['--keep-existing'], ['--prefix', 'p'], ['--db', '0', ...REPLACE]]) {
+  for (const flags of [
+    ['--dry-run'],
+    ['--keep-existing'],
+    ['--prefix', 'p'],
+    ['--db', '0', ...REPLACE],
+  ]) {
     expect((await cluster.run(['import', redis.url, ...flags])).stderr).toContain('shop');
     expect(await results('shop')).toEqual([':0']);
   }

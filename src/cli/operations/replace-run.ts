@@ -13,7 +13,7 @@ import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
 import type { Client, SendOptions } from '../../core/runtime/client/index.js';
 import {
   compareLibraries,
- describeLibraries,
+  describeLibraries,
   findExisting,
   findExtra,
   KeyTally,
@@ -105,7 +105,11 @@ export function checkReplaceFlags(flags: ReplaceFlags): void {
 }
 
 /** Applies --db and --only. A file of replaced keys may be empty, because it names its selection. */
-function selectFrom(source: ImportData, { db, only = '', prefix }: ReplaceFlags, output: Output): ImportData {
+function selectFrom(
+  source: ImportData,
+  { db, only = '', prefix }: ReplaceFlags,
+  output: Output,
+): ImportData {
   if (source.isPartial === true) {
     throw new OmnikvError(
       'OMNIKV_USAGE',
@@ -119,7 +123,9 @@ function selectFrom(source: ImportData, { db, only = '', prefix }: ReplaceFlags,
   let data = narrow(source, { databases, prefix: bytesOfText(only), isNativeOnly: false });
   if (db !== undefined || only !== '' || prefix !== undefined) {
     if (data.libraries.length > 0)
-      output.note(`left out ${describeLibraries(data.libraries)}, because --db, --only and --prefix select only keys`);
+      output.note(
+        `left out ${describeLibraries(data.libraries)}, because --db, --only and --prefix select only keys`,
+      );
     data = { ...data, libraries: [], libraryOwners: [] };
   }
   if (data.keyCount > 0 || (data.isSaved === true && data.scope.databases.length > 0)) return data;
@@ -183,7 +189,7 @@ async function preview(
     output.note(`to ${verb}: ${keys}`);
   }
   for (const [verb, libraries] of Object.entries(await compareLibraries(cluster, data)))
- if (libraries.length > 0) output.note(`to ${verb}: ${describeLibraries(libraries)}`);
+    if (libraries.length > 0) output.note(`to ${verb}: ${describeLibraries(libraries)}`);
   return { added: add.count, replaced: replace.count, removed: remove.count };
 }
 

@@ -3,22 +3,35 @@
 import type * as Scenarios from '../../logic/redis-commands/function-scenarios.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const scenario = (name: 'runsPrivateCodeOnlyForItsOwner' | 'leavesNothingForTheNextCall') => async (load: Load) =>
-  (await load<typeof Scenarios>('test/logic/redis-commands/function-scenarios.ts'))[name]();
+const scenario =
+  (name: 'runsPrivateCodeOnlyForItsOwner' | 'leavesNothingForTheNextCall') => async (load: Load) =>
+    (await load<typeof Scenarios>('test/logic/redis-commands/function-scenarios.ts'))[name]();
 
 export const FUNCTION_MUTANTS: readonly Mutant[] = [
   {
     id: 217,
     title: 'a user with --no-flush changes the shared libraries',
     takenFrom: 'rule G62',
-    edits: [{ file: 'src/core/logic/redis-commands/model/rights.ts', find: 'db !== undefined || isFlushDenied === true', replace: 'db !== undefined' }],
+    edits: [
+      {
+        file: 'src/core/logic/redis-commands/model/rights.ts',
+        find: 'db !== undefined || isFlushDenied === true',
+        replace: 'db !== undefined',
+      },
+    ],
     kill: scenario('runsPrivateCodeOnlyForItsOwner'),
   },
   {
     id: 218,
     title: "a call sees what an earlier one left in a library's variables",
     takenFrom: 'rule G63',
-    edits: [{ file: 'src/core/logic/redis-commands/functions/library.ts', find: 'if (instance.isIntact()) ', replace: '' }],
+    edits: [
+      {
+        file: 'src/core/logic/redis-commands/functions/library.ts',
+        find: 'if (instance.isIntact()) ',
+        replace: '',
+      },
+    ],
     kill: scenario('leavesNothingForTheNextCall'),
   },
 ];

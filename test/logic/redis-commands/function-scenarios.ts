@@ -14,7 +14,14 @@ export function libraryOf(name: string, body: string, top = ''): string {
 
 export function runsPrivateCodeOnlyForItsOwner(): void {
   const writer: Rights = { mayWrite: true, prefix: '', db: undefined, userName: 'app' };
-  const limits = [{ prefix: 'a' }, { prefix: 'ab' }, { db: 0 }, { isFlushDenied: true }, { db: 0, isFlushDenied: true }, { db: 0, userName: 'other' }];
+  const limits = [
+    { prefix: 'a' },
+    { prefix: 'ab' },
+    { db: 0 },
+    { isFlushDenied: true },
+    { db: 0, isFlushDenied: true },
+    { db: 0, userName: 'other' },
+  ];
   const users = limits.map((limit) => ({ ...writer, ...limit }));
   const redis = new LocalRedis();
   redis.run('FUNCTION', 'LOAD', libraryOf('f', 'return -1'));
@@ -28,7 +35,13 @@ export function runsPrivateCodeOnlyForItsOwner(): void {
   for (const user of [...users, writer, ALL_RIGHTS]) {
     redis.rights = user;
     assert.equal(redis.run('FCALL', 'f', '0'), `:${users.indexOf(user)}\r\n`);
-    assert.equal(redis.run('FUNCTION', 'LIST', 'WITHCODE').match(/return -?\d/g)?.join(), `return ${users.indexOf(user)}`);
+    assert.equal(
+      redis
+        .run('FUNCTION', 'LIST', 'WITHCODE')
+        .match(/return -?\d/g)
+        ?.join(),
+      `return ${users.indexOf(user)}`,
+    );
   }
 }
 
@@ -48,6 +61,7 @@ export function leavesNothingForTheNextCall(): void {
     ['local a, b = {}, {} local t = {[a] = 0, [b] = 1}', 'return t[b]'],
   ] as const) {
     redis.run('FUNCTION', 'LOAD', 'REPLACE', libraryOf('f', body, top));
-    for (let count = 0; count < 3; count++) assert.equal(redis.run('FCALL', 'f', '0'), ':1\r\n', body);
+    for (let count = 0; count < 3; count++)
+      assert.equal(redis.run('FCALL', 'f', '0'), ':1\r\n', body);
   }
 }

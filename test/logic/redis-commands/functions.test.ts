@@ -5,7 +5,12 @@ import { expect, it } from 'vitest';
 import { MAX_LIBRARY_BYTES } from '../../../src/core/base/limits.js';
 import { SimulatedCluster } from '../../services/redis-gateway/simulated-gateway.js';
 import { revokeAccess } from '../../../src/core/management/admin/index.js';
-import { leavesNothingForTheNextCall, libraryOf, NOT_FOUND, runsPrivateCodeOnlyForItsOwner } from './function-scenarios.js';
+import {
+  leavesNothingForTheNextCall,
+  libraryOf,
+  NOT_FOUND,
+  runsPrivateCodeOnlyForItsOwner,
+} from './function-scenarios.js';
 import { LocalRedis } from './local-redis.js';
 
 const ONE = libraryOf('f', 'return 1');
@@ -15,7 +20,11 @@ it('leaves nothing in a variable for the next call', leavesNothingForTheNextCall
 
 it('does not repeat the top level for calls that change no variable', () => {
   const redis = new LocalRedis();
-  redis.run('FUNCTION', 'LOAD', libraryOf('f', 'return t[7]', 'local t = {} for i = 1, 9999 do t[i] = i end'));
+  redis.run(
+    'FUNCTION',
+    'LOAD',
+    libraryOf('f', 'return t[7]', 'local t = {} for i = 1, 9999 do t[i] = i end'),
+  );
   redis.run('FCALL', 'f', '0');
   redis.limits = { ...redis.limits, maxWork: 2_000 };
   expect(redis.run('FCALL', 'f', '0')).toBe(':7\r\n');
@@ -34,10 +43,18 @@ it('ends an endless loop at the top level and in a function, and keeps no write'
 it('restores all libraries of a payload or none', () => {
   const redis = new LocalRedis();
   redis.exec(['FUNCTION', 'LOAD', ONE], ['FUNCTION', 'LOAD', libraryOf('g', 'return 2')]);
-  const payload = redis.run('FUNCTION', 'DUMP').replace(/^.*\r\n/, '').slice(0, -2);
+  const payload = redis
+    .run('FUNCTION', 'DUMP')
+    .replace(/^.*\r\n/, '')
+    .slice(0, -2);
   expect(redis.run('FUNCTION', 'RESTORE', payload)).toBe('-ERR Library f already exists\r\n');
-  redis.exec(['FUNCTION', 'FLUSH'], ['FUNCTION', 'LOAD', libraryOf('g', '').replace('=g', '=other')]);
-  expect(redis.run('FUNCTION', 'RESTORE', payload, 'REPLACE')).toBe('-ERR Function g already exists\r\n');
+  redis.exec(
+    ['FUNCTION', 'FLUSH'],
+    ['FUNCTION', 'LOAD', libraryOf('g', '').replace('=g', '=other')],
+  );
+  expect(redis.run('FUNCTION', 'RESTORE', payload, 'REPLACE')).toBe(
+    '-ERR Function g already exists\r\n',
+  );
   expect(redis.run('FCALL', 'f', '0')).toBe(NOT_FOUND);
   redis.exec(['FUNCTION', 'RESTORE', payload, 'FLUSH'], ['FLUSHALL']);
   expect(redis.run('FCALL', 'g', '0')).toBe(':2\r\n');
@@ -63,11 +80,16 @@ it('keeps the old library if the new one exceeds the limit', () => {
 it("keeps a revoked user's libraries for the same rights, until an unrestricted flush", async () => {
   const cluster = new SimulatedCluster('functions');
   const gateway = cluster.startGateway();
-  const logIn = async (isFlushDenied: boolean) => gateway.logIn(await gateway.addUser('app', { isFlushDenied }));
-  const again = (isFlushDenied: boolean) => cluster.until(revokeAccess(gateway.client, 'app')).then(() => logIn(isFlushDenied));
+  const logIn = async (isFlushDenied: boolean) =>
+    gateway.logIn(await gateway.addUser('app', { isFlushDenied }));
+  const again = (isFlushDenied: boolean) =>
+    cluster.until(revokeAccess(gateway.client, 'app')).then(() => logIn(isFlushDenied));
   await (await logIn(true)).run(['function', 'load', ONE]);
   await gateway.connect().run('function flush');
   expect(await (await again(true)).run('fcall f 0')).toEqual([1]);
-  expect(await (await again(false)).run('fcall f 0', 'function flush')).toEqual([NOT_FOUND.trim(), '+OK']);
+  expect(await (await again(false)).run('fcall f 0', 'function flush')).toEqual([
+    NOT_FOUND.trim(),
+    '+OK',
+  ]);
   expect(await (await again(true)).run('fcall f 0')).toEqual([NOT_FOUND.trim()]);
 });

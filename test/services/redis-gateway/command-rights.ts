@@ -88,7 +88,9 @@ export const COMMAND_RIGHTS = {
   runsScript: lines('eval, evalsha, eval_ro, evalsha_ro, fcall, fcall_ro'),
   /** These concern only the user's own and the shared libraries. */
   readsLibraries: lines('function list, function stats, function dump'),
-  writesLibraries: lines('function load x, function restore x, function delete rights, function flush'),
+  writesLibraries: lines(
+    'function load x, function restore x, function delete rights, function flush',
+  ),
   /** These reveal and change nothing that belongs to another user, or always fail. */
   needsNothing: lines(`
     ping, echo, time, quit, role, wait, waitaof, multi, exec, discard, unwatch, save, shutdown, cluster, function kill

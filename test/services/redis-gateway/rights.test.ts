@@ -33,7 +33,7 @@ beforeAll(async () => {
   authOfDatabase1 = await gateway.addUser('one', { db: 1 });
   await owner.run(['function', 'load', LIBRARY]);
   users = {
- noFlush: await gateway.logIn(await gateway.addUser('careful', { isFlushDenied: true })),
+    noFlush: await gateway.logIn(await gateway.addUser('careful', { isFlushDenied: true })),
     writer: await gateway.logIn(await gateway.addUser('writer')),
     reader: await gateway.logIn(await gateway.addUser('reader', { role: 'reader' })),
     shop: await gateway.logIn(await gateway.addUser('shop', { prefix: 'shop:' })),

@@ -99,7 +99,9 @@ describe('a source', () => {
 
   it('has an obstacle if it does not show its libraries', async () => {
     const source = scripted({ FUNCTION: new RejectionError('NOPERM') });
-    expect(await source.libraries()).toEqual([{ obstacle: 'the function libraries: FUNCTION LIST failed with NOPERM' }]);
+    expect(await source.libraries()).toEqual([
+      { obstacle: 'the function libraries: FUNCTION LIST failed with NOPERM' },
+    ]);
   });
 
   it('has no obstacle in a stream that expires between two reads', async () => {

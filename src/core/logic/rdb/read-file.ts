@@ -104,7 +104,7 @@ export class FileReader {
       case OPCODE.property:
         return { kind: 'property', name: this.#shortString(), value: this.#shortString() };
       case OPCODE.functionLibrary:
-return { kind: 'functionLibrary', code: cursor.string(MAX_LIBRARY_BYTES) };
+        return { kind: 'functionLibrary', code: cursor.string(MAX_LIBRARY_BYTES) };
       case OPCODE.moduleData:
         return { kind: 'moduleData', module: skipModuleData(cursor) };
       case OPCODE.database:

@@ -22,7 +22,7 @@ export function expiryRecord(unixMs: number): ByteString {
 }
 
 export function libraryRecord(code: ByteString): ByteString {
- return byte(OPCODE.functionLibrary) + encodeString(code);
+  return byte(OPCODE.functionLibrary) + encodeString(code);
 }
 
 /** Passes the chunks of a file on, and appends its end and its checksum. */

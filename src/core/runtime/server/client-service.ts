@@ -274,7 +274,7 @@ export class ClientService {
     if (connection.version < COORDINATION_VERSION) body = forOlderClient(body);
     // An older client cannot decode the role of a user with --no-flush, and lists it as a writer.
     if (body.kind === 'users' && connection.version < RECOVERY_VERSION)
- body = { ...body, users: body.users.map((user) => ({ ...user, isFlushDenied: false })) };
+      body = { ...body, users: body.users.map((user) => ({ ...user, isFlushDenied: false })) };
     connection.queue({ id, body });
     // Consecutive responses usually go to the same connection, so this avoids most duplicates.
     if (this.#answered.at(-1) !== connection) this.#answered.push(connection);

@@ -11,7 +11,7 @@ export function* librariesIn(part: RedisKeysPart): Generator<OwnedLibrary, void>
   for (const { key, content } of piecesOf(part)) {
     if (!key.startsWith(CODE_PREFIX)) continue;
     const owner = key.slice(CODE_PREFIX.length);
-const { type, value } = contentOf(content);
- if (type === 'hash') for (const [, code] of value) yield { owner, code };
+    const { type, value } = contentOf(content);
+    if (type === 'hash') for (const [, code] of value) yield { owner, code };
   }
 }

@@ -65,9 +65,9 @@ export async function sortRecords(
     for (const { part } of readOpenSnapshot(file, name)) {
       if (part.kind === 'head') ageing = ageingOf(part.coordination, wallMs);
       if (part.kind === 'redisKeys') {
-redis.add(part);
- libraries.push(...librariesIn(part));
-}
+        redis.add(part);
+        libraries.push(...librariesIn(part));
+      }
       for (const { key, value, expiry } of part.kind === 'rows' ? rowsOf(part) : []) {
         if (expiry !== NO_EXPIRY) expiringKeyCount += 1;
         if (isDue(expiry, ageing.logMs)) overdueKeyCount += 1;

@@ -12,6 +12,7 @@ import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { utf8ByteLength } from '../../base/text.js';
 import { bytesIn, type Content, type KeyPiece } from '../redis-transfer/key-piece.js';
 import { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
+import { nameOfLibrary } from '../../logic/redis-commands/functions/library.js';
 import { FormatError, MAX_RECORD_LENGTH } from './record.js';
 
 /** JSON needs six characters for each of these. */
@@ -34,8 +35,14 @@ export function lineOfPiece({ db, key, part, isLast, ttlMs, content }: KeyPiece)
 }
 
 export function lineOfLibrary({ owner, code }: OwnedLibrary): string {
-  const fields = { owner: owner === SHARED ? undefined : owner, value: code };
-  return `${JSON.stringify(jsonOf({ op: 'redis', type: 'library', ...fields }, true))}\n`;
+  const record = {
+    op: 'redis',
+    key: nameOfLibrary(code),
+    type: 'library',
+    owner: owner === SHARED ? undefined : owner,
+    value: code,
+  };
+  return `${JSON.stringify(jsonOf(record, true))}\n`;
 }
 
 /** Encodes every string in a value. Ids, scores and kinds are ASCII, so they stay as they are. */
@@ -161,7 +168,13 @@ const RECORD = z.discriminatedUnion(
     ),
     recordOf('zset', listOf(z.tuple([bytes, score], 'must be a member and its score'))),
     recordOf('stream', listOf(streamItem)),
- z.strictObject({ op: z.literal('redis'), type: z.literal('library'), owner: z.optional(bytes), value: bytes }),
+    z.strictObject({
+      op: z.literal('redis'),
+      key: bytes,
+      type: z.literal('library'),
+      owner: z.optional(bytes),
+      value: bytes,
+    }),
   ],
   'must be string, list, set, hash, zset, stream or library',
 );
@@ -170,7 +183,8 @@ const RECORD = z.discriminatedUnion(
 export function pieceOfJson(json: unknown, line: number): KeyPiece | OwnedLibrary {
   const result = RECORD.safeParse(json);
   if (result.success) {
- if (result.data.type === 'library') return { owner: result.data.owner ?? SHARED, code: result.data.value };
+    if (result.data.type === 'library')
+      return { owner: result.data.owner ?? SHARED, code: result.data.value };
     const { db, key, type, value, part = 0, more, ttlMs } = result.data;
     return { db, key, part, isLast: more !== true, ttlMs, content: { type, value } as Content };
   }

@@ -3,21 +3,35 @@
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { OmnikvError } from '../../base/errors.js';
 import { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import { READ_LIBRARIES, STORE_LIBRARIES } from '../../logic/redis-commands/commands/functions/transfer.js';
+import {
+  READ_LIBRARIES,
+  STORE_LIBRARIES,
+} from '../../logic/redis-commands/commands/functions/transfer.js';
 import { nameOfLibrary } from '../../logic/redis-commands/functions/library.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import type { Client, SendOptions } from '../../runtime/client/index.js';
-import { errorOfRejection, RejectionError, runWrites, unitOf, type Answer, type Exchange } from '../redis-transfer/index.js';
+import {
+  errorOfRejection,
+  RejectionError,
+  runWrites,
+  unitOf,
+  type Answer,
+  type Exchange,
+} from '../redis-transfer/index.js';
 import type { ImportData } from './import-data.js';
 
 type Source = Pick<ImportData, 'libraries' | 'libraryOwners'>;
 
 /** A library that has the same code on both sides is in none of the lists. */
-export async function compareLibraries(cluster: Exchange, source: Source): Promise<Record<'add' | 'replace' | 'remove', OwnedLibrary[]>> {
+export async function compareLibraries(
+  cluster: Exchange,
+  source: Source,
+): Promise<Record<'add' | 'replace' | 'remove', OwnedLibrary[]>> {
   const stored = new Map<ByteString, OwnedLibrary>();
   for (const owner of ownersOf(source)) {
     const [answer] = await cluster(0, [[READ_LIBRARIES, owner]]);
-    for (const code of accepted(answer) as ByteString[]) stored.set(idOf({ owner, code }), { owner, code });
+    for (const code of accepted(answer) as ByteString[])
+      stored.set(idOf({ owner, code }), { owner, code });
   }
   const ids = new Set(source.libraries.map(idOf));
   const changed = source.libraries.filter((each) => stored.get(idOf(each))?.code !== each.code);
@@ -29,7 +43,12 @@ export async function compareLibraries(cluster: Exchange, source: Source): Promi
 }
 
 /** The libraries of one owner are stored in one transaction, which begins with `before`. */
-export async function storeLibraries(client: Pick<Client, 'sender'>, source: Source, options: SendOptions, before: readonly Arguments[] = []): Promise<void> {
+export async function storeLibraries(
+  client: Pick<Client, 'sender'>,
+  source: Source,
+  options: SendOptions,
+  before: readonly Arguments[] = [],
+): Promise<void> {
   for (const owner of ownersOf(source)) {
     const codes = source.libraries.filter((each) => each.owner === owner).map(({ code }) => code);
     const unit = unitOf(0, [...before, [STORE_LIBRARIES, owner, ...codes]], true);
@@ -56,6 +75,9 @@ function idOf({ owner, code }: OwnedLibrary): ByteString {
 function accepted(answer: Answer | undefined): Answer | undefined {
   if (!(answer instanceof RejectionError)) return answer;
   if (answer.message.startsWith('ERR unknown command'))
-    throw new OmnikvError('OMNIKV_UPGRADE_PENDING', 'function libraries need omnikv 0.5.0 or later on every node');
+    throw new OmnikvError(
+      'OMNIKV_UPGRADE_PENDING',
+      'function libraries need omnikv 0.5.0 or later on every node',
+    );
   throw errorOfRejection('the leader has rejected the function libraries', answer);
 }

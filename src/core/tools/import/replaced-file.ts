@@ -104,11 +104,13 @@ export function withSavedSelection(data: ImportData, notes: RedisData): ImportDa
     const set = notes.database(SAVED_NOTES_DATABASE).get(note)?.value;
     return typeof set === 'object' && set.type === 'set' ? [...set.members()] : [];
   };
-  const keptKeys = selection.databases.flatMap((db) => membersOf(keptNoteOf(db)).map((key) => ({ db, key: prefix + key })));
+  const keptKeys = selection.databases.flatMap((db) =>
+    membersOf(keptNoteOf(db)).map((key) => ({ db, key: prefix + key })),
+  );
   return {
     ...narrow(data, { ...selection, prefix: prefix + selection.prefix, keptKeys }),
     isSaved: true,
- libraryOwners: membersOf(OWNERS_NOTE),
+    libraryOwners: membersOf(OWNERS_NOTE),
   };
 }
 

@@ -112,7 +112,9 @@ export class ReplacementClient {
       if (value.kind !== valueOfBytes(content.value).kind)
         await note(place, ['HSET', KINDS_NOTE, place.key, value.kind]);
     };
-    await storeLibraries(this.#client, data, { deadlineMs: this.#deadlineMs }, [[...stage, 'notes']]);
+    await storeLibraries(this.#client, data, { deadlineMs: this.#deadlineMs }, [
+      [...stage, 'notes'],
+    ]);
     for (const place of data.skippedKeys())
       await note(place, ['SADD', keptNoteOf(place.db), place.key]);
     for await (const run of data.read()) {

@@ -59,9 +59,9 @@ export class StateKeys implements ImportSource {
     for (const part of this.#state.parts()) {
       if (part.kind === 'head') this.ageing = ageingOf(part.coordination, this.#wallMs);
       if (part.kind === 'redisKeys') {
- pieces.add(part);
- run.push(...librariesIn(part));
-}
+        pieces.add(part);
+        run.push(...librariesIn(part));
+      }
       if (part.kind === 'redisKeys' && part.db === SAVED_NOTES_DATABASE)
         loadRedisPart(this.notes, part);
       for (const { key, value, expiry, unixMs } of part.kind === 'rows' ? rowsOf(part) : []) {

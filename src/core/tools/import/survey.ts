@@ -91,7 +91,8 @@ class SurveyedStore implements ImportData {
 
   /** An obstacle may hide a library, and one database of a server says nothing about the others' needs. */
   get libraryOwners(): readonly ByteString[] {
-    const isWhole = this.obstacleCount === 0 && this.scope.databases.length === ALL_DATABASES.length;
+    const isWhole =
+      this.obstacleCount === 0 && this.scope.databases.length === ALL_DATABASES.length;
     return isWhole ? [SHARED] : [];
   }
 

@@ -165,7 +165,9 @@ class Pass {
     if (record.kind === 'key') yield* this.#findingsOfKey(record);
     else if (record.kind === 'functionLibrary') {
       const { code } = record;
- yield typeof code === 'string' ? { owner: SHARED, code } : { obstacle: 'a function library: it is too large' };
+      yield typeof code === 'string'
+        ? { owner: SHARED, code }
+        : { obstacle: 'a function library: it is too large' };
     } else if (record.kind === 'moduleData') {
       yield { note: `what the module ${record.module} keeps outside of keys is not copied` };
     } else if (/^aof-(?:base|preamble)$/.test(record.name) && record.value === '1') {

@@ -93,7 +93,8 @@ export function assign(
 }
 
 export function checkWritable(table: LuaTable, site: Site = NATIVE_SITE): void {
-  if (table.isReadOnly && !releaseWatched(table)) failAt(site, 'Attempt to modify a readonly table');
+  if (table.isReadOnly && !releaseWatched(table))
+    failAt(site, 'Attempt to modify a readonly table');
 }
 
 export function checkKey(key: Value, site: Site = NATIVE_SITE): asserts key is Key {

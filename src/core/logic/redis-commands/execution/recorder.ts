@@ -101,8 +101,7 @@ export class Recorder {
       return;
     const pending = this.#pendingOf(nameOf(command, args, unit));
     pending.calls++;
-    this.#countsLookups =
-      command.access === 'read' && command.runsLua !== true && hasKeys(command);
+    this.#countsLookups = command.access === 'read' && command.runsLua !== true && hasKeys(command);
     this.#lastKey = undefined;
     if (isInScript) return;
     const nowMs = this.#lastEndMs ?? this.#options.clock.nowMs();

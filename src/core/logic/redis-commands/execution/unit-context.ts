@@ -7,7 +7,6 @@ import {
   MAX_EVENT_NAME_BYTES,
   MAX_REDIS_KEY_BYTES,
   REDIS_DATABASES,
-  REPLIES_DATABASE,
   SETTINGS_DATABASE,
 } from '../../kv/model/format-constants.js';
 import type { Collection, Effect } from '../../kv/redis/model/effect.js';
@@ -199,7 +198,7 @@ export class UnitContext implements Context, ViewOwner {
   }
 
   database(index: number): DatabaseView {
-    if (!(index >= 0 && index <= REPLIES_DATABASE) && !belongsToReplacement(index))
+    if (!(index >= 0 && index <= SETTINGS_DATABASE) && !belongsToReplacement(index))
       throw new RangeError(`database ${index}`);
     const rights = index >= REDIS_DATABASES ? ALL_RIGHTS : this.#rights;
     return new DatabaseView(index, this, rights);
@@ -224,8 +223,8 @@ export class UnitContext implements Context, ViewOwner {
   }
 
   rightsOfUser(name: ByteString): Rights | undefined {
- return this.#scope.rightsOfUser?.(name);
-}
+    return this.#scope.rightsOfUser?.(name);
+  }
 
   publish(channel: ByteString, message: ByteString): void {
     checkWriter(this.#rights);

@@ -66,7 +66,8 @@ export class Catalog {
     for (const code of codes) {
       const sha1 = sha1Hex(code, this.#context);
       const library = this.#compiled(sha1, () => code);
-      if (added.has(library.name)) throw new CommandError(`ERR Library '${library.name}' already exists`);
+      if (added.has(library.name))
+        throw new CommandError(`ERR Library '${library.name}' already exists`);
       added.set(library.name, { code, sha1, library });
     }
     const taken = new Set<ByteString>();
@@ -92,7 +93,8 @@ export class Catalog {
     if (this.codeOf(name) === undefined) return false;
     this.#db.edit(this.#codeKey, 'hash', { kind: 'hashRemove', field: name });
     for (const [field, entry] of this.#entries(this.#indexKey))
-      if (nameIn(entry) === name) this.#db.edit(this.#indexKey, 'hash', { kind: 'hashRemove', field });
+      if (nameIn(entry) === name)
+        this.#db.edit(this.#indexKey, 'hash', { kind: 'hashRemove', field });
     return true;
   }
 
@@ -105,7 +107,9 @@ export class Catalog {
     this.#context.requireLevel(RECOVERY_LEVEL);
     const { sizeBytes } = this.#db.edit(key, 'hash', { kind: 'hashPut', field, value });
     if (sizeBytes <= MAX_LIBRARY_BYTES) return;
-    throw new DiscardError(`ERR the libraries would exceed ${MAX_LIBRARY_BYTES} bytes. Remove one with FUNCTION DELETE`);
+    throw new DiscardError(
+      `ERR the libraries would exceed ${MAX_LIBRARY_BYTES} bytes. Remove one with FUNCTION DELETE`,
+    );
   }
 
   #entryOf(key: ByteString): ByteString | undefined {

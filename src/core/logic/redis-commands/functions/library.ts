@@ -4,9 +4,20 @@ import { arrayOfBytes, readByteString, type ByteString } from '../../../base/cod
 import { compile, LuaFunction, watchValues, type Meter } from '../../lua/index.js';
 import { asCString, CommandError, replyOfError } from '../model/errors.js';
 import { sharedSandbox } from '../scripting/run.js';
-import { CompilationMeter, MAX_SHEBANG_BYTES, reasonOfFailure, wordsOf } from '../scripting/script.js';
+import {
+  CompilationMeter,
+  MAX_SHEBANG_BYTES,
+  reasonOfFailure,
+  wordsOf,
+} from '../scripting/script.js';
 import { messageOf } from '../scripting/to-reply.js';
-import { INVALID_NAME, register, VALID_NAME, type Declaration, type Registration } from './registration.js';
+import {
+  INVALID_NAME,
+  register,
+  VALID_NAME,
+  type Declaration,
+  type Registration,
+} from './registration.js';
 
 interface Instance {
   readonly functions: ReadonlyMap<ByteString, Registration>;
@@ -30,7 +41,8 @@ export class Library {
     const code = readByteString(arrayOfBytes(given));
     this.name = nameOfLibrary(code);
     const compiled = compile(code.slice(code.indexOf('\n')), '@user_function', meter);
-    if (compiled.kind !== 'done') throw new CommandError(`ERR Error compiling function: ${reasonOfFailure(compiled)}`);
+    if (compiled.kind !== 'done')
+      throw new CommandError(`ERR Error compiling function: ${reasonOfFailure(compiled)}`);
     this.#chunk = compiled.value;
     const declare = new LuaFunction(() => {
       for (const [key, { name, description, flags }] of register(this.#chunk, meter))
@@ -40,7 +52,9 @@ export class Library {
     const outcome = sharedSandbox().run(declare, { meter, globals: {}, seed: () => 0 });
     if (outcome.kind !== 'done') {
       const reason = outcome.kind === 'error' ? messageOf(outcome.error.value) : outcome.reason;
-      throw new CommandError(`ERR Error registering functions: ${asCString(reason, MAX_SHEBANG_BYTES)}`);
+      throw new CommandError(
+        `ERR Error registering functions: ${asCString(reason, MAX_SHEBANG_BYTES)}`,
+      );
     }
     if (this.functions.size === 0) throw new CommandError('ERR No functions registered');
     this.sizeBytes = meter.sizeBytes;
@@ -86,7 +100,8 @@ export function nameOfLibrary(code: ByteString): ByteString {
   let name: ByteString | undefined;
   for (const word of words.slice(1)) {
     if (!/^name=/i.test(word)) throw new CommandError(`ERR Invalid metadata value given: ${word}`);
-    if (name !== undefined) throw new CommandError('ERR Invalid metadata value, name argument was given multiple times');
+    if (name !== undefined)
+      throw new CommandError('ERR Invalid metadata value, name argument was given multiple times');
     name = word.slice('name='.length);
   }
   if (name === undefined) throw new CommandError('ERR Library name was not given');

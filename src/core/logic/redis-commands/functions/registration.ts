@@ -1,7 +1,16 @@
 /** Runs the top level of a library, which can only register functions. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import { callAmong, LuaFunction, LuaTable, NO_VALUES, strictTableOf, toText, type Meter, type Value } from '../../lua/index.js';
+import {
+  callAmong,
+  LuaFunction,
+  LuaTable,
+  NO_VALUES,
+  strictTableOf,
+  toText,
+  type Meter,
+  type Value,
+} from '../../lua/index.js';
 import { COMMON_MEMBERS, fail } from '../scripting/redis-library.js';
 import { FLAGS } from '../scripting/script.js';
 
@@ -64,7 +73,9 @@ function ofPair(args: Value[]): Registration {
 
 function ofTable(table: Value, meter: Meter): Registration {
   if (!(table instanceof LuaTable)) {
-    fail(`calling ${REGISTER} with a single argument is only applicable to Lua table (representing named arguments).`);
+    fail(
+      `calling ${REGISTER} with a single argument is only applicable to Lua table (representing named arguments).`,
+    );
   }
   let name: ByteString | undefined;
   let callback: LuaFunction | undefined;
@@ -74,11 +85,13 @@ function ofTable(table: Value, meter: Meter): Registration {
     meter.charge(8);
     const key = toText(table.keyAt(at))?.toLowerCase();
     const value = table.valueAt(at);
-    const needs = (type: string): never => fail(`${key} argument given to ${REGISTER} must be a ${type}`);
+    const needs = (type: string): never =>
+      fail(`${key} argument given to ${REGISTER} must be a ${type}`);
     if (key === undefined) fail(`named argument key given to ${REGISTER} is not a string`);
     else if (key === 'function_name') name = toText(value) ?? needs('string');
     else if (key === 'description') description = toText(value) ?? needs('string');
-    else if (key === 'callback') callback = value instanceof LuaFunction ? value : needs('function');
+    else if (key === 'callback')
+      callback = value instanceof LuaFunction ? value : needs('function');
     else if (key === 'flags') flags = flagsOf(value, meter);
     else fail(`unknown argument given to ${REGISTER}`);
   }
@@ -88,7 +101,8 @@ function ofTable(table: Value, meter: Meter): Registration {
 }
 
 function flagsOf(list: Value, meter: Meter): readonly string[] {
-  if (!(list instanceof LuaTable)) fail(`flags argument to ${REGISTER} must be a table representing function flags`);
+  if (!(list instanceof LuaTable))
+    fail(`flags argument to ${REGISTER} must be a table representing function flags`);
   const given = new Set<string>();
   for (let at = 1; list.get(at) !== undefined; at++) {
     meter.charge(8);

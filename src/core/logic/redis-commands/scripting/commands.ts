@@ -39,8 +39,11 @@ function scriptCommand(
       throw new CommandError(WRITES_IN_READ);
     }
     const isReadOnly = access === 'read' || script.intent === 'reads';
-    const globals = () => ({ KEYS: new LuaTable(args.take(keyCount)), ARGV: new LuaTable(args.rest()) });
-return runLua(script.code, sha1, args.all, globals, { context, isReadOnly });
+    const globals = () => ({
+      KEYS: new LuaTable(args.take(keyCount)),
+      ARGV: new LuaTable(args.rest()),
+    });
+    return runLua(script.code, sha1, args.all, globals, { context, isReadOnly });
   };
   return {
     name,
@@ -70,4 +73,3 @@ function scriptOf(sha1: ByteString, body: ByteString | undefined, context: Conte
   }
   return script;
 }
-

@@ -8,7 +8,7 @@ import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../../base/l
 import { evictUnused, type Evictable } from './second-chance.js';
 
 interface Sized {
- readonly sizeBytes: number;
+  readonly sizeBytes: number;
 }
 
 interface Entry<Script> extends Evictable {

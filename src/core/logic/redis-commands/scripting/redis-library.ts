@@ -51,10 +51,11 @@ const WRONG_ARGUMENTS = 'ERR wrong number or type of arguments';
 
 /** The members that the top level of a library can use too. */
 export const COMMON_MEMBERS: Members = {
-...LOG_LEVELS,
-    REDIS_VERSION: '7.2.0',
-    REDIS_VERSION_NUM: 0x07_02_00,
-log };
+  ...LOG_LEVELS,
+  REDIS_VERSION: '7.2.0',
+  REDIS_VERSION_NUM: 0x07_02_00,
+  log,
+};
 
 /** Returns the globals that Redis adds to Lua. `current` gives the invocation that is running. */
 export function redisGlobals(current: () => Invocation): Members {

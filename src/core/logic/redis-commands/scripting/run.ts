@@ -29,7 +29,13 @@ export function keyCountOf(args: ArgumentCursor, error?: string): number {
 }
 
 /** `name` identifies the code in errors. `globals` is called under the meter. */
-export function runLua(code: LuaFunction, name: ByteString, args: Arguments, globals: () => Readonly<Record<string, Value>>, current: Invocation): Reply {
+export function runLua(
+  code: LuaFunction,
+  name: ByteString,
+  args: Arguments,
+  globals: () => Readonly<Record<string, Value>>,
+  current: Invocation,
+): Reply {
   const { context } = current;
   // SELECT and `redis.setresp` in a script do not affect its caller.
   const { db, protocol } = context;
@@ -40,7 +46,7 @@ export function runLua(code: LuaFunction, name: ByteString, args: Arguments, glo
     return withMeter(context, () => {
       const outcome = sharedSandbox().run(code, {
         meter: context,
-globals: globals(),
+        globals: globals(),
         seed: () => Math.floor(context.random() * 2 ** 32),
       });
       if (outcome.kind === 'done') return replyOfValue(outcome.value, context);

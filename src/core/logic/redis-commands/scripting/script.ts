@@ -19,7 +19,13 @@ export interface Script {
 }
 
 /** Only `no-writes` has an effect. The others concern replicas, eviction and Redis Cluster. */
-export const FLAGS = ['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'allow-cross-slot-keys'];
+export const FLAGS = [
+  'no-writes',
+  'allow-oom',
+  'allow-stale',
+  'no-cluster',
+  'allow-cross-slot-keys',
+];
 export const MAX_SHEBANG_BYTES = 4_096;
 
 /** Returns the reply with which EVAL and SCRIPT LOAD reject the body, if they do. */
@@ -55,7 +61,9 @@ export function reasonOfFailure(outcome: Exclude<Outcome<unknown>, { kind: 'done
 
 /** Returns undefined if a quotation mark is out of place. */
 export function wordsOf(shebang: ByteString): ByteString[] | undefined {
-  const words = shebang.match(/[^\t-\r ]+/g)!.map((word) => word.replace(/(["'])([^"']*)\1$/, '$2'));
+  const words = shebang
+    .match(/[^\t-\r ]+/g)!
+    .map((word) => word.replace(/(["'])([^"']*)\1$/, '$2'));
   return words.some((word) => /["']/.test(word)) ? undefined : words;
 }
 

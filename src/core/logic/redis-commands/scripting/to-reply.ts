@@ -93,8 +93,8 @@ export function replyOfFailure({ value, site }: LuaError, name: string, context:
 }
 
 export function messageOf(error: Value): ByteString {
- if (error instanceof LuaTable) return toText(error.getField(ERR)) ?? 'ERR unknown error';
- return `ERR ${textOf(error)}`;
+  if (error instanceof LuaTable) return toText(error.getField(ERR)) ?? 'ERR unknown error';
+  return `ERR ${textOf(error)}`;
 }
 
 function errorOf(text: ByteString, context: Context): ErrorReply {

@@ -31,9 +31,9 @@ export class UserIndex {
   }
 
   rightsOfName(name: ByteString): Rights | undefined {
- this.#update();
- return [...this.#rights.values()].find(({ userName }) => userName === name);
-}
+    this.#update();
+    return [...this.#rights.values()].find(({ userName }) => userName === name);
+  }
 
   /** A client with the rights of its gateway has the serial number 0, and is `default` in Redis. */
   nameOf(serial: number): ByteString {

@@ -26,7 +26,8 @@ export const NEEDS_MEMORY = new Set(
     geosearchstore getset hincrby hincrbyfloat hmset hset hsetex hsetnx incr incrby incrbyfloat linsert lmove
     lpush lpushx lset mset msetnx pfadd pfmerge psetex restore rpoplpush rpush rpushx sadd sdiffstore
     set setbit setex setnx setrange sinterstore sort sunionstore xadd xgroup|create
-    xgroup|createconsumer xsetid zadd zdiffstore zincrby zinterstore zrangestore zunionstore`),
+    xgroup|createconsumer xsetid zadd zdiffstore zincrby zinterstore zrangestore zunionstore
+    function|load function|restore`),
 );
 
 /** The flags of the first key, and after a slash those of the others, if they differ. */

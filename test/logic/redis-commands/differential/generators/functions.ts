@@ -3,7 +3,17 @@
 import type { Choices, Generator } from '../choices.js';
 import type { WireReply } from '../exchange.js';
 
-const HEADERS = ['', '#!lua', '#!js name=a', '#!LUA NAME="a"', '#!lua name=a-b', '#!lua name=', '#!lua name=a name=b', '#!lua x=1', '#!lua name="a'];
+const HEADERS = [
+  '',
+  '#!lua',
+  '#!js name=a',
+  '#!LUA NAME="a"',
+  '#!lua name=a-b',
+  '#!lua name=',
+  '#!lua name=a name=b',
+  '#!lua x=1',
+  '#!lua name="a',
+];
 const BODIES = [
   "return redis.call('incr', 'n')",
   "return redis.pcall('set', 'a', #args)",
@@ -18,9 +28,29 @@ const BODIES = [
   'x = 1',
 ];
 const INVALID = [
-  ...['', 'return +', 'x = 1', 'math.random()', "redis.call('ping')", 'local t = type', 'redis.x = 1'],
-  ...['()', "('f')", '({}, 1)', "('f', 1)", "('a b', function() end)", '{}', '{x = 1}', "{function_name = 'f'}",
-    '{function_name = {}}', '{callback = 1}', '{description = {}}', '{flags = 1}', "{flags = {'x'}}",
+  ...[
+    '',
+    'return +',
+    'x = 1',
+    'math.random()',
+    "redis.call('ping')",
+    'local t = type',
+    'redis.x = 1',
+  ],
+  ...[
+    '()',
+    "('f')",
+    '({}, 1)',
+    "('f', 1)",
+    "('a b', function() end)",
+    '{}',
+    '{x = 1}',
+    "{function_name = 'f'}",
+    '{function_name = {}}',
+    '{callback = 1}',
+    '{description = {}}',
+    '{flags = 1}',
+    "{flags = {'x'}}",
   ].map((args) => `redis.register_function${args}`),
 ];
 
@@ -40,7 +70,8 @@ function library(c: Choices): string {
 
 /** Redis lists libraries and functions, and finds a collision, in the order of a hash table. */
 function unordered(reply: WireReply): WireReply {
-  if (!Array.isArray(reply)) return reply.replace(/^-ERR Function \w+ already/, '-ERR Function NAME already');
+  if (!Array.isArray(reply))
+    return reply.replace(/^-ERR Function \w+ already/, '-ERR Function NAME already');
   const items = reply.slice(1).map(unordered);
   if (items.every(Array.isArray)) items.sort((a, b) => (String(a) < String(b) ? -1 : 1));
   return [reply[0]!, ...items];
@@ -49,7 +80,12 @@ function unordered(reply: WireReply): WireReply {
 export const FUNCTIONS: Generator = {
   next: (c) => {
     const load = () => ['FUNCTION', 'LOAD', ...c.options(2, 'REPLACE'), library(c)];
-    const call = () => [c.word('FCALL FCALL FCALL_RO'), c.word('f F g h up'), ...c.countedKeys(() => c.key()), ...c.options(2, 'x')];
+    const call = () => [
+      c.word('FCALL FCALL FCALL_RO'),
+      c.word('f F g h up'),
+      ...c.countedKeys(() => c.key()),
+      ...c.options(2, 'x'),
+    ];
     const rare = [
       ['DELETE', c.word('a b A')],
       ['FLUSH', ...c.options(2, 'SYNC', 'now')],
@@ -57,10 +93,17 @@ export const FUNCTIONS: Generator = {
       ['STATS'],
       ['KILL'],
     ];
-    return c.oneOf(load, load, call, call, call,
+    const commands = c.oneOf(
+      load,
+      load,
+      call,
+      call,
+      call,
       () => ['FUNCTION', 'LIST', ...c.options(2, 'WITHCODE', ['LIBRARYNAME', c.word('a* B ?')])],
       () => ['FUNCTION', ...c.prng.pick(rare)],
     );
+    // Redis quotes an unknown argument of LIST with its line break, which makes two replies of one.
+    return commands.filter((command) => !command.includes('a\r\nb'));
   },
   dump: () => [],
   normalizers: { function: unordered },

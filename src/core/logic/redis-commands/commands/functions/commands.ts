@@ -4,7 +4,13 @@ import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { SETTINGS_DATABASE } from '../../../kv/model/format-constants.js';
 import { CODE_PREFIX, SHARED } from '../../../kv/redis/libraries.js';
 import { call, LuaFunction, LuaTable, NATIVE_SITE } from '../../../lua/index.js';
-import { librariesInPayload, libraryRecord, MalformedError, sealPayload, UnknownEncodingError } from '../../../rdb/index.js';
+import {
+  librariesInPayload,
+  libraryRecord,
+  MalformedError,
+  sealPayload,
+  UnknownEncodingError,
+} from '../../../rdb/index.js';
 import { Catalog, privateOwnerOf } from '../../functions/catalog.js';
 import { nameOfLibrary, type Library } from '../../functions/library.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
@@ -26,10 +32,17 @@ const HELP = helpReply('FUNCTION', [
   'DUMP',
   'RESTORE <payload> [FLUSH|APPEND|REPLACE]',
 ]);
+const QUOTED_BYTES = 1_024;
 const NO_GLOBALS = { KEYS: undefined, ARGV: undefined };
 
 const SUBCOMMANDS: Readonly<Record<string, Command['run']>> = {
-  load, delete: remove, flush, restore, dump, list, stats,
+  load,
+  delete: remove,
+  flush,
+  restore,
+  dump,
+  list,
+  stats,
   // A function is one step with a budget, so no client ever sees one running.
   kill: () => errorReply('NOTBUSY No scripts in execution right now.'),
   help: () => HELP,
@@ -41,7 +54,17 @@ export const FUNCTION_COMMANDS: readonly Command[] = [
   {
     name: 'function',
     arity: -2,
-    subcommands: { load: -3, delete: 3, flush: -2, restore: -3, dump: 2, list: -2, stats: 2, kill: 2, help: 2 },
+    subcommands: {
+      load: -3,
+      delete: 3,
+      flush: -2,
+      restore: -3,
+      dump: 2,
+      list: -2,
+      stats: 2,
+      kill: 2,
+      help: 2,
+    },
     readingSubcommands: ['dump', 'list', 'stats', 'kill', 'help'],
     access: 'script',
     keys: NO_KEYS,
@@ -66,7 +89,16 @@ function callCommand(name: string, access: 'script' | 'read'): Command {
     });
     return runLua(main, declared.name, args.all, () => NO_GLOBALS, { context, isReadOnly });
   };
-  return { name, arity: -3, access, ...countedKeys(2), countsSubscribers: true, runsLua: true, isBannedInScripts: true, run };
+  return {
+    name,
+    arity: -3,
+    access,
+    ...countedKeys(2),
+    countsSubscribers: true,
+    runsLua: true,
+    isBannedInScripts: true,
+    run,
+  };
 }
 
 function writableCatalog(context: Context): Catalog {
@@ -79,10 +111,12 @@ function load(args: ArgumentCursor, context: Context): Reply {
   const catalog = writableCatalog(context);
   const replaces = args.left > 1;
   while (args.left > 1)
-    if (!args.accept('replace')) throw new CommandError(`ERR Unknown option given: ${asCString(args.next())}`);
+    if (!args.accept('replace'))
+      throw new CommandError(`ERR Unknown option given: ${asCString(args.next(), QUOTED_BYTES)}`);
   const code = args.next();
   const name = nameOfLibrary(code);
-  if (!replaces && catalog.codeOf(name) !== undefined) throw new CommandError(`ERR Library '${name}' already exists`);
+  if (!replaces && catalog.codeOf(name) !== undefined)
+    throw new CommandError(`ERR Library '${name}' already exists`);
   catalog.store([code]);
   return name;
 }
@@ -91,7 +125,8 @@ function load(args: ArgumentCursor, context: Context): Reply {
 function remove(args: ArgumentCursor, context: Context): Reply {
   const name = args.next();
   if (writableCatalog(context).delete(name)) return OK;
-  if (new Catalog(context, SHARED).codeOf(name) === undefined) throw new CommandError('ERR Library not found');
+  if (new Catalog(context, SHARED).codeOf(name) === undefined)
+    throw new CommandError('ERR Library not found');
   throw new DiscardError('NOPERM this user is restricted, and may delete only its own libraries');
 }
 
@@ -114,7 +149,8 @@ function dropOrphans(context: Context): void {
     for (const owner of page.items.map((key) => key.slice(CODE_PREFIX.length))) {
       const [name = ''] = owner.split(' ');
       const rights = context.rightsOfUser(name);
-      const exists = name === '' || (rights !== undefined && owner.startsWith(privateOwnerOf(rights)));
+      const exists =
+        name === '' || (rights !== undefined && owner.startsWith(privateOwnerOf(rights)));
       if (!exists) new Catalog(context, owner).clear();
     }
     ({ cursor } = page);
@@ -123,7 +159,10 @@ function dropOrphans(context: Context): void {
 
 /** FUNCTION DUMP */
 function dump(_args: ArgumentCursor, context: Context): Reply {
-  return sealPayload(Array.from(new Catalog(context).codes().values(), libraryRecord).join(''), context);
+  return sealPayload(
+    Array.from(new Catalog(context).codes().values(), libraryRecord).join(''),
+    context,
+  );
 }
 
 /** FUNCTION RESTORE payload [FLUSH | APPEND | REPLACE] */
@@ -133,10 +172,13 @@ function restore(args: ArgumentCursor, context: Context): Reply {
   const payload = args.next();
   const policy = args.hasNext() ? args.option() : 'append';
   if (!['flush', 'append', 'replace'].includes(policy))
-    throw new CommandError('ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.');
+    throw new CommandError(
+      'ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.',
+    );
   const codes = codesIn(payload, context);
   for (const name of policy === 'append' ? codes.map(nameOfLibrary) : [])
-    if (catalog.codeOf(name) !== undefined) throw new CommandError(`ERR Library ${name} already exists`);
+    if (catalog.codeOf(name) !== undefined)
+      throw new CommandError(`ERR Library ${name} already exists`);
   catalog.store(codes, policy === 'flush' ? 'flush' : 'keep');
   return OK;
 }
@@ -169,7 +211,7 @@ function list(args: ArgumentCursor, context: Context): Reply {
     else if (pattern === undefined && args.accept('libraryname')) {
       if (!args.hasNext()) throw new CommandError('ERR library name argument was not given');
       pattern = new Glob(args.next().toLowerCase());
-    } else throw new CommandError(`ERR Unknown argument ${asCString(args.next())}`);
+    } else throw new CommandError(`ERR Unknown argument ${asCString(args.next(), QUOTED_BYTES)}`);
   }
   return visibleLibraries(context)
     .filter(({ library }) => pattern?.matches(library.name.toLowerCase(), context) ?? true)

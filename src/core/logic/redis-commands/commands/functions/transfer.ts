@@ -5,7 +5,13 @@ import { REPLACEMENT_DATABASE, SETTINGS_DATABASE } from '../../../kv/model/forma
 import { CODE_PREFIX, INDEX_PREFIX, OWNERS_NOTE, SHARED } from '../../../kv/redis/libraries.js';
 import { Catalog, ownerOf } from '../../functions/catalog.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { NO_KEYS, readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
+import {
+  NO_KEYS,
+  readCommand,
+  writeCommand,
+  type Command,
+  type Context,
+} from '../../model/command.js';
 import { DiscardError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 import { checkWriter, isRestricted } from '../../model/rights.js';
@@ -31,7 +37,9 @@ function store(args: ArgumentCursor, context: Context): Reply {
   checkWriter(context.rights);
   const owner = ownerIn(args, context);
   const isStaged = context.db.index === REPLACEMENT_DATABASE;
-  new Catalog(context, owner, isStaged ? REPLACEMENT_DATABASE : SETTINGS_DATABASE).store(args.rest());
+  new Catalog(context, owner, isStaged ? REPLACEMENT_DATABASE : SETTINGS_DATABASE).store(
+    args.rest(),
+  );
   if (isStaged) context.db.edit(OWNERS_NOTE, 'set', { kind: 'setAdd', member: owner });
   return OK;
 }
