@@ -70,7 +70,7 @@ const LOOKUP_WORK = 20;
 const EXAMINED_KEY_WORK = 5;
 const LISTED_KEY_WORK = 10;
 /** The expiry of a field changes two further trees. */
-const FIELD_EXPIRY_WORK = 100;
+const FIELD_EXPIRY_WORK = 200;
 const BYTES_PER_WORK = 32;
 /** SWAPDB examines every key before its first change, and earns the work for that as it goes. */
 const SWAPPED_KEY_WORK = 200;

@@ -10,6 +10,9 @@ import type { ByteString } from '../../../../base/codec/byte-string.js';
 import type { Lifetime } from '../../model/expiry.js';
 import type { FieldExpiries } from './field-expiries.js';
 import type { SmallContent } from './leaf.js';
+import type { Page } from './name-index.js';
+
+export type { Page };
 
 export interface Editable<Self, Edit> {
   /** The number of elements. */
@@ -37,12 +40,6 @@ export interface Packable<Edit> {
    * changes nothing, if they must be applied one by one.
    */
   extend(edits: readonly Edit[]): boolean;
-}
-
-/** A page of a scan. `cursor` continues the scan on any node, and is 0 at its end. */
-export interface Page<Item> {
-  readonly items: readonly Item[];
-  readonly cursor: number;
 }
 
 /** A put replaces the field's expiry. The last three edits need feature level 6. */

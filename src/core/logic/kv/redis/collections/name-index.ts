@@ -7,9 +7,14 @@
  */
 
 import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
-import type { Page } from './collection.js';
 import { itemOf, type Item, type LeafFormat } from './leaf.js';
 import { PackedTree } from './packed-tree.js';
+
+/** A page of a scan. `cursor` continues the scan on any node, and is 0 at its end. */
+export interface Page<Item> {
+  readonly items: readonly Item[];
+  readonly cursor: number;
+}
 
 export interface Named {
   /** Must be `hashOfName(name)`. */

@@ -71,7 +71,7 @@ export function withoutEnded(meter: Meter, hash: Hash): Hash {
   const endedCount = hash.expiries?.endedCount ?? 0;
   if (endedCount === 0) return hash;
   meter.charge(endedCount * 3 * SEEK_WORK);
-  reserveItems(meter, 3 * Math.min(endedCount, hash.size), 4 * SEEK_WORK);
+  reserveItems(meter, 3 * Math.min(endedCount, hash.size), 8 * SEEK_WORK);
   return hash.withoutEnded();
 }
 
