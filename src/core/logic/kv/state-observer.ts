@@ -5,8 +5,8 @@ import type { StoredValue } from './model/paged-string.js';
 /**
  * An observer is notified of puts, deletes and the progress of lock queues while an entry is being
  * applied, which is how watches and lock waiters learn of them.
- * An observer must not read or change the state from within these calls, and must copy a
- * binary value that it keeps. One entry reports each key at most once.
+ * An observer must not change the state from within these calls, or read more than the settings.
+ * It must copy a binary value that it keeps. One entry reports each key at most once.
  */
 export interface StateObserver {
   /** `index` is that of the entry, and the key's new version. Redis effects omit the flags. */

@@ -37,6 +37,8 @@ export class RedisData {
   /** Every native request reads these sums, so they are kept until a database may have changed. */
   #totals: Totals | undefined;
   #changeCount = 0;
+  /** A new object replaces this one whenever a stored setting may have changed. */
+  settingsStamp: object = {};
 
   /** The result is valid until the next entry is applied. */
   database(index: number): RedisDatabase {
@@ -118,6 +120,7 @@ export class RedisData {
 
   /** Returns a database for an immediate change. */
   writable(index: number): Database {
+    if (index === SETTINGS_DATABASE) this.settingsStamp = {};
     this.#totals = undefined;
     this.#changeCount += 1;
     while (index >= this.#databases.length) this.#databases.push(new Database());
@@ -125,6 +128,7 @@ export class RedisData {
   }
 
   clear(index: number): void {
+    if (index === SETTINGS_DATABASE) this.settingsStamp = {};
     this.#totals = undefined;
     if (index < this.#databases.length) this.#databases[index] = new Database();
   }

@@ -26,8 +26,6 @@ export class ChangeLog {
   #count = 0;
   /** The position of the next record. */
   #next = 0;
-  /** The last entry that is known to hold the effects of Redis commands. */
-  #effectsIdx = -1;
   #firstIdx: number;
   /** The last key that was recorded. A command often changes one key several times. */
   readonly #last = { index: -1, db: 0, key: '' };
@@ -39,14 +37,7 @@ export class ChangeLog {
     this.#hashes = new Int32Array(2 * capacity);
   }
 
-  /** Records the change of a native key, unless the effects of its entry have reported it. */
-  addKey(index: number, db: number, key: ByteString): void {
-    if (index !== this.#effectsIdx) this.#addKey(index, db, key);
-  }
-
   addEffect(index: number, effect: Effect): void {
-    // A clock entry or a native delete also reports drops, but no effects for its native keys.
-    if (effect.kind !== 'drop') this.#effectsIdx = index;
     // Staged keys would push out the history that the clients' transactions need.
     if (effect.kind === 'publish' || effect.db >= REPLACEMENT_DATABASE) return;
     if (effect.kind === 'clear') this.#add(index, FLUSHED, effect.db);
@@ -54,7 +45,7 @@ export class ChangeLog {
     else if (effect.kind === 'swap') {
       this.#add(index, SWAPPED, effect.db);
       this.#add(index, SWAPPED, effect.otherDb);
-    } else if (effect.kind !== 'notify') this.#addKey(index, effect.db, effect.key);
+    } else if (effect.kind !== 'notify') this.addKey(index, effect.db, effect.key);
   }
 
   /**
@@ -83,7 +74,7 @@ export class ChangeLog {
     return false;
   }
 
-  #addKey(index: number, db: number, key: ByteString): void {
+  addKey(index: number, db: number, key: ByteString): void {
     const last = this.#last;
     if (index === last.index && db === last.db && key === last.key) return;
     last.index = index;

@@ -29,9 +29,7 @@ import {
 } from '../../../logic/redis-commands/model/rights.js';
 import type { Capacity } from '../../../logic/redis-commands/execution/size-limits.js';
 import type { Scope } from '../../../logic/redis-commands/execution/unit-context.js';
-import { MAX_LENGTH, SLOWER_THAN } from '../../../logic/redis-commands/statistics/slow-log.js';
 import { includesRole } from '../../../logic/kv/model/rights.js';
-import { storedSetting } from '../../../logic/kv/redis/settings.js';
 import { hashKey } from '../../../logic/kv/table/key-hash.js';
 import {
   DEFAULT_REDIS_WORK_LIMIT,
@@ -53,6 +51,7 @@ import type { MemoryGuard } from '../requests/memory-guard.js';
 import type { Refusal } from '../requests/request.js';
 import type { ChosenPasswords } from './chosen-passwords.js';
 import type { ClockHold } from './clock-hold.js';
+import type { Settings } from './settings.js';
 import { DiscardLog } from './discard-log.js';
 import { UserIndex } from './user-index.js';
 import { accountOfBatch, accountOfUser, UserQueue, type Account } from './user-queue.js';
@@ -61,6 +60,7 @@ export interface BatchRunnerOptions {
   readonly stateMachine: StateMachine;
   readonly logClock: Pick<LogClock, 'nowMs'>;
   readonly authorizer: Pick<Authorizer, 'grantOf'>;
+  readonly settings: () => Settings;
   readonly levels: Pick<FeatureLevels, 'obstacleTo'>;
   readonly passwords: ChosenPasswords;
   readonly clockHold: ClockHold;
@@ -263,12 +263,9 @@ export class BatchRunner {
   }
 
   #configureRecorder(): void {
-    const { redis } = this.#options.stateMachine.store;
-    const slowerThanUs = Number(storedSetting(redis, SLOWER_THAN.name) ?? SLOWER_THAN.preset);
-    this.#recorder.slowerThanMs = slowerThanUs < 0 ? Infinity : slowerThanUs / 1_000;
-    this.#recorder.maxSlowCount = Number(
-      storedSetting(redis, MAX_LENGTH.name) ?? MAX_LENGTH.preset,
-    );
+    const { slowerThanMs, maxSlowCount } = this.#options.settings();
+    this.#recorder.slowerThanMs = slowerThanMs;
+    this.#recorder.maxSlowCount = maxSlowCount;
   }
 
   #rightsOfGateway(serial: number | undefined): Rights | undefined {

@@ -7,7 +7,7 @@
  * may have changed. One that has missed messages gets an error, and disconnects its subscribers.
  */
 
-import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import {
   UNLISTED_CHANGES,
@@ -128,8 +128,12 @@ export class EventFeed {
     }
   }
 
-  recordNativeWrite(index: number, key: string): void {
-    if (this.#writes !== undefined) addKey(this.#writes, index, 0, bytesOfText(key));
+  get recordsWrites(): boolean {
+    return this.#writes !== undefined;
+  }
+
+  recordNativeWrite(index: number, key: ByteString): void {
+    if (this.#writes !== undefined) addKey(this.#writes, index, 0, key);
   }
 
   recordNotification(notification: Notification): void {

@@ -17,10 +17,10 @@ import {
 import type { Draft, DraftMark } from '../../../logic/redis-commands/execution/draft.js';
 import type { BatchExecutor } from '../../../logic/redis-commands/execution/batch-executor.js';
 import type { Footprint } from '../../../logic/kv/model/eviction.js';
-import { REDIS_DATABASES, SETTINGS_DATABASE } from '../../../logic/kv/model/format-constants.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
 import type { Operation } from '../../../logic/kv/operations/index.js';
 import type { Effect } from '../../../logic/kv/redis/model/effect.js';
-import { policiesOf, type Policies } from '../../../logic/kv/redis/eviction.js';
+import type { Policies } from '../../../logic/kv/redis/eviction.js';
 import { REDIS_ROUND_BYTES, SMALL_OVERWRITE_BYTES } from '../../../base/limits.js';
 import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
 import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
@@ -29,8 +29,10 @@ import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { MemoryGuard } from '../requests/memory-guard.js';
 import type { Proposal } from '../requests/request.js';
+import type { Settings } from './settings.js';
 
 export interface EvictionOptions {
+  readonly settings: () => Settings;
   readonly pid: number;
   readonly consensus: Pick<Consensus, 'getAcceptedIdx' | 'getCurrentLeader'>;
   readonly stateMachine: StateMachine;
@@ -53,7 +55,8 @@ const MAX_SHRINK_WAIT_MS = 1_000;
 
 export class Eviction {
   readonly #options: EvictionOptions;
-  #policies: Policies = new Map();
+  /** The policies from which the next two fields derive. */
+  #adopted: Policies | undefined;
   /** One bit for each database with an LRU policy. */
   #lruMask = 0;
   #recency: Recency | undefined;
@@ -73,7 +76,6 @@ export class Eviction {
 
   constructor(options: EvictionOptions) {
     this.#options = options;
-    this.readPolicies();
   }
 
   /** Whether this node leads and needs a round, for native writes or for an excess over the quota. */
@@ -109,34 +111,35 @@ export class Eviction {
     this.#freeBytes = Math.min(sizeBytes, memoryBytes, heapBytes);
   }
 
-  readPolicies(): void {
-    const { stateMachine, seed } = this.#options;
-    this.#policies = policiesOf(stateMachine.store.redis);
+  get #policies(): Policies {
+    const { policies } = this.#options.settings();
+    if (policies !== this.#adopted) this.#adopt(policies);
+    return policies;
+  }
+
+  #adopt(policies: Policies): void {
+    this.#adopted = policies;
     this.cancelRound();
     this.#lruMask = 0;
-    for (const [db, policy] of this.#policies) if (policy.endsWith('lru')) this.#lruMask |= 1 << db;
+    for (const [db, policy] of policies) if (policy.endsWith('lru')) this.#lruMask |= 1 << db;
     if (this.#lruMask === 0) this.#recency = undefined;
-    else this.#recency ??= new Recency(seed, () => this.#lruKeyCount());
+    else this.#recency ??= new Recency(this.#options.seed, () => this.#lruKeyCount());
   }
 
   readonly noteUse = (db: number, key: ByteString): void => {
-    if (db < REDIS_DATABASES && (this.#lruMask & (1 << db)) !== 0) this.#recency!.noteUse(key);
+    if (this.#policies.size === 0 || db >= REDIS_DATABASES) return;
+    if ((this.#lruMask & (1 << db)) !== 0) this.#recency!.noteUse(key);
   };
 
-  noteNativeUse(key: string): void {
-    if ((this.#lruMask & 1) !== 0) this.#recency!.noteUse(bytesOfText(key));
-  }
-
   noteRead(body: ClientRequest['body']): void {
-    if (body.kind === 'get') this.noteNativeUse(body.key);
-    else if (body.kind === 'getMany') for (const key of body.keys) this.noteNativeUse(key);
+    if (this.#policies.size === 0) return;
+    if (body.kind === 'get') this.noteUse(0, bytesOfText(body.key));
+    else if (body.kind === 'getMany') for (const key of body.keys) this.noteUse(0, bytesOfText(key));
   }
 
   /** Called on every node, so that a new leader knows which keys were written recently. */
   onEffect(effect: Effect): void {
-    if (!('key' in effect)) return;
-    if (effect.db === SETTINGS_DATABASE) this.readPolicies();
-    else if (effect.kind !== 'drop') this.noteUse(effect.db, effect.key);
+    if ('key' in effect && effect.kind !== 'drop') this.noteUse(effect.db, effect.key);
   }
 
   /**

@@ -1,9 +1,13 @@
 /** The parts of a replica that serve Redis gateways. */
 
-import { bytesOfText } from '../../../base/codec/byte-string.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
 import { ChangeLog } from '../../../logic/redis-commands/execution/change-log.js';
 import type { Capacity } from '../../../logic/redis-commands/execution/size-limits.js';
-import { statisticsOf } from '../../../logic/redis-commands/statistics/node-statistics.js';
+import { statisticsOf, type NodeStatistics } from '../../../logic/redis-commands/statistics/node-statistics.js';
+import { KEYEVENT_FLAG, KEYSPACE_FLAG } from '../../../logic/redis-commands/model/notifications.js';
+import { NO_EXPIRY } from '../../../logic/kv/model/expiry.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import type { Effect } from '../../../logic/kv/redis/model/effect.js';
 import type { StateObserver } from '../../../logic/kv/state-observer.js';
 import { refuse, type Read, type Refusal } from '../requests/request.js';
 import { BatchRunner, type BatchRunnerOptions } from './batch-runner.js';
@@ -12,10 +16,10 @@ import { ChosenPasswords, type Scrypt } from './chosen-passwords.js';
 import { ClockHold, type ClockHoldOptions } from './clock-hold.js';
 import { EventFeed } from './event-feed.js';
 import { Eviction, type EvictionOptions } from './eviction.js';
-import { ExpiryCounter } from './expiry-counter.js';
-import { Notifier } from './notifier.js';
+import { CAUSE_FLAGS, causeOf, type Cause } from './key-events.js';
 import { Reads } from './reads.js';
 import { Rounds, type RoundsOptions } from './rounds.js';
+import { settingsView, type Settings } from './settings.js';
 import { SpaceLimits, type SpaceLimitsOptions } from './space-limits.js';
 import { Sweeper, type SweeperOptions } from './sweeper.js';
 import { UPLOAD_GONE, Uploads } from './uploads.js';
@@ -47,9 +51,11 @@ export class RedisService {
   readonly eviction: Eviction;
   readonly #options: RedisServiceOptions;
   readonly #uploads: Uploads;
-  readonly #expiries: ExpiryCounter;
+  readonly #statistics: NodeStatistics;
   readonly #space: SpaceLimits;
-  readonly #notifier: Notifier;
+  readonly #settings: () => Settings;
+  /** The latest entry that holds the effects of Redis commands. */
+  #commandIdx = -1;
   /** Undefined until this node first meets a Redis command, so that other stores pay nothing. */
   #changeLog: ChangeLog | undefined;
 
@@ -61,12 +67,14 @@ export class RedisService {
     const uploads = (this.#uploads = new Uploads(() => capacity().memoryBytes));
     const space = (this.#space = new SpaceLimits({ ...options, capacity }));
     const seed = firstId % 2 ** 31;
-    const eviction = (this.eviction = new Eviction({ ...options, seed }));
+    const settings = (this.#settings = settingsView(stateMachine.store));
+    const eviction = (this.eviction = new Eviction({ ...options, seed, settings }));
     const sweeper = new Sweeper(options);
     const passwords = new ChosenPasswords(options.scrypt);
     const runner = new BatchRunner({
       ...options,
       passwords,
+      settings,
       capacity,
       clockHold: this.clockHold,
       changeLog: () => this.#changes(),
@@ -74,7 +82,7 @@ export class RedisService {
       noteUse: eviction.noteUse,
       seed,
     });
-    this.#expiries = new ExpiryCounter(statisticsOf(runner));
+    this.#statistics = statisticsOf(runner);
     this.rounds = new Rounds({ ...options, runner, space, eviction, uploads, capacity });
     this.reads = new Reads({ ...options, runner, sweeper, passwords, clockHold: this.clockHold });
     this.events = new EventFeed({
@@ -82,9 +90,6 @@ export class RedisService {
       maxLargeBytes: () => capacity().memoryBytes,
       prefixOf: (serial) => runner.rightsOf(serial, 0)?.prefix,
     });
-    this.#notifier = new Notifier(stateMachine.store, (each) =>
-      this.events.recordNotification(each),
-    );
   }
 
   /** Whether something waits for a deadline or a tick. */
@@ -101,37 +106,24 @@ export class RedisService {
   observerBefore(next: NativeObserver): StateObserver {
     return {
       onPut: (index, key, value, isNew = false, setsTtl = false) => {
-        this.#onNativeChange(index, key);
-        this.#notifier.onPut(index, key, isNew, setsTtl);
-        this.eviction.noteNativeUse(key);
+        if (this.#wantsNative(index)) this.#onNativePut(index, bytesOfText(key), isNew, setsTtl);
         next.onPut(index, key, value);
       },
       onDelete: (index, key, isExpired) => {
-        this.#onNativeChange(index, key);
-        if (isExpired) this.#expiries.onNativeExpiry(index, key);
-        this.#notifier.onDelete(index, key, isExpired);
+        if (this.#wantsNative(index)) this.#onNative(index, bytesOfText(key), isExpired ? 'expired' : 'del');
         next.onDelete(index, key, isExpired);
       },
       onTouch: (key, oldExpiry, expiry) => {
         const index = this.#options.stateMachine.appliedIdx;
-        this.#onNativeChange(index, key);
-        this.#notifier.onTouch(index, key, oldExpiry, expiry);
+        if (!this.#wantsNative(index) || (expiry === NO_EXPIRY && oldExpiry === NO_EXPIRY)) return;
+        this.#onNative(index, bytesOfText(key), expiry === NO_EXPIRY ? 'persist' : 'expire');
       },
-      onRedisEntry: (index) => this.#notifier.onRedisEntry(index),
-      onEffect: (index, effect) => {
-        this.#expiries.onEffect(index, effect);
-        this.#changes().addEffect(index, effect);
-        this.#space.onEffect(effect);
-        this.eviction.onEffect(effect);
-        this.events.record(index, effect);
-        this.#notifier.onEffect(index, effect);
-      },
+      onRedisEntry: (index) => (this.#commandIdx = index),
+      onEffect: (index, effect) => this.#onEffect(index, effect),
       onTicket: (ticket) => next.onTicket(ticket),
       onLoaded: (appliedIdx) => {
         this.#changeLog &&= new ChangeLog(appliedIdx);
         this.events.restartAt(appliedIdx);
-        this.#notifier.readSetting();
-        this.eviction.readPolicies();
         next.onLoaded(appliedIdx);
       },
     };
@@ -177,8 +169,51 @@ export class RedisService {
     return (this.#changeLog ??= new ChangeLog(this.#options.stateMachine.appliedIdx));
   }
 
-  #onNativeChange(index: number, key: string): void {
-    this.#changeLog?.addKey(index, 0, bytesOfText(key));
+  /**
+   * Each change is handled once: a command's as its effect, even if the key is a native one. A store
+   * that uses nothing of Redis ignores native changes.
+   */
+  #wantsNative(index: number): boolean {
+    if (index === this.#commandIdx) return false;
+    if (this.#changeLog !== undefined || this.events.recordsWrites) return true;
+    const { eventFlags, policies } = this.#settings();
+    return eventFlags !== 0 || policies.size > 0;
+  }
+
+  #onEffect(index: number, effect: Effect): void {
+    this.#changes().addEffect(index, effect);
+    this.#space.onEffect(effect);
+    this.eviction.onEffect(effect);
+    this.events.record(index, effect);
+    if (!('key' in effect) || effect.db >= REDIS_DATABASES) return;
+    const cause = causeOf(effect, index === this.#commandIdx);
+    if (cause !== undefined) this.#report(index, effect.db, effect.key, cause);
+    else if (effect.kind === 'notify') this.#notify(index, effect.db, effect.key, effect.event);
+  }
+
+  #onNativePut(index: number, key: ByteString, isNew: boolean, setsTtl: boolean): void {
+    this.eviction.noteUse(0, key);
+    if (isNew) this.#report(index, 0, key, 'new');
+    this.#onNative(index, key, 'set');
+    if (setsTtl) this.#report(index, 0, key, 'expire');
+  }
+
+  #onNative(index: number, key: ByteString, cause: Cause): void {
+    this.#changeLog?.addKey(index, 0, key);
     this.events.recordNativeWrite(index, key);
+    this.#report(index, 0, key, cause);
+  }
+
+  #report(index: number, db: number, key: ByteString, cause: Cause): void {
+    if (cause === 'expired') this.#statistics.expiredCount++;
+    if ((this.#settings().eventFlags & CAUSE_FLAGS[cause]) !== 0) this.#notify(index, db, key, cause);
+  }
+
+  #notify(index: number, db: number, key: ByteString, event: string): void {
+    const { eventFlags } = this.#settings();
+    const isForKeyspace = (eventFlags & KEYSPACE_FLAG) !== 0;
+    const isForKeyevent = (eventFlags & KEYEVENT_FLAG) !== 0;
+    const kind = 'notification';
+    this.events.recordNotification({ kind, index, db, key, event, isForKeyspace, isForKeyevent });
   }
 }
