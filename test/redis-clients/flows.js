@@ -209,6 +209,7 @@ export const FLOWS = [
     knowsUnixUrls: true,
     lacks: LACKS_VENV,
   },
+  { name: "redis-py's cache", open: python(VENV_PYTHON, 'redis_py_cache.py'), lacks: LACKS_VENV },
   { name: 'django-redis', open: python(VENV_PYTHON, 'django_cache.py'), lacks: LACKS_VENV },
   { name: 'Flask-Limiter', open: python(VENV_PYTHON, 'flask_limits.py'), lacks: LACKS_VENV },
   { name: 'the Socket.IO adapter', open: socketIo },

@@ -21,14 +21,14 @@ async function redsync(clients) {
   return startRounds(clients, [program]);
 }
 
-async function redisson(clients) {
+const java = (source) => async (clients) => {
   const file = join(clients.dir, 'class-path');
   await inFolder('java')`mvn -q -B dependency:build-classpath -Dmdep.outputFile=${file}`;
   return startRounds(clients, [
     'java',
     '-cp',
     readFileSync(file, 'utf8'),
-    'java/RedissonFlow.java',
+    `java/${source}`,
   ]);
 }
 
@@ -49,6 +49,11 @@ describe.runIf(IS_WHOLE_SWEEP)(`through ${KILLS} kills of the leader`, () => {
 
   it("Redisson's lock and fair lock have one holder at a time", async ({ skip }) => {
     skip(!succeeds('mvn', '--version'), 'Maven is not installed');
-    await runThroughKills([{ open: redisson }], cluster, KILLS);
+    await runThroughKills([{ open: java('RedissonFlow.java') }], cluster, KILLS);
+  });
+
+  it("Jedis's cache serves each new value", async ({ skip }) => {
+    skip(!succeeds('mvn', '--version'), 'Maven is not installed');
+    await runThroughKills([{ open: java('JedisCacheFlow.java') }], cluster, KILLS);
   });
 });

@@ -40,6 +40,7 @@ const UNIT: Unit = {
   isUnlisted: false,
   hadBodies: false,
   wantsScriptReads: false,
+  wantsScriptCalls: false,
   takesHeldReply: false,
 };
 

@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest';
 
 import { RAISE_LEVEL } from '../../../src/core/logic/redis-commands/commands/feature-level.js';
+import { IS_UPGRADED } from '../../../src/core/logic/redis-commands/commands/figures.js';
 import { PROTOCOL_VERSIONS, REDIS_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
 import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
 import { RedisWorld, repliesOf } from './redis-world.js';
@@ -35,6 +36,16 @@ it('the level stays while a member is older, and rises on request once none is',
   }
   world.ticks(5);
   expect(levels()).toEqual([6, 6, 6]);
+});
+
+it('gateways may report Redis 7.4 once no member is older, which does not raise the level', () => {
+  const { world, upgrade, levels } = previousRelease();
+  for (const { pid } of world.followers(world.leader)) {
+    expect(repliesOf(world.write(IS_UPGRADED))).toEqual([':0']);
+    upgrade(pid);
+  }
+  expect(repliesOf(world.write(IS_UPGRADED))).toEqual([':1']);
+  expect(levels()).toEqual([4, 4, 4]);
 });
 
 it('neither a reader nor a script can raise the level', () => {

@@ -95,7 +95,7 @@ export const COMMAND_RIGHTS = {
   needsNothing: lines(`
     ping, echo, time, quit, role, wait, waitaof, multi, exec, discard, unwatch, save, shutdown, cluster, function kill
     unsubscribe, punsubscribe, sunsubscribe, script kill, script debug, config get
-    object freq, object idletime
+    object freq, object idletime, lastsave, module list, latency latest
     command count, command list, command info, command getkeys, command getkeysandflags, command docs
     client id, client getname, client setname, client setinfo, client info, client reply
     client no-evict, client no-touch, client getredir, client caching, client trackinginfo

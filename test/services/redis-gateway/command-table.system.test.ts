@@ -11,7 +11,7 @@ import {
   type Exchange,
   type WireReply,
 } from '../../logic/redis-commands/differential/exchange.js';
-import { withRealRedis } from '../../logic/redis-commands/differential/real-redis.js';
+import { withRealRedis, type RedisVersion } from '../../logic/redis-commands/differential/real-redis.js';
 import {
   IS_RECORDING,
   readRecording,
@@ -27,17 +27,18 @@ const omnikv: Exchange = async (commands) => {
   return parseReplies(await harness.ask(harness.connect(), bytes))[0];
 };
 
-/** Returns the lines that Redis 7.2 has given for these commands. */
+/** Returns the lines that Redis has given for these commands. */
 async function recorded(
   name: string,
   commands: string[][],
   linesOf: (replies: WireReply[]) => string[],
+  version: RedisVersion = '7.2',
 ): Promise<string[]> {
   if (IS_RECORDING) {
     writeRecording(
       name,
       commands,
-      linesOf(await withRealRedis(2, (redis) => redis(commands), '7.2')),
+      linesOf(await withRealRedis(2, (redis) => redis(commands), version)),
     );
   }
   return readRecording(name, commands);
@@ -50,19 +51,23 @@ const COMPARED_FLAGS = /^\+(?:write|readonly|denyoom|pubsub|blocking|fast|no_aut
 
 function describeAll([all]: WireReply[]): string[] {
   return itemsOf(all).flatMap((command) => {
-    const [name, arity, flags, first, last, step, , , specs, subcommands] = itemsOf(command);
+    const [name, arity, flags, first, last, step, categories, , specs, subcommands] = itemsOf(command);
     const compared = itemsOf(flags).filter((flag) => COMPARED_FLAGS.test(String(flag)));
     const withoutNotes = itemsOf(specs).map((spec) => itemsOf(spec).slice(-6));
-    const line = [name, arity, compared, first, last, step, withoutNotes].flat(9 as 1).join(' ');
+    const risks = itemsOf(categories).filter((each) => /admin|dangerous/.test(String(each)));
+    const line = [name, arity, compared, risks, first, last, step, withoutNotes].flat(9 as 1).join(' ');
     return [line, ...describeAll([subcommands!])];
   });
 }
 
 test('COMMAND gives the arity, flags and key specifications of Redis', async () => {
   const nameOf = (line: string): string => line.slice(1, line.indexOf(' '));
-  const lines = await recorded('command-info', [['COMMAND']], (replies) =>
-    describeAll(replies).sort(),
-  );
+  const linesOf = (replies: WireReply[]): string[] => describeAll(replies).sort();
+  // Redis 8 is the reference only for the commands that 7.2 lacks.
+  const lines = [
+    ...(await recorded('command-info-8', [['COMMAND']], linesOf, '8')),
+    ...(await recorded('command-info', [['COMMAND']], linesOf)),
+  ];
   const ofRedis = new Map(lines.map((line) => [nameOf(line), line]));
   // A Redis server has no SENTINEL, and the other two do nothing in omnikv.
   const ours = describeAll(await omnikv([['COMMAND']])).filter(

@@ -40,7 +40,7 @@ describe('connection commands', () => {
     ['CLIENT REPLY SKIP\nECHO a\nECHO b', '$1\r\nb\r\n'],
     ['CLIENT REPLY OFF\nECHO a\nCLIENT REPLY SKIP\nCLIENT REPLY ON', '+OK\r\n'],
     ['CLIENT KILL ID 1\nCLIENT KILL ID 1 SKIPME no\nPING', ':0\r\n:1\r\n'],
-    ['CLIENT TRACKING ON', /^-ERR .* client tracking in RESP2; use RESP3/],
+    ['CLIENT TRACKING ON', /^-ERR .* in RESP2; use REDIRECT/],
     ['JSON.GET a', "-ERR unknown command 'JSON.GET': omnikv does not support modules\r\n"],
     [
       'EXEC\nCONFIG RESETSTAT\nHELLO 4\nINFO errorstats',

@@ -130,7 +130,7 @@ describe('SLOWLOG', () => {
     ];
     return entries
       .map((entry) => `${entry[5]}: ${entry[3].join(' ')}`)
-      .filter((line) => !line.includes('SLOWLOG'))
+      .filter((line) => !/SLOWLOG|AUTH \(redacted\) \(redacted\)$/.test(line))
       .reverse();
   };
 
@@ -154,6 +154,17 @@ describe('SLOWLOG', () => {
       '+OK',
       0,
     ]);
+  });
+
+  test('has the commands of every gateway itself, without their passwords', async () => {
+    const other = await cluster.startGateway().logIn(shop);
+    await redis.run('CONFIG SET slowlog-max-len 9 slowlog-log-slower-than 0', 'SLOWLOG RESET');
+    await redis.run('CONFIG SET requirepass secret', 'AUTH secret');
+    await cluster.pass(10_000);
+    await other.run('ECHO a');
+    expect(await logged(other)).toEqual(['shop: ECHO a']);
+    expect(await logged(redis)).toEqual(['default: CONFIG SET', 'default: AUTH (redacted)', 'shop: ECHO a']);
+    await redis.run('CONFIG SET slowlog-log-slower-than -1');
   });
 
   test("hides from a gateway with a prefix what is outside it, and keeps others' entries from a reader", () => {
@@ -292,6 +303,19 @@ describe('MONITOR', () => {
     expect(all.received).not.toContain(password);
   });
 
+  test('shows what a script calls, up to a limit', async () => {
+    const [all, own] = [await monitor(), await monitor(shop)];
+    const script = "redis.call('select', 1) for n = 1, 2000 do redis.call('incr', 'n') end return 1";
+    expect(await redis.run(['EVAL', script, '0'])).toEqual([1]);
+    await cluster.pass(10);
+    expect([...new Set(linesOf(all).filter((line) => line.includes(' lua]')))]).toEqual([
+      '[0 lua] "select" "1"',
+      '[1 lua] "incr" "n"',
+      '[1 lua] "... (more commands)"',
+    ]);
+    expect(linesOf(own)).toEqual([]);
+  });
+
   test.each(['RESET', 'AUTH'])('ends with %s', async (command) => {
     const socket = await monitor();
     socket.send(`${command === 'AUTH' ? shop : command}\n`);
@@ -300,6 +324,33 @@ describe('MONITOR', () => {
     await cluster.pass(10);
     expect(socket.received).not.toContain('secret');
   });
+});
+
+test('INFO and HELLO report Redis 7.4', async () => {
+  expect(await info('server')).toMatchObject({ redis_version: '7.4.0' });
+  expect((await redis.run('HELLO 2'))[0]).toContain('7.4.0');
+});
+
+test('the probes of monitoring tools get an answer or advice', async () => {
+  expect(await redis.run('MODULE LIST', 'LATENCY LATEST', 'LASTSAVE', 'CONFIG SET maxmemory 1gb')).toEqual([
+    [], [], expect.any(Number), expect.stringContaining('omnikv quota')]);
+});
+
+test('CLIENT KILL MAXAGE closes only the old connections', async () => {
+  const own = cluster.startGateway();
+  const old = own.connect();
+  await cluster.pass(2_000);
+  const young = own.connect();
+  expect(await own.connect().run('CLIENT KILL MAXAGE 2')).toEqual([1]);
+  await cluster.pass(10);
+  expect([old.isClosed, young.isClosed]).toEqual([true, false]);
+});
+
+test('a blocked XREAD of the last entry gets the entries that arrive', async () => {
+  const reply = gateway.connect().send('XREAD BLOCK 0 STREAMS s +');
+  await cluster.pass(100);
+  await redis.run('MULTI', 'XADD s 1-1 f v', 'XADD s 2-1 f v', 'EXEC');
+  expect(String(await cluster.until(reply))).toBe('s,1-1,f,v,2-1,f,v');
 });
 
 test('ACL names the user, and says that the rest of it is missing', async () => {
@@ -312,7 +363,8 @@ test('ACL names the user, and says that the rest of it is missing', async () => 
 
 test.each([
   ['ASKING', 'Redis Cluster'],
-  ['MODULE LIST', 'modules'],
+  ['MODULE LOAD x', 'modules'],
+  ['SYNC', 'copies over this port; use omnikv export'],
   ['JSON.GET k', 'modules'],
 ])('%s names the missing feature', async (line, feature) => {
   expect(await redis.run(line)).toEqual([

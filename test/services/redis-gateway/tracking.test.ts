@@ -255,7 +255,7 @@ describe('the other modes', () => {
         'CLIENT TRACKING ON BCAST PREFIX ab',
         'CLIENT TRACKING ON',
         'CLIENT CACHING YES',
-        'CLIENT TRACKING ON REDIRECT 1',
+        'CLIENT TRACKING ON REDIRECT 99',
         'CLIENT TRACKING OFF',
         'CLIENT TRACKING ON PREFIX a',
         'CLIENT TRACKINGINFO',
@@ -265,11 +265,58 @@ describe('the other modes', () => {
       error("Prefix 'ab' overlaps with an existing prefix 'a'"),
       error("can't switch BCAST mode"),
       error('only valid when tracking is enabled in OPTIN mode'),
-      error('does not support REDIRECT'),
+      error('does not exist on this gateway'),
       '+OK',
       error('PREFIX option requires BCAST'),
       ['flags', ['off'], 'redirect', -1, 'prefixes', []],
     ]);
+  });
+});
+
+describe('REDIRECT (G65)', () => {
+  const CHANNEL = '__redis__:invalidate';
+  const redirectTo = async (listener: TestConnection): Promise<string> =>
+    `CLIENT TRACKING ON REDIRECT ${String(await listener.run('CLIENT ID'))}`;
+
+  it('reaches a subscriber in RESP2, who hears nothing else beyond its prefix', async () => {
+    const auth = await gateway.addUser('erp', { prefix: 'erp:' });
+    const [listener, reader] = [await gateway.logIn(auth), await gateway.logIn(auth)];
+    await reader.run(await redirectTo(listener), 'HELLO 2', 'MGET erp:early erp:a');
+    await writer.run('SET erp:early 1');
+    await cluster.pass(200);
+    await listener.run(`SUBSCRIBE ${CHANNEL}`);
+    await writer.run('SET erp:a 1', `PUBLISH ${CHANNEL} secret`);
+    await cluster.pass(200);
+    await writer.run('FLUSHALL');
+    await cluster.pass(200);
+    expect(listener.messages).toEqual([
+      ['message', CHANNEL, ['erp:a']],
+      ['message', CHANNEL, ALL],
+    ]);
+    expect(reader.messages).toEqual([]);
+  });
+
+  it('reaches a connection in RESP3 until that changes its user', async () => {
+    const listener = gateway.connect();
+    await listener.run('HELLO 3');
+    const reader = gateway.connect();
+    await reader.run('HELLO 3', await redirectTo(listener), 'MGET a b');
+    await writer.run('SET a 1');
+    expect(await invalidated(listener)).toEqual(['a']);
+    await listener.run(await gateway.addUser('stranger'));
+    await writer.run('SET b 1');
+    expect(await invalidated(listener)).toEqual([]);
+    expect(reader.messages).toEqual([['tracking-redir-broken', 1]]);
+    expect(await reader.run('CLIENT TRACKINGINFO', await redirectTo(listener))).toEqual([
+      ['flags', ['on', 'broken_redirect'], 'redirect', 1, 'prefixes', []],
+      expect.stringContaining('the same gateway, user'),
+    ]);
+  });
+
+  it('rejects a connection that has not authenticated', async () => {
+    gateway.connect('remote');
+    const [reply] = await gateway.connect().run('CLIENT TRACKING ON REDIRECT 1');
+    expect(reply).toContain('does not exist');
   });
 });
 

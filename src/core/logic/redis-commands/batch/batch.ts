@@ -33,6 +33,8 @@ export interface Unit {
    * watches, which older nodes ignore, so a unit with watches cannot ask for it.
    */
   readonly wantsScriptReads?: boolean;
+  /** The result should list what the unit's scripts call. Nodes before protocol 12 reject this. */
+  readonly wantsScriptCalls?: boolean;
   /** Whether the unit's batch has passed `allowHeldReply`. Only the decoder sets this. */
   readonly takesHeldReply?: boolean;
 }
@@ -58,6 +60,8 @@ const FLAGS = {
 /** These flags of a batch's first byte apply to the whole batch. Older nodes ignore the first. */
 const TAKES_HELD_REPLY = 64;
 const IS_UPLOADED = 128;
+/** This flag is in the byte of a unit's database. */
+const WANTS_SCRIPT_CALLS = 16;
 /** A generous size of a unit or an argument without its bytes. */
 const HEADER_BYTES = 8;
 /** No command has a longer name. */
@@ -93,7 +97,7 @@ function writeUnit(writer: ByteWriter, unit: Unit): void {
       (unit.isUnlisted === true ? FLAGS.isUnlisted : 0) |
       (unit.hadBodies === true ? FLAGS.hadBodies : 0),
   );
-  writer.u8(unit.db);
+  writer.u8(unit.db | (unit.wantsScriptCalls === true ? WANTS_SCRIPT_CALLS : 0));
   writer.uint(unit.user);
   writer.uint(commands.length);
   for (const args of commands) {
@@ -173,7 +177,7 @@ export class BatchReader {
     const reader = this.#reader;
     if (reader.remainingBytes === 0) return undefined;
     const flags = reader.u8();
-    const db = this.#database();
+    const dbAndFlag = reader.uintUpTo(WANTS_SCRIPT_CALLS + REDIS_DATABASES - 1, 'database');
     const user = reader.uint();
     const commands: Arguments[] = [];
     for (let left = reader.uint(); left > 0; left--) commands.push(this.#command());
@@ -186,7 +190,8 @@ export class BatchReader {
       isTransaction,
       isRetry: (flags & FLAGS.isRetry) !== 0,
       protocol: (flags & FLAGS.isResp3) === 0 ? 2 : 3,
-      db,
+      db: dbAndFlag & ~WANTS_SCRIPT_CALLS,
+      wantsScriptCalls: dbAndFlag >= WANTS_SCRIPT_CALLS,
       user,
       watches,
       wantsScriptReads: hasWatches && watches.length === 0,
@@ -207,14 +212,10 @@ export class BatchReader {
     const reader = this.#reader;
     const watches: Watch[] = [];
     for (let left = reader.uint(); left > 0; left--) {
-      const db = this.#database();
+      const db = reader.uintUpTo(REDIS_DATABASES - 1, 'database');
       watches.push({ db, key: this.#bytes(), sinceIdx: reader.uint(), existed: reader.bool() });
     }
     return watches;
-  }
-
-  #database(): number {
-    return this.#reader.uintUpTo(REDIS_DATABASES - 1, 'database');
   }
 
   #bytes(): ByteString {

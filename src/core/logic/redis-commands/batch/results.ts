@@ -10,11 +10,13 @@ import { ByteReader } from '../../../base/codec/byte-reader.js';
 import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { oneOf } from '../../../base/codec/fields.js';
-import type { Wait } from '../model/command.js';
+import type { Arguments, Wait } from '../model/command.js';
 
 export type UnitResult = {
   /** The keys that scripts have read, if the unit has asked for them and they are not too many. */
   readonly scriptReads?: readonly ByteString[];
+  /** The commands that scripts have called, each after its database, if the unit has asked for them. */
+  readonly scriptCalls?: readonly Arguments[];
 } &
   /** The reply of one command, or the null of an EXEC whose watched key has changed. */
   (
@@ -72,6 +74,7 @@ const code = oneOf(
     needsScripts: 7,
     largeRead: 8,
     scriptReads: 9,
+    scriptCall: 10,
   },
   'result kind',
 );
@@ -92,7 +95,16 @@ export function writeScriptReads(writer: ByteWriter, keys: readonly ByteString[]
   writeStrings(writer, keys);
 }
 
+export function writeScriptCalls(writer: ByteWriter, calls: UnitResult['scriptCalls']): void {
+  if (calls === undefined) return;
+  for (const call of calls) {
+    code.write(writer, 'scriptCall');
+    writeStrings(writer, call);
+  }
+}
+
 export function writeResult(writer: ByteWriter, result: UnitResult): void {
+  writeScriptCalls(writer, result.scriptCalls);
   code.write(writer, result.kind);
   if (result.kind === 'transaction') writeStrings(writer, result.replies);
   else writer.byteString(result.kind === 'discarded' ? result.error : result.reply);
@@ -125,17 +137,18 @@ export function decodeResults(bytes: Uint8Array): BatchResult {
     Array.from({ length: reader.uintUpTo(reader.remainingBytes, 'count') }, string);
   const sinceIdx = reader.uint();
   const results: UnitResult[] = [];
-  let scriptReads: ByteString[] | undefined;
+  let notes: { scriptReads?: ByteString[]; scriptCalls?: Arguments[] } | undefined;
   const add = (result: UnitResult): void => {
-    results.push(scriptReads === undefined ? result : { ...result, scriptReads });
-    scriptReads = undefined;
+    results.push(notes === undefined ? result : { ...result, ...notes });
+    notes = undefined;
   };
   for (;;) {
     const kind = code.read(reader);
     if (kind === 'reply') add({ kind, reply: string() });
     else if (kind === 'transaction') add({ kind, replies: strings() });
     else if (kind === 'discarded') add(discardOf(string()));
-    else if (kind === 'scriptReads') scriptReads = strings();
+    else if (kind === 'scriptReads') (notes ??= {}).scriptReads = strings();
+    else if (kind === 'scriptCall') ((notes ??= {}).scriptCalls ??= []).push(strings());
     else if (kind === 'blocked') {
       const [reply, keys, timeoutMs, retry] = [string(), strings(), reader.uint(), strings()];
       const wait = { keys, timeoutMs, retry: retry.length > 0 ? retry : undefined };

@@ -59,7 +59,7 @@ export const HASH_COMMANDS: readonly Command[] = [
   // HVALS key
   readCommand('hvals', 2, (args, context) => column(context, args.next(), 1)),
   readCommand('hrandfield', -2, randomFields),
-  // HSCAN key cursor [MATCH pattern] [COUNT count]
+  // HSCAN key cursor [MATCH pattern] [COUNT count] [NOVALUES]
   readCommand('hscan', -3, (args, context) =>
     scanElements(
       args,

@@ -13,7 +13,7 @@ import { asCString, CommandError, syntaxError } from '../model/errors.js';
 import { OK, type Reply } from '../model/reply.js';
 import { checkDatabase, checkWriter } from '../model/rights.js';
 import { statisticsOf, type NodeStatistics } from '../statistics/node-statistics.js';
-import { MAX_LENGTH, SLOW_LOG_SETTINGS, type SlowCommand } from '../statistics/slow-log.js';
+import { MAX_LENGTH, MAX_LOGGED_ARGUMENTS, shorten, SLOW_LOG_SETTINGS, SLOWER_THAN, thresholdMsOf, type SlowCommand } from '../statistics/slow-log.js';
 
 /** Returns the numbers of hits, misses and expired keys. */
 export const LOOKUP_COUNTS = 'omnikv.lookups';
@@ -23,7 +23,11 @@ export const RESET_COUNTS = 'omnikv.resetcounts';
 /** `NAME` returns a setting of the slow log as a string, and `NAME VALUE` stores it. */
 export const GET_SLOW_LOG_SETTING = 'omnikv.getslowlog';
 export const SET_SLOW_LOG_SETTING = 'omnikv.setslowlog';
+/** `MICROSECONDS WORD...` logs a gateway's command if it is slow, and returns the stored threshold. */
+export const LOG_SLOW = 'omnikv.logslow';
 
+/** A word that the gateway has shortened fits, with its note. */
+const MAX_WORD_BYTES = 160;
 const DEFAULT_COUNT = 10;
 const ENTRY_WORK = 5;
 const LISTED_ENTRY_WORK = 200;
@@ -67,6 +71,21 @@ function slowLog(args: ArgumentCursor, context: Context): Reply {
 function describe({ id, unixMs, durationMs, args, userName }: SlowCommand): Reply {
   const seconds = Math.floor(unixMs / 1_000);
   return [id, seconds, Math.round(durationMs * 1_000), args, UNKNOWN_ADDRESS, userName];
+}
+
+function logSlow(args: ArgumentCursor, context: Context): Reply {
+  const threshold = context.setting(SLOWER_THAN.name);
+  const durationMs = args.integer() / 1_000;
+  if (durationMs >= thresholdMsOf(threshold)) {
+    const { user, rights, wallMs: unixMs } = context;
+    const words = args.rest().slice(0, MAX_LOGGED_ARGUMENTS);
+    const caller = { user, rights, userName: rights.userName ?? 'default' };
+    statisticsOf(context.node).slowLog.add(
+      { ...caller, unixMs, durationMs, args: words.map((word) => shorten(word, MAX_WORD_BYTES)) },
+      Number(context.setting(MAX_LENGTH.name) ?? MAX_LENGTH.preset),
+    );
+  }
+  return threshold ?? null;
 }
 
 function checkAllKeys(context: Context): void {
@@ -135,6 +154,7 @@ const INTERNAL = { keys: NO_KEYS, isInternal: true };
 export const COUNTER_SERVICES: readonly Command[] = [
   readCommand(LOOKUP_COUNTS, 1, lookupCounts, INTERNAL),
   readCommand(CALL_COUNTS, 1, callCounts, INTERNAL),
+  readCommand(LOG_SLOW, -3, logSlow, INTERNAL),
   readCommand(RESET_COUNTS, 1, resetCounts, INTERNAL),
   readCommand(GET_SLOW_LOG_SETTING, 2, getSetting, INTERNAL),
   writeCommand(SET_SLOW_LOG_SETTING, 3, setSetting, INTERNAL),

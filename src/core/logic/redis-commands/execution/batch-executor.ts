@@ -23,6 +23,7 @@ import {
   endResults,
   wouldWrite,
   writeResult,
+  writeScriptCalls,
   writeScriptReads,
   type Stop,
   type UnitResult,
@@ -78,7 +79,7 @@ export interface Flush {
 }
 
 /** A reply that is encoded while it is sent. */
-interface Rest {
+interface Rest extends Pick<UnitResult, 'scriptCalls'> {
   readonly kind: 'rest';
   readonly reply: Reply;
 }
@@ -226,6 +227,7 @@ export class BatchExecutor {
           return executed(outcome.kind);
         case 'rest':
           if (readKeys !== undefined) writeScriptReads(writer, readKeys);
+          writeScriptCalls(writer, outcome.scriptCalls);
           return executed('rest', { reply: outcome.reply, protocol: unit.protocol });
         default: {
           const before = writer.sizeBytes;
@@ -262,7 +264,8 @@ export class BatchExecutor {
       recorder?.finish(result, rights);
       const command = context.flushCommand;
       if (command !== undefined) this.#flushes.push({ command, user: unit.user });
-      return result;
+      const { scriptCalls } = context;
+      return scriptCalls === undefined ? result : { ...result, scriptCalls };
     } catch (error) {
       this.#usedWork += REPLAY_WORK * draft.rewind(mark);
       const outcome = this.#outcomeOf(error, isTrial);

@@ -20,6 +20,7 @@ import type { Arguments, Command, Context, Database, Login, Wait } from '../mode
 import { CommandError, DiscardError } from '../model/errors.js';
 import { EVENT_CLASSES, type EventClass } from '../model/notifications.js';
 import type { Aggregate, ProtocolVersion, Reply } from '../model/reply.js';
+import { shortenCommand } from '../statistics/slow-log.js';
 import type { Budget } from './budget.js';
 import { DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
 import type { Draft } from './draft.js';
@@ -80,6 +81,8 @@ const ITEM_WORK = 8;
 const ITEM_BYTES = 32;
 /** A lone read with more items is sent in parts. */
 const MAX_EAGER_ITEMS = 2_048;
+/** The calls that MONITOR shows are stored with the unit's reply. */
+const MAX_SHOWN_BYTES = 32 * 1_024;
 const CREATING_EFFECTS: ReadonlySet<Effect['kind']> = new Set(['set', 'patch', 'copy', 'edit']);
 
 export class UnitContext implements Context, ViewOwner {
@@ -89,6 +92,7 @@ export class UnitContext implements Context, ViewOwner {
   readonly #budget: Budget;
   readonly #startBytes: number;
   #replyBytes = 0;
+  #shownBytes = 0;
   #capacity: Capacity | undefined;
   #hasAskedForLevel = false;
   #depth = 0;
@@ -101,6 +105,7 @@ export class UnitContext implements Context, ViewOwner {
   /** Set if the unit is one blocking command that found nothing. */
   wait: Wait | undefined;
   scriptReads: ScriptReads | undefined;
+  scriptCalls: Arguments[] | undefined;
   /** Whether earlier units have effects in the same log entry. */
   followsEffects = false;
   /** The last command with which the unit has flushed or replaced a database. */
@@ -156,6 +161,10 @@ export class UnitContext implements Context, ViewOwner {
 
   get rights(): Rights {
     return this.#rights;
+  }
+
+  get usedWork(): number {
+    return this.#budget.usedWork;
   }
 
   get usage(): Context['usage'] {
@@ -261,6 +270,7 @@ export class UnitContext implements Context, ViewOwner {
     this.#scope.recorder?.noteCall(command, args, this.#depth > 0);
     this.#budget.charge(COMMAND_WORK + args.length);
     if (command.access === 'write' && command.isInternal !== true) checkWriter(this.#rights);
+    if (this.#unit.wantsScriptCalls === true && this.#depth > 0) this.#showCall(args);
     if (this.scriptReads !== undefined) {
       const hasKeys = command.keys[0] > 0 || command.movableKeys !== undefined;
       this.scriptReads.isCounting = this.#depth > 0 && command.access === 'read' && hasKeys;
@@ -281,6 +291,16 @@ export class UnitContext implements Context, ViewOwner {
       this.#lastEffect = undefined;
       this.#isSwapping = false;
     }
+  }
+
+  #showCall(args: Arguments): void {
+    if (this.#shownBytes > MAX_SHOWN_BYTES) return;
+    const words = shortenCommand(args);
+    const sizeBytes = words.reduce((sum, { length }) => sum + length + 2, ITEM_BYTES);
+    this.#shownBytes += sizeBytes;
+    this.#replyBytes += sizeBytes;
+    const shown = this.#shownBytes > MAX_SHOWN_BYTES ? ['... (more commands)'] : words;
+    (this.scriptCalls ??= []).push([String(this.db.index), ...shown]);
   }
 
   /** A flush begins its own entry, so that the state before that entry has every earlier write (Y12). */
@@ -321,6 +341,10 @@ export class UnitContext implements Context, ViewOwner {
     this.#budget.noteChange(draft.sizeBytes - before, overlay.copiedBytes - copiedBytes);
     this.#budget.charge(EFFECT_WORK + ((draft.sizeBytes - before) >> 4));
     return collection;
+  }
+
+  allowsLevel(level: number): boolean {
+    return level <= this.#scope.level || this.#scope.obstacleTo?.(level) === undefined;
   }
 
   requireLevel(level: number): void {
@@ -390,7 +414,7 @@ export class UnitContext implements Context, ViewOwner {
   #raiseLevelEarly(): void {
     if (this.#hasAskedForLevel || this.#scope.level >= LARGE_DATA_LEVEL) return;
     this.#hasAskedForLevel = true;
-    if (this.#scope.obstacleTo?.(LARGE_DATA_LEVEL) === undefined) throw new Postponed('needsLevel');
+    if (this.allowsLevel(LARGE_DATA_LEVEL)) throw new Postponed('needsLevel');
   }
 
   #checkEntrySize(): void {

@@ -163,6 +163,10 @@ export interface Context extends Meter {
   checkRights(name: ByteString): void;
   /** Runs the unit again once the feature level is this high, or discards it if a node is too old. */
   requireLevel(level: number): void;
+  /** Whether the feature level is this high, or could be raised so far. */
+  allowsLevel(level: number): boolean;
+  /** The work that the unit has used so far. */
+  readonly usedWork: number;
   /** Returns the user with this name, if its password has this SHA-256 in hex. */
   logIn(name: ByteString, passwordHash: ByteString): Login | undefined;
   rightsOfUser(name: ByteString): Rights | undefined;

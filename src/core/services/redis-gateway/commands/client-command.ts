@@ -127,6 +127,11 @@ function killFilterOf(option: string, value: ByteString, users: ReadonlySet<Byte
       if (wanted < 1) throw new CommandError(message);
       return ({ id }) => id === wanted;
     }
+    case 'maxage': {
+      const seconds = integerOf(value, 'ERR maxage is not an integer or out of range');
+      if (seconds < 1) throw new CommandError('ERR maxage should be greater than 0');
+      return ({ gateway, connectedAtMs }) => gateway.uptimeMs - connectedAtMs >= seconds * 1_000;
+    }
     case 'type':
       return filterByType(value);
     case 'addr':
@@ -150,20 +155,15 @@ function kill(args: Arguments, caller: ClientState): Reply {
   if (options.length % 2 !== 0) throw syntaxError();
   let victims = clientsOf(caller);
   const users = new Set(victims.map(userNameOf));
-  // Two values of one option leave no victim, so only a few distinct filters visit every connection.
-  const applied = new Set<string>();
+  // As in Redis, the last value of an option counts.
+  const filters = new Map<string, Filter>();
   let skipsCaller = true;
   for (let at = 0; at < options.length; at += 2) {
     const [option, value] = [options[at]!.toLowerCase(), options[at + 1]!];
     if (option === 'skipme') skipsCaller = isFirstOf(value, 'yes', 'no');
-    else {
-      const filter = killFilterOf(option, value, users);
-      const text = `${option} ${option === 'type' ? value.toLowerCase() : value}`;
-      if (victims.length === 0 || applied.has(text)) continue;
-      applied.add(text);
-      victims = victims.filter(filter);
-    }
+    else filters.set(option, killFilterOf(option, value, users));
   }
+  for (const filter of filters.values()) victims = victims.filter(filter);
   if (skipsCaller) victims = victims.filter((client) => client !== caller);
   for (const victim of victims) {
     if (victim === caller) victim.quit();
@@ -218,14 +218,14 @@ const SUBCOMMANDS = withSubcommands('client', {
   setinfo: { arity: 4, usage: '(LIB-NAME|LIB-VER) <value>', run: setInfo },
   info: { arity: 2, run: (_args, client) => ({ kind: 'verbatim', text: lineOf(client) }) },
   list: { arity: -2, usage: '[TYPE <type>|ID <id> ...]', run: list },
-  kill: { arity: -3, usage: '(ID|TYPE|ADDR|LADDR|USER|SKIPME) <value> ...', run: kill },
+  kill: { arity: -3, usage: '(ID|TYPE|ADDR|LADDR|USER|MAXAGE|SKIPME) <value> ...', run: kill },
   unblock: { arity: -3, usage: '<id> [TIMEOUT|ERROR]', run: unblock },
   reply: { arity: 3, usage: '(ON|OFF|SKIP)', run: setReplyMode },
   'no-evict': { arity: 3, usage: '(ON|OFF)', run: setNoEvict },
   'no-touch': { arity: 3, usage: '(ON|OFF)', run: setNoTouch },
   tracking: {
     arity: -3,
-    usage: '(ON|OFF) [BCAST [PREFIX <prefix>] ...|OPTIN|OPTOUT] [NOLOOP]',
+    usage: '(ON|OFF) [REDIRECT <id>] [BCAST [PREFIX <prefix>] ...|OPTIN|OPTOUT] [NOLOOP]',
     run: setTracking,
   },
   caching: { arity: 3, usage: '(YES|NO)', run: setCaching },

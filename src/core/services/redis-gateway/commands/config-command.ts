@@ -93,6 +93,8 @@ async function set(args: Arguments, client: ClientState): Promise<Reply> {
     if (stored !== undefined || settings.has(name)) {
       const problem = stored === undefined ? settings.check(name, value) : stored.check(value);
       if (problem !== undefined) return failure(name, problem);
+    } else if (name === 'maxmemory' && withoutUnit(value.toLowerCase()) !== current) {
+      return failure(name, "this is the cluster's quota; set it as in: omnikv quota 1GiB");
     } else if (current === undefined) {
       return errorReply(
         `ERR Unknown option or number of arguments for CONFIG SET - '${asCString(name)}'`,

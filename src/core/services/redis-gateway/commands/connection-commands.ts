@@ -14,7 +14,6 @@ import { isError } from '../model/encode-reply.js';
 import { copyOf } from '../model/units.js';
 import { checkName } from './client-command.js';
 import { userNameOf, type ClientState, type GatewayCommand } from './client-state.js';
-import { REDIS_VERSION } from './info.js';
 import { stopTracking } from './tracking-commands.js';
 import { withSubcommands } from './subcommands.js';
 
@@ -123,14 +122,15 @@ async function hello(args: Arguments, client: ClientState): Promise<Reply> {
     (credentials && (await authenticate(client, ...credentials)));
   if (error !== undefined) return error;
   if (!client.isAuthenticated) return HELLO_NEEDS_AUTH;
+  const redisVersion = await client.gateway.redisVersion.read();
   client.name = copyOf(name);
   client.gateway.namedClients.add(client);
   client.protocol = version === 3n ? 3 : 2;
   // RESP2 would take an invalidation for the next reply.
-  if (client.protocol === 2) stopTracking(client);
+  if (client.protocol === 2 && client.tracker?.redirect === undefined) stopTracking(client);
   const fields = {
     server: 'redis',
-    version: REDIS_VERSION,
+    version: redisVersion,
     proto: client.protocol,
     id: client.id,
     mode: 'standalone',

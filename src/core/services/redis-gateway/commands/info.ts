@@ -12,12 +12,10 @@ import { readCommandFields, readLookupFields } from './counters.js';
 import { readFigures, type Figures } from './figures.js';
 import { policyOf } from './policy-setting.js';
 
-/** The version whose behaviour the gateway follows. Clients choose their commands by it. */
-export const REDIS_VERSION = '7.2.0';
-
 type Fields = Readonly<Record<string, string | number>>;
 
 interface View extends Figures {
+  readonly redisVersion: string;
   readonly isConfined: boolean;
   /** The eviction policy of the connection's database. */
   readonly policy: string;
@@ -30,8 +28,8 @@ const FIGURE_SECTIONS = new Set(['Memory', 'Stats', 'Keyspace']);
 const SHARED_SECTIONS = new Set(['Stats', 'CPU', 'Commandstats', 'Errorstats']);
 
 const SECTIONS: Readonly<Record<string, (gateway: GatewayState, view: View) => Fields>> = {
-  Server: ({ version, port, uptimeMs }) => ({
-    redis_version: REDIS_VERSION,
+  Server: ({ version, port, uptimeMs }, { redisVersion }) => ({
+    redis_version: redisVersion,
     omnikv_version: version,
     redis_mode: 'standalone',
     arch_bits: 64,
@@ -127,14 +125,15 @@ export async function info(args: Arguments, client: ClientState): Promise<Reply>
   const { db } = client;
   const isConfined = client.login?.isConfined === true;
   const titles = titlesFor(args).filter((title) => !isConfined || !SHARED_SECTIONS.has(title));
-  const [figures, lookups, commands] = await Promise.all([
+  const [figures, lookups, commands, redisVersion] = await Promise.all([
     titles.some((title) => FIGURE_SECTIONS.has(title)) ? readFigures(client) : {},
     titles.includes('Stats') ? readLookupFields(client) : {},
     titles.includes('Commandstats') ? readCommandFields(client) : {},
+    titles.includes('Server') ? client.gateway.redisVersion.read() : '',
   ]);
   const clients = () => (isConfined ? visibleClients(client) : [...client.gateway.clients]);
   const policy = policyOf(figures, db);
-  const view: View = { ...figures, policy, lookups, commands, isConfined, clients };
+  const view: View = { ...figures, policy, lookups, commands, isConfined, clients, redisVersion };
   const sections = titles.map((title) => {
     const fields = Object.entries(SECTIONS[title]!(client.gateway, view));
     return `# ${title}\r\n${fields.map(([key, value]) => `${key}:${value}\r\n`).join('')}`;

@@ -61,13 +61,17 @@ export class Monitors {
     if (monitors?.size === 0) this.#byUser.delete(monitor.user);
   }
 
+  watches(user: number): boolean {
+    return this.#byUser.size > 0 && (this.#byUser.has(0) || this.#byUser.has(user));
+  }
+
   /** A user sees only its own commands. A client with the gateway's rights sees all (G39). */
-  show(client: Caller & { readonly address: ByteString }, command: Shown, args: Arguments): void {
-    if (this.#byUser.size === 0) return;
+  show(client: Omit<Caller, 'protocol'> & { readonly address: ByteString }, command: Pick<Shown, 'redact'>, args: Arguments): void {
+    if (!this.watches(client.user)) return;
     const own = client.user === 0 ? undefined : this.#byUser.get(client.user);
     const monitors = [...(this.#byUser.get(0) ?? []), ...(own ?? [])];
     const shown = command.redact === undefined ? args : command.redact(args);
-    if (monitors.length === 0 || shown === undefined) return;
+    if (shown === undefined) return;
     const time = (epochMs() / 1_000).toFixed(3);
     const line = `+${time}000 [${client.db} ${addressOf(client.address)}] ${quoteAll(shown)}\r\n`;
     for (const monitor of monitors) this.#push(monitor, line);

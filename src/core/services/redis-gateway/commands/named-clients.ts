@@ -32,7 +32,7 @@ interface Entry {
 const CHECK_MS = 500;
 const TTL_MS = REDIS_SUBSCRIBERS_TTL_MS;
 const RENEWAL_MS = TTL_MS / 3;
-/** Each gateway counts its clients from 1, so the ids of another gateway get an offset. */
+/** A gateway of 0.4.0 counts its clients from 1, so its ids get an offset. */
 const IDS_PER_GATEWAY = 2 ** 32;
 const OFFSET_DIGITS = 5;
 
@@ -83,7 +83,7 @@ export class NamedClients {
     return [...text.matchAll(/(\S+) (\d+) (\d+) ([^\n]*)\n/g)].map(
       ([, gateway, own, age, line]) => {
         const offset = Number.parseInt(gateway!.slice(0, OFFSET_DIGITS), 16) + 1;
-        const id = offset * IDS_PER_GATEWAY + Number(own);
+        const id = Number(own) + (Number(own) < IDS_PER_GATEWAY ? offset * IDS_PER_GATEWAY : 0);
         return {
           id,
           isSubscribed: line!.includes(' flags=P '),

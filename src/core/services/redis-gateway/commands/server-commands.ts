@@ -6,7 +6,7 @@ import { epochMs } from '../../../io/platform/node/real-time.js';
 import { NO_REPLY, type Answer } from '../model/connection.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { info } from './info.js';
-import { unsupported } from './subcommands.js';
+import { unsupported, withSubcommands } from './subcommands.js';
 import { WAIT_COMMANDS } from './wait-commands.js';
 
 function time(): Reply {
@@ -14,8 +14,10 @@ function time(): Reply {
   return [String(Math.floor(nowMs / 1_000)), String((nowMs % 1_000) * 1_000)];
 }
 
-function monitor(_args: Arguments, client: ClientState): Answer {
-  client.gateway.monitors.add(client);
+async function monitor(_args: Arguments, client: ClientState): Promise<Answer> {
+  // Only an upgraded cluster may be asked for the calls of scripts.
+  await client.gateway.redisVersion.read();
+  if (!client.isClosing) client.gateway.monitors.add(client);
   return NO_REPLY;
 }
 
@@ -31,6 +33,14 @@ export const SERVER_COMMANDS: readonly GatewayCommand[] = [
   { kind, name: 'time', arity: 1, inMulti: 'atLeader', run: time },
   { kind, name: 'monitor', arity: 1, inMulti: 'rejected', redact: () => undefined, run: monitor },
   { kind, name: 'role', arity: 1, run: () => ['master', 0, []] },
+  // Every acknowledged write is in the log, so the data is always saved.
+  { kind, name: 'lastsave', arity: 1, run: () => Math.floor(epochMs() / 1_000) },
+  { ...withSubcommands('module', { list: { arity: 2, run: () => [] } }), lacks: 'modules' },
+  {
+    // Redis gives this reply while its latency monitor is off, as it is by default.
+    ...withSubcommands('latency', { latest: { arity: 2, run: () => [] } }),
+    lacks: 'the latency monitor; use SLOWLOG and omnikv metrics',
+  },
   ...WAIT_COMMANDS,
 ];
 

@@ -17,7 +17,7 @@ import {
   NOTIFY_SETTING,
   parseEventFlags,
 } from '../../../logic/redis-commands/model/notifications.js';
-import { SLOW_LOG_SETTINGS } from '../../../logic/redis-commands/statistics/slow-log.js';
+import { SLOW_LOG_SETTINGS, SLOWER_THAN, thresholdMsOf } from '../../../logic/redis-commands/statistics/slow-log.js';
 import { parseI64 } from '../../../logic/kv/model/signed.js';
 import { bulkStringOf, commandUnit } from '../model/units.js';
 import { isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
@@ -94,8 +94,10 @@ function slowLogSetting({
     const { result } = await client.gateway.batcher.readFor(unit, () => client.isEnding);
     return bulkStringOf(result) ?? String(preset);
   };
-  const set: StoredSetting['set'] = (value, client) =>
-    write([SET_SLOW_LOG_SETTING, name, value], client);
+  const set: StoredSetting['set'] = async (value, client) => {
+    await write([SET_SLOW_LOG_SETTING, name, value], client);
+    if (name === SLOWER_THAN.name) client.gateway.slowCommands.thresholdMs = thresholdMsOf(value);
+  };
   return [name, { isForUsers: false, check, get, set }];
 }
 

@@ -10,6 +10,7 @@ import {
 import { errorReply } from '../../../logic/redis-commands/model/reply.js';
 import { NO_REPLY, type Answer } from '../model/connection.js';
 import { commandUnit } from '../model/units.js';
+import { INVALIDATION_CHANNEL } from '../tracking/tracker.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 
 /** Each is matched with all of Sentinel's channels, and no Sentinel client sends more in one command. */
@@ -19,19 +20,20 @@ async function subscribe(kind: TopicKind, args: Arguments, client: ClientState):
   const { batcher, subscriptions, users } = client.gateway;
   const names = args.slice(1);
   subscriptions.checkCapacity(client, names);
-  const sentinelPatterns = new Set(
+  // Every user may subscribe to the topics on which the gateway itself speaks.
+  const ownTopics = new Set(
     kind === 'pattern'
       ? names.slice(0, MAX_SENTINEL_PATTERNS).filter((name) => isSentinelPattern(name))
-      : [],
+      : names.filter((name) => kind === 'channel' && name === INVALIDATION_CHANNEL),
   );
   const needsPrefix =
-    sentinelPatterns.size > 0 || names.some((name) => mayGetNotifications(kind, name));
+    ownTopics.size > 0 || names.some((name) => mayGetNotifications(kind, name));
   const prefix = needsPrefix ? await users.readPrefix(client) : undefined;
   // The leader need not check the topics whose messages this gateway filters by the prefix.
   const checked =
     prefix === undefined || prefix === ''
       ? names
-      : names.filter((name) => !sentinelPatterns.has(name) && !isFilteredTopic(kind, name, prefix));
+      : names.filter((name) => !ownTopics.has(name) && !isFilteredTopic(kind, name, prefix));
   const unit = commandUnit([CHECK_TOPICS, kind, ...checked], client);
   users.noteSubscriber(client.user);
   const { result, sinceIdx } = await batcher.readFor(unit, () => client.isEnding);

@@ -6,32 +6,39 @@ import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { asCString, CommandError } from '../../../logic/redis-commands/model/errors.js';
 import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
 import { MAX_REDIS_NAME_BYTES, MAX_REDIS_TRACKED_PREFIXES } from '../../../base/limits.js';
-import { checkCaching, Tracker, type TrackingMode } from '../tracking/tracker.js';
+import { checkCaching, mayRedirect, Tracker, type TrackingMode } from '../tracking/tracker.js';
 import type { ClientState } from './client-state.js';
 
 interface TrackingRequest {
   readonly isOn: boolean;
   readonly options: ReadonlySet<string>;
   readonly prefixes: readonly ByteString[];
+  readonly redirectId: number | undefined;
 }
 
 const OPTIONS = ['redirect', 'prefix', 'bcast', 'optin', 'optout', 'noloop'] as const;
 const BEFORE_DISABLING =
   'before disabling tracking for this client, and then re-enabling it with a different mode.';
-const USE_RESP3 = 'use RESP3 (HELLO 3), in which a connection gets its own invalidations';
+const NO_RECEIVER =
+  'The client ID you want redirect to does not exist on this gateway. Both connections must use ' +
+  'the same gateway, user and password';
 
 function parse(all: Arguments): TrackingRequest {
   const args = new ArgumentCursor(all.slice(1));
   const isOn = args.oneOf(['on', 'off']) === 'on';
   const options = new Set<string>();
   const prefixes: ByteString[] = [];
+  let redirectId: number | undefined;
   while (args.hasNext()) {
     const option = args.oneOf(OPTIONS);
     options.add(option);
     if (option === 'prefix') prefixes.push(args.next());
-    else if (option === 'redirect') args.next();
+    else if (option === 'redirect') {
+      if (redirectId !== undefined) fail('A client can only redirect to a single other client');
+      redirectId = args.integer();
+    }
   }
-  return { isOn, options, prefixes };
+  return { isOn, options, prefixes, redirectId };
 }
 
 function modeOf({ options }: TrackingRequest, old: TrackingMode | undefined): TrackingMode {
@@ -78,6 +85,15 @@ function checkOverlap(prefix: ByteString, others: readonly ByteString[], which: 
   );
 }
 
+function receiverOf({ redirectId }: TrackingRequest, client: ClientState): ClientState | undefined {
+  if (redirectId === undefined) {
+    if (client.protocol === 3) return undefined;
+    fail('a connection gets no invalidations in RESP2; use REDIRECT, or RESP3 (HELLO 3)');
+  }
+  const receiver = [...client.gateway.clients].find(({ id }) => id === redirectId);
+  return receiver !== undefined && mayRedirect(client, receiver) ? receiver : fail(NO_RECEIVER);
+}
+
 function fail(reason: string): never {
   throw new CommandError(`ERR ${reason}`);
 }
@@ -87,15 +103,14 @@ export function stopTracking(client: ClientState): void {
   client.tracker = undefined;
 }
 
-/** CLIENT TRACKING (ON|OFF) [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP] */
+/** CLIENT TRACKING (ON|OFF) [REDIRECT id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP] */
 export async function setTracking(args: Arguments, client: ClientState): Promise<Reply> {
   const request = parse(args);
   if (!request.isOn) {
     stopTracking(client);
     return OK;
   }
-  if (request.options.has('redirect')) fail(`omnikv does not support REDIRECT; ${USE_RESP3}`);
-  if (client.protocol !== 3) fail(`omnikv does not support client tracking in RESP2; ${USE_RESP3}`);
+  const redirect = receiverOf(request, client);
   const { tracking, users, cluster } = client.gateway;
   const mode = modeOf(request, client.tracker?.mode);
   const old = [...(client.tracker?.prefixes ?? [])];
@@ -111,6 +126,7 @@ export async function setTracking(args: Arguments, client: ClientState): Promise
   const tracker = client.tracker ?? new Tracker({ client, tracking, scheduler });
   tracking.add(tracker, prefixes);
   tracker.mode = mode;
+  tracker.redirect = redirect;
   tracker.isNoLoop = request.options.has('noloop');
   tracker.hasChosen = false;
   tracker.hasMissedReads = isInExec(client);
@@ -129,7 +145,7 @@ export function setCaching([, , word = '']: Arguments, { tracker }: ClientState)
 }
 
 export function redirectOf(_args: Arguments, { tracker }: ClientState): number {
-  return tracker === undefined ? -1 : 0;
+  return tracker === undefined ? -1 : (tracker.redirect?.id ?? 0);
 }
 
 export function describeTracking(args: Arguments, client: ClientState): Reply {
@@ -139,6 +155,7 @@ export function describeTracking(args: Arguments, client: ClientState): Reply {
   if (tracker?.hasChosen === true)
     flags.push(tracker.mode === 'optin' ? 'caching-yes' : 'caching-no');
   if (tracker?.isNoLoop === true) flags.push('noloop');
+  if (tracker?.isRedirectBroken === true) flags.push('broken_redirect');
   const fields: Record<string, Reply> = {
     flags: { kind: 'set', items: flags },
     redirect: redirectOf(args, client),

@@ -8,7 +8,7 @@ import {
 import { NO_KEYS } from '../../../logic/redis-commands/model/command.js';
 import type { Reply } from '../../../logic/redis-commands/model/reply.js';
 import type { Command } from '../pipeline/command-table.js';
-import { FAST, NEEDS_MEMORY } from './hints.js';
+import { extraCategoriesOf, FAST, NEEDS_MEMORY } from './hints.js';
 import { keySpecsOf, type KeyLayout, type KeySpec, type Search } from './key-specs.js';
 
 export interface Description extends KeyLayout {
@@ -60,7 +60,7 @@ function describeLeaf(row: Row, name: string, arity: number): Description {
     keys: row.keys ?? NO_KEYS,
     movableKeys: row.kind === 'data' ? row.movableKeys : undefined,
     flags,
-    categories,
+    categories: [...categories, ...extraCategoriesOf(name)],
     subcommands: [],
   };
 }

@@ -13,7 +13,7 @@ export const FAST = new Set(
     append auth bitfield_ro bzpopmax bzpopmin dbsize decr decrby discard echo exists expire expireat
     expiretime get getbit getdel getex getset hdel hello hexists hget hincrby hincrbyfloat hlen hmget
     hexpire hexpireat hexpiretime hgetdel hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl
-    hmset hset hsetnx hstrlen incr incrby incrbyfloat llen lpop lpush lpushx mget move multi persist
+    hmset hset hsetnx hstrlen incr incrby incrbyfloat lastsave llen lpop lpush lpushx mget move multi persist
     pexpire pexpireat pexpiretime pfadd ping pttl publish quit renamenx reset role rpop rpush rpushx
     sadd scard select setnx sismember smismember smove spop spublish srem strlen swapdb time touch ttl
     type unlink unwatch watch xack xadd xautoclaim xclaim xdel xlen xsetid zadd zcard zcount zincrby
@@ -29,6 +29,22 @@ export const NEEDS_MEMORY = new Set(
     xgroup|createconsumer xsetid zadd zdiffstore zincrby zinterstore zrangestore zunionstore
     function|load function|restore`),
 );
+
+/** Redis's categories besides those that follow from a command's group and flags. */
+const CATEGORIES: Readonly<Record<string, string>> = {
+  'admin dangerous': `client|kill client|list client|no-evict client|unblock config|get config|set
+    config|resetstat lastsave latency|latest module|list monitor role save shutdown slowlog|get
+    slowlog|len slowlog|reset`,
+  dangerous: 'flushall flushdb info keys restore swapdb',
+  'set sortedset list dangerous': 'sort sort_ro',
+  connection: `command|count command|docs command|getkeys command|getkeysandflags command|info
+    command|list wait waitaof`,
+};
+
+export function extraCategoriesOf(name: string): string[] {
+  const found = Object.entries(CATEGORIES).find(([, names]) => namesOf(names).includes(name));
+  return found?.[0].split(' ') ?? [];
+}
 
 /** The flags of the first key, and after a slash those of the others, if they differ. */
 const KEY_FLAGS: Readonly<Record<string, string>> = {

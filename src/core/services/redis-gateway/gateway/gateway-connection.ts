@@ -187,6 +187,21 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     this.gateway.monitors.show(this, command, args);
   }
 
+  /** The first two words of a command that MONITOR hides are no secret. */
+  noteDuration({ redact }: Shown, args: Arguments, durationMs: number): void {
+    const shown = redact === undefined ? args : (redact(args) ?? args.slice(0, 2));
+    if (this.isAuthenticated) this.gateway.slowCommands.note(this, shown, durationMs);
+  }
+
+  get wantsScriptCalls(): boolean {
+    return this.gateway.monitors.watches(this.user) && this.gateway.redisVersion.isUpgraded;
+  }
+
+  noteScriptCalls(calls: readonly Arguments[]): void {
+    for (const [db, ...args] of calls)
+      this.gateway.monitors.show({ user: this.user, db: Number(db), address: 'lua' }, {}, args);
+  }
+
   reply(bytes: ByteString): void {
     if (this.isClosing) return;
     this.gateway.totals.countReply(bytes);

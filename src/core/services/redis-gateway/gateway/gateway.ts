@@ -19,6 +19,8 @@ import { Totals } from '../commands/totals.js';
 import { Discovery } from '../events/discovery.js';
 import { DEFAULT_MEMORY_LIMITS, type MemoryLimits } from '../model/memory-limits.js';
 import { Engine } from '../pipeline/engine.js';
+import { RedisVersion } from '../requests/redis-version.js';
+import { SlowCommands } from '../requests/slow-commands.js';
 import { Tracking } from '../tracking/tracking.js';
 import { MemoryBudget } from './memory-budget.js';
 import { GatewayConnection, type ConnectionContext, type Peer } from './gateway-connection.js';
@@ -39,6 +41,8 @@ export interface GatewayOptions {
   /** The name by which Sentinel clients ask for the master. Default: `mymaster`. */
   readonly masterName?: string | undefined;
   readonly maxConnections: number;
+  /** The ids of clients follow this number, which must be far from those of other gateways (G65). */
+  readonly clientIdBase?: number;
   readonly memoryLimits?: MemoryLimits | undefined;
 }
 
@@ -55,6 +59,8 @@ export class Gateway implements GatewayState {
   readonly sharedScripts: GatewayState['sharedScripts'];
   readonly calls: GatewayState['calls'];
   readonly monitors: Monitors;
+  readonly redisVersion: RedisVersion;
+  readonly slowCommands: SlowCommands;
   readonly namedClients: NamedClients;
   readonly subscriptions: GatewayState['subscriptions'];
   readonly users: GatewayState['users'];
@@ -70,7 +76,7 @@ export class Gateway implements GatewayState {
   readonly #clock: Clock;
   readonly #startedAtMs: number;
   readonly #rejected = new Set<Duplex>();
-  #lastClientId = 0;
+  #lastClientId: number;
   #onEmpty: (() => void) | undefined;
 
   constructor(options: GatewayOptions) {
@@ -88,6 +94,9 @@ export class Gateway implements GatewayState {
     this.sharedScripts = this.#engine.sharedScripts;
     this.calls = this.#engine.calls;
     this.monitors = new Monitors(scheduler);
+    this.redisVersion = new RedisVersion(scheduler, this.batcher);
+    this.slowCommands = new SlowCommands(clock, this.batcher);
+    this.#lastClientId = options.clientIdBase ?? 0;
     this.namedClients = new NamedClients(ports, this.#engine.batcher);
     this.subscriptions = this.#engine.subscriptions;
     this.users = this.#engine.users;

@@ -57,6 +57,11 @@ export interface Connection extends Caller {
   readonly isCongested: boolean;
   /** Reports a command that has passed the checks, for CLIENT LIST and MONITOR. */
   noteCommand(command: Shown, args: Arguments): void;
+  /** Reports a command that the gateway has executed, for SLOWLOG. */
+  noteDuration?(command: Shown, args: Arguments, durationMs: number): void;
+  /** Whether a monitor wants the commands that this connection's scripts call. */
+  readonly wantsScriptCalls?: boolean;
+  noteScriptCalls?(calls: readonly Arguments[]): void;
   /**
    * Receives the RESP bytes of one reply for each command, in the order of the commands. They are
    * empty for a command that answers with push messages.

@@ -42,12 +42,12 @@ const TRANSACTION_COMMANDS: readonly TransactionCommand[] = [
 /** The features of Redis that omnikv lacks, and the names of their commands. */
 const MISSING_FEATURES: Readonly<Record<string, RegExp>> = {
   'Redis Cluster': /^(?:asking|readonly|readwrite)$/,
-  modules: /^(?:module|(?:json|ft|ts|bf|cf|cms|topk|tdigest)\..*)$/,
+  modules: /^(?:json|ft|ts|bf|cf|cms|topk|tdigest)\./,
   "Redis's own tests of HyperLogLog": /^pf(?:debug|selftest)$/,
   'MIGRATE; use DUMP and RESTORE, or omnikv export': /^migrate$/,
-  'LATENCY; use SLOWLOG and omnikv metrics': /^latency$/,
-  "Redis's replication; it has its own": /^(?:replicaof|slaveof|p?sync|replconf|failover)$/,
-  "Redis's files; use omnikv backup": /^(?:bgsave|bgrewriteaof|lastsave)$/,
+  'copies over this port; use omnikv export --output dump.rdb': /^(?:p?sync|replconf)$/,
+  "Redis's replication; it has its own": /^(?:replicaof|slaveof|failover)$/,
+  "Redis's files; use omnikv backup": /^(?:bgsave|bgrewriteaof)$/,
 };
 
 export class CommandTable<C> {

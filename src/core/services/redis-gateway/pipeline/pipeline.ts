@@ -204,6 +204,7 @@ export class Pipeline<C extends Connection> implements Run {
         const { unit, isTracked } = plan;
         const result = results[next++]!;
         this.#connection.tracker?.beforeReply({ unit, result, isTracked, sinceIdx, hasOwnEntry });
+        if (result.scriptCalls) this.#connection.noteScriptCalls?.(result.scriptCalls);
         this.#onResult(plan, result, sinceIdx);
       } else {
         this.#planned.push(...plans.slice(at + 1).reverse(), this.#adapt(plan, stop));
@@ -305,7 +306,8 @@ export class Pipeline<C extends Connection> implements Run {
         this.#running.push(encodeDiscarded(plan.unit, UNIT_TOO_LARGE));
       } else if (plan.kind === 'unit' && this.#fits(plan, isReadOnly, waker)) {
         this.#running.push(plan);
-        this.units.push(plan.unit);
+        const { wantsScriptCalls = false } = this.#connection;
+        this.units.push(wantsScriptCalls ? { ...plan.unit, wantsScriptCalls } : plan.unit);
         this.isRead &&= plan.isRead;
         this.sizeBytes += plan.sizeBytes;
         if (plan.isLast) return;

@@ -144,6 +144,7 @@ export class Planner<C extends Connection> {
       // The time in which a command waits for the leader does not count.
       const durationMs = cluster.ports.clock.nowMs() - startedAtMs;
       const count = (reply: ByteString): ByteString => {
+        connection.noteDuration?.(command, args, durationMs);
         const failedCalls = Number(isError(reply));
         calls.add(fullNameOf(command, args), {
           calls: 1,

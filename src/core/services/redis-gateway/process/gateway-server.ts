@@ -1,5 +1,6 @@
 /** A gateway with its listeners, on the real clock and real sockets. */
 
+import { randomInt } from 'node:crypto';
 import type { AddressInfo, Server, Socket } from 'node:net';
 
 import type { Client } from '../../../runtime/client/index.js';
@@ -57,6 +58,7 @@ export class GatewayServer {
     });
     this.#held.start();
     this.#gateway = new Gateway({
+      clientIdBase: randomInt(2 ** 32, 2 ** 46),
       client: options.client,
       scheduler: realScheduler,
       clock: realClock,

@@ -9,20 +9,29 @@ import { keysOf } from '../description/key-specs.js';
 import type { KeyChange } from '../events/key-changes.js';
 import type { Subscriber } from '../events/subscriptions.js';
 import { mayWatch } from '../events/users.js';
-import type { Executed, ReadTracker } from '../model/connection.js';
+import type { Caller, Executed, ReadTracker } from '../model/connection.js';
 import { Push } from '../model/push.js';
 import type { Cache, Tracking } from './tracking.js';
 
 /** `all` tracks every read, and `bcast` reports every change under its prefixes. */
 export type TrackingMode = 'all' | 'optin' | 'optout' | 'bcast';
 
+/** A connection that tracks, or that gets the invalidations of another. */
+export interface Receiver extends Pick<Subscriber, 'login' | 'push' | 'flush'>, Caller {
+  readonly id: number;
+  readonly isAuthenticated: boolean;
+  readonly isSubscribed: boolean;
+  readonly isClosing: boolean;
+}
+
 export interface TrackerOptions {
-  readonly client: Pick<Subscriber, 'login' | 'push' | 'flush'> & { readonly inputBytes: number };
+  readonly client: Receiver & { readonly inputBytes: number };
   readonly tracking: Tracking;
   readonly scheduler: Scheduler;
 }
 
-const INVALIDATE_ALL = new Push(['invalidate', null]);
+/** In RESP2, an invalidation is a message on this channel. */
+export const INVALIDATION_CHANNEL = '__redis__:invalidate';
 /** A message names at most this many keys. */
 const MAX_MESSAGE_KEYS = 1_024;
 /** NOLOOP remembers this many entries. The feed is seldom more than a few behind. */
@@ -33,6 +42,7 @@ export class Tracker implements ReadTracker, Cache {
   readonly prefixes = new Set<ByteString>();
   mode: TrackingMode = 'all';
   isNoLoop = false;
+  redirect: Receiver | undefined;
   /** Whether CLIENT CACHING has reversed the mode's default for the next command or transaction. */
   hasChosen = false;
   /** The next reply shows keys that are not known, so all keys must be invalidated after it. */
@@ -45,7 +55,7 @@ export class Tracker implements ReadTracker, Cache {
   /** The queued invalidations. */
   readonly #due = new Set<ByteString>();
   #isAllDue = false;
-  #isFlushDue = false;
+  readonly #unflushed = new Set<Receiver>();
 
   constructor(options: TrackerOptions) {
     this.#options = options;
@@ -53,6 +63,10 @@ export class Tracker implements ReadTracker, Cache {
 
   get mayIgnoreLater(): boolean {
     return this.isNoLoop && this.#options.client.inputBytes > 0;
+  }
+
+  get isRedirectBroken(): boolean {
+    return this.redirect !== undefined && !mayRedirect(this.#options.client, this.redirect);
   }
 
   choose(word: ByteString, isQueued: boolean): Reply {
@@ -102,22 +116,35 @@ export class Tracker implements ReadTracker, Cache {
   }
 
   send(): void {
-    const { client, scheduler } = this.#options;
     const keys = [...this.#due];
     // As in Redis, each key has a message of its own, unless it is broadcast or one of very many.
     const count = this.mode === 'bcast' || keys.length > MAX_MESSAGE_KEYS ? MAX_MESSAGE_KEYS : 1;
     for (let at = 0; at < keys.length; at += count) {
-      client.push(new Push(['invalidate', keys.slice(at, at + count)]));
+      this.#sendKeys(keys.slice(at, at + count));
     }
-    if (this.#isAllDue) client.push(INVALIDATE_ALL);
+    if (this.#isAllDue) this.#sendKeys(null);
     this.#due.clear();
     this.#isAllDue = false;
-    if (this.#isFlushDue) return;
-    this.#isFlushDue = true;
+  }
+
+  /** In RESP2, only a subscriber can tell a message from a reply. */
+  #sendKeys(keys: Arguments | null): void {
+    const { client } = this.#options;
+    const receiver = this.redirect ?? client;
+    if (this.isRedirectBroken) {
+      if (client.protocol === 3) this.#push(client, ['tracking-redir-broken', receiver.id]);
+    } else if (receiver.protocol === 3) this.#push(receiver, ['invalidate', keys]);
+    else if (receiver.isSubscribed) this.#push(receiver, ['message', INVALIDATION_CHANNEL, keys]);
+  }
+
+  #push(receiver: Receiver, items: readonly Reply[]): void {
+    receiver.push(new Push(items));
+    if (this.#unflushed.has(receiver)) return;
+    this.#unflushed.add(receiver);
     // A flush starts further commands, which must wait until the current replies have been written.
-    scheduler.defer(() => {
-      this.#isFlushDue = false;
-      client.flush();
+    this.#options.scheduler.defer(() => {
+      this.#unflushed.delete(receiver);
+      receiver.flush();
     });
   }
 
@@ -160,6 +187,11 @@ export class Tracker implements ReadTracker, Cache {
     const prefix = this.#options.client.login?.prefix ?? '';
     return keys.filter((key) => key.startsWith(prefix));
   }
+}
+
+/** The receiver can change its user at any time, so this is checked for each message (G65). */
+export function mayRedirect({ user }: Caller, receiver: Receiver): boolean {
+  return receiver.user === user && receiver.isAuthenticated && !receiver.isClosing;
 }
 
 /** Returns the error of CLIENT CACHING with this argument. `mode` is undefined if tracking is off. */

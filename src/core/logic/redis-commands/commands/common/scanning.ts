@@ -20,6 +20,7 @@ export interface ScanOptions {
   readonly glob: Glob;
   readonly count: number;
   readonly type: string | undefined;
+  readonly hasValues: boolean;
 }
 
 type Paged<Item> = { page(cursor: number, count: number): Page<Item> } & Indexable;
@@ -35,19 +36,25 @@ export function cursorOf(bytes: ByteString): number {
   return Math.min(Number(unsigned), Number.MAX_SAFE_INTEGER);
 }
 
-/** Reads `[MATCH pattern] [COUNT count]`, and for keys also `[TYPE type]`. */
-export function scanOptionsOf(args: ArgumentCursor, subject: 'keys' | 'elements'): ScanOptions {
+/** Reads `[MATCH pattern] [COUNT count]`, with `[TYPE type]` for keys and `[NOVALUES]` for fields. */
+export function scanOptionsOf(args: ArgumentCursor, subject: 'keys' | 'fields' | 'elements'): ScanOptions {
   let pattern = '*';
   let count = DEFAULT_COUNT;
   let type: string | undefined;
+  let hasValues = true;
   while (args.hasNext()) {
     const option = args.option();
+    if (option === 'novalues') {
+      if (subject !== 'fields') throw new CommandError('ERR NOVALUES option can only be used in HSCAN');
+      hasValues = false;
+      continue;
+    }
     const value = args.next();
     if (option === 'match') pattern = value;
     else if (option === 'type' && subject === 'keys') type = optionOf(value);
     else if (option !== 'count' || (count = integerOf(value)) < 1) throw syntaxError();
   }
-  return { glob: new Glob(pattern), count: Math.min(count, MAX_SCAN_LIMIT), type };
+  return { glob: new Glob(pattern), count: Math.min(count, MAX_SCAN_LIMIT), type, hasValues };
 }
 
 /** Reads a page of about `count` items, or of fewer if they would make too large a reply. */
@@ -81,7 +88,7 @@ export function scanElements<Item>(
   const cursor = cursorOf(args.next());
   const collection = fetch(key);
   if (collection === undefined) return ['0', []];
-  const { glob, count } = scanOptionsOf(args, 'elements');
+  const { glob, count, hasValues } = scanOptionsOf(args, collection.type === 'hash' ? 'fields' : 'elements');
   const page = boundedPage(
     context,
     isCompact(context, collection) ? collection.size : count,
@@ -93,13 +100,13 @@ export function scanElements<Item>(
       context.charge((items.length + 3 * endedCount) * SEEK_WORK);
       return { items: items.map(stringsOf), cursor: next };
     },
-    ([name, value = '']) => name.length + value.length,
+    ([name, value = '']) => name.length + (hasValues ? value.length : 0),
   );
   const strings: ByteString[] = [];
   for (const [name, value] of page.items) {
     if (!glob.matches(name, context)) continue;
     strings.push(name);
-    if (value !== undefined) strings.push(value);
+    if (value !== undefined && hasValues) strings.push(value);
   }
   return [String(page.cursor), strings];
 }

@@ -103,7 +103,7 @@ function xread(args: ArgumentCursor, context: Context): Reply {
     if (entries.length > 0) found.push([key, entries.map((e) => chargedEntryReply(e, context))]);
   }
   if (found.length > 0 || timeoutMs === undefined) return replyOf(found, context);
-  const retry = ids.includes('$')
+  const retry = ids.includes('$') || ids.includes('+')
     ? [...args.all.slice(0, -ids.length), ...sources.map(({ after }) => formatId(after))]
     : undefined;
   return context.block({ keys, timeoutMs, retry }, NULL_ARRAY);
@@ -111,6 +111,12 @@ function xread(args: ArgumentCursor, context: Context): Reply {
 
 function readPosition(text: ByteString, stream: Stream | undefined): StreamId {
   if (text === '$') return stream?.lastId ?? MIN_ID;
+  if (text === '+') {
+    // The last entry follows the one before it. Every entry that an empty stream gets is new.
+    if (stream === undefined || stream.size < 2) return MIN_ID;
+    const [previous] = stream.range(stream.size - 2, stream.size - 1);
+    return idOfEntry(previous!);
+  }
   if (text !== '>') return idArgument(text);
   throw new CommandError(
     'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> ' +

@@ -38,6 +38,8 @@ const TIME_OPTIONS = new Map([
 /** The options of SET and GETEX. Each may be repeated, but not combined with its alternatives. */
 interface Options {
   condition: string | undefined;
+  /** The value that IFEQ or IFNE compares. */
+  compared: ByteString | undefined;
   returnsOld: boolean;
   /** `keepttl`, `persist` or one of `TIME_OPTIONS`. */
   expiry: string | undefined;
@@ -72,7 +74,7 @@ function mget(args: ArgumentCursor, context: Context): Reply {
   return context.items('array', values.length, values);
 }
 
-/** SET key value [NX | XX] [GET] [EX seconds | PX ms | EXAT unix-seconds | PXAT unix-ms | KEEPTTL] */
+/** SET key value [NX | XX | IFEQ old | IFNE old] [GET] [EX seconds | PX ms | EXAT unix-seconds | PXAT unix-ms | KEEPTTL] */
 function set(args: ArgumentCursor, context: Context): Reply {
   const key = args.next();
   const value = args.next();
@@ -81,10 +83,12 @@ function set(args: ArgumentCursor, context: Context): Reply {
     return OK;
   }
   const { db, wallMs } = context;
-  const { condition, returnsOld, expiry, time, format } = optionsOf(args, 'set');
+  const { condition, compared, returnsOld, expiry, time, format } = optionsOf(args, 'set');
   const ttl = format && positiveTtlOf(time, format, wallMs, 'set');
   const old = returnsOld ? (db.string(key) ?? null) : null;
-  if (condition !== undefined && db.has(key) !== (condition === 'xx')) return old;
+  if (compared !== undefined) {
+    if ((db.string(key) === compared) !== (condition === 'ifeq')) return old;
+  } else if (condition !== undefined && db.has(key) !== (condition === 'xx')) return old;
   if (ttl !== undefined && ttl.ms <= 0) storeExpired(context, key);
   else store(context, key, value, expiry === 'keepttl' ? 'keep' : ttl);
   return returnsOld ? old : OK;
@@ -178,6 +182,7 @@ function getex(args: ArgumentCursor, context: Context): Reply {
 function optionsOf(args: ArgumentCursor, command: 'set' | 'getex'): Options {
   const options: Options = {
     condition: undefined,
+    compared: undefined,
     returnsOld: false,
     expiry: undefined,
     time: '',
@@ -195,6 +200,9 @@ function optionsOf(args: ArgumentCursor, command: 'set' | 'getex'): Options {
       options.expiry = choose(options.expiry, option);
     } else if (isSet && (option === 'nx' || option === 'xx')) {
       options.condition = choose(options.condition, option);
+    } else if (isSet && (option === 'ifeq' || option === 'ifne')) {
+      options.condition = choose(options.condition, option);
+      options.compared = args.next();
     } else if (isSet && option === 'get') options.returnsOld = true;
     else throw syntaxError();
   }

@@ -1,0 +1,41 @@
+/** Sends the slow ones among the gateway's own commands to the leader's slow log. */
+
+import type { Clock } from '../../../io/platform/ports/index.js';
+import { LOG_SLOW } from '../../../logic/redis-commands/commands/statistics.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import { shortenCommand, thresholdMsOf } from '../../../logic/redis-commands/statistics/slow-log.js';
+import type { Caller } from '../model/connection.js';
+import { commandUnit } from '../model/units.js';
+import type { Batcher } from './batcher.js';
+import { bulkOf, optionalReply } from './optional.js';
+
+/** After this long, any command is sent, because the leader's reply has the current threshold. */
+const REFRESH_MS = 10_000;
+const MAX_PENDING = 256;
+
+export class SlowCommands {
+  thresholdMs = thresholdMsOf(undefined);
+  #sentAtMs: number;
+  #pendingCount = 0;
+
+  constructor(
+    readonly clock: Clock,
+    readonly batcher: Batcher,
+  ) {
+    this.#sentAtMs = clock.nowMs();
+  }
+
+  note(caller: Caller, args: Arguments, durationMs: number): void {
+    const nowMs = this.clock.nowMs();
+    const isDue = durationMs >= this.thresholdMs || nowMs - this.#sentAtMs >= REFRESH_MS;
+    if (!isDue || this.#pendingCount >= MAX_PENDING) return;
+    this.#sentAtMs = nowMs;
+    this.#pendingCount++;
+    const micros = String(Math.round(durationMs * 1_000));
+    const unit = commandUnit([LOG_SLOW, micros, ...shortenCommand(args)], caller);
+    void optionalReply(this.batcher.execute(unit, true)).then((reply) => {
+      this.#pendingCount--;
+      if (reply !== undefined) this.thresholdMs = thresholdMsOf(bulkOf(reply));
+    });
+  }
+}
