@@ -24,13 +24,8 @@ async function redsync(clients) {
 const java = (source) => async (clients) => {
   const file = join(clients.dir, 'class-path');
   await inFolder('java')`mvn -q -B dependency:build-classpath -Dmdep.outputFile=${file}`;
-  return startRounds(clients, [
-    'java',
-    '-cp',
-    readFileSync(file, 'utf8'),
-    `java/${source}`,
-  ]);
-}
+  return startRounds(clients, ['java', '-cp', readFileSync(file, 'utf8'), `java/${source}`]);
+};
 
 describe.runIf(IS_WHOLE_SWEEP)(`through ${KILLS} kills of the leader`, () => {
   let cluster;

@@ -21,7 +21,9 @@ describe.each(['recorded', ...LIVE_SEEDS])('the options since Redis 7.2 (%s)', (
       version: '8',
       dialogueAt: (startMs) => randomDialogue(startMs, options),
       recording: seed === 'recorded' ? `options-${subject}` : undefined,
-      ...(subject === 'events' && { observers: { omnikv: localEvents(local), redis: eventsOfRedis } }),
+      ...(subject === 'events' && {
+        observers: { omnikv: localEvents(local), redis: eventsOfRedis },
+      }),
     });
   });
 });

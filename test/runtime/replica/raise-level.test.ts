@@ -42,10 +42,17 @@ it('gateways may report Redis 7.4 once no member is older, which does not raise 
   const { world, upgrade, levels } = previousRelease();
   for (const { pid } of world.followers(world.leader)) {
     expect(repliesOf(world.write(IS_UPGRADED))).toEqual([':0']);
+    expect(repliesOf(world.write('EVAL return(redis.REDIS_VERSION) 0'))).toEqual(['$5\r\n7.2.0']);
     upgrade(pid);
   }
   expect(repliesOf(world.write(IS_UPGRADED))).toEqual([':1']);
   expect(levels()).toEqual([4, 4, 4]);
+});
+
+it('a script sees Redis 7.4, and its os.clock advances', () => {
+  const script =
+    'local start = os.clock() while os.clock() < start + 0.0001 do end return redis.REDIS_VERSION';
+  expect(new LocalRedis().run('EVAL', script, '0')).toContain('7.4.0');
 });
 
 it('neither a reader nor a script can raise the level', () => {

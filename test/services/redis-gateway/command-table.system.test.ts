@@ -11,7 +11,10 @@ import {
   type Exchange,
   type WireReply,
 } from '../../logic/redis-commands/differential/exchange.js';
-import { withRealRedis, type RedisVersion } from '../../logic/redis-commands/differential/real-redis.js';
+import {
+  withRealRedis,
+  type RedisVersion,
+} from '../../logic/redis-commands/differential/real-redis.js';
 import {
   IS_RECORDING,
   readRecording,
@@ -51,11 +54,14 @@ const COMPARED_FLAGS = /^\+(?:write|readonly|denyoom|pubsub|blocking|fast|no_aut
 
 function describeAll([all]: WireReply[]): string[] {
   return itemsOf(all).flatMap((command) => {
-    const [name, arity, flags, first, last, step, categories, , specs, subcommands] = itemsOf(command);
+    const [name, arity, flags, first, last, step, categories, , specs, subcommands] =
+      itemsOf(command);
     const compared = itemsOf(flags).filter((flag) => COMPARED_FLAGS.test(String(flag)));
     const withoutNotes = itemsOf(specs).map((spec) => itemsOf(spec).slice(-6));
     const risks = itemsOf(categories).filter((each) => /admin|dangerous/.test(String(each)));
-    const line = [name, arity, compared, risks, first, last, step, withoutNotes].flat(9 as 1).join(' ');
+    const line = [name, arity, compared, risks, first, last, step, withoutNotes]
+      .flat(9 as 1)
+      .join(' ');
     return [line, ...describeAll([subcommands!])];
   });
 }
@@ -69,9 +75,9 @@ test('COMMAND gives the arity, flags and key specifications of Redis', async () 
     ...(await recorded('command-info', [['COMMAND']], linesOf)),
   ];
   const ofRedis = new Map(lines.map((line) => [nameOf(line), line]));
-  // A Redis server has no SENTINEL, and the other two do nothing in omnikv.
+  // A Redis server has no SENTINEL, and SAVE does nothing in omnikv.
   const ours = describeAll(await omnikv([['COMMAND']])).filter(
-    (line) => !/^(?:sentinel|save|function)\b/.test(nameOf(line)),
+    (line) => !/^(?:sentinel|save)\b/.test(nameOf(line)),
   );
   expect(ours).toEqual(ours.map((line) => ofRedis.get(nameOf(line))));
 });

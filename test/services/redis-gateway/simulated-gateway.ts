@@ -275,7 +275,10 @@ export class TestConnection {
     if (parent !== undefined) {
       parent.items.push(value);
       if (--parent.left === 0) this.#add(this.#open.pop()!.items);
-    } else if (Array.isArray(value) && /^(?:[ps]?message|invalidate|tracking-redir-broken)$/.test(String(value[0]))) {
+    } else if (
+      Array.isArray(value) &&
+      /^(?:[ps]?message|invalidate|tracking-redir-broken)$/.test(String(value[0]))
+    ) {
       this.messages.push(value);
     } else this.#waiting[this.#answeredCount++]!(value);
   }

@@ -163,7 +163,11 @@ describe('SLOWLOG', () => {
     await cluster.pass(10_000);
     await other.run('ECHO a');
     expect(await logged(other)).toEqual(['shop: ECHO a']);
-    expect(await logged(redis)).toEqual(['default: CONFIG SET', 'default: AUTH (redacted)', 'shop: ECHO a']);
+    expect(await logged(redis)).toEqual([
+      'default: CONFIG SET',
+      'default: AUTH (redacted)',
+      'shop: ECHO a',
+    ]);
     await redis.run('CONFIG SET slowlog-log-slower-than -1');
   });
 
@@ -305,7 +309,8 @@ describe('MONITOR', () => {
 
   test('shows what a script calls, up to a limit', async () => {
     const [all, own] = [await monitor(), await monitor(shop)];
-    const script = "redis.call('select', 1) for n = 1, 2000 do redis.call('incr', 'n') end return 1";
+    const script =
+      "redis.call('select', 1) for n = 1, 2000 do redis.call('incr', 'n') end return 1";
     expect(await redis.run(['EVAL', script, '0'])).toEqual([1]);
     await cluster.pass(10);
     expect([...new Set(linesOf(all).filter((line) => line.includes(' lua]')))]).toEqual([
@@ -332,8 +337,9 @@ test('INFO and HELLO report Redis 7.4', async () => {
 });
 
 test('the probes of monitoring tools get an answer or advice', async () => {
-  expect(await redis.run('MODULE LIST', 'LATENCY LATEST', 'LASTSAVE', 'CONFIG SET maxmemory 1gb')).toEqual([
-    [], [], expect.any(Number), expect.stringContaining('omnikv quota')]);
+  expect(
+    await redis.run('MODULE LIST', 'LATENCY LATEST', 'LASTSAVE', 'CONFIG SET maxmemory 1gb'),
+  ).toEqual([[], [], expect.any(Number), expect.stringContaining('omnikv quota')]);
 });
 
 test('CLIENT KILL MAXAGE closes only the old connections', async () => {

@@ -25,6 +25,11 @@ const INTERNAL = { keys: NO_KEYS, isInternal: true };
 export const FIGURE_COMMANDS: readonly Command[] = [
   readCommand(USAGE, 1, (_args, { usage }) => [usage.usedBytes, usage.quotaBytes ?? 0], INTERNAL),
   readCommand(KEY_COUNTS, 1, (_args, context) => keyCounts(context), INTERNAL),
-  readCommand(IS_UPGRADED, 1, (_args, context) => Number(context.allowsLevel(RECOVERY_LEVEL)), INTERNAL),
+  readCommand(
+    IS_UPGRADED,
+    1,
+    (_args, context) => Number(context.allowsLevel(RECOVERY_LEVEL)),
+    INTERNAL,
+  ),
   EVICTION_COMMAND,
 ];

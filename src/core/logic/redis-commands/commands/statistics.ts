@@ -13,7 +13,15 @@ import { asCString, CommandError, syntaxError } from '../model/errors.js';
 import { OK, type Reply } from '../model/reply.js';
 import { checkDatabase, checkWriter } from '../model/rights.js';
 import { statisticsOf, type NodeStatistics } from '../statistics/node-statistics.js';
-import { MAX_LENGTH, MAX_LOGGED_ARGUMENTS, shorten, SLOW_LOG_SETTINGS, SLOWER_THAN, thresholdMsOf, type SlowCommand } from '../statistics/slow-log.js';
+import {
+  MAX_LENGTH,
+  MAX_LOGGED_ARGUMENTS,
+  shorten,
+  SLOW_LOG_SETTINGS,
+  SLOWER_THAN,
+  thresholdMsOf,
+  type SlowCommand,
+} from '../statistics/slow-log.js';
 
 /** Returns the numbers of hits, misses and expired keys. */
 export const LOOKUP_COUNTS = 'omnikv.lookups';

@@ -44,6 +44,8 @@ const CONNECTION_COMMANDS = new Set(
 const MAX_NAME_LENGTH = 64;
 /** The work of creating an `Error` with its stack trace, and of throwing it. */
 const EXCEPTION_WORK = 700;
+/** Commands have no clock that runs, so `os.clock` estimates the CPU time from the work. */
+const SECONDS_PER_WORK = 15e-9;
 
 const UNKNOWN_COMMAND = 'ERR Unknown Redis command called from script';
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
@@ -52,15 +54,19 @@ const WRONG_ARGUMENTS = 'ERR wrong number or type of arguments';
 /** The members that the top level of a library can use too. */
 export const COMMON_MEMBERS: Members = {
   ...LOG_LEVELS,
-  REDIS_VERSION: '7.2.0',
-  REDIS_VERSION_NUM: 0x07_02_00,
+  ...versionMembers(4),
   log,
 };
 
-/** Returns the globals that Redis adds to Lua. `current` gives the invocation that is running. */
-export function redisGlobals(current: () => Invocation): Members {
+function versionMembers(minor: number): Members {
+  return { REDIS_VERSION: `7.${minor}.0`, REDIS_VERSION_NUM: 0x07_00_00 | (minor << 8) };
+}
+
+/** Returns the globals that Redis 7.`minor` adds to Lua. `current` gives the invocation that is running. */
+export function redisGlobals(current: () => Invocation, minor: number): Members {
   const redis = readOnlyTableOf({
     ...COMMON_MEMBERS,
+    ...versionMembers(minor),
     ...REPLICATION,
     call: (args) => callCommand(args, current(), raise),
     pcall: (args) => callCommand(args, current(), (error) => error),
@@ -87,7 +93,8 @@ export function redisGlobals(current: () => Invocation): Members {
     breakpoint: () => false,
     debug: () => NO_VALUES,
   });
-  return { redis, pcall: pcallWithMessage, KEYS: false, ARGV: false };
+  const os = readOnlyTableOf({ clock: () => current().context.usedWork * SECONDS_PER_WORK });
+  return { redis, os, pcall: pcallWithMessage, KEYS: false, ARGV: false };
 }
 
 export function fail(message: string): never {

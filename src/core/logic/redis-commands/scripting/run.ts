@@ -1,6 +1,7 @@
 /** Runs the Lua code of a script or a function for a command. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
+import { RECOVERY_LEVEL } from '../../kv/model/format-constants.js';
 import { Sandbox, withMeter, type LuaFunction, type Value } from '../../lua/index.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import type { Arguments } from '../model/command.js';
@@ -11,12 +12,13 @@ import { replyOfFailure, replyOfValue } from './to-reply.js';
 
 export const WRITES_IN_READ = 'ERR Can not execute a script with write flag using *_ro command.';
 
-let sandbox: Sandbox | undefined;
+/** By the minor version of Redis that they report. */
+const sandboxes: Partial<Record<2 | 4, Sandbox>> = {};
 let invocation: Invocation | undefined;
 
 /** Scripts run one at a time and cannot change the sandbox, so all nodes of a process share one. */
-export function sharedSandbox(): Sandbox {
-  return (sandbox ??= new Sandbox(redisGlobals(() => invocation!)));
+export function sharedSandbox(minor: 2 | 4 = 4): Sandbox {
+  return (sandboxes[minor] ??= new Sandbox(redisGlobals(() => invocation!, minor)));
 }
 
 export function keyCountOf(args: ArgumentCursor, error?: string): number {
@@ -44,7 +46,7 @@ export function runLua(
   for (const argument of args) context.noteValue(argument.length);
   try {
     return withMeter(context, () => {
-      const outcome = sharedSandbox().run(code, {
+      const outcome = sharedSandbox(context.allowsLevel(RECOVERY_LEVEL) ? 4 : 2).run(code, {
         meter: context,
         globals: globals(),
         seed: () => Math.floor(context.random() * 2 ** 32),

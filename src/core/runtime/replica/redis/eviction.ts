@@ -134,7 +134,8 @@ export class Eviction {
   noteRead(body: ClientRequest['body']): void {
     if (this.#policies.size === 0) return;
     if (body.kind === 'get') this.noteUse(0, bytesOfText(body.key));
-    else if (body.kind === 'getMany') for (const key of body.keys) this.noteUse(0, bytesOfText(key));
+    else if (body.kind === 'getMany')
+      for (const key of body.keys) this.noteUse(0, bytesOfText(key));
   }
 
   /** Called on every node, so that a new leader knows which keys were written recently. */

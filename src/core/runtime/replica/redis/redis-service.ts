@@ -3,7 +3,10 @@
 import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
 import { ChangeLog } from '../../../logic/redis-commands/execution/change-log.js';
 import type { Capacity } from '../../../logic/redis-commands/execution/size-limits.js';
-import { statisticsOf, type NodeStatistics } from '../../../logic/redis-commands/statistics/node-statistics.js';
+import {
+  statisticsOf,
+  type NodeStatistics,
+} from '../../../logic/redis-commands/statistics/node-statistics.js';
 import { KEYEVENT_FLAG, KEYSPACE_FLAG } from '../../../logic/redis-commands/model/notifications.js';
 import { NO_EXPIRY } from '../../../logic/kv/model/expiry.js';
 import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
@@ -110,7 +113,8 @@ export class RedisService {
         next.onPut(index, key, value);
       },
       onDelete: (index, key, isExpired) => {
-        if (this.#wantsNative(index)) this.#onNative(index, bytesOfText(key), isExpired ? 'expired' : 'del');
+        if (this.#wantsNative(index))
+          this.#onNative(index, bytesOfText(key), isExpired ? 'expired' : 'del');
         next.onDelete(index, key, isExpired);
       },
       onTouch: (key, oldExpiry, expiry) => {
@@ -206,7 +210,8 @@ export class RedisService {
 
   #report(index: number, db: number, key: ByteString, cause: Cause): void {
     if (cause === 'expired') this.#statistics.expiredCount++;
-    if ((this.#settings().eventFlags & CAUSE_FLAGS[cause]) !== 0) this.#notify(index, db, key, cause);
+    if ((this.#settings().eventFlags & CAUSE_FLAGS[cause]) !== 0)
+      this.#notify(index, db, key, cause);
   }
 
   #notify(index: number, db: number, key: ByteString, event: string): void {

@@ -3,8 +3,15 @@
 import { policiesOf, type Policies } from '../../../logic/kv/redis/eviction.js';
 import type { RedisData } from '../../../logic/kv/redis/redis-data.js';
 import { storedSetting } from '../../../logic/kv/redis/settings.js';
-import { activeEventFlags, NOTIFY_SETTING } from '../../../logic/redis-commands/model/notifications.js';
-import { MAX_LENGTH, SLOWER_THAN, thresholdMsOf } from '../../../logic/redis-commands/statistics/slow-log.js';
+import {
+  activeEventFlags,
+  NOTIFY_SETTING,
+} from '../../../logic/redis-commands/model/notifications.js';
+import {
+  MAX_LENGTH,
+  SLOWER_THAN,
+  thresholdMsOf,
+} from '../../../logic/redis-commands/statistics/slow-log.js';
 
 export interface Settings {
   readonly eventFlags: number;

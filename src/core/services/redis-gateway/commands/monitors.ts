@@ -66,7 +66,11 @@ export class Monitors {
   }
 
   /** A user sees only its own commands. A client with the gateway's rights sees all (G39). */
-  show(client: Omit<Caller, 'protocol'> & { readonly address: ByteString }, command: Pick<Shown, 'redact'>, args: Arguments): void {
+  show(
+    client: Omit<Caller, 'protocol'> & { readonly address: ByteString },
+    command: Pick<Shown, 'redact'>,
+    args: Arguments,
+  ): void {
     if (!this.watches(client.user)) return;
     const own = client.user === 0 ? undefined : this.#byUser.get(client.user);
     const monitors = [...(this.#byUser.get(0) ?? []), ...(own ?? [])];

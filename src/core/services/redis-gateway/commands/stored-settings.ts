@@ -17,7 +17,11 @@ import {
   NOTIFY_SETTING,
   parseEventFlags,
 } from '../../../logic/redis-commands/model/notifications.js';
-import { SLOW_LOG_SETTINGS, SLOWER_THAN, thresholdMsOf } from '../../../logic/redis-commands/statistics/slow-log.js';
+import {
+  SLOW_LOG_SETTINGS,
+  SLOWER_THAN,
+  thresholdMsOf,
+} from '../../../logic/redis-commands/statistics/slow-log.js';
 import { parseI64 } from '../../../logic/kv/model/signed.js';
 import { bulkStringOf, commandUnit } from '../model/units.js';
 import { isUnknownOutcome, replyOfFailure } from '../requests/failures.js';

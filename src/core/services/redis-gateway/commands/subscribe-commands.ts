@@ -26,8 +26,7 @@ async function subscribe(kind: TopicKind, args: Arguments, client: ClientState):
       ? names.slice(0, MAX_SENTINEL_PATTERNS).filter((name) => isSentinelPattern(name))
       : names.filter((name) => kind === 'channel' && name === INVALIDATION_CHANNEL),
   );
-  const needsPrefix =
-    ownTopics.size > 0 || names.some((name) => mayGetNotifications(kind, name));
+  const needsPrefix = ownTopics.size > 0 || names.some((name) => mayGetNotifications(kind, name));
   const prefix = needsPrefix ? await users.readPrefix(client) : undefined;
   // The leader need not check the topics whose messages this gateway filters by the prefix.
   const checked =

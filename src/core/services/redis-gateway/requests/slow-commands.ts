@@ -3,7 +3,10 @@
 import type { Clock } from '../../../io/platform/ports/index.js';
 import { LOG_SLOW } from '../../../logic/redis-commands/commands/statistics.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { shortenCommand, thresholdMsOf } from '../../../logic/redis-commands/statistics/slow-log.js';
+import {
+  shortenCommand,
+  thresholdMsOf,
+} from '../../../logic/redis-commands/statistics/slow-log.js';
 import type { Caller } from '../model/connection.js';
 import { commandUnit } from '../model/units.js';
 import type { Batcher } from './batcher.js';

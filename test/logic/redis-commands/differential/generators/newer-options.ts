@@ -11,13 +11,27 @@ export const NEWER_OPTIONS: Generator = {
     return [
       c.prng.pick([
         ['SET', string, value(), ...comparison, ...c.options(2, 'GET', 'KEEPTTL', ['EX', '9999'])],
-        ['SET', string, value(), ...c.options(2, 'NX', 'XX', 'GET'), ...c.options(1, comparison, 'IFEQ')],
+        [
+          'SET',
+          string,
+          value(),
+          ...c.options(2, 'NX', 'XX', 'GET'),
+          ...c.options(1, comparison, 'IFEQ'),
+        ],
         ['HSET', hash, value(), value()],
         ['HSCAN', hash, '0', ...c.options(3, 'NOVALUES', ['MATCH', '*1'], ['COUNT', '99'])],
         ['SCAN', '0', 'NOVALUES'],
         ['XADD', stream, id(), 'f', value()],
         ['XDEL', stream, id()],
-        ['XREAD', ...c.options(1, ['COUNT', '2']), 'STREAMS', stream, c.key('stream'), '+', c.word('+ 0 $')],
+        [
+          'XREAD',
+          ...c.options(1, ['COUNT', '2']),
+          'STREAMS',
+          stream,
+          c.key('stream'),
+          '+',
+          c.word('+ 0 $'),
+        ],
         ['DEL', c.key()],
       ]),
     ];

@@ -37,7 +37,10 @@ export function cursorOf(bytes: ByteString): number {
 }
 
 /** Reads `[MATCH pattern] [COUNT count]`, with `[TYPE type]` for keys and `[NOVALUES]` for fields. */
-export function scanOptionsOf(args: ArgumentCursor, subject: 'keys' | 'fields' | 'elements'): ScanOptions {
+export function scanOptionsOf(
+  args: ArgumentCursor,
+  subject: 'keys' | 'fields' | 'elements',
+): ScanOptions {
   let pattern = '*';
   let count = DEFAULT_COUNT;
   let type: string | undefined;
@@ -45,7 +48,8 @@ export function scanOptionsOf(args: ArgumentCursor, subject: 'keys' | 'fields' |
   while (args.hasNext()) {
     const option = args.option();
     if (option === 'novalues') {
-      if (subject !== 'fields') throw new CommandError('ERR NOVALUES option can only be used in HSCAN');
+      if (subject !== 'fields')
+        throw new CommandError('ERR NOVALUES option can only be used in HSCAN');
       hasValues = false;
       continue;
     }
@@ -88,7 +92,10 @@ export function scanElements<Item>(
   const cursor = cursorOf(args.next());
   const collection = fetch(key);
   if (collection === undefined) return ['0', []];
-  const { glob, count, hasValues } = scanOptionsOf(args, collection.type === 'hash' ? 'fields' : 'elements');
+  const { glob, count, hasValues } = scanOptionsOf(
+    args,
+    collection.type === 'hash' ? 'fields' : 'elements',
+  );
   const page = boundedPage(
     context,
     isCompact(context, collection) ? collection.size : count,

@@ -103,9 +103,10 @@ function xread(args: ArgumentCursor, context: Context): Reply {
     if (entries.length > 0) found.push([key, entries.map((e) => chargedEntryReply(e, context))]);
   }
   if (found.length > 0 || timeoutMs === undefined) return replyOf(found, context);
-  const retry = ids.includes('$') || ids.includes('+')
-    ? [...args.all.slice(0, -ids.length), ...sources.map(({ after }) => formatId(after))]
-    : undefined;
+  const retry =
+    ids.includes('$') || ids.includes('+')
+      ? [...args.all.slice(0, -ids.length), ...sources.map(({ after }) => formatId(after))]
+      : undefined;
   return context.block({ keys, timeoutMs, retry }, NULL_ARRAY);
 }
 
