@@ -30,10 +30,8 @@ export default class Get extends VerbCommand {
     const { db } = flags;
     if (db !== undefined) {
       const { printKey, withExchange } = await import('../cli/operations/database-reads.js');
-      const result = await this.withClient(flags, (client) =>
-        withExchange(client, flags, (exchange) =>
-          printKey(this.output, exchange, { ...operation, db }),
-        ),
+      const result = await withExchange(await this.openClient(flags), flags, (exchange) =>
+        printKey(this.output, exchange, { ...operation, db }),
       );
       this.output.success(result);
       return;

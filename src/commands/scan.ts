@@ -49,10 +49,8 @@ export default class Scan extends VerbCommand {
     const { db } = flags;
     if (db !== undefined) {
       const { printKeys, withExchange } = await import('../cli/operations/database-reads.js');
-      const result = await this.withClient(flags, (client) =>
-        withExchange(client, flags, (exchange) =>
-          printKeys(this.output, exchange, { ...options, db }),
-        ),
+      const result = await withExchange(await this.openClient(flags), flags, (exchange) =>
+        printKeys(this.output, exchange, { ...options, db }),
       );
       this.output.success(result);
       return;

@@ -64,10 +64,8 @@ export default class Usage extends StoreCommand {
     const databases = flags.db === undefined ? ALL_DATABASES : [flags.db];
     const maxDepth = flags.depth + prefix.split(/[:/]/).length - 1;
     const survey = new KeySurvey(flags.top);
-    await this.withClient(flags, (client) =>
-      withExchange(client, flags, (exchange) =>
-        this.#count(survey, walkKeys(exchange, databases, bytesOfText(prefix))),
-      ),
+    await withExchange(await this.openClient(flags), flags, (exchange) =>
+      this.#count(survey, walkKeys(exchange, databases, bytesOfText(prefix))),
     );
     const { keyCount, sizeBytes, largest } = survey;
     const prefixes = survey.rows(({ depth }) => depth < maxDepth);
@@ -98,7 +96,7 @@ export default class Usage extends StoreCommand {
     const sums = prefixes.map(({ db, prefix, depth, keyCount, sizeBytes, isLowerBound }) => {
       const mark = isLowerBound ? '≥ ' : '';
       const name = depth === 0 ? `database ${db}` : '  '.repeat(depth) + scanKey(prefix);
-      return [mark + formatBytes(sizeBytes), mark + keyCount.toLocaleString('en-US'), name];
+      return [mark + formatBytes(sizeBytes), mark + String(keyCount), name];
     });
     const keys = largest.map((key) => [
       formatBytes(key.sizeBytes),

@@ -1,32 +1,35 @@
 /**
- * The root component. A scene is the cluster's state at one poll. All cards draw the same scene,
- * either the latest or a past one. Actions are disabled while a past scene is shown or the server
+ * The root component. A scene is the cluster's state at one poll. The cluster's view draws
+ * the latest or a past one. Actions are disabled while a past scene is shown or the server
  * is unreachable.
  */
 
 import type { JSX } from 'preact';
 import { useCallback, useEffect, useState } from 'preact/hooks';
 
+import type { KeyPageQuery } from '../core/services/dashboard/key-listing.js';
 import { ActionsCard } from './draw/actions-card.js';
-import { GatewaysCard } from './draw/gateways-card.js';
 import { Header } from './draw/header.js';
 import { healthOf, type PageHealth } from './draw/health.js';
 import { NodesCard } from './draw/nodes-card.js';
-import type { Notice } from './draw/notice-line.js';
 import { leaderShown } from './draw/node-view.js';
 import { SelectionCard } from './draw/selection-card.js';
 import { TimeLine } from './draw/time-line.js';
 import { asSentence, timeText } from './draw/format.js';
+import { useSize } from './draw/use-size.js';
 import { WritersCard } from './draw/writers-card.js';
 import { Help } from './help.js';
 import { sceneAt } from './history.js';
-import { useActions, useSize, useTheme, useWatched } from './hooks.js';
+import { useActions, useTheme, useWatched } from './hooks.js';
 import { KeyForm } from './key-form.js';
-import { MainCard } from './main-card.js';
+import { KeyBrowser } from './keys/key-browser.js';
+import { Overview } from './overview/overview.js';
+import { Stage } from './stage.js';
 import type { ClusterOverview, ActionRecord, Scene } from './state/scene.js';
+import { questionBefore } from './state/commands.js';
 import { isSame, type Selection } from './state/selection.js';
 import type { Server } from './state/server.js';
-import { Tour } from './tour-guide.js';
+import { Tour, useTourProgress, type TourProps } from './tour-guide.js';
 import { useShortcuts } from './use-shortcuts.js';
 import type { Watched } from './watch.js';
 
@@ -35,28 +38,64 @@ export const AWAY =
 export const REFUSED =
   'This page has no valid access token. Open the address that “omnikv dashboard” prints';
 
+const VIEWS = ['Overview', 'Keys', 'Cluster'] as const;
+type View = (typeof VIEWS)[number];
+
 export function App({ server }: { readonly server: Server }): JSX.Element {
   const watched = useWatched(server);
-  const { notice, act, fail } = useActions(server);
+  return watched.scenes.length === 0 ? (
+    <Waiting watched={watched} />
+  ) : (
+    <Views server={server} watched={watched} />
+  );
+}
+
+function Views({ server, watched }: Pick<ClusterProps, 'server' | 'watched'>): JSX.Element {
+  const latest = watched.scenes.at(-1)!;
+  const [view, setView] = useState<View>(
+    latest.picture.gateways && !watched.isDemo ? 'Overview' : 'Cluster',
+  );
+  const [opened, setOpened] = useState<KeyPageQuery | undefined>(undefined);
   const [pastMs, setPastMs] = useState<number | undefined>(undefined);
-  const latest = watched.scenes.at(-1);
-  const scene = pastMs === undefined ? latest : sceneAt(watched.scenes, pastMs);
-  if (scene === undefined || latest === undefined) return <Waiting watched={watched} />;
+  const tour = useTourProgress(latest);
+  const isLive = pastMs === undefined || view !== 'Cluster';
+  const scene = isLive ? latest : (sceneAt(watched.scenes, pastMs) ?? latest);
   const seek = (atMs: number | undefined) => {
     setPastMs(atMs === undefined || atMs >= latest.atMs ? undefined : atMs);
   };
-  const isLive = pastMs === undefined;
+  const open = (key: KeyPageQuery | undefined) => {
+    setOpened(key);
+    setView('Keys');
+  };
   return (
-    <Cluster
-      server={server}
-      watched={watched}
-      scene={scene}
-      isLive={isLive}
-      seek={seek}
-      notice={notice}
-      act={act}
-      fail={fail}
-    />
+    <>
+      <Top watched={watched} scene={scene} isLive={isLive}>
+        <nav aria-label="View">
+          {VIEWS.map((name) => (
+            <button
+              key={name}
+              type="button"
+              aria-pressed={name === view}
+              onClick={() => setView(name)}
+            >
+              {name}
+            </button>
+          ))}
+        </nav>
+      </Top>
+      {view === 'Overview' && <Overview server={server} scenes={watched.scenes} onOpen={open} />}
+      {view === 'Keys' && <KeyBrowser server={server} opened={opened} onOpen={open} />}
+      {view === 'Cluster' && (
+        <Cluster
+          server={server}
+          watched={watched}
+          scene={scene}
+          isLive={isLive}
+          seek={seek}
+          tour={tour}
+        />
+      )}
+    </>
   );
 }
 
@@ -73,24 +112,23 @@ function Waiting({ watched }: { readonly watched: Watched }): JSX.Element {
 }
 
 interface ClusterProps {
+  readonly tour: TourProps['progress'];
   readonly server: Server;
   readonly watched: Watched;
   readonly scene: Scene;
   readonly isLive: boolean;
   readonly seek: (atMs: number | undefined) => void;
-  readonly notice: Notice | undefined;
-  readonly act: ReturnType<typeof useActions>['act'];
-  readonly fail: (error: unknown) => void;
 }
 
 function Cluster(props: ClusterProps): JSX.Element {
-  const { server, watched, scene, isLive, seek, notice, act } = props;
+  const { server, watched, scene, isLive, seek } = props;
+  const { notice, act, fail } = useActions(server);
   const { picture: overview } = scene;
   const { selected, select } = useSelection(overview);
   const [isHelpOpen, setHelpOpen] = useState(false);
   const { ref, size } = useSize<HTMLDivElement>();
   const canAct = isLive && watched.contact === 'here' && !watched.isReadOnly;
-  const onAct = (words: readonly string[]) => void act(words);
+  const onAct = (words: readonly string[]) => void (isConfirmed(overview, words) && act(words));
   const help = () => setHelpOpen(true);
   useShortcuts({ overview, selected, canAct, onAct, seek, atMs: scene.atMs, onHelp: help });
   const open = (item: Selection) => {
@@ -99,30 +137,33 @@ function Cluster(props: ClusterProps): JSX.Element {
   };
   return (
     <>
-      <Top watched={watched} scene={scene} isLive={isLive} />
       <main>
         {watched.isDemo && (
-          <Tour scene={watched.scenes.at(-1) ?? scene} canAct={canAct} act={act} />
+          <Tour
+            progress={props.tour}
+            scene={watched.scenes.at(-1) ?? scene}
+            canAct={canAct}
+            act={act}
+          />
         )}
-        <MainCard
-          server={server}
-          isLive={isLive}
-          scene={scene}
-          selected={selected}
-          notice={notice}
-          canAct={canAct}
-          onAct={onAct}
-          onSelect={select}
-          onOpen={open}
-          onHelp={help}
-        />
+        <section class="card stage" aria-label="Cluster">
+          <Stage
+            scene={scene}
+            selected={selected}
+            notice={notice}
+            canAct={canAct}
+            onAct={onAct}
+            onSelect={select}
+            onOpen={open}
+            onHelp={help}
+          />
+        </section>
         <aside>
           <NodesCard overview={overview} />
           <SelectionCard overview={overview} selected={selected} canAct={canAct} onAct={onAct}>
             {selected.kind === 'node' && <KeyForm pid={selected.pid} canAct={canAct} act={act} />}
           </SelectionCard>
-          <GatewaysCard gateways={overview.gateways ?? []} />
-          <Activity {...props} canAct={canAct} />
+          <Activity {...props} canAct={canAct} fail={fail} />
         </aside>
         <div class="history" ref={ref}>
           <TimeLine
@@ -139,8 +180,13 @@ function Cluster(props: ClusterProps): JSX.Element {
   );
 }
 
+function isConfirmed(overview: ClusterOverview, words: readonly string[]): boolean {
+  const question = questionBefore(overview, words);
+  return question === undefined || confirm(question);
+}
+
 /** The test writers and the action history. */
-function Activity(props: ClusterProps & { readonly canAct: boolean }): JSX.Element {
+function Activity(props: ClusterProps & WritersProps): JSX.Element {
   const { server, watched, scene, canAct, fail } = props;
   if (watched.isReadOnly) return <p class="card empty">This dashboard is read-only.</p>;
   const canSave = watched.contact === 'here';
@@ -158,12 +204,13 @@ function plotWidth(cardWidth: number): number {
 }
 
 interface TopProps {
+  readonly children: JSX.Element;
   readonly watched: Watched;
   readonly scene: Scene;
   readonly isLive: boolean;
 }
 
-function Top({ watched: { contact, directory }, scene, isLive }: TopProps): JSX.Element {
+function Top({ watched: { contact, directory }, scene, isLive, children }: TopProps): JSX.Element {
   const { theme, change } = useTheme();
   useEffect(() => {
     document.title = `omnikv ${directory}`;
@@ -181,6 +228,7 @@ function Top({ watched: { contact, directory }, scene, isLive }: TopProps): JSX.
   return (
     <>
       <Header directory={directory} health={health} sentence={sentence}>
+        {children}
         <button type="button" class="theme" title={`Theme: ${theme}`} onClick={change}>
           <svg viewBox="0 0 16 16" aria-hidden="true">
             <circle cx="8" cy="8" r="6" />

@@ -1,7 +1,6 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 
 import type { Notice } from './draw/notice-line.js';
-import type { Field } from './draw/place-nodes.js';
 import type { ActionRecord } from './state/scene.js';
 import type { Server } from './state/server.js';
 import { NOTHING_YET, watch, type Watched } from './watch.js';
@@ -10,22 +9,6 @@ export function useWatched(server: Server): Watched {
   const [watched, setWatched] = useState(NOTHING_YET);
   useEffect(() => watch(server, setWatched), [server]);
   return watched;
-}
-
-/** Tracks the size in pixels of the element that gets `ref`. */
-export function useSize<Kind extends Element>() {
-  const ref = useRef<Kind>(null);
-  const [size, setSize] = useState<Field>({ width: 0, height: 0 });
-  useEffect(() => {
-    if (ref.current === null) return undefined;
-    const observer = new ResizeObserver(([entry]) => {
-      const { width = 0, height = 0 } = entry?.contentRect ?? {};
-      setSize({ width: Math.floor(width), height: Math.floor(height) });
-    });
-    observer.observe(ref.current);
-    return () => observer.disconnect();
-  }, []);
-  return { ref, size };
 }
 
 export type Act = (words: readonly string[]) => Promise<ActionRecord | undefined>;

@@ -14,7 +14,7 @@ import { Graph, layOut, type GraphLayout } from './draw/graph.js';
 import { ItemList } from './draw/item-list.js';
 import { NoticeLine, type Notice } from './draw/notice-line.js';
 import { distance, type Point } from './draw/place-nodes.js';
-import { useSize } from './hooks.js';
+import { useSize } from './draw/use-size.js';
 import type { Scene } from './state/scene.js';
 import type { Selection } from './state/selection.js';
 

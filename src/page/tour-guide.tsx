@@ -8,15 +8,21 @@ import type { Act } from './hooks.js';
 import type { Scene } from './state/scene.js';
 import { STEP_COUNT, tourStep, type TourStep } from './draw/tour.js';
 
+/** The caller keeps the progress, so that it survives a visit to another view. */
+export function useTourProgress({ picture }: Scene) {
+  return useState({ number: 1, before: picture });
+}
+
 export interface TourProps {
+  readonly progress: ReturnType<typeof useTourProgress>;
   /** The latest state of the cluster, even while the page shows a past one. */
   readonly scene: Scene;
   readonly canAct: boolean;
   readonly act: Act;
 }
 
-export function Tour({ scene, canAct, act }: TourProps): JSX.Element | null {
-  const [{ number, before }, setStep] = useState({ number: 1, before: scene.picture });
+export function Tour({ progress, scene, canAct, act }: TourProps): JSX.Element | null {
+  const [{ number, before }, setStep] = progress;
   const [isActing, setActing] = useState(false);
   if (number > STEP_COUNT) return null;
   const doAll = async (commands: TourStep['commands']) => {

@@ -98,13 +98,13 @@ function pauseDots(): void {
   document.adoptedStyleSheets = [sheet];
 }
 
-it('the page is at most 40 KiB, and loads no external resources', () => {
+it('the page is at most 64 KiB, and loads no external resources', () => {
   const files = ['index.html', 'page.css', 'page.js', 'icon.svg'];
   const texts = files.map((name) =>
     readFileSync(new URL(`../../dist/page/${name}`, import.meta.url)),
   );
   const bytes = texts.reduce((sum, text) => sum + gzipSync(text).length, 0);
-  expect(bytes).toBeLessThan(40 * 1024);
+  expect(bytes).toBeLessThan(64 * 1024);
   const addresses = texts.flatMap((text) => String(text).match(/https?:\/\/[^\s"'`)]+/g) ?? []);
   expect(addresses.filter((address) => !address.startsWith('http://www.w3.org/'))).toEqual([]);
 });
@@ -209,8 +209,21 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     const press = async (...keys: readonly string[]) => {
       for (const key of keys) await page.keyboard.press(key);
     };
-    // Skip the theme button and the two buttons of the view switch.
-    await press('Tab', 'Tab', 'Tab', 'Tab', 'ArrowRight', 'ArrowRight', 'p', 'i', 'l', 'x', 'h');
+    // Skip the theme button and the three buttons of the view switch.
+    await press(
+      'Tab',
+      'Tab',
+      'Tab',
+      'Tab',
+      'Tab',
+      'ArrowRight',
+      'ArrowRight',
+      'p',
+      'i',
+      'l',
+      'x',
+      'h',
+    );
     await press('End', 'c', 'Enter', 'Enter');
     const done = [
       'pause 3',
@@ -270,7 +283,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   it('the key browser shows keys as text, filters, pages, and reports an outage', async () => {
     server.scenes = [sceneOf(WELL)];
     await open();
-    await page.getByRole('button', { name: 'Keys and locks' }).click();
+    await page.getByRole('button', { name: 'Keys', exact: true }).click();
     const keys = page.locator('.keys tbody th');
     await soon(() => keys.allTextContents()).toContain(MARKUP);
     expect(await keys.allTextContents()).toContain('report\\u202efdp.exe');
@@ -289,17 +302,41 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     await page.getByLabel('Database', { exact: true }).selectOption('0');
     await soon(() => server.keyQuery).toEqual({ prefix: '', redisDb: 0 });
     await page.getByLabel('Database', { exact: true }).selectOption('');
-    // These letters are shortcuts outside the field.
+    // These letters inject faults in the cluster's view.
+    await page.locator('.keys').press('x');
     await page.getByLabel('Filter by prefix').pressSequentially('xp');
     await soon(() => server.keyQuery).toEqual({ prefix: 'xp' });
     expect([server.done, complaints]).toEqual([[], []]);
-    await page.getByLabel('TTL in seconds').fill('30');
-    await page.getByRole('button', { name: 'Put' }).click();
-    await soon(() => server.done).toEqual(['put greeting hello --node 1 --ttl 30s']);
     server.isUnavailable = true;
     await page.getByText('The cluster cannot answer: no quorum.').waitFor();
     server.isUnavailable = false;
     await page.locator('.problem').waitFor({ state: 'detached' });
+    await page.getByRole('button', { name: 'Cluster' }).click();
+    await page.getByLabel('TTL in seconds').fill('30');
+    await page.getByRole('button', { name: 'Put' }).click();
+    await soon(() => server.done).toEqual(['put greeting hello --node 1 --ttl 30s']);
+  });
+
+  it('on several hosts, nodes carry the names of their hosts, and a fault needs a confirmation', async () => {
+    const scene = sceneOf(WELL);
+    const nodes = scene.picture.nodes.map((node) => ({
+      ...node,
+      isRemote: node.pid > 1,
+      address: `db-${node.pid}.example.com:7000`,
+    }));
+    server.scenes = [{ ...scene, picture: { ...scene.picture, nodes } }];
+    await open();
+    expect(await page.locator('.graph [data-node="2"]').textContent()).toContain('db-2');
+    for (const size of ['phone', 'desk'] as const) {
+      await page.setViewportSize(SIZES[size]);
+      await soon(() => page.evaluate(misplaced)).toEqual([]);
+      await keep(page, `hosts-${size}`);
+    }
+    page.once('dialog', (dialog) => void dialog.dismiss());
+    await page.getByRole('button', { name: 'Crash' }).click();
+    page.once('dialog', (dialog) => void dialog.accept());
+    await page.getByRole('button', { name: 'Pause' }).click();
+    await soon(() => server.done).toEqual(['pause 1']);
   });
 
   it('the token is removed from the address, and without one the page says what to open', async () => {

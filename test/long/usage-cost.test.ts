@@ -14,6 +14,7 @@ const BATCH_KEYS = 5_000;
 /** The scheduler alone can delay a client by this much. */
 const NOISE_MS = 100;
 
+/* oxlint-disable no-restricted-properties -- two waits on the same machine are compared */
 it('sums millions of keys with progress and a small heap, and delays a client no more than a snapshot', async () => {
   const cluster = new TempCluster();
   onTestFinished(() => cluster.dispose());

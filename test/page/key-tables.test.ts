@@ -5,11 +5,30 @@ import { expect, it } from 'vitest';
 
 import { countdownText } from '../../src/page/draw/format.js';
 import { escapeInvisible, UserText } from '../../src/page/draw/user-text.js';
+import { jsonLines } from '../../src/page/keys/json-lines.js';
 import { KeyTable, LockTable } from '../../src/page/keys/key-tables.js';
 import { LISTING } from '../support/made-up-keys.js';
 import { markupOf, textOf } from '../support/markup.js';
 
-const PROPS = { listing: LISTING, query: { prefix: '' }, elapsedMs: 2_000 };
+const PROPS = {
+  listing: LISTING,
+  query: { prefix: '' },
+  elapsedMs: 2_000,
+  onOpen: () => undefined,
+};
+
+it('indents JSON without changing a number, a string or the order of the keys', () => {
+  expect(jsonLines('{"b":12345678901234567890, "1":["\\",{",{}]}')).toEqual([
+    '{',
+    '  "b": 12345678901234567890,',
+    '  "1": [',
+    '    "\\",{",',
+    '    {}',
+    '  ]',
+    '}',
+  ]);
+  expect(jsonLines('{"cut":')).toEqual(['{"cut":']);
+});
 
 it('subtracts the age of the listing from every TTL', () => {
   const text = textOf(h(KeyTable, PROPS)).join(' | ');

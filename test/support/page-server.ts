@@ -102,6 +102,8 @@ export class PageServer {
       case '/api/keys':
         this.keyQuery = JSON.parse(body);
         return LISTING;
+      case '/api/tree':
+        return { survey: { atMs: 0, keyCount: 0, isComplete: true }, rows: [] };
       default:
         this.done.push(`${url.pathname} ${body}`);
         return {};

@@ -32,17 +32,23 @@ import { scanKey, valueToJson, valueToLine, writeValue } from '../terminal/rende
 
 const PAGE = { count: 1_000, isNewestFirst: false };
 
+/** Closes the client afterwards. */
 export async function withExchange<Result>(
   client: Client,
   flags: { readonly timeout: number; readonly consistency?: unknown },
   read: (exchange: Exchange) => Promise<Result>,
 ): Promise<Result> {
-  if (flags.consistency === 'local')
-    throw new OmnikvError('OMNIKV_USAGE', '--db reads at the leader, so omit --consistency local');
   try {
+    if (flags.consistency === 'local')
+      throw new OmnikvError(
+        'OMNIKV_USAGE',
+        '--db reads at the leader, so omit --consistency local',
+      );
     return await read(clusterExchange(client, { deadlineMs: flags.timeout }));
   } catch (error) {
     throw error instanceof RejectionError ? errorOfRejection('cannot read the keys', error) : error;
+  } finally {
+    client.close();
   }
 }
 

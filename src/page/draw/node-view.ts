@@ -27,6 +27,8 @@ export interface NodeView {
   readonly pid: number;
   readonly kind: NodeKind;
   readonly hasQuorum: boolean;
+  /** The short name of the node's host. Absent if all nodes share this one. */
+  readonly host?: string;
   /** The first text line: the node's role or state, in a few words. */
   readonly label: string;
   /** The second text line: a symptom, the progress of the node's log, or a non-member's process state. */
@@ -35,6 +37,7 @@ export interface NodeView {
 
 /** Under load a follower is always a little behind, so a smaller lag is not shown. */
 const LAG_TO_SHOW = 1_000;
+const MAX_HOST_LENGTH = 15;
 
 /** Returns the members and then the non-members, each sorted by id. */
 export function nodeViews(overview: ClusterOverview): readonly NodeView[] {
@@ -66,7 +69,16 @@ function viewOf(
   const kind = kindOf(node, leader);
   const { pid, isQuorumConnected: hasQuorum } = node;
   const note = noteOf(node, diskFaultText(overview, pid));
-  return { pid, kind, hasQuorum, label: labelOf(overview, node, kind), note };
+  const host =
+    overview.nodes.some(({ isRemote }) => isRemote) && node.address?.replace(/:\d+$/, '');
+  const label = labelOf(overview, node, kind);
+  return { pid, kind, hasQuorum, label, note, ...(host && { host: shortHost(host) }) };
+}
+
+/** Drops the domain of a name. A long one keeps its end, where the hosts' numbers usually are. */
+function shortHost(host: string): string {
+  const name = /^[\d.]+$/.test(host) ? host : host.split('.')[0]!;
+  return name.length > MAX_HOST_LENGTH ? `…${name.slice(1 - MAX_HOST_LENGTH)}` : name;
 }
 
 function kindOf(node: NodeOverview, leader: number | undefined): NodeKind {

@@ -48,14 +48,17 @@ export function NodeDrawing(props: NodeProps): JSX.Element {
 /** The widths assume about 8 pixels per character for the label, and 7 for the note. */
 function NodeText({ view, at, radius, isDense, isTop, width, aside }: NodeProps): JSX.Element {
   const lines = isDense || view.note === '' ? 1 : 2;
-  const half = Math.max(view.label.length * 4, lines === 2 ? view.note.length * 3.5 : 0) + 6;
+  // A dense graph has no space for both, and the node's sign also shows its role.
+  const label =
+    view.host === undefined ? view.label : isDense ? view.host : `${view.host}: ${view.label}`;
+  const half = Math.max(label.length * 4, lines === 2 ? view.note.length * 3.5 : 0) + 6;
   const away = Math.sign(at.x - width / 2) * aside;
   const x = Math.round(Math.max(Math.min(at.x + away, width - half), half) - at.x);
   const first = isTop ? -radius - 16 - (lines - 1) * 17 : radius + 25;
   return (
     <>
       <text class="what" x={x} y={first}>
-        {view.label}
+        {label}
       </text>
       {lines === 2 && (
         <text class="note" x={x} y={first + 17}>

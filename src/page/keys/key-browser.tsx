@@ -1,67 +1,62 @@
-/** The key browser: a prefix filter, one page of keys, and the locks with the same prefix. */
+/** The key browser: the tree of prefixes, one page of keys and locks, and the opened key. */
 
-import type { ComponentChildren, JSX } from 'preact';
+import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 
-import type { KeyListing, KeyQuery } from '../../core/services/dashboard/key-listing.js';
-import { asSentence, timeText } from '../draw/format.js';
-import { UserText } from '../draw/user-text.js';
+import type {
+  KeyListing,
+  KeyPageQuery,
+  KeyQuery,
+} from '../../core/services/dashboard/key-listing.js';
 import type { Server } from '../state/server.js';
+import { useElapsedMs, usePolled, type Polled } from '../state/use-polled.js';
+import { KeyPane } from './key-pane.js';
 import { KeyTable, LockTable } from './key-tables.js';
-import { useKeyListing, type PolledListing } from './use-key-listing.js';
+import { Pager, Problem } from './parts.js';
+import { PrefixTree, type FilterProps } from './prefix-tree.js';
 
-export interface KeyBrowserProps {
+interface KeyBrowserProps {
   readonly server: Server;
-  /** False while the rest of the page shows a past state of the cluster. Keys have no history. */
-  readonly isLive: boolean;
-  /** The status line of the most recent action. */
-  readonly children: ComponentChildren;
+  readonly opened: KeyPageQuery | undefined;
+  readonly onOpen: (key: KeyPageQuery | undefined) => void;
 }
 
-const COUNTDOWN_MS = 250;
 const DATABASES = Array.from({ length: 16 }, (_, db) => db);
 
-export function KeyBrowser({ server, isLive, children }: KeyBrowserProps): JSX.Element {
-  // The query of each page, up to the current one.
+export function KeyBrowser({ server, opened, onOpen }: KeyBrowserProps): JSX.Element {
   const [pages, setPages] = useState<readonly KeyQuery[]>([{ prefix: '' }]);
   const query = pages.at(-1)!;
-  const { last, problem } = useKeyListing(server, query);
-  const isCurrent = last !== undefined && isSame(last.query, query);
-  const next = isCurrent ? nextQuery(query, last.listing) : undefined;
+  const { last, problem } = usePolled(server, 'keys', query);
+  const listing = last?.query === query ? last.answer : undefined;
+  const next = listing && nextQuery(query, listing);
+  // In a large database, a search for a prefix may pass several pages without a match.
+  useEffect(() => {
+    if (next && listing.keys.length === 0 && !listing.redis?.keys.length)
+      setPages(pages.with(-1, next));
+  });
+  const shown = { last: listing || problem === undefined ? last : undefined, problem };
+  const filter = { query, onChange: (first: KeyQuery) => setPages([first]) };
   return (
-    <>
-      <div class="filter">
-        <Filter query={query} onChange={(first) => setPages([first])} />
-        <button
-          type="button"
-          disabled={pages.length < 2}
-          onClick={() => setPages(pages.slice(0, -1))}
-        >
-          Previous
-        </button>
-        <span>{`Page ${pages.length}`}</span>
-        <button type="button" disabled={!next} onClick={() => next && setPages([...pages, next])}>
-          Next
-        </button>
-      </div>
-      {problem !== undefined && (
-        <p class="problem" role="status">
-          <UserText text={asSentence(problem)} />
-          {isCurrent && ` The data below is from ${timeText(last.atMs)}.`}
-        </p>
+    <main class="browser">
+      <PrefixTree server={server} {...filter} />
+      <section class="card matches">
+        <div class="filter">
+          <Filter {...filter} />
+          <Pager pages={pages} next={next} onChange={setPages} />
+        </div>
+        <Problem {...shown} />
+        <Tables {...shown} onOpen={onOpen} />
+      </section>
+      {opened && (
+        <KeyPane
+          key={`${opened.db} ${opened.key}`}
+          server={server}
+          opened={opened}
+          onClose={() => onOpen(undefined)}
+        />
       )}
-      {!isLive && (
-        <p class="hint">The timeline does not apply to keys. These are the current ones.</p>
-      )}
-      <Tables last={isCurrent || problem === undefined ? last : undefined} problem={problem} />
-      {children}
-    </>
+    </main>
   );
-}
-
-function isSame(a: KeyQuery, b: KeyQuery): boolean {
-  const names = ['prefix', 'after', 'redisDb', 'redisFrom', 'only'] as const;
-  return names.every((name) => a[name] === b[name]);
 }
 
 /** The native keys and the others are read separately, so one kind can end before the other. */
@@ -69,12 +64,6 @@ function nextQuery({ prefix, redisDb }: KeyQuery, listing: KeyListing): KeyQuery
   const [after, redisFrom] = [listing.next, listing.redis?.next];
   if (after === undefined) return redisFrom && { prefix, redisDb, redisFrom, only: 'redis' };
   return { prefix, redisDb, after, redisFrom, only: redisFrom ? undefined : 'native' };
-}
-
-interface FilterProps {
-  readonly query: KeyQuery;
-  /** Receives the query of the first page. */
-  readonly onChange: (query: KeyQuery) => void;
 }
 
 function Filter({ query: { prefix, redisDb }, onChange }: FilterProps): JSX.Element {
@@ -105,20 +94,17 @@ function Filter({ query: { prefix, redisDb }, onChange }: FilterProps): JSX.Elem
   );
 }
 
-function Tables({ last, problem }: PolledListing): JSX.Element {
-  const [nowMs, setNowMs] = useState(Date.now());
+function Tables({
+  last,
+  problem,
+  onOpen,
+}: Polled<'keys'> & Pick<KeyBrowserProps, 'onOpen'>): JSX.Element {
+  const elapsedMs = useElapsedMs({ last, problem });
   const isStale = problem !== undefined;
-  useEffect(() => {
-    // A cluster that cannot answer may not be expiring keys either, so the countdown stops.
-    if (isStale) return undefined;
-    const timer = setInterval(() => setNowMs(Date.now()), COUNTDOWN_MS);
-    return () => clearInterval(timer);
-  }, [isStale]);
   if (last === undefined) {
     return <div class="listing">{!isStale && <p class="empty">Loading…</p>}</div>;
   }
-  const elapsedMs = isStale ? 0 : Math.max(nowMs - last.atMs, 0);
-  const props = { listing: last.listing, query: last.query, elapsedMs };
+  const props = { listing: last.answer, query: last.query, elapsedMs, onOpen };
   return (
     <div class={isStale ? 'listing stale' : 'listing'}>
       <section class="keys" aria-label="Keys" tabIndex={0}>

@@ -4,6 +4,7 @@ import type { JSX } from 'preact';
 
 import type {
   KeyListing,
+  KeyPageQuery,
   KeyQuery,
   LockRow,
   RedisRow,
@@ -17,10 +18,12 @@ export interface TableProps {
   readonly query: KeyQuery;
   /** The age of the listing, which is subtracted from every remaining time. */
   readonly elapsedMs: number;
+  readonly onOpen: (key: KeyPageQuery) => void;
 }
 
 interface Row {
   readonly db: number;
+  /** One character for each byte. */
   readonly name: string;
   readonly key: JSX.Element;
   readonly value: JSX.Element;
@@ -34,39 +37,42 @@ interface Row {
 function rowsOf({ keys, redis }: KeyListing): readonly Row[] {
   const native = keys.map(({ key, value, version, ttlMs }): Row => {
     const cells = { key: <UserText text={key} />, value: <Preview value={value} /> };
-    return { db: 0, name: key, ...cells, type: 'string', version, ttlMs };
+    const name = String.fromCharCode(...new TextEncoder().encode(key));
+    return { db: 0, name, ...cells, type: 'string', version, ttlMs };
   });
   const others = (redis?.keys ?? []).map((row): Row => {
     const { db, key, type, ttlMs } = row;
     const cells = { key: <Preview value={key} isQuoted={false} />, value: <Elements row={row} /> };
-    return { db, name: key.text, ...cells, type, ttlMs };
+    return { db, name: row.exactKey, ...cells, type, ttlMs };
   });
   return [...native, ...others].sort((a, b) => a.db - b.db || (a.name < b.name ? -1 : 1));
 }
 
 function whyEmpty({ next, redis }: KeyListing, query: KeyQuery): string {
-  if ((next ?? redis?.next) !== undefined) return 'No match so far. Next searches further.';
+  if ((next ?? redis?.next) !== undefined) return 'Searching…';
   if ((query.after ?? query.redisFrom) !== undefined) return 'This page has no keys left.';
   if (query.prefix !== '') return 'No key has this prefix.';
   return query.redisDb === undefined ? 'The store is empty.' : 'This database is empty.';
 }
 
-export function KeyTable({ listing, query, elapsedMs }: TableProps): JSX.Element {
+export function KeyTable({ listing, query, elapsedMs, onOpen }: TableProps): JSX.Element {
   const rows = rowsOf(listing);
   if (rows.length === 0) return <p class="empty">{whyEmpty(listing, query)}</p>;
   return (
     <table>
       <Head names={['Key', 'Value', 'Type', 'Expires in']} />
       <tbody>
-        {rows.map(({ db, key, value, type, version, ttlMs }, index) => (
-          <tr key={index}>
+        {rows.map(({ db, name, key, value, type, version, ttlMs }) => (
+          <tr key={`${db} ${name}`}>
             <th scope="row">
-              {key}
+              <button type="button" class="opener" onClick={() => onOpen({ db, key: name })}>
+                {key}
+              </button>
               {db > 0 && query.redisDb === undefined && <small>{`database ${db}`}</small>}
             </th>
             <td>{value}</td>
             <td class="type">
-              {type}
+              <span class="tag">{type}</span>
               {version !== undefined && <small>{`version ${version}`}</small>}
             </td>
             <td>{ttlMs === undefined ? 'never' : countdownText(ttlMs - elapsedMs)}</td>

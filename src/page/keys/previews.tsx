@@ -27,8 +27,13 @@ export function Preview({ value, isQuoted = true }: PreviewProps): JSX.Element {
   );
 }
 
+export function lengthText({ type, length }: Pick<RedisRow, 'type' | 'length'>): string {
+  const noun = type === 'stream' ? ['entry', 'entries'] : ['element', 'elements'];
+  return `${countText(length)} ${noun[length === 1 ? 0 : 1]}`;
+}
+
 export function Elements({ row }: { readonly row: RedisRow }): JSX.Element {
-  const { type, length, elements, hasMore } = row;
+  const { type, elements, hasMore } = row;
   const isNumeric = (at: number, part: number): boolean =>
     type === 'zset' ? part === 1 : type === 'stream' && at === 0;
   const parts = elements.flatMap((element, at) =>
@@ -37,12 +42,11 @@ export function Elements({ row }: { readonly row: RedisRow }): JSX.Element {
       isNumeric(at, part) ? <UserText text={value.text} /> : <Preview value={value} />,
     ]),
   );
-  const noun = type === 'stream' ? ['entry', 'entries'] : ['element', 'elements'];
   return (
     <>
       {parts}
       {hasMore && ' …'}
-      {type !== 'string' && <small> {`${countText(length)} ${noun[length === 1 ? 0 : 1]}`}</small>}
+      {type !== 'string' && <small> {lengthText(row)}</small>}
     </>
   );
 }

@@ -186,3 +186,14 @@ function keyCommand(
   const hasDash = words.some((word) => word.startsWith('-'));
   return hasDash ? [verb, ...flags, '--', ...words] : [verb, ...words, ...flags];
 }
+
+const REPAIRS = new Set(['start', 'recover', 'resume', 'heal']);
+
+/** A cluster on several hosts is probably in use, so the user must confirm whatever disturbs it. */
+export function questionBefore(
+  { nodes }: ClusterOverview,
+  words: readonly string[],
+): string | undefined {
+  if (REPAIRS.has(words[0]!) || nodes.every(({ isRemote }) => isRemote !== true)) return undefined;
+  return `This cluster runs on several hosts, and its clients may be interrupted. Run “omnikv ${words.join(' ')}”?`;
+}

@@ -1,6 +1,13 @@
 /** The page's HTTP client for the dashboard server. */
 
-import type { KeyListing, KeyQuery } from '../../core/services/dashboard/key-listing.js';
+import type {
+  KeyListing,
+  KeyPage,
+  KeyPageQuery,
+  KeyQuery,
+  PrefixTree,
+  WorkloadFigures,
+} from '../../core/services/dashboard/key-listing.js';
 import type {
   ActionRecord,
   ActionRequest,
@@ -9,6 +16,14 @@ import type {
   ScenesAnswer,
   WritersRequest,
 } from '../../core/services/dashboard/scene.js';
+
+/** The routes that read the cluster's data. */
+export interface Reads {
+  keys: { query: KeyQuery; answer: KeyListing };
+  key: { query: KeyPageQuery; answer: KeyPage | null };
+  tree: { query: { toggled: readonly string[] }; answer: PrefixTree };
+  workload: { query: object; answer: WorkloadFigures };
+}
 
 /** An error response from the server. A network failure is the browser's `TypeError` instead. */
 export class ResponseError extends Error {
@@ -48,9 +63,9 @@ export class Server {
     return (await response.json()) as ActionRecord;
   }
 
-  async keys(query: KeyQuery): Promise<KeyListing> {
-    const response = await this.#ask('/api/keys', query);
-    return (await response.json()) as KeyListing;
+  async read<Route extends keyof Reads>(route: Route, query: Reads[Route]['query']) {
+    const response = await this.#ask(`/api/${route}`, query);
+    return (await response.json()) as Reads[Route]['answer'];
   }
 
   async writers(request: WritersRequest): Promise<void> {

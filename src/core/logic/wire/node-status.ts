@@ -80,6 +80,8 @@ export interface NodeStatus {
   readonly disk?: DiskSpace;
   /** The resident memory of the process. Older nodes omit this field. */
   readonly memoryBytes?: number;
+  /** The memory that the data takes and may take, of the heap or in all, whichever is fuller (R12). */
+  readonly memory?: { readonly usedBytes: number; readonly budgetBytes: number } | undefined;
   /** The fault that is injected into this node's disk. */
   readonly diskFault?: DiskFault | undefined;
   /** The event loop delay during the last minute (R8). */
@@ -206,6 +208,8 @@ export interface GatewayReport {
   readonly maxClientCount: number;
   readonly blockedCount: number;
   readonly commandCount: number;
+  /** The rate since the previous report. Older gateways omit this field. */
+  readonly commandsPerSecond?: number | undefined;
   readonly errorCount: number;
   readonly failedLoginCount: number;
   readonly rejectedConnectionCount: number;

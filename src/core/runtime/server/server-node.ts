@@ -435,12 +435,22 @@ export class ServerNode {
     };
   }
 
+  #describeMemory(): NodeStatus['memory'] {
+    const use = this.#stateMachine.memoryUse;
+    const { heapBytes, totalBytes, excessBytes = 0 } = this.#memory.budget();
+    const budgetBytes = Math.max(totalBytes - excessBytes, 1);
+    return use.heapBytes / heapBytes > use.totalBytes / budgetBytes
+      ? { usedBytes: use.heapBytes, budgetBytes: heapBytes }
+      : { usedBytes: use.totalBytes, budgetBytes };
+  }
+
   #describeStatus(hasDigests: boolean): string {
     const { config, version } = this.#options;
     const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
     const whyNotListening = this.#network?.whyWaiting;
     const status: NodeStatus = {
       memoryBytes: residentBytes(),
+      memory: isLoading ? undefined : this.#describeMemory(),
       ...describeProtocol(this.#replica.status(), this.#host.links, this.#watch.peers),
       osPid: process.pid,
       state: 'running',

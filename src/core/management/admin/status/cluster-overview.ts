@@ -75,6 +75,7 @@ export interface NodeOverview {
   readonly disk: DiskSpace | undefined;
   /** The resident memory of the node's process. */
   readonly memoryBytes?: number | undefined;
+  readonly memory?: NodeStatus['memory'];
   /** The node reports at least one warning, such as a failed snapshot. */
   readonly hasWarning: boolean;
   /** What is wrong with the node's disk or CPU. Absent if nothing is. */
@@ -118,6 +119,7 @@ export interface ClusterOverview {
   readonly links: readonly LinkOverview[];
   /** The injected disk faults. Absent if there is none. */
   readonly diskFaults?: readonly NodeDiskFault[];
+  readonly archive?: NodeStatus['archive'];
   /** Absent unless something is wrong with the archive. */
   readonly archiveWarning?: string | undefined;
   /** Absent if no node reports a Redis gateway. */
@@ -136,7 +138,7 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   const gateways = gatewaysOf(status.nodes);
   const archive = archiveOf(status);
   const states = {
-    ...(archive && { archiveWarning: archiveWarning(archive) }),
+    ...(archive && { archive, archiveWarning: archiveWarning(archive) }),
     ...(gateways.length > 0 && { gateways }),
     ...(diskFaults.length > 0 && { diskFaults }),
     difference,
@@ -263,6 +265,7 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
     isDiskFull: lacksDiskSpace(status),
     disk: status?.disk,
     memoryBytes: status?.memoryBytes,
+    memory: status?.memory,
     hasWarning: (status?.warnings?.length ?? 0) > 0,
     ...(symptoms.length > 0 && { symptoms }),
   };

@@ -11,6 +11,8 @@ export interface GatewayOverview {
   readonly osPid: number | undefined;
   readonly clientCount: number | undefined;
   readonly commandCount: number | undefined;
+  readonly commandsPerSecond?: number | undefined;
+  readonly errorCount?: number | undefined;
   /** Undefined unless `omnikv run` supervises the gateway. */
   readonly restartCount: number | undefined;
   /** The state and the counts in words, such as "ready, 2 clients". */
@@ -45,6 +47,8 @@ export function gatewaysOf(nodes: readonly ReportingNode[]): readonly GatewayOve
       osPid: report?.osPid,
       clientCount: report?.clientCount,
       commandCount: report?.commandCount,
+      commandsPerSecond: report?.commandsPerSecond,
+      errorCount: report?.errorCount,
       restartCount,
       summary: summaryOf(status.redis),
     });

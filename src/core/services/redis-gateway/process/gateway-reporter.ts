@@ -32,13 +32,20 @@ export interface ReporterOptions {
 /** Reports until `signal` aborts. No write is in progress once the promise has resolved. */
 export async function keepReporting(options: ReporterOptions): Promise<void> {
   const { client, path, describe, signal } = options;
+  let last = { commandCount: 0, atMs: -Infinity };
   const write = async (hasQuorum: boolean): Promise<void> => {
+    const figures = describe(hasQuorum);
+    const now = { commandCount: figures.commandCount, atMs: realClock.nowMs() };
+    const rate =
+      (now.commandCount - last.commandCount) / Math.max(now.atMs - last.atMs, INTERVAL_MS);
+    last = now;
     const own = {
+      commandsPerSecond: Math.max(0, Math.round(rate * 1_000)),
       osPid: process.pid,
       atEpochMs: epochMs(),
       memoryBytes: residentBytes(),
     };
-    const text = JSON.stringify({ ...describe(hasQuorum), ...own }).padEnd(REPORT_BYTES);
+    const text = JSON.stringify({ ...figures, ...own }).padEnd(REPORT_BYTES);
     // Without a report the gateway counts as down, which is no reason to stop serving.
     await writeFile(path, text, {
       flag: constants.O_WRONLY | constants.O_CREAT,

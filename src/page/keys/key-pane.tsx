@@ -1,0 +1,100 @@
+/** One opened key, page by page. It is read only on request, because its elements may be huge. */
+
+import type { JSX } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+
+import type {
+  KeyPage,
+  KeyPageQuery,
+  ValuePreview,
+} from '../../core/services/dashboard/key-listing.js';
+import { bytesText, countdownText } from '../draw/format.js';
+import { UserText } from '../draw/user-text.js';
+import type { Server } from '../state/server.js';
+import { useElapsedMs, usePolled, type Polled } from '../state/use-polled.js';
+import { jsonLines } from './json-lines.js';
+import { Pager, Problem } from './parts.js';
+import { lengthText, Preview } from './previews.js';
+
+interface KeyPaneProps {
+  readonly server: Server;
+  readonly opened: KeyPageQuery;
+  readonly onClose: () => void;
+}
+
+export function KeyPane({ server, opened, onClose }: KeyPaneProps): JSX.Element {
+  const [pages, setPages] = useState<readonly KeyPageQuery[]>([opened]);
+  const query = pages.at(-1)!;
+  const polled = usePolled(server, 'key', query, { isOnce: true });
+  const { last } = polled;
+  const page = last?.answer;
+  const cursor = last?.query === query ? page?.next : undefined;
+  const pane = useRef<HTMLElement>(null);
+  useEffect(() => pane.current?.focus(), []);
+  return (
+    <section class="card pane" aria-label="Opened key" tabIndex={-1} ref={pane}>
+      <h2>
+        {page ? <Preview value={page.name} isQuoted={false} /> : 'Key'}
+        <button type="button" class="small" onClick={onClose}>
+          Close
+        </button>
+      </h2>
+      <Problem {...polled} />
+      {page === null && <p class="empty">This key no longer exists.</p>}
+      {page && <Facts page={page} polled={polled} />}
+      <ol key={last?.query.cursor} tabIndex={0}>
+        {page && rowsOf(page, Number(last.query.cursor ?? 0))}
+      </ol>
+      <div class="bar">
+        <button type="button" onClick={() => setPages(pages.with(-1, { ...query }))}>
+          Refresh
+        </button>
+        <Pager
+          pages={pages}
+          next={cursor ? { ...opened, cursor } : undefined}
+          onChange={setPages}
+        />
+      </div>
+    </section>
+  );
+}
+
+function Facts({ page, polled }: { page: KeyPage; polled: Polled<'key'> }): JSX.Element {
+  const { type, db, length, sizeBytes, ttlMs } = page;
+  const elapsedMs = useElapsedMs(polled);
+  const size = type === 'string' ? [bytesText(length)] : [lengthText(page), bytesText(sizeBytes)];
+  const ttl = ttlMs === undefined ? 'no TTL' : `expires in ${countdownText(ttlMs - elapsedMs)}`;
+  return (
+    <p class="facts">
+      <span class="tag">{type}</span> {[...size, `database ${db}`, ttl].join(' · ')}
+    </p>
+  );
+}
+
+/** The label of a row is its index, field, score or id. */
+function rowsOf({ type, elements }: KeyPage, firstIndex: number): JSX.Element[] {
+  return elements.map((element, at) => {
+    const values = (type === 'zset' ? element.toReversed() : element).map(valueOf);
+    const label = type === 'list' ? firstIndex + at : values.length > 1 && values.shift();
+    return (
+      <li key={at}>
+        {label !== false && <div class="label">{label}</div>}
+        <div class={type}>{values}</div>
+      </li>
+    );
+  });
+}
+
+function valueOf(value: ValuePreview): JSX.Element {
+  if (value.kind !== 'text' || value.isTruncated || value.text === '')
+    return (
+      <pre>
+        <Preview value={value} />
+      </pre>
+    );
+  return (
+    <pre>
+      {jsonLines(value.text).map((line, at) => [at > 0 && '\n', <UserText key={at} text={line} />])}
+    </pre>
+  );
+}

@@ -1,0 +1,54 @@
+/** The small parts that the views of the data share. */
+
+import type { JSX } from 'preact';
+
+import type { SurveyState } from '../../core/services/dashboard/key-listing.js';
+import { asSentence, countText, timeText } from '../draw/format.js';
+import { UserText } from '../draw/user-text.js';
+import type { Reads } from '../state/server.js';
+import type { Polled } from '../state/use-polled.js';
+
+export function Problem({ problem, last }: Polled<keyof Reads>): JSX.Element | null {
+  if (problem === undefined) return null;
+  return (
+    <p class="problem" role="status">
+      <UserText text={asSentence(problem)} />
+      {last && ` The data below is from ${timeText(last.atMs)}.`}
+    </p>
+  );
+}
+
+export function SurveyNote({ atMs, keyCount, isComplete }: SurveyState): JSX.Element {
+  return (
+    <small>
+      {isComplete
+        ? `surveyed at ${timeText(atMs)}`
+        : `${countText(keyCount)} keys surveyed so far…`}
+    </small>
+  );
+}
+
+interface PagerProps<Query> {
+  /** The query of each page, up to the current one. */
+  readonly pages: readonly Query[];
+  readonly next: Query | undefined;
+  readonly onChange: (pages: readonly Query[]) => void;
+}
+
+export function Pager<Query>({ pages, next, onChange }: PagerProps<Query>): JSX.Element {
+  return (
+    <span class="pager">
+      <button
+        type="button"
+        disabled={pages.length < 2}
+        onClick={() => onChange(pages.slice(0, -1))}
+      >
+        Previous
+      </button>
+      {`Page ${pages.length}`}
+      <button type="button" disabled={!next} onClick={() => next && onChange([...pages, next])}>
+        Next
+      </button>
+    </span>
+  );
+}

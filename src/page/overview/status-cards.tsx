@@ -1,0 +1,70 @@
+/** The cards of the overview that need only the nodes' status. */
+
+import type { JSX } from 'preact';
+
+import { asSentence, countdownText, countText, timeText } from '../draw/format.js';
+import { UserText } from '../draw/user-text.js';
+import type { Scene } from '../state/scene.js';
+
+export function GatewaysCard({ picture: { gateways = [] } }: Scene): JSX.Element {
+  return (
+    <section class="card gateways">
+      <h2>Redis gateways</h2>
+      {gateways.length === 0 && <p class="empty">No gateway reports to this cluster.</p>}
+      <ul>
+        {gateways.map(({ pids, url, state, summary, commandCount, errorCount }, at) => {
+          const counts =
+            commandCount !== undefined &&
+            `${countText(commandCount)} commands, ${countText(errorCount ?? 0)} failed`;
+          return (
+            <li key={at}>
+              <b>
+                <UserText text={`Beside node${pids.length === 1 ? '' : 's'} ${pids.join(', ')}`} />
+              </b>
+              {state === 'ready' ? summary : <strong>{summary}</strong>}
+              <small>
+                <UserText text={[url, counts].filter(Boolean).join(' · ')} />
+              </small>
+            </li>
+          );
+        })}
+      </ul>
+    </section>
+  );
+}
+
+export function BackupCard({ atMs, picture: { archive, archiveWarning } }: Scene): JSX.Element {
+  const { windowStartMs = null, ageMs = null, gapCount } = archive ?? {};
+  return (
+    <section class="card backup">
+      <h2>Restorable window</h2>
+      {windowStartMs === null || ageMs === null ? (
+        <p class="empty">No archive is reported. “omnikv backup --follow” keeps one.</p>
+      ) : (
+        <dl>
+          <div>
+            <dt>From</dt>
+            <dd>{momentText(windowStartMs)}</dd>
+          </div>
+          <div>
+            <dt>To</dt>
+            <dd>{`${momentText(atMs - ageMs)} (${countdownText(ageMs)} ago)`}</dd>
+          </div>
+          <div>
+            <dt>Gaps</dt>
+            <dd>{gapCount ? `${gapCount} before this window` : 'none'}</dd>
+          </div>
+        </dl>
+      )}
+      {archiveWarning !== undefined && (
+        <strong>
+          <UserText text={asSentence(archiveWarning)} />
+        </strong>
+      )}
+    </section>
+  );
+}
+
+function momentText(atMs: number): string {
+  return `${new Date(atMs).toLocaleDateString('en-US', { dateStyle: 'medium' })}, ${timeText(atMs)}`;
+}

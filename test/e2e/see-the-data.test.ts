@@ -1,0 +1,159 @@
+/** `get --db`, `scan --db`, `usage` and the dashboard show Redis keys of every type from a real node. */
+
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { Redis } from 'ioredis';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
+import { cliEnvironment, RUN_JS } from '../support/cli.js';
+import { MARKUP } from '../support/made-up-keys.js';
+import { TempCluster } from '../support/temp-cluster.js';
+
+const cluster = new TempCluster();
+const BINARY = Buffer.from([0xff, 0, 1]);
+let redis: Redis;
+
+beforeAll(async () => {
+  await cluster.ok('init', '--nodes', '1', '--redis');
+  await cluster.ok('start');
+  redis = new Redis({ path: join(cluster.directory, 'run/redis.sock') });
+  for (let from = 0; from < 1_000_000; from += 10_000)
+    await redis.rpush('million', ...Array.from({ length: 10_000 }, (_, n) => from + n));
+  await redis.set('café', MARKUP);
+  await redis.select(3);
+  await redis.hset('app:hash', 'data', '{"id":12345678901234567890}', MARKUP, '\u001b[2J');
+  await redis.expire('app:hash', 36_000);
+  await redis.sadd('app:set', BINARY);
+  await redis.zadd('app:zset', 2, 'a', 1.5, 'b');
+  await redis.xadd('app:stream', '1-1', 'event', 'added');
+  await redis.set('app:string', 'hello');
+  await redis.set(BINARY, BINARY);
+});
+afterAll(async () => {
+  redis.disconnect();
+  await cluster.dispose();
+});
+
+const linesOf = async (...args: string[]) => (await cluster.ok(...args)).trimEnd().split('\n');
+
+it('get --db prints a key of each type, with control characters escaped', async () => {
+  const get = (type: string) => linesOf('get', `app:${type}`, '--db', '3');
+  expect(await get('string')).toEqual(['hello']);
+  expect(await get('set')).toEqual(['base64:/wAB']);
+  expect(await get('zset')).toEqual(['"b"\t1.5', '"a"\t2']);
+  expect(await get('stream')).toEqual(['1-1\t"event"\t"added"']);
+  expect((await get('hash'))[1]).toBe(`${JSON.stringify(MARKUP)}\t"\\u001b[2J"`);
+  expect(await cluster.json('get', 'app:zset', '--db', '3')).toMatchObject({
+    type: 'zset',
+    ttlMs: null,
+    elements: [
+      ['b', '1.5'],
+      ['a', '2'],
+    ],
+  });
+});
+
+it('get --db reports a missing key as get does, and rejects what it cannot do', async () => {
+  const statusOf = async (...args: string[]) =>
+    (await cluster.run(['get', 'none', ...args])).status;
+  expect(await statusOf('--db', '3')).toBe(await statusOf());
+  expect(await statusOf('--db', '3', '--default', 'x')).toBe(0);
+  expect(await statusOf('--db', '16')).toBe(64);
+  expect(await statusOf('--db', '3', '--consistency', 'local')).toBe(64);
+});
+
+it('scan lists collections and other databases only with --db', async () => {
+  expect(await linesOf('scan', '--keys')).toEqual(['café']);
+  expect(await linesOf('scan', '--keys', '--db', '0')).toEqual(['million', 'café']);
+  expect(await linesOf('scan', 'app:str', '--db', '3')).toEqual([
+    'app:stream\tstream of 1 element',
+    'app:string\t"hello"',
+  ]);
+  expect(await linesOf('scan', '--db', '3', '--limit', '2')).toHaveLength(2);
+});
+
+it('usage sums by database and prefix, and names the largest key', async () => {
+  expect(await cluster.json('usage', '--top', '1')).toMatchObject({
+    keyCount: 8,
+    prefixes: [
+      { db: 0, keyCount: 2 },
+      { db: 3, keyCount: 6 },
+      { db: 3, prefix: 'app:', keyCount: 5 },
+    ],
+    largest: [{ key: 'million', type: 'list', length: 1_000_000 }],
+  });
+  expect(await linesOf('usage', 'app:', '--db', '0')).toEqual(['0 keys, 0 B']);
+});
+
+describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBrowser()}`, () => {
+  let dashboard: ChildProcess;
+  let browser: Browser;
+  let page: Page;
+  const complaints: string[] = [];
+  const press = (name: string | RegExp, within = 'body') =>
+    page.locator(within).getByRole('button', { name, exact: true }).click();
+  const textOf = (selector: string) =>
+    expect.poll(() => page.locator(selector).first().textContent(), { timeout: 30_000 });
+
+  beforeAll(async () => {
+    dashboard = spawn(process.execPath, [RUN_JS, 'dashboard', '--no-open'], {
+      cwd: cluster.directory,
+      env: cliEnvironment(),
+    });
+    const [address] = (await once(createInterface(dashboard.stdout!), 'line')) as [string];
+    browser = await openBrowser();
+    page = await browser.newPage();
+    page.on('pageerror', ({ message }) => complaints.push(message));
+    await page.goto(address);
+  });
+  afterAll(async () => {
+    dashboard.kill('SIGKILL');
+    await browser.close();
+  });
+
+  it('begins with the overview, which has the trends and the slow log, and no fault controls', async () => {
+    await textOf('.longest li').toContain('1,000,000');
+    await textOf('[aria-label="Memory"]').toMatch(/MB \d+ % of the budget of \d/);
+    await textOf('[aria-label="Commands per second"] b').toMatch(/^\d/);
+    await redis.config('SET', 'slowlog-log-slower-than', '0');
+    await redis.zadd('app:zset', 3, MARKUP);
+    await textOf('.longest').toContain('▲ 1 in');
+    await textOf('.slow-log').toContain(MARKUP);
+    expect(await page.locator('img, button.danger').count()).toBe(0);
+  });
+
+  it('opens a list of a million elements page by page', async () => {
+    await press('million');
+    await textOf('.pane .facts').toContain('1,000,000 elements');
+    await press('Next', '.pane');
+    await textOf('.pane li pre').toBe('100');
+    expect(await page.locator('.pane li').count()).toBe(100);
+  });
+
+  it.each([
+    ['café', MARKUP],
+    ['0xff0001 3 B', '0xff0001'],
+    ['app:zset', '1.5b2a'],
+    ['app:set', '0xff0001'],
+    ['app:stream', '1-1eventadded'],
+    ['app:hash', `data{\n  "id": 12345678901234567890\n}${MARKUP}\\u001b[2J`],
+  ])('opens %s, and shows its content as text', async (key, content) => {
+    await press(key);
+    await textOf('.pane h2').toContain(key);
+    await textOf('.pane ol').toContain(content);
+    await textOf('.pane .facts').toContain(key === 'app:hash' ? 'expires in' : 'no TTL');
+    expect([await page.locator('img').count(), complaints]).toEqual([0, []]);
+  });
+
+  it('lists the keys of a prefix in the tree, and says that an opened key has gone', async () => {
+    await press(/app: 5 /, '.tree');
+    await textOf('.keys tbody th').toBe('app:hash');
+    await redis.del('app:hash');
+    await press('Refresh');
+    await textOf('.pane').toContain('no longer exists');
+  });
+});
