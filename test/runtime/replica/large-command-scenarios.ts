@@ -14,10 +14,12 @@ const JOBS = Array.from({ length: 40 }, (_, at) => `job-${at}`);
 /** This takes about ten parts. It changes a native key first and last. */
 const LARGE = unitOf([
   ['INCR', 'first'],
-  ['RPUSH', 'jobs', ...JOBS],
+  ['RPUSH', 'todo', ...JOBS],
+  // No net result passes a copy, so each job keeps an effect of its own.
+  ['RENAME', 'todo', 'jobs'],
   ['INCR', 'last'],
 ]);
-const REPLY = ':1\r\n:40\r\n:1';
+const REPLY = ':1\r\n:40\r\n+OK\r\n:1';
 const STATE = ['GET first', 'LLEN jobs', 'GET last'];
 const ONCE = ['$1\r\n1', ':40', '$1\r\n1'];
 
@@ -113,7 +115,7 @@ export function hidesHalfAppliedEntry(): void {
     return false;
   };
   const pairs = ['first', ...JOBS, 'last'].flatMap((key) => [key, '1']);
-  world.send(leader, session, 1, unitOf([LARGE.commands[1]!, ['MSET', ...pairs]]));
+  world.send(leader, session, 1, unitOf([...LARGE.commands.slice(1, 3), ['MSET', ...pairs]]));
   world.ticks(3);
   assert.deepEqual(leader.fatal, []);
   assert.ok(native!.length > 20);

@@ -60,7 +60,7 @@ describe('an archive of three writers', () => {
     await cluster.follow(() => {
       states.push(cluster.state);
       second('SET k 1', 'RPUSH list a');
-      second('INCR k');
+      second('INCR k', 'HSET brief a 1', 'DEL brief');
     });
     second('PEXPIRE k 900000');
     cluster.world.crash(cluster.world.leader.pid);
@@ -120,6 +120,10 @@ describe('an archive of three writers', () => {
     );
     const { store } = await restored(cluster.directory, before(changes[4]!.index));
     expect([store.keyCount, store.redis.keyCount]).toEqual([1, 2]);
+  });
+
+  it('lists a key that one entry creates and deletes (G53)', async () => {
+    expect(await search('brief')).toMatchObject([{ change: 'deleted' }]);
   });
 
   it('rejects a moment outside it with its range', async () => {
