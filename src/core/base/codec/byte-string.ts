@@ -67,7 +67,7 @@ function bufferOf(bytes: Uint8Array): Buffer {
   // slows down every function that accesses such views.
   return Object.setPrototypeOf(
     new Uint8Array(buffer, byteOffset, length),
-    Buffer.prototype,
+    Buffer.prototype as Buffer,
   ) as Buffer;
 }
 
