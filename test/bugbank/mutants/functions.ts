@@ -20,6 +20,7 @@ export const FUNCTION_MUTANTS: readonly Mutant[] = [
       },
     ],
     kill: scenario('runsPrivateCodeOnlyForItsOwner'),
+    unseenBySimulator: 'its clients call no functions',
   },
   {
     id: 218,
@@ -33,5 +34,6 @@ export const FUNCTION_MUTANTS: readonly Mutant[] = [
       },
     ],
     kill: scenario('leavesNothingForTheNextCall'),
+    unseenBySimulator: 'its clients call no functions',
   },
 ];

@@ -89,7 +89,7 @@ class SurveyedStore implements ImportData {
     this.#items = source.isLive && options.isDryRun !== true ? new Spool() : undefined;
   }
 
-  /** An obstacle may hide a library, and one database of a server says nothing about the others' needs. */
+  /** An obstacle may hide a library, and the cluster's other databases may need the ones that it has. */
   get libraryOwners(): readonly ByteString[] {
     const isWhole =
       this.obstacleCount === 0 && this.scope.databases.length === ALL_DATABASES.length;

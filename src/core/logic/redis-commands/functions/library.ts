@@ -35,7 +35,7 @@ export class Library {
 
   /** Throws a `CommandError` if the code is invalid or too large. */
   constructor(given: ByteString, outer?: Meter) {
-    const meter = new CompilationMeter(outer);
+    const meter = new CompilationMeter(outer, tooCostly);
     meter.allocate(given.length);
     // The argument is a slice of its batch, which the constants of the library would keep alive.
     const code = readByteString(arrayOfBytes(given));
@@ -78,6 +78,10 @@ export class Library {
       if (instance.isIntact()) this.#instance = instance;
     }
   }
+}
+
+function tooCostly(limit: string): CommandError {
+  return new CommandError(`ERR FUNCTION LOAD timeout: compiling the library and running its top level needs more than ${limit}`);
 }
 
 /** Returns the first line and the reason if FUNCTION LOAD would reject the code. */

@@ -92,21 +92,23 @@ export class CompilationMeter implements Meter {
   sizeBytes = 0;
   #work = 0;
   readonly #outer: Meter | undefined;
+  readonly #errorOf: typeof tooLarge;
 
-  constructor(outer: Meter | undefined) {
+  constructor(outer: Meter | undefined, errorOf = tooLarge) {
+ this.#errorOf = errorOf;
     this.#outer = outer;
   }
 
   charge(work: number): void {
     if ((this.#work += work) > MAX_SCRIPT_COMPILATION_WORK) {
-      throw tooLarge(`${MAX_SCRIPT_COMPILATION_WORK} units of work`);
+      throw this.#errorOf(`${MAX_SCRIPT_COMPILATION_WORK} units of work`);
     }
     this.#outer?.charge(work);
   }
 
   allocate(bytes: number): void {
     if ((this.sizeBytes += bytes) > MAX_COMPILED_SCRIPT_BYTES) {
-      throw tooLarge(`${MAX_COMPILED_SCRIPT_BYTES} bytes`);
+      throw this.#errorOf(`${MAX_COMPILED_SCRIPT_BYTES} bytes`);
     }
     this.#outer?.allocate(bytes);
   }

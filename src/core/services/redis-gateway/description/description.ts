@@ -72,7 +72,7 @@ function flagsOf(row: Row, name: string): string[] {
   // Redis calls a command a read or a write only if it concerns the key space.
   const access = row.group === 'pubSub' || row.group === 'server' ? undefined : data?.access;
   return namesOfTrue({
-    write: access === 'write',
+    write: access === 'write' || data?.readingSubcommands?.includes(name.split('|')[1]!) === false,
     readonly: access === 'read',
     denyoom: NEEDS_MEMORY.has(name),
     pubsub: row.group === 'pubSub',
