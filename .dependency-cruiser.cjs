@@ -60,7 +60,7 @@ const MODULES = {
   'object-store': { imports: ['files', 'platform'], node: ANY, packages: ['@aws-sdk/client-s3', 'age-encryption'] },
   'redis-transfer': { imports: ['client/(client|large-batches)', 'redis-commands/batch', 'redis-commands/execution/redis-overlay', 'files', 'kv/model', 'kv/redis', 'rdb'], types: ['client', 'redis-commands'], node: ['net', 'timers', 'tls'] },
   survey:    { imports: ['redis-commands/commands/keys/introspection', 'redis-transfer'] },
-  formats:   { imports: ['files', 'kv/model', 'kv/redis/native-keys', 'rdb', 'redis-transfer/(key-piece|piece-edits)'], node: ['buffer', 'stream', 'util', 'v8'], packages: ['@streamparser/json', 'csv-parse', 'zod'] },
+  formats:   { imports: ['files', 'kv/model', 'kv/redis/(libraries|native-keys)', 'rdb', 'redis-transfer/(key-piece|piece-edits)'], node: ['buffer', 'stream', 'util', 'v8'], packages: ['@streamparser/json', 'csv-parse', 'zod'] },
   backup:    { imports: ['certificates', 'client', 'cluster', 'files', 'formats', 'kv', 'object-store', 'platform', 'storage', 'redis-transfer/piece-edits', 'wire', BALLOT], types: ['config', 'redis-transfer'], node: ['crypto', 'path', 'timers'] },
   import:    { imports: ['backup', 'client', 'files', 'kv', 'redis-commands', 'redis-transfer', 'wire'], types: ['formats', 'object-store'], node: ['crypto', 'timers', 'v8'], packages: ['zod'] },
   archive:   { imports: ['backup', 'client/archive-calls', 'cluster/directory', 'files', 'kv', 'object-store', 'storage/format', 'wire'], types: ['client'], node: ['crypto', 'events', 'fs', 'path', 'stream', 'timers', 'zlib'], packages: ['proper-lockfile'] },

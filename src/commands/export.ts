@@ -24,8 +24,12 @@ import {
 } from '../core/tools/formats/index.js';
 import { LISTPACK_FORMS, type ListpackForm } from '../core/logic/rdb/index.js';
 import { printable } from '../core/base/text.js';
-import { SHARED, type OwnedLibrary } from '../core/logic/kv/redis/libraries.js';
-import { describeLibraries } from '../core/tools/import/index.js';
+import {
+  describeLibraries,
+  nameOfLibrary,
+  SHARED,
+  type OwnedLibrary,
+} from '../core/tools/import/index.js';
 import { describeKey, type KeyPiece } from '../core/tools/redis-transfer/index.js';
 
 const FORMATS = [...EXPORT_FORMATS, 'rdb'] as const;
@@ -173,7 +177,7 @@ export default class Export extends ClusterCommand {
       }
       if (hasPieces && format === 'csv') throw cannotHold(redisKeys);
       // These lines come first, so that `import` sees at once that this is no list of operations.
-      yield* libraries.map(lineOfLibrary);
+      yield* libraries.map((each) => lineOfLibrary(each, nameOfLibrary(each.code)));
       if (hasPieces) yield* writePieces(pieces.sorted());
       yield* writeRecords(sorter.sorted(), format);
     } finally {

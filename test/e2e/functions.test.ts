@@ -91,7 +91,14 @@ it('keeps every library with its owner in JSON Lines and in a backup', async () 
     expect(await results('large own')).toEqual([':2', ':3']);
     expect(await ask([['FCALL', 'own', '0']])).toEqual([MISSING]);
   }
-  await restored.ok('restore', cluster.path('all.omnikv'), '--nodes', '1', '--keep-users', '--redis');
+  await restored.ok(
+    'restore',
+    cluster.path('all.omnikv'),
+    '--nodes',
+    '1',
+    '--keep-users',
+    '--redis',
+  );
   await restored.ok('start');
   expect(await results('large own', restored)).toEqual([':2', ':3']);
   expect((await ask([auth, ['FLUSHALL']], restored))[1]).toMatch(/^-NOPERM/);

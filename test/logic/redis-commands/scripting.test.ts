@@ -6,7 +6,7 @@ import {
   checkScript,
   compileScript,
 } from '../../../src/core/logic/redis-commands/scripting/script.js';
-import { CompiledScripts } from '../../../src/core/logic/redis-commands/scripting/compiled-scripts.js';
+import { cachePerNode } from '../../../src/core/logic/redis-commands/scripting/compiled-scripts.js';
 import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../../src/core/base/limits.js';
 import { LocalRedis, unitOf } from './local-redis.js';
 
@@ -120,7 +120,7 @@ describe('compiled scripts', () => {
     ['number', 1, MAX_COMPILED_SCRIPTS],
     ['size', MAX_COMPILED_SCRIPT_BYTES / 8, 8],
   ])('are limited in %s, and one that is in use stays', (_limit, sizeBytes, capacity) => {
-    const cache = new CompiledScripts();
+    const cache = cachePerNode()({});
     const script = { ...compileScript('return 1'), sizeBytes };
     const names = Array.from({ length: 3 * capacity }, (_, at) => String(at));
     for (const name of names) {

@@ -12,7 +12,6 @@ import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { utf8ByteLength } from '../../base/text.js';
 import { bytesIn, type Content, type KeyPiece } from '../redis-transfer/key-piece.js';
 import { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import { nameOfLibrary } from '../../logic/redis-commands/functions/library.js';
 import { FormatError, MAX_RECORD_LENGTH } from './record.js';
 
 /** JSON needs six characters for each of these. */
@@ -34,10 +33,10 @@ export function lineOfPiece({ db, key, part, isLast, ttlMs, content }: KeyPiece)
   return `${JSON.stringify(record)}\n`;
 }
 
-export function lineOfLibrary({ owner, code }: OwnedLibrary): string {
+export function lineOfLibrary({ owner, code }: OwnedLibrary, name: string): string {
   const record = {
     op: 'redis',
-    key: nameOfLibrary(code),
+    key: name,
     type: 'library',
     owner: owner === SHARED ? undefined : owner,
     value: code,

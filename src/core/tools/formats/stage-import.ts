@@ -18,7 +18,6 @@ import {
   type KeyPlace,
 } from '../redis-transfer/key-piece.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import { checkLibrary } from '../../logic/redis-commands/functions/library.js';
 import { detectLayout, type CsvChoice } from './csv-layout.js';
 import { readSample, type DetectedFormat, type ImportFormat } from './detect-format.js';
 import { PieceSequence } from './piece-sequence.js';
@@ -134,8 +133,6 @@ class Stage implements RecordSink {
 
   addPiece(found: KeyPiece | OwnedLibrary, line: number): void {
     if ('code' in found) {
-      const problem = checkLibrary(found.code);
-      if (problem !== undefined) throw new FormatError(line, problem);
       this.libraries.push(found);
       return;
     }

@@ -1,7 +1,9 @@
 /** What every source of an import becomes once it has been read and validated. */
 
 import { bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
+import { OmnikvError } from '../../base/errors.js';
 import { valueSizeBytes } from '../../logic/kv/model/value.js';
+import { checkLibrary } from '../../logic/redis-commands/functions/library.js';
 import type { StagedImport } from '../formats/index.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import {
@@ -73,6 +75,13 @@ export function sizeOf(item: ImportItem): number {
 /** Closing the result closes `staged`. */
 export function dataOfText(staged: StagedImport, prefix: string): ImportData {
   const { format, keyCount, work, duplicateCount, hasPieces } = staged;
+  const [problem] = staged.libraries.flatMap(({ code }) => checkLibrary(code) ?? []);
+  if (problem !== undefined) {
+    staged.close();
+    throw new OmnikvError('OMNIKV_INVALID_VALUE', `${problem}; nothing was imported`, {
+      suggestions: ['Correct the file, then import it again.'],
+    });
+  }
   return {
     format,
     scope: {

@@ -81,13 +81,15 @@ export class Library {
 }
 
 function tooCostly(limit: string): CommandError {
-  return new CommandError(`ERR FUNCTION LOAD timeout: compiling the library and running its top level needs more than ${limit}`);
+  return new CommandError(
+    `ERR FUNCTION LOAD timeout: compiling the library and running its top level needs more than ${limit}`,
+  );
 }
 
 /** Returns the first line and the reason if FUNCTION LOAD would reject the code. */
 export function checkLibrary(code: ByteString): string | undefined {
   try {
-    void new Library(code);
+    new Library(code);
     return undefined;
   } catch (error) {
     const [line] = asCString(code).split('\n');

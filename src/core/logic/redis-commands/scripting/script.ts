@@ -95,7 +95,7 @@ export class CompilationMeter implements Meter {
   readonly #errorOf: typeof tooLarge;
 
   constructor(outer: Meter | undefined, errorOf = tooLarge) {
- this.#errorOf = errorOf;
+    this.#errorOf = errorOf;
     this.#outer = outer;
   }
 
