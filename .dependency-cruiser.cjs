@@ -64,7 +64,7 @@ const MODULES = {
   backup:    { imports: ['certificates', 'client', 'cluster', 'files', 'formats', 'kv', 'object-store', 'platform', 'storage', 'redis-transfer/piece-edits', 'wire', BALLOT], types: ['config', 'redis-transfer'], node: ['crypto', 'path', 'timers'] },
   import:    { imports: ['backup', 'client', 'files', 'kv', 'redis-commands', 'redis-transfer', 'wire'], types: ['formats', 'object-store'], node: ['crypto', 'timers', 'v8'], packages: ['zod'] },
   archive:   { imports: ['backup', 'client/archive-calls', 'cluster/directory', 'files', 'kv', 'object-store', 'storage/format', 'wire'], types: ['client'], node: ['crypto', 'events', 'fs', 'path', 'stream', 'timers', 'zlib'], packages: ['proper-lockfile'] },
-  'redis-gateway': { imports: ['certificates', 'redis-commands', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
+  'redis-gateway': { imports: ['server/monitor/(exposition|gateway-health)', 'kv/digest', 'certificates', 'redis-commands', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
   dashboard: { imports: ['admin', 'client', 'cluster', 'kv/model', 'platform', 'redis-transfer', 'survey'], node: ANY, packages: ['execa'] },
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', REAL_TIME], node: ANY },
 

@@ -202,7 +202,15 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The Redis gateway of {{ $labels.instance }} is down or has no quorum.
+          summary: The Redis gateway of {{ or $labels.gateway $labels.instance }} is down or has no quorum.
+
+      - alert: OmnikvClientLockedOut
+        expr: max by (job) (omnikv_locked_out_clients) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The nodes of {{ $labels.job }} keep rejecting a gateway or client. Run omnikv status.
 
       - alert: OmnikvRedisGatewayRestarts
         expr: increase(omnikv_redis_restarts_total[10m]) > 3
@@ -217,7 +225,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The Redis gateway of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its connections.
+          summary: The Redis gateway of {{ or $labels.gateway $labels.instance }} uses {{ $value | humanizePercentage }} of its connections.
 
       - alert: OmnikvRedisLoginsFail
         expr: rate(omnikv_redis_logins_failed_total[5m]) > 0.1
@@ -225,7 +233,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Clients of {{ $labels.instance }} keep sending wrong passwords.
+          summary: Clients of {{ or $labels.gateway $labels.instance }} keep sending wrong passwords.
 
       - alert: OmnikvRedisCertificateExpires
         # Only a certificate that the operator has supplied expires.
@@ -233,4 +241,4 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The Redis certificate of {{ $labels.instance }} expires within 14 days. Replace it, and send SIGHUP.
+          summary: The Redis certificate of {{ or $labels.gateway $labels.instance }} expires within 14 days. Replace it, and send SIGHUP.

@@ -23,7 +23,9 @@ import {
 } from '../core/management/cluster/index.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { printable } from '../core/base/text.js';
+import { counted } from './terminal/counted.js';
 import type { JsonObject, Output } from './terminal/output.js';
+import { wrapText } from './terminal/wrap-text.js';
 
 /** The argument NODES, in which the word `redis` names the gateway. */
 export interface ProcessChoice {
@@ -205,7 +207,15 @@ export async function renderGatewayStatus(
       output.line('Redis gateway: down; next: omnikv start redis');
     json = { redis: { state: 'down' } };
   }
-  for (const gateway of reported)
-    if (gateway !== own) output.line(printable(describeGateway(gateway)));
+  for (const gateway of reported) {
+    if (gateway === own) continue;
+    const { pids, version, commandCount = 0, errorCount = 0 } = gateway;
+    for (const line of wrapText(printable(describeGateway(gateway)), output.drawing.columns))
+      output.line(line);
+    if (pids.length > 0 || version === undefined) continue;
+    output.line(
+      `  omnikv ${printable(version)}, ${counted(commandCount, 'command')}, ${counted(errorCount, 'error')}`,
+    );
+  }
   return json;
 }

@@ -23,6 +23,10 @@ export default class Redis extends ClusterCommand {
   static override flags = {
     port: portFlag({ description: 'also listen on this port of 127.0.0.1' }),
     ...gatewayFlags(''),
+    http: string({
+      description: 'serve /metrics, /livez and /readyz here',
+      helpValue: 'HOST:PORT',
+    }),
     socket: string({ description: 'listen here instead of on run/redis.sock', helpValue: 'PATH' }),
   };
 

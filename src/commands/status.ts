@@ -18,6 +18,7 @@ import {
   statusNotes,
   usageLines,
 } from '../cli/views/render-status.js';
+import { workloadLines } from '../cli/views/render-workload.js';
 import { archiveLines, collectOverview, statusToJson } from '../core/management/admin/index.js';
 import { renderGatewayStatus } from '../cli/redis-gateway.js';
 import { dataDirectoryOf } from '../core/management/cluster/index.js';
@@ -63,6 +64,7 @@ export default class Status extends ClusterCommand {
       ...diskFaultLines(status.diskFaults ?? [], Date.now()).map(
         (line) => `injected into the ${line}`,
       ),
+      ...workloadLines(overview, this.output.drawing.columns),
       ...usageLines(status, flags.detail),
       ...archiveLines(status),
       ...(flags.detail ? ['', ...detailTable(status), ...loopDelays(status)] : []),

@@ -264,6 +264,31 @@ describe('on one node under omnikv run', () => {
   });
 });
 
+describe('with a gateway beside an application', () => {
+  beforeAll(async () => {
+    cluster = new TempCluster();
+    const [port, http, redis] = await freePorts(3);
+    await commands(`init --nodes 1 --listen 127.0.0.1:${port}`)();
+    const file = cluster.path('config', 'node1.toml');
+    writeFileSync(
+      file,
+      readFileSync(file, 'utf8').replace(/^\[http\]$/m, `$&\nlisten = "127.0.0.1:${http}"`),
+    );
+    await cluster.ok('start');
+    const { invitation } = await cluster.json('invite', 'writer', 'shop');
+    const application = new TempCluster();
+    await application.ok('join', String(invitation), '--redis', String(redis));
+    rules = new AlertRules(cluster, () => [http!]);
+    return async () => {
+      await application.ok('stop');
+      await application.dispose();
+      await cluster.dispose();
+    };
+  });
+
+  itFires('ClientLockedOut', 'its access is revoked', commands('access revoke shop'));
+});
+
 it('every shipped alert has a fault above', () => {
   expect(ALERT_NAMES.filter((name) => !tested.has(name))).toEqual([]);
 });

@@ -67,6 +67,7 @@ export function gatewayConfigOf(
       keyFile: flag('key'),
       passwordFile: flag('password-file'),
       masterName: flag('master-name'),
+      http: flag('http'),
     },
     workingDirectory(),
   );

@@ -12,6 +12,7 @@ import { describeGateway } from '../../core/management/admin/status/gateway-over
 import { counted } from '../terminal/counted.js';
 import { AGO_INDENT, agoLine, type TimedLine } from './event-lines.js';
 import { drawCluster, hasOddLink } from './draw-cluster.js';
+import { workloadLines } from './render-workload.js';
 import { formatDuration, printable } from '../../core/base/text.js';
 import type { Drawing } from '../terminal/output.js';
 import { wrapText } from '../terminal/wrap-text.js';
@@ -22,6 +23,7 @@ export interface Sample {
 }
 
 const SHOWN_EVENTS = 10;
+const SHOWN_GATEWAYS = 3;
 const SHOWN_BARS = 30;
 const BARS = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'] as const;
 
@@ -39,17 +41,31 @@ export function drawTop(view: TopView, drawing: Drawing): string[] {
   const { picture } = view;
   const { columns, rows } = drawing;
   const head = [headLine(view, columns), ''];
-  const gateways = (picture.gateways ?? []).map((gateway) =>
-    printable(describeGateway(gateway)).slice(0, columns),
-  );
-  const bare = [...drawCluster(picture, { ...drawing, hasLinks: false }), ...gateways];
-  const whole = [...drawCluster(picture, { ...drawing, hasLinks: true }), ...gateways];
+  const workload = [
+    ...workloadLines(picture, columns),
+    ...serviceLines(picture).map((line) => printable(line).slice(0, columns)),
+  ];
+  const bare = [...drawCluster(picture, { ...drawing, hasLinks: false }), ...workload];
+  const whole = [...drawCluster(picture, { ...drawing, hasLinks: true }), ...workload];
   // The last row is reserved for the cursor.
   const rowsLeftBy = (cluster: readonly string[]) => rows - 1 - head.length - cluster.length - 1;
   const hasLinks = rowsLeftBy(whole) >= (hasOddLink(picture) ? -1 : SHOWN_EVENTS);
   const cluster = hasLinks ? whole : bare;
   const eventRows = Math.min(rowsLeftBy(cluster), Math.max(SHOWN_EVENTS, rows - 30));
   return [...head, ...cluster, ...lastEvents(view, { columns, rows: eventRows })];
+}
+
+/** Returns the age of the archive, and a few gateways, of which those with a problem come first. */
+function serviceLines({ archive, gateways = [] }: ClusterOverview): string[] {
+  const lines = gateways
+    .toSorted((a, b) => Number(a.state === 'ready') - Number(b.state === 'ready'))
+    .slice(0, SHOWN_GATEWAYS)
+    .map(describeGateway);
+  if (gateways.length > SHOWN_GATEWAYS)
+    lines.push(`omnikv status lists all ${gateways.length} gateways`);
+  if (typeof archive?.ageMs === 'number')
+    lines.push(`archive: had every write ${formatDuration(archive.ageMs)} ago`);
+  return lines;
 }
 
 /** Returns a blank line, followed by as many of the latest events as fit completely. */

@@ -71,6 +71,6 @@ export function parseIdentityUri(uri: string, serial: number): Identity | undefi
   return role !== undefined && isClientName(name) ? { clusterId, role, name, serial } : undefined;
 }
 
-function holderOf(identity: Identity): string {
+export function holderOf(identity: Identity): string {
   return identity.role === 'node' ? String(identity.pid) : identity.name;
 }

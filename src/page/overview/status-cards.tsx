@@ -12,18 +12,18 @@ export function GatewaysCard({ picture: { gateways = [] } }: Scene): JSX.Element
       <h2>Redis gateways</h2>
       {gateways.length === 0 && <p class="empty">No gateway reports to this cluster.</p>}
       <ul>
-        {gateways.map(({ pids, url, state, summary, commandCount, errorCount }, at) => {
+        {gateways.map(({ name, version, url, state, summary, commandCount, errorCount }, at) => {
           const counts =
             commandCount !== undefined &&
             `${countText(commandCount)} commands, ${countText(errorCount ?? 0)} failed`;
           return (
             <li key={at}>
               <b>
-                <UserText text={`Beside node${pids.length === 1 ? '' : 's'} ${pids.join(', ')}`} />
+                <UserText text={`Beside ${name}`} />
               </b>
               {state === 'ready' ? summary : <strong>{summary}</strong>}
               <small>
-                <UserText text={[url, counts].filter(Boolean).join(' · ')} />
+                <UserText text={[url, version, counts].filter(Boolean).join(' · ')} />
               </small>
             </li>
           );

@@ -85,6 +85,10 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
       error: maybe(name),
     }),
   }),
+  fc.record({
+    kind: kind('gatewayReport'),
+    notice: fc.record({ host: name, place: fc.constant('1'), report: fc.constant(undefined) }),
+  }),
   fc.record({ kind: kind('forgetArchive') }),
   fc.record({ kind: kind('backupStored'), backup: fc.constantFrom(...BACKUP_KINDS) }),
   fc.record({ kind: kind('snapshotBytes'), snapshotIdx: uint, position: uint }),

@@ -211,6 +211,11 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
       },
     ],
   ],
+  gatewayReport: [
+    'reader',
+    'no data',
+    () => [{ kind: 'gatewayReport', notice: { host: 'app', place: '1', report: undefined } }],
+  ],
   forgetArchive: ['admin', 'data', () => [{ kind: 'forgetArchive' }]],
   backupStored: ['admin', 'data', () => [{ kind: 'backupStored', backup: 'file' }]],
   events: ['reader', 'no data', () => [{ kind: 'events' }]],

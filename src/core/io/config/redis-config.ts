@@ -7,6 +7,7 @@ import { OmnikvError } from '../../base/errors.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import type { ClusterLayout } from './cluster-layout.js';
 import { configError, shown, type ConfigProblem } from './config-problem.js';
+import { ALLOWED_HTTP_ADDRESS, parseHttpAddress, type HttpAddress } from './http-address.js';
 import { readTomlDocument } from './toml-document.js';
 
 export const DEFAULT_REDIS_PORT = 6_379;
@@ -25,6 +26,7 @@ export interface RedisConfig {
   readonly tls?: boolean | undefined;
   readonly certificateFile?: string | undefined;
   readonly keyFile?: string | undefined;
+  readonly http?: HttpAddress | undefined;
   readonly masterName?: string | undefined;
 }
 
@@ -79,6 +81,11 @@ const SETTINGS: { readonly [Name in keyof RedisConfig]-?: Setting<RedisConfig[Na
     allowed: '1 to 64 letters, digits, dots, hyphens and underscores',
     read: (value) =>
       typeof value === 'string' && /^[\w.-]{1,64}$/.test(value) ? value : undefined,
+  },
+  http: {
+    key: 'http',
+    allowed: ALLOWED_HTTP_ADDRESS,
+    read: (value) => (typeof value === 'string' ? parseHttpAddress(value) : undefined),
   },
 };
 

@@ -72,6 +72,8 @@ export interface NodeStatus {
   readonly whyNotListening?: string | undefined;
   /** Absent if the node's directory neither runs nor configures a gateway. */
   readonly redis?: GatewayStatus | undefined;
+  /** Absent before protocol 12, and for a credential with a prefix. */
+  readonly reportedGateways?: readonly ReportedGateway[] | undefined;
   /** Conditions that an operator should know about, as sentences. Absent in earlier versions. */
   readonly warnings?: readonly string[];
   /**
@@ -200,6 +202,8 @@ export interface StoreStatus {
 export interface GatewayReport {
   /** `waiting` means that the listen address does not exist yet. */
   readonly state: 'ready' | 'noQuorum' | 'waiting';
+  /** Older gateways omit this field. */
+  readonly version?: string | undefined;
   readonly osPid: number;
   readonly atEpochMs: number;
   /** The URL of the network port or of the loopback port. Absent if there is only a Unix socket. */
@@ -227,6 +231,23 @@ export interface GatewayStatus {
   readonly restartCount?: number | undefined;
   /** Absent if the gateway is down or does not respond. */
   readonly report?: GatewayReport | undefined;
+}
+
+/** What a gateway outside the nodes' directories sends to every member. */
+export interface GatewayNotice {
+  readonly host: string;
+  /** Distinguishes the gateways of one host, and stays the same across restarts. */
+  readonly place: string;
+  /** Undefined if the gateway is stopping. */
+  readonly report: GatewayReport | undefined;
+}
+
+/** The last `GatewayNotice` that a node has received from a gateway. Its id is equal on all nodes. */
+export interface ReportedGateway extends GatewayStatus {
+  readonly credential: string;
+  readonly host: string;
+  readonly ageMs: number;
+  readonly isStopped: boolean;
 }
 
 /** The last `ArchiveReport` that a node has received, as of now. What it was never told is null. */

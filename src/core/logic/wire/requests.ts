@@ -44,6 +44,7 @@ import type {
   Reconfiguration,
   ScanRange,
 } from './client-messages.js';
+import { gatewayNotice } from './gateway-notice-codec.js';
 import {
   COORDINATION_VERSION,
   DIGEST_VERSION,
@@ -480,6 +481,18 @@ export const REQUESTS = {
     reachOf: () => ALL_DATA,
     write: (writer, body) => archiveReport.write(writer, body.report),
     read: (reader) => ({ kind: 'archiveReport', report: archiveReport.read(reader) }),
+  },
+  gatewayReport: {
+    code: 45,
+    sinceVersion: RECOVERY_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'clientService',
+    reply: 'pong',
+    role: 'reader',
+    reachOf: () => NO_DATA,
+    write: (writer, body) => gatewayNotice.write(writer, body.notice),
+    read: (reader) => ({ kind: 'gatewayReport', notice: gatewayNotice.read(reader) }),
   },
   forgetArchive: {
     code: 44,

@@ -8,6 +8,7 @@
  */
 
 import { unreachable } from '../../base/assert.js';
+import { holderOf } from '../../base/identity.js';
 import { valueSizeBytes } from '../../logic/kv/model/value.js';
 import { HAND_OVER_TIMEOUT_MS } from '../../base/limits.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
@@ -33,6 +34,7 @@ import type { Invited } from './access/invitations.js';
 import { refusalOf } from './access/own-requests.js';
 import { BusyNotices } from './busy-notices.js';
 import type { BackupWatch } from './monitor/backup-watch.js';
+import type { ReportedGateways } from './monitor/reported-gateways.js';
 import type { RequestMeter } from './monitor/request-meter.js';
 import { forOlderClient, forOlderGateway, OVER_QUOTA } from './older-clients.js';
 import type { SnapshotDownload } from './snapshot-download.js';
@@ -46,19 +48,20 @@ export interface ClientServiceOptions {
   readonly meter: RequestMeter;
   /** Fits the advice in rejections to the way the node runs. */
   readonly supervision?: Supervision | undefined;
-  /** Returns the metrics in the Prometheus text format. */
-  readonly metrics: () => string;
+  /** Returns the metrics in the Prometheus text format, with or without other clients' gateways. */
+  readonly metrics: (showsOthers: boolean) => string;
   /** Returns why writes are rejected while the node is founding a cluster (M14). */
   readonly whyWaiting?: (() => string | undefined) | undefined;
   /** Whether this node leads and the write does not fit the quota in the applied state. */
   readonly exceedsQuota: (operation: Operation) => boolean;
-  /** Returns the `NodeStatus` as JSON, with or without the digests of the whole store. */
-  readonly describeStatus: (hasDigests: boolean) => string;
+  /** Returns the `NodeStatus` as JSON, with or without the store's digests and other clients. */
+  readonly describeStatus: (seesAll: boolean) => string;
   /** Returns the node's recent events as JSON. */
   readonly describeEvents: () => string;
   readonly newDownload: () => SnapshotDownload;
   readonly reloadFaults: () => void;
   readonly backups?: Pick<BackupWatch, 'record' | 'recordArchive'> | undefined;
+  readonly gateways?: ReportedGateways | undefined;
   readonly requestDigest: (atIdx: number) => void;
   /** Proposes new members. Returns why not, or undefined if they were proposed. */
   readonly reconfigure: (change: Reconfiguration) => Refusal | undefined;
@@ -206,7 +209,7 @@ export class ClientService {
         void this.#downloadOf(connection).read(body).then(reply);
         return;
       case 'metrics':
-        reply({ kind: 'metrics', text: options.metrics() });
+        reply({ kind: 'metrics', text: options.metrics(this.#seesAllKeys(serial)) });
         return;
       case 'reloadFaults':
         options.reloadFaults();
@@ -218,6 +221,10 @@ export class ClientService {
         return;
       case 'archiveReport':
         void options.backups?.recordArchive(body.report);
+        reply({ kind: 'pong' });
+        return;
+      case 'gatewayReport':
+        options.gateways?.record(holderOf(connection.caller), body.notice);
         reply({ kind: 'pong' });
         return;
       case 'digest':

@@ -35,6 +35,7 @@ export interface NodeNetworkOptions {
   readonly handshakeLimit: number;
   readonly socketServer: Pick<SocketServer, 'acceptAuthenticated'>;
   readonly routeTo: ForwarderOptions['routeTo'];
+  readonly onLockedOut: (caller: string, reason: string) => void;
   readonly logger: Logger;
 }
 
@@ -83,6 +84,7 @@ export class NodeNetwork {
         credentials: this.#credentials!,
         onAuthenticated: (socket, identity) => socketServer.acceptAuthenticated(socket, identity),
         routeTo: this.#options.routeTo,
+        onLockedOut: this.#options.onLockedOut,
       },
       pskServices,
       handshakeLimit,

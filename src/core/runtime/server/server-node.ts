@@ -37,11 +37,14 @@ import { FaultLoader } from './fault-loader.js';
 import { FaultyDisk } from './faulty-disk.js';
 import { LowPriorityStart } from './low-priority-start.js';
 import { NodeMemory } from './memory-budget.js';
+import { describeIdentity } from '../../base/identity.js';
 import { BackupWatch } from './monitor/backup-watch.js';
 import { DiskWatch } from './monitor/disk-watch.js';
 import { Histogram } from './monitor/exposition.js';
 import { GatewayWatch } from './monitor/gateway-watch.js';
+import { Lockouts } from './monitor/lockouts.js';
 import { NodeMonitor } from './monitor/node-monitor.js';
+import { ReportedGateways } from './monitor/reported-gateways.js';
 import { RequestMeter } from './monitor/request-meter.js';
 import { SymptomWatch } from './monitor/symptom-watch.js';
 import { NodeHost, type NodeHostHandlers } from './node-host.js';
@@ -74,6 +77,8 @@ export class ServerNode {
   readonly monitor: NodeMonitor;
   readonly gateway: GatewayWatch;
   readonly access: NodeAccess;
+  readonly #reportedGateways = new ReportedGateways(nodeClock);
+  readonly #lockouts = new Lockouts(nodeClock);
   readonly #options: ServerNodeOptions;
   readonly #storage: PersistentStorage<Uint8Array>;
   readonly #stateMachine = new KvStateMachine((nodeRandom.fraction() * 2 ** 32) | 0);
@@ -260,18 +265,24 @@ export class ServerNode {
       hasPort: config.network !== undefined,
       endpointOf: (peer) => this.access.endpointOf(peer) ?? this.#watchdog.endpointOf(peer),
       credentials: () => this.#network?.credentials,
-      gate: (caller) => this.access.gate(caller),
+      gate: (caller) => {
+        const decision = this.access.gate(caller);
+        if (decision === 'revoked')
+          this.#lockouts.record(describeIdentity(caller), 'its access was revoked');
+        return decision;
+      },
       services: {
         meter: this.#requests,
         supervision: this.#options.supervision,
-        metrics: () => this.monitor.metrics(),
+        metrics: (showsOthers) => this.monitor.metrics(showsOthers),
+        gateways: this.#reportedGateways,
         whyWaiting: () => this.#founding?.whyWaiting,
         members: () => this.access.members(),
         invite: (invitation) => this.access.invitations.create(invitation),
         exceedsQuota: (operation) =>
           this.#stateMachine.store.exceedsQuota(operation, this.#stateMachine.appliedIdx) &&
           this.#replica.status().isServing,
-        describeStatus: (hasDigests) => this.#describeStatus(hasDigests),
+        describeStatus: (seesAll) => this.#describeStatus(seesAll),
         describeEvents: () => logger.describe(),
         newDownload: () => new SnapshotDownload(dataPath, nodeScheduler),
         reloadFaults: () => this.#faults.reload(),
@@ -365,6 +376,8 @@ export class ServerNode {
       network: this.#network,
       founding: this.#founding,
       gateway: this.gateway,
+      reportedGateways: this.#reportedGateways,
+      lockouts: this.#lockouts,
       backups: this.#backups,
       requests: this.#requests,
       memoryBudget: this.#memory.budget,
@@ -385,6 +398,7 @@ export class ServerNode {
       handshakeLimit: tlsHandshakeLimit(machine.openFileLimit()),
       socketServer: this.#host.socketServer,
       routeTo: (pid, caller) => this.access.routeTo(pid, caller),
+      onLockedOut: (caller, reason) => this.#lockouts.record(caller, reason),
       logger,
     });
   }
@@ -444,7 +458,7 @@ export class ServerNode {
       : { usedBytes: use.totalBytes, budgetBytes };
   }
 
-  #describeStatus(hasDigests: boolean): string {
+  #describeStatus(seesAll: boolean): string {
     const { config, version } = this.#options;
     const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
     const whyNotListening = this.#network?.whyWaiting;
@@ -463,7 +477,7 @@ export class ServerNode {
       fetched: this.#replica.snapshots?.fetched ?? null,
       noRoomForBytes: this.#replica.snapshots?.noRoomForBytes,
       snapshotIdx: this.#storage.state().snapshotIdx,
-      snapshotDigests: hasDigests ? this.#replica.snapshots?.digests.status : undefined,
+      snapshotDigests: seesAll ? this.#replica.snapshots?.digests.status : undefined,
       isLoading,
       recovered: this.#recovered,
       store: isLoading ? undefined : this.#describeStore(),
@@ -471,15 +485,17 @@ export class ServerNode {
       isDiskFull: this.#replica.isDiskFull,
       whyNotListening,
       redis: this.gateway.status(),
+      reportedGateways: seesAll ? this.#reportedGateways.list() : undefined,
       warnings: [
         ...(whyNotListening === undefined ? [] : [whyNotListening]),
+        ...(seesAll ? this.#lockouts.warnings() : []),
         ...this.#replica.warnings.map((text) => fitText(text, this.#options.supervision)),
       ],
       loopDelay: this.#loopDelay.summary(),
       symptoms: this.#watch.symptoms,
       disk: this.#storage.diskSpace,
       diskFault: this.#disk.fault,
-      digest: isLoading || !hasDigests ? undefined : this.#digest.read(this.#replica.isAtRest),
+      digest: isLoading || !seesAll ? undefined : this.#digest.read(this.#replica.isAtRest),
     };
     return JSON.stringify(status);
   }

@@ -53,7 +53,8 @@ export async function serveHealth(
   server.on('error', () => undefined);
   await wait.begin(async () => {
     const { port } = await bind(server, tcpEndpoint(address.host, address.port), {
-      remedy: 'Choose another address with listen under [http], or with omnikv run --http.',
+      remedy:
+        'Choose another address with --http, with listen under [http], or with http in redis.toml.',
       isClosed: () => isClosed,
     });
     logger.info('http-listening', { host: address.host, port });

@@ -44,6 +44,8 @@ export interface TlsListenerOptions {
     onAuthenticated(socket: TLSSocket, identity: Identity): void;
     /** Without this, the node forwards no connection to another node. */
     readonly routeTo?: ForwarderOptions['routeTo'];
+    /** Called for a caller whose certificate is one of omnikv, but is not valid in this cluster. */
+    readonly onLockedOut?: (caller: string, reason: string) => void;
   };
   /** The first service that knows a name serves it. The list is read for each connection. */
   readonly pskServices: readonly PskService[];
@@ -198,6 +200,8 @@ export class TlsListener {
       if (isForThisNode) node.onAuthenticated(socket, result);
       else this.#forwarder.forward(socket, target, result);
     } else if (offer === undefined) {
+      if (result.problem === 'otherCluster' || result.problem === 'untrusted')
+        node.onLockedOut?.(`a caller at ${socket.remoteAddress}`, result.detail);
       this.#reject(socket, result);
     } else {
       this.#reject(socket, {

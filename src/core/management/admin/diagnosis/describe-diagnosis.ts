@@ -108,6 +108,7 @@ export function describeRemark(remark: Remark): string {
     case 'behind':
       return `node ${remark.pid} lacks ${remark.lag} decided entries`;
     case 'archive':
+    case 'gateway':
       return remark.warning;
     case 'warnings':
       return `${nodeList(remark.pids)} ${remark.pids.length === 1 ? 'reports a warning' : 'report warnings'}`;

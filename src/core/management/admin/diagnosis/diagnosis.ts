@@ -15,6 +15,7 @@
  * | none                          | some, or none        | noLeader, with candidates             |
  */
 
+import { gatewayWarning } from '../status/gateway-overview.js';
 import type { DiskSpace } from '../../../logic/wire/node-status.js';
 import type { NodeState } from '../nodes/managed-cluster.js';
 import {
@@ -99,7 +100,7 @@ export type Remark =
   | { readonly kind: 'absent'; readonly state: AbsentState; readonly pids: readonly number[] }
   | { readonly kind: 'silent'; readonly pids: readonly number[] }
   | { readonly kind: 'behind'; readonly pid: number; readonly lag: number }
-  | { readonly kind: 'archive'; readonly warning: string }
+  | { readonly kind: 'archive' | 'gateway'; readonly warning: string }
   | { readonly kind: 'warnings'; readonly pids: readonly number[] }
   | SnapshotStep
   | { readonly kind: 'harmlessCuts'; readonly links: readonly string[] }
@@ -127,6 +128,8 @@ export function diagnose(overview: ClusterOverview): Diagnosis {
     remarks.push(...warningRemarks(overview));
     const warning = overview.archiveWarning;
     if (warning !== undefined) remarks.push({ kind: 'archive', warning });
+    const ofGateways = gatewayWarning(overview.gateways);
+    if (ofGateways !== undefined) remarks.push({ kind: 'gateway', warning: ofGateways });
     return { kind: 'leads', pid, n: ballot?.n, remarks, spare };
   }
   const sickNodes = sickNodesOf(overview);

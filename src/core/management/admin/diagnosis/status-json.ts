@@ -109,6 +109,7 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     isDataOpenToAll: node.isDataOpenToAll,
     isDiskFull: status?.isDiskFull ?? false,
     disk: status?.disk ?? null,
+    memory: status?.memory ?? null,
     loopDelay: status?.loopDelay ?? null,
     symptoms: symptomsOf(node, cluster.nodes),
     longPollCount: status?.store?.longPollCount ?? null,

@@ -1,10 +1,22 @@
 /** The Redis gateways of a cluster, as their nodes report them. This module is pure. */
 
-import type { GatewayReport, GatewayStatus } from '../../../logic/wire/node-status.js';
+import { formatDuration, printable } from '../../../base/text.js';
+import type {
+  GatewayReport,
+  GatewayStatus,
+  NodeStatus,
+  ReportedGateway,
+} from '../../../logic/wire/node-status.js';
 
 export interface GatewayOverview {
-  /** The nodes that share the gateway's directory. */
+  /** The nodes that share the gateway's directory. A gateway beside an application has none. */
   readonly pids: readonly number[];
+  /** Whose gateway this is, such as "node 1" or "shop on app1". */
+  readonly name: string;
+  /** The host and the credential are known only for a gateway without nodes. */
+  readonly host?: string | undefined;
+  readonly credential?: string | undefined;
+  readonly version: string | undefined;
   readonly isRemote: boolean;
   readonly state: GatewayReport['state'] | 'down';
   readonly url: string | undefined;
@@ -22,7 +34,7 @@ export interface GatewayOverview {
 interface ReportingNode {
   readonly pid: number;
   readonly isRemote?: boolean | undefined;
-  readonly status: { readonly redis?: GatewayStatus | undefined } | undefined;
+  readonly status: Pick<NodeStatus, 'redis' | 'reportedGateways'> | undefined;
 }
 
 const STATES = {
@@ -36,24 +48,64 @@ export function gatewaysOf(nodes: readonly ReportingNode[]): readonly GatewayOve
   const gateways = new Map<string, GatewayOverview>();
   for (const { pid, isRemote = false, status } of nodes) {
     if (status?.redis === undefined) continue;
-    const { id, report, restartCount } = status.redis;
+    const { id, report } = status.redis;
     // Hosts that were cloned from one image can have the same id.
     const key = `${id} ${report?.osPid} ${report?.url}`;
-    gateways.set(key, {
-      pids: [...(gateways.get(key)?.pids ?? []), pid],
-      isRemote,
-      state: report?.state ?? 'down',
-      url: report?.url,
-      osPid: report?.osPid,
-      clientCount: report?.clientCount,
-      commandCount: report?.commandCount,
-      commandsPerSecond: report?.commandsPerSecond,
-      errorCount: report?.errorCount,
-      restartCount,
-      summary: summaryOf(status.redis),
-    });
+    const pids = [...(gateways.get(key)?.pids ?? []), pid];
+    const name = `${pids.length === 1 ? 'node' : 'nodes'} ${pids.join(', ')}`;
+    gateways.set(key, { ...figuresOf(status.redis), pids, name, isRemote });
   }
-  return [...gateways.values()];
+  return [...gateways.values(), ...latestReports(nodes).map(overviewOfReported)];
+}
+
+/** The node that heard from a gateway last knows best whether it runs, has stopped or has vanished. */
+function latestReports(nodes: readonly ReportingNode[]): ReportedGateway[] {
+  const oldestFirst = nodes
+    .flatMap(({ status }) => status?.reportedGateways ?? [])
+    .sort((a, b) => b.ageMs - a.ageMs);
+  const latest = new Map(oldestFirst.map((gateway) => [gateway.id, gateway]));
+  return [...latest.values()]
+    .filter(({ isStopped }) => !isStopped)
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+function overviewOfReported(gateway: ReportedGateway): GatewayOverview {
+  const { credential, host, report, ageMs } = gateway;
+  return {
+    ...figuresOf(gateway),
+    ...(report === undefined && { summary: `down, silent for ${formatDuration(ageMs)}` }),
+    pids: [],
+    name: printable(`${credential} on ${host}`),
+    host,
+    credential,
+    isRemote: true,
+  };
+}
+
+function figuresOf(status: GatewayStatus): Omit<GatewayOverview, 'pids' | 'name' | 'isRemote'> {
+  const { report, restartCount } = status;
+  return {
+    state: report?.state ?? 'down',
+    version: report?.version,
+    url: report?.url,
+    osPid: report?.osPid,
+    clientCount: report?.clientCount,
+    commandCount: report?.commandCount,
+    commandsPerSecond: report?.commandsPerSecond,
+    errorCount: report?.errorCount,
+    restartCount,
+    summary: summaryOf(status),
+  };
+}
+
+/** Returns what is wrong with the gateways in a few words, or undefined if nothing is. */
+export function gatewayWarning(gateways: readonly GatewayOverview[] = []): string | undefined {
+  const [first, ...others] = gateways.filter(({ state }) => state !== 'ready');
+  if (others.length > 0) return `${others.length + 1} Redis gateways are not ready`;
+  return (
+    first &&
+    `the Redis gateway of ${first.name} is ${first.state === 'down' ? 'down' : 'not ready'}`
+  );
 }
 
 function summaryOf({ report, restartCount = 0 }: GatewayStatus): string {
@@ -65,9 +117,8 @@ function summaryOf({ report, restartCount = 0 }: GatewayStatus): string {
 }
 
 /** The line that `status` and `top` show. */
-export function describeGateway({ pids, url, summary }: GatewayOverview): string {
-  const nodes = `${pids.length === 1 ? 'node' : 'nodes'} ${pids.join(', ')}`;
-  return `Redis gateway of ${nodes}${url === undefined ? '' : ` at ${url}`}: ${summary}`;
+export function describeGateway({ name, url, summary }: GatewayOverview): string {
+  return `Redis gateway of ${name}${url === undefined ? '' : ` at ${url}`}: ${summary}`;
 }
 
 /** Every field is always present. */
@@ -80,5 +131,10 @@ export function gatewayToJson(gateway: GatewayOverview): Readonly<Record<string,
     clientCount: gateway.clientCount ?? null,
     commandCount: gateway.commandCount ?? null,
     restartCount: gateway.restartCount ?? null,
+    host: gateway.host ?? null,
+    credential: gateway.credential ?? null,
+    version: gateway.version ?? null,
+    commandsPerSecond: gateway.commandsPerSecond ?? null,
+    errorCount: gateway.errorCount ?? null,
   };
 }

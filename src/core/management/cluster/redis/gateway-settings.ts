@@ -20,6 +20,8 @@ export interface GatewaySettings {
   readonly network?: GatewayNetwork | undefined;
   /** The name under which Sentinel clients look for the cluster. */
   readonly masterName?: string | undefined;
+  /** Where the gateway serves its own metrics and health checks. */
+  readonly http?: RedisConfig['http'];
 }
 
 const GOOD_PASSWORD = 'This command prints a good password: openssl rand -hex 16';
@@ -69,11 +71,11 @@ function settingsOf(
   config: RedisConfig,
   sources: PasswordSources,
 ): GatewaySettings {
-  const { port, noPassword, masterName } = config;
+  const { port, noPassword, masterName, http } = config;
   const network = gatewayNetwork(config, cluster);
   const isExposed = network !== undefined && !isLoopback(network.listen);
   const password = passwordOf(config, sources, isExposed);
-  return { port, password, noPassword, network, masterName };
+  return { port, password, noPassword, network, masterName, http };
 }
 
 function passwordFileOf({ passwordFile }: RedisConfig, flags: RedisConfig): string | undefined {

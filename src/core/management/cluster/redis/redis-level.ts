@@ -9,7 +9,7 @@ import { encodeBatch } from '../../../logic/redis-commands/batch/batch.js';
 import { decodeResults } from '../../../logic/redis-commands/batch/results.js';
 import { RAISE_LEVEL, RAISED_LEVEL } from '../../../logic/redis-commands/commands/feature-level.js';
 import { connectToCluster } from '../directory/connect-to-cluster.js';
-import type { ClusterLocation } from '../directory/find-cluster.js';
+import { locateCluster, type Cluster } from '../directory/find-cluster.js';
 
 export type LevelOutcome =
   | { readonly kind: 'reached'; readonly level: number }
@@ -24,10 +24,8 @@ const OLDER_LEADER =
  * `OMNIKV_UPGRADE_PENDING`, which names the node, if the cluster cannot reach that level. Any other
  * failure is only returned, because a gateway may start while the nodes are down.
  */
-export async function requireRedisLevel(
-  cluster: ClusterLocation,
-): Promise<OmnikvError | undefined> {
-  const client = await connectToCluster(cluster);
+export async function requireRedisLevel(cluster: Cluster): Promise<OmnikvError | undefined> {
+  const client = await connect(cluster);
   const batch = new Uint8Array();
   try {
     await client.send({ kind: 'redis', batch }).catch((error: unknown) => {
@@ -48,8 +46,8 @@ export async function requireRedisLevel(
  * Raises the cluster to the level of all Redis commands, if every member supports it. Left to the
  * first command that needs it, the step could fall on a day when a member is down, and fail.
  */
-export async function raiseRedisLevel(cluster: ClusterLocation): Promise<LevelOutcome> {
-  const client = await connectToCluster(cluster);
+export async function raiseRedisLevel(cluster: Cluster): Promise<LevelOutcome> {
+  const client = await connect(cluster);
   try {
     return await requestLevel(client);
   } catch (error) {
@@ -58,6 +56,14 @@ export async function raiseRedisLevel(cluster: ClusterLocation): Promise<LevelOu
   } finally {
     client.close();
   }
+}
+
+/** A guest directory is passed as a cluster without nodes, which lacks its seeds and credentials. */
+function connect(cluster: Cluster): Promise<Client> {
+  const { pids, layout } = cluster;
+  return connectToCluster(
+    pids.length > 0 ? cluster : locateCluster({ directory: layout.directory }),
+  );
 }
 
 async function requestLevel(client: Pick<Client, 'send'>): Promise<LevelOutcome> {

@@ -2,7 +2,7 @@
  * A node's metrics and readiness.
  *
  * Most values are read from the node's parts when they are requested. Only the histograms and a few
- * counters are updated as the node works. No label contains a key or identifies a client.
+ * counters are updated as the node works. No label contains a key.
  */
 
 import type { KvStateMachine } from '../../../logic/kv/index.js';
@@ -19,8 +19,11 @@ import type { SocketServer } from '../../../io/transport/socket-server.js';
 import type { Symptom } from '../../../logic/wire/node-status.js';
 import type { BackupWatch } from './backup-watch.js';
 import { Exposition, Histogram } from './exposition.js';
+import { writeGatewayMetrics } from './gateway-health.js';
 import type { GatewayWatch } from './gateway-watch.js';
+import type { Lockouts } from './lockouts.js';
 import { whyNotReady } from './readiness.js';
+import type { ReportedGateways } from './reported-gateways.js';
 import type { RequestMeter } from './request-meter.js';
 import type { SymptomWatch } from './symptom-watch.js';
 
@@ -41,6 +44,8 @@ export interface MonitoredNode {
   /** Undefined unless the node was started with `omnikv run --members`. */
   readonly founding: { readonly whyWaiting: string | undefined } | undefined;
   readonly gateway: GatewayWatch;
+  readonly reportedGateways: ReportedGateways;
+  readonly lockouts: Lockouts;
   readonly backups: BackupWatch;
   readonly requests: RequestMeter;
   readonly memoryBudget: () => MemoryBudget;
@@ -77,7 +82,7 @@ export class NodeMonitor implements HealthSource {
     );
   }
 
-  metrics(): string {
+  metrics(showsOthers = true): string {
     const out = new Exposition();
     this.#writeProcess(out);
     this.#writeConsensus(out);
@@ -88,8 +93,25 @@ export class NodeMonitor implements HealthSource {
     this.#writeDisk(out);
     this.#writeSymptoms(out);
     this.#node.backups.writeMetrics(out);
-    this.#node.gateway.writeMetrics(out);
+    this.#writeGateways(out, showsOthers);
     return out.toString();
+  }
+
+  /** Only the leader exports the gateways that report to all nodes, so that a sum counts each once. */
+  #writeGateways(out: Exposition, showsOthers: boolean): void {
+    const { gateway, reportedGateways, lockouts, replica } = this.#node;
+    const own = gateway.status();
+    const others = (
+      showsOthers && replica.status().role === 'leader' ? reportedGateways.list() : []
+    )
+      .filter(({ isStopped }) => !isStopped)
+      .map(({ id, report }) => ({ report, labels: { gateway: id } }));
+    writeGatewayMetrics(out, own === undefined ? others : [own, ...others]);
+    out.gauge(
+      'omnikv_locked_out_clients',
+      'Callers whose certificates this node keeps rejecting.',
+      lockouts.warnings().length,
+    );
   }
 
   #writeProcess(out: Exposition): void {

@@ -46,7 +46,8 @@ export async function serveDirectory(options: DirectoryGatewayOptions): Promise<
   let reporting: Promise<void> | undefined;
   try {
     options.onReady(await publish(options));
-    reporting = server.report(cluster.layout.redisReportFile, ending.signal);
+    const file = cluster.pids.length > 0 ? cluster.layout.redisReportFile : undefined;
+    reporting = server.report(ending.signal, file);
     await watchFiles(options);
   } finally {
     ending.abort();

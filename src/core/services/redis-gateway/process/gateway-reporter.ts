@@ -1,90 +1,120 @@
-/** Finds out whether a gateway reaches a quorum, and writes its report for the node beside it. */
-
-import { constants } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+/** Finds out whether a gateway reaches a quorum, and tells the nodes and its own health checks. */
 
 import type { Client } from '../../../runtime/client/index.js';
 import { residentBytes } from '../../../io/platform/node/resident-bytes.js';
-import { OmnikvError } from '../../../base/errors.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { epochMs, realClock, sleep } from '../../../io/platform/node/real-time.js';
 import type { GatewayReport } from '../../../logic/wire/node-status.js';
+import type { Logger } from '../../../io/platform/ports/index.js';
+import type { HealthSource } from '../../../io/transport/port/health-server.js';
+import { Exposition } from '../../../runtime/server/monitor/exposition.js';
+import {
+  whyGatewayNotReady,
+  writeGatewayMetrics,
+} from '../../../runtime/server/monitor/gateway-health.js';
 import { isDelayed } from '../requests/failures.js';
 import { Quorum } from '../requests/quorum.js';
+import type { ReportSink } from './report-sinks.js';
 
 const INTERVAL_MS = 1_000;
 /** Longer than an election, so that a failover leaves the gateway ready. */
 const PROBE_DEADLINE_MS = 3_000;
-/**
- * Every report has this size and overwrites the last one in place. It therefore needs no free space
- * on the disk, and causes no flush that would compete with the node's log.
- */
-const REPORT_BYTES = 1_024;
-
-export interface ReporterOptions {
-  readonly client: Client;
-  readonly path: string;
-  readonly describe: (
-    hasQuorum: boolean,
-  ) => Omit<GatewayReport, 'osPid' | 'atEpochMs' | 'memoryBytes'>;
-  readonly signal: AbortSignal;
-}
-
-/** Reports until `signal` aborts. No write is in progress once the promise has resolved. */
-export async function keepReporting(options: ReporterOptions): Promise<void> {
-  const { client, path, describe, signal } = options;
-  let last = { commandCount: 0, atMs: -Infinity };
-  const write = async (hasQuorum: boolean): Promise<void> => {
-    const figures = describe(hasQuorum);
-    const now = { commandCount: figures.commandCount, atMs: realClock.nowMs() };
-    const rate =
-      (now.commandCount - last.commandCount) / Math.max(now.atMs - last.atMs, INTERVAL_MS);
-    last = now;
-    const own = {
-      commandsPerSecond: Math.max(0, Math.round(rate * 1_000)),
-      osPid: process.pid,
-      atEpochMs: epochMs(),
-      memoryBytes: residentBytes(),
-    };
-    const text = JSON.stringify({ ...figures, ...own }).padEnd(REPORT_BYTES);
-    // Without a report the gateway counts as down, which is no reason to stop serving.
-    await writeFile(path, text, {
-      flag: constants.O_WRONLY | constants.O_CREAT,
-      mode: 0o600,
-    }).catch(() => undefined);
-  };
-  await write(false);
-  while (!signal.aborted) {
-    await write(await reachesQuorum(client, signal));
-    await sleep(INTERVAL_MS, signal).catch(() => undefined);
-  }
-}
-
+const LOCKOUTS = new Set<string | undefined>([
+  'OMNIKV_CERTIFICATE',
+  'OMNIKV_NOT_ALLOWED',
+  'OMNIKV_WRONG_CLUSTER',
+]);
 /**
  * A linearizable read succeeds only with a quorum. This one is not a Redis command, which would
  * raise the feature level, and would keep an upgraded node unready until all others are upgraded.
  */
-function reachesQuorum(client: Client, signal: AbortSignal): Promise<boolean> {
-  return new Promise((resolve) => {
-    const settle = (isReached: boolean): void => {
-      signal.removeEventListener('abort', fail);
-      resolve(isReached);
+const PROBE = {
+  kind: 'getMany',
+  keys: [],
+  omitsValues: true,
+  consistency: 'linearizable',
+} as const;
+
+export interface ReporterOptions {
+  readonly client: Client;
+  readonly logger: Logger;
+  readonly describe: (
+    hasQuorum: boolean,
+  ) => Omit<GatewayReport, 'osPid' | 'atEpochMs' | 'memoryBytes'>;
+}
+
+export class GatewayReporter implements HealthSource {
+  readonly #options: ReporterOptions;
+  #last: GatewayReport | undefined;
+  #lastAtMs = -Infinity;
+  /** Why the nodes reject the gateway's credential. Only a successful probe clears it. */
+  #lockout: string | undefined;
+
+  constructor(options: ReporterOptions) {
+    this.#options = options;
+  }
+
+  /** Reports until `signal` aborts. The sink is idle once the promise has resolved. */
+  async run(sink: ReportSink, signal: AbortSignal): Promise<void> {
+    await sink(this.#measure(false));
+    while (!signal.aborted) {
+      await sink(this.#measure(await this.#reachesQuorum(signal)));
+      await sleep(INTERVAL_MS, signal).catch(() => undefined);
+    }
+    await sink(undefined);
+  }
+
+  whyNotReady(): string | undefined {
+    return this.#lockout === undefined
+      ? whyGatewayNotReady(this.#last)
+      : `the Redis gateway is locked out: ${this.#lockout}`;
+  }
+
+  metrics(): string {
+    const out = new Exposition();
+    writeGatewayMetrics(out, [{ report: this.#last }]);
+    return out.toString();
+  }
+
+  #measure(hasQuorum: boolean): GatewayReport {
+    const figures = this.#options.describe(hasQuorum);
+    const count = Math.max(0, figures.commandCount - (this.#last?.commandCount ?? 0));
+    const elapsedMs = Math.max(realClock.nowMs() - this.#lastAtMs, INTERVAL_MS);
+    this.#lastAtMs = realClock.nowMs();
+    this.#last = {
+      ...figures,
+      commandsPerSecond: Math.round((1_000 * count) / elapsedMs),
+      osPid: process.pid,
+      atEpochMs: Math.round(epochMs()),
+      memoryBytes: residentBytes(),
     };
-    const fail = (): void => settle(false);
-    signal.addEventListener('abort', fail);
-    const request = {
-      kind: 'getMany',
-      keys: [],
-      omitsValues: true,
-      consistency: 'linearizable',
-    } as const;
-    client
-      .send(request, { deadlineMs: PROBE_DEADLINE_MS, attemptMs: INTERVAL_MS, isPersistent: true })
-      .then(
-        () => true,
-        (error: unknown) => isOnlyWaiting(new Quorum(client), error),
-      )
-      .then(settle, fail);
-  });
+    return this.#last;
+  }
+
+  async #reachesQuorum(signal: AbortSignal): Promise<boolean> {
+    const { client, logger } = this.#options;
+    try {
+      await client.send(PROBE, {
+        deadlineMs: PROBE_DEADLINE_MS,
+        attemptMs: INTERVAL_MS,
+        isPersistent: true,
+        signal,
+      });
+      if (this.#lockout !== undefined) logger.info('locked-out-ended');
+      this.#lockout = undefined;
+      return true;
+    } catch (error) {
+      if (signal.aborted) return false;
+      if (!LOCKOUTS.has(errorIdOf(error)))
+        return await isOnlyWaiting(new Quorum(client), error).catch(() => false);
+      const reason = reasonOf(error);
+      const remedy =
+        'omnikv invite on a node, then omnikv stop and omnikv join --force --redis here';
+      if (this.#lockout === undefined) logger.error('locked-out', { reason, remedy });
+      this.#lockout = reason;
+      return false;
+    }
+  }
 }
 
 /** Whether the read failed because the leader is busy with other requests (G30). */

@@ -17,12 +17,14 @@ import { realClock, realScheduler } from '../../../io/platform/node/real-time.js
 import { nodeSocketFiles } from '../../../io/platform/node/socket-file.js';
 import type { Logger } from '../../../io/platform/ports/index.js';
 import { MissingAddressError } from '../../../io/transport/port/bind.js';
+import { serveHealth, type HealthServer } from '../../../io/transport/port/health-server.js';
 import { Gateway } from '../gateway/gateway.js';
 import { ceilingOf, memoryLimitsFor } from '../model/memory-limits.js';
-import { keepReporting } from './gateway-reporter.js';
+import { GatewayReporter } from './gateway-reporter.js';
 import { acceptTcp, listenOnPort, listenOnSocket } from './listeners.js';
 import { NetworkPort } from './network-port.js';
 import { OpenAccess } from './open-access.js';
+import { clusterSink, fileSink } from './report-sinks.js';
 
 const MAX_HANDSHAKES = 4_096;
 
@@ -40,6 +42,8 @@ export class GatewayServer {
   readonly #held: HeldMemory;
   readonly #network: NetworkPort | undefined;
   readonly #openAccess: OpenAccess | undefined;
+  readonly #reporter: GatewayReporter;
+  #health: HealthServer | undefined;
   #networkOpened: Promise<void> | undefined;
   #tcp: Server | undefined;
   #tcp6: Server | undefined;
@@ -50,6 +54,7 @@ export class GatewayServer {
     const { network, cluster, logger } = options;
     const fileCount = machine.openFileLimit() - RESERVED_FILES;
     const handshakeLimit = network?.tls ? Math.min(MAX_HANDSHAKES, Math.ceil(fileCount / 4)) : 0;
+    const version = readVersion();
     const memory = readProcessMemory();
     this.#held = new HeldMemory({
       ceilingBytes: () => ceilingOf(memory),
@@ -64,11 +69,16 @@ export class GatewayServer {
       clock: realClock,
       random: nodeRandom,
       logger: options.logger,
-      version: readVersion(),
+      version,
       password: options.password,
       masterName: options.masterName,
       maxConnections: Math.min(MAX_REDIS_CONNECTIONS, fileCount - handshakeLimit),
       memoryLimits: memoryLimitsFor(memory),
+    });
+    this.#reporter = new GatewayReporter({
+      client: options.client,
+      logger,
+      describe: (hasQuorum) => ({ ...this.#describe(hasQuorum), version }),
     });
     if (options.noPassword === true && (options.port ?? network) !== undefined) {
       logger.warn('no-password', {
@@ -109,7 +119,7 @@ export class GatewayServer {
 
   /** Starts to listen. A later call replaces the Unix socket, and keeps all connections. */
   async listen(path: string): Promise<void> {
-    const { port, logger } = this.#options;
+    const { port, http, logger } = this.#options;
     this.#unix?.server.close();
     this.#unix = undefined;
     const server = await listenOnSocket(this.#gateway, path, logger);
@@ -119,6 +129,7 @@ export class GatewayServer {
       this.#gateway.announce(tcpEndpoint('127.0.0.1', this.port));
     }
     await (this.#networkOpened ??= this.#network?.listen());
+    if (http !== undefined) this.#health ??= await serveHealth(http, this.#reporter, logger);
     logger.info('listening', { socket: path, port: this.port, url: this.url, osPid: process.pid });
   }
 
@@ -146,29 +157,31 @@ export class GatewayServer {
     else void this.#openAccess.accept(socket);
   }
 
-  /** Writes the gateway's report to `path` every second, until `signal` aborts. */
-  report(path: string, signal: AbortSignal): Promise<void> {
-    const { client } = this.#options;
+  /** Reports every second until `signal` aborts: to `file` if a node reads one, or else to all members. */
+  report(signal: AbortSignal, file?: string): Promise<void> {
+    const sink =
+      file === undefined
+        ? clusterSink(this.#options.client, this.#unix!.path, signal)
+        : fileSink(file);
+    return this.#reporter.run(sink, signal);
+  }
+
+  #describe(hasQuorum: boolean) {
     const [gateway, network] = [this.#gateway, this.#network];
     const loopbackUrl = this.port === undefined ? undefined : `redis://127.0.0.1:${this.port}`;
-    return keepReporting({
-      client,
-      path,
-      signal,
-      describe: (hasQuorum) => ({
-        state: network?.isListening === false ? 'waiting' : hasQuorum ? 'ready' : 'noQuorum',
-        url: this.url ?? loopbackUrl,
-        clientCount: gateway.clients.size,
-        maxClientCount: gateway.maxConnections,
-        blockedCount: gateway.blockedCount,
-        commandCount: gateway.totals.commands,
-        errorCount: gateway.totals.errorReplies,
-        failedLoginCount: gateway.totals.errorsByCode.get('WRONGPASS') ?? 0,
-        rejectedConnectionCount: gateway.totals.rejectedConnections,
-        failedHandshakeCount: network?.failedHandshakes ?? 0,
-        certificateExpiresAtEpochMs: network?.certificateExpiresAt,
-      }),
-    });
+    return {
+      state: network?.isListening === false ? 'waiting' : hasQuorum ? 'ready' : 'noQuorum',
+      url: this.url ?? loopbackUrl,
+      clientCount: gateway.clients.size,
+      maxClientCount: gateway.maxConnections,
+      blockedCount: gateway.blockedCount,
+      commandCount: gateway.totals.commands,
+      errorCount: gateway.totals.errorReplies,
+      failedLoginCount: gateway.totals.errorsByCode.get('WRONGPASS') ?? 0,
+      rejectedConnectionCount: gateway.totals.rejectedConnections,
+      failedHandshakeCount: network?.failedHandshakes ?? 0,
+      certificateExpiresAtEpochMs: network?.certificateExpiresAt,
+    } as const;
   }
 
   reloadCertificate(): void {
@@ -186,6 +199,7 @@ export class GatewayServer {
     this.#tcp6?.close();
     this.#openAccess?.close();
     this.#network?.close();
+    void this.#health?.close();
     const cutCount = await this.#gateway.close(SHUTDOWN_GRACE_MS);
     client.close();
     this.#held.stop();

@@ -1,6 +1,5 @@
 /** Runs a gateway in the calling process, for `omnikv redis`. */
 
-import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 
 import { ensureDirectory, writing } from '../../../management/cluster/directory/cluster-files.js';
@@ -75,7 +74,7 @@ async function serveSocket(server: GatewayServer, options: RunGatewayOptions): P
     if (options.socket === undefined) ensureDirectory(fileSystem, dirname(socket));
     await server.listen(socket);
     options.onReady({ socket, port: server.port, url: server.url, noPassword: server.noPassword });
-    if (!signal.aborted) await once(signal, 'abort');
+    await server.report(signal);
   } finally {
     await server.close();
   }

@@ -1,0 +1,89 @@
+/** The readiness and metrics of Redis gateways, as both the nodes and a gateway itself serve them. */
+
+import type { GatewayReport, GatewayStatus } from '../../../logic/wire/node-status.js';
+import type { Exposition, Labels } from './exposition.js';
+
+type Measured = Omit<GatewayStatus, 'id'> & { readonly labels?: Labels };
+
+const WHY_NOT_READY = {
+  ready: undefined,
+  noQuorum: 'the Redis gateway reaches no quorum',
+  waiting: 'the Redis gateway waits for its address',
+  down: 'the Redis gateway is down',
+} as const;
+
+export function whyGatewayNotReady(report: GatewayReport | undefined): string | undefined {
+  return WHY_NOT_READY[report?.state ?? 'down'];
+}
+
+export function writeGatewayMetrics(out: Exposition, gateways: readonly Measured[]): void {
+  if (gateways.length === 0) return;
+  const each = <Value>(valueOf: (gateway: Measured) => Value, labels?: Labels) =>
+    gateways.map((gateway) => [{ ...gateway.labels, ...labels }, valueOf(gateway)] as const);
+  out.gauge(
+    'omnikv_redis_up',
+    'Whether the Redis gateway runs and responds.',
+    each(({ report }) => report !== undefined),
+  );
+  out.gauge(
+    'omnikv_redis_is_ready',
+    'Whether the gateway listens and reaches a quorum.',
+    each(({ report }) => report?.state === 'ready'),
+  );
+  out.counter(
+    'omnikv_redis_restarts_total',
+    'Restarts of the gateway by omnikv run.',
+    each(({ restartCount }) => restartCount),
+  );
+  out.gauge(
+    'omnikv_redis_clients',
+    'Open connections of Redis clients.',
+    each(({ report }) => report?.clientCount),
+  );
+  out.gauge(
+    'omnikv_redis_max_clients',
+    'The limit on those connections.',
+    each(({ report }) => report?.maxClientCount),
+  );
+  out.gauge(
+    'omnikv_redis_blocked_clients',
+    'Clients in a blocking command.',
+    each(({ report }) => report?.blockedCount),
+  );
+  out.counter(
+    'omnikv_redis_commands_total',
+    'Commands that were answered.',
+    each(({ report }) => report?.commandCount),
+  );
+  out.counter(
+    'omnikv_redis_errors_total',
+    'Commands that got an error.',
+    each(({ report }) => report?.errorCount),
+  );
+  out.counter(
+    'omnikv_redis_logins_failed_total',
+    'Wrong names or passwords.',
+    each(({ report }) => report?.failedLoginCount),
+  );
+  out.counter(
+    'omnikv_redis_connections_rejected_total',
+    'Connections that the gateway turned away.',
+    [
+      ...each(({ report }) => report?.rejectedConnectionCount, { reason: 'limit' }),
+      ...each(({ report }) => report?.failedHandshakeCount, { reason: 'handshake' }),
+    ],
+  );
+  out.gauge(
+    'omnikv_redis_memory_bytes',
+    'Resident memory of the gateway.',
+    each(({ report }) => report?.memoryBytes),
+  );
+  out.gauge(
+    'omnikv_redis_certificate_expiry_timestamp_seconds',
+    'When the certificate that the operator has supplied expires.',
+    each(
+      ({ report }) =>
+        report?.certificateExpiresAtEpochMs && report.certificateExpiresAtEpochMs / 1_000,
+    ),
+  );
+}

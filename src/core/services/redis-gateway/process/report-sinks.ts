@@ -1,0 +1,51 @@
+/** The two ways in which a gateway's reports reach the nodes. */
+
+import { constants } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { hostname } from 'node:os';
+
+import { Digest } from '../../../logic/kv/digest.js';
+import type { GatewayReport } from '../../../logic/wire/node-status.js';
+import type { Client } from '../../../runtime/client/index.js';
+
+/** Never rejects, because a lost report is no reason to stop serving. Undefined announces a stop. */
+export type ReportSink = (report: GatewayReport | undefined) => Promise<void>;
+
+const DEADLINE_MS = 1_000;
+/** A dead member must not delay the gateway's exit for long. */
+const STOP_DEADLINE_MS = 300;
+/**
+ * Every report has this size and overwrites the last one in place. It therefore needs no free space
+ * on the disk, and causes no flush that would compete with the node's log.
+ */
+const REPORT_BYTES = 1_024;
+
+/** Reports to the nodes of the gateway's own directory, whatever their version. */
+export function fileSink(path: string): ReportSink {
+  const options = { flag: constants.O_WRONLY | constants.O_CREAT, mode: 0o600 };
+  return async (report) => {
+    if (report === undefined) return;
+    await writeFile(path, JSON.stringify(report).padEnd(REPORT_BYTES), options).catch(
+      () => undefined,
+    );
+  };
+}
+
+/** Reports to every member. A gateway that restarts at the same socket replaces its old report. */
+export function clusterSink(client: Client, socket: string, stopping: AbortSignal): ReportSink {
+  const host = hostname();
+  const place = new Digest().bytes(Buffer.from(socket)).hex().slice(0, 8);
+  let pids: readonly number[] = [];
+  return async (report) => {
+    const options =
+      report === undefined
+        ? { deadlineMs: STOP_DEADLINE_MS }
+        : { deadlineMs: DEADLINE_MS, signal: stopping };
+    if (report !== undefined) {
+      const known = await client.send({ kind: 'members' }, options).catch(() => undefined);
+      pids = known?.members.map(({ pid }) => pid) ?? pids;
+    }
+    const request = { kind: 'gatewayReport', notice: { host, place, report } } as const;
+    await Promise.allSettled(pids.map((node) => client.send(request, { ...options, node })));
+  };
+}

@@ -1,0 +1,61 @@
+import { describe, expect, it } from 'vitest';
+
+import type { GatewayNotice, GatewayReport } from '../../../src/core/logic/wire/node-status.js';
+import {
+  gatewaysOf,
+  gatewayWarning,
+} from '../../../src/core/management/admin/status/gateway-overview.js';
+import { Lockouts } from '../../../src/core/runtime/server/monitor/lockouts.js';
+import { ReportedGateways } from '../../../src/core/runtime/server/monitor/reported-gateways.js';
+
+let nowMs = 0;
+const clock = { nowMs: () => nowMs };
+const report = { state: 'ready', clientCount: 0 } as GatewayReport;
+const running: GatewayNotice = { host: 'app', place: '1', report };
+const stopped = { ...running, report: undefined };
+
+function shown(...nodes: ReportedGateways[]) {
+  return gatewaysOf(nodes.map((node, pid) => ({ pid, status: { reportedGateways: node.list() } })));
+}
+
+describe('a gateway beside an application', () => {
+  it('is down after ten silent seconds, and forgotten after an hour', () => {
+    const node = new ReportedGateways(clock);
+    node.record('shop', running);
+    expect(gatewayWarning(shown(node))).toBeUndefined();
+    nowMs += 10_000;
+    expect(gatewayWarning(shown(node))).toBe('the Redis gateway of shop on app is down');
+    nowMs += 3_600_000;
+    expect(shown(node)).toEqual([]);
+  });
+
+  it('is shown as the node that heard from it last knows it', () => {
+    const [near, far] = [new ReportedGateways(clock), new ReportedGateways(clock)];
+    far.record('shop', running);
+    nowMs += 60_000;
+    near.record('shop', running);
+    expect(shown(near, far)).toMatchObject([{ state: 'ready' }]);
+    near.record('shop', stopped);
+    expect(shown(near, far)).toEqual([]);
+  });
+
+  it('cannot be hidden or displaced by another credential', () => {
+    const node = new ReportedGateways(clock);
+    node.record('shop', running);
+    node.record('other', stopped);
+    for (let at = 0; at < 300; at++) node.record('other', { ...running, place: String(at) });
+    expect(node.list()).toHaveLength(129);
+    expect(shown(node).at(-1)).toMatchObject({ credential: 'shop', state: 'ready' });
+  });
+});
+
+it('a rejected caller causes a warning only while it keeps trying', () => {
+  const lockouts = new Lockouts(clock);
+  lockouts.record('shop', 'revoked');
+  nowMs += 5_000;
+  expect(lockouts.warnings()).toEqual([]);
+  lockouts.record('shop', 'revoked');
+  expect(lockouts.warnings()).toHaveLength(1);
+  nowMs += 15_000;
+  expect(lockouts.warnings()).toEqual([]);
+});
