@@ -100,6 +100,15 @@ describe.each(LIMITS)('a store at %s (G25)', (_, fill) => {
     expect(write(world, `HSET results all ${'y'.repeat(200_000)}`)).toBe(':1');
   });
 
+  it('accepts the records of pops whose net result is logged, also as packed hashes (G53)', () => {
+    const world = full();
+    world.write('LPOP jobs', 'LPOP jobs', 'LPOP jobs');
+    world.scheduler.advance(RESERVE_CREDIT_MS);
+    // In a leaf, the length of this value would look like a further digit of the id.
+    const record = (id: number) => write(world, `HSET job${id} a 1 id ${idOf(id).padEnd(50, '.')}`);
+    expect([1, 2, 3, 4].map(record)).toEqual([':2', ':2', ':2', REJECTED]);
+  });
+
   it('keeps its reserve closed before a pop, and again 30 s after it', () => {
     const world = full('RPUSH done a');
     const record = `HSET results a ${'y'.repeat(2_000)}`;
