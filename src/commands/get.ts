@@ -26,16 +26,19 @@ export default class Get extends VerbCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(Get);
-    const operation = readCommand(GET, flags, [args.key ?? '']);
     const { db } = flags;
     if (db !== undefined) {
       const { printKey, withExchange } = await import('../cli/operations/database-reads.js');
+      // The verb would reject a long or empty name, which a Redis key may have.
+      const fallback = flags.default as string | undefined;
+      const request = { db, key: args.key ?? '', fallback, showsMeta: flags.meta === true };
       const result = await withExchange(await this.openClient(flags), flags, (exchange) =>
-        printKey(this.output, exchange, { ...operation, db }),
+        printKey(this.output, exchange, request),
       );
       this.output.success(result);
       return;
     }
+    const operation = readCommand(GET, flags, [args.key ?? '']);
     let answer = await this.answerTo(operation, flags);
     const found = answer.found?.[0];
     if (operation.showsMeta && found !== undefined) {

@@ -28,7 +28,7 @@ const PROGRESS_MS = 1_000;
 
 export default class Usage extends StoreCommand {
   static override readonly effect = 'reads';
-  static override summary = 'Sum keys and bytes by database and prefix; name the largest keys.';
+  static override summary = 'Sum keys and bytes by prefix, and name the largest keys.';
   static override description =
     'A prefix ends with a colon or a slash. The sizes are those that count under the quota. The ' +
     'keys are read in short steps while other clients work, so the sums are not of one moment.';

@@ -62,6 +62,7 @@ it('get --db reports a missing key as get does, and rejects what it cannot do', 
     (await cluster.run(['get', 'none', ...args])).status;
   expect(await statusOf('--db', '3')).toBe(await statusOf());
   expect(await statusOf('--db', '3', '--default', 'x')).toBe(0);
+  expect(await linesOf('get', 'k'.repeat(2_000), '--db', '3', '--default', 'x')).toEqual(['x']);
   expect(await statusOf('--db', '16')).toBe(64);
   expect(await statusOf('--db', '3', '--consistency', 'local')).toBe(64);
 });

@@ -56,7 +56,7 @@ export async function withExchange<Result>(
 export async function printKey(
   output: Output,
   exchange: Exchange,
-  request: GetRequest & { readonly db: number },
+  request: Pick<GetRequest, 'key' | 'fallback'> & { db: number; showsMeta: boolean },
 ): Promise<JsonObject> {
   const { db, fallback, showsMeta } = request;
   const key = bytesOfText(request.key);
