@@ -3,8 +3,8 @@ import { itemToJson, scanLine } from '../terminal/render-value.js';
 import { defineVerb, READ_FLAGS, type Answer, type ScanRequest } from '../syntax/verb.js';
 
 /** Limits of one answer in a batch or a shell. The scan command streams instead. */
-const MAX_ITEMS = 10_000;
-const MAX_ITEMS_LENGTH = 8 * 1024 * 1024;
+export const MAX_ITEMS = 10_000;
+export const MAX_ITEMS_LENGTH = 8 * 1024 * 1024;
 
 export const SCAN = defineVerb({
   name: 'scan',

@@ -32,7 +32,7 @@ import { isHandledBy } from '../../logic/wire/requests.js';
 /** More than the kernel buffers. Above this backlog, progress depends on the client reading. */
 const UNREAD_BYTES = 256 * 1024;
 /** Requests up to this size, which Node reads in one chunk, need no memory reservation (R9). */
-const LARGE_REQUEST_BYTES = 64 * 1024;
+export const LARGE_REQUEST_BYTES = 64 * 1024;
 
 /** The resources that all client connections of a node share. */
 export interface ClientShares {

@@ -25,9 +25,9 @@ export interface HealthServer {
 
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 /** Few enough to leave the node the file descriptors that it has reserved for its log (R9). */
-const MAX_CONNECTIONS = 16;
+export const MAX_CONNECTIONS = 16;
 /** A connection is closed if it sends no complete request in this time. */
-const REQUEST_TIMEOUT_MS = 2_000;
+export const REQUEST_TIMEOUT_MS = 2_000;
 
 /** Rejects with `OMNIKV_PORT_IN_USE`. If the address is missing, it is awaited in the background. */
 export async function serveHealth(

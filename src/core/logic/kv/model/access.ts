@@ -165,7 +165,7 @@ export const NO_ACCESS: AccessState = { lastPid: 0, nodes: [], grants: [], invit
 export const INVITATION_ID_BYTES = 8;
 export const SALT_BYTES = 16;
 const SHA256_BYTES = 32;
-const MAX_NAME_BYTES = 63;
+export const MAX_NAME_BYTES = 63;
 const NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
 const ADDRESS = /^[!-~]+$/;
 

@@ -22,7 +22,7 @@ export interface Violation {
 }
 
 /** An upper bound for the size of a frame without its keys and values. */
-const FRAME_OVERHEAD_BYTES = 4_096;
+export const FRAME_OVERHEAD_BYTES = 4_096;
 
 /** Throws the violation as an error, if there is one. */
 export function refuse(violation: Violation | undefined): void {

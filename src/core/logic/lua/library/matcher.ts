@@ -7,7 +7,7 @@ import type { Value } from '../runtime/values.js';
 
 const MAX_CAPTURES = 32;
 /** Each capture and each quantifier that has alternatives left needs a level of recursion. */
-const MAX_DEPTH = 200;
+export const MAX_DEPTH = 200;
 
 export const NO_MATCH = -1;
 // A capture that has no length stores one of these instead.

@@ -17,7 +17,7 @@ export interface Token {
 
 /** These pay for the token, its node in the tree, and the closures that the node becomes. */
 const WORK_PER_TOKEN = 30;
-const BYTES_PER_TOKEN = 400;
+export const BYTES_PER_TOKEN = 400;
 
 const KEYWORDS = new Set(
   (

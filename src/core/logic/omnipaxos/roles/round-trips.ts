@@ -12,7 +12,7 @@ import type { Members } from '../model/members.js';
  * The longest round trip that counts as distance, as a multiple of the election timeout: 450 ms by
  * default. A peer that takes longer is considered overloaded or faulty.
  */
-const MAX_DISTANCE = 1.5;
+export const MAX_DISTANCE = 1.5;
 /** The longest round trip that is waited for if no quorum is faster: 1.2 s by default. */
 const MAX_NEEDED = 4;
 

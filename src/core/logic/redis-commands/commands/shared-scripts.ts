@@ -38,7 +38,7 @@ export const MAX_SHARED_SCRIPT_BYTES = 4 * MiB;
 /** A larger value would need feature level 5. */
 const PIECE_BYTES = MiB;
 /** The size of one generation of each pool. */
-const POOLS = {
+export const POOLS = {
   loaded: { maxBytes: 4 * MiB, maxCount: 10_000 },
   evaluated: { maxBytes: 2 * MiB, maxCount: 1_000 },
 } as const;

@@ -39,7 +39,7 @@ export type Ceiling =
 
 /** BullMQ's scripts are charged up to about 1,300 for each job that they remove. */
 export const WORK_PER_CHANGE = 4_000;
-const WORK_PER_CHANGED_BYTE = 2;
+export const WORK_PER_CHANGED_BYTE = 2;
 const BYTES_PER_EARNED_WORK = 2;
 /** The memory of an effect and of its slot in the overlay, besides its encoding. */
 const CHANGE_BYTES = 200;

@@ -19,8 +19,8 @@ const CONNECT_TIMEOUT_MS = 1_000;
 /** Over a network, a name lookup and three round trips precede the end of the handshake. */
 export const REMOTE_CONNECT_TIMEOUT_MS = 3_000;
 /** A local handshake normally takes a millisecond. After this long, queued calls try another node. */
-const SLOW_CONNECT_MS = 200;
-const SILENCE_MS = 500;
+export const SLOW_CONNECT_MS = 200;
+export const SILENCE_MS = 500;
 /**
  * The server gets this share of the remaining time, so that its response arrives before the
  * client's deadline.

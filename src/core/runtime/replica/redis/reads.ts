@@ -52,7 +52,7 @@ const MAX_OPEN_ANSWERS = 1_024;
 /** An answer is dropped if its gateway fetches neither it nor an older one for this long. */
 const OPEN_ANSWER_MS = 10_000;
 /** Open answers may hold this share of the node's spare memory, and one answer more. */
-const MEMORY_SHARE = 1 / 4;
+export const MEMORY_SHARE = 1 / 4;
 /** An answer that holds no more than this never waits for memory. */
 const SMALL_ANSWER_BYTES = 2 * PART_BYTES;
 

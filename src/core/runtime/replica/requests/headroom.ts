@@ -32,7 +32,7 @@ export interface MemoryHeadroom {
 
 const MiB = 1_024 * 1_024;
 /** Beyond a budget, a node has this share of it for commands, snapshots and garbage. */
-const WORKING_SHARE = 1 / 2;
+export const WORKING_SHARE = 1 / 2;
 const MAX_WORKING_BYTES = 256 * MiB;
 /** Reads and deletes must work whatever the process holds. */
 const MIN_SPARE_BYTES = 32 * MiB;
@@ -40,7 +40,7 @@ const MIN_SPARE_BYTES = 32 * MiB;
  * The leader holds a large command as its request, as arguments, as encoded effects and as collected
  * parts, and then as values. Reading it again after a trial can leave another copy to the collector.
  */
-const COMMAND_COPIES = 6;
+export const COMMAND_COPIES = 6;
 /** A TTL is a remedy for a full store, so TTLs may exceed a budget by an eighth of the workers' reserve. */
 const GRACE_SHARE = 1 / 64;
 const MAX_GRACE_BYTES = 32 * MiB;

@@ -30,7 +30,7 @@ import { PagedString, type StoredValue } from '../../../logic/kv/model/paged-str
 const PUT_OF_LARGE_VALUE = 0;
 const PUT_OF_PAGED_STRING = 255;
 /** A value with more characters or bytes than this goes to the ring of large values. */
-const MAX_INLINE_LENGTH = 64;
+export const MAX_INLINE_LENGTH = 64;
 /**
  * An upper bound for a record without its key. A UTF-16 unit takes at most three bytes of UTF-8.
  */

@@ -7,10 +7,10 @@
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { ClusterPorts } from '../requests/cluster.js';
 
-const FREE_FAILURES = 5;
+export const FREE_FAILURES = 5;
 const FIRST_DELAY_MS = 50;
-const MAX_DELAY_MS = 1_000;
-const FORGET_MS = 60_000;
+export const MAX_DELAY_MS = 1_000;
+export const FORGET_MS = 60_000;
 const MAX_HOSTS = 10_000;
 
 export class GuessThrottle {

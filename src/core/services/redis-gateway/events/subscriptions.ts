@@ -95,7 +95,7 @@ interface Delivery {
 }
 
 /** What a subscription occupies in memory, besides its name. */
-const OVERHEAD_BYTES = 512;
+export const OVERHEAD_BYTES = 512;
 const KINDS = ['channel', 'pattern', 'shard'] as const;
 const PREFIXES = { channel: '', pattern: 'p', shard: 's' } as const;
 /** How long a poll waits at a node that has not yet applied the entry of an UNSUBSCRIBE. */

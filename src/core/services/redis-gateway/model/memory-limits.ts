@@ -45,10 +45,10 @@ export const ARGUMENT_OVERHEAD_BYTES = 64;
 
 const MiB = 1_024 * 1_024;
 /** What a gateway needs before any client has sent anything. */
-const BASE_HEAP_BYTES = 16 * MiB;
-const BASE_PROCESS_BYTES = 64 * MiB;
+export const BASE_HEAP_BYTES = 16 * MiB;
+export const BASE_PROCESS_BYTES = 64 * MiB;
 /** Ordinary commands must work even in a container that is too small. */
-const MIN_USABLE_BYTES = 48 * MiB;
+export const MIN_USABLE_BYTES = 48 * MiB;
 
 export function memoryLimitsFor({ heapBytes, machineBytes }: ProcessMemory): MemoryLimits {
   const shareBytes = gatewayShareOf(machineBytes) - BASE_PROCESS_BYTES;
