@@ -1,6 +1,6 @@
 /** What `restore` and `export` say about the TTLs in a backup. */
 
-import type { Ageing } from '../../core/tools/backup/ageing.js';
+import type { Ageing, FieldCounts } from '../../core/tools/backup/ageing.js';
 import { formatDuration } from '../../core/base/text.js';
 import { counted } from '../terminal/counted.js';
 import type { Output } from '../terminal/output.js';
@@ -9,21 +9,25 @@ interface AgedKeys {
   readonly ageing: Ageing;
   readonly expiringKeyCount: number;
   readonly overdueKeyCount: number;
+  readonly fields: FieldCounts;
 }
 
-/** `fate` says what happens to the keys that have expired. */
+/** `fate` says what happens to the keys and hash fields that have expired. */
 export function noteAgeing(
   output: Output,
-  { ageing, expiringKeyCount, overdueKeyCount }: AgedKeys,
+  { ageing, expiringKeyCount, overdueKeyCount, fields }: AgedKeys,
   fate: string,
 ): void {
-  if (expiringKeyCount === 0) return;
+  const shares: string[] = [];
+  if (expiringKeyCount > 0) shares.push(`${overdueKeyCount} of ${counted(expiringKeyCount, 'key')}`);
+  if (fields.expiringCount > 0) shares.push(`${fields.overdueCount} of ${counted(fields.expiringCount, 'hash field')}`);
+  if (shares.length === 0) return;
   if (ageing.isClockBehind) {
     output.warn("this machine's clock is earlier than the data, so no TTL was shortened");
   } else if (ageing.ageMs > 0) {
-    const expired = `${overdueKeyCount} of ${counted(expiringKeyCount, 'key')} with a TTL expired in that time`;
+    const expired = `${shares.join(' and ')} with a TTL expired in that time`;
     const consequence =
-      overdueKeyCount === 0 ? '' : ` and ${fate}; --keep-deadlines keeps all of them`;
+      overdueKeyCount + fields.overdueCount === 0 ? '' : ` and ${fate}; --keep-deadlines keeps all of them`;
     output.note(`the data is ${formatDuration(ageing.ageMs)} old: ${expired}${consequence}`);
   }
 }

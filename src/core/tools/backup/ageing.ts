@@ -7,6 +7,9 @@
  */
 
 import type { Coordination } from '../../logic/kv/frozen-state.js';
+import type { Lifetime } from '../../logic/kv/model/expiry.js';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
+import type { RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.js';
 
 export interface Ageing {
   /** The wall time since the last clock entry, or 0 if the deadlines are kept. */
@@ -35,4 +38,20 @@ export function ageingOf(
     wallMs !== undefined && hasClockEntry ? Math.floor(wallMs) - coordination.wallMs : 0;
   const ageMs = Math.max(0, passedMs);
   return { ageMs, logMs: coordination.nowMs + ageMs, isClockBehind: passedMs < 0 };
+}
+
+/** Counts the hash fields of a state that have a TTL, and the overdue ones among them. */
+export class FieldCounts {
+  expiringCount = 0;
+  overdueCount = 0;
+
+  add({ db, pieces }: RedisKeysPart, isOverdue: (lifetime: Lifetime) => boolean): void {
+    for (const piece of db < REDIS_DATABASES ? pieces : []) {
+      // Packed keys have no expiring fields.
+      if ('bytes' in piece || typeof piece.content === 'string') continue;
+      const expiring = piece.content.filter((edit) => edit.kind === 'hashPutExpiring');
+      this.expiringCount += expiring.length;
+      this.overdueCount += expiring.filter(isOverdue).length;
+    }
+  }
 }

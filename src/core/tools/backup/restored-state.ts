@@ -17,7 +17,7 @@ import { REDIS_DATABASES, SETTINGS_DATABASE } from '../../logic/kv/model/format-
 import type { CommandReply } from '../../logic/kv/operations/replies.js';
 import { belongsToReplacement } from '../../logic/kv/redis/replacement.js';
 import { expiriesOf } from '../../logic/kv/redis/snapshot-parts.js';
-import { ageingOf, NO_AGEING, type Ageing } from './ageing.js';
+import { ageingOf, FieldCounts, NO_AGEING, type Ageing } from './ageing.js';
 import type { StatePart } from './state-source.js';
 
 export interface RestoredStateOptions {
@@ -36,6 +36,7 @@ export class RestoredState {
   expiringKeyCount = 0;
   /** The keys that the new cluster removes as soon as it has a leader. */
   overdueKeyCount = 0;
+  readonly fields = new FieldCounts();
   droppedTicketCount = 0;
   oldAccess = NO_ACCESS;
   readonly #options: RestoredStateOptions;
@@ -67,6 +68,7 @@ export class RestoredState {
         if (belongsToReplacement(part.db)) return part;
         if (part.db >= REDIS_DATABASES && part.db !== SETTINGS_DATABASE) return undefined;
         for (const expiry of expiriesOf(part)) this.#countExpiry(expiry);
+this.fields.add(part, ({ expiry }) => isDue(expiry, this.ageing.logMs));
         return part;
       case 'fragment':
         return undefined;

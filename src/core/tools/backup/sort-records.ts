@@ -6,7 +6,7 @@ import type { RowsPart } from '../../logic/kv/table/frozen-rows.js';
 import { Rows } from '../../logic/kv/table/rows.js';
 import type { FileHandle } from '../../io/platform/ports/index.js';
 import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import { ageingOf, NO_AGEING, type Ageing } from './ageing.js';
+import { ageingOf, FieldCounts, NO_AGEING, type Ageing } from './ageing.js';
 import { nextTurn } from './ended.js';
 import { librariesIn } from './libraries.js';
 import { readOpenSnapshot } from './read-snapshot.js';
@@ -33,6 +33,7 @@ export interface SortedRecords {
   readonly expiringKeyCount: number;
   /** The keys that were left out, because their deadline has passed. */
   readonly overdueKeyCount: number;
+  readonly fields: FieldCounts;
 }
 
 /** Reads the whole snapshot, so damage is found before the first record. */
@@ -47,6 +48,7 @@ export async function sortRecords(
   let overdueKeyCount = 0;
   let redisKeyCount = 0;
   const libraries: OwnedLibrary[] = [];
+  const fields = new FieldCounts();
   const pieces = new PieceSorter();
   const clock = {
     isOverdue: ({ expiry }: Lifetime) => isDue(expiry, ageing.logMs),
@@ -66,6 +68,7 @@ export async function sortRecords(
       if (part.kind === 'head') ageing = ageingOf(part.coordination, wallMs);
       if (part.kind === 'redisKeys') {
         redis.add(part);
+fields.add(part, clock.isOverdue);
         libraries.push(...librariesIn(part));
       }
       for (const { key, value, expiry } of part.kind === 'rows' ? rowsOf(part) : []) {
@@ -77,7 +80,7 @@ export async function sortRecords(
       signal?.throwIfAborted();
     }
     redis.end();
-    return { sorter, pieces, redisKeyCount, libraries, ageing, expiringKeyCount, overdueKeyCount };
+    return { sorter, pieces, redisKeyCount, libraries, ageing, expiringKeyCount, overdueKeyCount, fields };
   } catch (error) {
     sorter.close();
     pieces.close();

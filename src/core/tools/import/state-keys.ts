@@ -12,7 +12,7 @@ import {
 import { SAVED_NOTES_DATABASE } from '../../logic/kv/model/format-constants.js';
 import { RedisData } from '../../logic/kv/redis/redis-data.js';
 import { loadRedisPart } from '../../logic/kv/redis/snapshot-parts.js';
-import { ageingOf, NO_AGEING } from '../backup/ageing.js';
+import { ageingOf, FieldCounts, NO_AGEING } from '../backup/ageing.js';
 import { SnapshotPieces } from '../backup/redis-pieces.js';
 import { rowsOf } from '../backup/sort-records.js';
 import type { StateSource } from '../backup/state-source.js';
@@ -28,10 +28,11 @@ export class StateKeys implements ImportSource {
   readonly databases = ALL_DATABASES;
   readonly isLive = false;
   readonly checkedShare = undefined;
-  /** These three describe the latest call of `read`. */
+  /** These four describe the latest call of `read`. */
   ageing = NO_AGEING;
   expiringKeyCount = 0;
   overdueKeyCount = 0;
+  fields = new FieldCounts();
   /** The notes in a file of replaced keys. */
   readonly notes = new RedisData();
   readonly #state: StateSource;
@@ -48,6 +49,7 @@ export class StateKeys implements ImportSource {
 
   async *read(): AsyncGenerator<readonly (ImportItem | OwnedLibrary)[], void> {
     this.expiringKeyCount = this.overdueKeyCount = 0;
+    this.fields = new FieldCounts();
     this.notes.clear(SAVED_NOTES_DATABASE);
     const run: (ImportItem | OwnedLibrary)[] = [];
     const clock = { isOverdue: this.#isOverdue.bind(this), timesOf: this.#timesOf.bind(this) };
@@ -60,6 +62,7 @@ export class StateKeys implements ImportSource {
       if (part.kind === 'head') this.ageing = ageingOf(part.coordination, this.#wallMs);
       if (part.kind === 'redisKeys') {
         pieces.add(part);
+this.fields.add(part, clock.isOverdue);
         run.push(...librariesIn(part));
       }
       if (part.kind === 'redisKeys' && part.db === SAVED_NOTES_DATABASE)

@@ -110,7 +110,7 @@ function observe(replay: Replay, key: string, onChange: OnChange): void {
         if (typeof kept === 'object' && kept.type === 'set' && kept.has(bytes)) return;
         if (!effect.isNativeOnly && bytes.startsWith(effect.prefix)) add(effect.db, 'exchange');
       } else if (effect.kind !== 'publish' && effect.kind !== 'notify' && effect.key === bytes)
-        add(effect.db, causeOf(effect));
+        add(effect.db, causeOf(effect, !exists(effect.db)));
     },
   });
   replay.onApplied = (index) => {
@@ -122,10 +122,12 @@ function observe(replay: Replay, key: string, onChange: OnChange): void {
   };
 }
 
-function causeOf(effect: Effect): Cause {
+function causeOf(effect: Effect, isGone: boolean): Cause {
   if (effect.kind === 'drop' && effect.isEvicted === true) return 'eviction';
   if (effect.kind === 'drop') return effect.isExpired ? 'expiry' : 'drop';
-  return effect.kind === 'expire' ? 'ttl' : 'write';
+  const { kind } = effect.kind === 'edit' ? effect.edit : effect;
+  if (kind === 'hashEnd' && isGone) return 'expiry';
+  return kind === 'expire' || kind === 'hashExpire' ? 'ttl' : 'write';
 }
 
 /** An entry may hold several commands, of which the most destructive one is named. */
