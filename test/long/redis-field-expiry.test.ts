@@ -12,9 +12,10 @@ const FILL_COUNT = 10_000;
 const POLL = { timeout: 300_000, interval: 200 };
 
 it.each([
-  ['one hash', "'h1'"],
-  ['a hash each', "'h' .. id"],
-])('fields in %s expire together, and cause no election', { timeout: 600_000 }, async (_, key) => {
+  ['one hash', "'HSETEX', 'h1', 'PXAT', ARGV[2], 'FIELDS', 1, id, 'v'"],
+  // A copy costs less than a new TTL, and has exactly the deadline of its original.
+  ['a hash each', "'COPY', 'original', 'h' .. id, 'REPLACE'"],
+])('fields in %s expire together, and cause no election', { timeout: 600_000 }, async (_, call) => {
   const cluster = await startCluster({ redis: true });
   const redis = new Redis(cluster.redisUrl!);
   onTestFinished(async () => {
@@ -27,19 +28,19 @@ it.each([
     return logs.join('').split('"event":"became-leader"').length - 1;
   };
   const nowMs = async () => 1_000 * Number((await redis.time())[0]);
-  const fill = async (call: string, count: number) => {
+  const fill = async (unixMs: number, count: number) => {
     const script = `for id = tonumber(ARGV[1]), ARGV[1] + ${FILL_COUNT - 1} do redis.call(${call}) end`;
-    for (let id = 1; id <= count; id += FILL_COUNT) await redis.eval(script, 0, id);
+    await redis.call('HSETEX', 'original', 'PXAT', unixMs, 'FIELDS', 1, 1, 'v');
+    for (let id = 1; id <= count; id += FILL_COUNT) await redis.eval(script, 0, id, unixMs);
+    await redis.del('original');
+    await redis.hset('h1', 'kept', 'v');
   };
-  const expiringAt = (unixMs: number) =>
-    `'HSETEX', ${key}, 'PXAT', '${unixMs}', 'FIELDS', 1, id, 'v'`;
 
   // A tenth of the fields shows how long this machine needs for all.
-  await redis.hset('h1', 'kept', 'v');
   const startMs = await nowMs();
-  await fill(expiringAt(startMs + 3_600_000), FIELD_COUNT / 10);
+  await fill(startMs + 3_600_000, FIELD_COUNT / 10);
   const deadlineMs = startMs + 16 * ((await nowMs()) + 1_000 - startMs);
-  await fill(expiringAt(deadlineMs), FIELD_COUNT);
+  await fill(deadlineMs, FIELD_COUNT);
   expect((await redis.hlen('h1')) + (await redis.dbsize())).toBe(FIELD_COUNT + 2);
   const firstCount = electionCount();
   expect(firstCount).toBeGreaterThan(0);

@@ -19,15 +19,19 @@ export function noteAgeing(
   fate: string,
 ): void {
   const shares: string[] = [];
-  if (expiringKeyCount > 0) shares.push(`${overdueKeyCount} of ${counted(expiringKeyCount, 'key')}`);
-  if (fields.expiringCount > 0) shares.push(`${fields.overdueCount} of ${counted(fields.expiringCount, 'hash field')}`);
+  if (expiringKeyCount > 0)
+    shares.push(`${overdueKeyCount} of ${counted(expiringKeyCount, 'key')}`);
+  if (fields.expiringCount > 0)
+    shares.push(`${fields.overdueCount} of ${counted(fields.expiringCount, 'hash field')}`);
   if (shares.length === 0) return;
   if (ageing.isClockBehind) {
     output.warn("this machine's clock is earlier than the data, so no TTL was shortened");
   } else if (ageing.ageMs > 0) {
     const expired = `${shares.join(' and ')} with a TTL expired in that time`;
     const consequence =
-      overdueKeyCount + fields.overdueCount === 0 ? '' : ` and ${fate}; --keep-deadlines keeps all of them`;
+      overdueKeyCount + fields.overdueCount === 0
+        ? ''
+        : ` and ${fate}; --keep-deadlines keeps all of them`;
     output.note(`the data is ${formatDuration(ageing.ageMs)} old: ${expired}${consequence}`);
   }
 }

@@ -6,7 +6,12 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import type { Output } from '../../../src/cli/terminal/output.js';
 import { noteAgeing } from '../../../src/cli/views/render-ageing.js';
-import { archiveSource, backupOf, openCatalog, searchArchive } from '../../../src/core/tools/archive/index.js';
+import {
+  archiveSource,
+  backupOf,
+  openCatalog,
+  searchArchive,
+} from '../../../src/core/tools/archive/index.js';
 import { restoreCluster } from '../../../src/core/tools/backup/index.js';
 import { RestoredState } from '../../../src/core/tools/backup/restored-state.js';
 import { sortRecords } from '../../../src/core/tools/backup/sort-records.js';
@@ -15,7 +20,8 @@ import { ArchivedWorld, restored, START_MS } from './archived-world.js';
 
 let cluster: ArchivedWorld;
 const states: ArchivedWorld['state'][] = [];
-const latest = async () => await archiveSource(await openCatalog(cluster.directory), { kind: 'latest' });
+const latest = async () =>
+  await archiveSource(await openCatalog(cluster.directory), { kind: 'latest' });
 
 beforeAll(async () => {
   cluster = new ArchivedWorld();
@@ -39,21 +45,34 @@ afterAll(() => cluster.dispose());
 
 it('a replay reaches the states of the cluster', async () => {
   for (const state of states)
-    expect((await restored(cluster.directory, { kind: 'before', idx: state.idx })).state).toEqual(state);
+    expect((await restored(cluster.directory, { kind: 'before', idx: state.idx })).state).toEqual(
+      state,
+    );
 });
 
 it('a search says that a hash has expired with its last field', async () => {
   const changes: string[] = [];
   const search = { key: 'brief', fromIdx: 0, toIdx: Infinity };
-  await searchArchive(await openCatalog(cluster.directory), search, ({ change }) => changes.push(change));
+  await searchArchive(await openCatalog(cluster.directory), search, ({ change }) =>
+    changes.push(change),
+  );
   expect(changes).toEqual(['created', 'ttl', 'changed', 'ttl', 'expired']);
 });
 
 it('a restored node counts the time until its first start, although no key has a TTL', async () => {
   const directory = join(cluster.root, 'restored');
   const source = await latest();
-  await restoreCluster({ nodeCount: 1, mode: 'new', typed: '', nowMs: START_MS, source, directory });
-  expect(readdirSync(join(directory, 'data', 'node1'))).toContainEqual(expect.stringMatching(/^clock/i));
+  await restoreCluster({
+    nodeCount: 1,
+    mode: 'new',
+    typed: '',
+    nowMs: START_MS,
+    source,
+    directory,
+  });
+  expect(readdirSync(join(directory, 'data', 'node1'))).toContainEqual(
+    expect.stringMatching(/^clock/i),
+  );
 });
 
 it('restore, import and export report the fields that have expired since', async () => {

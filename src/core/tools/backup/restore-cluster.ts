@@ -144,7 +144,8 @@ async function fillNode(
     await ended((done) => writer.write(encoder.end(), done));
     await ended((done) => writer.finish(done));
     storage.submit([{ kind: 'setSnapshot', snapshotIdx, compactedIdx: snapshotIdx }]);
-    if (keepsDeadlines === true || state.expiringKeyCount + state.fields.expiringCount === 0) return;
+    if (keepsDeadlines === true || state.expiringKeyCount + state.fields.expiringCount === 0)
+      return;
     // The deadlines have aged up to now. With this stamp they go on ageing until the start (V12).
     new ClockFile(nodeFileSystem, layout.nodeDataDirectory(pid), silentLogger).saveNow({
       reading: { ballot: ZERO_BALLOT, logMs: state.ageing.logMs },

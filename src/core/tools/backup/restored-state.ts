@@ -68,7 +68,7 @@ export class RestoredState {
         if (belongsToReplacement(part.db)) return part;
         if (part.db >= REDIS_DATABASES && part.db !== SETTINGS_DATABASE) return undefined;
         for (const expiry of expiriesOf(part)) this.#countExpiry(expiry);
-this.fields.add(part, ({ expiry }) => isDue(expiry, this.ageing.logMs));
+        this.fields.add(part, ({ expiry }) => isDue(expiry, this.ageing.logMs));
         return part;
       case 'fragment':
         return undefined;

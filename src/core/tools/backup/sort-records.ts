@@ -68,7 +68,7 @@ export async function sortRecords(
       if (part.kind === 'head') ageing = ageingOf(part.coordination, wallMs);
       if (part.kind === 'redisKeys') {
         redis.add(part);
-fields.add(part, clock.isOverdue);
+        fields.add(part, clock.isOverdue);
         libraries.push(...librariesIn(part));
       }
       for (const { key, value, expiry } of part.kind === 'rows' ? rowsOf(part) : []) {
@@ -80,7 +80,16 @@ fields.add(part, clock.isOverdue);
       signal?.throwIfAborted();
     }
     redis.end();
-    return { sorter, pieces, redisKeyCount, libraries, ageing, expiringKeyCount, overdueKeyCount, fields };
+    return {
+      sorter,
+      pieces,
+      redisKeyCount,
+      libraries,
+      ageing,
+      expiringKeyCount,
+      overdueKeyCount,
+      fields,
+    };
   } catch (error) {
     sorter.close();
     pieces.close();

@@ -62,7 +62,7 @@ export class StateKeys implements ImportSource {
       if (part.kind === 'head') this.ageing = ageingOf(part.coordination, this.#wallMs);
       if (part.kind === 'redisKeys') {
         pieces.add(part);
-this.fields.add(part, clock.isOverdue);
+        this.fields.add(part, clock.isOverdue);
         run.push(...librariesIn(part));
       }
       if (part.kind === 'redisKeys' && part.db === SAVED_NOTES_DATABASE)
