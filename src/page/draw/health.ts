@@ -9,10 +9,12 @@ import type { Scene } from '../state/scene.js';
 export type PageHealth = Scene['health'] | 'degraded' | 'connecting' | 'away';
 
 export function healthOf({ health, picture: overview }: Scene): PageHealth {
-  const { nodes, links, difference } = overview;
+  const { nodes, links, difference, gateways = [] } = overview;
   const isFaultless =
     nodes.every((node) => node.state === 'running' && node.isAnswering && !node.isDiskFull) &&
-    nodes.every((node) => node.symptoms === undefined) &&
+    nodes.every((node) => node.symptoms === undefined && !node.hasWarning) &&
+    gateways.every(({ state }) => state === 'ready') &&
+    overview.archiveWarning === undefined &&
     links.every(({ state }) => state === 'works') &&
     overview.diskFaults === undefined &&
     difference === undefined;

@@ -197,8 +197,7 @@ export class ClientService {
         );
         return;
       case 'ping':
-        reply({ kind: 'pong' });
-        return;
+        break;
       case 'status':
         reply({ kind: 'status', json: options.describeStatus(this.#seesAllKeys(serial)) });
         return;
@@ -217,20 +216,16 @@ export class ClientService {
         return;
       case 'backupStored':
         void options.backups?.record(body.backup);
-        reply({ kind: 'pong' });
-        return;
+        break;
       case 'archiveReport':
         void options.backups?.recordArchive(body.report);
-        reply({ kind: 'pong' });
-        return;
+        break;
       case 'gatewayReport':
         options.gateways?.record(holderOf(connection.caller), body.notice);
-        reply({ kind: 'pong' });
-        return;
+        break;
       case 'digest':
         options.requestDigest(body.atIdx);
-        reply({ kind: 'pong' });
-        return;
+        break;
       case 'handOver':
         this.#handOver(sink, { id, body, deadlineMs });
         return;
@@ -242,6 +237,7 @@ export class ClientService {
       default:
         unreachable(body);
     }
+    reply({ kind: 'pong' });
   }
 
   #handOver(

@@ -20,6 +20,8 @@ export function writeGatewayMetrics(out: Exposition, gateways: readonly Measured
   if (gateways.length === 0) return;
   const each = <Value>(valueOf: (gateway: Measured) => Value, labels?: Labels) =>
     gateways.map((gateway) => [{ ...gateway.labels, ...labels }, valueOf(gateway)] as const);
+  const figure = <Name extends keyof GatewayReport>(name: Name, labels?: Labels) =>
+    each(({ report }) => report?.[name], labels);
   out.gauge(
     'omnikv_redis_up',
     'Whether the Redis gateway runs and responds.',
@@ -35,55 +37,40 @@ export function writeGatewayMetrics(out: Exposition, gateways: readonly Measured
     'Restarts of the gateway by omnikv run.',
     each(({ restartCount }) => restartCount),
   );
-  out.gauge(
-    'omnikv_redis_clients',
-    'Open connections of Redis clients.',
-    each(({ report }) => report?.clientCount),
-  );
+  out.gauge('omnikv_redis_clients', 'Open connections of Redis clients.', figure('clientCount'));
   out.gauge(
     'omnikv_redis_max_clients',
     'The limit on those connections.',
-    each(({ report }) => report?.maxClientCount),
+    figure('maxClientCount'),
   );
   out.gauge(
     'omnikv_redis_blocked_clients',
     'Clients in a blocking command.',
-    each(({ report }) => report?.blockedCount),
+    figure('blockedCount'),
   );
   out.counter(
     'omnikv_redis_commands_total',
     'Commands that were answered.',
-    each(({ report }) => report?.commandCount),
+    figure('commandCount'),
   );
-  out.counter(
-    'omnikv_redis_errors_total',
-    'Commands that got an error.',
-    each(({ report }) => report?.errorCount),
-  );
+  out.counter('omnikv_redis_errors_total', 'Commands that got an error.', figure('errorCount'));
   out.counter(
     'omnikv_redis_logins_failed_total',
     'Wrong names or passwords.',
-    each(({ report }) => report?.failedLoginCount),
+    figure('failedLoginCount'),
   );
   out.counter(
     'omnikv_redis_connections_rejected_total',
     'Connections that the gateway turned away.',
     [
-      ...each(({ report }) => report?.rejectedConnectionCount, { reason: 'limit' }),
-      ...each(({ report }) => report?.failedHandshakeCount, { reason: 'handshake' }),
+      ...figure('rejectedConnectionCount', { reason: 'limit' }),
+      ...figure('failedHandshakeCount', { reason: 'handshake' }),
     ],
   );
-  out.gauge(
-    'omnikv_redis_memory_bytes',
-    'Resident memory of the gateway.',
-    each(({ report }) => report?.memoryBytes),
-  );
+  out.gauge('omnikv_redis_memory_bytes', 'Resident memory of the gateway.', figure('memoryBytes'));
   out.gauge(
     'omnikv_redis_certificate_expiry_timestamp_seconds',
     'When the certificate that the operator has supplied expires.',
-    each(
-      ({ report }) =>
-        report?.certificateExpiresAtEpochMs && report.certificateExpiresAtEpochMs / 1_000,
-    ),
+    figure('certificateExpiresAtEpochMs').map(([labels, atMs]) => [labels, atMs && atMs / 1_000]),
   );
 }
