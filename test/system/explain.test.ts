@@ -26,8 +26,9 @@ describe('explain', () => {
     const lines = stdout.trimEnd().split('\n');
     const listed = lines.slice(0, lines.indexOf('')).flatMap((line) => line.split(/ {2,}/));
     expect(listed.sort()).toEqual([...words].sort());
-    // The prompt needs one row, and sentences may wrap.
-    expect(lines.length).toBeLessThan(20);
+    // The command and the next prompt need one row each.
+    expect(lines.length).toBeLessThanOrEqual(22);
+    expect(lines.filter((line) => line.length > 80)).toEqual([]);
   });
 
   it.each([
