@@ -15,6 +15,7 @@ const BALLOT = 'omnipaxos/model/ballot';
 const LINK_FAULT = 'wire/link-fault';
 const DISK_FAULT = 'wire/disk-fault';
 const REAL_TIME = 'platform/node/real-time';
+const WITHOUT_EXECA = 'platform/node/without-execa';
 
 /** The folders of src/core/. A layer imports only those before it. */
 const LAYERS = [
@@ -40,21 +41,21 @@ const MODULES = {
   platform:  { node: ['child_process', 'crypto', 'fs', 'net', 'os', 'path', 'perf_hooks', 'process', 'timers', 'v8', 'vm'] },
   wire:      { imports: ['kv/model', 'kv/operations', 'kv/redis/snapshot-(parts|fragments)'], types: ['kv', 'omnipaxos'] },
   config:    { imports: ['omnipaxos', PORTS, LINK_FAULT, DISK_FAULT, 'platform/node/node-file-system'], types: ['kv/model'], node: ['path', 'zlib'], packages: ['@iarna/toml', 'zod'] },
-  certificates: { imports: ['kv/model', 'platform/node/node-file-system'], types: ['config'], node: ['child_process', 'crypto', 'fs', 'path', 'stream/consumers'], packages: ['@peculiar/x509', 'reflect-metadata'] },
-  storage:   { imports: ['wire', BALLOT, PORTS], types: ['omnipaxos'] },
+  certificates: { imports: ['kv/model', 'platform/node/node-file-system', WITHOUT_EXECA], types: ['config'], node: ['crypto', 'fs', 'path', 'stream/consumers'], packages: ['@peculiar/x509', 'reflect-metadata'] },
+  storage:   { imports: ['wire', BALLOT, PORTS], types: ['omnipaxos'], packages: ['zod'] },
   founding:  { imports: ['certificates', 'kv/model'], node: ['crypto'] },
   transport: { imports: ['certificates/certificate-fields', 'wire', PORTS, REAL_TIME], types: ['omnipaxos'], node: ['dns', 'events', 'http', 'net', 'tls'] },
   replica:   { imports: ['redis-commands', 'kv', 'omnipaxos', 'storage', 'wire', PORTS] },
   server:    { imports: ['certificates', 'config', 'founding', 'kv', 'omnipaxos', 'platform', 'replica', 'storage', 'transport', 'wire'], node: ANY, packages: ['zod'] },
   library:   { imports: ['compat', 'config', 'omnipaxos', 'platform', 'storage', 'wire'] },
   client:    { imports: ['redis-commands/batch', 'kv/model', 'kv/operations', 'transport', 'wire', PORTS, REAL_TIME, 'platform/node/node-random'], types: ['kv'], node: ['os', 'util'] },
-  embedded:  { imports: ['certificates', 'client', 'config', 'kv', 'machine', 'platform', 'server', 'storage', 'transport', 'wire'], types: ['replica'], node: ANY },
+  embedded:  { imports: ['certificates', 'client', 'config', 'kv', 'machine', 'platform', 'server', 'storage', 'transport', 'wire'], types: ['replica'], node: ANY, packages: ['zod'] },
   checker:   { imports: ['client', 'kv/operations', REAL_TIME], types: ['kv', 'wire', PORTS] },
   compat:    { imports: ['checker/recording', 'client', 'kv/model', 'kv/operations', REAL_TIME], types: ['kv', 'omnipaxos', 'wire', PORTS], node: ['util'] },
   load:      { imports: ['client', PORTS], types: ['kv'] },
   simulator: { imports: ['archive/(model|read|write)', 'object-store/store', 'checker', 'client/(callback-client|coordination)', 'redis-commands/(batch|commands/replacement|model/errors)', 'kv', 'machine', 'omnipaxos', 'replica', 'storage', 'wire', PORTS], types: ['client', 'redis-commands/model'] },
   admin:     { imports: ['client', 'config', 'kv/model', 'platform/node/(node-random|scrypt)', BALLOT, LINK_FAULT, DISK_FAULT, REAL_TIME], types: ['kv', 'wire'], node: ['crypto'] },
-  cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'redis-commands/batch', 'redis-commands/commands/feature-level', 'platform', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['proper-lockfile'] },
+  cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'redis-commands/batch', 'redis-commands/commands/feature-level', 'platform', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['execa', 'proper-lockfile', 'zod'] },
   api:       { imports: ['client', 'cluster/directory', 'compat'] },
   files:     { imports: ['platform'], node: ANY },
   'object-store': { imports: ['files', 'platform'], node: ANY, packages: ['@aws-sdk/client-s3', 'age-encryption'] },
@@ -65,8 +66,8 @@ const MODULES = {
   import:    { imports: ['backup', 'client', 'files', 'kv', 'redis-commands', 'redis-transfer', 'wire'], types: ['formats', 'object-store'], node: ['crypto', 'timers', 'v8'], packages: ['zod'] },
   archive:   { imports: ['backup', 'client/archive-calls', 'cluster/directory', 'files', 'kv', 'object-store', 'storage/format', 'wire'], types: ['client'], node: ['crypto', 'events', 'fs', 'path', 'stream', 'timers', 'zlib'], packages: ['proper-lockfile'] },
   'redis-gateway': { imports: ['server/monitor/(exposition|gateway-health)', 'kv/digest', 'certificates', 'redis-commands', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
-  dashboard: { imports: ['admin', 'client', 'cluster', 'kv/model', 'platform', 'redis-transfer', 'survey'], node: ANY, packages: ['execa'] },
-  testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', REAL_TIME], node: ANY },
+  dashboard: { imports: ['admin', 'client', 'cluster', 'kv/model', 'platform', 'redis-transfer', 'survey'], node: ANY, packages: ['execa', 'zod'] },
+  testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', REAL_TIME, WITHOUT_EXECA], node: ANY },
 
   cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'import', 'kv', 'load', 'object-store', 'platform', 'simulator', 'storage', 'survey', 'testing', 'redis-transfer', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
   commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|archive|backup|checker|client|cluster|dashboard|files|formats|founding|import|load|object-store|rdb|redis-gateway|redis-transfer|simulator|storage|survey|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
@@ -126,6 +127,7 @@ module.exports = {
       { path: SHARED_FILES, pathNot: pathOf('package-path') },
       { pathNot: SHARED_FILES },
     ),
+    forbid('use-execa', { pathNot: pathOf(WITHOUT_EXECA) }, { path: '^(node:)?child_process$' }),
     ...LAYERS.map(ruleOfLayer),
     ...Object.entries(MODULES).flatMap(rulesOf),
   ],

@@ -1,6 +1,5 @@
 /** Serves a cluster's dashboard until Ctrl-C, for `omnikv dashboard` and `omnikv demo`. */
 
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -75,15 +74,13 @@ export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
  */
 async function open(url: string, output: Output): Promise<void> {
   const openers = browserOpeners();
+  const { execa } = await import('execa');
   for (const opener of openers) {
     // The browser is detached so that Ctrl-C in this terminal does not reach it.
-    const child = spawn(opener, [url], { stdio: 'ignore', detached: true });
+    const child = execa(opener, [url], { stdio: 'ignore', detached: true, reject: false });
     child.unref();
-    const status = once(child, 'exit').then(
-      ([code]: unknown[]) => code,
-      () => 1,
-    );
-    if ((await Promise.race([status, sleep(OPENER_TIMEOUT_MS, 0)])) === 0) return;
+    const result = await Promise.race([child, sleep(OPENER_TIMEOUT_MS, undefined)]);
+    if (result?.failed !== true) return;
   }
   const problem =
     openers.length === 0 ? 'there is no display here' : `${openers.join(' and ')} failed`;

@@ -7,8 +7,9 @@
  * still answers after the signal, the signal was not sent to the group.
  */
 
-import { spawn, type ChildProcessByStdio } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
+
+import { spawn, type ChildProcessByStdio } from '../../core/io/platform/node/without-execa.js';
 
 const SCRIPT = 'trap exit INT QUIT; while read -r line; do echo; done';
 

@@ -7,9 +7,9 @@
  * so that a signal to omnikv's process group does not reach it.
  */
 
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
+import { spawn } from '../../core/io/platform/node/without-execa.js';
 import { packagePath } from '../../core/base/package-path.js';
 import type { Job } from './job-processes.js';
 

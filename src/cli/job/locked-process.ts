@@ -6,11 +6,11 @@
  * the death of omnikv.
  */
 
-import { spawn, type ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 
+import { spawn, type ChildProcess } from '../../core/io/platform/node/without-execa.js';
 import { Alarm } from '../../core/runtime/client/coordination/alarm.js';
 import type { Lock } from '../../core/runtime/client/kv/kv.js';
 import { realPorts } from '../../core/runtime/client/real-ports.js';

@@ -6,6 +6,7 @@
  * operation whose result was in that line then has an unknown outcome.
  */
 
+import { parseJson } from '../../core/base/json.js';
 import { HistoryParser, type HistoryEntry } from '../../core/tools/checker/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { Input, nameOfInput, rejectOtherKind } from '../../core/tools/files/index.js';
@@ -37,7 +38,7 @@ export async function readHistory(path: string): Promise<ReadHistory> {
       throw invalid(path, lineCount + 1, `it has more than ${MAX_LINE_CHARACTERS} characters`);
     }
   }
-  const isLastLineCut = rest.trim() !== '' && !isJson(rest);
+  const isLastLineCut = rest.trim() !== '' && parseJson(rest) === undefined;
   if (!isLastLineCut) add(rest);
   const parsed = parser.finish();
   if (!parsed.ok) throw invalid(path, parsed.error.line, parsed.error.reason);
@@ -57,15 +58,6 @@ async function* textOf(path: string): AsyncGenerator<string> {
     throw cause instanceof TypeError ? notText(path, cause) : cause;
   } finally {
     input.close();
-  }
-}
-
-function isJson(line: string): boolean {
-  try {
-    JSON.parse(line);
-    return true;
-  } catch {
-    return false;
   }
 }
 

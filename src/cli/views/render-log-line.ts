@@ -5,6 +5,7 @@
  * dying process may print anything.
  */
 
+import { isObject, parseJson } from '../../core/base/json.js';
 import { printable } from '../../core/base/text.js';
 import { toJson } from '../terminal/output.js';
 import type { JsonObject } from '../terminal/output.js';
@@ -19,13 +20,9 @@ export interface LogLine<Pid extends Writer = Writer> {
 }
 
 export function parseLogLine<Pid extends Writer>(pid: Pid, text: string): LogLine<Pid> {
-  try {
-    const value: unknown = JSON.parse(text);
-    const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
-    return { pid, text, fields: isObject ? (value as JsonObject) : undefined };
-  } catch {
-    return { pid, text, fields: undefined };
-  }
+  const value = parseJson(text);
+  const isRecord = isObject(value) && !Array.isArray(value);
+  return { pid, text, fields: isRecord ? (value as JsonObject) : undefined };
 }
 
 /**

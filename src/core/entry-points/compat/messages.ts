@@ -6,6 +6,7 @@
  * nodes use the protocol directly and never run this code.
  */
 
+import { isObject } from '../../base/json.js';
 import type { Ballot } from '../../logic/omnipaxos/model/ballot.js';
 import type * as current from '../../logic/omnipaxos/model/messages.js';
 
@@ -98,12 +99,12 @@ const RENAMED_FIELDS = new Map<unknown, readonly (readonly [string, string])[]>(
  * name wins. A malformed message stays malformed, so that the protocol rejects it.
  */
 export function addBothNames(message: unknown): void {
-  const body = isFields(message) ? message.body : undefined;
-  if (!isFields(body)) return;
+  const body = isObject(message) ? message.body : undefined;
+  if (!isObject(body)) return;
   for (const [name, oldName] of RENAMED_FIELDS.get(body.kind) ?? []) alias(body, name, oldName);
   for (const name of HEARTBEAT_PARTS) {
     const part = body[name];
-    if (isFields(part)) alias(part, 'ballot', 'n');
+    if (isObject(part)) alias(part, 'ballot', 'n');
   }
 }
 
@@ -112,6 +113,3 @@ function alias(fields: Fields, name: string, oldName: string): void {
   fields[oldName] = fields[name];
 }
 
-function isFields(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null;
-}

@@ -7,10 +7,10 @@
  * whole group. A pipe to the nodes themselves would not work: a paused node cannot see it close.
  */
 
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Socket } from 'node:net';
 
+import { spawn } from '../../io/platform/node/without-execa.js';
 import { packagePath } from '../../base/package-path.js';
 import { systemError } from '../../base/system-error.js';
 

@@ -5,9 +5,9 @@
  * a second, during which the caller's event loop keeps running.
  */
 
-import { execFile } from 'node:child_process';
 import { createPublicKey, generateKeyPairSync, randomBytes } from 'node:crypto';
 
+import { execFile } from '../platform/node/without-execa.js';
 import { assert } from '../../base/assert.js';
 import { OmnikvError } from '../../base/errors.js';
 import {

@@ -6,6 +6,9 @@
  * reads as empty. The counters in `resets` never decrease while the file is intact.
  */
 
+import * as z from 'zod/mini';
+
+import { parseJson } from '../../base/json.js';
 import { MAX_PID } from '../../base/limits.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import { textOfFile } from './file-text.js';
@@ -47,22 +50,51 @@ export function encodeLinksFile(file: LinksFile): Uint8Array {
   return new TextEncoder().encode(`${JSON.stringify(fields, undefined, 2)}\n`);
 }
 
+/** A field that is null counts as missing. */
+function withDefault<T>(schema: z.ZodMiniType<number>, fallback: T): z.ZodMiniType<number | T> {
+  return z.pipe(z._default(z.nullable(schema), null), z.transform((value) => value ?? fallback));
+}
+
+const PID = z.int().check(z.gte(1), z.lte(MAX_PID));
+const DELAY = z.number().check(z.gte(0), z.lte(MAX_FAULT_DELAY_MS));
+const PROBABILITY = withDefault(z.number().check(z.gte(0), z.lte(1)), 0);
+const RATE = z.number().check(z.gte(1), z.lte(Number.MAX_SAFE_INTEGER));
+const EXPIRY = withDefault(z.int().check(z.gte(0)), undefined);
+const FAULT = z.object({
+  from: PID,
+  to: PID,
+  isCut: z._default(z.boolean(), false),
+  delayMs: withDefault(DELAY, 0),
+  jitterMs: withDefault(DELAY, 0),
+  dropProbability: PROBABILITY,
+  duplicateProbability: PROBABILITY,
+  reorderProbability: PROBABILITY,
+  bytesPerSecond: withDefault(RATE, undefined),
+  expiresAtEpochMs: EXPIRY,
+});
+const RESET = z.object({ from: PID, to: PID, count: z.int().check(z.gte(1)) });
+const DISK = z.union([
+  z.object({ pid: PID, kind: z.literal('stall'), expiresAtEpochMs: EXPIRY }),
+  z.object({ pid: PID, kind: z.literal('delay'), delayMs: DELAY, expiresAtEpochMs: EXPIRY }),
+]);
+const FILE = z.partial(z.object({ faults: z.array(FAULT), resets: z.array(RESET), disks: z.array(DISK) }));
+
 export function parseLinksFile(bytes: Uint8Array): LinksFile {
-  try {
-    const fields = objectOf(JSON.parse(textOfFile(bytes) ?? ''));
-    const faults = listOf(fields.faults).map(readFault);
-    const resets = listOf(fields.resets).map(readReset);
-    for (const list of [faults, resets]) {
-      const directions = new Set(list.map(({ from, to }) => `${from}>${to}`));
-      if (directions.size !== list.length) throw new Damaged();
-    }
-    const disks = listOf(fields.disks).map(readDiskFault);
-    if (new Set(disks.map(({ pid }) => pid)).size !== disks.length) throw new Damaged();
-    return { faults, resets, disks };
-  } catch (error) {
-    if (error instanceof Damaged || error instanceof SyntaxError) return NO_LINKS;
-    throw error;
+  const file = FILE.safeParse(parseJson(textOfFile(bytes) ?? '')).data;
+  if (file === undefined) return NO_LINKS;
+  const { faults = [], resets = [], disks = [] } = file;
+  for (const list of [faults, resets]) {
+    const directions = new Set(list.map(({ from, to }) => `${from}>${to}`));
+    if (directions.size !== list.length || list.some(({ from, to }) => from === to)) return NO_LINKS;
   }
+  if (new Set(disks.map(({ pid }) => pid)).size !== disks.length) return NO_LINKS;
+  return {
+    faults: faults.map(({ from, to, expiresAtEpochMs, ...fault }) => {
+      return { from, to, fault, expiresAtEpochMs };
+    }),
+    resets,
+    disks: disks.map(({ pid, expiresAtEpochMs, ...fault }) => ({ pid, fault, expiresAtEpochMs })),
+  };
 }
 
 /** Throws only if the file exists and cannot be read. */
@@ -77,81 +109,4 @@ export function readLinksFile(options: {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return NO_LINKS;
     throw error;
   }
-}
-
-/** Signals invalid content. `parseLinksFile` always catches it. */
-class Damaged extends Error {}
-
-type Fields = Readonly<Record<string, unknown>>;
-
-function readFault(value: unknown): DirectedFault {
-  const fields = objectOf(value);
-  const { isCut = false } = fields;
-  if (typeof isCut !== 'boolean') throw new Damaged();
-  return {
-    ...readDirection(fields),
-    fault: {
-      isCut,
-      delayMs: numberOf(fields.delayMs ?? 0, { min: 0, max: MAX_FAULT_DELAY_MS }),
-      jitterMs: numberOf(fields.jitterMs ?? 0, { min: 0, max: MAX_FAULT_DELAY_MS }),
-      dropProbability: numberOf(fields.dropProbability ?? 0, { min: 0, max: 1 }),
-      duplicateProbability: numberOf(fields.duplicateProbability ?? 0, { min: 0, max: 1 }),
-      reorderProbability: numberOf(fields.reorderProbability ?? 0, { min: 0, max: 1 }),
-      bytesPerSecond: optional(fields.bytesPerSecond, (rate) =>
-        numberOf(rate, { min: 1, max: Number.MAX_SAFE_INTEGER }),
-      ),
-    },
-    expiresAtEpochMs: optional(fields.expiresAtEpochMs, (time) => integerOf(time, 0)),
-  };
-}
-
-function readDiskFault(value: unknown): NodeDiskFault {
-  const { pid, kind, delayMs, expiresAtEpochMs } = objectOf(value);
-  if (kind !== 'stall' && kind !== 'delay') throw new Damaged();
-  return {
-    pid: integerOf(pid, 1, MAX_PID),
-    fault:
-      kind === 'stall'
-        ? { kind }
-        : { kind, delayMs: numberOf(delayMs, { min: 0, max: MAX_FAULT_DELAY_MS }) },
-    expiresAtEpochMs: optional(expiresAtEpochMs, (time) => integerOf(time, 0)),
-  };
-}
-
-function readReset(value: unknown): LinkReset {
-  const fields = objectOf(value);
-  return { ...readDirection(fields), count: integerOf(fields.count, 1) };
-}
-
-function readDirection(fields: Fields): { readonly from: number; readonly to: number } {
-  const from = integerOf(fields.from, 1, MAX_PID);
-  const to = integerOf(fields.to, 1, MAX_PID);
-  if (from === to) throw new Damaged();
-  return { from, to };
-}
-
-function optional(value: unknown, read: (value: unknown) => number): number | undefined {
-  return value === undefined || value === null ? undefined : read(value);
-}
-
-function numberOf(value: unknown, range: { readonly min: number; readonly max: number }): number {
-  // NaN fails both comparisons.
-  if (typeof value === 'number' && value >= range.min && value <= range.max) return value;
-  throw new Damaged();
-}
-
-function integerOf(value: unknown, min: number, max = Number.MAX_SAFE_INTEGER): number {
-  if (Number.isSafeInteger(value)) return numberOf(value, { min, max });
-  throw new Damaged();
-}
-
-function listOf(value: unknown): readonly unknown[] {
-  if (value === undefined) return [];
-  if (Array.isArray(value)) return value;
-  throw new Damaged();
-}
-
-function objectOf(value: unknown): Fields {
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields;
-  throw new Damaged();
 }

@@ -6,40 +6,67 @@
  * treats the process as this node. The parsers never throw: a damaged file reads as absent.
  */
 
+import * as z from 'zod/mini';
+
+import { parseJson } from '../../base/json.js';
 import { EXIT, isErrorId } from '../../base/errors.js';
 import type { ErrorId } from '../../base/errors.js';
-import type { ProcessIdentity } from '../platform/ports/processes.js';
 import { SUPERVISORS, type Supervision } from '../../base/supervision.js';
 
-/** Identifies a node's process from its spawn until the node writes its own run file. */
-export interface SpawnFile {
-  readonly pid: number;
-  readonly osPid: number;
-  /** The process's start time. The unit depends on the platform that produced `bootId`. */
-  readonly startTime: number;
-  readonly bootId: string;
-}
+const COUNT = z.int().check(z.gte(0));
+const PID = z.int().check(z.gte(1));
+const TEXT = z.catch(z.string(), '');
 
-/** What the spawning command also records, so that a later command can tell why the node died. */
-export interface SpawnRecord extends SpawnFile {
+/** The fields of a `ProcessIdentity`. */
+export const PROCESS = z.object({
+  // Signalling OS pid 0 or 1 would hit our own process group or init.
+  osPid: z.int().check(z.gte(2)),
+  startTime: COUNT,
+  bootId: z.string(),
+});
+
+const SPAWN_FILE = z.object({ pid: PID, ...PROCESS.shape });
+
+const SPAWN_RECORD = z.extend(SPAWN_FILE, {
   /** The file that receives the node's standard error, its inode, and its size before the spawn. */
-  readonly outputFile: string;
-  readonly outputInode: string;
-  readonly outputOffset: number;
-  readonly oomKillCount: number | undefined;
-}
+  outputFile: TEXT,
+  outputInode: TEXT,
+  outputOffset: z.catch(COUNT, 0),
+  oomKillCount: z.catch(z.optional(COUNT), undefined),
+});
 
-export interface RunFile extends SpawnFile {
+const RUN_FILE = z.extend(SPAWN_FILE, {
   /** 32 hex digits, from the IDENTITY file in the data directory. */
-  readonly dirId: string;
+  dirId: z.string(),
   /** The `dev:inode` of the data directory, which differs in a copy of the cluster. */
-  readonly dataIdentity: string;
+  dataIdentity: TEXT,
   /** An ISO 8601 timestamp, for display only. */
-  readonly startedAt: string;
-  readonly version: string;
+  startedAt: TEXT,
+  version: TEXT,
   /** The `digest` of the `NodeConfig` that the node was started with. */
-  readonly configDigest: string;
-}
+  configDigest: TEXT,
+});
+
+const FAILURE_FILE = z.object({
+  code: z.custom<ErrorId>((code) => typeof code === 'string' && isErrorId(code)),
+  message: TEXT,
+  exit: z.catch(z.number(), EXIT.failed),
+  suggestions: z.catch(z.array(TEXT), []),
+});
+
+const SUPERVISOR_FILE = z.object({
+  supervisor: z.enum(SUPERVISORS),
+  // The name becomes a word of commands that the user is advised to run.
+  name: z.string().check(z.regex(/^[\w@.-]+$/)),
+  hasMembers: z.catch(z.boolean(), false),
+  pid: PID,
+});
+
+/** Identifies a node's process from its spawn until the node writes its own run file. */
+export type SpawnFile = Readonly<z.infer<typeof SPAWN_FILE>>;
+/** What the spawning command also records, so that a later command can tell why the node died. */
+export type SpawnRecord = Readonly<z.infer<typeof SPAWN_RECORD>>;
+export type RunFile = Readonly<z.infer<typeof RUN_FILE>>;
 
 /** Why a node exited. Either the node or the command that saw it die writes this file. */
 export interface FailureFile {
@@ -56,92 +83,22 @@ export function encodeRunDirectoryFile(
 }
 
 export function parseRunFile(bytes: Uint8Array): RunFile | undefined {
-  const fields = parseObject(bytes);
-  const spawned = fields === undefined ? undefined : readProcess(fields);
-  if (fields === undefined || spawned === undefined) return undefined;
-  if (typeof fields.dirId !== 'string') return undefined;
-  return {
-    ...spawned,
-    dirId: fields.dirId,
-    dataIdentity: text(fields.dataIdentity),
-    startedAt: text(fields.startedAt),
-    version: text(fields.version),
-    configDigest: text(fields.configDigest),
-  };
+  return RUN_FILE.safeParse(parseJson(bytes)).data;
 }
 
 export function parseSpawnFile(bytes: Uint8Array): SpawnFile | undefined {
-  const fields = parseObject(bytes);
-  return fields === undefined ? undefined : readProcess(fields);
+  return SPAWN_FILE.safeParse(parseJson(bytes)).data;
 }
 
 /** Files of earlier versions have only the fields of `SpawnFile`. */
 export function parseSpawnRecord(bytes: Uint8Array): SpawnRecord | undefined {
-  const fields = parseObject(bytes);
-  const spawned = fields === undefined ? undefined : readProcess(fields);
-  if (fields === undefined || spawned === undefined) return undefined;
-  const { outputOffset, oomKillCount } = fields;
-  return {
-    ...spawned,
-    outputFile: text(fields.outputFile),
-    outputInode: text(fields.outputInode),
-    outputOffset: isNumber(outputOffset, 0) ? outputOffset : 0,
-    oomKillCount: isNumber(oomKillCount, 0) ? oomKillCount : undefined,
-  };
+  return SPAWN_RECORD.safeParse(parseJson(bytes)).data;
 }
 
 export function parseFailureFile(bytes: Uint8Array): FailureFile | undefined {
-  const fields = parseObject(bytes);
-  const code = fields?.code;
-  if (fields === undefined || typeof code !== 'string' || !isErrorId(code)) return undefined;
-  const exit = fields.exit;
-  const suggestions = fields.suggestions;
-  return {
-    code,
-    message: text(fields.message),
-    exit: typeof exit === 'number' ? exit : EXIT.failed,
-    suggestions: Array.isArray(suggestions) ? suggestions.map(text) : [],
-  };
+  return FAILURE_FILE.safeParse(parseJson(bytes)).data;
 }
 
 export function parseSupervisorFile(bytes: Uint8Array): Supervision | undefined {
-  const { supervisor: kind, name, hasMembers, pid } = parseObject(bytes) ?? {};
-  const supervisor = SUPERVISORS.find((each) => each === kind);
-  // The name becomes a word of commands that the user is advised to run.
-  if (supervisor === undefined || !/^[\w@.-]+$/.test(text(name)) || !isNumber(pid, 1))
-    return undefined;
-  return { supervisor, name: text(name), hasMembers: hasMembers === true, pid };
-}
-
-function readProcess(fields: Readonly<Record<string, unknown>>): SpawnFile | undefined {
-  const { pid } = fields;
-  const identity = readProcessIdentity(fields);
-  return isNumber(pid, 1) && identity !== undefined ? { pid, ...identity } : undefined;
-}
-
-export function readProcessIdentity(
-  fields: Readonly<Record<string, unknown>>,
-): ProcessIdentity | undefined {
-  const { osPid, startTime, bootId } = fields;
-  // Signalling OS pid 0 or 1 would hit our own process group or init.
-  if (!isNumber(osPid, 2) || !isNumber(startTime, 0)) return undefined;
-  return typeof bootId === 'string' ? { osPid, startTime, bootId } : undefined;
-}
-
-function isNumber(value: unknown, min: number): value is number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= min;
-}
-
-function text(value: unknown): string {
-  return typeof value === 'string' ? value : '';
-}
-
-export function parseObject(bytes: Uint8Array): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(new TextDecoder().decode(bytes));
-    if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined;
-    return value as Record<string, unknown>;
-  } catch {
-    return undefined;
-  }
+  return SUPERVISOR_FILE.safeParse(parseJson(bytes)).data;
 }

@@ -11,6 +11,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import * as z from 'zod/mini';
+
+import { isObject, parseJson } from '../../base/json.js';
 import { OmnikvError } from '../../base/errors.js';
 import { wrongMachine } from '../../logic/kv/application.js';
 import { machine } from '../../io/platform/machine.js';
@@ -124,39 +127,25 @@ function machineFileOf(directory: string): string {
   return join(directory, 'machine.json');
 }
 
+const TEXT_BY_NODE = z.record(z.string().check(z.refine((id) => isNodeId(Number(id)))), z.string()).check(z.refine((texts) => Object.keys(texts).length > 0));
+
+const MACHINE_FILE = z.object({
+  format: z.literal(FORMAT),
+  machine: z.string(),
+  founders: TEXT_BY_NODE,
+  peers: z.array(z.custom<number>(isNodeId)),
+  addresses: z.optional(TEXT_BY_NODE),
+});
+
 function readMachineFile(directory: string): MachineFile | undefined {
   const path = machineFileOf(directory);
   if (!existsSync(path)) return undefined;
-  const {
-    format,
-    machine: name,
-    founders,
-    peers,
-    addresses,
-  } = parseObject(withIo(path, 'reading', () => readFileSync(path, 'utf8')));
-  if (typeof format === 'number' && format > FORMAT) {
+  const json = parseJson(withIo(path, 'reading', () => readFileSync(path, 'utf8')));
+  if (isObject(json) && typeof json.format === 'number' && json.format > FORMAT) {
     throw new OmnikvError('OMNIKV_UNSUPPORTED_FORMAT', `${path} was written by a later omnikv`);
   }
-  const arePeers = Array.isArray(peers) && peers.every(isNodeId);
-  const areNodes = isTextByNode(founders) && (addresses === undefined || isTextByNode(addresses));
-  if (format === FORMAT && typeof name === 'string' && areNodes && arePeers) {
-    return { format, machine: name, founders, peers, addresses };
-  }
+  const file = MACHINE_FILE.safeParse(json);
+  if (file.success) return file.data;
   throw corruptData(path, 0, 'the file is not valid');
 }
 
-function isTextByNode(value: unknown): value is TextByNode {
-  const entries = typeof value === 'object' && value !== null ? Object.entries(value) : [];
-  const isEntry = ([id, text]: [string, unknown]): boolean =>
-    isNodeId(Number(id)) && typeof text === 'string';
-  return entries.length > 0 && entries.every(isEntry);
-}
-
-/** Returns an empty object for text that is not a JSON object. */
-function parseObject(text: string): Readonly<Record<string, unknown>> {
-  try {
-    return { ...(JSON.parse(text) as object) };
-  } catch {
-    return {};
-  }
-}

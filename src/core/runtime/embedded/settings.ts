@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 
+import { isObject } from '../../base/json.js';
 import { readCredentials, unusable } from '../../io/certificates/credentials.js';
 import { checkArgument, nameOf } from '../client/kv/call-check.js';
 import { wrongCall } from '../client/kv/program-error.js';
@@ -91,10 +92,6 @@ export function settingsOf(machineName: string, options: ReplicateOptions): Sett
 
 export function isNodeId(id: unknown): id is number {
   return typeof id === 'number' && Number.isInteger(id) && id >= 1 && id <= MAX_PID;
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
 }
 
 function checkShape(options: ReplicateOptions): void {

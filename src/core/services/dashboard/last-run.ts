@@ -6,6 +6,9 @@
  * so a copy of the directory ignores it and gets its own dashboard.
  */
 
+import * as z from 'zod/mini';
+
+import { parseJson } from '../../base/json.js';
 import {
   ensureDirectory,
   readIfThere,
@@ -14,7 +17,6 @@ import {
 import type { ReachedCluster } from '../../management/cluster/index.js';
 import { machine } from '../../io/platform/machine.js';
 import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
-import type { ProcessIdentity } from '../../io/platform/ports/processes.js';
 import { otherOwnerOf } from '../../io/platform/node/ownership.js';
 
 export interface LastRun {
@@ -26,9 +28,16 @@ export interface LastRun {
   readonly isReadOnly?: boolean;
 }
 
-interface Stored extends LastRun, ProcessIdentity {
-  readonly place: string;
-}
+const FILE = z.object({
+  port: z.int(),
+  token: z.string(),
+  writers: z.array(z.int()),
+  isReadOnly: z.optional(z.boolean()),
+  osPid: z.int(),
+  startTime: z.int(),
+  bootId: z.string(),
+  place: z.string(),
+});
 
 /**
  * Returns undefined if no dashboard has run in this directory, if the file is invalid or was copied
@@ -39,7 +48,7 @@ export async function readLastRun(
 ): Promise<(LastRun & { readonly osPid: number; readonly isRunning: boolean }) | undefined> {
   const { layout } = cluster;
   if (layout === undefined) return undefined;
-  const stored = readIfThere(fileSystem, layout.dashboardFile, parse);
+  const stored = FILE.safeParse(readIfThere(fileSystem, layout.dashboardFile, parseJson)).data;
   if (stored === undefined || stored.place !== layout.identity) return undefined;
   return { ...stored, isRunning: (await machine.processes.inspect(stored)) !== undefined };
 }
@@ -53,8 +62,7 @@ export function writeLastRun(cluster: ReachedCluster, run: LastRun): void {
   if (layout === undefined || fileSystem.status(layout.clusterFile) === undefined) return;
   // The owner's next dashboard could not read a file that root wrote.
   if (otherOwnerOf(layout, cluster.pids) !== undefined) return;
-  const stored: Stored = {
-    ...run,
+  const stored = {    ...run,
     ...machine.processes.current(),
     place: layout.identity ?? '',
   };
@@ -62,22 +70,3 @@ export function writeLastRun(cluster: ReachedCluster, run: LastRun): void {
   writeFileAtomically(fileSystem, layout.dashboardFile, Buffer.from(`${JSON.stringify(stored)}\n`));
 }
 
-function parse(bytes: Uint8Array): Stored | undefined {
-  try {
-    const value = JSON.parse(Buffer.from(bytes).toString()) as Partial<Stored> | null;
-    return isValid(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-function isValid(value: Partial<Stored> | null): value is Stored {
-  const numbers = [value?.port, value?.osPid, value?.startTime];
-  const texts = [value?.token, value?.bootId, value?.place];
-  return (
-    numbers.every(Number.isSafeInteger) &&
-    texts.every((text) => typeof text === 'string') &&
-    Array.isArray(value?.writers) &&
-    value.writers.every(Number.isSafeInteger)
-  );
-}

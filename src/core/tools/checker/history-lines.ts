@@ -7,6 +7,7 @@
  * write by hand.
  */
 
+import { parseJson } from '../../base/json.js';
 import type { HistoryEntry, HistoryEvent } from './data/history.js';
 import { HistoryBook } from './history-book.js';
 import {
@@ -102,6 +103,7 @@ export class HistoryParser {
     if (text.trim() === '') return undefined;
     try {
       const json = parseJson(text);
+      if (json === undefined) refuse(`this is not JSON${text.length < 80 ? `: ${text}` : ''}`);
       if (this.#version > 0) this.#read(json);
       else this.#readHeader(json);
       return undefined;
@@ -201,10 +203,3 @@ function resultField(result: HistoryEntry['result']): { readonly result?: unknow
   return result === undefined ? {} : { result: resultToJson(result) };
 }
 
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    return refuse(text.length < 80 ? `this is not JSON: ${text}` : 'this is not JSON');
-  }
-}

@@ -2,6 +2,7 @@
  * Reads the text output of `omnikv scan`: a key, a tab, and a number, a JSON string or base64.
  */
 
+import { parseJson } from '../../base/json.js';
 import type { Value } from '../../logic/kv/model/value.js';
 import { FormatError, valueOfKind, type RecordSink } from './record.js';
 import { forEachLine, type TextChunks } from './text-input.js';
@@ -16,7 +17,7 @@ const ADVICE = 'omnikv export writes every key and value in a form that import r
 export function isScanOutput(lines: readonly string[]): boolean {
   const values = lines.map((line) => SCAN_LINE.exec(line)?.[2]);
   const isScan = values.every(
-    (text) => text !== undefined && (!text.startsWith('"') || isJson(text)),
+    (text) => text !== undefined && (!text.startsWith('"') || parseJson(text) !== undefined),
   );
   return isScan && values.some((text) => /^\D/.test(text ?? ''));
 }
@@ -25,7 +26,7 @@ export async function readScan(chunks: TextChunks, sink: RecordSink): Promise<vo
   await forEachLine(chunks, (text, line) => {
     if (text.trim() === '') return;
     const [, key, value = ''] = SCAN_LINE.exec(text) ?? [];
-    if (key === undefined || (value.startsWith('"') && !isJson(value))) {
+    if (key === undefined || (value.startsWith('"') && parseJson(value) === undefined)) {
       const message = 'the file begins like the output of omnikv scan, but this line differs';
       throw new FormatError(line, message, '--format tsv reads the file as a table', ADVICE);
     }
@@ -43,11 +44,3 @@ function parseValue(text: string, line: number): Value {
   return valueOfKind('u64', text, line);
 }
 
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
-}

@@ -1,7 +1,7 @@
 /** All processes of the machine, as the POSIX options of `ps` show them. */
 
-import { spawnSync } from 'node:child_process';
 
+import { spawnSync } from '../node/without-execa.js';
 import type { ProcessList } from '../ports/processes.js';
 
 const COLUMNS = ['pid', 'ppid', 'pgid', 'stat'].flatMap((name) => ['-o', `${name}=`]);

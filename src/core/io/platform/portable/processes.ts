@@ -7,8 +7,8 @@
  * two seconds are considered equal.
  */
 
-import { execFile } from 'node:child_process';
 
+import { execFile } from '../node/without-execa.js';
 import { systemError } from '../../../base/system-error.js';
 import { epochMs, realScheduler } from '../node/real-time.js';
 import type {

@@ -7,6 +7,9 @@
  * later changes are recorded in the log.
  */
 
+import * as z from 'zod/mini';
+
+import { parseJson } from '../../../base/json.js';
 import { OmnikvError } from '../../../base/errors.js';
 import {
   differenceOf,
@@ -37,6 +40,16 @@ export interface StoredMembership {
    */
   readonly isJoining?: boolean;
 }
+
+const COUNT = z.int().check(z.gte(1));
+const FILE = z.object({
+  configurationId: COUNT,
+  pid: COUNT,
+  peers: z.array(COUNT),
+  readQuorumSize: z.optional(COUNT),
+  writeQuorumSize: z.optional(COUNT),
+  isJoining: z.catch(z.optional(z.literal(true)), undefined),
+});
 
 /** The server that is about to use the data. */
 export interface Holder {
@@ -181,24 +194,7 @@ function lineOf(key: MembershipDifference['key'], pid: number, written: Membersh
 }
 
 function parse(bytes: Uint8Array): StoredMembership | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(new TextDecoder().decode(bytes));
-  } catch {
-    return undefined;
-  }
-  if (typeof value !== 'object' || value === null) return undefined;
-  const { configurationId, pid, peers, readQuorumSize, writeQuorumSize, isJoining } =
-    value as Partial<Record<keyof StoredMembership, unknown>>;
-  if (!isCount(configurationId) || !isCount(pid)) return undefined;
-  if (!Array.isArray(peers) || !peers.every(isCount)) return undefined;
-  const joining = isJoining === true ? { isJoining } : {};
-  const members = { configurationId, pid, peers, ...joining };
-  if (readQuorumSize === undefined && writeQuorumSize === undefined) return members;
-  if (!isCount(readQuorumSize) || !isCount(writeQuorumSize)) return undefined;
-  return { ...members, readQuorumSize, writeQuorumSize };
-}
-
-function isCount(value: unknown): value is number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 1;
+  const file = FILE.safeParse(parseJson(bytes)).data;
+  const hasBothSizesOrNone = typeof file?.readQuorumSize === typeof file?.writeQuorumSize;
+  return hasBothSizesOrNone ? file : undefined;
 }

@@ -5,6 +5,8 @@
  * functions, and copies the whole pool behind a small Buffer.
  */
 
+import { isObject } from '../../../base/json.js';
+
 /** Maps each object to its copy, so that shared and circular references are preserved. */
 type Copies = Map<object, unknown>;
 
@@ -122,6 +124,3 @@ function copyBuiltIn(value: object, known: Copies | undefined): unknown {
   }
 }
 
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
-}

@@ -5,6 +5,7 @@
  * kind and field, and the compiler reports a missing one.
  */
 
+import { isObject } from '../../../base/json.js';
 import { MAX_PID } from '../../../base/limits.js';
 import type { Ballot, ConfigurationId } from './ballot.js';
 import type {
@@ -194,6 +195,3 @@ function isPid(value: unknown): boolean {
   return isCount(value) && value <= MAX_PID;
 }
 
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null;
-}

@@ -7,7 +7,6 @@
  * when that channel closes.
  */
 
-import { spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { dirname, relative } from 'node:path';
 
@@ -24,6 +23,7 @@ import {
   writing,
 } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
+import { loadSpawner, type Detached } from './spawn-detached.js';
 
 /**
  * The only environment variables that a spawned node or Redis gateway inherits, besides `OMNIKV_*`
@@ -49,16 +49,15 @@ export interface SpawnNodeOptions {
   readonly channel: 'none' | 'ipc';
 }
 
-export interface SpawnedNode {
+export interface SpawnedNode extends Pick<Detached, 'ended'> {
   readonly pid: number;
   readonly identity: ProcessIdentity;
-  /** Resolves to "exit status 65", "SIGKILL" or similar when the process exits. Never rejects. */
-  readonly ended: Promise<string>;
 }
 
 export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Promise<SpawnedNode> {
   const { fileSystem, layout } = cluster;
   const { pid, loggerFile } = options;
+  const spawn = await loadSpawner();
   removeIfThere(fileSystem, layout.failureFile(pid));
   removeIfThere(fileSystem, layout.runFile(pid));
   ensureDirectory(fileSystem, dirname(loggerFile));
@@ -67,16 +66,10 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
     const isForeground = options.channel === 'ipc';
     const { ino, size } = fstatSync(output, { bigint: true });
     const oomKillCount = machine.oomKillCount();
-    // execa would fail in a jsdom test environment, whose AbortSignal is not Node's.
-    const child = spawn(process.execPath, argumentsOf(cluster, options), {
+    const { child, ended } = spawn(argumentsOf(cluster, options), {
       cwd: layout.directory,
       env: nodeEnvironment(),
-      detached: true,
       stdio: ['ignore', output, output, ...(isForeground ? ['ipc' as const] : [])],
-    });
-    const ended = new Promise<string>((resolve) => {
-      child.on('error', (error) => resolve(error.message));
-      child.on('exit', (status, signal) => resolve(signal ?? `exit status ${String(status)}`));
     });
     if (child.pid === undefined) {
       throw new OmnikvError('OMNIKV_IO', `node ${pid} cannot be started: ${await ended}`, {

@@ -5,7 +5,6 @@
  * command line nor in its environment. It reports over the same channel that it listens, or why not.
  */
 
-import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 
 import type { FailureFile } from '../../../io/config/run-file.js';
@@ -18,6 +17,7 @@ import { ensureDirectory, writing } from '../directory/cluster-files.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { signalProcess, waitUntilGone } from '../processes/node-process.js';
 import { flagsFor } from '../../../io/platform/memory/start-flags.js';
+import { loadSpawner, type Detached, type Spawner } from '../processes/spawn-detached.js';
 import { nodeEnvironment } from '../processes/spawn-node.js';
 import { killProcesses } from '../processes/stop-nodes.js';
 import {
@@ -72,12 +72,13 @@ export async function startGateway(
   const running = await findGateway(cluster);
   if (running !== undefined) return { ...running, outcome: 'alreadyRunning' };
   const settings = options.settings ?? (await configuredSettings(cluster));
-  const child = spawnGateway(cluster);
+  const gateway = spawnGateway(cluster, await loadSpawner());
+  const { child } = gateway;
   try {
-    const record = await awaitReady(child, { ...settings, isForeground }, timeoutMs);
+    const record = await awaitReady(gateway, { ...settings, isForeground }, timeoutMs);
     return { ...record, outcome: 'started' };
   } catch (error) {
-    child.kill('SIGKILL');
+    if (child.pid !== undefined) child.kill('SIGKILL');
     // A concurrent command may have started a gateway first.
     const other = await findGateway(cluster);
     if (other === undefined || other.osPid === child.pid) throw error;
@@ -92,18 +93,18 @@ export async function startGateway(
 /** A supervised gateway shares the standard error of this process, which a supervisor collects. */
 export function spawnGateway(
   { layout, fileSystem, pids }: Cluster,
+  spawn: Spawner,
   { isSupervised = false } = {},
-): ChildProcess {
+): Detached {
   requireOwner(layout, pids);
   ensureDirectory(fileSystem, layout.logDirectory);
   const output = writing(layout.redisLogFile, () => openSync(layout.redisLogFile, 'a', 0o600));
   try {
     const entry = packagePath('dist/esm/redis-gateway.js');
     const flags = flagsFor('gateway', process.env.OMNIKV_NODE_OPTIONS);
-    return spawn(process.execPath, [...flags, entry, layout.directory], {
+    return spawn([...flags, entry, layout.directory], {
       cwd: layout.directory,
       env: nodeEnvironment(),
-      detached: true,
       stdio: ['ignore', output, isSupervised ? 'inherit' : output, 'ipc'],
     });
   } finally {
@@ -112,7 +113,7 @@ export function spawnGateway(
 }
 
 export function awaitReady(
-  child: ChildProcess,
+  { child, ended }: Detached,
   message: GatewayStartMessage,
   timeoutMs: number,
 ): Promise<GatewayRecord> {
@@ -125,14 +126,15 @@ export function awaitReady(
         new OmnikvError('OMNIKV_IO', `the Redis gateway did not start: ${how}`, { suggestions }),
       );
     };
-    child.on('error', (error) => fail(error.message));
-    child.on('close', (status, signal) => fail(signal ?? `exit status ${String(status)}`));
+    // Unlike the exit, this event follows the last message.
+    child.on('close', () => void ended.then(fail));
     child.on('message', (reply: GatewayReadyMessage) => {
       timer.cancel();
       if ('record' in reply) resolve(reply.record);
       else reject(new OmnikvError(reply.failure.code, reply.failure.message, reply.failure));
     });
-    if (child.pid !== undefined) child.send(message, () => undefined);
+    if (child.pid === undefined) void ended.then(fail);
+    else child.send(message, () => undefined);
   });
 }
 

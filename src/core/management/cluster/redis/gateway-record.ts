@@ -1,6 +1,9 @@
 /** `run/redis.json`, through which commands find the Redis gateway of a cluster directory. */
 
-import { parseObject, readProcessIdentity } from '../../../io/config/run-file.js';
+import * as z from 'zod/mini';
+
+import { parseJson } from '../../../base/json.js';
+import { PROCESS } from '../../../io/config/run-file.js';
 import { machine } from '../../../io/platform/machine.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import { socketSurroundings } from '../../../io/platform/surroundings.js';
@@ -28,6 +31,17 @@ export interface GatewayRecord extends GatewayAddress, ProcessIdentity {
   readonly isSupervised: boolean;
 }
 
+const FLAG = z.catch(z.boolean(), false);
+const FILE = z.extend(PROCESS, {
+  place: z.optional(z.string()),
+  socket: z.string(),
+  port: z.catch(z.optional(z.number()), undefined),
+  url: z.catch(z.optional(z.string()), undefined),
+  noPassword: FLAG,
+  isManaged: FLAG,
+  isSupervised: FLAG,
+});
+
 /**
  * Returns the directory that holds a gateway's files, or undefined for a URL. A guest directory,
  * which has only seed addresses and credentials, is returned as a cluster without nodes.
@@ -50,20 +64,10 @@ export function readGatewayRecord({
   layout,
   fileSystem,
 }: PlacedCluster): GatewayRecord | undefined {
-  const fields = readIfThere(fileSystem, layout.redisRunFile, parseObject);
-  const identity = fields && readProcessIdentity(fields);
-  if (fields === undefined || identity === undefined) return undefined;
-  const { socket, port, url, isManaged, isSupervised, place } = fields;
-  if (place !== layout.identity || typeof socket !== 'string') return undefined;
-  return {
-    ...identity,
-    socket,
-    port: typeof port === 'number' ? port : undefined,
-    url: typeof url === 'string' ? url : undefined,
-    noPassword: fields.noPassword === true,
-    isManaged: isManaged === true,
-    isSupervised: isSupervised === true,
-  };
+  const file = FILE.safeParse(readIfThere(fileSystem, layout.redisRunFile, parseJson)).data;
+  if (file === undefined) return undefined;
+  const { place, port, url, ...record } = file;
+  return place === layout.identity ? { ...record, port, url } : undefined;
 }
 
 /** Removes the file, unless a newer gateway has replaced it. */

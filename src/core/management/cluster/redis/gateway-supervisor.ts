@@ -4,9 +4,9 @@
  * the node's process is gone.
  */
 
-import type { ChildProcess } from 'node:child_process';
 import { appendFile } from 'node:fs/promises';
 
+import { spawnWithoutExeca, type Detached } from '../processes/spawn-detached.js';
 import type { RedisConfig } from '../../../io/config/redis-config.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
 import { SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
@@ -38,7 +38,7 @@ export class GatewaySupervisor implements GatewayCompanion {
   readonly #logger: Logger;
   readonly #stopping = new AbortController();
   #settings: GatewaySettings;
-  #child: ChildProcess | undefined;
+  #child: Detached['child'] | undefined;
   #exit: Promise<string> = Promise.resolve('not started');
   /** Until the child has reported, it may have no signal handlers yet. */
   #isServing = false;
@@ -83,18 +83,15 @@ export class GatewaySupervisor implements GatewayCompanion {
   }
 
   async #spawn(): Promise<void> {
-    const child = spawnGateway(this.#cluster, { isSupervised: true });
-    this.#child = child;
-    this.#exit = new Promise((resolve) => {
-      child.on('error', (error) => resolve(error.message));
-      child.on('exit', (status, signal) => resolve(signal ?? `exit status ${String(status)}`));
-    });
+    const gateway = spawnGateway(this.#cluster, spawnWithoutExeca, { isSupervised: true });
+    this.#child = gateway.child;
+    this.#exit = gateway.ended;
     try {
       const message = { ...this.#settings, isForeground: true, supervisedAs: this.name };
-      await awaitReady(child, message, START_TIMEOUT_MS);
+      await awaitReady(gateway, message, START_TIMEOUT_MS);
       this.#isServing = true;
     } catch (error) {
-      child.kill('SIGKILL');
+      gateway.child.kill('SIGKILL');
       throw error;
     }
   }

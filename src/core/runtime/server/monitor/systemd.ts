@@ -5,6 +5,7 @@
  * `NotifyAccess=all` to accept the message from that child process.
  */
 
+import { execFile } from '../../../io/platform/node/without-execa.js';
 import type { Logger, Scheduler } from '../../../io/platform/ports/index.js';
 import type { HealthSource } from '../../../io/transport/port/health-server.js';
 
@@ -24,7 +25,6 @@ export function notifyWhenReady(options: NotifyOptions): void {
     options.scheduler.after(POLL_MS, () => notifyWhenReady(options));
     return;
   }
-  const { execFile } = process.getBuiltinModule('node:child_process');
   execFile('systemd-notify', ['--ready'], { env: { NOTIFY_SOCKET, PATH } }, (error) => {
     if (error === null) options.logger.info('systemd-notified');
     else options.logger.warn('systemd-not-notified', { error: error.message });
