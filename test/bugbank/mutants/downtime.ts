@@ -70,7 +70,7 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
     id: 123,
     title: 'a reading counts although a later leader has lost time and started TTLs',
     takenFrom: 'V13',
-    unseenBySimulator: 'a quorum must lose the stamp of a leader whose clock entries it keeps',
+    unseenBySimulator: 'a quorum must lose the anchor of a leader whose clock entries it keeps',
     edits: [
       {
         file: DOWNTIME,

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
 import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { ClockFile, type ClockStamp } from '../../../src/core/io/storage/directory/clock-file.js';
+import { ClockFile, type ClockAnchor } from '../../../src/core/io/storage/directory/clock-file.js';
 import { MemoryFileSystem } from '../../support/memory-file-system.js';
 
-const stampAt = (logMs: number): ClockStamp => ({
+const anchorAt = (logMs: number): ClockAnchor => ({
   reading: { ballot: { configurationId: 1, n: 2, priority: 0, pid: 3 }, logMs },
   cover: { decidedIdx: 7, lastEntry: { logMs, wallMs: 1_700_000_000_000 } },
   host: { wallMs: 1_700_000_000_001, bootId: 'b'.repeat(36), uptimeMs: 5_000 },
@@ -24,38 +24,38 @@ describe('the file CLOCK', () => {
     expect(opened().file.load()).toBeUndefined();
   });
 
-  it('holds the newest stamp, also if stamps arrive faster than the disk writes', () => {
+  it('holds the newest anchor, also if anchors arrive faster than the disk writes', () => {
     const { fileSystem, file, reload } = opened();
-    for (let logMs = 1; logMs <= 5; logMs++) file.save(stampAt(logMs));
+    for (let logMs = 1; logMs <= 5; logMs++) file.save(anchorAt(logMs));
     fileSystem.completeAll();
-    expect(reload()).toEqual(stampAt(5));
+    expect(reload()).toEqual(anchorAt(5));
   });
 
-  it('yields the previous stamp if any byte of the newest one is damaged', () => {
+  it('yields the previous anchor if any byte of the newest one is damaged', () => {
     const { fileSystem, file, reload } = opened();
-    for (const logMs of [1, 2, 3]) file.saveNow(stampAt(logMs));
+    for (const logMs of [1, 2, 3]) file.saveNow(anchorAt(logMs));
     const bytes = fileSystem.readFile('/data/CLOCK');
     const handle = fileSystem.open('/data/CLOCK', 'readWrite');
     for (let at = 0; at < 5 + bytes[0]!; at++) {
       handle.writeSync(Uint8Array.of(bytes[at]! ^ 0x10), at);
-      expect(reload(), `byte ${at}`).toEqual(stampAt(2));
+      expect(reload(), `byte ${at}`).toEqual(anchorAt(2));
       handle.writeSync(bytes.subarray(at, at + 1), at);
     }
-    expect(reload()).toEqual(stampAt(3));
+    expect(reload()).toEqual(anchorAt(3));
   });
 
-  it('logs a failed write instead of stopping the node, and accepts the next stamp', () => {
+  it('logs a failed write instead of stopping the node, and accepts the next anchor', () => {
     const events: string[] = [];
     const { fileSystem, file, reload } = opened({
       ...silentLogger,
       warn: (event) => events.push(event),
     });
     fileSystem.fault = ({ kind }) => (kind === 'create' ? 'ENOSPC' : undefined);
-    file.save(stampAt(1));
+    file.save(anchorAt(1));
     fileSystem.fault = () => undefined;
-    file.save(stampAt(2));
+    file.save(anchorAt(2));
     fileSystem.completeAll();
     expect(events).toEqual(['storage.clockFileFailed']);
-    expect(reload()).toEqual(stampAt(2));
+    expect(reload()).toEqual(anchorAt(2));
   });
 });

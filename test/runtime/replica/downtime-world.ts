@@ -1,11 +1,11 @@
-/** Replicas in virtual time whose hosts have clocks, and keep a stamp of the leader's clock. */
+/** Replicas in virtual time whose hosts have clocks, and keep an anchor of the leader's clock. */
 
 import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
 import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
 import type { HostTime } from '../../../src/core/io/platform/ports/index.js';
 import type { ReplicaOptions } from '../../../src/core/runtime/replica/replica-options.js';
 import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.js';
-import type { ClockStamp } from '../../../src/core/io/storage/directory/clock-file.js';
+import type { ClockAnchor } from '../../../src/core/io/storage/directory/clock-file.js';
 import type {
   ClientRequestBody,
   ServerReplyBody,
@@ -17,9 +17,9 @@ import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
 export const DAY_MS = 86_400_000;
 
 class Host {
-  stamp: ClockStamp | undefined;
+  anchor: ClockAnchor | undefined;
   saveCount = 0;
-  /** If false, background writes of the stamp are lost, as in a power cut. */
+  /** If false, background writes of the anchor are lost, as in a power cut. */
   keepsWrites = true;
   /** The node runs release 0.3.0. */
   isOlder = false;
@@ -169,11 +169,11 @@ export class DowntimeWorld {
       return { wallMs: nowMs + host.wallOffsetMs, bootId: `boot ${host.bootCount}`, uptimeMs };
     };
     const store = {
-      load: () => host.stamp,
-      saveNow: (stamp: ClockStamp) => void (host.stamp = stamp),
-      save: (stamp: ClockStamp) => {
+      load: () => host.anchor,
+      saveNow: (anchor: ClockAnchor) => void (host.anchor = anchor),
+      save: (anchor: ClockAnchor) => {
         host.saveCount += 1;
-        if (host.keepsWrites) host.stamp = stamp;
+        if (host.keepsWrites) host.anchor = anchor;
       },
     };
     const clock = { nowMs: () => scheduler.nowMs() + host.aheadMs };

@@ -76,7 +76,7 @@ describe('an outage of all nodes', () => {
     world.post = (message) => {
       if (message.body.kind !== 'acceptDecide') post.call(world, message);
     };
-    world.until(() => others.every(({ pid }) => cluster.host(pid).stamp!.reading.logMs > 10_000));
+    world.until(() => others.every(({ pid }) => cluster.host(pid).anchor!.reading.logMs > 10_000));
     expect(world.serving()).toBe(first);
     world.crash(first.pid);
     world.post = post;
@@ -211,7 +211,7 @@ describe('a wrong wall clock', () => {
       pids: [1, 2],
       meanwhile: () => {
         cluster.host(1).wallOffsetMs += 30 * DAY_MS;
-        cluster.host(2).stamp = undefined;
+        cluster.host(2).anchor = undefined;
       },
     });
     expect(lateMs()).toBeGreaterThanOrEqual(HOUR_MS);
@@ -243,7 +243,7 @@ describe('a lost quorum', () => {
     const others = cluster.pids.filter((pid) => pid !== survivor.pid);
     for (const pid of others) world.crash(pid);
     cluster.run(8_000);
-    cluster.host(others[0]!).stamp = undefined;
+    cluster.host(others[0]!).anchor = undefined;
     world.restart(others[0]!);
     expect(cluster.leftMs('token')).toBeUndefined();
     expect(cluster.isHeld(ticket)).toBe(false);
@@ -366,7 +366,7 @@ describe('an ordinary election', () => {
     expectOnTime();
   });
 
-  it('is the only occasion on which a node with steady clocks stores a stamp', () => {
+  it('is the only occasion on which a node with steady clocks stores an anchor', () => {
     const { cluster } = started();
     const counts = () => cluster.pids.map((pid) => cluster.host(pid).saveCount);
     const before = counts();

@@ -17,7 +17,7 @@ import {
 } from './frozen-state.js';
 import { Locks } from './locks.js';
 import { estimateMemory, type MemoryUse } from './memory-use.js';
-import { isVolatile, type Footprint, type KeyPool } from './model/eviction.js';
+import { isVolatile, type SpaceUse, type KeyPool } from './model/eviction.js';
 import type { Expiry } from './model/expiry.js';
 import { BASE_LEVEL } from './model/format-constants.js';
 import { RECORD_BYTES } from './model/record.js';
@@ -94,7 +94,7 @@ export class KvApplication implements Application {
   }
 
   /** What the keys that the policies may evict count under the quota, and take in memory. */
-  get evictable(): Footprint {
+  get evictable(): SpaceUse {
     const sum = { sizeBytes: 0, memoryBytes: 0, heapBytes: 0 };
     for (const [db, policy] of policiesOf(this.#redis)) {
       for (const table of [this.#redis.database(db), ...(db === 0 ? [this.#store] : [])]) {

@@ -34,6 +34,7 @@ import { Relay } from './requests/relay.js';
 import { refuse, type Read, type ReplySink } from './requests/request.js';
 import { SlowDisks } from './requests/slow-disks.js';
 import { Snapshots, type SnapshotSettings } from './snapshot/snapshots.js';
+import { BusyNotices } from './time/busy-notices.js';
 import { Downtime } from './time/downtime.js';
 import { Stamps } from './time/stamps.js';
 import { Transfers } from './transfers.js';
@@ -61,6 +62,7 @@ export class ReplicaParts {
   readonly levels: FeatureLevels;
   readonly logClock: LogClock;
   readonly stamps: Stamps;
+  readonly busyNotices: BusyNotices;
   readonly nativePolls: NativePolls;
   readonly longPolls: LongPolls;
   readonly redis: RedisService;
@@ -108,8 +110,9 @@ export class ReplicaParts {
     this.stamps = new Stamps({ consensus, stateMachine, wallMs });
     this.nativePolls = new NativePolls({ stateMachine, historySizes });
     this.authorizer = new Authorizer(stateMachine, consensus.getDecidedIdx());
+    this.busyNotices = this.#buildBusyNotices();
     this.redis = this.#buildRedis();
-    stateMachine.store.observe(this.redis.observerBefore(this.nativePolls));
+    this.#observeState();
     this.longPolls = this.#buildLongPolls();
     this.proposer = this.#buildProposer();
     this.reader = this.#buildReader(wallMs);
@@ -163,13 +166,47 @@ export class ReplicaParts {
 
   /** The time of arrivals and deadlines, in which long Redis commands do not count (G28). */
   nowMs(): number {
-    return this.redis.clockHold.requestTimeMs();
+    return this.busyNotices.requestTimeMs();
   }
 
   /** Answers all pending writes with "unknown". */
   endPending(message: string): void {
     this.proposer.endPending(message);
     this.redis.rounds.endPending(message);
+  }
+
+  /** Reports each change of the state to the Redis service and to the native watches. */
+  #observeState(): void {
+    const { nativePolls } = this;
+    const redis = this.redis.observer();
+    this.options.stateMachine.store.observe({
+      ...redis,
+      onPut: (index, key, value, isNew, setsTtl) => {
+        redis.onPut(index, key, value, isNew, setsTtl);
+        nativePolls.onPut(index, key, value);
+      },
+      onDelete: (index, key, isExpired) => {
+        redis.onDelete(index, key, isExpired);
+        nativePolls.onDelete(index, key, isExpired);
+      },
+      onTicket: (ticket) => nativePolls.onTicket(ticket),
+      onLoaded: (appliedIdx) => {
+        redis.onLoaded(appliedIdx);
+        nativePolls.onLoaded(appliedIdx);
+      },
+    });
+  }
+
+  #buildBusyNotices(): BusyNotices {
+    const { pid, consensus, ports, handlers } = this.options;
+    return new BusyNotices({
+      pid,
+      consensus,
+      clock: ports.clock,
+      connected: this.connected,
+      send: (to, notice) => handlers.onRelay(to, notice),
+      tellClients: handlers.onBusy,
+    });
   }
 
   #buildMessageGate(): MessageGate {
@@ -266,7 +303,7 @@ export class ReplicaParts {
   }
 
   #buildRedis(): RedisService {
-    const { pid, consensus, stateMachine, ports, handlers } = this.options;
+    const { pid, consensus, stateMachine, ports } = this.options;
     const { wallMs = () => 0, redisWorkLimit = DEFAULT_REDIS_WORK_LIMIT } = this.options;
     return new RedisService({
       pid,
@@ -279,8 +316,7 @@ export class ReplicaParts {
       clock: ports.clock,
       logger: ports.logger,
       firstId: this.options.firstRelayId,
-      send: (to, notice) => handlers.onRelay(to, notice),
-      tellClients: handlers.onBusy,
+      busyNotices: this.busyNotices,
       connected: this.connected,
       levels: this.levels,
       logClock: this.logClock,

@@ -24,7 +24,7 @@ export class HistoryRecorder {
   /** Records a call and returns its id. This must happen before anything is sent. */
   began(client: number, operation: HistoryOperation): number {
     const id = ++this.#lastId;
-    this.#options.sink({ kind: 'began', id, client, call: this.#stampUs(), operation });
+    this.#options.sink({ kind: 'began', id, client, call: this.#timestampUs(), operation });
     return id;
   }
 
@@ -32,7 +32,7 @@ export class HistoryRecorder {
    * Records that the operation executed. For an unknown outcome, call nothing and leave it open.
    */
   ended(id: number, result: HistoryResult | undefined, at?: number): void {
-    this.#options.sink({ kind: 'ended', id, return: this.#stampUs(), result, at });
+    this.#options.sink({ kind: 'ended', id, return: this.#timestampUs(), result, at });
   }
 
   /** Records that the operation certainly had no effect. */
@@ -40,7 +40,7 @@ export class HistoryRecorder {
     this.#options.sink({ kind: 'failed', id });
   }
 
-  #stampUs(): number {
+  #timestampUs(): number {
     this.#lastTimeUs = Math.max(Math.floor(this.#options.nowUs()), this.#lastTimeUs + 1);
     return this.#lastTimeUs;
   }

@@ -23,10 +23,10 @@ const KEY_COUNT = 12;
 const MAX_TTL_MS = 24_000;
 /** An outage is at least this long, so that the slowest clock takes it for one. */
 const MIN_OUTAGE_MS = OUTAGE_MS + 1_500;
-/** For the leader's margin, a stale stamp, and the start of a TTL on distant nodes. */
+/** For the leader's margin, a stale anchor, and the start of a TTL on distant nodes. */
 const ALLOWANCE_MS = 1_500;
 /** By then every running node has stored a reading of the leader's clock. */
-const STAMP_MS = 1_500;
+const CLOCK_MARGIN_MS = 1_500;
 const ANSWER_MS = 20_000;
 const ATTEMPT_MS = 3_000;
 const KINDS = ['kill', 'power cut', 'followers down', 'partition', 'pause'] as const;
@@ -60,15 +60,15 @@ export class Outages {
     const [world, prng] = [this.#world, this.#prng];
     // A leader that dies first keeps a reading of its own clock, which its successor has superseded.
     if (prng.chance(0.5) && this.#hasSpareMember()) {
-      this.#wait(STAMP_MS);
+      this.#wait(CLOCK_MARGIN_MS);
       const leader = this.#leader();
       if (leader !== undefined) world.kill(leader);
     }
     const deadlinesUs = this.#writeKeys(name);
     const writtenUs = world.queue.nowUs;
-    this.#wait(prng.pick([0, STAMP_MS, STAMP_MS, 4 * STAMP_MS]));
+    this.#wait(prng.pick([0, CLOCK_MARGIN_MS, CLOCK_MARGIN_MS, 4 * CLOCK_MARGIN_MS]));
     const isSettled =
-      world.queue.nowUs >= writtenUs + STAMP_MS * 1_000 && world.leaderReadyUs <= writtenUs;
+      world.queue.nowUs >= writtenUs + CLOCK_MARGIN_MS * 1_000 && world.leaderReadyUs <= writtenUs;
     const hasWitnesses = this.#running().length >= world.inForce.readQuorumSize;
     const isFrozen = prng.split(name).chance(this.#plan.frozenShare);
     const kind = isFrozen ? 'kill' : prng.pick(KINDS);

@@ -1,7 +1,7 @@
 /**
  * The file CLOCK, in which a node relates the leader's clock to the clocks of its own host (V12).
  *
- * The file has two slots, which are written in turn, so that a torn write leaves the previous stamp.
+ * The file has two slots, which are written in turn, so that a torn write leaves the previous anchor.
  * A slot is `length (u8) | checksum (u32) | body`, and its body is
  *
  *     sequence | ballot | log time | cover | Unix time | boot id | uptime
@@ -21,30 +21,30 @@ import type { Cover, LeaderReading } from '../../../logic/wire/clock-codec.js';
 import { CLOCK_FILE } from './data-directory.js';
 
 /** A reading of the leader's clock, and the time on this host when it arrived. */
-export interface ClockStamp {
+export interface ClockAnchor {
   readonly reading: LeaderReading;
   readonly cover: Cover;
   readonly host: HostTime;
 }
 
-export interface StampStore {
-  /** Whether the last attempt to store a stamp has failed, for example on a full disk. */
+export interface AnchorStore {
+  /** Whether the last attempt to store an anchor has failed, for example on a full disk. */
   readonly hasFailed: boolean;
-  /** Returns the newest intact stamp. It must be called before the other methods. */
-  load(): ClockStamp | undefined;
-  /** Stores the stamp in the background. A stamp that still waits for the disk is superseded. */
-  save(stamp: ClockStamp): void;
-  /** Stores the stamp durably before it returns. It is for start-up, before any `save`. */
-  saveNow(stamp: ClockStamp): void;
+  /** Returns the newest intact anchor. It must be called before the other methods. */
+  load(): ClockAnchor | undefined;
+  /** Stores the anchor in the background. An anchor that still waits for the disk is superseded. */
+  save(anchor: ClockAnchor): void;
+  /** Stores the anchor durably before it returns. It is for start-up, before any `save`. */
+  saveNow(anchor: ClockAnchor): void;
 }
 
 /** The slots are in different pages, so that writing one cannot damage the other. */
 const SLOT_DISTANCE = 4_096;
 const HEADER_BYTES = 5;
 
-const slotField = record<{ sequence: number; stamp: ClockStamp }>({
+const slotField = record<{ sequence: number; anchor: ClockAnchor }>({
   sequence: uint,
-  stamp: record<ClockStamp>({
+  anchor: record<ClockAnchor>({
     reading: leaderReadingField,
     cover: coverField,
     host: record<HostTime>({
@@ -55,7 +55,7 @@ const slotField = record<{ sequence: number; stamp: ClockStamp }>({
   }),
 });
 
-export class ClockFile implements StampStore {
+export class ClockFile implements AnchorStore {
   readonly #fileSystem: FileSystem;
   readonly #directory: string;
   readonly #path: string;
@@ -65,7 +65,7 @@ export class ClockFile implements StampStore {
   #isNameDurable = false;
   #isWriting = false;
   #hasFailed = false;
-  #waiting: ClockStamp | undefined;
+  #waiting: ClockAnchor | undefined;
 
   constructor(fileSystem: FileSystem, directory: string, logger: Logger) {
     this.#fileSystem = fileSystem;
@@ -78,8 +78,8 @@ export class ClockFile implements StampStore {
     return this.#hasFailed;
   }
 
-  load(): ClockStamp | undefined {
-    let newest: ClockStamp | undefined;
+  load(): ClockAnchor | undefined {
+    let newest: ClockAnchor | undefined;
     this.#attempt(() => {
       if (this.#fileSystem.status(this.#path) === undefined) return;
       const bytes = this.#fileSystem.readFile(this.#path);
@@ -87,17 +87,17 @@ export class ClockFile implements StampStore {
         const slot = decodeSlot(bytes.subarray(offset));
         if (slot === undefined || slot.sequence < this.#sequence) continue;
         this.#sequence = slot.sequence;
-        newest = slot.stamp;
+        newest = slot.anchor;
       }
     });
     return newest;
   }
 
-  saveNow(stamp: ClockStamp): void {
+  saveNow(anchor: ClockAnchor): void {
     this.#attempt(() => {
       const file = this.#open();
       try {
-        file.writeSync(this.#nextSlot(stamp), this.#nextOffset());
+        file.writeSync(this.#nextSlot(anchor), this.#nextOffset());
         file.syncNow();
         this.#sequence += 1;
       } finally {
@@ -106,16 +106,16 @@ export class ClockFile implements StampStore {
     });
   }
 
-  save(stamp: ClockStamp): void {
-    this.#waiting = stamp;
+  save(anchor: ClockAnchor): void {
+    this.#waiting = anchor;
     if (!this.#isWriting) this.#writeWaiting();
   }
 
   #writeWaiting(): void {
-    const stamp = this.#waiting;
+    const anchor = this.#waiting;
     this.#waiting = undefined;
     this.#isWriting = false;
-    if (stamp === undefined) return;
+    if (anchor === undefined) return;
     this.#attempt(() => {
       const file = this.#open();
       const onSynced = (error: Error | undefined): void => {
@@ -124,7 +124,7 @@ export class ClockFile implements StampStore {
         if (error !== undefined || this.#isNameDurable) this.#onWritten(error);
         else this.#fileSystem.startDirectorySync(this.#directory, (last) => this.#onWritten(last));
       };
-      file.write(this.#nextSlot(stamp), this.#nextOffset(), (error) => {
+      file.write(this.#nextSlot(anchor), this.#nextOffset(), (error) => {
         if (error === undefined) file.sync(onSynced);
         else onSynced(error);
       });
@@ -149,10 +149,10 @@ export class ClockFile implements StampStore {
     return ((this.#sequence + 1) % 2) * SLOT_DISTANCE;
   }
 
-  #nextSlot(stamp: ClockStamp): Uint8Array {
+  #nextSlot(anchor: ClockAnchor): Uint8Array {
     const writer = new ByteWriter(new Uint8Array(256));
     writer.leave(HEADER_BYTES);
-    slotField.write(writer, { sequence: this.#sequence + 1, stamp });
+    slotField.write(writer, { sequence: this.#sequence + 1, anchor });
     const bytes = writer.finish();
     const header = new DataView(bytes.buffer, bytes.byteOffset);
     header.setUint8(0, bytes.length - HEADER_BYTES);
@@ -176,7 +176,7 @@ export class ClockFile implements StampStore {
   }
 }
 
-function decodeSlot(bytes: Uint8Array): { sequence: number; stamp: ClockStamp } | undefined {
+function decodeSlot(bytes: Uint8Array): { sequence: number; anchor: ClockAnchor } | undefined {
   if (bytes.length < HEADER_BYTES) return undefined;
   const header = new DataView(bytes.buffer, bytes.byteOffset);
   const body = bytes.subarray(HEADER_BYTES, HEADER_BYTES + header.getUint8(0));

@@ -28,7 +28,7 @@ export function isVolatile(policy: EvictionPolicy): boolean {
 }
 
 /** An amount for each of the three limits on the state. */
-export interface Footprint {
+export interface SpaceUse {
   /** What counts under the quota. */
   readonly sizeBytes: number;
   readonly memoryBytes: number;
@@ -40,7 +40,7 @@ export interface Footprint {
  * All keys of a table, or those with a TTL. Its `heapBytes` may be too high. A pool is valid until the
  * next entry is applied.
  */
-export interface KeyPool extends Footprint {
+export interface KeyPool extends SpaceUse {
   readonly count: number;
   /** Returns the key for a number from 0 up to 1, or undefined if the attempt has found none. */
   sample(random: number): string | undefined;

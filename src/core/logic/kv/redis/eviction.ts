@@ -50,8 +50,8 @@ export function evictedKeyCountOf(redis: RedisData): number {
 
 export function countEviction(redis: RedisData): void {
   const count = evictedKeyCountOf(redis) + 1;
-  const { settingsStamp } = redis;
+  const { settingsRevision } = redis;
   redis.writable(SETTINGS_DATABASE).put(EVICTED_SETTING, String(count), ENDLESS);
   // The count configures nothing, so the parsed settings stay valid.
-  redis.settingsStamp = settingsStamp;
+  redis.settingsRevision = settingsRevision;
 }

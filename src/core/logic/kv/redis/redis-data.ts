@@ -38,7 +38,7 @@ export class RedisData {
   #totals: Totals | undefined;
   #changeCount = 0;
   /** A new object replaces this one whenever a stored setting may have changed. */
-  settingsStamp: object = {};
+  settingsRevision: object = {};
 
   /** The result is valid until the next entry is applied. */
   database(index: number): RedisDatabase {
@@ -120,7 +120,7 @@ export class RedisData {
 
   /** Returns a database for an immediate change. */
   writable(index: number): Database {
-    if (index === SETTINGS_DATABASE) this.settingsStamp = {};
+    if (index === SETTINGS_DATABASE) this.settingsRevision = {};
     this.#totals = undefined;
     this.#changeCount += 1;
     while (index >= this.#databases.length) this.#databases.push(new Database());
@@ -128,7 +128,7 @@ export class RedisData {
   }
 
   clear(index: number): void {
-    if (index === SETTINGS_DATABASE) this.settingsStamp = {};
+    if (index === SETTINGS_DATABASE) this.settingsRevision = {};
     this.#totals = undefined;
     if (index < this.#databases.length) this.#databases[index] = new Database();
   }

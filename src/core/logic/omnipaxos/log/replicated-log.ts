@@ -3,7 +3,7 @@
  * the storage.
  *
  * Each method that writes submits exactly one batch, so related changes are atomic (P4, D12). The
- * in-memory state runs ahead of the disk. A message that depends on a write is therefore stamped
+ * in-memory state runs ahead of the disk. A message that depends on a write is therefore tagged
  * with a storage position, and held until that position is durable (P0).
  *
  * Invariants: decidedIdx ≤ acceptedIdx; promise ≥ acceptedRound; and decidedIdx, promise and

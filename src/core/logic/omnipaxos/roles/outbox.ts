@@ -1,7 +1,7 @@
 /**
  * Holds each outgoing message until the writes that it depends on are durable (P1, P2, P3).
  *
- * A message is stamped with a storage position when it is created, and its content is never
+ * A message is tagged with a storage position when it is created, and its content is never
  * recomputed. It is released once that position is durable. A held message does not delay others.
  * `WAITS_FOR` determines the position for each kind.
  */

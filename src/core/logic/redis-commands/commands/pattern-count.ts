@@ -2,7 +2,7 @@
  * Counts the subscribers whose patterns match a published channel (G32).
  *
  * Any reader can record patterns, so the publisher pays only for the first few. The rest are matched
- * from a reserve of the node, which refills with time. When that is used up, the remaining subscribers
+ * from an allowance of the node, which refills with time. When that is used up, the remaining subscribers
  * are not counted. They still get the message, because their gateway matches it again.
  */
 
@@ -19,14 +19,14 @@ const WORK_PER_MS = 20_000;
 /** Longer patterns are matched last, so that they cannot keep the ordinary ones from counting. */
 const SHORT_PATTERN_BYTES = 128;
 
-const EXHAUSTED = new Error('the reserve of work is used up');
+const EXHAUSTED = new Error('matching channel patterns has used up its allowance of work');
 
-interface Reserve {
+interface Allowance {
   work: number;
   refilledAtMs: number;
 }
 
-const RESERVES = new WeakMap<object, Reserve>();
+const ALLOWANCES = new WeakMap<object, Allowance>();
 
 export function countPatternSubscribers(
   records: readonly Hash[],
@@ -34,8 +34,8 @@ export function countPatternSubscribers(
   context: Context,
 ): number {
   if (records.length === 0) return 0;
-  const reserve = reserveOf(context);
-  const maxWork = PUBLISHER_WORK + reserve.work;
+  const allowance = allowanceOf(context);
+  const maxWork = PUBLISHER_WORK + allowance.work;
   let usedWork = 0;
   const meter = {
     charge(work: number): void {
@@ -63,16 +63,16 @@ export function countPatternSubscribers(
   } catch (error) {
     if (error !== EXHAUSTED) throw error;
   }
-  reserve.work = Math.max(0, Math.min(reserve.work, maxWork - usedWork));
+  allowance.work = Math.max(0, Math.min(allowance.work, maxWork - usedWork));
   context.charge(Math.min(usedWork, PUBLISHER_WORK));
   return count;
 }
 
-function reserveOf({ node, wallMs }: Context): Reserve {
-  const reserve = RESERVES.get(node) ?? { work: MAX_GATEWAY_MATCH_WORK, refilledAtMs: wallMs };
-  const refilled = reserve.work + WORK_PER_MS * Math.max(0, wallMs - reserve.refilledAtMs);
-  reserve.work = Math.min(refilled, MAX_GATEWAY_MATCH_WORK);
-  reserve.refilledAtMs = wallMs;
-  RESERVES.set(node, reserve);
-  return reserve;
+function allowanceOf({ node, wallMs }: Context): Allowance {
+  const allowance = ALLOWANCES.get(node) ?? { work: MAX_GATEWAY_MATCH_WORK, refilledAtMs: wallMs };
+  const refilled = allowance.work + WORK_PER_MS * Math.max(0, wallMs - allowance.refilledAtMs);
+  allowance.work = Math.min(refilled, MAX_GATEWAY_MATCH_WORK);
+  allowance.refilledAtMs = wallMs;
+  ALLOWANCES.set(node, allowance);
+  return allowance;
 }

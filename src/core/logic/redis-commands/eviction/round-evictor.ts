@@ -7,7 +7,7 @@
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Footprint } from '../../kv/model/eviction.js';
+import type { SpaceUse } from '../../kv/model/eviction.js';
 import { isDue } from '../../kv/model/expiry.js';
 import type { Policies } from '../../kv/redis/eviction.js';
 import { countOf } from '../execution/overdue-keys.js';
@@ -18,7 +18,7 @@ import type { Recency } from './recency.js';
 import { sourcesOf, Victims, type Source, type Victim } from './victims.js';
 
 /** How far the applied state may grow. A number is negative if the state exceeds that limit. */
-export type Headroom = Footprint;
+export type Headroom = SpaceUse;
 
 /** Growth counts under every limit as it does under the quota. A victim frees what it really takes. */
 const LIMITS = ['sizeBytes', 'memoryBytes', 'heapBytes'] as const;
@@ -49,7 +49,7 @@ export class RoundEvictor implements Evictor {
     policies: Policies,
     recency: Recency | undefined,
     headroom: Headroom,
-    earlier?: Footprint,
+    earlier?: SpaceUse,
   ) {
     this.#unapplied = { ...(earlier ?? this.evicted) };
     this.#policies = policies;

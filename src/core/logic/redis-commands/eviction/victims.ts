@@ -7,7 +7,7 @@ import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js
 import {
   isVolatile,
   type EvictionPolicy,
-  type Footprint,
+  type SpaceUse,
   type KeyPool,
 } from '../../kv/model/eviction.js';
 import { NO_EXPIRY, timeLeftMs, type Expiry } from '../../kv/model/expiry.js';
@@ -17,7 +17,7 @@ import type { UnitContext } from '../execution/unit-context.js';
 import { sizesIn } from '../execution/key-memory.js';
 import type { Recency } from './recency.js';
 
-export interface Victim extends Footprint {
+export interface Victim extends SpaceUse {
   readonly db: number;
   readonly key: ByteString;
   readonly expiry: Expiry;

@@ -2,7 +2,7 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { EXPIRY_MEMORY_BYTES } from '../../kv/memory-use.js';
-import type { Footprint } from '../../kv/model/eviction.js';
+import type { SpaceUse } from '../../kv/model/eviction.js';
 import { NO_EXPIRY } from '../../kv/model/expiry.js';
 import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
 import { PagedString, type StringValue } from '../../kv/model/paged-string.js';
@@ -16,7 +16,7 @@ import { isNative, usageIn, type RedisOverlay } from './redis-overlay.js';
 
 export type MemoryKind = 'heapBytes' | 'memoryBytes';
 
-export function sizesIn(db: number, key: ByteString, { value, expiry }: RedisEntry): Footprint {
+export function sizesIn(db: number, key: ByteString, { value, expiry }: RedisEntry): SpaceUse {
   if (!isNative(db, key, value)) return sizesOfKey(key, value, expiry);
   // The native table keeps only long keys and large strings on the heap.
   const heapBytes =

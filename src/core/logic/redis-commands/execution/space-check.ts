@@ -2,7 +2,7 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { SMALL_OVERWRITE_BYTES } from '../../../base/limits.js';
-import type { Footprint } from '../../kv/model/eviction.js';
+import type { SpaceUse } from '../../kv/model/eviction.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import { FLAT_HASH } from '../../kv/redis/collections/hash.js';
 import type { Effect } from '../../kv/redis/model/effect.js';
@@ -11,7 +11,7 @@ import type { UnitResult } from '../batch/results.js';
 import { DiscardError } from '../model/errors.js';
 import type { KeyFacts } from '../space/footprint.js';
 import { memoryGrowthOf, type MemoryKind } from './key-memory.js';
-import type { Reserve } from '../space/reserve.js';
+import type { WorkerReserve } from '../space/reserve.js';
 import { creditOf } from '../space/takes.js';
 import type { Draft, DraftMark } from './draft.js';
 import { RedisOverlay } from './redis-overlay.js';
@@ -25,7 +25,7 @@ export interface Evictor {
   /** Whether further writes should wait for the next round. */
   readonly isSpent: boolean;
   /** What the victims of this round take. */
-  readonly evicted: Footprint;
+  readonly evicted: SpaceUse;
   /** What `freeBytes` would be if the round evicted all that it still can. */
   attainableBytes(overlay: RedisOverlay): number;
   /** Makes space for the last `growthBytes` of the round, or returns false and evicts nothing. */
@@ -40,7 +40,7 @@ export interface FreeSpace {
   readonly isOnlyForDeletes: boolean;
   readonly error: ByteString;
   /** Without it, only a unit that does not grow the state is accepted beyond the limit. */
-  readonly reserve?: Reserve;
+  readonly reserve?: WorkerReserve;
   readonly evictor?: Evictor | undefined;
   /** The kinds of memory of which a unit must take no more, even if it adds nothing under the quota. */
   readonly exhausted?: readonly MemoryKind[] | undefined;

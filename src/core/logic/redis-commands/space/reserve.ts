@@ -31,7 +31,7 @@ export interface Spent {
   housekeepingBytes: number;
 }
 
-export interface ReserveOptions {
+export interface WorkerReserveOptions {
   readonly sizeBytes: number;
   /** How much the state may grow until the reserve is used up. */
   readonly freeBytes: number;
@@ -79,11 +79,11 @@ const MAX_MATCHED_IDS = 16;
 const WORK_PER_TAKE = 4;
 
 /** One instance serves one round. */
-export class Reserve {
-  readonly #options: ReserveOptions;
+export class WorkerReserve {
+  readonly #options: WorkerReserveOptions;
   #openTakes: Take[] | undefined;
 
-  constructor(options: ReserveOptions) {
+  constructor(options: WorkerReserveOptions) {
     this.#options = options;
   }
 

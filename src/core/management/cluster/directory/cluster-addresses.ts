@@ -61,21 +61,21 @@ function hostBook(cluster: Cluster): AddressBook {
 }
 
 function hasCredentials(layout: ClusterLayout, pid: number): boolean {
-  return stampOf(layout.nodeCredentialsFile(pid)) !== undefined;
+  return fileVersionOf(layout.nodeCredentialsFile(pid)) !== undefined;
 }
 
 /** Returns a `readCredentials` that parses again only after the file was replaced or changed. */
 function credentialsReader(): typeof readCredentials {
-  let last: { readonly stamp: string; readonly credentials: Credentials } | undefined;
+  let last: { readonly fileVersion: string; readonly credentials: Credentials } | undefined;
   return (path, authorityPath) => {
-    const stamp = `${stampOf(path)} ${authorityPath && stampOf(authorityPath)}`;
-    if (last?.stamp !== stamp) last = { stamp, credentials: readCredentials(path, authorityPath) };
+    const fileVersion = `${fileVersionOf(path)} ${authorityPath && fileVersionOf(authorityPath)}`;
+    if (last?.fileVersion !== fileVersion) last = { fileVersion, credentials: readCredentials(path, authorityPath) };
     return last.credentials;
   };
 }
 
 /** Undefined if the file is missing or inaccessible. */
-function stampOf(path: string): string | undefined {
+function fileVersionOf(path: string): string | undefined {
   try {
     const status = fileSystem.status(path);
     return status && `${status.identity} ${status.changedAt}`;

@@ -10,7 +10,7 @@ import type { NodeConfig } from '../../../io/config/node-config.js';
 import type { Cluster } from './find-cluster.js';
 
 interface CacheEntry {
-  readonly stamp: string;
+  readonly fileVersion: string;
   readonly content: unknown;
 }
 
@@ -27,13 +27,13 @@ export function untilChanged<Content>(
 ): Content {
   const status = cluster.fileSystem.status(path);
   if (status?.changedAt === undefined) return make();
-  const stamp = `${status.identity} ${status.sizeBytes} ${status.changedAt}`;
+  const fileVersion = `${status.identity} ${status.sizeBytes} ${status.changedAt}`;
   const files = caches.get(cluster) ?? new Map<string, CacheEntry>();
   caches.set(cluster, files);
   const kept = files.get(path);
-  if (kept?.stamp === stamp) return kept.content as Content;
+  if (kept?.fileVersion === fileVersion) return kept.content as Content;
   const content = make();
-  files.set(path, { stamp, content });
+  files.set(path, { fileVersion, content });
   return content;
 }
 

@@ -17,7 +17,7 @@ export type Spawner = (
   options: {
     readonly cwd: string;
     readonly env: NodeJS.ProcessEnv;
-    readonly stdio: (number | 'ignore' | 'inherit' | 'ipc')[];
+    readonly stdio: ['ignore', number, number | 'inherit', ...'ipc'[]];
   },
 ) => Detached;
 

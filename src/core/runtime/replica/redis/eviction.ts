@@ -16,7 +16,7 @@ import {
 } from '../../../logic/redis-commands/eviction/round-evictor.js';
 import type { Draft, DraftMark } from '../../../logic/redis-commands/execution/draft.js';
 import type { BatchExecutor } from '../../../logic/redis-commands/execution/batch-executor.js';
-import type { Footprint } from '../../../logic/kv/model/eviction.js';
+import type { SpaceUse } from '../../../logic/kv/model/eviction.js';
 import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
 import type { Operation } from '../../../logic/kv/operations/index.js';
 import type { Effect } from '../../../logic/kv/redis/model/effect.js';
@@ -158,7 +158,7 @@ export class Eviction {
   }
 
   /** Returns the evictor for the commands of a new round, if a database has a policy. */
-  beginRound(evictedEarlier: Footprint | undefined): RoundEvictor | undefined {
+  beginRound(evictedEarlier: SpaceUse | undefined): RoundEvictor | undefined {
     if (this.#policies.size === 0) return (this.#evictor = undefined);
     this.cancelRound();
     const headroom = this.#headroom();

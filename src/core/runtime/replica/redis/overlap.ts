@@ -10,7 +10,7 @@
 import { setsFieldTtl } from '../../../logic/kv/redis/model/values.js';
 import type { Draft, EarlierEffects } from '../../../logic/redis-commands/execution/draft.js';
 import type { FreeSpace } from '../../../logic/redis-commands/execution/space-check.js';
-import type { Footprint } from '../../../logic/kv/model/eviction.js';
+import type { SpaceUse } from '../../../logic/kv/model/eviction.js';
 import { SETTINGS_DATABASE } from '../../../logic/kv/model/format-constants.js';
 import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import { REDIS_ROUND_BYTES } from '../../../base/limits.js';
@@ -28,7 +28,7 @@ interface Effects extends EarlierEffects {
   readonly sessions: ReadonlySet<number>;
   /** The size of the replies that the sessions will store. */
   readonly replyBytes: number;
-  readonly evicted?: Footprint | undefined;
+  readonly evicted?: SpaceUse | undefined;
 }
 
 export interface AppendedRound extends Pick<Effects, 'sessions' | 'replyBytes'> {

@@ -16,7 +16,7 @@ import { refuse, type Read, type Refusal } from '../requests/request.js';
 import { BatchRunner, type BatchRunnerOptions } from './batch-runner.js';
 import { capacityOf, type CapacitySources } from './capacity.js';
 import { ChosenPasswords, type Scrypt } from './chosen-passwords.js';
-import { ClockHold, type ClockHoldOptions } from './clock-hold.js';
+import type { BusyNotices } from '../time/busy-notices.js';
 import { EventFeed } from './event-feed.js';
 import { Eviction, type EvictionOptions } from './eviction.js';
 import { CAUSE_FLAGS, causeOf, type Cause } from './key-events.js';
@@ -30,27 +30,23 @@ import { UPLOAD_GONE, Uploads } from './uploads.js';
 export interface RedisServiceOptions
   extends
     Omit<RoundsOptions, 'runner' | 'uploads' | 'capacity' | 'space' | 'eviction'>,
-    Pick<EvictionOptions, 'waitingWrites'>,
+    Pick<EvictionOptions, 'pid' | 'waitingWrites'>,
     Pick<CapacitySources, 'spareDisk'>,
     Pick<SpaceLimitsOptions, 'memoryGuard' | 'freeLogBytes'>,
     Pick<BatchRunnerOptions, 'authorizer' | 'wallMs' | 'workLimit' | 'logger'>,
-    Pick<BatchRunnerOptions, 'versionOf'>,
-    Pick<SweeperOptions, 'submitOwn'>,
-    Pick<ClockHoldOptions, 'pid' | 'clock' | 'connected' | 'send' | 'tellClients'> {
+    Pick<BatchRunnerOptions, 'versionOf' | 'clock' | 'connected'>,
+    Pick<SweeperOptions, 'submitOwn'> {
   /** A number that is far from those of other nodes, and of this node's earlier runs. */
   readonly firstId: number;
+  readonly busyNotices: BusyNotices;
   readonly isReadable: () => boolean;
   readonly scrypt: Scrypt | undefined;
 }
-
-/** The part of an observer that concerns native keys and locks. */
-type NativeObserver = Pick<StateObserver, 'onPut' | 'onDelete' | 'onTicket' | 'onLoaded'>;
 
 export class RedisService {
   readonly rounds: Rounds;
   readonly reads: Reads;
   readonly events: EventFeed;
-  readonly clockHold: ClockHold;
   readonly eviction: Eviction;
   readonly #options: RedisServiceOptions;
   readonly #uploads: Uploads;
@@ -65,7 +61,6 @@ export class RedisService {
   constructor(options: RedisServiceOptions) {
     const { stateMachine, firstId } = options;
     this.#options = options;
-    this.clockHold = new ClockHold(options);
     const capacity = (): Capacity => capacityOf(options);
     const uploads = (this.#uploads = new Uploads(() => capacity().memoryBytes));
     const space = (this.#space = new SpaceLimits({ ...options, capacity }));
@@ -79,7 +74,6 @@ export class RedisService {
       passwords,
       settings,
       capacity,
-      clockHold: this.clockHold,
       changeLog: () => this.#changes(),
       overdueKeys: sweeper.found,
       noteUse: eviction.noteUse,
@@ -87,7 +81,7 @@ export class RedisService {
     });
     this.#statistics = statisticsOf(runner);
     this.rounds = new Rounds({ ...options, runner, space, eviction, uploads, capacity });
-    this.reads = new Reads({ ...options, runner, sweeper, passwords, clockHold: this.clockHold });
+    this.reads = new Reads({ ...options, runner, sweeper, passwords });
     this.events = new EventFeed({
       stateMachine,
       maxLargeBytes: () => capacity().memoryBytes,
@@ -97,7 +91,7 @@ export class RedisService {
 
   /** Whether something waits for a deadline or a tick. */
   get isWaiting(): boolean {
-    return this.rounds.isWaiting || this.reads.isWaiting || this.clockHold.isActive;
+    return this.rounds.isWaiting || this.reads.isWaiting;
   }
 
   /** Whether the next turn would make progress. */
@@ -105,17 +99,15 @@ export class RedisService {
     return this.rounds.isDue || (this.reads.hasWork && this.#options.isReadable());
   }
 
-  /** Returns the observer of the state, which passes the native changes on to `next`. */
-  observerBefore(next: NativeObserver): StateObserver {
+  /** Returns the observer that turns changes of the state into Redis events. */
+  observer(): Omit<StateObserver, 'onTicket'> {
     return {
-      onPut: (index, key, value, isNew = false, setsTtl = false) => {
+      onPut: (index, key, _value, isNew = false, setsTtl = false) => {
         if (this.#wantsNative(index)) this.#onNativePut(index, bytesOfText(key), isNew, setsTtl);
-        next.onPut(index, key, value);
       },
       onDelete: (index, key, isExpired) => {
         if (this.#wantsNative(index))
           this.#onNative(index, bytesOfText(key), isExpired ? 'expired' : 'del');
-        next.onDelete(index, key, isExpired);
       },
       onTouch: (key, oldExpiry, expiry) => {
         const index = this.#options.stateMachine.appliedIdx;
@@ -124,11 +116,9 @@ export class RedisService {
       },
       onRedisEntry: (index) => (this.#commandIdx = index),
       onEffect: (index, effect) => this.#onEffect(index, effect),
-      onTicket: (ticket) => next.onTicket(ticket),
       onLoaded: (appliedIdx) => {
         this.#changeLog &&= new ChangeLog(appliedIdx);
         this.events.restartAt(appliedIdx);
-        next.onLoaded(appliedIdx);
       },
     };
   }
@@ -150,7 +140,6 @@ export class RedisService {
       this.reads.answer();
       this.events.answer(nowMs, snapshotIdx);
     }
-    this.clockHold.endTurn();
   }
 
   expire(nowMs: number): void {

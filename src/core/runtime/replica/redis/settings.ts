@@ -22,12 +22,12 @@ export interface Settings {
 
 /** Returns a function that gives the current settings, as the same object until they change. */
 export function settingsView(store: { readonly redis: RedisData }): () => Settings {
-  let stamp: object | undefined;
+  let revision: object | undefined;
   let settings: Settings;
   return () => {
     const { redis } = store;
-    if (stamp === redis.settingsStamp) return settings;
-    stamp = redis.settingsStamp;
+    if (revision === redis.settingsRevision) return settings;
+    revision = redis.settingsRevision;
     return (settings = {
       eventFlags: activeEventFlags(storedSetting(redis, NOTIFY_SETTING)),
       policies: policiesOf(redis),

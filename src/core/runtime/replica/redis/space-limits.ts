@@ -5,7 +5,7 @@ import type { Capacity } from '../../../logic/redis-commands/execution/size-limi
 import type { Evictor, FreeSpace } from '../../../logic/redis-commands/execution/space-check.js';
 import { takenCountOf } from '../../../logic/redis-commands/space/footprint.js';
 import { SEARCHED_BYTES } from '../../../logic/redis-commands/space/job-ids.js';
-import { Reserve, type Spent } from '../../../logic/redis-commands/space/reserve.js';
+import { WorkerReserve, type Spent } from '../../../logic/redis-commands/space/reserve.js';
 import { Takes, type Taken } from '../../../logic/redis-commands/space/takes.js';
 import { REPLIES_DATABASE } from '../../../logic/kv/model/format-constants.js';
 import type { CommandReply } from '../../../logic/kv/operations/command.js';
@@ -133,7 +133,7 @@ export class SpaceLimits {
     return { sizeBytes: memory.freeBytes - marginBytes, error: NO_MEMORY_FOR_STAGING };
   }
 
-  #reserve(memory: MemoryHeadroom | undefined): Reserve {
+  #reserve(memory: MemoryHeadroom | undefined): WorkerReserve {
     const { stateMachine, clock, capacity, freeLogBytes = () => Infinity } = this.#options;
     const { store } = stateMachine;
     const diskGrowthBytes = store.usedBytes - (this.#usedAtDiskGuard ?? Infinity);
@@ -147,7 +147,7 @@ export class SpaceLimits {
     const usedBytes = Math.max(0, sizeBytes - freeBytes);
     spent.unnamedBytes = Math.min(spent.unnamedBytes, usedBytes);
     spent.housekeepingBytes = Math.min(spent.housekeepingBytes, usedBytes);
-    return new Reserve({
+    return new WorkerReserve({
       sizeBytes,
       freeBytes,
       spent,

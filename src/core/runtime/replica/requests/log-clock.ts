@@ -40,7 +40,7 @@ const BACKLOG_ENTRIES = 4;
  */
 const MAX_QUIET_TICKS = MAX_TICKS_AT_ONCE / 2;
 /** A user's machine sees a Unix time that is at most this old when its command is proposed. */
-const STAMP_MS = 10;
+const WALL_TIME_STEP_MS = 10;
 /** After an outage, requests wait up to this long for the removal of all keys that it ended. */
 const SWEEP_MS = 1_000;
 
@@ -147,7 +147,7 @@ export class LogClock {
     const { downtime } = this.#options;
     if (downtime === undefined && !this.#isNeeded()) return;
     const logMs = this.#readForEntry();
-    if (machineName !== undefined) this.#stampCommands(hasWrites, logMs);
+    if (machineName !== undefined) this.#dateCommands(hasWrites, logMs);
     if (logMs === undefined) return;
     downtime?.announce(this.#ballot!, logMs, !this.#isSettling);
     if (nextDeadlineMs === Infinity && !hasUnstartedTtls) return;
@@ -194,12 +194,12 @@ export class LogClock {
   }
 
   /** Puts the time in front of the commands for a user's machine, which may read it. */
-  #stampCommands(hasWrites: boolean, logMs: number | undefined): void {
+  #dateCommands(hasWrites: boolean, logMs: number | undefined): void {
     const { consensus, stateMachine, wallMs, acceptsRenewals } = this.#options;
     if (this.#isSettling) return;
     // Entry 0 must set the limits (C3).
     if (!hasWrites || consensus.getAcceptedIdx() === 0 || !acceptsRenewals()) return;
-    if (Math.abs(wallMs() - this.#appendedWallMs) < STAMP_MS) return;
+    if (Math.abs(wallMs() - this.#appendedWallMs) < WALL_TIME_STEP_MS) return;
     // A new leader may propose before its clock runs. Its entry then renews only the Unix time.
     this.#append(logMs ?? stateMachine.nowMs, 1);
   }

@@ -26,7 +26,7 @@ import type { StateMachine } from '../ports/state-machine.js';
 import {
   LastReading,
   MAX_DELAY_MS,
-  STAMP_TOLERANCE_MS,
+  ANCHOR_TOLERANCE_MS,
   type LastReadingOptions,
 } from './last-reading.js';
 
@@ -36,8 +36,8 @@ const QUERY_MS = 200;
 const ANSWER_MS = 2_000;
 /** How long a leader that suspects an outage waits for the members that could confirm it. */
 const REPORT_WAIT_MS = 3_000;
-/** Every age is reduced by this, for a stale stamp and for the drift between two notices. */
-const MARGIN_MS = 2 * STAMP_TOLERANCE_MS;
+/** Every age is reduced by this, for a stale anchor and for the drift between two notices. */
+const MARGIN_MS = 2 * ANCHOR_TOLERANCE_MS;
 
 export interface DowntimeOptions extends LastReadingOptions {
   readonly pid: number;

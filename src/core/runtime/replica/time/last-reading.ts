@@ -14,12 +14,12 @@ import { ballotsEqual, compareBallots, maxBallot } from '../../../logic/omnipaxo
 import type { Ballot } from '../../../logic/omnipaxos/model/ballot.js';
 import type { Storage } from '../../../logic/omnipaxos/model/storage-port.js';
 import type { Clock, HostTime } from '../../../io/platform/ports/index.js';
-import type { ClockStamp, StampStore } from '../../../io/storage/directory/clock-file.js';
+import type { ClockAnchor, AnchorStore } from '../../../io/storage/directory/clock-file.js';
 import type { AgedReading, Cover, LeaderReading } from '../../../logic/wire/clock-codec.js';
 import type { Consensus } from '../ports/consensus.js';
 
-/** The stored stamp is replaced once it misjudges the leader's clock by more than this. */
-export const STAMP_TOLERANCE_MS = 200;
+/** The stored anchor is replaced once it misjudges the leader's clock by more than this. */
+export const ANCHOR_TOLERANCE_MS = 200;
 /** A reading that is further behind the time that the last one predicts may have waited (V17). */
 export const MAX_DELAY_MS = 1_000;
 /** How many entries are read at once in the search for the last clock entry. */
@@ -28,7 +28,7 @@ const NO_COVER: Cover = { decidedIdx: 0, lastEntry: undefined };
 
 /** What a node needs in order to count the time in which it was not running. */
 export interface DowntimePorts {
-  readonly store: StampStore;
+  readonly store: AnchorStore;
   readonly hostTime: () => HostTime;
 }
 
@@ -40,8 +40,8 @@ export interface LastReadingOptions extends DowntimePorts {
 
 export class LastReading {
   readonly #options: LastReadingOptions;
-  #stamp: ClockStamp | undefined;
-  #stored: ClockStamp | undefined;
+  #anchor: ClockAnchor | undefined;
+  #stored: ClockAnchor | undefined;
   /** The monotonic time at which the reading arrived; undefined if an earlier process got it. */
   #arrivedAtMs: number | undefined;
   #promise: Ballot;
@@ -49,10 +49,10 @@ export class LastReading {
   constructor(options: LastReadingOptions) {
     this.#options = options;
     this.#promise = options.consensus.getPromise();
-    this.#stamp = this.#stored = options.store.load();
+    this.#anchor = this.#stored = options.store.load();
     // The cover must be durable before this node accepts another ballot, or a crash during the
     // recovery would lose the outage.
-    if (this.#extendCover()) options.store.saveNow((this.#stored = this.#stamp!));
+    if (this.#extendCover()) options.store.saveNow((this.#stored = this.#anchor!));
   }
 
   /** Whether the host was suspended since the reading arrived, which stops the monotonic clock. */
@@ -62,35 +62,35 @@ export class LastReading {
 
   /** Whether the reading has waited on its way, unless its leader's clock has lost time. */
   seemsLate({ logMs }: LeaderReading): boolean {
-    if (this.#stamp === undefined) return false;
-    const presentMs = this.#stamp.reading.logMs + this.#ageMs(this.#stamp) + this.#sleptMs();
+    if (this.#anchor === undefined) return false;
+    const presentMs = this.#anchor.reading.logMs + this.#ageMs(this.#anchor) + this.#sleptMs();
     return presentMs - logMs > MAX_DELAY_MS;
   }
 
   /** Whether this node has a later reading. */
   supersedes({ ballot, logMs }: LeaderReading): boolean {
-    const own = this.#stamp?.reading;
+    const own = this.#anchor?.reading;
     return own !== undefined && (compareBallots(own.ballot, ballot) || own.logMs - logMs) > 0;
   }
 
   report(): AgedReading | undefined {
     this.#extendCover();
-    if (this.#stamp === undefined) return undefined;
-    const { reading, cover } = this.#stamp;
+    if (this.#anchor === undefined) return undefined;
+    const { reading, cover } = this.#anchor;
     // The age leaves out a suspension, because the leader's clock may have stopped as well. It must
     // then not overrule the ages of other nodes.
     const isLive = this.#arrivedAtMs !== undefined && !this.hasSlept;
-    return { ...reading, cover, isLive, ageMs: this.#ageMs(this.#stamp) };
+    return { ...reading, cover, isLive, ageMs: this.#ageMs(this.#anchor) };
   }
 
   receive(reading: LeaderReading): void {
     if (this.supersedes(reading)) return;
-    const old = this.#stamp;
+    const old = this.#anchor;
     this.#arrivedAtMs = this.#options.clock.nowMs();
-    this.#stamp = { reading, cover: old?.cover ?? NO_COVER, host: this.#options.hostTime() };
+    this.#anchor = { reading, cover: old?.cover ?? NO_COVER, host: this.#options.hostTime() };
     this.#extendCover();
     const stored = this.#options.store.hasFailed ? undefined : this.#stored;
-    if (stored === undefined || !predicts(stored, this.#stamp)) this.#save();
+    if (stored === undefined || !predicts(stored, this.#anchor)) this.#save();
   }
 
   /** A new promise is the last moment at which the log is known to hold no later clock entry. */
@@ -99,10 +99,10 @@ export class LastReading {
     if (ballotsEqual(promise, this.#promise)) return;
     this.#promise = promise;
     this.#extendCover();
-    if (this.#stamp !== this.#stored) this.#save();
+    if (this.#anchor !== this.#stored) this.#save();
   }
 
-  #ageMs({ host }: ClockStamp): number {
+  #ageMs({ host }: ClockAnchor): number {
     const { clock, hostTime } = this.#options;
     const arrivedAtMs = this.#arrivedAtMs;
     const ageMs =
@@ -111,26 +111,26 @@ export class LastReading {
   }
 
   #sleptMs(): number {
-    const stamp = this.#stamp;
-    if (stamp?.host.bootId === undefined) return 0;
-    return Math.max(0, elapsedMs(stamp.host, this.#options.hostTime()) - this.#ageMs(stamp));
+    const anchor = this.#anchor;
+    if (anchor?.host.bootId === undefined) return 0;
+    return Math.max(0, elapsedMs(anchor.host, this.#options.hostTime()) - this.#ageMs(anchor));
   }
 
   #save(): void {
-    this.#options.store.save((this.#stored = this.#stamp!));
+    this.#options.store.save((this.#stored = this.#anchor!));
   }
 
   /** Covers the whole log, unless a later ballot has changed it. Returns true if the cover grew. */
   #extendCover(): boolean {
-    const stamp = this.#stamp;
-    if (stamp === undefined) return false;
+    const anchor = this.#anchor;
+    if (anchor === undefined) return false;
     const { consensus, storage } = this.#options;
     const { acceptedRound, decidedRound } = storage.state();
     const newest = maxBallot(acceptedRound, decidedRound);
-    if (compareBallots(newest, stamp.reading.ballot) > 0) return false;
+    if (compareBallots(newest, anchor.reading.ballot) > 0) return false;
     const cover = { decidedIdx: consensus.getDecidedIdx(), lastEntry: lastClockEntry(consensus) };
-    if (JSON.stringify(cover) === JSON.stringify(stamp.cover)) return false;
-    this.#stamp = { ...stamp, cover };
+    if (JSON.stringify(cover) === JSON.stringify(anchor.cover)) return false;
+    this.#anchor = { ...anchor, cover };
     return true;
   }
 }
@@ -142,13 +142,13 @@ function elapsedMs(from: HostTime, to: HostTime): number {
   return isSameBoot ? to.uptimeMs - from.uptimeMs : to.wallMs - from.wallMs;
 }
 
-/** Whether the stored stamp yields about the same log time as the new one, by both host clocks. */
-function predicts(stored: ClockStamp, { reading, host }: ClockStamp): boolean {
+/** Whether the stored anchor yields about the same log time as the new one, by both host clocks. */
+function predicts(stored: ClockAnchor, { reading, host }: ClockAnchor): boolean {
   if (!ballotsEqual(stored.reading.ballot, reading.ballot)) return false;
   if (stored.host.bootId !== host.bootId) return false;
   const passedMs = reading.logMs - stored.reading.logMs;
   return [host.wallMs - stored.host.wallMs, elapsedMs(stored.host, host)].every(
-    (ms) => Math.abs(ms - passedMs) <= STAMP_TOLERANCE_MS,
+    (ms) => Math.abs(ms - passedMs) <= ANCHOR_TOLERANCE_MS,
   );
 }
 

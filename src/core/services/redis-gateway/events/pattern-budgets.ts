@@ -2,7 +2,7 @@
  * Bounds the work of matching each user's patterns against the published messages (G32).
  *
  * Ordinary patterns stay within an allowance that each message brings. Work beyond it comes from the
- * user's own reserve, which refills with time, so one user's patterns never fail another's.
+ * user's own allowance, which refills with time, so one user's patterns never fail another's.
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
@@ -18,10 +18,10 @@ const FREE_MATCHES = 128;
 /** About a tenth of the gateway's time. */
 const WORK_PER_MS = 6_000;
 
-const EXHAUSTED = new Error('the reserve of work is used up');
+const EXHAUSTED = new Error('matching channel patterns has used up its allowance of work');
 
 interface Budget {
-  reserveWork: number;
+  allowance: number;
   refilledAtMs: number;
   /** The number of the latest message, and what is left of its allowance. */
   message: number;
@@ -62,21 +62,21 @@ export class PatternBudgets {
     const freeWork = Math.min(work, this.#freeWork);
     this.#freeWork -= freeWork;
     budget.messageWork -= freeWork;
-    if (work === freeWork || (budget.reserveWork -= work - freeWork) >= 0) return;
-    budget.reserveWork = 0;
+    if (work === freeWork || (budget.allowance -= work - freeWork) >= 0) return;
+    budget.allowance = 0;
     throw EXHAUSTED;
   }
 
   #budgetOf(user: number, channel: ByteString): Budget {
     let budget = this.#budgets.get(user);
     if (budget === undefined) {
-      budget = { reserveWork: 0, refilledAtMs: -Infinity, message: 0, messageWork: 0 };
+      budget = { allowance: 0, refilledAtMs: -Infinity, message: 0, messageWork: 0 };
       this.#budgets.set(user, budget);
     }
     if (budget.message === this.#message) return budget;
     const nowMs = this.#clock.nowMs();
-    const refilled = budget.reserveWork + WORK_PER_MS * (nowMs - budget.refilledAtMs);
-    budget.reserveWork = Math.min(refilled, MAX_GATEWAY_MATCH_WORK);
+    const refilled = budget.allowance + WORK_PER_MS * (nowMs - budget.refilledAtMs);
+    budget.allowance = Math.min(refilled, MAX_GATEWAY_MATCH_WORK);
     budget.refilledAtMs = nowMs;
     budget.message = this.#message;
     // Clients with the gateway's own rights may have any number of ordinary patterns.

@@ -13,7 +13,7 @@ import type { Life } from '../base/life.js';
 import type { RunPlan } from '../base/plan.js';
 import type { Prng } from '../base/prng.js';
 import type { SimulatedNode } from '../node/simulated-node.js';
-import { ClientConnection } from './client-connection.js';
+import { SimulatedConnection } from './simulated-connection.js';
 
 export interface ClientNetworkOptions {
   readonly queue: EventQueue;
@@ -30,7 +30,7 @@ export type AnswerListener = (body: ServerReplyBody) => void;
 export class ClientNetwork {
   readonly #options: ClientNetworkOptions;
   /** For each node, the connections that must be closed when it dies. */
-  readonly #connections = new Map<number, ClientConnection[]>();
+  readonly #connections = new Map<number, SimulatedConnection[]>();
   #isMended = false;
 
   constructor(options: ClientNetworkOptions) {
@@ -47,7 +47,7 @@ export class ClientNetwork {
     return (pid, handlers) => {
       const { queue, prng, plan, nodes, onRequest, trace } = this.#options;
       const node = nodes.get(pid)!;
-      const connection = new ClientConnection({
+      const connection = new SimulatedConnection({
         queue,
         client,
         node,

@@ -11,8 +11,8 @@ import { KeyDirectory, type DirectoryWatcher, type StoredKey } from './key-direc
 export class FrozenKeys implements DirectoryWatcher, Iterable<StoredKey> {
   readonly #live: KeyDirectory;
   readonly #saved = new KeyDirectory();
-  /** A live key with this stamp or a higher one was stored after the view was created. */
-  readonly #stamp: number;
+  /** A live key with this generation or a higher one was stored after the view was created. */
+  readonly #generation: number;
   /** The last key that was read. While `#lastPosition` is set, it is the live key there instead. */
   #last: Named | undefined;
   #lastPosition = END;
@@ -21,7 +21,7 @@ export class FrozenKeys implements DirectoryWatcher, Iterable<StoredKey> {
 
   constructor(live: KeyDirectory) {
     this.#live = live;
-    this.#stamp = live.watch(this);
+    this.#generation = live.watch(this);
   }
 
   /** The memory of the saved records. */
@@ -38,7 +38,7 @@ export class FrozenKeys implements DirectoryWatcher, Iterable<StoredKey> {
     if (this.#lastPosition !== END) this.#last = live.namedAt(this.#lastPosition);
     this.#lastPosition = END;
     this.#position = undefined;
-    if (position < 0 || live.order.stampAt(position) >= this.#stamp) return;
+    if (position < 0 || live.order.generationAt(position) >= this.#generation) return;
     if (this.#last === undefined || compareNamed(key, this.#last) > 0) {
       this.#saved.add(key, live.storedAt(position));
     }
@@ -57,7 +57,7 @@ export class FrozenKeys implements DirectoryWatcher, Iterable<StoredKey> {
     const savedHash = savedAt === END ? Infinity : saved.order.hashAt(savedAt);
     let at = this.#position ?? this.#positionAfterLast();
     for (; at !== END && order.hashAt(at) <= savedHash; at = order.after(at)) {
-      if (order.stampAt(at) >= this.#stamp) continue;
+      if (order.generationAt(at) >= this.#generation) continue;
       const isTied = order.hashAt(at) === savedHash;
       if (isTied && compareNamed(live.namedAt(at), saved.namedAt(savedAt)) > 0) break;
       this.#lastPosition = at;

@@ -9,7 +9,7 @@
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { Arena } from '../../table/arena.js';
 
-/** A block is its count, followed by a hash, a row and a stamp for each key. */
+/** A block is its count, followed by a hash, a row and a generation for each key. */
 const BLOCK_WORDS = 1_024;
 const KEY_WORDS = 3;
 const CAPACITY = (BLOCK_WORDS - 1) / KEY_WORDS;
@@ -57,12 +57,12 @@ export class HashOrder {
     return this.#blockAt(position >> INDEX_BITS)[wordOf(position) + 1]!;
   }
 
-  stampAt(position: number): number {
+  generationAt(position: number): number {
     return this.#blockAt(position >> INDEX_BITS)[wordOf(position) + 2]!;
   }
 
-  setStamp(position: number, stamp: number): void {
-    this.#blockAt(position >> INDEX_BITS)[wordOf(position) + 2] = stamp;
+  setGeneration(position: number, generation: number): void {
+    this.#blockAt(position >> INDEX_BITS)[wordOf(position) + 2] = generation;
   }
 
   after(position: number): number {
@@ -101,7 +101,7 @@ export class HashOrder {
     return ~((at << INDEX_BITS) + low);
   }
 
-  insert(place: number, hash: number, row: number, stamp: number): void {
+  insert(place: number, hash: number, row: number, generation: number): void {
     let at = place >> INDEX_BITS;
     let index = place & INDEX_MASK;
     if (this.#blockCount === 0) this.#addBlock(0);
@@ -117,15 +117,15 @@ export class HashOrder {
     block[0]! += 1;
     block[word] = hash;
     block[word + 1] = row;
-    block[word + 2] = stamp;
+    block[word + 2] = generation;
     if (index === 0) this.#list[2 * at] = hash;
   }
 
   /** The hash must be above `lastHash`. */
-  append(hash: number, row: number, stamp: number): void {
+  append(hash: number, row: number, generation: number): void {
     let at = this.#blockCount - 1;
     if (at < 0 || this.#blockAt(at)[0]! >= LOADED_COUNT) this.#addBlock(++at);
-    this.insert((at << INDEX_BITS) + this.#blockAt(at)[0]!, hash, row, stamp);
+    this.insert((at << INDEX_BITS) + this.#blockAt(at)[0]!, hash, row, generation);
   }
 
   remove(position: number): void {

@@ -41,8 +41,8 @@ export class KeyDirectory {
   readonly #freeRows: RowBlock[] = [];
   #rowCount = 0;
   #watchers: readonly DirectoryWatcher[] = [];
-  /** Every key that is stored gets this stamp. */
-  #stamp = 0;
+  /** Every key that is stored gets this generation. */
+  #generation = 0;
 
   get wasLarge(): boolean {
     return this.#rowCount >= LARGE_ROW_COUNT;
@@ -52,10 +52,10 @@ export class KeyDirectory {
     return this.#records.sizeBytes;
   }
 
-  /** Returns the lowest stamp of the keys that are stored from now on. */
+  /** Returns the lowest generation of the keys that are stored from now on. */
   watch(watcher: DirectoryWatcher): number {
     this.#watchers = [...this.#watchers, watcher];
-    return (this.#stamp += 1);
+    return (this.#generation += 1);
   }
 
   unwatch(watcher: DirectoryWatcher): void {
@@ -134,7 +134,7 @@ export class KeyDirectory {
   append(hash: number, record: Uint8Array): boolean {
     if (hash <= this.order.lastHash) return false;
     const row = this.#takeRow();
-    this.order.append(hash, row, this.#stamp);
+    this.order.append(hash, row, this.#generation);
     this.#setRecord(row, record);
     return true;
   }
@@ -157,11 +157,11 @@ export class KeyDirectory {
     const position = order.find(key.hash, key.name);
     for (const watcher of this.#watchers) watcher.beforeChange(key, position);
     if (position >= 0) {
-      order.setStamp(position, this.#stamp);
+      order.setGeneration(position, this.#generation);
       return order.rowAt(position);
     }
     const row = this.#takeRow();
-    order.insert(~position, key.hash, row, this.#stamp);
+    order.insert(~position, key.hash, row, this.#generation);
     return row;
   }
 

@@ -1,7 +1,7 @@
 /** What Redis keys count under the quota, and take in memory. All figures depend only on the content. */
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { Footprint } from '../../model/eviction.js';
+import type { SpaceUse } from '../../model/eviction.js';
 import { NO_EXPIRY, type Expiry } from '../../model/expiry.js';
 import { KEY_OVERHEAD_BYTES } from '../../model/format-constants.js';
 import { sizeBytesOf, storedBytesOf } from '../collections/usage.js';
@@ -9,7 +9,7 @@ import type { RedisValue } from '../model/effect.js';
 import { fieldExpiriesOf, isString, usageOf } from '../model/values.js';
 import { smallContentOf, type RecordHead } from './record.js';
 
-export interface KeySizes extends Footprint {
+export interface KeySizes extends SpaceUse {
   /** About what the key takes in a snapshot. */
   readonly storedBytes: number;
 }

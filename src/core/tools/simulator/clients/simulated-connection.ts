@@ -1,6 +1,6 @@
 /**
  * One connection between a simulated client and a node. It carries real frames, delayed but in
- * order, like `transport/client-connection.ts` without sockets.
+ * order, like `transport/simulated-connection.ts` without sockets.
  *
  * When a node dies, the responses that it had sent arrive before the close. A node that is stopped
  * (SIGSTOP) still accepts connections, as its kernel would, but does not respond (N4). A connection
@@ -33,7 +33,7 @@ import type { Life } from '../base/life.js';
 import type { SimulatedNode } from '../node/simulated-node.js';
 import type { RequestOf } from '../../../logic/wire/requests.js';
 
-export interface ClientConnectionOptions {
+export interface SimulatedConnectionOptions {
   readonly queue: EventQueue;
   readonly client: Life;
   readonly node: SimulatedNode;
@@ -47,8 +47,8 @@ export interface ClientConnectionOptions {
   readonly onFrame: (frame: Uint8Array, content: ClientRequest | ServerReply) => void;
 }
 
-export class ClientConnection implements NodeConnection {
-  readonly #options: ClientConnectionOptions;
+export class SimulatedConnection implements NodeConnection {
+  readonly #options: SimulatedConnectionOptions;
   /** The life (start count) of the process that accepted the connection, or 0 if none has. */
   #life = 0;
   #isClosedHere = false;
@@ -60,7 +60,7 @@ export class ClientConnection implements NodeConnection {
   #waitingBytes = 0;
   #isClogged = false;
 
-  constructor(options: ClientConnectionOptions) {
+  constructor(options: SimulatedConnectionOptions) {
     this.#options = options;
     this.#arrive('toNode', () => this.#accept());
   }

@@ -22,7 +22,7 @@ const UNUSED_TICKS = 20;
 const PAUSE_SHARE = 1 / 4;
 const MAX_PAUSE_MS = 500;
 
-export interface ClockHoldOptions {
+export interface BusyNoticesOptions {
   readonly pid: number;
   readonly consensus: Pick<Consensus, 'getCurrentLeader' | 'excuseSilence'>;
   readonly clock: Clock;
@@ -31,8 +31,8 @@ export interface ClockHoldOptions {
   readonly tellClients?: ((leader: number, forMs: number) => void) | undefined;
 }
 
-export class ClockHold {
-  readonly #options: ClockHoldOptions;
+export class BusyNotices {
+  readonly #options: BusyNoticesOptions;
   /** The leader's notice to this node. */
   #hold: { readonly leader: number; readonly untilMs: number } | undefined;
   /** This node's notice for a command that has not run yet. */
@@ -43,7 +43,7 @@ export class ClockHold {
   #pausedUntilMs = -Infinity;
   #busyMs = 0;
 
-  constructor(options: ClockHoldOptions) {
+  constructor(options: BusyNoticesOptions) {
     this.#options = options;
   }
 
