@@ -106,7 +106,7 @@ describe('the dashboard', () => {
     expect(await run.do('crash', '9')).toMatchObject({ state: 'failed' });
   });
 
-  it('shows but changes nothing with --read-only, whose token allows no action later', async () => {
+  it('never accepts an action with the token of a --read-only run', async () => {
     await cluster.ok('put', 'shown', '1', '--timeout', '60s');
     const run = new Run(['--no-open', '--read-only']);
     const { picture } = await run.scene(({ picture }) => (picture.keyCount ?? 0) > 0);

@@ -100,7 +100,7 @@ describe('omnikv disk', () => {
 });
 
 describe('the disk faults of omnikv/testing', () => {
-  it('hold up a write in a default cluster, which does not sync otherwise', async () => {
+  it('delay a write even in a cluster that skips syncs', async () => {
     await using tested = await startCluster({ nodes: 1 });
     const kv = await tested.connect();
     await kv.put('a', 1n);

@@ -132,7 +132,8 @@ describe('omnikv run', () => {
       return [...flags, ...words('environ').filter((word) => word.startsWith('MALLOC_'))].sort();
     };
     await cluster.ok('start');
-    const spawned = startOf((await cluster.statusOnce(0)).nodes[0]!.osPid);
+    const [node] = (await cluster.statusOnce(0)).nodes as { osPid: number }[];
+    const spawned = startOf(node!.osPid);
     await cluster.ok('stop');
 
     const unit = readFileSync(new URL('../../deploy/omnikv.service', import.meta.url), 'utf8');

@@ -10,7 +10,7 @@ import { readRoot, ROOT, sourceFiles } from './sources.js';
 
 /** A rule is a list item: `- **P4 One batch for a new round.** text`. */
 const RULE = /^- \*\*([A-Z]\d+) /gm;
-const CITATION = /(?<![\w\\-])([ABCDEHKLMNOPQRSTUVWXZ][1-9]\d?)(?![\w-])/g;
+const CITATION = /(?<![\w\\-])([A-Z][1-9]\d?)(?![\w-])/g;
 const FILE_NAME = /`([a-z\d/.-]+\.(?:ts|js))`/g;
 
 function matches(text: string, pattern: RegExp): string[] {
@@ -19,10 +19,11 @@ function matches(text: string, pattern: RegExp): string[] {
 
 it('docs/internals/rules.md defines every rule that the code cites', () => {
   const rules = new Set(matches(readRoot('docs/internals/rules.md'), RULE));
+  const letters = new Set([...rules].map((id) => id[0]));
   const undefinedRules = sourceFiles(['src', 'test', 'scripts', 'templates']).flatMap(
     ({ path, text }) =>
       matches(text, CITATION)
-        .filter((id) => !rules.has(id))
+        .filter((id) => letters.has(id[0]) && !rules.has(id))
         .map((id) => `${path}: ${id}`),
   );
   expect(undefinedRules).toEqual([]);

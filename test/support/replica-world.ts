@@ -155,6 +155,7 @@ export class ReplicaWorld {
     readonly replicaOptions: Pick<
       ReplicaOptions,
       | 'versionOf'
+      | 'freeLogBytes'
       | 'historySizes'
       | 'redisWorkLimit'
       | 'redisPartBytes'

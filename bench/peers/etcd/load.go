@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// These constants equal those of bench/load/load-process.ts and bench/keys.ts.
+// These constants equal those of bench/load/load-process.ts and bench/load/keys.ts.
 const (
 	drainTime    = 10 * time.Second
 	zipfExponent = 0.99
@@ -20,7 +20,7 @@ const (
 // A sample holds the start and the end of one call, in milliseconds since the measured time began.
 type sample [2]float64
 
-// load does what bench/load-process.ts does for the other systems. It reads the wall-clock time
+// load does what bench/load/load-process.ts does for the other systems. It reads the wall-clock time
 // at which the measurement starts, warms up until then, and prints the samples.
 func load(o options, clients pool) {
 	ctx := context.Background()

@@ -1,3 +1,4 @@
+import { READ_INDEX } from '../../core/runtime/client/coordination/read-index.js';
 import {
   describeEviction,
   describeUsage,
@@ -120,13 +121,7 @@ async function readUsage(
   firstNode: number | undefined,
   deadlineMs: number,
 ): Promise<Usage> {
-  const readIndex = {
-    kind: 'getMany',
-    keys: [],
-    consistency: 'linearizable',
-    omitsValues: true,
-  } as const;
-  const { appliedIdx } = await client.send(readIndex, { node: firstNode, deadlineMs });
+  const { appliedIdx } = await client.send(READ_INDEX, { node: firstNode, deadlineMs });
   const statusOf = async (node: number | undefined) =>
     JSON.parse((await client.send({ kind: 'status' }, { node, deadlineMs })).json) as NodeStatus;
   const usageOf = (status: NodeStatus) =>

@@ -109,10 +109,18 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
       );
       const scheduler = new ManualScheduler();
       const sent: (boolean | undefined)[] = [];
-      const sender: Sender = { send: (_request, { isOneShot }) => void sent.push(isOneShot) };
+      const sender: Sender = {
+        send: (_request, { isOneShot }) => void sent.push(isOneShot),
+        close: () => undefined,
+      };
       const random = { fraction: () => 0, bytes: (count: number) => new Uint8Array(count) };
       const renewals = new Renewals(sender, { clock: scheduler, scheduler, random });
-      renewals.add(1, { ttlMs: 9_000, confirmedAtMs: scheduler.nowMs(), renewed: () => undefined });
+      renewals.add(1, {
+        name: 'job',
+        ttlMs: 9_000,
+        confirmedAtMs: scheduler.nowMs(),
+        renewed: () => undefined,
+      });
       for (let ms = 0; ms < 4_000; ms += 100) scheduler.advance(100);
       assert.deepEqual(sent, [false, true, true]);
     },

@@ -17,7 +17,11 @@ function fakeClient(failing = Infinity) {
     if (requests.length === failing) throw new UnknownOutcomeError('no answer');
     return await Promise.resolve({ kind: 'deleted', count: Math.floor(keys.length / 2) });
   };
-  return { requests, send: send as Client['send'] };
+  return {
+    requests,
+    send: send as Client['send'],
+    sender: { send: () => expect.unreachable(), close: () => undefined },
+  };
 }
 
 async function keysIn(bytes: string | Buffer, end: 'newline' | 'zero'): Promise<readonly string[]> {
@@ -67,7 +71,7 @@ describe('deleting many keys', () => {
         return Promise.resolve({ items, appliedIdx: 1, hasMore: pages.length > 0 });
       },
     };
-    const keys: string[] = [];
+    const keys: unknown[] = [];
     for await (const key of keysWithPrefix(client as never, 'a', options)) keys.push(key);
     expect(keys).toEqual(['a1', 'a2', 'a3']);
   });

@@ -57,7 +57,7 @@ function restarted(redis: LocalRedis, meanwhile = () => undefined as unknown): L
   copy.store.beginLoading(head);
   for (const part of frozen.parts) {
     const decoded = decodeChunk(encoder.encode(part).slice());
-    if (!decoded.ok) throw new Error(decoded.error.message);
+    if (!decoded.ok) throw new Error(decoded.error.reason);
     for (const piece of splitPart(decoded.value as typeof part, 2)) {
       copy.store.load(piece as typeof part);
     }
@@ -215,7 +215,7 @@ test('a native transaction reports a long TTL as earlier clients can decode it, 
     redis,
     { kind: 'prolong', key: 'k', byMs: 1 },
     { kind: 'read', key: 'k' },
-    { kind: 'guard', key: 'k', test: { kind: 'exists' }, isNegated: false },
+    { kind: 'guard', key: 'k', test: { kind: 'present' }, isNegated: false },
   );
   expect(reply).toMatchObject({ replies: [{}, { expiry: -MAX_TTL_MS }, { ttlMs: MAX_TTL_MS }] });
   expect(run(redis, 'PTTL k')).toBe(`:${50 * YEAR_MS}`);

@@ -2,10 +2,11 @@
 
 import fc from 'fast-check';
 
-import type {
-  Command,
-  CommandReply,
-  OperationReply,
+import {
+  type ClientCommand,
+  type Command,
+  type CommandReply,
+  type OperationReply,
 } from '../../../src/core/logic/kv/operations/command.js';
 import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
 import type { VersionedValue, Value } from '../../../src/core/logic/kv/model/value.js';
@@ -86,9 +87,7 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
   }),
 );
 
-const clientCommand: fc.Arbitrary<
-  Exclude<Command, { kind: 'configure' | 'stopSign' | 'clock' | 'stamp' | 'level' | 'effects' }>
-> = fc.oneof(
+const clientCommand: fc.Arbitrary<ClientCommand> = fc.oneof(
   fc.record({ kind: fc.constant('register' as const), nonce }),
   fc.record({ kind: fc.constant('request' as const), sessionId: uint, sequence: uint, operation }),
   fc.record({ kind: fc.constant('oneShot' as const), nonce, floorIdx: uint, operation }),

@@ -5,7 +5,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Command } from '../../../src/core/logic/kv/operations/command.js';
+import { type ClientCommand, type Command } from '../../../src/core/logic/kv/operations/command.js';
 import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
 import type { Value } from '../../../src/core/logic/kv/model/value.js';
 import {
@@ -31,12 +31,7 @@ import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
 import { writeRequest } from '../../../src/core/logic/wire/client-request-codec.js';
 import { bodyOf, join, readAll, valueOf } from './frames.js';
 
-const request = (
-  operation: Operation,
-): Exclude<
-  Command,
-  { kind: 'configure' | 'stopSign' | 'clock' | 'stamp' | 'level' | 'effects' }
-> => ({
+const request = (operation: Operation): ClientCommand => ({
   kind: 'request',
   sessionId: 1,
   sequence: 1,
@@ -152,10 +147,7 @@ describe('frames of clients', () => {
   });
 
   it('passes on the bytes of a command in the form that the log stores', () => {
-    const command = put('key', u64) as Exclude<
-      Command,
-      { kind: 'configure' | 'stopSign' | 'clock' | 'stamp' | 'level' | 'effects' }
-    >;
+    const command = put('key', u64);
     const frame = encodeClientRequest({ id: 9, deadlineMs: 1, body: { kind: 'execute', command } });
     const received = valueOf(decodeClientRequest(bodyOf(frame)));
     expect(received.commandBytes).toEqual(encodeCommand(command));
@@ -247,7 +239,7 @@ it.each([10, 1_000, 20_000])(
   'a command with a value of %i bytes does not retain the large buffer that it arrived in',
   (sizeBytes) => {
     const value: Value = { kind: 'bytes', value: new Uint8Array(sizeBytes).fill(1) };
-    const command = request({ kind: 'put', key: 'a', value });
+    const command = request({ kind: 'put', key: 'a', value, condition: undefined });
     const body = { kind: 'execute', command } as const;
     const frame = encodeClientRequest({ id: 1, deadlineMs: 1, body });
     for (const paddingBytes of [0, 1 << 20]) {

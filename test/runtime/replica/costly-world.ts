@@ -64,7 +64,7 @@ export class CostlyWorld extends RedisWorld {
   /** Returns the serial number of a new user. */
   addUser(name: string): number {
     const { leader } = this;
-    const user = { name, role: 'writer', prefix: '' } as const;
+    const user = { name, role: 'writer', prefix: '', db: undefined } as const;
     const change = { kind: 'password', user, passwordHash: '0'.repeat(64), nowMs: 0 } as const;
     this.answer(leader, leader.write({ kind: 'access', change }));
     return leader.stateMachine.access.users!.at(-1)!.serial;

@@ -170,6 +170,7 @@ export class DowntimeWorld {
     };
     const store = {
       load: () => host.anchor,
+      hasFailed: false,
       saveNow: (anchor: ClockAnchor) => void (host.anchor = anchor),
       save: (anchor: ClockAnchor) => {
         host.saveCount += 1;

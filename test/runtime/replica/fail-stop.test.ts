@@ -84,6 +84,7 @@ describe('the applier', () => {
       stateMachine: new KvStateMachine(),
       clock: { nowMs: () => 0 },
       listener: nobody,
+      sliceEffects: Infinity,
       onEffects: () => undefined,
       snapshots: undefined,
     });
@@ -106,6 +107,7 @@ describe('the applier', () => {
       stateMachine,
       clock,
       listener: nobody,
+      sliceEffects: Infinity,
       onEffects: () => undefined,
       snapshots: undefined,
     });

@@ -132,7 +132,7 @@ it('does not let the stored replies of failed conditions fill the budget', () =>
 
 /** Fills database `db` to just below its budget, with keys that have no TTL. */
 function almostFull(db: number, limit: 'heapBytes' | 'totalBytes') {
-  const world = new CacheWorld(1);
+  const world = new CacheWorld();
   const keys = range(200).map((at) => `${at}`.padEnd(100, '.'));
   world.run(db, ...keys.map((key) => `SET ${key} x`));
   const usedBytes = () => world.leader.stateMachine.memoryUse[limit];
@@ -167,7 +167,7 @@ it('the TTLs of native clients stop at the budget', () => {
     { kind: 'touch', key: keys[0], ttlMs: 1e6 },
     { kind: 'delete', keys: keys.slice(-1) },
   ];
-  const renewal = { kind: 'transaction', checks: [], statements } as Operation;
+  const renewal = { kind: 'transaction', checks: [], statements, onError: 'abort' } as Operation;
   expect(world.writeNatively(renewal)).not.toMatch(/^OMNIKV_/);
 });
 
@@ -180,7 +180,7 @@ it('a cache evicts for the memory of new TTLs', () => {
 });
 
 it('overwrites of the same size cannot move the data onto a full heap', () => {
-  const world = new CacheWorld(1);
+  const world = new CacheWorld();
   world.limitMemory({ heapBytes: 50_000, totalBytes: Infinity });
   for (const at of range(6)) world.run(0, `SET k${at} ${'\xff'.repeat(LARGE.length)}`);
   expect(range(6).flatMap((at) => world.run(0, `SET k${at} ${LARGE}`))[5]).toMatch(/^MISCONF/);
@@ -195,7 +195,7 @@ it('an emptied store counts as much as a new one', () => {
 });
 
 it('reports that it rejects large writes below the budget, with advice for its own process', () => {
-  const world = new CacheWorld(1);
+  const world = new CacheWorld();
   world.limitMemory({ heapBytes: 30_000, totalBytes: Infinity, heapSetting: 'OWN_SETTING' });
   const after = (line: string) => [
     ...world.run(1, line),
@@ -208,7 +208,7 @@ it('reports that it rejects large writes below the budget, with advice for its o
 });
 
 it('what the process holds in excess stops both kinds of clients until it is released', () => {
-  const world = new CacheWorld(1);
+  const world = new CacheWorld();
   const write = (excessBytes: number) => {
     world.limitMemory({ heapBytes: Infinity, totalBytes: 50_000, excessBytes });
     return `${world.run(1, 'SET b 1')[0]} ${world.writeNatively(put('c', 1n))}`;
@@ -219,7 +219,7 @@ it('what the process holds in excess stops both kinds of clients until it is rel
 });
 
 it('rejects overwrites only while the old values of a snapshot take the process to its ceiling', () => {
-  const world = new CacheWorld(1);
+  const world = new CacheWorld();
   const overwrite = () =>
     `${world.run(1, `SET a ${LARGE}`)[0]} ${world.writeNatively(putText('b', LARGE))}`;
   overwrite();
@@ -233,7 +233,7 @@ it('rejects overwrites only while the old values of a snapshot take the process 
 });
 
 it('a cache evicts nothing for a native write that is rejected during a snapshot', () => {
-  const world = new CacheWorld(1);
+  const world = new CacheWorld();
   world.run(1, `SET a ${LARGE}`, `SET b ${LARGE}`);
   world.setPolicy('allkeys-lru', 1, world.usedBytes + 1_000);
   world.limitMemory({ heapBytes: Infinity, totalBytes: 1e9, spareBytes: 0 });

@@ -5,7 +5,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Command, CommandReply } from '../../../src/core/logic/kv/operations/command.js';
+import type { ClientCommand, CommandReply } from '../../../src/core/logic/kv/operations/command.js';
 import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
 import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import { increment, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
@@ -14,11 +14,6 @@ import { sweep } from '../../support/sweep.js';
 const SEEDS = sweep({ part: 10, whole: 30 });
 const STEPS = 250;
 const NODE_COUNT = 3;
-
-type ClientCommand = Exclude<
-  Command,
-  { kind: 'configure' | 'stopSign' | 'clock' | 'level' | 'effects' }
->;
 
 /** One caller with a session: repeats a request whose outcome is unknown until it is known. */
 class Caller {

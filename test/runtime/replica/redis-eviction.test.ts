@@ -249,7 +249,7 @@ describe('eviction', () => {
     expect(world.run(1, 'SWAPDB 1 2', `SET new ${PAGE}${PAGE}`)).toEqual(['+OK', '+OK']);
   });
 
-  it('goes on under a new leader, which knows the recent writes, and ends with its policy', () => {
+  it('follows the stored policy under a new leader', () => {
     const world = fullCache('allkeys-lru');
     world.run(1, ...pages(10, 1_000));
     world.failOver();

@@ -8,7 +8,7 @@ const ignore = (): void => undefined;
 
 let scheduler: ManualScheduler;
 let disk: FaultyDisk;
-let ports: Required<DiskPorts>;
+let ports: Required<Omit<DiskPorts, 'isSyncForced'>>;
 /** The calls that have reached the real disk. */
 let started: string[];
 

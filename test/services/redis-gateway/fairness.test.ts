@@ -43,7 +43,7 @@ describe('requests', () => {
   });
 
   test.each(['OMNIKV_TIMEOUT', 'OMNIKV_OVERLOADED'] as const)(
-    'that end with %s in a queue are sent again, and report no lost quorum',
+    'are sent again after %s from a busy leader',
     async (code) => {
       gateway.intercept = () => new OmnikvError(code, 'waited');
       const replies = Promise.all(

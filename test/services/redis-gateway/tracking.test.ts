@@ -191,7 +191,7 @@ describe('the other modes', () => {
     expect(await invalidated(client)).toEqual(['a', 'c', 'd', 'e']);
   });
 
-  it('BCAST reports every change under its prefixes', async () => {
+  it('BCAST reports writes under its prefixes', async () => {
     const client = await tracking('BCAST PREFIX a: PREFIX long:');
     await writer.run('MSET a:1 1 b:1 1 long:1 1 a 1');
     expect(await invalidated(client)).toEqual(['a:1', 'long:1']);

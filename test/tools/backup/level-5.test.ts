@@ -141,7 +141,8 @@ describe.each([
   const entryOf = (name: string, db = 1) => state.store.redis.database(db).get(prefix + name);
   const editsOf = <Kind extends Edit['kind']>(kind: Kind, name: string, db = 1) => {
     const value = entryOf(name, db)?.value;
-    const edits: Edit[] = typeof value === 'object' ? [...value.rebuild()] : [];
+    const edits: Edit[] =
+      typeof value === 'object' && 'rebuild' in value ? [...value.rebuild()] : [];
     return edits.filter((edit): edit is Extract<Edit, { kind: Kind }> => edit.kind === kind);
   };
 

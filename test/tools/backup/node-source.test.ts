@@ -66,7 +66,9 @@ it('yields a large Redis value whole, as the reader of a backup does', async () 
   await writeNodeData(path, async ({ write }) => await write(append(0, entries), decide(4)));
   const parts = [...(await nodeSource(path)).parts()];
   const pieces = parts.flatMap((part) => (part.kind === 'redisKeys' ? part.pieces : []));
-  expect(pieces.map(({ key, content }) => [key, content === value])).toEqual([['large', true]]);
+  expect(pieces.map((piece) => 'key' in piece && [piece.key, piece.content === value])).toEqual([
+    ['large', true],
+  ]);
 });
 
 it('leaves out entries that later ones have replaced', async () => {

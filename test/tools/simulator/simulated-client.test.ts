@@ -1,6 +1,6 @@
 /**
  * The simulator's clients: which outcomes a caller reports, and whether their connections keep the
- * contract of `client/connector.ts`.
+ * contract of `client/dispatch/connector.ts`.
  */
 
 import { describe, expect, test } from 'vitest';

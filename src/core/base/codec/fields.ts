@@ -63,6 +63,13 @@ export function text(maxBytes: number, what: string): Field<string> {
   };
 }
 
+export function bytesUpTo(maxBytes: number, what: string): Field<Uint8Array> {
+  return {
+    write: (writer, value) => writer.bytes(value),
+    read: (reader) => reader.bytes(maxBytes, what),
+  };
+}
+
 /** An enumeration, encoded as one byte. `numbers` maps each name to its byte. */
 export function oneOf<Name extends string>(
   numbers: Readonly<Record<Name, number>>,

@@ -112,4 +112,3 @@ function alias(fields: Fields, name: string, oldName: string): void {
   fields[name] ??= fields[oldName];
   fields[oldName] = fields[name];
 }
-

@@ -52,7 +52,10 @@ export function encodeLinksFile(file: LinksFile): Uint8Array {
 
 /** A field that is null counts as missing. */
 function withDefault<T>(schema: z.ZodMiniType<number>, fallback: T): z.ZodMiniType<number | T> {
-  return z.pipe(z._default(z.nullable(schema), null), z.transform((value) => value ?? fallback));
+  return z.pipe(
+    z._default(z.nullable(schema), null),
+    z.transform((value) => value ?? fallback),
+  );
 }
 
 const PID = z.int().check(z.gte(1), z.lte(MAX_PID));
@@ -77,7 +80,9 @@ const DISK = z.union([
   z.object({ pid: PID, kind: z.literal('stall'), expiresAtEpochMs: EXPIRY }),
   z.object({ pid: PID, kind: z.literal('delay'), delayMs: DELAY, expiresAtEpochMs: EXPIRY }),
 ]);
-const FILE = z.partial(z.object({ faults: z.array(FAULT), resets: z.array(RESET), disks: z.array(DISK) }));
+const FILE = z.partial(
+  z.object({ faults: z.array(FAULT), resets: z.array(RESET), disks: z.array(DISK) }),
+);
 
 export function parseLinksFile(bytes: Uint8Array): LinksFile {
   const file = FILE.safeParse(parseJson(textOfFile(bytes) ?? '')).data;
@@ -85,7 +90,8 @@ export function parseLinksFile(bytes: Uint8Array): LinksFile {
   const { faults = [], resets = [], disks = [] } = file;
   for (const list of [faults, resets]) {
     const directions = new Set(list.map(({ from, to }) => `${from}>${to}`));
-    if (directions.size !== list.length || list.some(({ from, to }) => from === to)) return NO_LINKS;
+    if (directions.size !== list.length || list.some(({ from, to }) => from === to))
+      return NO_LINKS;
   }
   if (new Set(disks.map(({ pid }) => pid)).size !== disks.length) return NO_LINKS;
   return {

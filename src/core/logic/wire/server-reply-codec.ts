@@ -34,13 +34,17 @@ import type { Decoded } from '../../base/codec/decoded.js';
 import { decodeAll, decodeEach, type ProtocolError } from '../../base/codec/decoded.js';
 import {
   bool,
+  bytesUpTo,
   list,
   noFields,
   optional,
   pid,
   record,
+  text,
   uint,
+  uintUpTo,
   type Field,
+  type Fields,
 } from '../../base/codec/fields.js';
 import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
 import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';
@@ -63,7 +67,6 @@ import {
   MAX_LISTED_NODES,
   usersField,
 } from '../kv/model/access.js';
-import type { RowPage } from '../kv/model/scan.js';
 import { TICKET_FIELDS } from '../kv/model/ticket.js';
 
 const MAX_ERROR_ID_BYTES = 64;
@@ -76,9 +79,8 @@ interface ReplyCodec<Body> extends Field<Body> {
   readonly code: number;
 }
 
-type ReplyTable = {
-  readonly [Kind in ServerReplyBody['kind']]: ReplyCodec<Extract<ServerReplyBody, { kind: Kind }>>;
-};
+type ReplyOf<Kind> = Extract<ServerReplyBody, { kind: Kind }>;
+type ReplyTable = { readonly [Kind in ServerReplyBody['kind']]: ReplyCodec<ReplyOf<Kind>> };
 
 const valueWithTtl = record<ValueWithTtl>({
   version: uint,
@@ -86,24 +88,21 @@ const valueWithTtl = record<ValueWithTtl>({
   ttlMs: optional(uint),
 });
 const values = list(optional(valueWithTtl), MAX_KEYS_PER_READ);
-const rowPage = record<RowPage>({
-  keys: list(keyField, MAX_SCAN_LIMIT),
-  nextRow: uint,
-  rowCount: uint,
-  keyCount: uint,
-});
 const tickets = list(
   record<ListedTicket>({ ...TICKET_FIELDS, timeLeftMs: uint }),
   MAX_LISTED_TICKETS,
 );
-const members = record<Omit<Extract<ServerReplyBody, { kind: 'members' }>, 'kind'>>({
-  idx: uint,
-  leader: pid,
-  members: list(
-    record<MemberAddress>({ pid, address: optional(addressField), isJoining: bool }),
-    MAX_LISTED_NODES,
-  ),
-});
+const member = record<MemberAddress>({ pid, address: optional(addressField), isJoining: bool });
+
+/** Derives a codec from the fields. Frequent responses have faster, hand-written ones. */
+function declared<Kind extends ServerReplyBody['kind']>(
+  kind: Kind,
+  code: number,
+  fields: Fields<Omit<ReplyOf<Kind>, 'kind'>>,
+): ReplyCodec<ReplyOf<Kind>> {
+  const body = record(fields);
+  return { ...body, code, read: (reader) => ({ kind, ...body.read(reader) }) as ReplyOf<Kind> };
+}
 
 export const REPLIES: ReplyTable = {
   executed: {
@@ -134,16 +133,8 @@ export const REPLIES: ReplyTable = {
       return { kind: 'items', items, appliedIdx, hasMore: reader.bool() };
     },
   },
-  status: {
-    code: 4,
-    write: (writer, body) => writer.text(body.json),
-    read: (reader) => ({ kind: 'status', json: reader.text(MAX_CLIENT_FRAME_BYTES, 'status') }),
-  },
-  metrics: {
-    code: 24,
-    write: (writer, body) => writer.text(body.text),
-    read: (reader) => ({ kind: 'metrics', text: reader.text(MAX_CLIENT_FRAME_BYTES, 'metrics') }),
-  },
+  status: declared('status', 4, { json: text(MAX_CLIENT_FRAME_BYTES, 'status') }),
+  metrics: declared('metrics', 24, { text: text(MAX_CLIENT_FRAME_BYTES, 'metrics') }),
   pong: { code: 5, write: noFields, read: () => ({ kind: 'pong' }) },
   refused: {
     code: 6,
@@ -164,59 +155,23 @@ export const REPLIES: ReplyTable = {
     write: (writer, body) => writeMessage(writer, body.message),
     read: (reader) => ({ kind: 'unknown', message: reader.text(MAX_MESSAGE_BYTES, 'message') }),
   },
-  handedOver: {
-    code: 8,
-    write: (writer, body) => writer.uint(body.leader),
-    read: (reader) => ({ kind: 'handedOver', leader: reader.uintUpTo(MAX_PID, 'leader') }),
-  },
+  handedOver: declared('handedOver', 8, { leader: uintUpTo(MAX_PID, 'leader') }),
   faultsReloaded: { code: 9, write: noFields, read: () => ({ kind: 'faultsReloaded' }) },
-  snapshotMade: {
-    code: 10,
-    write: (writer, body) => {
-      writer.uint(body.node);
-      writer.uint(body.snapshotIdx);
-    },
-    read: (reader) => {
-      const node = reader.uintUpTo(MAX_PID, 'node');
-      return { kind: 'snapshotMade', node, snapshotIdx: reader.uint() };
-    },
-  },
-  snapshotBytes: {
-    code: 17,
-    write: (writer, body) => {
-      writer.uint(body.sizeBytes);
-      writer.bytes(body.bytes);
-    },
-    read: (reader) => {
-      const sizeBytes = reader.uint();
-      return {
-        kind: 'snapshotBytes',
-        sizeBytes,
-        bytes: reader.bytes(SNAPSHOT_PIECE_BYTES, 'piece'),
-      };
-    },
-  },
-  decidedLog: {
-    code: 40,
-    write: (writer, body) => {
-      writer.uint(body.compactedIdx);
-      writer.uint(body.decidedIdx);
-      writer.uint(body.wallMs);
-      writer.bytes(body.entries);
-    },
-    read: (reader) => ({
-      kind: 'decidedLog',
-      compactedIdx: reader.uint(),
-      decidedIdx: reader.uint(),
-      wallMs: reader.uint(),
-      entries: reader.bytes(MAX_REDIS_FRAME_BYTES, 'entries'),
-    }),
-  },
-  events: {
-    code: 18,
-    write: (writer, body) => writer.text(body.json),
-    read: (reader) => ({ kind: 'events', json: reader.text(MAX_CLIENT_FRAME_BYTES, 'events') }),
-  },
+  snapshotMade: declared('snapshotMade', 10, {
+    node: uintUpTo(MAX_PID, 'node'),
+    snapshotIdx: uint,
+  }),
+  snapshotBytes: declared('snapshotBytes', 17, {
+    sizeBytes: uint,
+    bytes: bytesUpTo(SNAPSHOT_PIECE_BYTES, 'piece'),
+  }),
+  decidedLog: declared('decidedLog', 40, {
+    compactedIdx: uint,
+    decidedIdx: uint,
+    wallMs: uint,
+    entries: bytesUpTo(MAX_REDIS_FRAME_BYTES, 'entries'),
+  }),
+  events: declared('events', 18, { json: text(MAX_CLIENT_FRAME_BYTES, 'events') }),
   reconfiguring: { code: 11, write: noFields, read: () => ({ kind: 'reconfiguring' }) },
   changes: {
     code: 12,
@@ -245,16 +200,13 @@ export const REPLIES: ReplyTable = {
         : { kind: 'redisPart', bytes, nextId, busyMs };
     },
   },
-  ticket: {
-    code: 13,
-    write: (writer, body) => ticketState.write(writer, body.state),
-    read: (reader) => ({ kind: 'ticket', state: ticketState.read(reader) }),
-  },
-  rows: {
-    code: 14,
-    write: (writer, body) => rowPage.write(writer, body),
-    read: (reader) => ({ kind: 'rows', ...rowPage.read(reader) }),
-  },
+  ticket: declared('ticket', 13, { state: ticketState }),
+  rows: declared('rows', 14, {
+    keys: list(keyField, MAX_SCAN_LIMIT),
+    nextRow: uint,
+    rowCount: uint,
+    keyCount: uint,
+  }),
   values: {
     code: 15,
     write: (writer, body) => {
@@ -266,41 +218,18 @@ export const REPLIES: ReplyTable = {
       return { kind: 'values', found: values.read(reader), appliedIdx };
     },
   },
-  tickets: {
-    code: 20,
-    write: (writer, body) => {
-      tickets.write(writer, body.tickets);
-      writer.bool(body.hasMore);
-    },
-    read: (reader) => ({ kind: 'tickets', tickets: tickets.read(reader), hasMore: reader.bool() }),
-  },
-  members: {
-    code: 16,
-    write: (writer, body) => members.write(writer, body),
-    read: (reader) => ({ kind: 'members', ...members.read(reader) }),
-  },
-  accessState: {
-    code: 21,
-    write: (writer, body) => certificateAccessField.write(writer, body.state),
-    read: (reader) => ({ kind: 'accessState', state: certificateAccessField.read(reader) }),
-  },
-  users: {
-    code: 33,
-    write: (writer, body) => usersField.write(writer, body.users),
-    read: (reader) => ({ kind: 'users', users: usersField.read(reader) }),
-  },
-  invited: {
-    code: 23,
-    write: (writer, body) => {
-      writer.text(body.invitation);
-      writer.uint(body.expiresAtMs);
-    },
-    read: (reader) => ({
-      kind: 'invited',
-      invitation: reader.text(MAX_CLIENT_FRAME_BYTES, 'invitation'),
-      expiresAtMs: reader.uint(),
-    }),
-  },
+  tickets: declared('tickets', 20, { tickets, hasMore: bool }),
+  members: declared('members', 16, {
+    idx: uint,
+    leader: pid,
+    members: list(member, MAX_LISTED_NODES),
+  }),
+  accessState: declared('accessState', 21, { state: certificateAccessField }),
+  users: declared('users', 33, { users: usersField }),
+  invited: declared('invited', 23, {
+    invitation: text(MAX_CLIENT_FRAME_BYTES, 'invitation'),
+    expiresAtMs: uint,
+  }),
 };
 
 const CODECS_BY_CODE: (ReplyCodec<ServerReplyBody> | undefined)[] = [];

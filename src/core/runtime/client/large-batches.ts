@@ -12,6 +12,7 @@ import { errorIdOf, OmnikvError, reasonOf, UnknownOutcomeError } from '../../bas
 import {
   allowHeldReply,
   encodeBatch,
+  ownUnit,
   uploadReference,
 } from '../../logic/redis-commands/batch/batch.js';
 import { FETCH_REPLY, RELEASE_REPLY } from '../../logic/redis-commands/batch/held-reply.js';
@@ -202,17 +203,7 @@ function withReference(request: RedisBatch, reference: Uint8Array | undefined): 
 }
 
 function batchOf(...args: string[]): Uint8Array {
-  return encodeBatch([
-    {
-      commands: [args],
-      isTransaction: false,
-      isRetry: false,
-      protocol: 2,
-      db: 0,
-      user: 0,
-      watches: [],
-    },
-  ]);
+  return encodeBatch([ownUnit([args])]);
 }
 
 function pieceIn(answer: Uint8Array): Uint8Array {

@@ -8,6 +8,7 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { READ_INDEX } from '../client/coordination/read-index.js';
 import type { Client } from '../client/client.js';
 import type { Connector } from '../client/dispatch/connector.js';
 import { checkOptions, nameOf } from '../client/kv/call-check.js';
@@ -53,13 +54,6 @@ export interface EmbeddedNodeParts {
   readonly admission: Admission;
 }
 
-/** A read of no keys returns the leader's applied index, after a quorum has confirmed its ballot. */
-const READ_INDEX = {
-  kind: 'getMany',
-  keys: [],
-  consistency: 'linearizable',
-  omitsValues: true,
-} as const;
 const RECONFIGURE_DEADLINE_MS = 60_000;
 
 export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<

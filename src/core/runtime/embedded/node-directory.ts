@@ -127,7 +127,9 @@ function machineFileOf(directory: string): string {
   return join(directory, 'machine.json');
 }
 
-const TEXT_BY_NODE = z.record(z.string().check(z.refine((id) => isNodeId(Number(id)))), z.string()).check(z.refine((texts) => Object.keys(texts).length > 0));
+const TEXT_BY_NODE = z
+  .record(z.string().check(z.refine((id) => isNodeId(Number(id)))), z.string())
+  .check(z.refine((texts) => Object.keys(texts).length > 0));
 
 const MACHINE_FILE = z.object({
   format: z.literal(FORMAT),
@@ -148,4 +150,3 @@ function readMachineFile(directory: string): MachineFile | undefined {
   if (file.success) return file.data;
   throw corruptData(path, 0, 'the file is not valid');
 }
-

@@ -62,11 +62,7 @@ export function writeLastRun(cluster: ReachedCluster, run: LastRun): void {
   if (layout === undefined || fileSystem.status(layout.clusterFile) === undefined) return;
   // The owner's next dashboard could not read a file that root wrote.
   if (otherOwnerOf(layout, cluster.pids) !== undefined) return;
-  const stored = {    ...run,
-    ...machine.processes.current(),
-    place: layout.identity ?? '',
-  };
+  const stored = { ...run, ...machine.processes.current(), place: layout.identity ?? '' };
   ensureDirectory(fileSystem, layout.runDirectory);
   writeFileAtomically(fileSystem, layout.dashboardFile, Buffer.from(`${JSON.stringify(stored)}\n`));
 }
-

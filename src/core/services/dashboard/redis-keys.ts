@@ -59,7 +59,7 @@ const MAX_COSTLY_KEYS = 1_000;
  * is not previewed if its elements are large on average, or were too large in an earlier preview.
  */
 export class CostlyKeys {
-  /** The memory of each key when its preview exceeded the budget. */
+  /** The size that each key had when its preview was too costly, by database and name. */
   readonly #memoryBytes = new Map<string, number>();
 
   add(db: number, { key, memoryBytes = 0 }: KeyFacts): void {

@@ -202,4 +202,3 @@ function idOf(fields: JsonFields): number {
 function resultField(result: HistoryEntry['result']): { readonly result?: unknown } {
   return result === undefined ? {} : { result: resultToJson(result) };
 }
-

@@ -43,4 +43,3 @@ function parseValue(text: string, line: number): Value {
   if (text.startsWith('base64:')) return valueOfKind('bytes', text.slice('base64:'.length), line);
   return valueOfKind('u64', text, line);
 }
-

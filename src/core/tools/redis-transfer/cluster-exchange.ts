@@ -4,7 +4,7 @@ import { errorIdOf } from '../../base/errors.js';
 import { Client } from '../../runtime/client/client.js';
 import type { SendOptions } from '../../runtime/client/index.js';
 import { LargeBatches, readWhole } from '../../runtime/client/large-batches.js';
-import { encodeBatch, type Unit } from '../../logic/redis-commands/batch/batch.js';
+import { encodeBatch, ownUnit, type Unit } from '../../logic/redis-commands/batch/batch.js';
 import { decodeResults, type UnitResult } from '../../logic/redis-commands/batch/results.js';
 import { FIRST_HASH_CURSOR } from '../../logic/redis-commands/execution/redis-overlay.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
@@ -14,17 +14,7 @@ type Sender = Pick<Client, 'send'>;
 
 /** Several commands form one transaction. */
 export function unitOf(db: number, commands: readonly Arguments[], isUnlisted = false): Unit {
-  const isTransaction = commands.length > 1;
-  return {
-    commands,
-    isTransaction,
-    isRetry: false,
-    protocol: 2,
-    db,
-    user: 0,
-    watches: [],
-    isUnlisted,
-  };
+  return { ...ownUnit(commands), db, isUnlisted };
 }
 
 /** The cursor at which a cluster's SCAN begins if it is to skip the native keys. */

@@ -11,6 +11,7 @@ function textOf(key: StoredKey | RedisEntry | undefined): string | undefined {
   if (key === undefined) return undefined;
   if (key instanceof Uint8Array) return Buffer.from(key).toString('latin1');
   const { value, expiry } = key;
+  if (typeof value !== 'string' && !('rebuild' in value)) throw new Error('unexpected long string');
   return `${expiry} ${typeof value === 'string' ? value : JSON.stringify([...value.rebuild()])}`;
 }
 

@@ -1,6 +1,5 @@
 /** All processes of the machine, as the POSIX options of `ps` show them. */
 
-
 import { spawnSync } from '../node/without-execa.js';
 import type { ProcessList } from '../ports/processes.js';
 

@@ -7,7 +7,6 @@
  * two seconds are considered equal.
  */
 
-
 import { execFile } from '../node/without-execa.js';
 import { systemError } from '../../../base/system-error.js';
 import { epochMs, realScheduler } from '../node/real-time.js';

@@ -123,4 +123,3 @@ function copyBuiltIn(value: object, known: Copies | undefined): unknown {
       return value;
   }
 }
-

@@ -33,7 +33,7 @@ import {
   LARGE_DATA_LEVEL,
 } from './format-constants.js';
 import type { Role } from './rights.js';
-import type { Violation } from './validate.js';
+import { usage, type Violation } from './validate.js';
 
 export interface ClientOffer {
   readonly role: Role;
@@ -213,10 +213,6 @@ export function checkUser(user: UserOffer): Violation | undefined {
 export function checkAddress(address: string): Violation | undefined {
   if (address.length <= MAX_ADDRESS_BYTES && ADDRESS.test(address)) return undefined;
   return usage(`an address is 1 to ${MAX_ADDRESS_BYTES} printable ASCII characters`);
-}
-
-function usage(message: string): Violation {
-  return { code: 'OMNIKV_USAGE', message };
 }
 
 /** A field whose decoder rejects what `check` rejects. */

@@ -110,3 +110,7 @@ function invalidValue(message: string): Violation {
 function tooLarge(message: string): Violation {
   return { code: 'OMNIKV_VALUE_TOO_LARGE', message };
 }
+
+export function usage(message: string): Violation {
+  return { code: 'OMNIKV_USAGE', message };
+}

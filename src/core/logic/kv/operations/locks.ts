@@ -13,7 +13,7 @@ import {
   MAX_TICKETS,
   MAX_TICKETS_PER_OPERATION,
 } from '../model/format-constants.js';
-import { checkKey, refuse, type Violation } from '../model/validate.js';
+import { checkKey, refuse, usage, type Violation } from '../model/validate.js';
 import { readKey, writeKey } from '../model/value-codec.js';
 import { decoded, type Declaration } from '../model/declaration.js';
 
@@ -136,8 +136,4 @@ function checkAcquire({ name, limit, ttlMs, label }: Acquire): Violation | undef
     return usage(`the label of a lock is at most ${MAX_LABEL_BYTES} bytes of UTF-8`);
   }
   return checkTtl(ttlMs);
-}
-
-function usage(message: string): Violation {
-  return { code: 'OMNIKV_USAGE', message };
 }

@@ -10,7 +10,7 @@ import {
   LARGE_DATA_LEVEL,
   REDIS_DATABASES,
 } from '../model/format-constants.js';
-import { refuse, type Violation } from '../model/validate.js';
+import { refuse, usage, type Violation } from '../model/validate.js';
 import type { Declaration, Encoding } from '../model/declaration.js';
 
 export interface SetQuota {
@@ -75,8 +75,4 @@ function checkQuota({ quotaBytes, eviction }: SetQuota): Violation | undefined {
     return usage(`an eviction policy is one of ${EVICTION_POLICIES.join(', ')}`);
   if (Number.isInteger(db) && db >= 0 && db < REDIS_DATABASES) return undefined;
   return usage(`a database is a number from 0 to ${REDIS_DATABASES - 1}, not ${db}`);
-}
-
-function usage(message: string): Violation {
-  return { code: 'OMNIKV_USAGE', message };
 }

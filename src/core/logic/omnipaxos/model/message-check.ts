@@ -194,4 +194,3 @@ function isCount(value: unknown): value is number {
 function isPid(value: unknown): boolean {
   return isCount(value) && value <= MAX_PID;
 }
-

@@ -39,6 +39,12 @@ export interface Unit {
   readonly takesHeldReply?: boolean;
 }
 
+/** A unit that omnikv itself sends, in database 0. Several commands form one transaction. */
+export function ownUnit(commands: Unit['commands']): Unit {
+  const isTransaction = commands.length > 1;
+  return { commands, isTransaction, isRetry: false, protocol: 2, db: 0, user: 0, watches: [] };
+}
+
 /** An EXEC aborts if the key was changed by an entry at or after `sinceIdx`. */
 export interface Watch {
   readonly db: number;

@@ -183,7 +183,7 @@ export function resultsAt(sinceIdx: number, pieces: readonly Uint8Array[]): Uint
   return writer.finish();
 }
 
-/** Names the body of the results, which held-reply.ts describes. */
+/** Refers to large results that the client must fetch in pieces (held-reply.ts). */
 export interface HeldReply {
   readonly name: ByteString;
   readonly pieceCount: number;

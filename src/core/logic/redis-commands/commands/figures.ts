@@ -1,7 +1,7 @@
 /** The leader's figures for a gateway's INFO. */
 
 import { RECOVERY_LEVEL, REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import { NO_KEYS, readCommand, type Command, type Context } from '../model/command.js';
+import { INTERNAL, readCommand, type Command, type Context } from '../model/command.js';
 import type { Reply } from '../model/reply.js';
 import { EVICTION_COMMAND } from './eviction.js';
 
@@ -19,8 +19,6 @@ function keyCounts(context: Context): Reply {
     return [keyCount, expiringCount];
   }).flat();
 }
-
-const INTERNAL = { keys: NO_KEYS, isInternal: true };
 
 export const FIGURE_COMMANDS: readonly Command[] = [
   readCommand(USAGE, 1, (_args, { usage }) => [usage.usedBytes, usage.quotaBytes ?? 0], INTERNAL),

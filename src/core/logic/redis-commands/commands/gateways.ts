@@ -10,7 +10,7 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {
-  NO_KEYS,
+  INTERNAL,
   readCommand,
   writeCommand,
   type Command,
@@ -68,8 +68,6 @@ function announce(args: ArgumentCursor, context: Context): Reply {
   else db.set(key, String((gatewaysOf(context, group).at(-1)?.rank ?? 0) + 1), ttlMs);
   return list(group, context);
 }
-
-const INTERNAL = { keys: NO_KEYS, isInternal: true };
 
 export const GATEWAY_SERVICES: readonly Command[] = [
   readCommand(LOG_IN, 3, logIn, INTERNAL),

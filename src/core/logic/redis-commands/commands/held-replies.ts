@@ -7,7 +7,7 @@ import { REPLIES_DATABASE } from '../../kv/model/format-constants.js';
 import { FETCH_REPLY, RELEASE_REPLY } from '../batch/held-reply.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {
-  NO_KEYS,
+  INTERNAL,
   readCommand,
   writeCommand,
   type Command,
@@ -26,8 +26,6 @@ function fetch(args: ArgumentCursor, context: Context): Reply {
 function release(args: ArgumentCursor, context: Context): Reply {
   return Number(context.database(REPLIES_DATABASE).delete(args.next()));
 }
-
-const INTERNAL = { keys: NO_KEYS, isInternal: true };
 
 export const HELD_REPLY_COMMANDS: readonly Command[] = [
   readCommand(FETCH_REPLY, 3, fetch, INTERNAL),

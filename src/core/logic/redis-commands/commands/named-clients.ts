@@ -7,7 +7,7 @@
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {
-  NO_KEYS,
+  INTERNAL,
   readCommand,
   writeCommand,
   type Command,
@@ -76,8 +76,6 @@ function list(args: ArgumentCursor, context: Context): Reply {
   }
   return lines;
 }
-
-const INTERNAL = { keys: NO_KEYS, isInternal: true };
 
 export const NAMED_CLIENT_SERVICES: readonly Command[] = [
   writeCommand(RECORD_CLIENTS, -4, record, INTERNAL),

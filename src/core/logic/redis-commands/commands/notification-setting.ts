@@ -2,7 +2,7 @@
 
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {
-  NO_KEYS,
+  INTERNAL,
   readCommand,
   writeCommand,
   type Command,
@@ -31,8 +31,6 @@ function setFlags(args: ArgumentCursor, context: Context): Reply {
   context.setSetting(NOTIFY_SETTING, flags === 0 ? undefined : formatEventFlags(flags));
   return OK;
 }
-
-const INTERNAL = { keys: NO_KEYS, isInternal: true };
 
 export const NOTIFY_SETTING_COMMANDS: readonly Command[] = [
   readCommand(GET_NOTIFY_FLAGS, 1, (_args, context) => flagsOf(context), INTERNAL),

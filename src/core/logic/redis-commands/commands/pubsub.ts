@@ -9,6 +9,7 @@ import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/form
 import type { Hash } from '../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {
+  INTERNAL,
   NO_KEYS,
   readCommand,
   writeCommand,
@@ -225,6 +226,6 @@ export const PUBSUB_COMMANDS: readonly Command[] = [
       help: 2,
     },
   }),
-  readCommand(CHECK_TOPICS, -2, checkTopics, { keys: NO_KEYS, isInternal: true }),
-  writeCommand(RECORD_SUBSCRIBERS, -4, recordSubscribers, { keys: NO_KEYS, isInternal: true }),
+  readCommand(CHECK_TOPICS, -2, checkTopics, INTERNAL),
+  writeCommand(RECORD_SUBSCRIBERS, -4, recordSubscribers, INTERNAL),
 ];

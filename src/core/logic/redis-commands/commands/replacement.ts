@@ -13,7 +13,7 @@ import {
 import { belongsToReplacement, PHASES, stagingOf, type Phase } from '../../kv/redis/replacement.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {
-  NO_KEYS,
+  INTERNAL,
   readCommand,
   writeCommand,
   type Command,
@@ -124,8 +124,6 @@ function end(args: ArgumentCursor, context: Context): Reply {
 function clear(context: Context): void {
   for (let db = REPLACEMENT_DATABASE; belongsToReplacement(db); db++) context.database(db).clear();
 }
-
-const INTERNAL = { keys: NO_KEYS, isInternal: true };
 
 export const REPLACEMENT_COMMANDS: readonly Command[] = [
   readCommand(REPLACEMENT.show, 1, (_args, context) => show(context), INTERNAL),

@@ -13,7 +13,7 @@ import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Hash } from '../../kv/redis/collections/collection.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {
-  NO_KEYS,
+  INTERNAL,
   readCommand,
   writeCommand,
   type Command,
@@ -131,8 +131,6 @@ function fetch(args: ArgumentCursor, context: Context): Reply {
   }
   return null;
 }
-
-const INTERNAL = { keys: NO_KEYS, isInternal: true };
 
 export const SHARED_SCRIPT_SERVICES: readonly Command[] = [
   writeCommand(SHARE_SCRIPT, 3, share, INTERNAL),

@@ -3,6 +3,7 @@
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import { integerFrom } from '../model/arguments.js';
 import {
+  INTERNAL,
   NO_KEYS,
   readCommand,
   writeCommand,
@@ -98,7 +99,7 @@ function logSlow(args: ArgumentCursor, context: Context): Reply {
 
 function checkAllKeys(context: Context): void {
   context.checkRights('');
-  // A user with a database has only one of these.
+  // A user who is restricted to one database fails at least one of these two checks.
   for (const db of [0, 1]) checkDatabase(context.rights, db);
 }
 
@@ -156,8 +157,6 @@ export const SLOWLOG_COMMAND = readCommand('slowlog', -2, slowLog, {
   isBannedInScripts: true,
   subcommands: { get: -2, len: 2, reset: 2, help: 2 },
 });
-
-const INTERNAL = { keys: NO_KEYS, isInternal: true };
 
 export const COUNTER_SERVICES: readonly Command[] = [
   readCommand(LOOKUP_COUNTS, 1, lookupCounts, INTERNAL),

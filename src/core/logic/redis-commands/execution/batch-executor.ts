@@ -17,7 +17,7 @@ import {
   REDIS_ROUND_WORK,
 } from '../../../base/limits.js';
 import { RECOVERY_LEVEL } from '../../kv/model/format-constants.js';
-import { BatchReader, type Unit } from '../batch/batch.js';
+import { BatchReader, ownUnit, type Unit } from '../batch/batch.js';
 import {
   beginResults,
   endResults,
@@ -105,15 +105,7 @@ const MAX_ENCODED_READ_BYTES = 256 * 1_024;
 /** The most common reply is not encoded again. */
 const ENCODED_OK = '+OK\r\n';
 const DROPPED: UnitResult = { kind: 'reply', reply: '' };
-const OWN_UNIT: Unit = {
-  commands: [],
-  isTransaction: false,
-  isRetry: false,
-  protocol: 2,
-  db: 0,
-  user: 0,
-  watches: [],
-};
+const OWN_UNIT: Unit = ownUnit([]);
 
 export class BatchExecutor {
   readonly #options: BatchExecutorOptions;

@@ -83,6 +83,6 @@ function tooLarge(
   advice = 'Let it handle fewer keys or elements at a time',
 ): DiscardError {
   return new DiscardError(
-    `ERR the ${what} of one command, script or transaction have at most ${maxBytes} bytes${reason}, so it was discarded. ${advice}`,
+    `ERR the ${what} of one command, script or transaction have at most ${maxBytes} bytes${reason}. This one needed more, so it was discarded. ${advice}`,
   );
 }

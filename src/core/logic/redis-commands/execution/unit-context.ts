@@ -389,7 +389,7 @@ export class UnitContext implements Context, ViewOwner {
     const { draft, mode } = this.#scope;
     if (mode !== 'round' || db >= REDIS_DATABASES) return;
     // The decoder of every node would reject a longer name (G11).
-    if (event.length > MAX_EVENT_NAME_BYTES) throw new RangeError(`the event ${event}`);
+    if (event.length > MAX_EVENT_NAME_BYTES) throw new RangeError(`event name too long: ${event}`);
     if (key.length > MAX_REDIS_KEY_BYTES) throw keyTooLong(key);
     draft.addEvent({ kind: 'notify', db, key, event });
     this.#checkEntrySize();

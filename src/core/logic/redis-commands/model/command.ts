@@ -258,6 +258,9 @@ export function onlyReads({ access, readingSubcommands }: Command, args: Argumen
   return access === 'read' || readingSubcommands?.includes(args[1]?.toLowerCase() ?? '') === true;
 }
 
+/** Declares a command without keys that only omnikv's own programs send. */
+export const INTERNAL = { keys: NO_KEYS, isInternal: true };
+
 export function readCommand(
   name: string,
   arity: number,

@@ -56,3 +56,7 @@ export const NULL_ARRAY: Reply = { kind: 'nullArray' };
 export function errorReply(text: ByteString): ErrorReply {
   return { kind: 'error', text: text.replace(/[\r\n]/g, ' ') };
 }
+
+export function mapOf(fields: Readonly<Record<string, Reply>>): Reply {
+  return { kind: 'map', items: Object.entries(fields).flat() };
+}

@@ -69,7 +69,8 @@ function credentialsReader(): typeof readCredentials {
   let last: { readonly fileVersion: string; readonly credentials: Credentials } | undefined;
   return (path, authorityPath) => {
     const fileVersion = `${fileVersionOf(path)} ${authorityPath && fileVersionOf(authorityPath)}`;
-    if (last?.fileVersion !== fileVersion) last = { fileVersion, credentials: readCredentials(path, authorityPath) };
+    if (last?.fileVersion !== fileVersion)
+      last = { fileVersion, credentials: readCredentials(path, authorityPath) };
     return last.credentials;
   };
 }

@@ -7,7 +7,8 @@ import type { ClientPorts } from '../dispatch/connector.js';
 import type { Settle } from '../exchanges/exchange.js';
 import { persistent } from './persistent.js';
 
-const REQUEST = {
+/** A read of no keys returns the leader's applied index, after a quorum has confirmed its ballot. */
+export const READ_INDEX = {
   kind: 'getMany',
   keys: [],
   consistency: 'linearizable',
@@ -77,7 +78,7 @@ export class ReadIndex {
     const nowMs = this.#ports.clock.nowMs();
     if (nowMs - this.#sentAtMs < FIND_LEADER_PERIOD_MS) return;
     this.#sentAtMs = nowMs;
-    this.#sender.send(REQUEST, { deadlineMs: FIND_LEADER_DEADLINE_MS }, IGNORE);
+    this.#sender.send(READ_INDEX, { deadlineMs: FIND_LEADER_DEADLINE_MS }, IGNORE);
   }
 
   #sendQueued(): void {
@@ -90,7 +91,7 @@ export class ReadIndex {
       return;
     }
     this.#sentAtMs = this.#ports.clock.nowMs();
-    this.#sender.send(REQUEST, persistent(batch.cancellation), {
+    this.#sender.send(READ_INDEX, persistent(batch.cancellation), {
       resolve: ({ appliedIdx }) => this.#finish(batch, (reader) => reader.resolve(appliedIdx)),
       reject: (error: OmnikvError) => this.#finish(batch, (reader) => reader.reject(error)),
     });

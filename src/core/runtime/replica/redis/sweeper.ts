@@ -8,7 +8,7 @@
  * That needs no right of the reader, and nothing that an older gateway or node lacks.
  */
 
-import { encodeBatch, type Unit } from '../../../logic/redis-commands/batch/batch.js';
+import { encodeBatch, ownUnit, type Unit } from '../../../logic/redis-commands/batch/batch.js';
 import { SWEEP } from '../../../logic/redis-commands/commands/keys/expiry.js';
 import {
   countOf,
@@ -150,13 +150,5 @@ function unitsOf(holds: readonly Hold[]): Unit[] {
       count += countOf(key);
     }
   }
-  return commands.map((args) => ({
-    commands: [args],
-    isTransaction: false,
-    isRetry: false,
-    protocol: 2,
-    db: 0,
-    user: 0,
-    watches: [],
-  }));
+  return commands.map((args) => ownUnit([args]));
 }

@@ -21,8 +21,9 @@ const MAX_BATCHES = 192;
 
 export interface LanesOptions<R> {
   readonly ports: ClusterPorts;
-  /** The batches of one user that may be in flight, and the limit if the next one is full. */
+  /** The batches of one user that may be in flight. */
   readonly maxBatches: number;
+  /** The higher limit that applies when enough commands wait to fill a whole batch. */
   readonly maxFullBatches: number;
   /** Until when the leader's silence is explained by a long command. */
   readonly busyUntilMs: () => number;

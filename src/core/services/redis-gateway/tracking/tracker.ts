@@ -45,7 +45,7 @@ export class Tracker implements ReadTracker, Cache {
   redirect: Receiver | undefined;
   /** Whether CLIENT CACHING has reversed the mode's default for the next command or transaction. */
   hasChosen = false;
-  /** The next reply shows keys that are not known, so all keys must be invalidated after it. */
+  /** Whether the next reply read keys that went untracked. All keys are invalidated after it. */
   hasMissedReads = false;
   readonly #options: TrackerOptions;
   /** The unit whose reply comes next. */

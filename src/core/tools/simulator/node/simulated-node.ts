@@ -213,12 +213,6 @@ export class SimulatedNode implements ObservedNode {
     running?.life.run(() => task(running.replica));
   }
 
-  /** Delivers the `keepFromIdx` of an archiver's report. */
-  keepLogFrom(idx: number): void {
-    this.keepsFromIdx = Math.max(this.keepsFromIdx, idx);
-    this.handle(() => this.#alive().keptLog.segments.keepFrom(idx));
-  }
-
   /** Starts a new process on the current contents of the disk. */
   start(): void {
     this.life += 1;

@@ -17,7 +17,7 @@ import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { countedKeys, NO_KEYS, type Command, type Context } from '../../model/command.js';
 import { asCString, CommandError, DiscardError } from '../../model/errors.js';
 import { Glob } from '../../model/glob.js';
-import { errorReply, OK, type Reply } from '../../model/reply.js';
+import { errorReply, mapOf, OK, type Reply } from '../../model/reply.js';
 import { checkWriter, isRestricted } from '../../model/rights.js';
 import { keyCountOf, runLua, WRITES_IN_READ } from '../../scripting/run.js';
 import { helpReply, subcommandSyntaxError } from '../streams/replies.js';
@@ -231,8 +231,4 @@ function stats(_args: ArgumentCursor, context: Context): Reply {
   const count = visible.reduce((sum, { library }) => sum + library.functions.size, 0);
   const counts = mapOf({ libraries_count: visible.length, functions_count: count });
   return mapOf({ running_script: null, engines: mapOf({ LUA: counts }) });
-}
-
-function mapOf(fields: Readonly<Record<string, Reply>>): Reply {
-  return { kind: 'map', items: Object.entries(fields).flat() };
 }

@@ -6,7 +6,7 @@ import { CODE_PREFIX, INDEX_PREFIX, OWNERS_NOTE, SHARED } from '../../../kv/redi
 import { Catalog, ownerOf } from '../../functions/catalog.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import {
-  NO_KEYS,
+  INTERNAL,
   readCommand,
   writeCommand,
   type Command,
@@ -61,8 +61,6 @@ export function exchangeLibraries(context: Context): void {
     }
   }
 }
-
-const INTERNAL = { keys: NO_KEYS, isInternal: true };
 
 export const LIBRARY_SERVICES: readonly Command[] = [
   readCommand(READ_LIBRARIES, 2, read, INTERNAL),

@@ -5,7 +5,7 @@ import { REPLIES_DATABASE } from '../../../kv/model/format-constants.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { optionOf } from '../../model/arguments.js';
 import {
-  NO_KEYS,
+  INTERNAL,
   readCommand,
   writeCommand,
   type Command,
@@ -42,7 +42,7 @@ export const EXPIRY_COMMANDS: readonly Command[] = [
   ttlCommand('pttl', MILLISECONDS),
   ttlCommand('expiretime', UNIX_SECONDS),
   ttlCommand('pexpiretime', UNIX_MILLISECONDS),
-  writeCommand(SWEEP, -3, sweep, { keys: NO_KEYS, isInternal: true }),
+  writeCommand(SWEEP, -3, sweep, INTERNAL),
 ];
 
 /** Gives a key that exists a TTL, or deletes it if the time has passed. */

@@ -6,7 +6,7 @@ import { formatId } from '../../../kv/redis/stream/id.js';
 import type { Stream } from '../../../kv/redis/stream/stream.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { readCommand, type Command, type Context } from '../../model/command.js';
-import type { Reply } from '../../model/reply.js';
+import { mapOf, type Reply } from '../../model/reply.js';
 import { lagOf } from './lag.js';
 import { idleMsSince } from './open-group.js';
 import {
@@ -29,10 +29,6 @@ const HELP = helpReply('XINFO', [
   'STREAM <key> [FULL [COUNT <count>]]',
   '    Describe a stream. FULL adds its entries, groups and pending entries.',
 ]);
-
-function mapOf(fields: Readonly<Record<string, Reply>>): Reply {
-  return { kind: 'map', items: Object.entries(fields).flat() };
-}
 
 /** XINFO CONSUMERS key group */
 function consumersInfo(
