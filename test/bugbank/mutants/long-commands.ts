@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import type * as RedisWorldModule from '../../runtime/replica/redis-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const BUSY_NOTICES = 'src/core/runtime/replica/time/busy-notices.ts';
+const BUSY_PERIODS = 'src/core/runtime/replica/time/busy-periods.ts';
 /** This script needs a little more than a trial's work. */
 const LONG = "EVAL return#string.rep('x',2e7) 0";
 const SHORT_NOTICES =
@@ -30,7 +30,7 @@ export const LONG_COMMAND_MUTANTS: readonly Mutant[] = [
     id: 130,
     title: 'a busy notice outlasts its command, and delays a later failover',
     takenFrom: 'rule G27',
-    edits: [{ file: BUSY_NOTICES, find: 'if (!this.#isEnding) return;', replace: 'return;' }],
+    edits: [{ file: BUSY_PERIODS, find: 'if (!this.#isEnding) return;', replace: 'return;' }],
     unseenBySimulator: SHORT_NOTICES,
     async kill(load) {
       const { world, replacesSilentLeader } = await worldOf(load);
@@ -42,7 +42,7 @@ export const LONG_COMMAND_MUTANTS: readonly Mutant[] = [
     id: 131,
     title: 'followers replace a leader that has announced a long command',
     takenFrom: 'rule G27',
-    edits: [{ file: BUSY_NOTICES, find: 'consensus.excuseSilence(leader);', replace: 'return;' }],
+    edits: [{ file: BUSY_PERIODS, find: 'consensus.excuseSilence(leader);', replace: 'return;' }],
     unseenBySimulator: 'commands take no simulated time, and a needless election loses nothing',
     async kill(load) {
       const { world, leader, replacesSilentLeader } = await worldOf(load);

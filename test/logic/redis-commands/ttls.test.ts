@@ -215,7 +215,7 @@ test('a native transaction reports a long TTL as earlier clients can decode it, 
     redis,
     { kind: 'prolong', key: 'k', byMs: 1 },
     { kind: 'read', key: 'k' },
-    { kind: 'guard', key: 'k', test: { kind: 'present' }, isNegated: false },
+    { kind: 'guard', key: 'k', test: { kind: 'present' }, isNegated: false, skips: 0 },
   );
   expect(reply).toMatchObject({ replies: [{}, { expiry: -MAX_TTL_MS }, { ttlMs: MAX_TTL_MS }] });
   expect(run(redis, 'PTTL k')).toBe(`:${50 * YEAR_MS}`);

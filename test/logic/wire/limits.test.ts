@@ -147,7 +147,7 @@ describe('frames of clients', () => {
   });
 
   it('passes on the bytes of a command in the form that the log stores', () => {
-    const command = put('key', u64);
+    const command = put('key', u64) as ClientCommand;
     const frame = encodeClientRequest({ id: 9, deadlineMs: 1, body: { kind: 'execute', command } });
     const received = valueOf(decodeClientRequest(bodyOf(frame)));
     expect(received.commandBytes).toEqual(encodeCommand(command));

@@ -34,7 +34,7 @@ import { Relay } from './requests/relay.js';
 import { refuse, type Read, type ReplySink } from './requests/request.js';
 import { SlowDisks } from './requests/slow-disks.js';
 import { Snapshots, type SnapshotSettings } from './snapshot/snapshots.js';
-import { BusyNotices } from './time/busy-notices.js';
+import { BusyPeriods } from './time/busy-periods.js';
 import { Downtime } from './time/downtime.js';
 import { Stamps } from './time/stamps.js';
 import { Transfers } from './transfers.js';
@@ -62,7 +62,7 @@ export class ReplicaParts {
   readonly levels: FeatureLevels;
   readonly logClock: LogClock;
   readonly stamps: Stamps;
-  readonly busyNotices: BusyNotices;
+  readonly busyPeriods: BusyPeriods;
   readonly nativePolls: NativePolls;
   readonly longPolls: LongPolls;
   readonly redis: RedisService;
@@ -110,7 +110,7 @@ export class ReplicaParts {
     this.stamps = new Stamps({ consensus, stateMachine, wallMs });
     this.nativePolls = new NativePolls({ stateMachine, historySizes });
     this.authorizer = new Authorizer(stateMachine, consensus.getDecidedIdx());
-    this.busyNotices = this.#buildBusyNotices();
+    this.busyPeriods = this.#buildBusyPeriods();
     this.redis = this.#buildRedis();
     this.#observeState();
     this.longPolls = this.#buildLongPolls();
@@ -166,7 +166,7 @@ export class ReplicaParts {
 
   /** The time of arrivals and deadlines, in which long Redis commands do not count (G28). */
   nowMs(): number {
-    return this.busyNotices.requestTimeMs();
+    return this.busyPeriods.requestTimeMs();
   }
 
   /** Answers all pending writes with "unknown". */
@@ -197,9 +197,9 @@ export class ReplicaParts {
     });
   }
 
-  #buildBusyNotices(): BusyNotices {
+  #buildBusyPeriods(): BusyPeriods {
     const { pid, consensus, ports, handlers } = this.options;
-    return new BusyNotices({
+    return new BusyPeriods({
       pid,
       consensus,
       clock: ports.clock,
@@ -316,7 +316,7 @@ export class ReplicaParts {
       clock: ports.clock,
       logger: ports.logger,
       firstId: this.options.firstRelayId,
-      busyNotices: this.busyNotices,
+      busyPeriods: this.busyPeriods,
       connected: this.connected,
       levels: this.levels,
       logClock: this.logClock,

@@ -212,7 +212,7 @@ export class Replica {
       this.#parts.hasRequests ||
       this.#reader.isWaiting ||
       this.#redis.isWaiting ||
-      this.#parts.busyNotices.isActive ||
+      this.#parts.busyPeriods.isActive ||
       this.#snapshots?.isWaiting === true;
     if (isWaiting) return 0;
     const untilCheck =
@@ -309,7 +309,7 @@ export class Replica {
     this.#input(() => {
       if (message.kind === 'request' || message.kind === 'reply') {
         this.#relay.handle(from, message, this.#parts.nowMs());
-      } else if (message.kind === 'busy') this.#parts.busyNotices.onNotice(from, message.forMs);
+      } else if (message.kind === 'busy') this.#parts.busyPeriods.onNotice(from, message.forMs);
       else if (message.kind === 'transfer') this.#parts.transfers.onNotice(from, message);
       else if (isClockMessage(message)) this.#parts.logClock.handle(from, message);
       else this.#snapshots?.handle(from, message);
@@ -342,7 +342,7 @@ export class Replica {
   /** Advances protocol time by one tick, regardless of how much real time has passed (P12). */
   tick(): void {
     this.#input(() => {
-      this.#parts.busyNotices.onTick();
+      this.#parts.busyPeriods.onTick();
       if (this.#parts.blockedFlush.onTick()) this.#consensus.tick();
       this.#slowDisks.onTick();
       const held = this.#parts.decideDelay.takeHeld();
@@ -379,7 +379,7 @@ export class Replica {
       this.#parts.connected.delete(pid);
       this.#consensus.disconnected(pid);
       this.#parts.transfers.linkDown(pid);
-      this.#parts.busyNotices.linkDown(pid);
+      this.#parts.busyPeriods.linkDown(pid);
       this.#snapshots?.linkDown(pid);
       this.#relay.linkDown(pid, this.#parts.nowMs());
     });

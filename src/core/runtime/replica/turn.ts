@@ -48,7 +48,7 @@ export class Turn {
     reader.answerConfirmed(nowMs);
     if (parts.isReadable()) nativePolls.answer(nowMs, snapshots?.startedIdx);
     redis.answer(nowMs, snapshots?.startedIdx ?? 0);
-    parts.busyNotices.endTurn();
+    parts.busyPeriods.endTurn();
     const hasAppended = parts.levels.afterApply() || redis.rounds.afterApply();
     const hasNews = handleEvents(parts);
     parts.options.handlers.onTurnEnd();

@@ -39,13 +39,15 @@ export function readCode(body: unknown): string {
 }
 
 export function readKeyQuery(body: unknown): KeyQuery {
-  return read(body, {
+  const { redisFrom, ...query } = read(body, {
     only: z.optional(z.enum(['native', 'redis'], 'native or redis')),
     prefix: KEY_TEXT,
     after: z.optional(KEY_TEXT),
     redisDb: z.optional(DATABASE),
-    redisFrom: z.optional(z.object({ db: DATABASE, cursor: COUNT, skip: COUNT }, 'an object')),
+    redisFrom: z.optional(z.unknown()),
   });
+  if (redisFrom === undefined) return query;
+  return { ...query, redisFrom: read(redisFrom, { db: DATABASE, cursor: COUNT, skip: COUNT }) };
 }
 
 export function readKeyPageQuery(body: unknown): KeyPageQuery {

@@ -5,7 +5,7 @@
 
 import type { Client } from '../../../runtime/client/index.js';
 import { errorIdOf, OmnikvError } from '../../../base/errors.js';
-import { encodeBatch } from '../../../logic/redis-commands/batch/batch.js';
+import { encodeBatch, ownUnit } from '../../../logic/redis-commands/batch/batch.js';
 import { decodeResults } from '../../../logic/redis-commands/batch/results.js';
 import { RAISE_LEVEL, RAISED_LEVEL } from '../../../logic/redis-commands/commands/feature-level.js';
 import { connectToCluster } from '../directory/connect-to-cluster.js';
@@ -67,17 +67,7 @@ function connect(cluster: Cluster): Promise<Client> {
 }
 
 async function requestLevel(client: Pick<Client, 'send'>): Promise<LevelOutcome> {
-  const batch = encodeBatch([
-    {
-      commands: [[RAISE_LEVEL]],
-      isTransaction: false,
-      isRetry: false,
-      protocol: 2,
-      db: 0,
-      user: 0,
-      watches: [],
-    },
-  ]);
+  const batch = encodeBatch([ownUnit([[RAISE_LEVEL]])]);
   const answer = await client.send({ kind: 'redis', batch });
   const [result] = decodeResults(answer.results).results;
   if (result?.kind === 'discarded') {

@@ -50,7 +50,7 @@ import type { LogClock } from '../requests/log-clock.js';
 import type { MemoryGuard } from '../requests/memory-guard.js';
 import type { Refusal } from '../requests/request.js';
 import type { ChosenPasswords } from './chosen-passwords.js';
-import type { BusyNotices } from '../time/busy-notices.js';
+import type { BusyPeriods } from '../time/busy-periods.js';
 import type { Settings } from './settings.js';
 import { DiscardLog } from './discard-log.js';
 import { UserIndex } from './user-index.js';
@@ -63,7 +63,7 @@ export interface BatchRunnerOptions {
   readonly settings: () => Settings;
   readonly levels: Pick<FeatureLevels, 'obstacleTo'>;
   readonly passwords: ChosenPasswords;
-  readonly busyNotices: BusyNotices;
+  readonly busyPeriods: BusyPeriods;
   readonly clock: Clock;
   readonly connected: ReadonlySet<number>;
   /** See `ReplicaOptions.versionOf`. */
@@ -174,7 +174,7 @@ export class BatchRunner {
     );
     const first = batches[at];
     if (!this.#claim(queue, first) || first === undefined) return 'ready';
-    if (!this.#options.busyNotices.announce(this.busyMsOf(first))) return 'announced';
+    if (!this.#options.busyPeriods.announce(this.busyMsOf(first))) return 'announced';
     this.#chosen = first;
     this.#queueInTurn = queue === 'reads' ? 'writes' : 'reads';
     // The other batches have had the pause since the last long command.
@@ -234,14 +234,14 @@ export class BatchRunner {
     if (!isTrial) this.#chosen = undefined;
     const outcome = isTrial
       ? this.#run(executor, waiting, sinceIdx)
-      : this.#options.busyNotices.runLong(() => this.#run(executor, waiting, sinceIdx));
+      : this.#options.busyPeriods.runLong(() => this.#run(executor, waiting, sinceIdx));
     if (outcome.kind === 'long') {
       waiting.attempt = isTrial ? 'long' : 'extended';
       waiting.account = accountOfBatch(waiting.serial, waiting.batch, true);
       // The notice leaves at once, which saves a tick. A read may first go back to its sender.
-      const { busyNotices } = this.#options;
-      const isSoon = this.#arranged === 'writes' && !busyNotices.isPausing;
-      if (isSoon) busyNotices.announce(this.busyMsOf(waiting));
+      const { busyPeriods } = this.#options;
+      const isSoon = this.#arranged === 'writes' && !busyPeriods.isPausing;
+      if (isSoon) busyPeriods.announce(this.busyMsOf(waiting));
     }
     return outcome;
   }
@@ -291,11 +291,11 @@ export class BatchRunner {
       this.#claims.delete(queue);
       return false;
     }
-    const { busyNotices } = this.#options;
-    const atMs = busyNotices.requestTimeMs();
+    const { busyPeriods } = this.#options;
+    const atMs = busyPeriods.requestTimeMs();
     const account = this.#accountOf(first);
     this.#claims.set(queue, { account, atMs });
-    if (busyNotices.isPausing) return false;
+    if (busyPeriods.isPausing) return false;
     const rival = this.#claims.get(queue === 'reads' ? 'writes' : 'reads');
     if (rival === undefined || atMs - rival.atMs > CLAIM_MS) return true;
     const lead = this.#queue.usedWorkOf(rival.account) - this.#queue.usedWorkOf(account);

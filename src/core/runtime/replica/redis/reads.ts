@@ -16,7 +16,7 @@ import type { StateMachine } from '../ports/state-machine.js';
 import { DEADLINE_PASSED, refuse, type Read, type Refusal } from '../requests/request.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
 import type { ChosenPasswords } from './chosen-passwords.js';
-import type { BusyNotices } from '../time/busy-notices.js';
+import type { BusyPeriods } from '../time/busy-periods.js';
 import type { Sweeper } from './sweeper.js';
 
 export interface ReadsOptions {
@@ -24,7 +24,7 @@ export interface ReadsOptions {
   readonly runner: BatchRunner;
   readonly sweeper: Pick<Sweeper, 'attempt' | 'sweep'>;
   readonly passwords: Pick<ChosenPasswords, 'deferredCount' | 'hashCount'>;
-  readonly busyNotices: Pick<BusyNotices, 'requestTimeMs'>;
+  readonly busyPeriods: Pick<BusyPeriods, 'requestTimeMs'>;
   /** The first id of a part. Other nodes and earlier runs use distant ids. */
   readonly firstId: number;
 }
@@ -167,8 +167,8 @@ export class Reads {
 
   /** Lets the batch wait for the next hash, and returns false if it has waited long enough. */
   #awaitsLogin(waiting: WaitingRead): boolean {
-    const { busyNotices, passwords } = this.#options;
-    const nowMs = busyNotices.requestTimeMs();
+    const { busyPeriods, passwords } = this.#options;
+    const nowMs = busyPeriods.requestTimeMs();
     const untilMs = waiting.login?.untilMs ?? nowMs + LOGIN_WAIT_MS;
     waiting.login = { hashCount: passwords.hashCount, untilMs };
     return nowMs < untilMs;
@@ -219,7 +219,7 @@ export class Reads {
     this.#close(id, open);
     this.#send(read, open);
     // A gateway that is short of memory fetches only its oldest answer, but still wants the others.
-    const untilMs = this.#options.busyNotices.requestTimeMs() + OPEN_ANSWER_MS;
+    const untilMs = this.#options.busyPeriods.requestTimeMs() + OPEN_ANSWER_MS;
     for (const other of this.#open.values()) {
       if (other.serial === open.serial && other.firstId > open.firstId) other.untilMs = untilMs;
     }
@@ -231,7 +231,7 @@ export class Reads {
     const nextId = next === undefined ? 0 : (this.#lastId += 1);
     if (next !== undefined) {
       open.next = next;
-      open.untilMs = this.#options.busyNotices.requestTimeMs() + OPEN_ANSWER_MS;
+      open.untilMs = this.#options.busyPeriods.requestTimeMs() + OPEN_ANSWER_MS;
       this.#open.set(nextId, open);
       this.#heldBytes += open.heldBytes;
     }

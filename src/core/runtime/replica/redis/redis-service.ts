@@ -16,7 +16,7 @@ import { refuse, type Read, type Refusal } from '../requests/request.js';
 import { BatchRunner, type BatchRunnerOptions } from './batch-runner.js';
 import { capacityOf, type CapacitySources } from './capacity.js';
 import { ChosenPasswords, type Scrypt } from './chosen-passwords.js';
-import type { BusyNotices } from '../time/busy-notices.js';
+import type { BusyPeriods } from '../time/busy-periods.js';
 import { EventFeed } from './event-feed.js';
 import { Eviction, type EvictionOptions } from './eviction.js';
 import { CAUSE_FLAGS, causeOf, type Cause } from './key-events.js';
@@ -38,7 +38,7 @@ export interface RedisServiceOptions
     Pick<SweeperOptions, 'submitOwn'> {
   /** A number that is far from those of other nodes, and of this node's earlier runs. */
   readonly firstId: number;
-  readonly busyNotices: BusyNotices;
+  readonly busyPeriods: BusyPeriods;
   readonly isReadable: () => boolean;
   readonly scrypt: Scrypt | undefined;
 }

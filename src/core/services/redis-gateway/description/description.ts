@@ -6,7 +6,7 @@ import {
   type Grouped,
 } from '../../../logic/redis-commands/model/command-groups.js';
 import { NO_KEYS } from '../../../logic/redis-commands/model/command.js';
-import type { Reply } from '../../../logic/redis-commands/model/reply.js';
+import { mapOf, type Reply } from '../../../logic/redis-commands/model/reply.js';
 import type { Command } from '../pipeline/command-table.js';
 import { extraCategoriesOf, FAST, NEEDS_MEMORY } from './hints.js';
 import { keySpecsOf, type KeyLayout, type KeySpec, type Search } from './key-specs.js';
@@ -111,10 +111,6 @@ export function statusSet(words: readonly string[]): Reply {
 
 function setOf(items: readonly Reply[]): Reply {
   return { kind: 'set', items };
-}
-
-function mapOf(fields: Readonly<Record<string, Reply>>): Reply {
-  return { kind: 'map', items: Object.entries(fields).flat() };
 }
 
 function replyOfSpec({ flags, begin, find }: KeySpec): Reply {

@@ -9,7 +9,10 @@ export interface Retention {
   readonly maxBytes: number;
 }
 
-/** A snapshot follows this much stored log and four times its own size, which bounds a restore's time. */
+/**
+ * A new snapshot is due once the log after the last one reaches both this size and four times that
+ * snapshot's size. This bounds the log that a restore must replay.
+ */
 const SNAPSHOT_DISTANCE_BYTES = 32 * 2 ** 20;
 /** The amount of log alone causes no more snapshots than this allows, which bounds their number. */
 const MIN_SNAPSHOT_AGE_MS = 600_000;

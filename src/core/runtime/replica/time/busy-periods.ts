@@ -22,7 +22,7 @@ const UNUSED_TICKS = 20;
 const PAUSE_SHARE = 1 / 4;
 const MAX_PAUSE_MS = 500;
 
-export interface BusyNoticesOptions {
+export interface BusyPeriodsOptions {
   readonly pid: number;
   readonly consensus: Pick<Consensus, 'getCurrentLeader' | 'excuseSilence'>;
   readonly clock: Clock;
@@ -31,8 +31,8 @@ export interface BusyNoticesOptions {
   readonly tellClients?: ((leader: number, forMs: number) => void) | undefined;
 }
 
-export class BusyNotices {
-  readonly #options: BusyNoticesOptions;
+export class BusyPeriods {
+  readonly #options: BusyPeriodsOptions;
   /** The leader's notice to this node. */
   #hold: { readonly leader: number; readonly untilMs: number } | undefined;
   /** This node's notice for a command that has not run yet. */
@@ -43,7 +43,7 @@ export class BusyNotices {
   #pausedUntilMs = -Infinity;
   #busyMs = 0;
 
-  constructor(options: BusyNoticesOptions) {
+  constructor(options: BusyPeriodsOptions) {
     this.#options = options;
   }
 
