@@ -2,86 +2,28 @@
 
 import { expect, it } from 'vitest';
 
-import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
-import {
-  allowHeldReply,
-  BatchReader,
-  encodeBatch,
-  uploadIdOf,
-  uploadReference,
-  type Unit,
-} from '../../../src/core/logic/redis-commands/batch/batch.js';
-import { decodeEvents, writeEvent } from '../../../src/core/logic/redis-commands/batch/events.js';
+import { uploadIdOf, uploadReference } from '../../../src/core/logic/redis-commands/batch/batch.js';
 import * as results from '../../../src/core/logic/redis-commands/batch/results.js';
 import { busyNoticeIn, busyNoticeReply } from '../../../src/core/logic/wire/client-busy-notice.js';
 import type { ClockMessage } from '../../../src/core/logic/wire/clock-codec.js';
 import * as wire from '../../../src/core/logic/wire/index.js';
 import { packEntries } from '../../../src/core/logic/wire/packed-entries.js';
 import { readRoot } from '../../style/sources.js';
-import { bodyOf, valueOf } from './frames.js';
-
-/** A value, the bytes that this version encodes for it, and its decoder. */
-interface Sample {
-  readonly value: unknown;
-  readonly bytes: Uint8Array;
-  readonly decode: (bytes: Uint8Array) => unknown;
-}
+import {
+  decodeReply,
+  event,
+  relay,
+  reply,
+  request,
+  unit,
+  written,
+  type Sample,
+} from './protocol-samples.js';
 
 const WALL_MS = 1_800_000_000_000;
 const READING = { ballot: { configurationId: 4, n: 7, priority: 2, pid: 3 }, logMs: 5_000 };
-const UNIT: Unit = {
-  commands: [['GET', 'key']],
-  isTransaction: false,
-  isRetry: false,
-  protocol: 2,
-  db: 3,
-  user: 9,
-  watches: [],
-  isUnlisted: false,
-  hadBodies: false,
-  wantsScriptReads: false,
-  wantsScriptCalls: false,
-  takesHeldReply: false,
-};
 
-function request(body: wire.ClientRequestBody): Sample {
-  const value = { id: 300, deadlineMs: 5_000, body, isRelayable: false };
-  const decode = (frame: Uint8Array) => valueOf(wire.decodeClientRequest(bodyOf(frame)));
-  return { value, bytes: wire.encodeClientRequest(value), decode };
-}
-
-function decodeReply(frame: Uint8Array): wire.ServerReply {
-  return valueOf(wire.decodeServerReply(bodyOf(frame)));
-}
-
-function reply(body: wire.ServerReplyBody): Sample {
-  const value = { id: 300, body };
-  return { value, bytes: wire.encodeServerReply(value), decode: decodeReply };
-}
-
-function clock(value: ClockMessage): Sample {
-  const decode = (frame: Uint8Array) =>
-    valueOf(wire.decodeRelay(wire.FRAME_KIND.clock, bodyOf(frame)));
-  return { value, bytes: wire.encodeRelay(value), decode };
-}
-
-function unit(flags: Partial<Unit>): Sample {
-  const value = { ...UNIT, ...flags };
-  const batch = encodeBatch([value]);
-  const bytes = value.takesHeldReply ? allowHeldReply(batch) : batch;
-  return { value, bytes, decode: (encoded) => new BatchReader(encoded).next() };
-}
-
-function written(write: (writer: ByteWriter) => void): Uint8Array {
-  const writer = new ByteWriter(new Uint8Array(64));
-  write(writer);
-  return writer.finish();
-}
-
-function event(value: Parameters<typeof writeEvent>[1]): Sample {
-  const bytes = written((writer) => writeEvent(writer, value));
-  return { value: [value], bytes, decode: (encoded) => valueOf(decodeEvents(encoded)) };
-}
+const clock = (value: ClockMessage) => relay(wire.FRAME_KIND.clock, value);
 
 const SAMPLES: Readonly<Record<string, Sample>> = {
   redisMessages: request({ kind: 'redisMessages', index: 900, number: 2, offset: 70_000 }),

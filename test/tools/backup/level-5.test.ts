@@ -13,9 +13,9 @@ import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.js';
-import { memorySource, type StateSource } from '../../../src/core/tools/backup/state-source.js';
+import { memorySource } from '../../../src/core/tools/backup/state-source.js';
 import { nextStepOf } from '../../../src/core/logic/redis-commands/batch/results.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import type { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
 import {
   decodeCommand,
   encodeCommand,
@@ -29,12 +29,11 @@ import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js'
 import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
 import { scrypt } from '../../../src/core/io/platform/node/scrypt.js';
 import { ClockFile } from '../../../src/core/io/storage/directory/clock-file.js';
-import { inspectLog } from '../../../src/core/io/storage/inspection.js';
-import { SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
 import { encodeEffects } from '../../logic/kv/redis/redis-state.js';
 import { ROOT } from '../../style/sources.js';
 import { CLUSTER_ID } from '../../support/state-files.js';
 import { valueOf } from '../../logic/wire/frames.js';
+import { load, logEntries, snapshotOf } from './recorded-state.js';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-5');
 const SEGMENT = 'node1/log/0000000000000001-0000000000000000.seg';
@@ -94,34 +93,6 @@ function sha256(content: string | Uint8Array): string {
   return createHash('sha256').update(content).digest('hex');
 }
 
-function load(source: StateSource): KvStateMachine {
-  const state = new KvStateMachine();
-  for (const part of source.parts()) state.load(part);
-  state.endLoading(source.snapshotIdx);
-  source.close();
-  return state;
-}
-
-/** The snapshot file that a node with this state writes. */
-function snapshotOf(state: KvStateMachine, loggedBytes: number): Uint8Array {
-  const encoder = new SnapshotEncoder(state.appliedIdx);
-  const frozen = state.freeze();
-  const chunks: Uint8Array[] = [];
-  for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
-    const own = part.kind === 'head' ? { ...part, clusterId: CLUSTER_ID, loggedBytes } : part;
-    chunks.push(encoder.encode(own).slice());
-  }
-  frozen.thaw();
-  return Buffer.concat([...chunks, encoder.end()]);
-}
-
-function logEntries(): Uint8Array[] {
-  return [...inspectLog({ fileSystem: nodeFileSystem, path: join(root, 'node1') })]
-    .flatMap((item) => (item.kind === 'record' ? [item.record] : []))
-    .flatMap((record) => (record.kind === 'batch' ? record.operations : []))
-    .flatMap((operation) => (operation.kind === 'appendOnPrefix' ? operation.entries : []));
-}
-
 describe.each([
   ['the snapshot of a node', () => backupSource(join(root, SNAPSHOT)), AT_SNAPSHOT],
   ['the snapshot and log of a node', () => nodeSource(join(root, 'node1')), AT_END],
@@ -157,7 +128,7 @@ describe.each([
 
   it('is written as a snapshot with the recorded bytes', () => {
     const file = readFileSync(join(root, recorded.file));
-    expect(sha256(snapshotOf(state, loggedBytes))).toBe(sha256(file));
+    expect(sha256(snapshotOf(state, loggedBytes, CLUSTER_ID))).toBe(sha256(file));
   });
 
   it('has the large values of committed parts, and nothing of a part without a commit', () => {
@@ -280,7 +251,7 @@ it('the flush in the log removes all keys of database 0, and no others', async (
 });
 
 it('every entry of the log, and its effects, encode to the recorded bytes', () => {
-  const entries = logEntries();
+  const entries = logEntries(join(root, 'node1'));
   expect(entries).toHaveLength(68);
   for (const entry of entries) {
     const command = valueOf(decodeCommand(entry));
@@ -291,7 +262,7 @@ it('every entry of the log, and its effects, encode to the recorded bytes', () =
 });
 
 it('the log has the recorded key-space events', () => {
-  const effects = logEntries()
+  const effects = logEntries(join(root, 'node1'))
     .map((entry) => valueOf(decodeCommand(entry)))
     .flatMap((command) => (command.kind === 'effects' ? [...readEffects(command.effects)] : []));
   expect(effects.filter(({ kind }) => kind === 'notify')).toEqual(

@@ -1,0 +1,39 @@
+/** Reads the recorded files of a node, and writes their state again. */
+
+import type { StateSource } from '../../../src/core/tools/backup/state-source.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
+import { inspectLog } from '../../../src/core/io/storage/inspection.js';
+import { SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
+
+export function load(source: StateSource): KvStateMachine {
+  const state = new KvStateMachine();
+  for (const part of source.parts()) state.load(part);
+  state.endLoading(source.snapshotIdx);
+  source.close();
+  return state;
+}
+
+/** The snapshot file that a node with this state writes. */
+export function snapshotOf(
+  state: KvStateMachine,
+  loggedBytes: number,
+  clusterId: string,
+): Uint8Array {
+  const encoder = new SnapshotEncoder(state.appliedIdx);
+  const frozen = state.freeze();
+  const chunks: Uint8Array[] = [];
+  for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
+    const own = part.kind === 'head' ? { ...part, clusterId, loggedBytes } : part;
+    chunks.push(encoder.encode(own).slice());
+  }
+  frozen.thaw();
+  return Buffer.concat([...chunks, encoder.end()]);
+}
+
+export function logEntries(path: string): Uint8Array[] {
+  return [...inspectLog({ fileSystem: nodeFileSystem, path })]
+    .flatMap((item) => (item.kind === 'record' ? [item.record] : []))
+    .flatMap((record) => (record.kind === 'batch' ? record.operations : []))
+    .flatMap((operation) => (operation.kind === 'appendOnPrefix' ? operation.entries : []));
+}
