@@ -22,7 +22,7 @@ export interface LogLine<Pid extends Writer = Writer> {
 export function parseLogLine<Pid extends Writer>(pid: Pid, text: string): LogLine<Pid> {
   const value = parseJson(text);
   const isRecord = isObject(value) && !Array.isArray(value);
-  return { pid, text, fields: isRecord ? (value as JsonObject) : undefined };
+  return { pid, text, fields: isRecord ? value : undefined };
 }
 
 /**
