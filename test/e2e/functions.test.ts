@@ -3,6 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
+import { freePorts } from '../../bench/processes.js';
 import { SocketExchange } from '../logic/redis-commands/differential/exchange.js';
 import { libraryOf, NOT_FOUND } from '../logic/redis-commands/function-scenarios.js';
 import { TempCluster } from '../support/temp-cluster.js';
@@ -15,6 +16,7 @@ const LARGE = libraryOf('large', 'return 2', `--${'\xff'.repeat(1_200_000)}`);
 
 const [cluster, restored] = [new TempCluster(), new TempCluster()];
 const [redis, target] = [new SourceRedis(), new SourceRedis()];
+const port = String((await freePorts(1))[0]);
 let auth: string[];
 
 async function ask(commands: string[][], to = cluster): Promise<unknown[]> {
@@ -33,7 +35,7 @@ const results = async (names: string, to = cluster) =>
 
 beforeAll(async () => {
   await Promise.all([redis.start(), cluster.ok('init', '--nodes', '1', '--redis')]);
-  await cluster.ok('start');
+  await cluster.ok('start', '--redis', port);
   auth = [
     'AUTH',
     'app',
@@ -102,4 +104,23 @@ it('keeps every library with its owner in JSON Lines and in a backup', async () 
   await restored.ok('start');
   expect(await results('large own', restored)).toEqual([':2', ':3']);
   expect((await ask([auth, ['FLUSHALL']], restored))[1]).toMatch(/^-NOPERM/);
+});
+
+it('does not share the private libraries of the user that reads a running omnikv (G62)', async () => {
+  await ask([load('fresh', 7)]);
+  const { stderr } = await restored.run(['import', `redis://app:${auth[2]}@127.0.0.1:${port}`]);
+  const calls = ['fresh', 'own'].map((name) => ['FCALL', name, '0']);
+  expect(await ask(calls, restored), stderr).toEqual([':7', MISSING]);
+  expect(stderr).toContain('private function libraries');
+});
+
+it('keeps the libraries if the URL of a replacement names one database', async () => {
+  await cluster.ok('import', `${redis.url}/0`, ...REPLACE);
+  expect(await results('shop extra')).toEqual([':5', ':6']);
+});
+
+it('keeps the libraries if the source of a replacement has none', async () => {
+  await redis.run([['FUNCTION', 'FLUSH']]);
+  await cluster.ok('import', redis.url, ...REPLACE);
+  expect(await results('large own')).toEqual([':2', ':3']);
 });

@@ -71,7 +71,7 @@ async function sourceOf(
       yield overview.notes.map((note) => ({ note }));
       yield overview.obstacles.map((obstacle) => ({ obstacle }));
       if (overview.isPartial) yield [{ isPartial: true }];
-      if (overview.mayHaveLibraries) yield await server.libraries();
+      yield await server.libraries(overview);
       for await (const run of server.read(overview.databases)) {
         keyCount += run.filter((finding) => 'reason' in finding || finding.isLast).length;
         yield run;

@@ -121,10 +121,11 @@ function selectFrom(
   }
   const databases = db === undefined ? source.scope.databases : [db];
   let data = narrow(source, { databases, prefix: bytesOfText(only), isNativeOnly: false });
-  if (db !== undefined || only !== '' || prefix !== undefined) {
+  const isUrlOfDatabase = source.isStore && source.isSaved !== true && databases.length === 1;
+  if (isUrlOfDatabase || db !== undefined || only !== '' || prefix !== undefined) {
     if (data.libraries.length > 0)
       output.note(
-        `left out ${describeLibraries(data.libraries)}, because --db, --only and --prefix select only keys`,
+        `left out ${describeLibraries(data.libraries)}, because only a database or a prefix is replaced`,
       );
     data = { ...data, libraries: [], libraryOwners: [] };
   }

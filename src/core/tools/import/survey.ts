@@ -8,7 +8,6 @@ import { printable } from '../../base/text.js';
 import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
 import { checkKey } from '../../logic/kv/model/validate.js';
 import {
-  ALL_DATABASES,
   describeKey,
   workOf,
   type Finding,
@@ -16,7 +15,7 @@ import {
   type KeyPlace,
   type Unfinished,
 } from '../redis-transfer/index.js';
-import { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 import { checkLibrary } from '../../logic/redis-commands/functions/library.js';
 import {
   placeOf,
@@ -87,13 +86,6 @@ class SurveyedStore implements ImportData {
     this.#source = source;
     this.#options = options;
     this.#items = source.isLive && options.isDryRun !== true ? new Spool() : undefined;
-  }
-
-  /** An obstacle may hide a library, and the cluster's other databases may need the ones that it has. */
-  get libraryOwners(): readonly ByteString[] {
-    const isWhole =
-      this.obstacleCount === 0 && this.scope.databases.length === ALL_DATABASES.length;
-    return isWhole ? [SHARED] : [];
   }
 
   add(finding: Finding): void {

@@ -21,8 +21,9 @@ export interface Overview {
   /** Whether other servers may have keys that this one lacks. */
   readonly isPartial: boolean;
   readonly notes: readonly string[];
-  /** omnikv does not count its libraries, so it may always have some. */
-  readonly mayHaveLibraries: boolean;
+  readonly hasLibraries: boolean;
+  /** omnikv does not count its libraries, and some of them may be private (G62). */
+  readonly hasOwners: boolean;
   readonly activity: Activity;
 }
 
@@ -86,6 +87,7 @@ export class RedisSource {
     let keyCount = 0;
     // omnikv does not report how many hashes have expiring fields.
     const isUncounted = info.has('omnikv_version') && parseFloat(info.get('redis_version')!) >= 7.4;
+    if (isUncounted) notes.push('a URL leaves out private function libraries; a backup has them');
     for (const [field, counts] of info) {
       if (!/^db\d+$/.test(field)) continue;
       const db = Number(field.slice(2));
@@ -109,7 +111,8 @@ export class RedisSource {
       obstacles,
       isPartial,
       notes,
-      mayHaveLibraries: isUncounted || Number(info.get('number_of_libraries')) > 0,
+      hasOwners: isUncounted,
+      hasLibraries: Number(info.get('number_of_libraries')) > 0,
       activity: await this.#activity(info),
     };
   }
@@ -127,8 +130,10 @@ export class RedisSource {
     }
   }
 
-  async libraries(): Promise<Finding[]> {
-    const [answer] = await this.#exchange(0, [['FUNCTION', 'LIST', 'WITHCODE']]);
+  async libraries({ hasLibraries, hasOwners }: Overview): Promise<Finding[]> {
+    if (!hasLibraries && !hasOwners) return [];
+    const filter = hasOwners ? ['SHARED'] : [];
+    const [answer] = await this.#exchange(0, [['FUNCTION', 'LIST', 'WITHCODE', ...filter]]);
     if (answer instanceof RejectionError)
       return [{ obstacle: `the function libraries: FUNCTION LIST failed with ${answer.message}` }];
     return (answer as ByteString[][]).map((fields) => {

@@ -22,7 +22,7 @@ import { checkWriter, isRestricted } from '../../model/rights.js';
 import { keyCountOf, runLua, WRITES_IN_READ } from '../../scripting/run.js';
 import { helpReply, subcommandSyntaxError } from '../streams/replies.js';
 
-const HELP = helpReply('FUNCTION', [
+export const FUNCTION_HELP = helpReply('FUNCTION', [
   'LOAD [REPLACE] <code>',
   'DELETE <library>',
   'LIST [LIBRARYNAME <pattern>] [WITHCODE]',
@@ -45,7 +45,7 @@ const SUBCOMMANDS: Readonly<Record<string, Command['run']>> = {
   stats,
   // A function is one step with a budget, so no client ever sees one running.
   kill: () => errorReply('NOTBUSY No scripts in execution right now.'),
-  help: () => HELP,
+  help: () => FUNCTION_HELP,
 };
 
 export const FUNCTION_COMMANDS: readonly Command[] = [
@@ -193,27 +193,29 @@ function codesIn(payload: ByteString, context: Context): ByteString[] {
 }
 
 /** A user's own library hides a shared one of the same name. */
-function visibleLibraries(context: Context): { library: Library; catalog: Catalog }[] {
+function visibleLibraries(context: Context, hasOwn = true): { library: Library; catalog: Catalog }[] {
   const byName = new Map<ByteString, { library: Library; catalog: Catalog }>();
   const catalogs = [new Catalog(context, SHARED)];
-  if (isRestricted(context.rights)) catalogs.push(new Catalog(context));
+  if (hasOwn && isRestricted(context.rights)) catalogs.push(new Catalog(context));
   for (const catalog of catalogs)
     for (const library of catalog.libraries()) byName.set(library.name, { library, catalog });
   return [...byName.values()];
 }
 
-/** FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE] */
+/** FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE] [SHARED]. `omnikv import` uses SHARED, which Redis lacks. */
 function list(args: ArgumentCursor, context: Context): Reply {
   let hasCode = false;
+  let hasOwn = true;
   let pattern: Glob | undefined;
   while (args.hasNext()) {
     if (!hasCode && args.accept('withcode')) hasCode = true;
+    else if (args.accept('shared')) hasOwn = false;
     else if (pattern === undefined && args.accept('libraryname')) {
       if (!args.hasNext()) throw new CommandError('ERR library name argument was not given');
       pattern = new Glob(args.next().toLowerCase());
     } else throw new CommandError(`ERR Unknown argument ${asCString(args.next(), QUOTED_BYTES)}`);
   }
-  return visibleLibraries(context)
+  return visibleLibraries(context, hasOwn)
     .filter(({ library }) => pattern?.matches(library.name.toLowerCase(), context) ?? true)
     .map(({ library, catalog }) => {
       const functions = Array.from(library.functions.values(), ({ name, description, flags }) => {
