@@ -2,6 +2,8 @@
 
 import { expect, it } from 'vitest';
 
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import { answerForOlderLeader } from '../../../src/core/services/redis-gateway/pipeline/plan.js';
 import { MAX_LIBRARY_BYTES } from '../../../src/core/base/limits.js';
 import { SimulatedCluster } from '../../services/redis-gateway/simulated-gateway.js';
 import { revokeAccess } from '../../../src/core/management/admin/index.js';
@@ -92,4 +94,26 @@ it("keeps a revoked user's libraries for the same rights, until an unrestricted 
     '+OK',
   ]);
   expect(await (await again(true)).run('fcall f 0')).toEqual([NOT_FOUND.trim()]);
+});
+
+it.each([
+  ["'FLUSH'", '+OK'],
+  ["'flush' 'async'", '+OK'],
+  ["'HELP'", 'Subcommands'],
+  ["'FLUSH' 'x'", '-ERR'],
+  ["'DELETE' 'flush'", '-ERR'],
+])('answers FUNCTION %s with %s while a node of 0.4.0 leads', (args, expected) => {
+  const reply = `-ERR unknown command 'FUNCTION', with args beginning with: ${args} \r\n`;
+  expect(answerForOlderLeader(reply)).toContain(expected);
+});
+
+it('lets a gateway that may only read flush functions while there are none', async () => {
+  const cluster = new SimulatedCluster('reading gateway');
+  const gateway = cluster.startGateway();
+  const reader = await gateway.logIn(await gateway.addUser('app', { role: 'reader' }));
+  gateway.intercept = ({ kind }) =>
+    kind === 'redis' ? new OmnikvError('OMNIKV_NOT_ALLOWED', 'only reads') : undefined;
+  expect(await reader.run('function flush')).toEqual(['+OK']);
+  await cluster.startGateway().connect().run(['function', 'load', ONE]);
+  expect(String(await reader.run('function flush'))).toMatch(/^-NOPERM/);
 });

@@ -313,6 +313,19 @@ describe('REDIRECT (G65)', () => {
     ]);
   });
 
+  it('invalidates everything if the gateway closes the connection that has read', async () => {
+    const [listener, reader] = [gateway.connect(), gateway.connect()];
+    await listener.run('HELLO 3');
+    await reader.run(await redirectTo(listener), 'GET a');
+    const lost = new OmnikvError('OMNIKV_PROTOCOL', 'the outcome is unknown');
+    gateway.intercept = ({ kind }) => (kind === 'redis' ? lost : undefined);
+    expect(await reader.run('SET b 1')).toEqual([undefined]);
+    reader.end();
+    await cluster.pass(200);
+    await writer.run('SET a 1');
+    expect(await invalidated(listener)).toEqual([ALL]);
+  });
+
   it('rejects a connection that has not authenticated', async () => {
     gateway.connect('remote');
     const [reply] = await gateway.connect().run('CLIENT TRACKING ON REDIRECT 1');

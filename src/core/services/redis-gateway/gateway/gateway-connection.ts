@@ -230,6 +230,11 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
 
   abort(reason?: string): void {
     if (reason !== undefined) this.#context.warn('connection-aborted', { client: this.id, reason });
+    // The receiver stays connected, and would keep values that are no longer tracked (G35).
+    if (this.tracker?.redirect !== undefined) {
+      this.tracker.invalidate();
+      this.tracker.send();
+    }
     this.#stopExecuting();
   }
 

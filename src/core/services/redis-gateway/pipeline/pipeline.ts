@@ -27,7 +27,14 @@ import { waitsForQuorum } from '../requests/outage-policy.js';
 import { PopForecast, submitAsRead } from './empty-pops.js';
 import { Inbox, type Incoming } from './inbox.js';
 import type { LatePops } from './late-pops.js';
-import { encodeDiscarded, encodeFailure, type Plan, type UnitPlan, type Task } from './plan.js';
+import {
+  answerForOlderLeader,
+  encodeDiscarded,
+  encodeFailure,
+  type Plan,
+  type UnitPlan,
+  type Task,
+} from './plan.js';
 import { Planner, type PlannerContext } from './planner.js';
 import { withBodies } from './script-bodies.js';
 import { withTracking } from './tracked-plans.js';
@@ -228,6 +235,9 @@ export class Pipeline<C extends Connection> implements Run {
     // If writes are not allowed, the reads between them still are.
     const mayRead = !this.isRead && !isUnavailable(error);
     for (const plan of plans.toReversed()) {
+      // A credential that only reads may flush functions while there are none, as in 0.4.0.
+      if (typeof plan === 'object' && error.code === 'OMNIKV_NOT_ALLOWED')
+        plan.isRead ||= plan.unit.commands.every(([name]) => /^function$/i.test(name!));
       const isKept = typeof plan === 'string' || (mayRead && plan.isRead);
       this.#planned.push(isKept ? plan : encodeFailure(error, plan));
     }
@@ -370,11 +380,11 @@ export class Pipeline<C extends Connection> implements Run {
       if (plan.mayBlock) this.#forecast.note('servedAtOnce');
       if (waiters.hasWaiters && !plan.isRead) waiters.noteWrite(plan.unit, sinceIdx);
       if (result.kind === 'transaction') {
-        const { replies } = result;
+        const replies = result.replies.map(answerForOlderLeader);
         this.#settle(plan.finish?.(replies) ?? `*${replies.length}\r\n${replies.join('')}`);
         return;
       }
-      this.#connection.reply(result.reply);
+      this.#connection.reply(answerForOlderLeader(result.reply));
     }
   }
 

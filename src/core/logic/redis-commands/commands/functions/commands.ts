@@ -193,7 +193,10 @@ function codesIn(payload: ByteString, context: Context): ByteString[] {
 }
 
 /** A user's own library hides a shared one of the same name. */
-function visibleLibraries(context: Context, hasOwn = true): { library: Library; catalog: Catalog }[] {
+function visibleLibraries(
+  context: Context,
+  hasOwn = true,
+): { library: Library; catalog: Catalog }[] {
   const byName = new Map<ByteString, { library: Library; catalog: Catalog }>();
   const catalogs = [new Catalog(context, SHARED)];
   if (hasOwn && isRestricted(context.rights)) catalogs.push(new Catalog(context));
