@@ -17,6 +17,7 @@ it.each([
   'db0:keys=1,subexpiry=1',
   'db0:keys=1,keys_with_volatile_items=1',
   'redis_version:7.4.0\nomnikv_version:0.5.0\ndb0:keys=1',
+  'redis_version:7.2.0\nomnikv_version:0.5.0\ndb0:keys=1',
 ])(
   'the fields of a server with %j keep their deadlines, also if one passes meanwhile',
   async (info) => {

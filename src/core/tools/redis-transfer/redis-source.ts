@@ -86,7 +86,7 @@ export class RedisSource {
     }
     let keyCount = 0;
     // omnikv does not report how many hashes have expiring fields.
-    const isUncounted = info.has('omnikv_version') && parseFloat(info.get('redis_version')!) >= 7.4;
+    const isUncounted = info.has('omnikv_version') && (await this.#knowsFieldTtls());
     if (isUncounted) notes.push('a URL leaves out private function libraries; a backup has them');
     for (const [field, counts] of info) {
       if (!/^db\d+$/.test(field)) continue;
@@ -139,6 +139,12 @@ export class RedisSource {
     return (answer as ByteString[][]).map((fields) => {
       return { owner: SHARED, code: fields[fields.lastIndexOf('library_code') + 1]! };
     });
+  }
+
+  /** A gateway's reported version cannot tell, because it is 7.2 until a leader has confirmed 7.4. */
+  async #knowsFieldTtls(): Promise<boolean> {
+    const [answer] = await this.#exchange(0, [['HTTL', '', 'FIELDS', '1', '']]);
+    return !(answer instanceof RejectionError && answer.message.startsWith('ERR unknown command'));
   }
 
   async #activity(info: ReadonlyMap<string, string>): Promise<Activity> {
