@@ -98,8 +98,8 @@ describe('a source', () => {
   });
 
   it('has an obstacle if it does not show its libraries', async () => {
-    const source = scripted({ FUNCTION: new RejectionError('NOPERM') });
-    expect(await source.libraries()).toEqual([
+    const source = scripted({ INFO: 'number_of_libraries:1', FUNCTION: new RejectionError('NOPERM') });
+    expect(await source.libraries(await source.overview())).toEqual([
       { obstacle: 'the function libraries: FUNCTION LIST failed with NOPERM' },
     ]);
   });
