@@ -188,7 +188,7 @@ export async function renderGatewayStatus(
     const state = own === undefined || own.state === 'down' ? '' : `; ${own.summary}`;
     // A supervised gateway is listed with those of the other nodes.
     if (!running.isSupervised || local.length === 0 || noPassword) {
-      output.line(
+      output.paragraph(
         `Redis gateway: running (process ${osPid}) at ${describeAddress(running)}${state}`,
       );
     }

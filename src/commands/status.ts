@@ -66,10 +66,11 @@ export default class Status extends ClusterCommand {
       ),
       ...workloadLines(overview, this.output.drawing.columns),
       ...usageLines(status, flags.detail),
-      ...archiveLines(status),
-      ...(flags.detail ? ['', ...detailTable(status), ...loopDelays(status)] : []),
     ];
     for (const line of lines) this.output.line(this.output.fit(line));
+    for (const line of archiveLines(status)) this.output.paragraph(this.output.fit(line));
+    const details = flags.detail ? ['', ...detailTable(status), ...loopDelays(status)] : [];
+    for (const line of details) this.output.line(this.output.fit(line));
     const gateway = await renderGatewayStatus(this.output, cluster, overview.gateways);
     for (const note of statusNotes(status)) this.output.note(note);
     this.conclude(

@@ -165,6 +165,15 @@ describe('output', () => {
 });
 
 describe('a long line', () => {
+  it.each([
+    [true, 2],
+    [false, 1],
+  ])('of a status is wrapped only in a terminal (%s)', (isTerminal, lineCount) => {
+    const memory = memoryOutput({ isTerminal });
+    memory.output.paragraph('archive '.repeat(15).trim());
+    expect(memory.stdout().trim().split('\n')).toHaveLength(lineCount);
+  });
+
   it('is broken between words, and keeps the spaces within', () => {
     expect(wrapText('+ 1 s  one two three', 10)).toEqual(['+ 1 s  one', 'two three']);
     expect(wrapText('unbreakable', 4)).toEqual(['unbreakable']);

@@ -109,6 +109,11 @@ export class Output {
     if (!this.isJson) this.#options.stdout.write(`${text}\n`);
   }
 
+  /** Like `line`, but wraps the text in a terminal. A pipe gets one line, which scripts can match. */
+  paragraph(text: string): void {
+    for (const line of this.#wrapped(text, this.#options.stdout, '  ')) this.line(line);
+  }
+
   /** Writes raw bytes. Does nothing under --json. */
   bytes(bytes: Uint8Array): void {
     if (!this.isJson) this.#options.stdout.write(bytes);

@@ -98,7 +98,10 @@ describe('a source', () => {
   });
 
   it('has an obstacle if it does not show its libraries', async () => {
-    const source = scripted({ INFO: 'number_of_libraries:1', FUNCTION: new RejectionError('NOPERM') });
+    const source = scripted({
+      INFO: 'number_of_libraries:1',
+      FUNCTION: new RejectionError('NOPERM'),
+    });
     expect(await source.libraries(await source.overview())).toEqual([
       { obstacle: 'the function libraries: FUNCTION LIST failed with NOPERM' },
     ]);
