@@ -67,6 +67,24 @@ test("waiters are served before the pusher's next command, also through a chain"
   expect(await Promise.all(replies)).toEqual(['x', 'x']);
 });
 
+test("an element that two waiters move in a circle is back before the pusher's next command", async () => {
+  await block('BRPOPLPUSH a b 0', 'BRPOPLPUSH b a 0');
+  // Writes are delayed, so that the read could overtake the second move.
+  const { sender } = gateway.client;
+  const send = sender.send.bind(sender);
+  const writes: (() => void)[] = [];
+  sender.send = (request, options, settle) => {
+    if (request.kind === 'redis') writes.push(() => send(request, options, settle));
+    else send(request, options, settle);
+  };
+  const replies = redis.send('RPUSH a x', 'LLEN a');
+  while (gateway.gateway.blockedCount > 0) {
+    for (const write of writes.splice(0)) write();
+    await cluster.pass(100);
+  }
+  expect(await cluster.until(replies)).toEqual([1, 1]);
+});
+
 test('a waiter for another type or group does not hold up the others', async () => {
   await redis.run('XGROUP CREATE s one $ MKSTREAM', 'XGROUP CREATE s two $');
   const read = (group: string) => `XREADGROUP GROUP ${group} c BLOCK 0 STREAMS s >`;

@@ -35,6 +35,8 @@ class Line {
   wave = FIRST_WAVE;
   /** The connections whose next command waits until the line has been served. */
   held: (() => void)[] = [];
+  /** Held connections that followed a moved element here. They follow it no further, or a ring could hold them forever. */
+  followers: (() => void)[] = [];
   #lastTicket = 0;
   #isSorted = true;
 
@@ -190,9 +192,18 @@ export class Waiters implements WaiterHost, KeyListener {
         const siblings = keys.get(line.key)!;
         siblings.delete(line.want);
         if (siblings.size === 0) keys.delete(line.key);
+        if (servedIdx !== undefined)
+          this.#lineFedBy(waiter)?.followers.push(...line.held.splice(0));
         this.#release(line);
       }
     }
+  }
+
+  /** A line that a served move has woken. Its waiter may move the element back. */
+  #lineFedBy({ units: [{ db, commands }] }: Waiter): Line | undefined {
+    const args = commands[0]!;
+    if (findCommand(args[0]!)?.isBlockingMove !== true) return undefined;
+    return this.#linesNamedBy(db, args.slice(1, 3)).find(({ openCount }) => openCount > 0);
   }
 
   #lineFor(db: number, key: ByteString, want: string): Line {
@@ -243,7 +254,8 @@ export class Waiters implements WaiterHost, KeyListener {
   }
 
   #release(line: Line): void {
-    for (const resume of line.held.splice(0)) this.scheduler.defer(resume);
+    for (const resume of [...line.followers.splice(0), ...line.held.splice(0)])
+      this.scheduler.defer(resume);
   }
 }
 
