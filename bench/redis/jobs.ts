@@ -25,17 +25,23 @@ export interface PacedFigures {
   readonly cpuMs: number;
 }
 
-/** Holds back a script's reply until a replica has synced it. One `WAIT` covers a whole turn. */
+/**
+ * Holds back a script's reply until a replica has synced it. A `WAIT` blocks its connection, so only one
+ * is in flight, and the next covers all scripts that were sent meanwhile.
+ */
 function waitForReplica(client: RedisClient): RedisClient {
   const send = client.sendCommand.bind(client);
   let replicated: Promise<unknown> | undefined;
+  let inFlight: Promise<unknown> = Promise.resolve();
   client.sendCommand = (command, stream) => {
     const reply = send(command, stream);
     if (!command.name.startsWith('eval')) return reply;
-    replicated ??= nextTurn().then(() => {
-      replicated = undefined;
-      return client.call('WAIT', '1', '0');
-    });
+    replicated ??= inFlight
+      .then(() => nextTurn())
+      .then(() => {
+        replicated = undefined;
+        return (inFlight = client.call('WAIT', '1', '0'));
+      });
     return Promise.all([reply, replicated]).then(() => reply);
   };
   return client;

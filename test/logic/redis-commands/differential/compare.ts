@@ -59,7 +59,11 @@ export async function expectRepliesOfRedis(
   }
   const commands = dialogue.batches.flat();
   // Redis accepts `XREAD … +` since 7.4, so only the comparison with Redis 8 checks it.
-  const isNewer = (i: number): boolean => version !== '8' && commands[i]?.[0]?.toLowerCase() === 'xread' && commands[i].includes('+') && theirs[i]?.includes('Invalid stream ID') === true;
+  const isNewer = (i: number): boolean =>
+    version !== '8' &&
+    commands[i]?.[0]?.toLowerCase() === 'xread' &&
+    commands[i].includes('+') &&
+    theirs[i]?.includes('Invalid stream ID') === true;
   const at = ours.findIndex((reply, i) => reply !== theirs[i] && !isNewer(i));
   if (at >= 0) throw new Error(describe(commands, at, ours[at]!, theirs[at]!));
 }
