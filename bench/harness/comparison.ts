@@ -1,5 +1,6 @@
 /** Measures two sides interleaved, because a shared machine drifts. */
 
+import type { Interval } from '../gate/verdict.js';
 import { loadPuts, withSystem } from '../systems/use-system.js';
 import { median } from './figures.js';
 import type { RunningSystem } from '../systems/system.js';
@@ -28,7 +29,7 @@ export interface Rounds {
 type Measure = () => Promise<number>;
 type Goal = { readonly atLeast: number } | { readonly atMost: number };
 
-/** `own` and `other` are the medians of their rounds. */
+/** `own` and `other` are the medians of their rounds, or with an `interval` their geometric means. */
 export interface Comparison {
   readonly what: string;
   readonly unit: '/s' | 'ms' | 'MB';
@@ -38,6 +39,8 @@ export interface Comparison {
   readonly goal: Goal | undefined;
   /** Whether the rounds of the two sides overlap, so that neither side is shown to be ahead. */
   readonly isWithinNoise?: boolean;
+  /** The 95 % confidence interval of the ratio. */
+  readonly interval?: Interval;
 }
 
 /** Starts three nodes of each system and warms them up. One system is idle while the other is measured. */

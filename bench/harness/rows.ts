@@ -11,7 +11,8 @@ export interface Row {
 }
 
 export function rowOf(comparison: Comparison): Row {
-  const { what, unit, against, own, other, goal } = comparison;
+  const { what, unit, against, own, other, goal, interval } = comparison;
+  const range = interval ? ` (${interval.low.toFixed(2)} to ${interval.high.toFixed(2)})` : '';
   // Capitalise a first word, but not the name of a program such as redis-benchmark.
   const title = what.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase());
   return {
@@ -19,7 +20,7 @@ export function rowOf(comparison: Comparison): Row {
       title,
       format(own, unit),
       `${against}: ${format(other, unit)}`,
-      comparison.isWithinNoise === true ? 'within the noise' : formatRatio(own, other),
+      comparison.isWithinNoise === true ? 'within the noise' : formatRatio(own, other) + range,
     ],
     target: goal && targetOf(comparison),
   };

@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readArguments } from '../harness/arguments.js';
 import { median } from '../harness/figures.js';
+import { reportRows, rowOf, type Row } from '../harness/rows.js';
 import { runScript, withStarted } from '../harness/script.js';
-import { figure, reportTargets, say } from '../harness/targets.js';
+import { say } from '../harness/targets.js';
 import { runOmnikv } from '../omnikv/omnikv-system.js';
 import { freePorts, startProcess, stopProcess } from '../processes.js';
 import { infoField, withRedis } from '../redis/ioredis.js';
@@ -65,14 +66,14 @@ await runScript('import', async () => {
     await addJobs(path, options.count('jobs'));
     const keyCount = await withRedis({ path }, (source) => source.call('DBSIZE'));
     const syncMs = await repeat('full sync', () => timeSync(port));
-    const targets = [figure("Redis's full sync", `${syncMs} ms`)];
-    const importMs: Record<string, number> = {};
+    const rows: Row[] = [];
     for (const nodeCount of options.list('nodes')) {
-      const name = `import into a cluster of ${nodeCount}`;
-      const timeMs = await repeat(name, () => timeImport(port, nodeCount, keyCount));
-      importMs[nodeCount] = timeMs;
-      targets.push(figure(name, `${timeMs} ms, ${(timeMs / syncMs).toFixed(1)} times the sync`));
+      const jobs = options.count('jobs').toLocaleString('en');
+      const what = `Import of ${jobs} waiting jobs from Redis into a cluster of ${nodeCount}`;
+      const own = await repeat(what, () => timeImport(port, nodeCount, keyCount));
+      const against = 'full sync of Redis';
+      rows.push(rowOf({ what, unit: 'ms', against, own, other: syncMs, goal: undefined }));
     }
-    reportTargets({ targets, figures: { keyCount, syncMs, importMs } }, options.isJson);
+    reportRows(rows, options.isJson);
   });
 });

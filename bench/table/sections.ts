@@ -47,6 +47,8 @@ const FAILURES = {
 const FAILURES_PER_REPETITION = 3;
 /** A start takes milliseconds and varies widely, so each repetition times several. */
 const STARTS_PER_REPETITION = 7;
+/** A cost of a few percent shows only in many pairs of rounds. */
+const PAIRS_PER_REPETITION = 4;
 
 export const SECTIONS: readonly Section[] = [
   { name: 'throughput', title: 'Puts and gets', measure: comparisonsOf('throughput/main.js') },
@@ -74,6 +76,21 @@ export const SECTIONS: readonly Section[] = [
     name: 'replicated',
     title: 'Jobs against a replicated Redis',
     measure: comparisonsOf('redis/main.js', () => '--vs replicated'),
+  },
+  {
+    name: 'tools',
+    title: 'Archive, import and dashboard',
+    measure: async ({ repetitions, durationSeconds }) => [
+      ...(await figuresOf<Row[]>(
+        'archive/main.js',
+        `--pairs ${PAIRS_PER_REPETITION * repetitions}`,
+      )),
+      ...(await figuresOf<Row[]>('import/main.js', `--repetitions ${repetitions}`)),
+      ...(await figuresOf<Row[]>(
+        'dashboard/main.js',
+        `--pairs ${PAIRS_PER_REPETITION * repetitions} --seconds ${durationSeconds}`,
+      )),
+    ],
   },
   {
     name: 'hosts',
