@@ -117,4 +117,5 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [211, 3502n],
   [212, 3502n],
   [216, 3502n],
+  [219, 5501n],
 ]);

@@ -129,4 +129,18 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'its quotas are so small that the rounds of a full cache never overlap',
     kill: async (load) => (await scenariosOf(load)).evictsForALaterNativeWrite(),
   },
+  {
+    id: 219,
+    title: 'a round in a cache takes the space that the round in flight has taken',
+    takenFrom: 'rule G57',
+    edits: [
+      {
+        file: 'src/core/logic/redis-commands/execution/space-check.ts',
+        find: 'evictor?.freeBytes ?? freeSpace.sizeBytes',
+        replace: 'evictor ? evictor.freeBytes + draft.earlierGrowthBytes : freeSpace.sizeBytes',
+      },
+    ],
+    firstSeed: 5_501n,
+    kill: async (load) => (await scenariosOf(load)).evictsAsOneRoundWould(),
+  },
 ];

@@ -3,6 +3,7 @@
 import {
   FIRST_ARCHIVE_SEED,
   FIRST_ARCHIVER_SEED,
+  FIRST_CACHE_SEED,
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REPLACEMENT_SEED,
@@ -19,3 +20,4 @@ describeSeeds(Number(FIRST_ARCHIVE_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_SLOW_LINK_SEED), sweep({ part: 1, whole: 60 }));
 describeSeeds(Number(FIRST_REPLACEMENT_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_ARCHIVER_SEED), sweep({ part: 1, whole: 50 }));
+describeSeeds(Number(FIRST_CACHE_SEED), sweep({ part: 1, whole: 50 }));

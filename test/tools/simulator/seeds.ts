@@ -20,6 +20,7 @@ import {
 import {
   FIRST_ARCHIVE_SEED,
   FIRST_ARCHIVER_SEED,
+  FIRST_CACHE_SEED,
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
@@ -51,6 +52,7 @@ const RARE: ReadonlySet<string> = new Set([
 
 /** The marks of the features that the range of seeds from `first` adds. */
 function marksFrom(first: number): readonly string[] {
+  if (first >= FIRST_CACHE_SEED) return REDIS_MARKS.filter((mark) => mark.includes('evicted'));
   if (first >= FIRST_ARCHIVER_SEED) return ARCHIVER_MARKS;
   if (first >= FIRST_SLOW_LINK_SEED) return BACKLOG_MARKS;
   if (first >= FIRST_REPLACEMENT_SEED) return REPLACEMENT_MARKS;

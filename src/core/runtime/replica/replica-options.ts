@@ -89,6 +89,8 @@ export interface ReplicaOptions {
   readonly redisPartBytes?: number;
   /** Default: `REDIS_SLICE_EFFECTS`. The simulator uses less for the same reason. */
   readonly redisSliceEffects?: number;
+  /** See `OverlapOptions.overlapMarginBytes`. The simulator uses less, because its quotas are small. */
+  readonly redisOverlapMarginBytes?: number;
   /** How much history the node keeps for watches. */
   readonly historySizes?: HistorySizes;
   /** If omitted, the log is never compacted, and a log that refers to a snapshot cannot be used. */

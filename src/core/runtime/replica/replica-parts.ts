@@ -327,6 +327,7 @@ export class ReplicaParts {
       freeLogBytes: this.options.freeLogBytes,
       spareDisk: this.options.spareDisk,
       partBytes: this.options.redisPartBytes ?? REDIS_PART_BYTES,
+      overlapMarginBytes: this.options.redisOverlapMarginBytes,
       waitingWrites: () => this.proposer.arrived,
       isReadable: () => this.isReadable(),
       submitOwn: (sink, command) => {

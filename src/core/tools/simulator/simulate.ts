@@ -12,6 +12,8 @@ import {
   drawPlan,
   FIRST_ARCHIVE_SEED,
   FIRST_ARCHIVER_SEED,
+  fillsCaches,
+  FIRST_CACHE_SEED,
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
@@ -91,6 +93,8 @@ export function simulate(options: SimulationOptions): SimulationReport {
   const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, onTrace, workload } = options;
   const isFrom = (seed: bigint): boolean => workload === undefined && options.seed >= seed;
   const hasReplacements = replacesKeys(options.seed);
+  const hasFullCaches = isFrom(FIRST_CACHE_SEED) && fillsCaches(options.seed);
+  const needsOverlap = hasFullCaches || (hasReplacements && options.seed % 2n === 0n);
   const plan = drawPlan(prng.split('plan'), {
     nodeCount,
     safetyMs,
@@ -99,8 +103,9 @@ export function simulate(options: SimulationOptions): SimulationReport {
     countsDowntime: isFrom(FIRST_OUTAGE_SEED),
     hasBacklogs: isFrom(FIRST_SLOW_LINK_SEED),
     hasReplacements,
+    hasFullCaches,
     // Rounds overlap only if their effects fit one entry.
-    hasSmallParts: isFrom(FIRST_PARTS_SEED) && !(hasReplacements && options.seed % 2n === 0n),
+    hasSmallParts: isFrom(FIRST_PARTS_SEED) && !needsOverlap,
   });
   // The box breaks a cycle: the nemesis (the fault injector) needs the world (the simulated
   // cluster), which asks the nemesis to restart exited nodes.

@@ -43,6 +43,8 @@ export interface OverlapOptions {
   readonly consensus: Pick<Consensus, 'getAcceptedIdx' | 'readEntries'>;
   readonly stateMachine: StateMachine;
   readonly logClock: Pick<LogClock, 'nowMs'>;
+  /** Rounds overlap only while eviction could free this much. Default: `MIN_FREE_BYTES`. */
+  readonly overlapMarginBytes?: number | undefined;
 }
 
 /** The next round repeats the effects, which must take less time than waiting for them would. */
@@ -71,10 +73,11 @@ export class Overlap {
   onAppended({ firstIdx, endIdx, sessions, replyBytes, draft, freeSpace }: AppendedRound): void {
     const effects = draft.ownEffects;
     const { evictor } = freeSpace;
+    const { overlapMarginBytes = MIN_FREE_BYTES } = this.#options;
     const freeBytes = evictor?.attainableBytes(draft.overlay) ?? freeSpace.sizeBytes;
     const isNearLimit =
       evictor?.isSpent === true ||
-      draft.overlay.growthBytes + MIN_FREE_BYTES > freeBytes ||
+      draft.overlay.growthBytes + overlapMarginBytes > freeBytes ||
       freeSpace.isOnlyForDeletes;
     this.clear();
     if (isNearLimit || effects.length > MAX_EFFECTS || draft.sizeBytes > REDIS_ROUND_BYTES) return;

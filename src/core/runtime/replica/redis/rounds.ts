@@ -61,11 +61,11 @@ import type { Stamps } from '../time/stamps.js';
 import type { BatchRunner, WaitingBatch } from './batch-runner.js';
 import type { Eviction } from './eviction.js';
 import { LargeWrite } from './large-write.js';
-import { Overlap, type EarlierRound } from './overlap.js';
+import { Overlap, type EarlierRound, type OverlapOptions } from './overlap.js';
 import type { SpaceLimits } from './space-limits.js';
 import type { Uploads } from './uploads.js';
 
-export interface RoundsOptions {
+export interface RoundsOptions extends Pick<OverlapOptions, 'overlapMarginBytes'> {
   readonly consensus: Consensus;
   readonly stateMachine: StateMachine;
   readonly runner: BatchRunner;

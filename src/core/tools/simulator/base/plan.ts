@@ -57,7 +57,7 @@ export const FIRST_ARCHIVE_SEED = 3_001n;
 export const FIRST_REPLACEMENT_SEED = 3_501n;
 const LAST_REPLACEMENT_SEED = 4_000n;
 /** The bug bank records no seed above this one. */
-const LAST_RECORDED_SEED = 5_500n;
+const LAST_RECORDED_SEED = 6_000n;
 
 /** Redis clients replace keys in one range of seeds, and in a quarter of the unrecorded ones. */
 export function replacesKeys(seed: bigint): boolean {
@@ -74,11 +74,19 @@ export const FIRST_SLOW_LINK_SEED = 4_001n;
 /** From this seed on, a run ends by archiving its log in a simulated store with faults. */
 export const FIRST_ARCHIVER_SEED = 5_001n;
 
+export const FIRST_CACHE_SEED = 5_501n;
+
+/** Rounds overlap in a full cache in one range of seeds, and in an eighth of the unrecorded ones. */
+export function fillsCaches(seed: bigint): boolean {
+  return seed > LAST_RECORDED_SEED ? seed % 8n === 2n : seed >= FIRST_CACHE_SEED;
+}
+
 export interface DrawOptions {
   readonly nodeCount: number | undefined;
   readonly safetyMs: number;
   readonly mayUseRedis?: boolean;
   readonly hasReplacements?: boolean;
+  readonly hasFullCaches?: boolean;
   readonly mayHaveSlowDisks?: boolean;
   readonly countsDowntime?: boolean;
   readonly hasBacklogs?: boolean;
@@ -92,9 +100,11 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
   const network = drawNetwork(prng.split('network'), faults);
   const nemesis = drawNemesis(prng.split('nemesis'), faults);
   const isCoordinating = prng.split('coordinates').chance(0.4);
-  const { hasReplacements = false } = options;
+  const { hasReplacements = false, hasFullCaches = false } = options;
   const usesRedis =
-    hasReplacements || (options.mayUseRedis === true && prng.split('uses Redis').chance(0.5));
+    hasReplacements ||
+    hasFullCaches ||
+    (options.mayUseRedis === true && prng.split('uses Redis').chance(0.5));
   const slowShare = options.mayHaveSlowDisks === true ? 0.25 : 0;
   const slowSyncMs = faults.draw('slow disks on all nodes', slowShare, 0, () => {
     return logUniform(prng.split('slow sync'), 300, 3_000);
@@ -120,7 +130,7 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
      * of these features, even if this is set.
      */
     coordination: isCoordinating ? drawCoordination(prng.split('coordination')) : undefined,
-    redis: usesRedis ? drawRedis(prng.split('Redis'), hasReplacements) : undefined,
+    redis: usesRedis ? drawRedis(prng.split('Redis'), hasReplacements, hasFullCaches) : undefined,
     parts: usesRedis && options.hasSmallParts === true ? drawParts(prng.split('parts')) : undefined,
     slowDisks,
     countsDowntime,
@@ -211,21 +221,26 @@ export function drawCoordination(prng: Prng) {
 }
 
 /** How the clients use Redis commands, which need feature level 4. */
-function drawRedis(prng: Prng, hasReplacements: boolean) {
+function drawRedis(prng: Prng, hasReplacements: boolean, hasFullCaches: boolean) {
   return {
     startMs: prng.pick([0, 0, 700]),
-    /** The users of one client share its connections and sessions. */
-    userCount: prng.pick([1, 2, 3]),
-    thinkUs: prng.pick([5_000, 30_000, 100_000]),
+    /**
+     * The users of one client share its connections and sessions. Without users there are no queues,
+     * and thus no reserve that would excuse an excess over the quota.
+     */
+    userCount: prng.pick(hasFullCaches ? [0, 0, 1] : [1, 2, 3]),
+    thinkUs: prng.pick(hasFullCaches ? [10_000, 30_000] : [5_000, 30_000, 100_000]),
     maxTtlMs: prng.pick([10, 50, 500]),
     /** The share of calls that are native writes of the keys of the Redis commands. */
     nativeShare: prng.pick([0, 0.2, 0.5]),
     /** Whether some native writes set a small quota. */
-    hasQuota: prng.chance(0.3),
+    hasQuota: prng.chance(0.3) || hasFullCaches,
     /** How often a script exceeds its budget, for which the nodes hold their clocks (G13). */
     greedyShare: prng.pick([0, 0, 0.3]),
     /** Whether a client uses further databases as caches, if there is a quota. */
-    hasCache: prng.chance(0.6),
+    hasCache: prng.chance(0.6) || hasFullCaches,
+    /** Whether each client fills the caches with several callers, whose rounds overlap (G57). */
+    hasFullCaches,
     hasReplacements,
     /** Like replacements, the TTLs of hash fields need feature level 6. */
     hasFieldTtls: hasReplacements && prng.chance(0.5),

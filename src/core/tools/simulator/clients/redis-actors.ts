@@ -10,12 +10,15 @@ import type { Actor } from './simulated-client.js';
 export function redisActors(clientId: number, shared: Omit<RedisActorOptions, 'name'>): Actor[] {
   const optionsOf = (name: string) => ({ ...shared, name, prng: shared.prng.split(name) });
   const names = Array.from({ length: shared.plan.userCount }, (_, i) => `${clientId}.${i}`);
-  const { hasQuota, hasCache, hasReplacements } = shared.plan;
+  const { hasQuota, hasCache, hasFullCaches, hasReplacements } = shared.plan;
+  const cacheNames = hasFullCaches ? [0, 1, 2].map((i) => `${clientId}.${i}`) : [clientId];
   return [
     ...names.map((name) => new RedisUser(optionsOf(`u${name}`))),
     ...names.map((name) => new RedisWaiter(optionsOf(`w${name}`))),
     new RedisSubscriber(optionsOf(`s${clientId}`)),
-    ...(hasQuota && hasCache ? [new RedisCache(optionsOf(`c${clientId}`))] : []),
+    ...(hasQuota && hasCache
+      ? cacheNames.map((name) => new RedisCache(optionsOf(`c${name}`)))
+      : []),
     ...(hasReplacements ? names.map((name) => new RedisReplacer(optionsOf(`r${name}`))) : []),
   ];
 }

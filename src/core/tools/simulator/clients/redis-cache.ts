@@ -39,7 +39,8 @@ export class RedisCache implements Actor {
     process.ports.scheduler.after(prng.exponential(plan.thinkUs) / 1_000, () => {
       if (!this.#isTakingNew) return;
       this.#isCalling = true;
-      if (prng.chance(0.25)) this.#setPolicy();
+      // A change of the policy keeps the rounds around it from overlapping.
+      if (prng.chance(plan.hasFullCaches ? 0.08 : 0.25)) this.#setPolicy();
       else this.#write();
     });
   };

@@ -437,6 +437,10 @@ function optionsForClients({ coordination, redis, parts }: RunPlan): Partial<Rep
     // With known versions, a new cluster starts at the feature level that parts need.
     ...(parts && { ...parts, versionOf: () => Infinity }),
     ...(redis?.hasReplacements === true && { versionOf: () => Infinity }),
+    ...(redis?.hasFullCaches === true && {
+      redisOverlapMarginBytes: 256,
+      versionOf: () => Infinity,
+    }),
     // A small limit keeps a clock hold shorter than the time that liveness.ts allows (G13).
     ...(redis && { redisWorkLimit: REDIS_TRIAL_WORK }),
   };
