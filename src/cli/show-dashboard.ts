@@ -77,10 +77,11 @@ async function open(url: string, output: Output): Promise<void> {
   const { execa } = await import('execa');
   for (const opener of openers) {
     // The browser is detached so that Ctrl-C in this terminal does not reach it.
-    const child = execa(opener, [url], { stdio: 'ignore', detached: true, reject: false });
+    // Without `cwd`, execa throws if the working directory has been removed.
+    const child = execa(opener, [url], { stdio: 'ignore', detached: true, cwd: '/' });
     child.unref();
-    const result = await Promise.race([child, sleep(OPENER_TIMEOUT_MS, undefined)]);
-    if (result?.failed !== true) return;
+    const result = await Promise.race([child, sleep(OPENER_TIMEOUT_MS)]).catch(() => 'failed');
+    if (result !== 'failed') return;
   }
   const problem =
     openers.length === 0 ? 'there is no display here' : `${openers.join(' and ')} failed`;

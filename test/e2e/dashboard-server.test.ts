@@ -227,6 +227,25 @@ describe('the dashboard', () => {
     await until(() => bare.stderr.includes('no browser was opened: there is no display'), 'a note');
   });
 
+  it.each([
+    ['a browser', '#!/bin/sh\n', 'Ctrl-C stops'],
+    ['no browser', '#!/missing\n', 'xdg-open failed'],
+  ])('serves from a removed working directory, with %s', async (name, script, note) => {
+    const [bin, preload] = [cluster.path(name), cluster.path('remove-directory.cjs')];
+    mkdirSync(bin);
+    writeFileSync(`${bin}/xdg-open`, script, { mode: 0o700 });
+    writeFileSync(
+      preload,
+      "const fs = require('fs'); fs.mkdirSync('gone'); process.chdir('gone'); fs.rmdirSync('../gone');",
+    );
+    const environment = { DISPLAY: ':9', PATH: bin, NODE_OPTIONS: `--require "${preload}"` };
+    const run = new Run(['--dir', cluster.directory], environment);
+    await until(() => /Ctrl-C stops|OMNIKV_/.test(run.stderr), 'a note or an error');
+    expect(run.stderr).toContain(note);
+    expect(run.stderr.includes('no browser')).toBe(name === 'no browser');
+    expect(await run.end('SIGTERM')).toBe(0);
+  });
+
   it('prints its address under --json as soon as it listens, and a result when it exits', async () => {
     const run = new Run(['--no-open', '--json']);
     const url = await run.url();
