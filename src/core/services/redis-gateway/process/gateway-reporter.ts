@@ -12,6 +12,7 @@ import {
   whyGatewayNotReady,
   writeGatewayMetrics,
 } from '../../../runtime/server/monitor/gateway-health.js';
+import { MAX_REPORT_AGE_MS } from '../../../runtime/server/monitor/reported-gateways.js';
 import { isDelayed } from '../requests/failures.js';
 import { Quorum } from '../requests/quorum.js';
 import type { ReportSink } from './report-sinks.js';
@@ -66,14 +67,19 @@ export class GatewayReporter implements HealthSource {
 
   whyNotReady(): string | undefined {
     return this.#lockout === undefined
-      ? whyGatewayNotReady(this.#last)
+      ? whyGatewayNotReady(this.#fresh())
       : `the Redis gateway is locked out: ${this.#lockout}`;
   }
 
   metrics(): string {
     const out = new Exposition();
-    writeGatewayMetrics(out, [{ report: this.#last }]);
+    writeGatewayMetrics(out, [{ report: this.#fresh() }]);
     return out.toString();
+  }
+
+  /** A hung disk blocks the sink, and with it the probes. The nodes then count the gateway as down too. */
+  #fresh(): GatewayReport | undefined {
+    return realClock.nowMs() - this.#lastAtMs < MAX_REPORT_AGE_MS ? this.#last : undefined;
   }
 
   #measure(hasQuorum: boolean): GatewayReport {
