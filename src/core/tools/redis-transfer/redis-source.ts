@@ -37,6 +37,8 @@ interface Activity {
 }
 
 const MAX_SKEW_MS = 5_000;
+const OLD_GATEWAY =
+  'this gateway is older than 0.5.0, so the copy lacks any TTLs of hash fields and function libraries; upgrade the gateway, or import a backup';
 /** The commands of this import, of monitoring, and of saving. None of them changes a key. */
 const HARMLESS_COMMAND =
   /^(?:auth|hello|select|quit|ping|info|time|dbsize|scan|type|pttl|h?pexpiretime|hgetall|smembers|zrange|memory|strlen|get|lrange|[hsz]scan|xinfo|xrange|xpending|save|bgsave|bgrewriteaof|lastsave|client|command|config|latency|slowlog|function\|list|role|replconf|p?sync|publish|subscribe)(?:\||$)/;
@@ -88,6 +90,8 @@ export class RedisSource {
     // omnikv does not report how many hashes have expiring fields.
     const isUncounted = info.has('omnikv_version') && (await this.#knowsFieldTtls());
     if (isUncounted) notes.push('a URL leaves out private function libraries; a backup has them');
+    else if (info.has('omnikv_version') && (await this.#mayHaveNewerNodes()))
+      notes.push(OLD_GATEWAY);
     for (const [field, counts] of info) {
       if (!/^db\d+$/.test(field)) continue;
       const db = Number(field.slice(2));
@@ -145,6 +149,12 @@ export class RedisSource {
   async #knowsFieldTtls(): Promise<boolean> {
     const [answer] = await this.#exchange(0, [['HTTL', '', 'FIELDS', '1', '']]);
     return !(answer instanceof RejectionError && answer.message.startsWith('ERR unknown command'));
+  }
+
+  /** INFO describes only the gateway, but a script runs on the leader, which reports 7.2 before the upgrade. */
+  async #mayHaveNewerNodes(): Promise<boolean> {
+    const [version] = await this.#exchange(0, [['EVAL_RO', 'return redis.REDIS_VERSION_NUM', '0']]);
+    return typeof version !== 'number' || version > 0x07_02_00;
   }
 
   async #activity(info: ReadonlyMap<string, string>): Promise<Activity> {
