@@ -145,6 +145,22 @@ describe('a source', () => {
     expect(writesBetween(before, await overview(after))).toBe(writes);
   });
 
+  it.each([
+    ['a write', 'unknown', 'set:calls=2'],
+    [
+      'the reads of an import',
+      'none',
+      'set:calls=1\ncmdstat_httl:calls=1\ncmdstat_eval_ro:calls=1',
+    ],
+  ])(
+    'without a count of changes, after %s, has accepted %s writes',
+    async (_name, writes, after) => {
+      const overview = (statistics: string) =>
+        scripted({ 'INFO commandstats': `cmdstat_${statistics}`, INFO: 'loading:0' }).overview();
+      expect(writesBetween(await overview('set:calls=1'), await overview(after))).toBe(writes);
+    },
+  );
+
   it('is rejected if it is a Sentinel, or wants a password', async () => {
     await expect(scripted({ INFO: 'redis_mode:sentinel\r\n' }).overview()).rejects.toThrow(
       /Sentinel/,

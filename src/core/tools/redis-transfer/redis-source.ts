@@ -29,7 +29,7 @@ export interface Overview {
 
 /** Each field differs between two overviews if something of its kind happened in between. */
 interface Activity {
-  /** The writes since the last save, which resets this count. */
+  /** The writes since the last save, which resets this count. omnikv has no such count. */
   readonly writes: string | undefined;
   readonly saves: string;
   /** The calls of commands that may write. Undefined if the server does not count them. */
@@ -37,18 +37,21 @@ interface Activity {
 }
 
 const MAX_SKEW_MS = 5_000;
+const OMNIKV_URL =
+  'a URL leaves out private function libraries, and may miss what native clients write meanwhile; a backup has neither limit';
 const OLD_GATEWAY =
   'this gateway is older than 0.5.0, so the copy lacks any TTLs of hash fields and function libraries; upgrade the gateway, or import a backup';
 /** The commands of this import, of monitoring, and of saving. None of them changes a key. */
 const HARMLESS_COMMAND =
-  /^(?:auth|hello|select|quit|ping|info|time|dbsize|scan|type|pttl|h?pexpiretime|hgetall|smembers|zrange|memory|strlen|get|lrange|[hsz]scan|xinfo|xrange|xpending|save|bgsave|bgrewriteaof|lastsave|client|command|config|latency|slowlog|function\|list|role|replconf|p?sync|publish|subscribe)(?:\||$)/;
+  /^(?:auth|hello|select|quit|ping|info|time|dbsize|scan|type|pttl|httl|eval_ro|h?pexpiretime|hgetall|smembers|zrange|memory|strlen|get|lrange|[hsz]scan|xinfo|xrange|xpending|save|bgsave|bgrewriteaof|lastsave|client|command|config|latency|slowlog|function\|list|role|replconf|p?sync|publish|subscribe)(?:\||$)/;
 
 /** Says whether the server accepted writes between two overviews. */
 export function writesBetween(
   { activity: before }: Overview,
   { activity: after }: Overview,
 ): 'none' | 'some' | 'unknown' {
-  if (before.saves === after.saves) return before.writes === after.writes ? 'none' : 'some';
+  if (before.writes !== undefined && before.saves === after.saves)
+    return before.writes === after.writes ? 'none' : 'some';
   return before.calls !== undefined && before.calls === after.calls ? 'none' : 'unknown';
 }
 
@@ -89,7 +92,7 @@ export class RedisSource {
     let keyCount = 0;
     // omnikv does not report how many hashes have expiring fields.
     const isUncounted = info.has('omnikv_version') && (await this.#knowsFieldTtls());
-    if (isUncounted) notes.push('a URL leaves out private function libraries; a backup has them');
+    if (isUncounted) notes.push(OMNIKV_URL);
     else if (info.has('omnikv_version') && (await this.#mayHaveNewerNodes()))
       notes.push(OLD_GATEWAY);
     for (const [field, counts] of info) {
