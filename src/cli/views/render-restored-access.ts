@@ -20,7 +20,9 @@ export function renderRestoredAccess(
   const names = [...new Set(users.map(({ name }) => name))];
   if (keepsUsers) output.note(`Redis users kept: ${names.join(', ') || 'there were none'}`);
   else if (names.length > 0) {
-    output.warn(`Redis users dropped: ${names.join(', ')}; --keep-users keeps them`);
+    output.warn(
+      `Redis users dropped: ${names.join(', ')}; --keep-users keeps them, which is unsafe after a theft`,
+    );
   }
   if (keepsUsers && names.length > 0) {
     output.note(
@@ -35,7 +37,7 @@ export function renderRestoredAccess(
   }
   if (names.length > 0 && old.lastPid > 0 && !keepsAuthority) {
     output.note(
-      'the authority is new, so Redis clients with TLS need the new tls/ca.pem; --keep-authority avoids that',
+      'the authority is new, so Redis clients with TLS need the new tls/ca.pem; --keep-authority avoids that, but is unsafe after a theft',
     );
   }
   return {
