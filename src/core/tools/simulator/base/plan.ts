@@ -95,7 +95,7 @@ export interface DrawOptions {
 
 export function drawPlan(prng: Prng, options: DrawOptions) {
   const faults = new FaultClasses(prng.split('classes'));
-  const cluster = drawCluster(prng.split('cluster'), options.nodeCount);
+  const cluster = drawCluster(prng.split('cluster'), options);
   const disk = drawDisk(prng.split('disk'), faults);
   const network = drawNetwork(prng.split('network'), faults);
   const nemesis = drawNemesis(prng.split('nemesis'), faults);
@@ -278,7 +278,7 @@ function drawOutages(prng: Prng, mayFreeze: boolean) {
   };
 }
 
-function drawCluster(prng: Prng, wanted: number | undefined) {
+function drawCluster(prng: Prng, { nodeCount: wanted, hasFullCaches }: DrawOptions) {
   const nodeCount = wanted ?? prng.split('nodes').pick(NODE_COUNTS);
   const numbers = Array.from({ length: MAX_NODES }, (_, i) => i);
   return {
@@ -293,16 +293,17 @@ function drawCluster(prng: Prng, wanted: number | undefined) {
     tailCacheBytes: prng.pick([1_024, 16_384, 1_048_576]),
     sessionLimit: prng.pick([4, 8, 64, 1_024]),
     oneShotLimit: prng.pick([4, 16, 1_024]),
-    snapshots: drawSnapshots(prng.split('snapshots')),
+    snapshots: drawSnapshots(prng.split('snapshots'), hasFullCaches === true ? 16 : 1),
   };
 }
 
 /**
  * A run logs about 10 KB of entries, so these distances between snapshots, in logged bytes, give
- * many snapshots, a few, or none.
+ * many snapshots, a few, or none. A run that logs far more needs a `scale`, or each snapshot would be
+ * replaced before a node can fetch it.
  */
-function drawSnapshots(prng: Prng): SnapshotDistances {
-  const pointBytes = prng.pick([512, 512, 1_024, 1_024, 2_048, 4_096, 16_384]);
+function drawSnapshots(prng: Prng, scale: number): SnapshotDistances {
+  const pointBytes = scale * prng.pick([512, 512, 1_024, 1_024, 2_048, 4_096, 16_384]);
   return { pointBytes, keptBytes: pointBytes / prng.pick([1, 2, 8]) };
 }
 
