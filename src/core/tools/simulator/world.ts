@@ -30,7 +30,11 @@ import { describeMessage } from './base/describe-message.js';
 import type { DiskEvent } from './disk/faults.js';
 import { EventQueue } from './base/event-queue.js';
 import { checksumOf, EventTrace } from './base/event-trace.js';
-import { violationIn, type Violation } from './invariants/invariant-violation.js';
+import {
+  InvariantViolation,
+  violationIn,
+  type Violation,
+} from './invariants/invariant-violation.js';
 import { Invariants } from './invariants/invariants.js';
 import { observeAnswer } from './invariants/observe-answers.js';
 import { MarkCounter } from './base/marks.js';
@@ -77,6 +81,9 @@ export interface WorldOptions {
   /** Called when a leader sends a part of a Redis command without the entry that commits it. */
   readonly onPartSent?: (pid: number) => void;
 }
+
+/** Work takes no virtual time, so a process that spins would otherwise hang the simulator. */
+const MAX_EVENTS_AT_ONCE = 100_000;
 
 export class World {
   readonly queue = new EventQueue();
@@ -155,10 +162,14 @@ export class World {
 
   /** Runs until `isReached`, a violation or `untilUs`. Returns true only in the first case. */
   run(untilUs: number, isReached: () => boolean = () => false): boolean {
-    while (this.violation === undefined) {
+    for (let atOnceCount = 0; this.violation === undefined;) {
       if (isReached()) return true;
       try {
+        const { nowUs } = this.queue;
         if (!this.queue.step(untilUs)) return false;
+        atOnceCount = this.queue.nowUs === nowUs ? atOnceCount + 1 : 0;
+        if (atOnceCount > MAX_EVENTS_AT_ONCE)
+          throw new InvariantViolation(49, `${MAX_EVENTS_AT_ONCE} events ran at the same time`);
       } catch (error) {
         this.#noteViolation(error);
       }

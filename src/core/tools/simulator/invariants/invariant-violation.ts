@@ -52,6 +52,7 @@ export const INVARIANTS = {
   46: 'a restore gives a state that the cluster had at that moment, or fails',
   47: 'a window that the archiver reported can be restored',
   48: 'an archiver that returns within the bound of the nodes has no gap',
+  49: 'no process spins while it waits',
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;
