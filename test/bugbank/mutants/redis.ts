@@ -278,7 +278,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
       {
         file: ROUNDS,
         find: 'if (this.#isApplied() || earlier !== undefined)',
-        replace: 'if (!this.#pending.size)',
+        replace: 'if (!this.#pending.size || earlier !== undefined)',
       },
     ],
     firstSeed,
