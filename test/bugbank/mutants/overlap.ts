@@ -141,6 +141,6 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
       },
     ],
     firstSeed: 5_501n,
-    kill: async (load) => (await scenariosOf(load)).evictsOnTopOfThePreviousRound(),
+    kill: async (load) => (await scenariosOf(load)).evictsOnceThePreviousRoundHasFilledTheCache(),
   },
 ];

@@ -148,6 +148,20 @@ export function evictsOnTopOfThePreviousRound(): void {
   assert.deepEqual([world.evictedCount, world.usedBytes], [2, quotaBytes]);
 }
 
+export function evictsOnceThePreviousRoundHasFilledTheCache(): void {
+  const subject = cache();
+  const { world, leader } = subject;
+  world.setPolicy('allkeys-lru', 1, world.usedBytes + 1.5 * PAGE.length);
+  subject.hold();
+  subject.send(inDb(1, `SET p98 ${PAGE}`));
+  const firstEndIdx = leader.omniPaxos.getAcceptedIdx();
+  assert.equal(subject.send(inDb(1, `SET p99 ${PAGE}`)), true);
+  // The victim is in the write's own entry. With a further entry, the store would exceed its quota in between.
+  assert.equal(leader.omniPaxos.getAcceptedIdx(), firstEndIdx + 1);
+  assert.deepEqual(subject.replies(), [['+OK'], ['+OK']]);
+  assert.equal(world.evictedCount, 1);
+}
+
 /** A victim frees more memory than it counts under the quota, which the second round must know. */
 export function evictsAsOneRoundWould(): void {
   const [inOne, inTwo] = [false, true].map((isSplit) => {

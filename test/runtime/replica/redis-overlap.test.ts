@@ -21,6 +21,10 @@ describe('G9: a round that arrives while another is in flight', () => {
       'runs at once in a full cache, and keeps the quota (G57)',
       scenarios.evictsOnTopOfThePreviousRound,
     ],
+    [
+      'evicts if the previous round has filled the cache (G57)',
+      scenarios.evictsOnceThePreviousRoundHasFilledTheCache,
+    ],
     ['evicts as much as one round would (G57)', scenarios.evictsAsOneRoundWould],
     ['leaves no native write without its victims (G57)', scenarios.evictsForALaterNativeWrite],
   ])('%s', (_, scenario) => {
