@@ -5,6 +5,9 @@ import type { Exposition, Labels } from './exposition.js';
 
 type Measured = Omit<GatewayStatus, 'id'> & { readonly labels?: Labels };
 
+/** A gateway reports every second. One that has been silent for this long counts as down. */
+export const MAX_REPORT_AGE_MS = 10_000;
+
 const WHY_NOT_READY = {
   ready: undefined,
   noQuorum: 'the Redis gateway reaches no quorum',

@@ -9,8 +9,7 @@ import { hostname } from 'node:os';
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import type { GatewayCompanion } from '../../../base/supervision.js';
 import type { GatewayReport, GatewayStatus } from '../../../logic/wire/node-status.js';
-import { whyGatewayNotReady } from './gateway-health.js';
-import { MAX_REPORT_AGE_MS } from './reported-gateways.js';
+import { MAX_REPORT_AGE_MS, whyGatewayNotReady } from './gateway-health.js';
 
 export class GatewayWatch {
   /** Whether a gateway was configured when the node started, or is supervised by it. */

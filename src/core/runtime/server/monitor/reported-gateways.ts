@@ -5,9 +5,8 @@
 
 import type { Clock } from '../../../io/platform/ports/index.js';
 import type { GatewayNotice, ReportedGateway } from '../../../logic/wire/node-status.js';
+import { MAX_REPORT_AGE_MS } from './gateway-health.js';
 
-/** A gateway reports every second. One that has been silent for this long counts as down. */
-export const MAX_REPORT_AGE_MS = 10_000;
 const KEPT_MS = 3_600_000;
 const MAX_GATEWAYS = 256;
 const MAX_PER_CREDENTIAL = 128;

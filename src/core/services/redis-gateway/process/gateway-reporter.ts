@@ -9,10 +9,10 @@ import type { Logger } from '../../../io/platform/ports/index.js';
 import type { HealthSource } from '../../../io/transport/port/health-server.js';
 import { Exposition } from '../../../runtime/server/monitor/exposition.js';
 import {
+  MAX_REPORT_AGE_MS,
   whyGatewayNotReady,
   writeGatewayMetrics,
 } from '../../../runtime/server/monitor/gateway-health.js';
-import { MAX_REPORT_AGE_MS } from '../../../runtime/server/monitor/reported-gateways.js';
 import { isDelayed } from '../requests/failures.js';
 import { Quorum } from '../requests/quorum.js';
 import type { ReportSink } from './report-sinks.js';
