@@ -10,11 +10,6 @@ export interface Target {
   readonly holds: boolean | undefined;
 }
 
-/** A row that reports a measurement and sets no target. */
-export function figure(what: string, measured: string): Target {
-  return { what, measured, target: '', holds: undefined };
-}
-
 interface Outcome {
   readonly targets: readonly Target[];
   /** The figures behind the targets, for --json. */
