@@ -12,6 +12,7 @@ import { compareInPairs } from '../harness/feature-cost.js';
 import { reportRows, rowOf, type Row } from '../harness/rows.js';
 import { runScript, withStarted } from '../harness/script.js';
 import { fill } from '../large-store/fill.js';
+import { cpuMsOf } from '../processes.js';
 import { jobRate } from '../redis/jobs.js';
 import { startOmnikv } from '../redis/servers.js';
 import { withDashboard } from './with-dashboard.js';
@@ -19,10 +20,14 @@ import { withDashboard } from './with-dashboard.js';
 const PRODUCER_COUNT = 50;
 const POLL_MS = 1_000;
 const WARM_UP_MS = 15_000;
+const SETTLE_MS = 4_000;
+const IDLE_SECONDS = 10;
 
 async function withOverview({ origin, hash }: URL, measuring: Promise<number>): Promise<number> {
   const headers = {
     origin,
+    // After a pause, the dashboard would close an idle connection just as it is used again.
+    connection: 'close',
     authorization: `Bearer ${hash.slice(1)}`,
     'content-type': 'application/json',
   };
@@ -48,6 +53,14 @@ async function whileRunning(
   }
 }
 
+/** Rates vary by more than an overview costs, but this figure does not. */
+async function cpuMsPerSecond(osPids: readonly number[]): Promise<number> {
+  await sleep(SETTLE_MS);
+  const beforeMs = cpuMsOf(osPids);
+  await sleep(1_000 * IDLE_SECONDS);
+  return (cpuMsOf(osPids) - beforeMs) / IDLE_SECONDS;
+}
+
 await runScript('dashboard', async () => {
   const given = readArguments({ keys: '1000000', pairs: '12', seconds: '2' });
   const rows: Row[] = [];
@@ -71,6 +84,11 @@ await runScript('dashboard', async () => {
         });
         rows.push(rowOf(comparison));
       }
+      const idle = () => cpuMsPerSecond([...servers.osPids, dashboard.pid!]);
+      const own = await whileRunning(dashboard, () => withOverview(url, idle()));
+      const other = await whileRunning(dashboard, idle);
+      const what = 'Without jobs: CPU time of all processes in each second, with the overview open';
+      rows.push(rowOf({ what, unit: 'ms', against: 'closed', own, other, goal: undefined }));
     });
   });
   reportRows(rows, given.isJson);
