@@ -85,7 +85,8 @@ const RUNS: readonly (readonly [name: string, args: readonly string[], output: R
   ['bench', ['--duration', '50ms', '--concurrency', '2', '--keys', '2'], /per second/],
   ['status', [], /all well: node 1 leads/],
   ['top', ['--for', '1ms'], /node 1 leads/],
-  ['why', ['--all'], /node 3 started[^]*the members are 1, 2, 3 now/],
+  // Only node 1 knows of its start. Starts within a second of each other share a line.
+  ['why', ['--all'], /ago +nodes? 1\b.* started[^]*the members are 1, 2, 3 now/],
   ['wait', ['--for', 'node=1:up'], /node 1 leads/],
   ['verify', PATIENT, /^3 nodes have applied/],
   ['leader', [], /^node 1 leads$/],
