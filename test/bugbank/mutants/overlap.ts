@@ -112,7 +112,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
         replace: 'beginRound(undefined)',
       },
     ],
-    unseenBySimulator: 'its quotas are so small that the rounds of a full cache never overlap',
+    unseenBySimulator: 'it limits no memory, and a needless eviction breaks no invariant',
     kill: async (load) => (await scenariosOf(load)).evictsAsOneRoundWould(),
   },
   {
@@ -126,7 +126,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    unseenBySimulator: 'its quotas are so small that the rounds of a full cache never overlap',
+    unseenBySimulator: 'it needs a write at the quota between two rounds, which no seed has shown',
     kill: async (load) => (await scenariosOf(load)).evictsForALaterNativeWrite(),
   },
   {
