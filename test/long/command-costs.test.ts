@@ -26,6 +26,10 @@ const ANY_TYPE = `EXISTS k; TOUCH k; TYPE k; DEL k; UNLINK k; RENAME k d; RENAME
   EXPIRE k 99; PEXPIRE k 99; EXPIREAT k 1900000000; PEXPIREAT k 1900000000000; PERSIST k; TTL k; PTTL k;
   EXPIRETIME k; PEXPIRETIME k; OBJECT ENCODING k; MEMORY USAGE k; SET k 1`;
 
+const LIBRARY = `#!lua name=costs
+redis.register_function('add', function(keys) return redis.call('INCR', keys[1]) end)
+redis.register_function{function_name='get', flags={'no-writes'}, callback=function(keys) return redis.call('GET', keys[1]) end}`;
+
 /** `#` in the arguments stands for the number of each element. */
 function elements(start: string, each: string, ...then: string[]): Subject['fill'] {
   return (redis, scale) => {
@@ -154,9 +158,12 @@ const SUBJECTS: Record<string, Subject> = {
     'XADD k * f v; XRANGE k 2 +; XLEN k',
   ),
   'a database': {
-    fill: elements('SET', 'key# v EX 99', 'SET k 1'),
+    fill: (redis, scale) => {
+      elements('SET', 'key# v EX 99', 'SET k 1')(redis, scale);
+      redis.run('FUNCTION', 'LOAD', LIBRARY);
+    },
     constant: `INCR k; DECR k; INCRBY k 2; DECRBY k 2; INCRBYFLOAT k 2; DBSIZE; RANDOMKEY; SCAN 0; SWAPDB 1 2;
-      EVAL return(redis.call('INCR','k')) 0`,
+      EVAL return(redis.call('INCR','k')) 0; FCALL add 1 k; FCALL_RO get 1 k`,
     linear: 'KEYS *',
   },
 };
