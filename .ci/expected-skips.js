@@ -32,4 +32,10 @@ export const EXPECTED_SKIPS = [
     steps: ['portable'],
     reason: 'only the Linux adapter sets the priorities of threads',
   },
+  {
+    file: 'test/e2e/shared-folder.test.ts',
+    name: 'a network disk is rejected',
+    steps: ['portable'],
+    reason: 'only the Linux adapter recognises a network disk',
+  },
 ];
