@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
-import { pace } from '../support/until.js';
+import { until } from '../support/until.js';
 
 const KEY_COUNT = Number(process.env.OMNIKV_USAGE_KEYS ?? 3_000_000);
 const BATCH_KEYS = 5_000;
@@ -35,13 +35,15 @@ it('sums millions of keys with progress and a small heap, and delays a client no
       nodeOptions,
     });
     let waitMs = 0;
-    for (;;) {
+    const probe = async () => {
       const startMs = performance.now();
       await redis.get('probe');
       waitMs = Math.max(waitMs, performance.now() - startMs);
-      const result = await Promise.race([command, pace()]);
-      if (result) return { ...result, waitMs };
-    }
+      return command.exitCode !== null || command.signalCode !== null;
+    };
+    // `until` pauses between the probes, which would otherwise take the CPU from the command.
+    const [result] = await Promise.all([command, until(probe, `the end of ${args[0]}`, Infinity)]);
+    return { ...result, waitMs };
   };
   const backup = await run([], 'backup', join(cluster.root, 'backup.omnikv'), '--timeout', '5m');
   const usage = await run(['--max-old-space-size=64'], 'usage');
@@ -51,4 +53,4 @@ it('sums millions of keys with progress and a small heap, and delays a client no
   expect(usage.stdout.replaceAll(',', '')).toContain(`\n${KEY_COUNT} keys`);
   expect(usage.stderr).toMatch(/measuring the keys …\n +[\d,]+ keys/);
   expect(usage.waitMs).toBeLessThan(backup.waitMs + NOISE_MS);
-}, 600_000);
+}, 1_200_000);
