@@ -118,4 +118,5 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [212, 3502n],
   [216, 3502n],
   [219, 5501n],
+  [220, 646117701n],
 ]);

@@ -113,4 +113,18 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     firstSeed: FIRST_ARCHIVER_SEED,
     kill: story('places the times after a clock that was ahead, and none during it (Y7)'),
   },
+  {
+    id: 220,
+    title: 'a first snapshot that could not be read back at once is never counted',
+    takenFrom: 'rule Y9',
+    edits: [
+      {
+        file: 'src/core/tools/archive/write/upkeep.ts',
+        find: 'stored !== undefined && !history.hasHadSnapshot',
+        replace: 'false',
+      },
+    ],
+    firstSeed: 646_117_701n,
+    kill: story('recovers from an outage between the put of its first snapshot and the check (Y9)'),
+  },
 ];

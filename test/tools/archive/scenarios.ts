@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 
 import type { ArchiveReport } from '../../../src/core/logic/wire/client-messages.js';
 import { PACE, type ArchiveEvent } from '../../../src/core/tools/archive/write/context.js';
+import { StoreError } from '../../../src/core/tools/object-store/store.js';
 import {
   ArchiveWorld,
   type ArchiverPlan,
@@ -87,6 +88,25 @@ export const STORIES = {
     s.store.delete(s.names('.snapshot')[0]!);
     s.world.run(20_000);
     assert.ok(s.report!.windowStartMs! > lostAtMs);
+    s.assertLatest();
+  },
+
+  'recovers from an outage between the put of its first snapshot and the check (Y9)'(s: Scenario) {
+    const { objects } = s.store;
+    objects.get = (name) => {
+      if (name.endsWith('.snapshot')) throw new StoreError('unavailable', 'no answer');
+      return Map.prototype.get.call(objects, name) as Uint8Array | undefined;
+    };
+    s.start();
+    Reflect.deleteProperty(objects, 'get');
+    s.write(5);
+    assert.ok(s.events.some(({ kind }) => kind === 'current'));
+    assert.deepEqual([s.report!.gapCount, s.names('.snapshot').length], [0, 1]);
+    const { logs } = s.world.catalog().contents;
+    s.store.delete(logs.findLast(({ firstIdx, endIdx }) => endIdx > firstIdx)!.name);
+    s.write(1);
+    assert.throws(() => s.world.restore(LATEST), /are missing/);
+    s.world.run(20_000);
     s.assertLatest();
   },
 

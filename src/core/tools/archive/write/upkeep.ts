@@ -1,6 +1,6 @@
 /** The archiver's slow work: it adds snapshots, merges and deletes objects, and reads them back. */
 
-import { objectsOf, sizeOf } from '../model/contents.js';
+import { endOf, objectsOf, sizeOf } from '../model/contents.js';
 import { nameOf, type ArchiveObject, type LogObject } from '../model/names.js';
 import { damaged } from '../model/plan-restore.js';
 import {
@@ -48,7 +48,10 @@ export class Upkeep {
 
   /** Adds a snapshot if one is due. `isFollowing` says whether the history's log is being stored. */
   *snapshot(history: History, isFollowing: () => boolean): Task {
-    const { catalog, cluster, host, pace, keepMs, maxBytes, onEvent } = this.#context;
+    const { catalog, cluster, host, pace, keepMs, maxBytes } = this.#context;
+    const stored = catalog.contents.snapshots.findLast((each) => each.history === history.id);
+    // An earlier attempt may have failed after the store had accepted the history's first snapshot.
+    if (stored !== undefined && !history.hasHadSnapshot) yield* this.#confirm(history, stored);
     const freeBytes = yield* catalog.store.freeBytes();
     if (!isSnapshotDue(catalog.contents, history.id, { keepMs, maxBytes, freeBytes })) return;
     history.interruptedIdx = undefined;
@@ -70,11 +73,7 @@ export class Upkeep {
       const object = yield* catalog.put(name, function* (write) {
         for (let chunk; (chunk = yield* source.next()) !== undefined;) yield* write(chunk);
       });
-      yield* this.#readBack(object);
-      // The next object shows a reader that the history has had a snapshot.
-      history.isCloseWanted = !history.hasHadSnapshot;
-      history.hasHadSnapshot = true;
-      onEvent({ kind: 'snapshot', idx, sizeBytes: object.sizeBytes });
+      yield* this.#confirm(history, object);
     } finally {
       source.close();
     }
@@ -138,6 +137,15 @@ export class Upkeep {
     for (const log of catalog.contents.logs.slice(0, -1)) {
       if (!founded.has(log.history)) yield* catalog.delete(log);
     }
+  }
+
+  *#confirm(history: History, snapshot: ArchiveObject): Task {
+    yield* this.#readBack(snapshot);
+    // The next object shows a reader that the history has had a snapshot.
+    history.isCloseWanted = !history.hasHadSnapshot;
+    history.hasHadSnapshot = true;
+    const { sizeBytes } = snapshot;
+    this.#context.onEvent({ kind: 'snapshot', idx: endOf(snapshot), sizeBytes });
   }
 
   *#readBack(object: ArchiveObject): Task {

@@ -56,7 +56,7 @@ export const FIRST_ARCHIVE_SEED = 3_001n;
 
 export const FIRST_REPLACEMENT_SEED = 3_501n;
 const LAST_REPLACEMENT_SEED = 4_000n;
-/** The bug bank records no seed above this one. */
+/** New features may change the seeds above this one, so the bug bank avoids them where it can. */
 const LAST_RECORDED_SEED = 6_000n;
 
 /** Redis clients replace keys in one range of seeds, and in a quarter of the unrecorded ones. */
