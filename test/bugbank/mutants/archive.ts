@@ -120,8 +120,8 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/tools/archive/write/upkeep.ts',
-        find: 'stored !== undefined && !history.hasHadSnapshot',
-        replace: 'false',
+        find: 'if (history.hasHadSnapshot) {',
+        replace: 'if (true) {',
       },
     ],
     firstSeed: 646_117_701n,

@@ -25,6 +25,10 @@ describe('the archiver', () => {
       expect(() => new ArchiveRun({ prng: new Prng(seed) }).run(), `seed ${seed}`).not.toThrow();
   });
 
+  it('has no gap if a snapshot appears after its put has failed and its log was dropped', () => {
+    expect(() => new ArchiveRun({ prng: new Prng(510) }).run()).not.toThrow();
+  });
+
   it('places those times too if the stamps stay at the wrong one', () => {
     const s = new Scenario();
     s.cluster.holdsStamps = true;

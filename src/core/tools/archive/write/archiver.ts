@@ -16,7 +16,7 @@ import type { Lease, Task } from '../model/ports.js';
 import { encodeFirst, VERSION_MARK } from '../model/records.js';
 import type { Context } from './context.js';
 import { Follower } from './follower.js';
-import { Upkeep } from './upkeep.js';
+import { reachesEnd, Upkeep } from './upkeep.js';
 
 /** How the message about each kind of problem begins. A report names the first that is unresolved. */
 const TOPICS = {
@@ -201,9 +201,8 @@ export class Archiver {
   /** Whether the store can restore all that was put into it. */
   #isRestorable(): boolean {
     const { history } = this.#follower;
-    const window = this.#context.catalog.contents.ranges.at(-1);
     if (history?.hasHadSnapshot !== true || history.endCause !== undefined) return false;
-    return window?.history === history.id && window.toIdx >= history.stored!.idx;
+    return reachesEnd(this.#context.catalog.contents, history);
   }
 
   #isFollowing(): boolean {

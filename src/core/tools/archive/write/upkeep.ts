@@ -1,6 +1,6 @@
 /** The archiver's slow work: it adds snapshots, merges and deletes objects, and reads them back. */
 
-import { endOf, objectsOf, sizeOf } from '../model/contents.js';
+import { endOf, objectsOf, sizeOf, type Contents } from '../model/contents.js';
 import { nameOf, type ArchiveObject, type LogObject } from '../model/names.js';
 import { damaged } from '../model/plan-restore.js';
 import {
@@ -49,11 +49,16 @@ export class Upkeep {
   /** Adds a snapshot if one is due. `isFollowing` says whether the history's log is being stored. */
   *snapshot(history: History, isFollowing: () => boolean): Task {
     const { catalog, cluster, host, pace, keepMs, maxBytes } = this.#context;
-    const stored = catalog.contents.snapshots.findLast((each) => each.history === history.id);
-    // An earlier attempt may have failed after the store had accepted the history's first snapshot.
-    if (stored !== undefined && !history.hasHadSnapshot) yield* this.#confirm(history, stored);
     const freeBytes = yield* catalog.store.freeBytes();
-    if (!isSnapshotDue(catalog.contents, history.id, { keepMs, maxBytes, freeBytes })) return;
+    const { contents } = catalog;
+    if (history.hasHadSnapshot) {
+      if (!isSnapshotDue(contents, history.id, { keepMs, maxBytes, freeBytes })) return;
+    } else if (reachesEnd(contents, history)) {
+      // An earlier attempt failed after the store had accepted its snapshot. That snapshot counts
+      // only if `dropUnfounded` has not deleted the log after it meanwhile.
+      yield* this.#confirm(history, contents.snapshots.at(-1)!);
+      return;
+    }
     history.interruptedIdx = undefined;
     const source = yield* cluster.openSnapshot();
     try {
@@ -173,6 +178,12 @@ export class Upkeep {
       if (!isIntact) throw damaged(`${part.name} is missing or damaged`);
     }
   }
+}
+
+/** Whether the newest snapshot and the log after it lead to the end of what was put. */
+export function reachesEnd({ ranges }: Contents, { id, stored }: History): boolean {
+  const range = ranges.at(-1);
+  return range?.history === id && range.toIdx >= stored!.idx;
 }
 
 function isClosing({ isCloseWanted, buffer }: History): boolean {
