@@ -110,7 +110,8 @@ describe('in a cluster from init --redis', () => {
   it('status reports a killed gateway, and start replaces its socket', async () => {
     const { osPid } = await gatewayOf('status');
     process.kill(osPid, 'SIGKILL');
-    await until(() => !isRunning(osPid), 'the exit');
+    // A process loses its command line some time before it has exited.
+    await until(async () => (await gatewayOf('status')).state !== 'running', 'the exit');
     expect(await gatewayOf('status')).toEqual({ state: 'down' });
     await cluster.ok('start', 'redis');
     expect(await ask({ path }, 'GET greeting')).toBe('$5\r\nhello\r\n');
