@@ -38,6 +38,8 @@ export class Clients {
   /** Serves an Express application, and returns a function that sends it a request. */
   async serve(app) {
     const server = app.listen(0, '127.0.0.1');
+    // On a busy machine, the server could close an idle connection just as `fetch` reuses it.
+    server.keepAliveTimeout = 0;
     await once(server, 'listening');
     this.onClose(() => server.close().closeAllConnections());
     return async (path, headers) => {
