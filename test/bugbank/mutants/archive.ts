@@ -36,7 +36,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/tools/archive/write/follower.ts',
-        find: "if (!isSameLog(theirs, end)) return 'differs';",
+        find: "if (!isSameLog(theirs, ours)) return 'differs';",
         replace: '',
       },
     ],
@@ -64,7 +64,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/tools/archive/write/archiver.ts',
-        find: 'history?.stored?.anchorIdx',
+        find: 'history?.stored?.beforeHeld?.anchorIdx ?? history?.stored?.anchorIdx',
         replace: 'history?.stored?.idx',
       },
     ],
@@ -126,5 +126,47 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     ],
     firstSeed: 646_117_701n,
     kill: story('recovers from an outage between the put of its first snapshot and the check (Y9)'),
+  },
+  {
+    id: 221,
+    title: 'a held stamp alone proves that two logs are one',
+    takenFrom: 'rule Y6',
+    edits: [
+      {
+        file: 'src/core/tools/archive/write/follower.ts',
+        find: '[end.beforeHeld, end]',
+        replace: '[end]',
+      },
+    ],
+    unseenBySimulator: 'a rollback too seldom follows a page that ends with a held stamp',
+    kill: story('keeps older disks apart if its log ends with a stamp that both logs repeat (Y6)'),
+  },
+  {
+    id: 222,
+    title: 'the writes after a held stamp count as earlier than every later time',
+    takenFrom: 'rule Y7',
+    edits: [
+      {
+        file: 'src/core/tools/archive/read/place-time.ts',
+        find: 'if (isHeld) this',
+        replace: 'if (isHeld && position.stampMs >= this.#timeMs) this',
+      },
+    ],
+    unseenBySimulator: 'whole runs are too few, but the sweep of the archiver alone exposes it',
+    kill: story('places no time among the writes whose stamps stood still while it was away (Y7)'),
+  },
+  {
+    id: 223,
+    title: 'a time that one jump of the clock skipped is placed at another jump',
+    takenFrom: 'rule Y7',
+    edits: [
+      {
+        file: 'src/core/tools/archive/read/place-time.ts',
+        find: 'if (timeMs <= step.peakMs',
+        replace: 'if (steps.length === 0 && timeMs <= step.peakMs',
+      },
+    ],
+    unseenBySimulator: 'it needs three wrong clocks in a certain order, which a run too seldom has',
+    kill: story('places no time at the correction of a clock that was ahead and then behind (Y7)'),
   },
 ];

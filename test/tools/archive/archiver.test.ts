@@ -21,7 +21,7 @@ describe('the archiver', () => {
   it.each(Object.entries(STORIES))('%s', (_, story) => story(new Scenario()));
 
   it('keeps the invariants of the simulator under random faults', () => {
-    for (let seed = 1; seed <= sweep({ part: 1, whole: 1_000 }); seed++)
+    for (let seed = 1; seed <= sweep({ part: 1, whole: 2_000 }); seed++)
       expect(() => new ArchiveRun({ prng: new Prng(seed) }).run(), `seed ${seed}`).not.toThrow();
   });
 
@@ -60,6 +60,29 @@ describe('the archiver', () => {
     expect(s.at(kept)).toBe(kept.digest);
   });
 
+  it('gives no later state for a time whose held stamps were pruned (Y7)', () => {
+    const s = new Scenario();
+    s.cluster.holdsStamps = true;
+    s.start().isAlive = false;
+    s.write(1);
+    s.cluster.clockErrorMs = -YEAR_MS;
+    const during = s.write(3);
+    s.cluster.clockErrorMs = 0;
+    const { appliedIdx } = s.cluster.stateMachine;
+    const readLog = s.cluster.readLog.bind(s.cluster);
+    s.cluster.readLog = function* (fromIdx) {
+      const page = yield* readLog(fromIdx);
+      yield 1_000;
+      return { ...page, entries: page.entries.slice(0, 1) };
+    };
+    s.start({ keepMs: 100_000 });
+    s.world.run(30_000);
+    for (const { name, endIdx } of s.world.catalog().contents.logs) {
+      if (endIdx < appliedIdx) s.store.delete(name);
+    }
+    expect(() => s.at(during)).toThrow('cannot be placed');
+  });
+
   it('claims no time for a snapshot that has lost the writes during its transfer (Y9)', () => {
     const s = new Scenario();
     const openSnapshot = s.cluster.openSnapshot.bind(s.cluster);
@@ -88,6 +111,16 @@ describe('the archiver', () => {
     expect(() => s.world.restore({ kind: 'before', idx })).toThrow('histories 1 and 2');
     expect(s.world.restore({ kind: 'before', idx, history: 1 })).toBe(digest);
     expect(s.report).toMatchObject({ gapCount: 1, error: undefined });
+  });
+
+  it('suggests --history for a time that two histories have', () => {
+    const s = new Scenario();
+    s.start();
+    const { trueMs: timeMs, digest } = s.write(3);
+    for (const name of [...s.names('.log'), ...s.names('.snapshot')])
+      s.store.objects.set(name.replace('000001-', '000002-'), s.store.objects.get(name)!);
+    expect(() => s.world.restore({ kind: 'at', timeMs })).toThrow('1 and 2: add --history N');
+    expect(s.world.restore({ kind: 'at', timeMs, history: 1 })).toBe(digest);
   });
 
   it('does not continue a history whose last entries are damaged (Y6)', () => {

@@ -55,6 +55,17 @@ export class Scenario {
     bytes[bytes.length >> 1]! ^= 1;
   }
 
+  /** Makes the entries from `idx` on look undecided, until the returned function is called. */
+  hideLogFrom(idx: number): () => void {
+    const readLog = this.cluster.readLog.bind(this.cluster);
+    this.cluster.readLog = function* (fromIdx) {
+      const page = yield* readLog(fromIdx);
+      const entries = page.entries.slice(0, Math.max(0, idx - fromIdx));
+      return { ...page, entries, decidedIdx: Math.min(idx, page.decidedIdx) };
+    };
+    return () => (this.cluster.readLog = readLog);
+  }
+
   get gaps(): string[] {
     return this.events.flatMap((event) => (event.kind === 'gap' ? event.cause : []));
   }
@@ -79,6 +90,54 @@ export const STORIES = {
     s.assertLatest();
     assert.equal(s.at(undone), undone.digest);
     assert.deepEqual(s.gaps, ['differs']);
+  },
+
+  'keeps older disks apart if its log ends with a stamp that both logs repeat (Y6)'(s: Scenario) {
+    const { cluster } = s;
+    cluster.holdsStamps = true;
+    let archiver = s.start();
+    cluster.clockErrorMs = -YEAR_MS;
+    for (const isRestarted of [false, true]) {
+      s.write(2);
+      const { appliedIdx: stampIdx } = cluster.stateMachine;
+      const showAll = s.hideLogFrom(stampIdx + 1);
+      s.write(1);
+      s.world.run(10_000);
+      do {
+        cluster.rollBack(2);
+        cluster.write();
+        cluster.write();
+      } while (cluster.instants.at(-1)!.idx !== stampIdx);
+      showAll();
+      archiver.isAlive = !isRestarted;
+      if (isRestarted) archiver = s.start();
+      s.write(2);
+      s.assertLatest();
+    }
+    assert.deepEqual(s.gaps, ['differs', 'differs']);
+  },
+
+  'places no time among the writes whose stamps stood still while it was away (Y7)'(s: Scenario) {
+    s.cluster.holdsStamps = true;
+    s.start().isAlive = false;
+    const before = s.write(2);
+    s.cluster.clockErrorMs = -YEAR_MS;
+    const during = s.write(3);
+    s.cluster.clockErrorMs = 0;
+    const after = s.write(2);
+    s.start();
+    assert.throws(() => s.at(during), /cannot be placed/);
+    for (const instant of [before, after]) assert.equal(s.at(instant), instant.digest);
+  },
+
+  'places no time at the correction of a clock that was ahead and then behind (Y7)'(s: Scenario) {
+    s.start();
+    const instants = [YEAR_MS, 0, YEAR_MS, -YEAR_MS, 0].map((errorMs) => {
+      s.cluster.clockErrorMs = errorMs;
+      return s.write(3);
+    });
+    assert.throws(() => s.at(instants[0]!), /cannot be placed/);
+    assert.equal(s.at(instants[4]!), instants[4]!.digest);
   },
 
   'notices a deleted snapshot within 20 s, and begins again (Y9)'(s: Scenario) {

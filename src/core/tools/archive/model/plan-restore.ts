@@ -51,8 +51,16 @@ export function placeOfIndex(contents: Contents, idx: number): Place {
   const ranges = contents.ranges.filter(({ fromIdx, toIdx }) => fromIdx <= idx && idx <= toIdx);
   if (ranges.length === 0) throw outside(contents, { kind: 'before', idx });
   if (ranges.length === 1) return { history: ranges[0]!.history, idx };
-  const numbers = ranges.map(({ history }) => numberOf(history)).join(' and ');
-  throw notArchived(contents, `index ${idx} is in the histories ${numbers}: add --history N`);
+  throw inSeveralHistories(contents, `index ${idx}`, ranges);
+}
+
+export function inSeveralHistories(
+  contents: Contents,
+  moment: string,
+  places: readonly { readonly history: string }[],
+): OmnikvError {
+  const numbers = places.map(({ history }) => numberOf(history)).join(' and ');
+  return notArchived(contents, `${moment} is in the histories ${numbers}: add --history N`);
 }
 
 export function rangeAt({ ranges }: Contents, { history, idx }: Place): Range | undefined {

@@ -3,13 +3,17 @@
 import { crc32 } from '../../../base/codec/checksum.js';
 import { isClockEntry, wallTimeOf } from '../../../logic/kv/operations/command-codec.js';
 
-export interface Position {
+/** Identifies the end of a log. */
+export interface Tail {
   /** The index of the next entry. */
   idx: number;
   /** The index of the last entry with a time, or 0 if none is known. */
   anchorIdx: number;
   /** The checksum of the entries from `anchorIdx` on. Two logs that agree in it are one (Y6). */
   tailCrc: number;
+}
+
+export interface Position extends Tail {
   /** How often the time has fallen. */
   era: number;
   /** The time from which it last fell, or 0. The objects that show the fall may be pruned. */
@@ -20,6 +24,11 @@ export interface Position {
   entryMs: number;
   /** The time in the last stamp. */
   stampMs: number;
+  /**
+   * If the log ends with held stamps, the tail before them. Another log may have the same held stamp
+   * at the same index, so this tail must agree too. Objects do not store it.
+   */
+  beforeHeld?: Tail | undefined;
 }
 
 /** The clocks of two leaders may differ by this much before the time counts as fallen. */
@@ -59,10 +68,13 @@ export function beginEra(position: Position, timeMs: number): void {
 
 export function pass(position: Position, entry: Uint8Array): void {
   const timeMs = wallTimeOf(entry);
+  const isHeld = timeMs > 0 && isHeldStamp(position, entry);
+  const { idx, anchorIdx, tailCrc, beforeHeld } = position;
+  position.beforeHeld = isHeld ? (beforeHeld ?? { idx, anchorIdx, tailCrc }) : undefined;
   if (timeMs > 0) {
     position.anchorIdx = position.idx;
     position.tailCrc = 0;
-    if (!isHeldStamp(position, entry)) {
+    if (!isHeld) {
       position.timeMs = Math.max(position.timeMs, timeMs);
       position.entryMs = Math.max(position.entryMs, timeMs);
     }
@@ -72,6 +84,6 @@ export function pass(position: Position, entry: Uint8Array): void {
   position.idx += 1;
 }
 
-export function isSameLog(one: Position, other: Position): boolean {
+export function isSameLog(one: Tail, other: Tail): boolean {
   return one.anchorIdx === other.anchorIdx && one.tailCrc === other.tailCrc;
 }

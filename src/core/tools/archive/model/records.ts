@@ -52,7 +52,7 @@ const block = record<Block>({
     read: (reader) => reader.view(MAX_REDIS_FRAME_BYTES, 'entries'),
   },
 });
-const start = record<Position>({
+const start = record<Omit<Position, 'beforeHeld'>>({
   idx: uint,
   anchorIdx: uint,
   tailCrc: uint,

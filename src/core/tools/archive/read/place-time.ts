@@ -8,9 +8,16 @@
 
 import { OmnikvError } from '../../../base/errors.js';
 import { wallTimeOf } from '../../../logic/kv/operations/command-codec.js';
-import { formatTime, type Contents } from '../model/contents.js';
+import { byEnd, formatTime, type Contents } from '../model/contents.js';
 import { isFormat1, numberOf, type LogObject } from '../model/names.js';
-import { inHistory, outside, rangeAt, type Moment, type Place } from '../model/plan-restore.js';
+import {
+  inHistory,
+  inSeveralHistories,
+  outside,
+  rangeAt,
+  type Moment,
+  type Place,
+} from '../model/plan-restore.js';
 import { findReplaced } from '../model/plan-upkeep.js';
 import type { Task } from '../model/ports.js';
 import { CLOCK_TOLERANCE_MS, fallOf, isHeldStamp, type Position } from '../model/position.js';
@@ -47,13 +54,16 @@ export function* placeTime(catalog: Catalog, moment: Extract<Moment, { kind: 'at
       return yield* placeTime(catalog, moment);
     }
     if (step === 'gap') throw outside(contents, moment);
-    // The log has passed the time before, in objects that are gone and cannot show a jump.
-    if (steps.length === 0 && timeMs <= step.peakMs && mayCorrectFall(era, step))
+    // The log has passed the time before. Even if that was a jump, this step may be another one.
+    if (timeMs <= step.peakMs && mayCorrectFall(era, step))
       step.doubt ??= { history: step.history, idx: era[0]!.firstIdx };
     steps.push(withFalls(eras, at, step));
   }
   const [first, ...others] = steps.filter(({ isJump }) => !isJump);
   const other = others.find(({ history, idx }) => history !== first!.history || idx !== first!.idx);
+  // Two writers can leave histories that overlap although the clock was right.
+  if (other !== undefined && other.idx === first!.idx)
+    throw inSeveralHistories(contents, formatTime(timeMs), [first!, other]);
   if (other !== undefined) throw uncertain(timeMs, first!, other);
   const best = first ?? steps.at(-1);
   if (best?.doubt !== undefined) throw uncertain(timeMs, best, best.doubt);
@@ -70,7 +80,10 @@ function erasOf(contents: Contents): Era[] {
     if (!eras.has(key)) eras.set(key, []);
     eras.get(key)!.push(log);
   }
-  return [...eras.values()];
+  // If two objects have the same start, the contents list the longer one first.
+  return [...eras.values()].map((logs) =>
+    logs.sort((a, b) => a.firstIdx - b.firstIdx || a.fromMs - b.fromMs || byEnd(a, b)),
+  );
 }
 
 /** Returns undefined if an object turns out to be missing or damaged. */
@@ -78,11 +91,14 @@ function* findStep(catalog: Catalog, era: Era, timeMs: number): Task<Step | 'gap
   const at = era.findIndex(({ toMs }) => toMs >= timeMs);
   const [previous, log] = [era[at - 1], era[at]!];
   if (timeMs <= log.fromMs && previous?.endIdx !== log.firstIdx) return 'gap';
-  // A held stamp just before the object concerns the step too.
-  const hasLead = previous?.endIdx === log.firstIdx && !isFormat1(previous.name);
-  const search = new StepSearch(log.history, timeMs, timeMs <= log.fromMs ? previous!.toMs : 0);
+  // Every held stamp since the time last rose concerns the step too.
+  const riseAt = era.slice(0, at).findLastIndex(({ fromMs }) => fromMs < log.fromMs);
+  const logs = era.slice(Math.max(0, riseAt));
+  const startMs = timeMs <= log.fromMs ? previous!.toMs : logs[0]!.fromMs;
+  const search = new StepSearch(log.history, timeMs, startMs);
   let position: Position | undefined;
-  for (const next of era.slice(hasLead ? at - 1 : at)) {
+  for (const next of logs) {
+    search.isCutOff = search.step === undefined && followsLostEntries(catalog.contents, next);
     // No name shows where the time falls in a file of format 1, so all of it is read.
     const visit = (here: Position, entry: Uint8Array | undefined): boolean =>
       search.visit(here, entry) && !isFormat1(next.name);
@@ -92,13 +108,24 @@ function* findStep(catalog: Catalog, era: Era, timeMs: number): Task<Step | 'gap
   return search.step;
 }
 
+/** Whether the entry before the object was pruned or lost. A history begins with an early object. */
+function followsLostEntries({ logs }: Contents, { history, firstIdx }: LogObject): boolean {
+  const precedes = (log: LogObject): boolean =>
+    log.firstIdx === firstIdx
+      ? log.form === 'early' || isFormat1(log.name)
+      : log.firstIdx < firstIdx && firstIdx <= log.endIdx;
+  return !logs.some((log) => log.history === history && precedes(log));
+}
+
 /** Finds the step, and reads on for as long as a clock could have been wrong by its length. */
 class StepSearch {
   step: Step | undefined;
+  /** Set if the entries before the next position are unknown, and so may include a held stamp. */
+  isCutOff = false;
   readonly #history: string;
   readonly #timeMs: number;
   #lastMs: number;
-  /** The first held stamp since the time last rose, if its writes may be of the time or later. */
+  /** The first held stamp since the time last rose. Its writes may be of any time in the step. */
   #held: Place | undefined;
 
   constructor(history: string, timeMs: number, lastMs: number) {
@@ -118,6 +145,8 @@ class StepSearch {
       if (mayBeJump || landingMs < this.#timeMs) step.doubt ??= here;
       return this.isOver(position);
     }
+    if (this.isCutOff && position.stampMs >= this.#lastMs) this.#held ??= here;
+    this.isCutOff = false;
     const entryMs = entry === undefined || isHeld ? 0 : wallTimeOf(entry);
     for (const toMs of [position.timeMs, entryMs]) {
       const fromMs = this.#lastMs;
@@ -134,7 +163,7 @@ class StepSearch {
         };
       else if (toMs > this.#lastMs) [this.#lastMs, this.#held] = [toMs, undefined];
     }
-    if (isHeld && position.stampMs >= this.#timeMs) this.#held ??= here;
+    if (isHeld) this.#held ??= here;
     return this.isOver(position);
   }
 

@@ -303,7 +303,7 @@ export class Archiver {
     // A store that cannot be listed may have lost anything.
     const knownAtMs = Math.min(completeAtMs ?? 0, this.#listedAtMs + pace.listMs);
     const topic = (Object.keys(TOPICS) as Topic[]).find((each) => this.#problems.has(each));
-    const anchorIdx = history?.stored?.anchorIdx;
+    const anchorIdx = history?.stored?.beforeHeld?.anchorIdx ?? history?.stored?.anchorIdx;
     return {
       keepFromIdx: anchorIdx === 0 ? undefined : anchorIdx,
       ageMs:

@@ -5,6 +5,7 @@
 
 import { byEnd, endOf, historiesOf } from '../model/contents.js';
 import { FORMAT_1_HISTORY, historyAfter, nameOf, numberOf } from '../model/names.js';
+import { logFor } from '../model/plan-restore.js';
 import type { LogPage, Task } from '../model/ports.js';
 import {
   CLOCK_TOLERANCE_MS,
@@ -75,6 +76,10 @@ export class Follower {
         end = reached;
       }
     }
+    // The last entry may be a held stamp, and be followed by objects without entries.
+    const last = logFor(catalog.contents, { history: id, idx: end.idx - 1 });
+    if (last !== undefined && end.anchorIdx === end.idx - 1)
+      end.beforeHeld ??= (yield* scanLog(catalog, last, () => false))?.beforeHeld;
     const isComparable = end.idx >= (snapshot?.idx ?? 1);
     if (!isComparable) end = positionAt(snapshot?.idx ?? 0, snapshot?.timeMs);
     this.history = {
@@ -182,9 +187,11 @@ export class Follower {
     const { end } = buffer;
     if (page.decidedIdx < end.idx) return 'differs';
     if (end.anchorIdx > 0) {
-      const theirs = yield* this.#readTail(end.anchorIdx, end.idx);
-      if (theirs === undefined) return 'compacted';
-      if (!isSameLog(theirs, end)) return 'differs';
+      for (const ours of end.beforeHeld === undefined ? [end] : [end.beforeHeld, end]) {
+        const theirs = yield* this.#readTail(ours.anchorIdx, ours.idx);
+        if (theirs === undefined) return 'compacted';
+        if (!isSameLog(theirs, ours)) return 'differs';
+      }
     } else {
       // Format 1 stored nothing from before its first snapshot, which has the time of the last entry.
       const theirs = id === FORMAT_1_HISTORY ? yield* this.#findTail(end.idx) : undefined;
