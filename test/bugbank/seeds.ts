@@ -99,7 +99,7 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [164, 4001n],
   [165, 4001n],
   [166, 4007n],
-  [167, 5022n],
+  [167, 5007n],
   [168, 5021n],
   [169, 5003n],
   [172, 5013n],

@@ -13,6 +13,7 @@ import { numberOf } from '../../archive/model/names.js';
 import type { Moment } from '../../archive/model/plan-restore.js';
 import type { Task } from '../../archive/model/ports.js';
 import { Catalog } from '../../archive/read/catalog.js';
+import { placeTime } from '../../archive/read/place-time.js';
 import { replayMoment, replayTo } from '../../archive/read/replay.js';
 import type { ArchiveEvent } from '../../archive/write/context.js';
 import type { Mark } from '../base/marks.js';
@@ -99,6 +100,22 @@ export class ArchiveRun {
         47,
         'the archive lacks the latest state long after the last fault',
       );
+    this.#checkTimes();
+  }
+
+  /** A wrong clock affects few instants, which the restores of random moments seldom meet. */
+  #checkTimes(): void {
+    const catalog = this.#world.catalog();
+    for (const { trueMs: timeMs, idx, isUndone } of this.#world.cluster.instants) {
+      if (isUndone) continue;
+      try {
+        const place = atOnce(placeTime(catalog, { kind: 'at', timeMs }));
+        if (place.idx !== idx)
+          throw new InvariantViolation(46, `${timeMs} is placed at index ${place.idx}, not ${idx}`);
+      } catch (error) {
+        if (errorIdOf(error) === undefined) throw error;
+      }
+    }
   }
 
   #inject(fault: Fault): void {

@@ -111,6 +111,7 @@ export class PlayedCluster {
     this.stateMachine = new KvStateMachine();
     for (const entry of kept) this.#append(commandOf(entry));
     this.#script = [];
+    this.#stampMs = this.stateMachine.stampMs;
     this.#writtenIdx = undone[0]!.writtenIdx;
     this.#compactedIdx = this.keepFromIdx = 0;
     this.reconnect();
