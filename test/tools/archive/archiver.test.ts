@@ -83,6 +83,10 @@ describe('the archiver', () => {
     expect(() => s.at(during)).toThrow('cannot be placed');
   });
 
+  it('gives no later state if a held stamp before the first snapshot was pruned (Y7)', () => {
+    expect(() => new ArchiveRun({ prng: new Prng(2_855) }).run()).not.toThrow();
+  });
+
   it('claims no time for a snapshot that has lost the writes during its transfer (Y9)', () => {
     const s = new Scenario();
     const openSnapshot = s.cluster.openSnapshot.bind(s.cluster);

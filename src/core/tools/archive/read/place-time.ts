@@ -108,13 +108,18 @@ function* findStep(catalog: Catalog, era: Era, timeMs: number): Task<Step | 'gap
   return search.step;
 }
 
-/** Whether the entry before the object was pruned or lost. A history begins with an early object. */
+/** Whether the entry before the object was pruned or lost. */
 function followsLostEntries({ logs }: Contents, { history, firstIdx }: LogObject): boolean {
   const precedes = (log: LogObject): boolean =>
     log.firstIdx === firstIdx
-      ? log.form === 'early' || isFormat1(log.name)
+      ? beginsHistory(log) || isFormat1(log.name)
       : log.firstIdx < firstIdx && firstIdx <= log.endIdx;
   return !logs.some((log) => log.history === history && precedes(log));
+}
+
+/** The first object of a history has neither entries nor a duration. */
+function beginsHistory({ form, firstIdx, endIdx, fromMs, toMs }: LogObject): boolean {
+  return form === 'early' && firstIdx === endIdx && fromMs === toMs;
 }
 
 /** Finds the step, and reads on for as long as a clock could have been wrong by its length. */
