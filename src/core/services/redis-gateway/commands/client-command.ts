@@ -50,7 +50,7 @@ export function checkName(what: string, name: ByteString): ErrorReply | undefine
 function setName([, , name = '']: Arguments, client: ClientState): Reply {
   const error = checkName('Client names', name);
   if (error !== undefined) return error;
-  client.name = copyOf(name);
+  client.settings.name = copyOf(name);
   client.gateway.namedClients.add(client);
   return OK;
 }
@@ -62,7 +62,7 @@ function setInfo([, , attribute = '', value = '']: Arguments, client: ClientStat
   }
   const error = checkName(attribute, value);
   if (error !== undefined) return error;
-  client[key === 'lib-name' ? 'libraryName' : 'libraryVersion'] = copyOf(value);
+  client.settings[key === 'lib-name' ? 'libraryName' : 'libraryVersion'] = copyOf(value);
   return OK;
 }
 
@@ -110,7 +110,8 @@ function describe(
   const clients = clientsOf(caller).filter(filter);
   const lines = ofOthers.filter(filter).map(({ line }) => line);
   let sizeBytes = lines.reduce((sum, { length }) => sum + length, 0);
-  for (const { name, libraryName, libraryVersion } of clients) {
+  for (const { settings } of clients) {
+    const { name, libraryName, libraryVersion } = settings;
     sizeBytes += LINE_BYTES + name.length + libraryName.length + libraryVersion.length;
   }
   if (sizeBytes > caller.gateway.limits.unansweredBudgetBytes) {
@@ -187,15 +188,15 @@ async function unblock(args: Arguments, caller: ClientState): Promise<Reply> {
 
 function setReplyMode([, , word = '']: Arguments, client: ClientState): Answer {
   const mode = word.toLowerCase();
-  if (mode === 'on' || mode === 'off') client.replyMode = mode;
+  if (mode === 'on' || mode === 'off') client.settings.replyMode = mode;
   else if (mode !== 'skip') throw syntaxError();
-  else if (client.replyMode !== 'off') client.replyMode = 'skipNext';
+  else if (client.settings.replyMode !== 'off') client.settings.replyMode = 'skipNext';
   return mode === 'on' ? OK : NO_REPLY;
 }
 
 /** The gateway closes a connection that uses too much memory all the same, as it must (G2). */
 function setNoEvict([, , word = '']: Arguments, client: ClientState): Reply {
-  client.isNoEvict = isFirstOf(word, 'on', 'off');
+  client.settings.isNoEvict = isFirstOf(word, 'on', 'off');
   return OK;
 }
 
@@ -213,7 +214,7 @@ function isFirstOf(word: ByteString, first: string, second: string): boolean {
 
 const SUBCOMMANDS = withSubcommands('client', {
   id: { arity: 2, run: (_args, client) => client.id },
-  getname: { arity: 2, run: (_args, { name }) => (name === '' ? null : name) },
+  getname: { arity: 2, run: (_args, { settings: { name } }) => (name === '' ? null : name) },
   setname: { arity: 3, usage: '<name>', run: setName },
   setinfo: { arity: 4, usage: '(LIB-NAME|LIB-VER) <value>', run: setInfo },
   info: { arity: 2, run: (_args, client) => ({ kind: 'verbatim', text: lineOf(client) }) },

@@ -11,7 +11,7 @@ function flagsOf(client: ClientState): string {
     client.waiter === undefined ? '' : 'b',
     client.tracker === undefined ? '' : 't',
     client.tracker?.mode === 'bcast' ? 'B' : '',
-    client.isNoEvict ? 'e' : '',
+    client.settings.isNoEvict ? 'e' : '',
   ];
   return flags.join('') || 'N';
 }
@@ -21,7 +21,7 @@ function fieldsOf(client: ClientState): Record<string, string | number> {
   return {
     addr: client.address,
     laddr: client.localAddress,
-    name: client.name,
+    name: client.settings.name,
     age: secondsSince(client.connectedAtMs),
     idle: secondsSince(client.activeAtMs),
     flags: flagsOf(client),
@@ -36,8 +36,8 @@ function fieldsOf(client: ClientState): Record<string, string | number> {
     cmd: client.lastCommand,
     user: userNameOf(client),
     resp: client.protocol,
-    'lib-name': client.libraryName,
-    'lib-ver': client.libraryVersion,
+    'lib-name': client.settings.libraryName,
+    'lib-ver': client.settings.libraryVersion,
   };
 }
 

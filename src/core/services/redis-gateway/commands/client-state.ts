@@ -2,7 +2,6 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Grouped } from '../../../logic/redis-commands/model/command-groups.js';
-import type { ProtocolVersion } from '../../../logic/redis-commands/model/reply.js';
 import type { CommandCounts } from '../../../logic/redis-commands/statistics/command-counts.js';
 import type { Discovery } from '../events/discovery.js';
 import type { Subscriber, Subscriptions } from '../events/subscriptions.js';
@@ -20,15 +19,13 @@ import type { RedisVersion } from '../requests/redis-version.js';
 import type { SlowCommands } from '../requests/slow-commands.js';
 import type { Tracker } from '../tracking/tracker.js';
 import type { Tracking } from '../tracking/tracking.js';
+import type { ClientSettings } from './client-settings.js';
 import type { GuessThrottle } from './guess-throttle.js';
 import type { Monitor, Monitors } from './monitors.js';
 import type { Settings } from './settings.js';
 import type { Totals } from './totals.js';
 
 export type GatewayCommand = ConnectionCommand<ClientState>;
-
-/** CLIENT REPLY SKIP sets `skipNext`, which becomes `skip` after that command, and then `on`. */
-export type ReplyMode = 'on' | 'off' | 'skipNext' | 'skip';
 
 /** A client as CLIENT LIST shows it. */
 export interface ListedClient {
@@ -108,15 +105,9 @@ export interface ClientState extends Caller, Subscriber, Monitor {
   readonly inputBytes: number;
   readonly unreadBytes: number;
   readonly isAuthenticated: boolean;
-  protocol: ProtocolVersion;
-  db: number;
-  replyMode: ReplyMode;
-  isNoEvict: boolean;
+  readonly settings: ClientSettings;
   /** Undefined while client tracking is off. */
   tracker: Tracker | undefined;
-  name: ByteString;
-  libraryName: ByteString;
-  libraryVersion: ByteString;
   authenticate(login: ConnectedUser | undefined): void;
   /** Returns to the state of a new connection, except for its subscriptions and its library. */
   reset(): void;

@@ -45,12 +45,12 @@ function select([, text = '']: Arguments, client: ClientState): Reply {
   if (index < 0 || index >= REDIS_DATABASES) return errorReply('ERR DB index is out of range');
   const { db = Number(index) } = client.login ?? {};
   if (db !== Number(index)) return errorReply(`NOPERM this user may use only database ${db}`);
-  client.db = Number(index);
+  client.settings.db = Number(index);
   return OK;
 }
 
 function noteSelected([, index]: Arguments, reply: ByteString, client: ClientState): void {
-  if (!isError(reply)) client.db = Number(index);
+  if (!isError(reply)) client.settings.db = Number(index);
 }
 
 function redactAuth(args: Arguments): Arguments {
@@ -110,7 +110,7 @@ async function hello(args: Arguments, client: ClientState): Promise<Reply> {
   }
   if (version !== 2n && version !== 3n) return errorReply('NOPROTO unsupported protocol version');
   let credentials: readonly [ByteString, ByteString] | undefined;
-  let name = client.name;
+  let name = client.settings.name;
   for (let at = 2; at < args.length; at++) {
     const option = args[at]!.toLowerCase();
     if (option === 'auth' && at + 2 < args.length) credentials = [args[++at]!, args[++at]!];
@@ -123,9 +123,9 @@ async function hello(args: Arguments, client: ClientState): Promise<Reply> {
   if (error !== undefined) return error;
   if (!client.isAuthenticated) return HELLO_NEEDS_AUTH;
   const redisVersion = await client.gateway.redisVersion.read();
-  client.name = copyOf(name);
+  client.settings.name = copyOf(name);
   client.gateway.namedClients.add(client);
-  client.protocol = version === 3n ? 3 : 2;
+  client.settings.protocol = version === 3n ? 3 : 2;
   // RESP2 would take an invalidation for the next reply.
   if (client.protocol === 2 && client.tracker?.redirect === undefined) stopTracking(client);
   const fields = {

@@ -57,7 +57,7 @@ export class NamedClients {
 
   /** Call this when a client may have got a name. */
   add(client: ClientState): void {
-    if (client.name === '') return;
+    if (client.settings.name === '') return;
     this.#clients.add(client);
     this.#checkLater();
   }
@@ -123,7 +123,7 @@ export class NamedClients {
     const entries = new Map<string, Entry>();
     let sizeBytes = 0;
     for (const client of this.#clients) {
-      if (client.name === '' || client.isClosing) {
+      if (client.settings.name === '' || client.isClosing) {
         this.#clients.delete(client);
         continue;
       }

@@ -17,7 +17,8 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import type { ProtocolVersion } from '../../../logic/redis-commands/model/reply.js';
 import { fullNameOf } from '../../../logic/redis-commands/model/signature.js';
-import type { ClientState, GatewayState, ReplyMode } from '../commands/client-state.js';
+import { ClientSettings } from '../commands/client-settings.js';
+import type { ClientState, GatewayState } from '../commands/client-state.js';
 import { stopTracking } from '../commands/tracking-commands.js';
 import type { ConnectedUser } from '../events/users.js';
 import type { Connection, Shown } from '../model/connection.js';
@@ -73,19 +74,13 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     pattern: new Set(),
     shard: new Set(),
   };
+  readonly settings = new ClientSettings();
   activeAtMs: number;
   isAuthenticated = false;
   login: ConnectedUser | undefined;
   tracker: Tracker | undefined;
   user = 0;
-  protocol: ProtocolVersion = 2;
-  db = 0;
-  replyMode: ReplyMode = 'on';
-  isNoEvict = false;
   lastCommand = 'NULL';
-  name = '';
-  libraryName = '';
-  libraryVersion = '';
 
   readonly #socket: Duplex;
   readonly #context: ConnectionContext;
@@ -133,6 +128,14 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     });
     socket.on('error', () => this.destroy());
     socket.on('close', () => this.destroy());
+  }
+
+  get protocol(): ProtocolVersion {
+    return this.settings.protocol;
+  }
+
+  get db(): number {
+    return this.settings.db;
   }
 
   get waiter(): ClientState['waiter'] {
@@ -206,8 +209,7 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     if (this.isClosing) return;
     this.gateway.totals.countReply(bytes);
     this.#unansweredBytes -= this.#commandSizes[this.#answeredCount++] ?? 0;
-    if (this.replyMode === 'on') this.#write(bytes);
-    else if (this.replyMode !== 'off') this.replyMode = this.replyMode === 'skip' ? 'on' : 'skip';
+    if (this.settings.takesReply()) this.#write(bytes);
     this.tracker?.afterReply();
     if (this.#isQuitting) this.#stopExecuting();
   }
@@ -249,11 +251,7 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     this.#pipeline.reset();
     stopTracking(this);
     this.gateway.monitors.remove(this);
-    this.protocol = 2;
-    this.db = 0;
-    this.replyMode = 'on';
-    this.isNoEvict = false;
-    this.name = '';
+    this.settings.reset();
     this.#logOut();
   }
 

@@ -45,7 +45,6 @@ export interface Shown extends CommandSignature {
 }
 
 export interface Connection extends Caller {
-  db: number;
   readonly tracker: ReadTracker | undefined;
   /** While this is false, only commands with `isAllowedBeforeAuth` run. */
   readonly isAuthenticated: boolean;

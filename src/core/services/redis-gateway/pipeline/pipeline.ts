@@ -46,6 +46,34 @@ export interface PipelineContext<C> extends PlannerContext<C> {
   readonly subscriptions: Subscriptions;
 }
 
+/** What the connection has in progress. Only a `ready` pipeline starts a command (G3). */
+type State =
+  /** `isReadOnly` limits the next run to reads, because they cannot share a batch with writes. */
+  | { readonly kind: 'ready'; readonly isReadOnly: boolean }
+  /** A run waits for its results. */
+  | { readonly kind: 'running' }
+  /** A run has failed for lack of a quorum, and is sent again until it has results (G31). */
+  | { readonly kind: 'awaitingQuorum' }
+  /** A command waits for a key to change. */
+  | { readonly kind: 'blocked'; readonly waiter: Waiter }
+  /** The gateway executes a command itself, or deletes native keys for a flush. */
+  | { readonly kind: 'inTask' };
+
+/** How much the client still expects. */
+type Phase =
+  | 'open'
+  /** The remaining commands are answered, but one that would block closes the connection. */
+  | 'ending'
+  /** Like `ending`, but the client has probably timed out, so a failed run is not sent again (G6). */
+  | 'givenUp'
+  | 'closed';
+
+const READY: State = { kind: 'ready', isReadOnly: false };
+const READY_FOR_READS: State = { kind: 'ready', isReadOnly: true };
+const RUNNING: State = { kind: 'running' };
+const AWAITING_QUORUM: State = { kind: 'awaitingQuorum' };
+const IN_TASK: State = { kind: 'inTask' };
+
 const MAX_RUN_PLANS = 1_024;
 const UNIT_TOO_LARGE =
   `ERR omnikv allows at most ${MAX_UNIT_BYTES} bytes in a command or transaction, with its ` +
@@ -73,19 +101,13 @@ export class Pipeline<C extends Connection> implements Run {
   #startedAtMs = 0;
   /** Plans that come before the inbox. The next one to start is the last element. */
   #planned: Plan[] = [];
-  #waiter: Waiter | undefined;
   /** See `BlockedCommand.ticket`. */
   #ticket = 0;
   readonly #forecast = new PopForecast();
-  /** Whether the next run has only reads, because they cannot share a batch with writes. */
-  #isReadNext = false;
-  #isBusy = false;
+  #state = READY;
+  #phase: Phase = 'open';
+  /** Keeps a reply's callbacks from entering `run` a second time. */
   #isStarting = false;
-  #isClosed = false;
-  #mayBlock = true;
-  #hasGivenUp = false;
-  /** Whether the run in progress has already failed for lack of a quorum. */
-  #awaitsQuorum = false;
 
   constructor(context: PipelineContext<C>, connection: C) {
     this.#context = context;
@@ -100,12 +122,12 @@ export class Pipeline<C extends Connection> implements Run {
 
   /** Whether every command has been answered. */
   get isIdle(): boolean {
-    return !this.#isBusy && this.#planned.length === 0 && this.#inbox.isEmpty;
+    return this.#isReady && this.#planned.length === 0 && this.#inbox.isEmpty;
   }
 
   /** The command that is blocked, if there is one. */
   get waiter(): Waiter | undefined {
-    return this.#waiter;
+    return this.#state.kind === 'blocked' ? this.#state.waiter : undefined;
   }
 
   /** The number of commands in the open MULTI, or undefined if there is none. */
@@ -120,7 +142,15 @@ export class Pipeline<C extends Connection> implements Run {
 
   /** The memory of the transactions whose EXEC has no reply yet. It may be an overestimate. */
   get executingBytes(): number {
-    return this.#isBusy || this.#planned.length > 0 ? this.#planner.executingBytes : 0;
+    return this.#isReady && this.#planned.length === 0 ? 0 : this.#planner.executingBytes;
+  }
+
+  get #isReady(): boolean {
+    return this.#state.kind === 'ready';
+  }
+
+  get #isClosed(): boolean {
+    return this.#phase === 'closed';
   }
 
   /** Frees `openTransactionBytes`, and makes the EXEC of that transaction fail. */
@@ -138,7 +168,7 @@ export class Pipeline<C extends Connection> implements Run {
     if (this.#isStarting || this.#isClosed) return;
     this.#isStarting = true;
     try {
-      while (!this.#isBusy && !this.isIdle && !this.#connection.isCongested) this.#startNext();
+      while (this.#isReady && !this.isIdle && !this.#connection.isCongested) this.#startNext();
     } catch (error) {
       // The caller may be delivering a batch, which also has the replies of other connections.
       this.#abort(String(error));
@@ -155,14 +185,15 @@ export class Pipeline<C extends Connection> implements Run {
 
   /** From now on, a command that is or would be blocked closes the connection instead. */
   stopBlocking(): void {
-    this.#mayBlock = false;
-    this.#waiter?.cancel();
+    if (this.#phase === 'open') this.#phase = 'ending';
+    this.waiter?.cancel();
   }
 
   /** The client sends nothing more, and may be gone, so nothing is popped for it (G6). */
   endInput(): void {
     const waitedMs = this.#context.cluster.ports.clock.nowMs() - this.#startedAtMs;
-    this.#hasGivenUp = this.#running.length > 0 && waitedMs >= GIVE_UP_MS;
+    if (!this.#isClosed && this.#running.length > 0 && waitedMs >= GIVE_UP_MS)
+      this.#phase = 'givenUp';
     this.stopBlocking();
   }
 
@@ -171,7 +202,8 @@ export class Pipeline<C extends Connection> implements Run {
    * command calls this, its own reply is still delivered.
    */
   close(): void {
-    this.#isClosed = this.#planner.isClosed = true;
+    this.#phase = 'closed';
+    this.#planner.isClosed = true;
     this.#context.latePops.remove(this);
     this.#inbox.clear();
     this.#planned = [];
@@ -181,13 +213,14 @@ export class Pipeline<C extends Connection> implements Run {
 
   isDropped(delayMs: number): boolean {
     if (this.#isClosed || this.#isGivenUp(delayMs)) return true;
-    if (this.#mayBlock || this.units.length > 1) return false;
+    if (this.#phase === 'open' || this.units.length > 1) return false;
     const last = this.#running.at(-1);
     return typeof last === 'object' && last.mayBlock && !last.isRead;
   }
 
   #isGivenUp(delayMs: number): boolean {
-    return this.#hasGivenUp && (delayMs > RESEND_MS || this.#awaitsQuorum);
+    if (this.#phase !== 'givenUp') return false;
+    return delayMs > RESEND_MS || this.#state.kind === 'awaitingQuorum';
   }
 
   answered(answer: BatchResult, isAlone = false): void {
@@ -241,14 +274,15 @@ export class Pipeline<C extends Connection> implements Run {
       const isKept = typeof plan === 'string' || (mayRead && plan.isRead);
       this.#planned.push(isKept ? plan : encodeFailure(error, plan));
     }
-    this.#isReadNext = mayRead;
+    if (mayRead) this.#state = READY_FOR_READS;
     this.run();
   }
 
   /** The run had no effect, so a connection that is ending can close instead of waiting (G31). */
   #awaitQuorum(): void {
-    this.#awaitsQuorum = true;
-    if (this.#mayBlock) this.#context.cluster.ports.scheduler.after(RESUBMIT_MS, this.#submit);
+    this.#state = AWAITING_QUORUM;
+    if (this.#phase === 'open')
+      this.#context.cluster.ports.scheduler.after(RESUBMIT_MS, this.#submit);
     else this.#abort();
   }
 
@@ -292,7 +326,7 @@ export class Pipeline<C extends Connection> implements Run {
       for (const reply of this.#running.splice(0)) this.#connection.reply(reply as ByteString);
       return;
     }
-    this.#isBusy = true;
+    this.#state = RUNNING;
     this.#startedAtMs = this.#context.cluster.ports.clock.nowMs();
     const plan = this.#running.find((each) => typeof each === 'object')!;
     const { waiters, latePops } = this.#context;
@@ -304,10 +338,10 @@ export class Pipeline<C extends Connection> implements Run {
 
   #collectRun(first: Plan): void {
     const { waiters } = this.#context;
-    const isReadOnly = this.#isReadNext;
+    const isReadOnly = this.#state.kind === 'ready' && this.#state.isReadOnly;
     /** The first command of the run that may wake a blocked client. */
     let waker: ByteString | undefined;
-    this.#isReadNext = false;
+    this.#state = READY;
     this.isRead = true;
     this.sizeBytes = 0;
     for (let plan: Plan | undefined = first; plan !== undefined; plan = this.#take()) {
@@ -348,14 +382,16 @@ export class Pipeline<C extends Connection> implements Run {
     this.#running = [];
     this.units = [];
     this.#context.latePops.remove(this);
-    this.#isBusy = this.#awaitsQuorum = false;
+    this.#state = READY;
     return plans;
   }
 
   /** Prepares the plan at which the leader stopped for being sent again. */
   #adapt(plan: UnitPlan, stop: BatchResult['stop']): Plan {
-    if (stop === 'largeRead') this.#isReadNext = plan.isRead = true;
-    else if (stop === 'needsScripts') {
+    if (stop === 'largeRead') {
+      plan.isRead = true;
+      this.#state = READY_FOR_READS;
+    } else if (stop === 'needsScripts') {
       const before = plan.unit.commands;
       const commands = withBodies(before, plan.bodies ?? new Map());
       if (commands.every((args, at) => args === before[at])) {
@@ -393,7 +429,7 @@ export class Pipeline<C extends Connection> implements Run {
       this.#connection.reply(encodeDiscarded(plan.unit, error));
       return;
     }
-    this.#isBusy = true;
+    this.#state = IN_TASK;
     deleteNativeKeys(this.#context.cluster, (count) => (plan.deletedCount += count)).then(
       () => this.#resume(plan),
       (failure: unknown) => {
@@ -404,7 +440,7 @@ export class Pipeline<C extends Connection> implements Run {
   }
 
   #block(plan: UnitPlan, result: Extract<UnitResult, { kind: 'blocked' }>, sinceIdx: number): void {
-    if (!this.#mayBlock) {
+    if (this.#phase !== 'open') {
       this.#abort();
       return;
     }
@@ -413,16 +449,16 @@ export class Pipeline<C extends Connection> implements Run {
       this.#connection.reply(timeoutReply);
       return;
     }
-    this.#isBusy = true;
     const onEnd = (reply: ByteString | undefined, reason?: string): void => {
-      this.#waiter = undefined;
+      this.#state = READY;
       this.#forecast.note(reply === timeoutReply ? 'timedOut' : 'servedLater');
       if (reply === undefined) this.#abort(reason);
       else this.#resume(reply);
     };
     const { unit, isRead } = plan;
     const ticket = this.#ticket;
-    this.#waiter = this.#context.waiters.add({ unit, isRead, result, sinceIdx, ticket, onEnd });
+    const waiter = this.#context.waiters.add({ unit, isRead, result, sinceIdx, ticket, onEnd });
+    this.#state = { kind: 'blocked', waiter };
   }
 
   /** Whether a blocking command has used up its timeout while it waited for its first attempt. */
@@ -437,7 +473,7 @@ export class Pipeline<C extends Connection> implements Run {
       this.#connection.reply(outcome);
       return;
     }
-    this.#isBusy = true;
+    this.#state = IN_TASK;
     outcome.then(
       (reply) => this.#resume(reply),
       (error: unknown) => this.#abort(String(error)),
@@ -445,7 +481,7 @@ export class Pipeline<C extends Connection> implements Run {
   }
 
   #resume(next: ByteString | UnitPlan): void {
-    this.#isBusy = false;
+    this.#state = READY;
     if (this.#isClosed) return;
     if (typeof next === 'string') this.#connection.reply(next);
     else this.#planned.push(next);
