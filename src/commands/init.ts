@@ -6,6 +6,7 @@ import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
+import { newPlacementOf, placementFlags } from '../cli/base/placement-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import {
   addGateway,
@@ -34,6 +35,10 @@ export default class Init extends BaseCommand {
     force: boolean({ description: 'move the data of a stopped cluster aside and start over' }),
     redis: boolean({ description: 'let start and stop also run a gateway for Redis clients' }),
     ...networkFlags(),
+    ...placementFlags({
+      description: 'the zone of all nodes, or of each in turn: a,b,c creates three nodes',
+      helpValue: 'NAMES',
+    }),
   };
 
   /** In `start`, `run` and `join`, `--redis` has a value, so users give it one here too. */
@@ -53,13 +58,22 @@ export default class Init extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(Init);
     checkDirectoryFlag(flags);
-    const nodeCount = flags.nodes ?? DEFAULT_INIT_NODES;
+    const zones = flags.zone?.split(',') ?? [];
+    const nodeCount = flags.nodes ?? (zones.length > 1 ? zones.length : DEFAULT_INIT_NODES);
     if (nodeCount < 1 || nodeCount > MAX_INIT_NODES) {
       throw usageError('init', `--nodes is ${nodeCount}; 1 to ${MAX_INIT_NODES} are possible`);
     }
+    if (zones.length > nodeCount) {
+      const count = counted(nodeCount, 'node');
+      throw usageError('init', `--zone has ${zones.length} entries, but there would be ${count}`);
+    }
+    const placements = Array.from({ length: nodeCount }, (_, index) => {
+      return newPlacementOf({ ...flags, zone: zones[index % zones.length] });
+    });
     const network = networkOf(flags);
     const directory = resolve(workingDirectory(), flags.dir ?? '');
-    const mayAdd = flags.redis && !flags.force;
+    const isPlaced = placements.some((node) => (node.zone ?? node.leaderPriority) !== undefined);
+    const mayAdd = flags.redis && !flags.force && !isPlaced;
     const existing = mayAdd
       ? await addGateway({ directory, network, nodeCount: flags.nodes })
       : undefined;
@@ -78,6 +92,7 @@ export default class Init extends BaseCommand {
       directory,
       nodeCount,
       network,
+      placements,
       hasRedis: flags.redis,
       mode: flags.force ? 'replace' : 'new',
     });

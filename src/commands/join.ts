@@ -6,6 +6,7 @@ import { BaseCommand } from '../cli/base/base-command.js';
 import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { byDefault, durationFlag } from '../cli/base/flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
+import { newPlacementOf, placementFlags } from '../cli/base/placement-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { readInput } from '../cli/operations/read-input.js';
 import { planGateway, setUpGateway, wantedPortOf } from '../cli/gateway-port.js';
@@ -30,6 +31,7 @@ export default class Join extends BaseCommand {
   };
   static override flags = {
     ...networkFlags('where the new node accepts TLS connections'),
+    ...placementFlags(),
     'token-file': string({
       description: 'read the invitation from this file or from -, so that ps does not show it',
       helpValue: 'FILE',
@@ -59,6 +61,10 @@ export default class Join extends BaseCommand {
     const { args, flags } = await this.parse(Join, argv);
     checkDirectoryFlag(flags);
     const network = networkOf(flags);
+    const placement = newPlacementOf(flags);
+    if (network === undefined && (placement.zone ?? placement.leaderPriority) !== undefined) {
+      throw usageError('join', 'only a node has a zone and a priority, and a node needs --listen');
+    }
     const invitation = await invitationOf(args.invitation, flags['token-file']);
     const directory = resolve(workingDirectory(), flags.dir ?? '');
     const hasRedis = hasBareRedis || flags.redis !== undefined;
@@ -69,6 +75,7 @@ export default class Join extends BaseCommand {
         directory,
         invitation,
         network,
+        placement,
         replacesExisting: flags.force,
         timeoutMs: flags.timeout,
       });

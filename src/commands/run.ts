@@ -7,6 +7,7 @@ import { boolean, string } from '@oclif/core/flags';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
 import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
 import { startCommand } from '../cli/base/own-start.js';
+import { placementFlags, placementFlagsOf } from '../cli/base/placement-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { readInput } from '../cli/operations/read-input.js';
 import {
@@ -80,6 +81,7 @@ export default class Run extends ClusterCommand {
       helpValue: 'HOST:PORT',
       dependsOn: ['members'],
     }),
+    ...placementFlags(),
     'print-command': boolean({
       description:
         'only print a command that runs the node with its V8 flags, for Node.js before 22.15',
@@ -98,6 +100,7 @@ export default class Run extends ClusterCommand {
       return;
     }
     const http = flags.http === undefined ? undefined : requireHttpAddress(flags.http);
+    const placement = placementFlagsOf(flags);
     const logger = streamLogger(process.stderr);
     const gateway = gatewayConfigOf(flags, 'redis-');
     const redis =
@@ -117,7 +120,7 @@ export default class Run extends ClusterCommand {
       const cluster = this.findCluster(flags);
       fitAdvice(args.node ?? cluster.pids[0]);
       makePrivate(cluster.layout.directory);
-      return await runHere(cluster, { pid: args.node, http: flags.http, redis });
+      return await runHere(cluster, { pid: args.node, http: flags.http, placement, redis });
     }
     if (args.node !== undefined) throw usageError('run', 'NODE and --members exclude each other');
     const members = parseMemberList(flags.members);
@@ -132,6 +135,7 @@ export default class Run extends ClusterCommand {
     await runHere(findCluster({ directory }), {
       pid: undefined,
       http: flags.http,
+      placement,
       founding,
       redis,
     });

@@ -314,6 +314,11 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
     ['Item', 'Limit', 'Beyond the limit'],
     ['Nodes that `init` creates', `${count(limits.MAX_INIT_NODES)}`, '`OMNIKV_USAGE`'],
     [
+      'The name of a zone',
+      `${count(limits.MAX_ZONE_LENGTH)} characters`,
+      '`OMNIKV_USAGE` or `OMNIKV_INVALID_CONFIG`',
+    ],
+    [
       'Sessions',
       `${count(limits.DEFAULT_SESSION_LIMIT)}, with ${size(format.MAX_SESSION_REPLY_BYTES)} of stored replies`,
       'The least recently used expires. A write that is in doubt then has an unknown outcome',

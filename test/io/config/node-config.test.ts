@@ -10,6 +10,7 @@ import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
 import { nextNetwork, parseNetwork } from '../../../src/core/io/config/network-config.js';
 import { loadNodeConfig, type NodeConfig } from '../../../src/core/io/config/node-config.js';
 import { OmniPaxosConfig } from '../../../src/core/io/config/omnipaxos-config.js';
+import type { PlacementFlags } from '../../../src/core/io/config/placement.js';
 import { renderClusterFile, renderNodeFile } from '../../../src/core/io/config/templates.js';
 import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
 
@@ -65,6 +66,35 @@ describe('config/nodeN.toml', () => {
     );
     writeNode(withValue('"no"'));
     expect(load).toThrow(/count_downtime.*true or false/);
+  });
+
+  it('keeps the zone and the priority of a new node, and takes an empty zone for none', () => {
+    const placement = { zone: 'eu-central-1a', leaderPriority: 7 };
+    writeNode(renderNodeFile({ fileSystem, pid: 2, pids: [1, 2, 3], placement }));
+    expect(load()).toMatchObject({ zone: 'eu-central-1a', omniPaxos: { leaderPriority: 7 } });
+    writeNode(rendered());
+    const { digest } = load();
+    writeNode(rendered().replace('# zone = "fra"', 'zone = ""'));
+    expect(load()).toMatchObject({ zone: undefined, digest });
+  });
+
+  it.each(['two words', '-fra', 'a\\u001b[2J', 'x'.repeat(64)])('rejects the zone %s', (zone) => {
+    writeNode(rendered().replace('# zone = "fra"', `zone = "${zone}"`));
+    expect(load).toThrow(/zone.*at most 63 letters/);
+  });
+
+  it('lets the flags of run replace the zone and the priority, without a change of the digest', () => {
+    writeNode(rendered().replace('# zone = "fra"', 'zone = "fra"'));
+    const { digest } = load();
+    const placed = (placement: PlacementFlags) => {
+      const config = loadNodeConfig({ fileSystem, layout, pid: 2, placement });
+      expect(config.digest).toBe(digest);
+      return [config.zone, config.omniPaxos.leaderPriority];
+    };
+    expect(placed({ leaderPriority: 3 })).toEqual(['fra', 3]);
+    expect(placed({ leaderZone: 'fra' })).toEqual(['fra', 100]);
+    expect(placed({ leaderZone: 'fra', leaderPriority: 3 })).toEqual(['fra', 3]);
+    expect(placed({ zone: 'ams', leaderZone: 'fra', leaderPriority: 3 })).toEqual(['ams', 0]);
   });
 
   it('every commented-out key is valid, and shows its default if it has one', () => {

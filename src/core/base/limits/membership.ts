@@ -7,6 +7,11 @@
 export const MAX_INIT_NODES = 9;
 export const MAX_PID = 2 ** 32 - 1;
 
+/** The longest name of a zone, which is also the limit of a Kubernetes label's value. */
+export const MAX_ZONE_LENGTH = 63;
+/** The priority that `--leader-zone` gives, which leaves lower values for a second choice. */
+export const DEFAULT_LEADER_ZONE_PRIORITY = 100;
+
 export const DEFAULT_INVITATION_MS = 3_600_000;
 export const DEFAULT_JOIN_TIMEOUT_MS = 15_000;
 export const MAX_INVITATION_MS = 30 * 86_400_000;

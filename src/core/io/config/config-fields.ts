@@ -15,6 +15,7 @@ import {
   MAX_SEGMENT_BYTES,
   MIN_SEGMENT_BYTES,
 } from '../../base/limits.js';
+import { ALLOWED_ZONE } from '../../base/zones.js';
 import { ALLOWED_HTTP_ADDRESS } from './http-address.js';
 
 export const NESTED_TABLES = ['cluster_config', 'server_config'] as const;
@@ -68,6 +69,7 @@ export const SERVER_FIELDS: readonly ConfigField[] = [
   serverField('keep_for_archive_bytes', 'storage', `${WHOLE} of bytes from 0`),
   serverField('listen', 'network', ALLOWED_ADDRESS),
   serverField('advertise', 'network', ALLOWED_ADDRESS),
+  serverField('zone', 'network', `${ALLOWED_ZONE}, or "" for none`),
   { ...serverField('listen', 'http', ALLOWED_HTTP_ADDRESS), option: 'httpListen' },
   { ...serverField('work_limit', 'redis', ALLOWED_WORK), option: 'redisWorkLimit' },
 ];

@@ -14,6 +14,7 @@ import {
   MAX_SEGMENT_BYTES,
   MIN_SEGMENT_BYTES,
 } from '../../base/limits.js';
+import { isZoneName } from '../../base/zones.js';
 import { parseHttpAddress } from './http-address.js';
 import { readNetwork } from './network-config.js';
 
@@ -57,6 +58,7 @@ const serverFields = z.strictObject({
   httpListen: z.optional(z.string().check(z.stringFormat('address', isHttpAddress))),
   listen: z.optional(z.string()),
   advertise: z.optional(z.string()),
+  zone: z.optional(z.string().check(z.stringFormat('zone', isZoneOrEmpty))),
   redisWorkLimit: z.optional(z.int().check(z.gte(REDIS_TRIAL_WORK), z.lte(MAX_REDIS_WORK_LIMIT))),
 });
 
@@ -72,6 +74,7 @@ export interface ServerOptions {
   readonly httpListen?: string | undefined;
   readonly listen?: string | undefined;
   readonly advertise?: string | undefined;
+  readonly zone?: string | undefined;
   readonly redisWorkLimit?: number | undefined;
 }
 
@@ -106,6 +109,10 @@ function checkTogether(
     // Such quorums need not overlap, so a new leader could miss decided entries.
     reject(['flexibleQuorum'], `${read} + ${write} is not more than the ${nodeCount} servers`);
   }
+}
+
+function isZoneOrEmpty(text: string): boolean {
+  return text === '' || isZoneName(text);
 }
 
 function isHttpAddress(text: string): boolean {

@@ -16,6 +16,7 @@ import { configError } from './config-problem.js';
 import { parseHttpAddress, type HttpAddress } from './http-address.js';
 import { parseNetwork, type NetworkConfig } from './network-config.js';
 import { OmniPaxosConfig } from './omnipaxos-config.js';
+import { priorityIn, type PlacementFlags } from './placement.js';
 import type { TomlDocument } from './toml-document.js';
 
 export interface NodeConfig {
@@ -35,6 +36,8 @@ export interface NodeConfig {
   readonly isNetworkDiskAllowed: boolean;
   /** Undefined if the node accepts no TLS connections. */
   readonly network: NetworkConfig | undefined;
+  /** The label of the node's data centre. Undefined if it has none. */
+  readonly zone?: string | undefined;
   /** Where the node serves metrics and health checks, if anywhere. */
   readonly http: HttpAddress | undefined;
   /** The work that one Redis command, script or EXEC may do. Undefined for the default. */
@@ -52,11 +55,13 @@ export interface LoadNodeConfigOptions {
   readonly fileSystem: FileSystem;
   readonly layout: ClusterLayout;
   readonly pid: number;
+  /** Replaces the file's zone and priority, but does not affect the digest. */
+  readonly placement?: PlacementFlags | undefined;
 }
 
 /** Throws `OMNIKV_INVALID_CONFIG`, or `OMNIKV_IO` if the file cannot be read. */
 export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
-  const { fileSystem, layout, pid } = options;
+  const { fileSystem, layout, pid, placement = {} } = options;
   const name = `config/node${pid}.toml`;
   const ifMissing = `Restore the file. If it is lost, start only the other nodes and run omnikv member replace ${pid}.`;
   const path = layout.nodeConfigFile(pid);
@@ -74,11 +79,15 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
     keptLogBytes: file.server.keepForArchiveBytes,
     // An absent value leaves the digest as earlier releases compute it.
     countsDowntime: file.server.countDowntime === false ? false : undefined,
+    zone: file.server.zone === '' ? undefined : file.server.zone,
   } as const;
   const loggerFilePath = omniPaxos.loggerFilePath ?? `logs/node${pid}.log`;
+  const zone = placement.zone ?? settings.zone;
+  const leaderPriority = priorityIn(zone, placement) ?? omniPaxos.leaderPriority;
   return {
-    omniPaxos,
+    omniPaxos: new OmniPaxosConfig({ ...file.options, leaderPriority }),
     ...settings,
+    zone,
     // This setting is not part of the digest, because it does not affect a running node.
     isNetworkDiskAllowed: file.server.allowNetworkDisk ?? false,
     loggerFile: findLoggerFile(loggerFilePath, options),

@@ -24,6 +24,7 @@ import { packagePath } from '../../base/package-path.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import type { NetworkConfig } from './network-config.js';
 import type { NodeConfig } from './node-config.js';
+import type { Placement } from './placement.js';
 
 const PLACEHOLDER = /\{\{([a-z_]+)\}\}/g;
 
@@ -40,6 +41,7 @@ export interface RenderNodeFileOptions {
   readonly timing?: Timing | undefined;
   /** Without this, the node opens no port. */
   readonly network?: NetworkConfig | undefined;
+  readonly placement?: Placement | undefined;
 }
 
 export type Timing = Pick<NodeConfig, 'tickMs'> &
@@ -55,7 +57,10 @@ export interface StorageSettings {
 
 export function renderNodeFile(options: RenderNodeFileOptions): string {
   const { sync, segmentBytes } = options.storage ?? {};
+  const { zone, leaderPriority } = options.placement ?? {};
   const settings: Readonly<Record<string, string | undefined>> = {
+    zone: zone === undefined ? undefined : `"${zone}"`,
+    leader_priority: leaderPriority?.toString(),
     segment_bytes: segmentBytes === undefined ? undefined : String(segmentBytes),
     sync: sync === undefined ? undefined : `"${sync}"`,
     ...(options.like && settingsOf(options.like)),

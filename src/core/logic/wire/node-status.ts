@@ -38,6 +38,10 @@ export interface NodeStatus {
    * edited since.
    */
   readonly configDigest: string;
+  /** Absent if the node has no zone, and before protocol 13. */
+  readonly zone?: string | undefined;
+  /** Absent before protocol 13. */
+  readonly leaderPriority?: number | undefined;
   /** This node's own leader election state. */
   readonly election?: HeartbeatStatus & {
     /** True if this node leads and an accept quorum followed it in the last heartbeat round. */

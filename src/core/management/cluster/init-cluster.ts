@@ -20,6 +20,7 @@ import {
 import { CLUSTER_FORMAT } from '../../io/config/cluster-config.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { withPortOffset, type NetworkConfig } from '../../io/config/network-config.js';
+import type { Placement } from '../../io/config/placement.js';
 import {
   renderClusterFile,
   renderNodeFile,
@@ -69,6 +70,8 @@ export interface InitClusterOptions {
   readonly storage?: StorageSettings | undefined;
   /** The addresses of node 1. Each further node gets the next port. Default: no port is open. */
   readonly network?: NetworkConfig | undefined;
+  /** The zone and priority of each node, starting with node 1. */
+  readonly placements?: readonly Placement[] | undefined;
   /** The certificate authority of an earlier cluster. Default: a new one, if a port is open. */
   readonly authority?: Authority | undefined;
   /**
@@ -171,7 +174,7 @@ export async function initIfEmpty(directory: string): Promise<InitReport | undef
 
 async function build(
   cluster: Cluster,
-  { storage, fill, network: first, authority, hasRedis }: InitClusterOptions,
+  { storage, fill, network: first, placements, authority, hasRedis }: InitClusterOptions,
 ): Promise<void> {
   const { layout, fileSystem, clusterId, pids } = cluster;
   const { createDataDirectory } = await import('../../io/storage/index.js');
@@ -188,7 +191,8 @@ async function build(
     const identity = { clusterId, pid };
     writing(path, () => createDataDirectory({ fileSystem, random: nodeRandom, path, identity }));
     const network = first && withPortOffset(first, pid - 1);
-    const text = renderNodeFile({ fileSystem, pid, pids, storage, network });
+    const placement = placements?.[pid - 1];
+    const text = renderNodeFile({ fileSystem, pid, pids, storage, network, placement });
     writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), new TextEncoder().encode(text));
   }
   await fill?.(cluster).catch((error: unknown) => {

@@ -21,6 +21,7 @@ import {
 import { encodeAddressesFile } from '../../io/config/addresses-file.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import type { NetworkConfig } from '../../io/config/network-config.js';
+import type { Placement } from '../../io/config/placement.js';
 import { renderClusterFile, renderNodeFile } from '../../io/config/templates.js';
 import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
@@ -57,6 +58,8 @@ export interface JoinOptions {
   readonly invitation: string;
   /** The addresses of a new node; undefined for a client. */
   readonly network?: NetworkConfig | undefined;
+  /** The zone and priority of a new node. */
+  readonly placement?: Placement | undefined;
   /**
    * Moves the stopped nodes of this directory aside. That happens anyway if they were removed from
    * their cluster, or if an interrupted call created them.
@@ -133,10 +136,11 @@ export async function rejoinIfPassedOver(cluster: Cluster): Promise<JoinReport |
   const path = layout.invitationFile(pid);
   if (!existsSync(path)) return undefined;
   const { loadNodeConfig } = await import('../../io/config/node-config.js');
-  const { network } = loadNodeConfig({ fileSystem, layout, pid });
+  const { network, zone, omniPaxos } = loadNodeConfig({ fileSystem, layout, pid });
+  const placement = { zone, leaderPriority: omniPaxos.leaderPriority || undefined };
   const invitation = reading(path, () => readFileSync(path, 'utf8'));
   try {
-    return await joinCluster({ directory: layout.directory, invitation, network });
+    return await joinCluster({ directory: layout.directory, invitation, network, placement });
   } catch (error) {
     // The invitation stays used if the node was a member.
     if (errorIdOf(error) === 'OMNIKV_INVITATION_REJECTED') return undefined;
@@ -220,11 +224,11 @@ async function install(
     // The certificate comes first, because it is what marks the key as omnikv's.
     createKeyFile(layout.authorityFile, welcome.authorityCertificate);
     createKeyFile(layout.authorityKeyFile, authorityKey);
-    const { network } = options;
+    const { network, placement } = options;
     const pids = [...peers, pid];
     writeText(
       layout.nodeConfigFile(pid),
-      renderNodeFile({ fileSystem, pid, pids, network, timing }),
+      renderNodeFile({ fileSystem, pid, pids, network, timing, placement }),
     );
     writeText(layout.clusterFile, renderClusterFile({ fileSystem, clusterId, seeds }));
     fileSystem.syncDirectory(directory);

@@ -8,6 +8,7 @@
 
 import { createRequire } from 'node:module';
 
+import type { PlacementFlags } from '../../io/config/placement.js';
 import type { RedisConfig } from '../../io/config/redis-config.js';
 import { formatEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
@@ -28,6 +29,7 @@ export interface RunHereOptions {
   readonly pid: number | undefined;
   /** The value of `--http`. */
   readonly http: string | undefined;
+  readonly placement?: PlacementFlags | undefined;
   readonly founding?: Founding | undefined;
   /** The flags of the gateway, if `--redis` was given. */
   readonly redis?: { readonly flags: RedisConfig; readonly logger: Logger } | undefined;
@@ -61,6 +63,7 @@ export async function runHere(cluster: Cluster, options: RunHereOptions): Promis
   process.chdir(directory);
   process.argv = [process.execPath, entry, '--dir', directory, '--node', String(pid)];
   process.argv.push('--supervised', ...(http === undefined ? [] : [`--http=${http}`]));
+  process.argv.push(...placementArguments(options.placement ?? {}));
   if (founding !== undefined) {
     process.argv.push(`--members=${founding.members.join()}`);
     process.env.OMNIKV_TOKEN = founding.token;
@@ -74,6 +77,13 @@ export async function runHere(cluster: Cluster, options: RunHereOptions): Promis
     for (const listener of listeners) process.removeListener(signal, listener);
   }
   return await new Promise<never>(() => undefined);
+}
+
+function placementArguments({ zone, leaderPriority, leaderZone }: PlacementFlags): string[] {
+  const flags = { zone, 'leader-priority': leaderPriority, 'leader-zone': leaderZone };
+  return Object.entries(flags).flatMap(([name, value]) => {
+    return value === undefined ? [] : [`--${name}=${value}`];
+  });
 }
 
 async function superviseGateway(

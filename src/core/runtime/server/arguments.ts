@@ -1,6 +1,7 @@
 /**
  * The command line of the node process: `--dir CLUSTER --node PID [--recover] [--ipc]`.
- * `omnikv run` adds `--supervised` and passes on its `--http` and `--members`.
+ * `omnikv run` adds `--supervised` and passes on its `--http`, `--members`, `--zone`,
+ * `--leader-priority` and `--leader-zone`.
  *
  * Other commands build this command line, not people, so it has no defaults. The node ignores
  * `--place DEV:INODE`, which only helps commands to find the process later.
@@ -9,6 +10,7 @@
 import { parseArgs } from 'node:util';
 
 import { requireHttpAddress, type HttpAddress } from '../../io/config/http-address.js';
+import { zoneOfEnvironment, type PlacementFlags } from '../../io/config/placement.js';
 import { OmnikvError } from '../../base/errors.js';
 import { MAX_PID } from '../../base/limits.js';
 
@@ -26,6 +28,8 @@ export interface ServerArguments {
   readonly http: HttpAddress | undefined;
   /** The addresses of all nodes, if this node shares a token with them in OMNIKV_TOKEN (M14). */
   readonly members: readonly string[] | undefined;
+  /** Replaces the zone and the priority in the configuration. The zone may be from OMNIKV_ZONE. */
+  readonly placement: PlacementFlags;
 }
 
 export function parseServerArguments(args: readonly string[]): ServerArguments {
@@ -35,6 +39,7 @@ export function parseServerArguments(args: readonly string[]): ServerArguments {
   if (!Number.isInteger(pid) || pid < 1 || pid > MAX_PID) {
     throw usage(`--node is ${String(values.node)}; allowed: 1 to ${MAX_PID}`);
   }
+  const priority = values['leader-priority'];
   return {
     directory: values.dir,
     pid,
@@ -43,6 +48,11 @@ export function parseServerArguments(args: readonly string[]): ServerArguments {
     isSupervised: values.supervised === true,
     http: values.http === undefined ? undefined : requireHttpAddress(values.http),
     members: values.members?.split(','),
+    placement: {
+      zone: values.zone ?? zoneOfEnvironment(),
+      leaderPriority: priority === undefined ? undefined : Number(priority),
+      leaderZone: values['leader-zone'],
+    },
   };
 }
 
@@ -58,6 +68,9 @@ function readValues(args: readonly string[]) {
         supervised: { type: 'boolean' },
         members: { type: 'string' },
         http: { type: 'string' },
+        zone: { type: 'string' },
+        'leader-priority': { type: 'string' },
+        'leader-zone': { type: 'string' },
         place: { type: 'string' },
       },
     }).values;

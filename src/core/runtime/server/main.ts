@@ -89,7 +89,7 @@ async function run(): Promise<void> {
   runDirectory.recordSupervision(supervision);
   checkOpenFileLimit();
   const { clusterId, seeds = [] } = readClusterConfig({ fileSystem, path: layout.clusterFile });
-  const config = loadNodeConfig({ fileSystem, layout, pid });
+  const config = loadNodeConfig({ fileSystem, layout, pid, placement: args.placement });
   logger = new FileLogger({
     path: layout.localPath(config.loggerFile),
     base: { node: pid },

@@ -472,6 +472,8 @@ export class ServerNode {
       uptimeMs: Math.round(nodeClock.nowMs() - this.#startedAtMs),
       version,
       configDigest: config.digest,
+      zone: config.zone,
+      leaderPriority: config.omniPaxos.leaderPriority,
       relaysThrough: this.#replica.relaysThrough ?? null,
       configuration: this.#replica.configuration ?? null,
       fetched: this.#replica.snapshots?.fetched ?? null,

@@ -85,6 +85,8 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     state: node.state,
     isRemote: node.isRemote ?? false,
     address: node.address ?? null,
+    zone: node.zone ?? null,
+    leaderPriority: status?.leaderPriority ?? null,
     role: status?.role ?? null,
     phase: status?.phase ?? null,
     leader: status?.leader ?? null,

@@ -36,6 +36,8 @@ export interface NodeView extends NodeDetails {
   readonly isRemote?: boolean | undefined;
   /** The `HOST:PORT` at which other hosts reach the node. */
   readonly address?: string | undefined;
+  /** Undefined if the node has no zone, or if its zone is not known. */
+  readonly zone?: string | undefined;
   /** Undefined if the node is not running or did not respond. */
   readonly status: NodeStatus | undefined;
   readonly unresponsive?: Unresponsiveness | undefined;
@@ -96,7 +98,8 @@ export async function describeAnswers(
       const details = isRemote ? remoteDetailsOf(answer) : await cluster.detailsOf(answer);
       const address = cluster.network.addressOf(pid);
       const state = process.kind;
-      return { ...details, pid, standing, state, isRemote, address, status, unresponsive };
+      const zone = status?.zone;
+      return { ...details, pid, standing, state, isRemote, address, zone, status, unresponsive };
     }),
   );
   const members = nodes.filter((node) => node.standing === 'member');
