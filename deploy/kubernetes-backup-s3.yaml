@@ -30,7 +30,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: omnikv-backup
-          image: registry.example/omnikv:0.5.0
+          image: registry.example/omnikv:0.6.0
           args:
             - backup
             - s3://BUCKET/omnikv

@@ -25,7 +25,7 @@ spec:
           type: RuntimeDefault
       initContainers:
         - name: omnikv-redis
-          image: registry.example/omnikv:0.5.0
+          image: registry.example/omnikv:0.6.0
           # This makes it a sidecar, which starts before the application and stops after it.
           restartPolicy: Always
           args:

@@ -89,7 +89,7 @@ spec:
       containers:
         - name: omnikv
           # omnikv publishes no image. Build deploy/Dockerfile and push it to your own registry.
-          image: registry.example/omnikv:0.5.0
+          image: registry.example/omnikv:0.6.0
           args:
             - run
             - --members=omnikv-0.omnikv.$(NAMESPACE).svc,omnikv-1.omnikv.$(NAMESPACE).svc,omnikv-2.omnikv.$(NAMESPACE).svc

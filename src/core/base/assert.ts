@@ -8,11 +8,23 @@
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
   readonly code = 'OMNIKV_INTERNAL';
+  /** The number of the broken rule in docs/internals/rules.md, if the assertion names one. */
+  readonly rule: string | undefined;
+
+  constructor(message?: string, rule?: string) {
+    super(rule === undefined ? message : `${message} (${rule})`);
+    this.rule = rule;
+  }
 }
 
 /** The message is built on every call, failed or not, so use a constant on a hot path. */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
+}
+
+/** Like `assert`, for a safety rule that has a number in docs/internals/rules.md. */
+export function assertRule(condition: boolean, rule: string, message: string): asserts condition {
+  if (!condition) throw new AssertionError(message, rule);
 }
 
 /**

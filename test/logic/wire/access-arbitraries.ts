@@ -90,6 +90,7 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
     notice: fc.record({ host: name, place: fc.constant('1'), report: fc.constant(undefined) }),
   }),
   fc.record({ kind: kind('forgetArchive') }),
+  fc.record({ kind: kind('finishUpgrade'), level: fc.nat(100) }),
   fc.record({ kind: kind('backupStored'), backup: fc.constantFrom(...BACKUP_KINDS) }),
   fc.record({ kind: kind('snapshotBytes'), snapshotIdx: uint, position: uint }),
   fc.record({ kind: kind('invite'), id, offer, validForMs: uint }),

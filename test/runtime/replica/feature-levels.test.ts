@@ -4,7 +4,10 @@ import { describe, expect, it } from 'vitest';
 
 import { HIGHEST_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
 import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.js';
+import {
+  PROTOCOL_VERSIONS,
+  RECOVERY_VERSION,
+} from '../../../src/core/logic/wire/handshake-codec.js';
 import { put, ReplicaWorld } from '../../support/replica-world.js';
 
 const NEW_OPERATION: Operation = { kind: 'decrement', key: 'n', by: 1n };
@@ -35,6 +38,52 @@ describe('the feature level', () => {
     const leader = world.elect();
     world.settle();
     expect(leader.stateMachine.level).toBe(HIGHEST_LEVEL);
+  });
+
+  it('is the highest in a new cluster whose first write arrives before its first entry is decided', () => {
+    const world = new ReplicaWorld(3, undefined, { versionOf: () => PROTOCOL_VERSIONS.highest });
+    for (const node of world.nodes) node.write(put('n', 1n));
+    world.elect().write(put('n', 2n));
+    world.ticks(20);
+    expect(world.nodes.map(({ stateMachine }) => stateMachine.level)).toEqual([7, 7, 7]);
+  });
+
+  it('stops at 6 in an empty cluster that an older member has run in', () => {
+    const versions = { all: RECOVERY_VERSION };
+    const world = new ReplicaWorld(3, undefined, { versionOf: () => versions.all });
+    world.elect();
+    world.ticks(20);
+    versions.all = PROTOCOL_VERSIONS.highest;
+    for (const pid of [1, 2, 3]) {
+      world.crash(pid);
+      world.restart(pid);
+      world.elect();
+      world.ticks(20);
+    }
+    expect(world.nodes.map(({ stateMachine }) => stateMachine.level)).toEqual([6, 6, 6]);
+  });
+
+  it('reaches 7 when an admin finishes the upgrade, unless a member is older', () => {
+    const { world, versions, levels, restart } = olderCluster();
+    const finish = (level = HIGHEST_LEVEL) => {
+      const leader = world.elect();
+      const id = leader.ask({ kind: 'finishUpgrade', level });
+      world.until(() => leader.replies.has(id));
+      world.ticks(5);
+      return leader.replies.get(id);
+    };
+    const [upgraded, older] = world.followers(world.elect());
+    versions.all = PROTOCOL_VERSIONS.highest;
+    restart(upgraded!.pid);
+    expect(finish()).toMatchObject({
+      message: expect.stringContaining(`node ${older!.pid} runs an older omnikv`) as string,
+    });
+    restart(older!.pid);
+    expect(finish(HIGHEST_LEVEL + 1)).toMatchObject({ code: 'OMNIKV_UPGRADE_PENDING' });
+    expect(levels()).toEqual([1, 1, 1]);
+    expect(finish()).toMatchObject({ code: 'OMNIKV_OVERLOADED' });
+    expect(finish()).toEqual({ kind: 'pong' });
+    expect(levels()).toEqual([7, 7, 7]);
   });
 
   it('is not raised while a member is older, and the error names that member', () => {

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { STAGING_LEASE_MS, STAGING_TAKEOVER_MS } from '../../../src/core/base/limits.js';
 import { RECOVERY_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
+import { RECOVERY_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
 import { REPLACEMENT } from '../../../src/core/logic/redis-commands/commands/replacement.js';
 import { chunksOf, loadChunks } from '../../logic/kv/redis/redis-state.js';
 import { unitOf } from '../../logic/redis-commands/local-redis.js';
@@ -76,7 +77,7 @@ describe('an exchange', () => {
 
 describe('G50: the staging area', () => {
   it('is hidden, survives FLUSHALL, and needs level 6', () => {
-    const world = staged();
+    const world = staged({ versionOf: () => RECOVERY_VERSION });
     expect(world.run(0, 'LLEN jobs', 'FLUSHALL', 'DBSIZE')).toEqual([':1', '+OK', ':0']);
     expect(world.status).toMatchObject({ phase: 'staging', keys: 2 });
     expect(world.leader.stateMachine.level).toBe(RECOVERY_LEVEL);

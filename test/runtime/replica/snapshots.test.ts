@@ -394,7 +394,7 @@ describe('a replica', () => {
       ...{ consensus, stateMachine, tableLimits: DEFAULT_TABLE_LIMITS },
       sizeOf: (entry) => entry.length,
       diskRoom: () => 'enough',
-      levels: { admit: () => 'admitted' },
+      levels: { admit: () => 'admitted', entriesOfNewLog: () => [] },
     });
     const replies = new Map<number, ServerReplyBody>();
     const sink = { reply: (id: number, body: ServerReplyBody) => void replies.set(id, body) };

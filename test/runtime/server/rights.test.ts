@@ -216,6 +216,7 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
     'no data',
     () => [{ kind: 'gatewayReport', notice: { host: 'app', place: '1', report: undefined } }],
   ],
+  finishUpgrade: ['admin', 'data', () => [{ kind: 'finishUpgrade', level: 7 }]],
   forgetArchive: ['admin', 'data', () => [{ kind: 'forgetArchive' }]],
   backupStored: ['admin', 'data', () => [{ kind: 'backupStored', backup: 'file' }]],
   events: ['reader', 'no data', () => [{ kind: 'events' }]],

@@ -88,6 +88,8 @@ export type ClientRequestBody =
   | { readonly kind: 'gatewayReport'; readonly notice: GatewayNotice }
   /** Records that the cluster has no archive, until an archiver reads the log again (Y11). */
   | { readonly kind: 'forgetArchive' }
+  /** Raises the cluster to a feature level, which ends the chance of a rollback (O8). */
+  | { readonly kind: 'finishUpgrade'; readonly level: number }
   /** Tells the node that a backup has just been stored, for the metric of its age. */
   | { readonly kind: 'backupStored'; readonly backup: BackupKind }
   /** Reads the node's recent log lines about elections, links and members. */

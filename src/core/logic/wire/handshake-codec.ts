@@ -31,6 +31,7 @@ import {
   COORDINATION_LEVEL,
   LARGE_DATA_LEVEL,
   NETWORK_LEVEL,
+  OPERATOR_LEVEL,
   RECOVERY_LEVEL,
   REDIS_LEVEL,
 } from '../kv/model/format-constants.js';
@@ -47,8 +48,9 @@ import {
  * - 10: feature level 4, and the requests and frames for Redis commands that the leader executes
  * - 11: feature level 5, and the requests for large Redis commands, replies and messages
  * - 12: feature level 6
+ * - 13: feature level 7, and the request that ends an upgrade
  */
-export const PROTOCOL_VERSIONS = { lowest: 2, highest: 12 } as const;
+export const PROTOCOL_VERSIONS = { lowest: 2, highest: 13 } as const;
 export const HAND_OVER_VERSION = 3;
 export const RELAY_VERSION = 4;
 const MEMBERSHIP_VERSION = 5;
@@ -61,12 +63,14 @@ export const NETWORK_VERSION = 9;
 export const REDIS_VERSION = 10;
 export const LARGE_DATA_VERSION = 11;
 export const RECOVERY_VERSION = 12;
+export const OPERATOR_VERSION = 13;
 
 /**
  * The first protocol version whose nodes can apply the entries of a feature level, which is the
  * version of the log's format.
  */
 export function versionOfLevel(level: number): number {
+  if (level >= OPERATOR_LEVEL) return OPERATOR_VERSION;
   if (level >= RECOVERY_LEVEL) return RECOVERY_VERSION;
   if (level >= LARGE_DATA_LEVEL) return LARGE_DATA_VERSION;
   if (level >= REDIS_LEVEL) return REDIS_VERSION;

@@ -67,6 +67,7 @@ import { accessStateField } from '../kv/model/access.js';
 import {
   HIGHEST_LEVEL,
   LARGE_DATA_LEVEL,
+  OPERATOR_LEVEL,
   RECOVERY_LEVEL,
   REDIS_LEVEL,
 } from '../kv/model/format-constants.js';
@@ -110,8 +111,9 @@ const ACCESS_VERSION = 3;
 const REDIS_VERSION = 4;
 /** From feature level 5 on, a snapshot may hold large Redis values. */
 const LARGE_DATA_VERSION = 5;
-/** A state of feature level 6 has its own version, so that an older release rejects it by name. */
+/** From feature level 6 on, each level has its own version, so that an older release rejects it by name. */
 const RECOVERY_VERSION = 6;
+const OPERATOR_VERSION = 7;
 const CLUSTER_ID_BYTES = 16;
 const BODY_CRC_AT = 24;
 const HEADER_CRC_AT = 28;
@@ -381,6 +383,7 @@ function writeBody(writer: ByteWriter, part: Exclude<SnapshotPart, RowsPart>): v
 
 function versionOf(head: SnapshotHead): number {
   const level = head.coordination?.level ?? 0;
+  if (level >= OPERATOR_LEVEL) return OPERATOR_VERSION;
   if (level >= RECOVERY_LEVEL) return RECOVERY_VERSION;
   if (level >= LARGE_DATA_LEVEL) return LARGE_DATA_VERSION;
   if (level >= REDIS_LEVEL) return REDIS_VERSION;
@@ -428,7 +431,7 @@ function readHead(reader: ByteReader): SnapshotHead {
   const magic = reader.fixedBytes(MAGIC.length);
   if (hexOf(magic) !== hexOf(MAGIC)) throw new DecodeFailure('not a snapshot: wrong magic number');
   const version = reader.uint();
-  if (version < BASE_VERSION || version > RECOVERY_VERSION) {
+  if (version < BASE_VERSION || version > OPERATOR_VERSION) {
     throw new DecodeFailure(`version ${version} of snapshots is not known`);
   }
   return {

@@ -290,6 +290,7 @@ export class ReplicaParts {
       makeSnapshot: (read) => this.#makeSnapshot(read),
       readRedis: (read) => this.redis.read(read),
       readLog: (read, request) => logReads.answer(read, request),
+      finishUpgrade: (level) => this.levels.finishUpgrade(level),
     });
   }
 

@@ -4,11 +4,14 @@
  *
  * Invariant: no operation is proposed before the level that it needs is applied on the proposing
  * node, and no level is proposed while a member is known to be too old for it (O4, O7). An existing
- * cluster raises its level only as far as a request needs, so an upgrade can be rolled back until
- * a feature of the new release is used (O8).
+ * cluster raises its level only as far as a request needs, and beyond level 6 only when an admin
+ * finishes the upgrade, so that no application can end the chance of a rollback (O8).
  */
 
-import { HIGHEST_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import {
+  HIGHEST_AUTOMATIC_LEVEL,
+  HIGHEST_LEVEL,
+} from '../../../logic/kv/model/format-constants.js';
 import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
 import { versionOfLevel } from '../../../logic/wire/handshake-codec.js';
@@ -19,11 +22,20 @@ import type { Refusal } from './request.js';
 export interface FeatureLevelsOptions {
   readonly pid: number;
   readonly consensus: Consensus;
-  readonly stateMachine: Pick<StateMachine, 'level' | 'appliedIdx' | 'contentBytes'>;
+  readonly stateMachine: Pick<
+    StateMachine,
+    'level' | 'appliedIdx' | 'contentBytes' | 'machineName'
+  >;
   readonly connected: ReadonlySet<number>;
   /** The protocol version of a connected peer. If undefined, the level is raised only on demand. */
   readonly versionOf: ((pid: number) => number) | undefined;
 }
+
+const RAISING: Refusal = {
+  code: 'OMNIKV_OVERLOADED',
+  message: 'the leader is raising the feature level',
+  leader: 0,
+};
 
 export class FeatureLevels {
   readonly #options: FeatureLevelsOptions;
@@ -44,8 +56,22 @@ export class FeatureLevels {
   }
 
   /**
+   * Returns the entries that follow the first one of a new log. A new cluster has no release to
+   * return to, so it starts at the highest level unless a member is known to be older. Only a leader
+   * in the accept phase knows that the log is new, and is not just missing on this node.
+   */
+  entriesOfNewLog(): Uint8Array[] {
+    const { consensus, versionOf } = this.#options;
+    const { role, phase } = consensus.status();
+    if (role !== 'leader' || phase !== 'accept' || versionOf === undefined) return [];
+    if (this.#olderPeer(HIGHEST_LEVEL) !== undefined) return [];
+    this.#raised = { level: HIGHEST_LEVEL, ballot: consensus.getCurrentLeader()?.ballot };
+    return [encodeCommand({ kind: 'level', level: HIGHEST_LEVEL })];
+  }
+
+  /**
    * Called in every event loop turn after entries were applied. The leader of a cluster without
-   * data raises it to the highest level at once, unless a peer is known to be too old or
+   * data raises it to the highest automatic level at once, unless a peer is known to be too old or
    * `versionOf` is undefined. The cluster can then use that level later with a node down. Returns
    * true if an entry was appended.
    */
@@ -61,7 +87,9 @@ export class FeatureLevels {
     }
     this.#currentIn = leader.ballot;
     if (stateMachine.contentBytes > 0 || versionOf === undefined) return false;
-    return this.#olderPeer(HIGHEST_LEVEL) === undefined && this.#raise(HIGHEST_LEVEL);
+    const level = HIGHEST_AUTOMATIC_LEVEL;
+    if (stateMachine.level >= level) return false;
+    return this.#olderPeer(level) === undefined && this.#raise(level);
   }
 
   /**
@@ -75,15 +103,34 @@ export class FeatureLevels {
     return obstacle ?? 'wait';
   }
 
-  /** Returns why this leader cannot raise the level, or undefined if it can. Appends nothing. */
+  /**
+   * Raises the level for an admin. Returns undefined once the level is applied. Until then it
+   * returns an obstacle, or a rejection after which the client repeats its request.
+   */
+  finishUpgrade(level: number): Refusal | undefined {
+    if (level <= this.#options.stateMachine.level) return undefined;
+    if (level > HIGHEST_LEVEL) return olderNode(this.#options.pid);
+    if (!this.#leadsIn(this.#currentIn) || this.#isRaising(level)) return RAISING;
+    const obstacle = this.#memberBelow(level);
+    if (obstacle === undefined) this.#raise(level);
+    return obstacle ?? RAISING;
+  }
+
+  /** Returns why a request cannot raise the level, or undefined if it can. Appends nothing. */
   obstacleTo(level: number): Refusal | undefined {
+    if (level <= HIGHEST_AUTOMATIC_LEVEL) return this.#memberBelow(level);
+    if (this.#isRaising(level)) return undefined;
+    const isStore = this.#options.stateMachine.machineName === undefined;
+    const remedy = isStore ? 'run: omnikv upgrade finish' : 'call node.finishUpgrade()';
+    const message = `this operation needs feature level ${level}, but the upgrade is not finished. When you no longer want to roll back, ${remedy}`;
+    return { code: 'OMNIKV_UPGRADE_PENDING', message, leader: 0 };
+  }
+
+  /** Returns a rejection that names a member which is too old for the level, or may be. */
+  #memberBelow(level: number): Refusal | undefined {
     const { consensus, pid } = this.#options;
     const older = this.#olderPeer(level);
-    if (older !== undefined) {
-      return upgradePending(
-        `node ${older} runs an older omnikv. Install this version and run: omnikv restart --rolling`,
-      );
-    }
+    if (older !== undefined) return olderNode(older);
     const members = consensus.getConfiguration()?.members ?? [];
     const unknown = members.find((member) => member !== pid && !this.#versions.has(member));
     if (unknown !== undefined) {
@@ -121,6 +168,12 @@ export class FeatureLevels {
     this.#raised = { level, ballot: consensus.getCurrentLeader()?.ballot };
     return true;
   }
+}
+
+function olderNode(pid: number): Refusal {
+  return upgradePending(
+    `node ${pid} runs an older omnikv. Install this version and run: omnikv restart --rolling`,
+  );
 }
 
 function upgradePending(reason: string): Refusal {

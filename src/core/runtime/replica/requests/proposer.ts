@@ -57,7 +57,7 @@ export interface ProposerOptions {
   readonly eviction?: {
     admit(proposal: Proposal, operation: Operation): 'admitted' | 'funded' | 'wait';
   };
-  readonly levels: Pick<FeatureLevels, 'admit'>;
+  readonly levels: Pick<FeatureLevels, 'admit' | 'entriesOfNewLog'>;
   readonly tableLimits: TableLimits;
 }
 
@@ -169,13 +169,17 @@ export class Proposer {
     return count;
   }
 
-  /** Proposes the table limits if the log is empty. Applying any other entry needs them (C3). */
+  /**
+   * Proposes the table limits if the log is empty. Applying any other entry needs them (C3). The
+   * level of a new cluster follows in the same batch, so that no write or election comes between.
+   */
   proposeLimits(): void {
-    const { consensus, stateMachine, tableLimits } = this.#options;
+    const { consensus, stateMachine, tableLimits, levels } = this.#options;
     if (consensus.getAcceptedIdx() > 0) return;
     const { machineName } = stateMachine;
     const entry = encodeCommand({ kind: 'configure', ...tableLimits, machineName });
-    if (consensus.refusal(this.#options.sizeOf(entry)) === undefined) consensus.appendAll([entry]);
+    if (consensus.refusal(this.#options.sizeOf(entry)) !== undefined) return;
+    consensus.appendAll([entry, ...levels.entriesOfNewLog()]);
   }
 
   /**

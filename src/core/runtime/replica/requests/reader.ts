@@ -45,6 +45,8 @@ export interface ReaderOptions {
   readonly readRedis: (read: Read) => void;
   /** Answers a request about the archive, now or later. */
   readonly readLog: (read: Read, request: ArchiveRequest) => void;
+  /** See `FeatureLevels.finishUpgrade`. */
+  readonly finishUpgrade: (level: number) => Refusal | undefined;
 }
 
 interface AskedGroup {
@@ -328,6 +330,12 @@ export class Reader {
       case 'forgetArchive':
         this.#options.readLog(read, body);
         return;
+      case 'finishUpgrade': {
+        const refusal = this.#options.finishUpgrade(body.level);
+        if (refusal === undefined) sink.reply(requestId, { kind: 'pong' });
+        else refuse(read, refusal);
+        return;
+      }
       case 'snapshot':
         this.#options.makeSnapshot(read);
         return;

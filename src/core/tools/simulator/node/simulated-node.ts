@@ -26,6 +26,7 @@ import {
 import type { KeptLog } from '../../../io/storage/kept/kept-log.js';
 import { ClockFile } from '../../../io/storage/directory/clock-file.js';
 import { commandStopSigns, type SideMessage } from '../../../logic/wire/index.js';
+import { RECOVERY_VERSION } from '../../../logic/wire/handshake-codec.js';
 import type { CrashSummary } from '../disk/crash.js';
 import { SimulatedDisk } from '../disk/simulated-disk.js';
 import type { DiskEvent } from '../disk/faults.js';
@@ -431,15 +432,17 @@ export class SimulatedNode implements ObservedNode {
 
 /** The settings of a replica that depend on the features that the run's clients use. */
 function optionsForClients({ coordination, redis, parts }: RunPlan): Partial<ReplicaOptions> {
+  // With peers of this version, the cluster raises itself to level 6, as an upgraded one does.
+  const versionOf = (): number => RECOVERY_VERSION;
   return {
     ...(coordination && { historySizes: coordination.historySizes }),
-    ...(coordination?.knowsVersions === true && { versionOf: () => Infinity }),
+    ...(coordination?.knowsVersions === true && { versionOf }),
     // With known versions, a new cluster starts at the feature level that parts need.
-    ...(parts && { ...parts, versionOf: () => Infinity }),
-    ...(redis?.hasReplacements === true && { versionOf: () => Infinity }),
+    ...(parts && { ...parts, versionOf }),
+    ...(redis?.hasReplacements === true && { versionOf }),
     ...(redis?.hasFullCaches === true && {
       redisOverlapMarginBytes: 256,
-      versionOf: () => Infinity,
+      versionOf,
     }),
     // A small limit keeps a clock hold shorter than the time that liveness.ts allows (G13).
     ...(redis && { redisWorkLimit: REDIS_TRIAL_WORK }),
