@@ -4,7 +4,6 @@
  */
 
 import { createHash } from 'node:crypto';
-import { createInterface } from 'node:readline';
 
 import { boolean, integer, string } from '@oclif/core/flags';
 import { bytesOfText, textOfBytes } from '../../core/base/codec/byte-string.js';
@@ -26,6 +25,7 @@ import {
 import { checkNewFile, isBucketUrl, resolveLocation } from '../../core/tools/object-store/index.js';
 import { clusterExchange, isUrl, RejectionError } from '../../core/tools/redis-transfer/index.js';
 import { usageError } from '../base/to-omnikv-error.js';
+import { ask, canAsk } from '../terminal/ask.js';
 import { counted } from '../terminal/counted.js';
 import type { Interruption } from '../terminal/interruption.js';
 import { quoteForMessage, type JsonObject, type Output } from '../terminal/output.js';
@@ -232,8 +232,7 @@ export class ReplaceRun {
 
   async #replace(data: ImportData): Promise<Changes> {
     const { source, flags, output, interruption } = this.#context;
-    const canAsk = source !== '-' && process.stdin.isTTY && process.stderr.isTTY && !output.isJson;
-    if (flags.yes !== true && !canAsk) {
+    if (flags.yes !== true && (source === '-' || !canAsk(output))) {
       await this.#preview(data);
       throw new OmnikvError(
         'OMNIKV_USAGE',
@@ -377,15 +376,4 @@ function busy({ phase }: Replacement, flags: ReplaceFlags): OmnikvError {
       suggestions: [saveCommand('FILE', flags), 'omnikv replaced --discard --yes'],
     },
   );
-}
-
-/** The end of the input and an interruption count as no. */
-async function ask(question: string, signal: AbortSignal): Promise<boolean> {
-  process.stderr.write(question);
-  const lines = createInterface({ input: process.stdin, terminal: false, signal });
-  const answer = await new Promise<string>((resolve) => {
-    lines.once('line', resolve).once('close', () => resolve(''));
-  });
-  lines.close();
-  return /^y(es)?$/i.test(answer.trim());
 }
