@@ -2,8 +2,13 @@
  * Assertions that stay enabled in production.
  *
  * Assert a non-obvious invariant at the place that relies on it. A failed assertion is a bug in
- * omnikv, never a user's mistake, and the node stops instead of running in an unknown state.
+ * omnikv, never a user's mistake. The caller stops the smallest thing that is safe: a Redis command,
+ * a gateway's connection, an import, an archiver, or a node whose own state is in doubt (G76).
  */
+
+/** The failures in this process. Each is counted when it is created, so no `catch` can hide one. */
+let failureCount = 0;
+let lastFailure: AssertionError | undefined;
 
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
@@ -14,6 +19,25 @@ export class AssertionError extends Error {
   constructor(message?: string, rule?: string) {
     super(rule === undefined ? message : `${message} (${rule})`);
     this.rule = rule;
+    countFailure(this);
+  }
+}
+
+function countFailure(error: AssertionError): void {
+  failureCount += 1;
+  lastFailure = error;
+}
+
+/** Shows the assertions that have failed anywhere in this process since the counter was created. */
+export class AssertionCounter {
+  readonly #earlierCount = failureCount;
+
+  get count(): number {
+    return failureCount - this.#earlierCount;
+  }
+
+  get last(): AssertionError | undefined {
+    return this.count > 0 ? lastFailure : undefined;
   }
 }
 

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 
+import { assertRule } from '../../../src/core/base/assert.js';
+import { ArchiveWorld } from '../../../src/core/tools/simulator/archive/archive-world.js';
 import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
 import { World } from '../../../src/core/tools/simulator/world.js';
@@ -15,4 +17,28 @@ it.each([
   repeat();
   world.run(1_000_000);
   expect(world.violation?.title).toBe(title);
+});
+
+function failUnnoticed(): void {
+  expect(() => assertRule(false, 'G13', 'a bug')).toThrow('a bug (G13)');
+}
+
+it('a run fails if an assertion fails, even though its caller catches the error', () => {
+  const prng = new Prng('contained assertion');
+  failUnnoticed();
+  const world = new World({ plan: calmPlan(prng, 1), prng, onExit: () => undefined });
+  world.run(1_000);
+  expect(world.violation).toBeUndefined();
+  world.queue.after(1, failUnnoticed);
+  world.run(2_000);
+  expect(world.violation).toMatchObject({
+    title: INVARIANTS[59],
+    message: 'assertion failed: a bug (G13)',
+  });
+});
+
+it('so does a run of the archiver', () => {
+  const world = new ArchiveWorld(new Prng('contained assertion'));
+  world.queue.after(1, failUnnoticed);
+  expect(() => world.run(1)).toThrow('assertion failed: a bug (G13)');
 });

@@ -7,6 +7,7 @@
  * thrown.
  */
 
+import { AssertionCounter } from '../../base/assert.js';
 import { OmnikvError, reasonOf } from '../../base/errors.js';
 import { isPartEntry } from '../../logic/kv/operations/command-codec.js';
 import { HAND_OVER_TIMEOUT_MS } from '../../base/limits.js';
@@ -35,6 +36,7 @@ import {
   violationIn,
   type Violation,
 } from './invariants/invariant-violation.js';
+import { checkAssertions } from './invariants/end.js';
 import { Invariants } from './invariants/invariants.js';
 import { observeAnswer } from './invariants/observe-answers.js';
 import { MarkCounter } from './base/marks.js';
@@ -106,6 +108,8 @@ export class World {
   /** When a leader last became ready, which means that an accept quorum had accepted its log. */
   leaderReadyUs = 0;
   violation: Violation | undefined;
+  /** A test that makes an assertion fail on purpose replaces this by a new counter. */
+  assertions = new AssertionCounter();
   readonly #holders = new Holders();
   readonly #options: WorldOptions;
   readonly #receivers = new Map<number, PeerReceiver>();
@@ -166,7 +170,9 @@ export class World {
       if (isReached()) return true;
       try {
         const { nowUs } = this.queue;
-        if (!this.queue.step(untilUs)) return false;
+        const hasStepped = this.queue.step(untilUs);
+        checkAssertions(this.assertions);
+        if (!hasStepped) return false;
         atOnceCount = this.queue.nowUs === nowUs ? atOnceCount + 1 : 0;
         if (atOnceCount > MAX_EVENTS_AT_ONCE)
           throw new InvariantViolation(49, `${MAX_EVENTS_AT_ONCE} events ran at the same time`);

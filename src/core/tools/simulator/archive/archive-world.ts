@@ -1,5 +1,6 @@
 /** Runs the real archiver and reader in virtual time. The simulated ports yield a delay in ms. */
 
+import { AssertionCounter } from '../../../base/assert.js';
 import { errorIdOf } from '../../../base/errors.js';
 import { LARGE_DATA_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
@@ -13,6 +14,7 @@ import { BucketLease } from '../../archive/write/bucket-lease.js';
 import type { Context } from '../../archive/write/context.js';
 import { EventQueue } from '../base/event-queue.js';
 import type { Prng } from '../base/prng.js';
+import { checkAssertions } from '../invariants/end.js';
 import { PlayedCluster } from './played-cluster.js';
 import { SimulatedStore, StoreClient } from './simulated-store.js';
 
@@ -35,6 +37,7 @@ export class ArchiveWorld {
   readonly store = new SimulatedStore();
   readonly cluster: PlayedCluster;
   readonly #prng: Prng;
+  readonly #assertions = new AssertionCounter();
 
   constructor(prng: Prng, decided: readonly Uint8Array[] = SHORTEST_LOG) {
     this.#prng = prng;
@@ -43,7 +46,7 @@ export class ArchiveWorld {
 
   run(durationMs: number): void {
     const untilUs = this.queue.nowUs + durationMs * 1_000;
-    while (this.queue.step(untilUs));
+    while (this.queue.step(untilUs)) checkAssertions(this.#assertions);
   }
 
   /** The archiver exits if it meets another writer. Any other error is thrown by `run`. */
@@ -87,6 +90,7 @@ export class ArchiveWorld {
           const next = task.next();
           if (next.done !== true) this.queue.after((next.value as number) * 1_000, step);
         } catch (error) {
+          checkAssertions(this.#assertions);
           if (errorIdOf(error) !== 'OMNIKV_DATA_IN_USE') throw error;
           owner.isAlive = false;
         }

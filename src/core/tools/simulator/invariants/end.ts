@@ -3,7 +3,7 @@
  * The numbers are those of invariant-violation.ts.
  */
 
-import { AssertionError } from '../../../base/assert.js';
+import { AssertionError, type AssertionCounter } from '../../../base/assert.js';
 import type { Verdict } from '../../checker/index.js';
 import { OmnikvError, reasonOf } from '../../../base/errors.js';
 import { areBytesEqual } from './entry-bytes.js';
@@ -37,6 +37,12 @@ function bugIn(error: unknown): string | undefined {
     return isFromDisk ? undefined : String(cause);
   }
   return undefined;
+}
+
+/** A failed assertion is a bug even if it has only discarded a command or closed a connection (59). */
+export function checkAssertions({ last }: AssertionCounter): void {
+  if (last === undefined) return;
+  throw new InvariantViolation(59, `assertion failed: ${last.message}`, { cause: last });
 }
 
 /** Fails on a non-linearizable history (10). A check that ran out of steps is not a failure. */

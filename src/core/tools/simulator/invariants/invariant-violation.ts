@@ -53,6 +53,7 @@ export const INVARIANTS = {
   47: 'a window that the archiver reported can be restored',
   48: 'an archiver that returns within the bound of the nodes has no gap',
   49: 'no process spins while it waits',
+  59: 'no assertion fails, not even one whose failure is contained',
 } as const;
 
 export type InvariantNumber = keyof typeof INVARIANTS;
