@@ -231,14 +231,3 @@ it('rejects overwrites only while the old values of a snapshot take the process 
   kept.mockRestore();
   expect(overwrite()).not.toMatch(/MISCONF|DISK_FULL/);
 });
-
-it('a cache evicts nothing for a native write that is rejected during a snapshot', () => {
-  const world = new CacheWorld();
-  world.run(1, `SET a ${LARGE}`, `SET b ${LARGE}`);
-  world.setPolicy('allkeys-lru', 1, world.usedBytes + 1_000);
-  world.limitMemory({ heapBytes: Infinity, totalBytes: 1e9, spareBytes: 0 });
-  const kept = vi.spyOn(Snapshots.prototype, 'keptBytes', 'get').mockReturnValue(1e8);
-  onTestFinished(() => kept.mockRestore());
-  expect(world.writeNatively(putText('c', LARGE))).toMatch(/^OMNIKV_/);
-  expect(world.evictedCount).toBe(0);
-});

@@ -16,7 +16,10 @@ const TEXT = 'x'.repeat(100_000);
  * A state of twenty chunks, and a snapshot that advances when `next` is called. `next` returns the
  * pause.
  */
-function begun(isOnHold = (): boolean => false): {
+function begun(
+  isOnHold = (): boolean => false,
+  isShortOfMemory = () => false,
+): {
   readonly snapshotter: Snapshotter;
   readonly next: () => number;
   /** The indices of the snapshots that have begun. */
@@ -69,6 +72,7 @@ function begun(isOnHold = (): boolean => false): {
     },
     isOnHold,
     isFetched: isOnHold,
+    isShortOfMemory,
     onFinished: () => undefined,
     onFailure: (error) => {
       throw error;
@@ -94,6 +98,11 @@ describe('taking a snapshot', () => {
     next();
     snapshotter.applied(MAX_FROZEN_BYTES + 1);
     next();
+    expect([next(), next()]).toEqual([0, 0]);
+  });
+
+  it('stops pausing while its old values take memory that writes are waiting for (G73)', () => {
+    const { next } = begun(undefined, () => true);
     expect([next(), next()]).toEqual([0, 0]);
   });
 

@@ -379,6 +379,7 @@ export class ReplicaParts {
       canSendTo: (to) => this.connected.has(to) && (canSendChunkTo?.(to) ?? true),
       send: (to, message) => handlers.onRelay(to, message),
       isOccupied: (peer) => this.transfers.isOccupied(peer),
+      isShortOfMemory: () => this.memoryGuard?.isSqueezed === true,
       onFailure: this.#owner.fail,
       input: this.#owner.input,
       onSkipped: () => {

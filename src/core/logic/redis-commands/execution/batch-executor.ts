@@ -85,10 +85,10 @@ interface Rest extends Pick<UnitResult, 'scriptCalls'> {
 }
 
 /**
- * Why a unit must run later: it needs its full budget (`long`), the removal of a key (`overdue`), or
- * a higher feature level (`needsLevel`).
+ * Why a unit must run later: it needs its full budget (`long`), the removal of a key (`overdue`), a
+ * higher feature level (`needsLevel`), or memory that a snapshot will release (`needsMemory`).
  */
-export type Delay = 'long' | 'overdue' | 'needsLevel';
+export type Delay = 'long' | 'overdue' | 'needsLevel' | 'needsMemory';
 
 /** A batch is delayed as a whole if its first unit is. */
 export type BatchOutcome = Executed | { readonly kind: Delay };
@@ -212,6 +212,7 @@ export class BatchExecutor {
         case 'long':
         case 'overdue':
         case 'needsLevel':
+        case 'needsMemory':
           return count === 0 ? { kind: outcome.kind } : executed('none');
         case 'none':
         case 'needsScripts':

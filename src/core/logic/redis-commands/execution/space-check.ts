@@ -15,7 +15,7 @@ import type { WorkerReserve } from '../space/reserve.js';
 import { creditOf } from '../space/takes.js';
 import type { Draft, DraftMark } from './draft.js';
 import { RedisOverlay } from './redis-overlay.js';
-import type { Scope, UnitContext } from './unit-context.js';
+import { Postponed, type Scope, type UnitContext } from './unit-context.js';
 import { collectionOfContent, isCollection } from '../../kv/redis/model/values.js';
 
 /** Frees space in the databases that have an eviction policy. One instance serves one round. */
@@ -46,6 +46,8 @@ export interface FreeSpace {
   readonly exhausted?: readonly MemoryKind[] | undefined;
   /** A value that is overwritten keeps its memory for now, and none is spare. */
   readonly isStrained?: boolean;
+  /** A snapshot will release memory, so a unit that does not fit waits instead of failing (G73). */
+  readonly awaitsSnapshot?: boolean;
   readonly onRejected?: (() => void) | undefined;
   /** The limit for the staging area of a replacement, which the quota does not count. */
   readonly staging?: Pick<FreeSpace, 'sizeBytes' | 'error'> | undefined;
@@ -57,7 +59,7 @@ type Outcome = UnitResult | { readonly kind: 'rest' };
 /** The record of an element of this size could cross the disk guard and the hard floor at once. */
 const LARGE_REPLY_BYTES = 1_024 * 1_024;
 
-/** Throws a `DiscardError` unless the effects since the mark may be kept. May add evictions. */
+/** Discards or postpones the unit unless the effects since the mark may be kept. May add evictions. */
 export function checkSpace(
   scope: Pick<Scope, 'draft' | 'state'> & { readonly freeSpace: FreeSpace | undefined },
   mark: DraftMark,
@@ -113,6 +115,7 @@ export function checkSpace(
     isNearLimit,
   };
   if (reserve?.admits(claim) ?? fits) return;
+  if (freeSpace.awaitsSnapshot === true) throw new Postponed('needsMemory');
   freeSpace.onRejected?.();
   throw new DiscardError(freeSpace.error);
 }

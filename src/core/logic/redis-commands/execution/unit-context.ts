@@ -63,7 +63,7 @@ export interface Scope {
 /** Stops a batch before a unit that must run later, or in another kind of batch. */
 export class Postponed extends Error {
   constructor(
-    readonly reason: 'overdue' | 'largeRead' | 'needsLevel' | 'none',
+    readonly reason: 'overdue' | 'largeRead' | 'needsLevel' | 'needsMemory' | 'none',
     /** The feature level that the unit needs. */
     readonly level = LARGE_DATA_LEVEL,
   ) {

@@ -21,14 +21,19 @@ import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
 import type { Operation } from '../../../logic/kv/operations/index.js';
 import type { Effect } from '../../../logic/kv/redis/model/effect.js';
 import type { Policies } from '../../../logic/kv/redis/eviction.js';
-import { REDIS_ROUND_BYTES, SMALL_OVERWRITE_BYTES } from '../../../base/limits.js';
+import {
+  MAX_REDIS_UNIT_BYTES,
+  REDIS_ROUND_BYTES,
+  SMALL_OVERWRITE_BYTES,
+} from '../../../base/limits.js';
 import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
+import type { Clock } from '../../../io/platform/ports/index.js';
 import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
 import type { ClientRequest } from '../../../logic/wire/client-messages.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import type { MemoryGuard } from '../requests/memory-guard.js';
-import type { Proposal } from '../requests/request.js';
+import { AWAITS_SNAPSHOT, type MemoryGuard } from '../requests/memory-guard.js';
+import type { Proposal, Refusal } from '../requests/request.js';
 import type { Settings } from './settings.js';
 
 export interface EvictionOptions {
@@ -40,6 +45,7 @@ export interface EvictionOptions {
   readonly diskRoom: () => DiskRoom;
   /** The native writes that are not proposed yet, in order. */
   readonly waitingWrites: () => readonly Proposal[];
+  readonly clock: Clock;
   readonly seed: number;
 }
 
@@ -50,8 +56,25 @@ interface Round {
   readonly mark: DraftMark;
 }
 
-/** A waiting write delays all later ones, even renewals of locks, so its wait for a smaller store ends. */
+/**
+ * `funded` means that victims in the log have freed the space of a native write, although the applied
+ * state does not show that yet. An `admitted` write is left to the quota and the memory guard.
+ */
+type Clearance = 'admitted' | 'funded' | Refusal;
+
+/** A write that waits here delays all later ones, even renewals of locks, so its client soon takes over. */
 const MAX_SHRINK_WAIT_MS = 1_000;
+/** The effects of a command, which include its evictions, can be larger than its batch. */
+const COMMAND_MARGIN = 5 / 4;
+/** Memory is kept free for this long after a large command last lacked it. */
+const WANTED_MS = 2_000;
+
+/** Clients and gateways repeat a request that gets this code, so the write waits in its sender (G73). */
+const AWAITS_EVICTION: Refusal = {
+  code: 'OMNIKV_OVERLOADED',
+  message: 'the leader is still evicting keys to make space for this write',
+  leader: 0,
+};
 
 export class Eviction {
   readonly #options: EvictionOptions;
@@ -62,23 +85,27 @@ export class Eviction {
   #recency: Recency | undefined;
   /** The evictor of the current round. */
   #evictor: RoundEvictor | undefined;
-  /** The writes that the last round has cleared, and whether each has its space. */
-  readonly #cleared = new Map<Proposal, boolean>();
+  /** The writes that the last round has cleared. */
+  readonly #cleared = new Map<Proposal, Clearance>();
   /** A bound for the growth by the entries of `#ballot` that are not applied yet. */
   #unappliedBytes = Infinity;
   /** How far the applied state could grow when the turn began. */
   #freeBytes = 0;
+  /** `MemoryGuard.isStrained` when the turn began. */
+  #isStrained = false;
   #ballot: Ballot | undefined;
   /** The applied index at which an excess over the quota yielded no victim. */
   #stuckAtIdx = -1;
   /** Whether a large write or an exchange has ended the last round before its evictions. */
   #wasCutShort = false;
+  /** The largest command that has recently lacked the memory for its copies. */
+  #wanted: { readonly commandBytes: number; readonly untilMs: number } | undefined;
 
   constructor(options: EvictionOptions) {
     this.#options = options;
   }
 
-  /** Whether this node leads and needs a round, for native writes or for an excess over the quota. */
+  /** Whether this node leads and needs a round, for native writes or to shrink the store. */
   get wantsRound(): boolean {
     if (this.#policies.size === 0) return false;
     const { pid, consensus, stateMachine, diskRoom, waitingWrites } = this.#options;
@@ -95,6 +122,22 @@ export class Eviction {
     return this.#wasCutShort && this.wantsRound;
   }
 
+  /**
+   * Begins to evict if a batch of this size lacks the memory for its copies. Returns a rejection if the
+   * batch will fit later, and undefined if it fits now or waiting is futile.
+   */
+  prepareFor(batchBytes: number): Refusal | undefined {
+    const { memoryGuard, clock } = this.#options;
+    const commandBytes = COMMAND_MARGIN * batchBytes;
+    if (commandBytes <= MAX_REDIS_UNIT_BYTES || this.#policies.size === 0) return undefined;
+    if (memoryGuard?.isSqueezed === true)
+      return commandBytes > memoryGuard.headroom.commandBytes ? AWAITS_SNAPSHOT : undefined;
+    if (this.#freeBytesBeside(commandBytes) >= 0) return undefined;
+    if (commandBytes >= this.#wantedBytes())
+      this.#wanted = { commandBytes, untilMs: clock.nowMs() + WANTED_MS };
+    return this.#canShrink() ? AWAITS_EVICTION : undefined;
+  }
+
   /** Called before a turn appends anything. */
   beginTurn(): void {
     if (this.#policies.size === 0) return;
@@ -109,6 +152,7 @@ export class Eviction {
     }
     const { sizeBytes, memoryBytes, heapBytes } = this.#headroom();
     this.#freeBytes = Math.min(sizeBytes, memoryBytes, heapBytes);
+    this.#isStrained = this.#options.memoryGuard?.isStrained === true;
   }
 
   get #policies(): Policies {
@@ -143,15 +187,13 @@ export class Eviction {
     if ('key' in effect && effect.kind !== 'drop') this.noteUse(effect.db, effect.key);
   }
 
-  /**
-   * Says whether a native write may be proposed. `funded` means that victims in the log have freed
-   * its space, although the applied state does not show that yet.
-   */
-  admit(proposal: Proposal, operation: Operation): 'admitted' | 'funded' | 'wait' {
+  /** Says whether a native write may be proposed. */
+  admit(proposal: Proposal, operation: Operation): Clearance | 'wait' {
     if (this.#policies.size === 0) return 'admitted';
-    const hasSpace = this.#cleared.get(proposal);
-    if (hasSpace !== undefined) return hasSpace ? 'funded' : 'admitted';
+    const clearance = this.#cleared.get(proposal);
+    if (clearance !== undefined) return clearance;
     const growthBytes = maxGrowthOf(operation);
+    if (growthBytes > 0 && this.#awaitsSnapshot(proposal)) return AWAITS_SNAPSHOT;
     if (growthBytes > 0 && this.#unappliedBytes + growthBytes > this.#freeBytes) return 'wait';
     this.#unappliedBytes += growthBytes;
     return 'admitted';
@@ -204,15 +246,11 @@ export class Eviction {
     const excess = evictor.excessOf(draft.overlay);
     let growth = new NativeGrowth();
     let hasFunded = false;
-    const isStrained = this.#options.memoryGuard?.isStrained === true;
     for (const proposal of this.#options.waitingWrites()) {
       const operation = operationOf(proposal);
       if (operation === undefined || maxGrowthOf(operation) === 0) continue;
-      // The memory guard will reject this write, so no key may be evicted for it (G37).
-      if (isStrained && proposal.sizeBytes >= SMALL_OVERWRITE_BYTES) {
-        this.#cleared.set(proposal, false);
-        continue;
-      }
+      // This write is not proposed now, so no key may be evicted for it (G37).
+      if (this.#awaitsSnapshot(proposal)) continue;
       if (hasFunded && (evictor.isSpent || evictor.reservedBytes >= REDIS_ROUND_BYTES)) return;
       const growthBytes = growth.measure(operation, draft.overlay);
       const { keys } = growth;
@@ -227,22 +265,53 @@ export class Eviction {
         growth = new NativeGrowth();
       }
       hasFunded ||= hasSpace;
-      this.#cleared.set(proposal, hasSpace);
+      this.#cleared.set(proposal, hasSpace ? 'funded' : this.#clearanceWithoutSpace(excess));
     }
+  }
+
+  /** While a snapshot strains the process, an eviction frees no memory. */
+  #awaitsSnapshot({ sizeBytes }: Proposal): boolean {
+    return this.#isStrained && sizeBytes >= SMALL_OVERWRITE_BYTES;
+  }
+
+  #clearanceWithoutSpace(excess: ReturnType<RoundEvictor['excessOf']>): Clearance {
+    if (excess === 'evictable') return AWAITS_EVICTION;
+    return this.#options.memoryGuard?.isSqueezed === true ? AWAITS_SNAPSHOT : 'admitted';
   }
 
   #canShrink(): boolean {
     const { store, appliedIdx } = this.#options.stateMachine;
-    const excessBytes = store.usedBytes - (store.quotaBytes ?? Infinity);
+    const excessBytes = -this.#freeSizeBytes();
     if (excessBytes <= 0 || appliedIdx === this.#stuckAtIdx) return false;
     return excessBytes <= store.evictable.sizeBytes;
   }
 
   #headroom(): Headroom {
-    const { stateMachine, memoryGuard } = this.#options;
-    const { quotaBytes = Infinity, usedBytes } = stateMachine.store;
+    const { memoryGuard } = this.#options;
     const { memoryBytes = Infinity, heapBytes = Infinity } = memoryGuard?.headroom ?? {};
-    return { sizeBytes: quotaBytes - usedBytes, memoryBytes, heapBytes };
+    return { sizeBytes: this.#freeSizeBytes(), memoryBytes, heapBytes };
+  }
+
+  /** A large command acts as a lower quota, so that the store shrinks and other writes do not refill it. */
+  #freeSizeBytes(): number {
+    const { quotaBytes = Infinity, usedBytes } = this.#options.stateMachine.store;
+    return Math.min(quotaBytes - usedBytes, this.#freeBytesBeside(this.#wantedBytes()));
+  }
+
+  #wantedBytes(): number {
+    if (this.#wanted !== undefined && this.#wanted.untilMs < this.#options.clock.nowMs())
+      this.#wanted = undefined;
+    return this.#wanted?.commandBytes ?? 0;
+  }
+
+  /** How far the state may grow beside a command, or Infinity if evicting for it is futile (G37). */
+  #freeBytesBeside(commandBytes: number): number {
+    const { stateMachine, memoryGuard, diskRoom } = this.#options;
+    if (commandBytes === 0 || memoryGuard === undefined) return Infinity;
+    if (memoryGuard.isSqueezed || diskRoom() !== 'enough') return Infinity;
+    const freeBytes = Math.floor(memoryGuard.freeBytesBeside(commandBytes));
+    const attainableBytes = freeBytes + stateMachine.store.evictable.sizeBytes;
+    return attainableBytes >= commandBytes ? freeBytes : Infinity;
   }
 
   #lruKeyCount(): number {

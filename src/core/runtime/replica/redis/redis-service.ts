@@ -62,11 +62,11 @@ export class RedisService {
     const { stateMachine, firstId } = options;
     this.#options = options;
     const capacity = (): Capacity => capacityOf(options);
-    const uploads = (this.#uploads = new Uploads(() => capacity().memoryBytes));
     const space = (this.#space = new SpaceLimits({ ...options, capacity }));
     const seed = firstId % 2 ** 31;
     const settings = (this.#settings = settingsView(stateMachine.store));
     const eviction = (this.eviction = new Eviction({ ...options, seed, settings }));
+    const uploads = (this.#uploads = new Uploads(() => capacity().memoryBytes, eviction));
     const sweeper = new Sweeper(options);
     const passwords = new ChosenPasswords(options.scrypt);
     const runner = new BatchRunner({

@@ -49,6 +49,7 @@ import type { StateMachine } from '../ports/state-machine.js';
 import type { FeatureLevels } from '../requests/feature-levels.js';
 import type { Disposition } from '../requests/leadership.js';
 import type { LogClock } from '../requests/log-clock.js';
+import { AWAITS_SNAPSHOT } from '../requests/memory-guard.js';
 import { DISK_FULL } from '../requests/proposer.js';
 import {
   answerUnknown,
@@ -478,7 +479,7 @@ export class Rounds {
 
   /** Every batch gets an entry, even one without effects, so that no duplicate can run (G10). */
   #execute(executor: BatchExecutor, batch: Batch, index: number): Outcome | Refusal | 'wait' {
-    const { stateMachine, runner } = this.#options;
+    const { stateMachine, runner, eviction } = this.#options;
     // Only the applied entry may say that a session has expired: this node may be deposed (C2).
     if (!stateMachine.isNextOfSession(batch.command.sessionId, batch.command.sequence)) {
       const writer = new ByteWriter(new Uint8Array(16));
@@ -488,7 +489,10 @@ export class Rounds {
     }
     if (batch.lacksUpload)
       return { effects: new Uint8Array(0), results: needsUploadResults(index) };
+    const delay = eviction.prepareFor(batch.batch.length);
+    if (delay !== undefined) return delay;
     const outcome = runner.run(executor, batch, index);
+    if (outcome.kind === 'needsMemory') return AWAITS_SNAPSHOT;
     if (outcome.kind === 'malformed') return outcome.refusal;
     if (outcome.kind === 'executed') batch.flushes = outcome.flushes;
     return outcome.kind === 'executed' ? outcome : 'wait';

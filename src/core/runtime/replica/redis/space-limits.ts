@@ -122,7 +122,8 @@ export class SpaceLimits {
     const space = { sizeBytes, isOnlyForDeletes, error, reserve, staging, exhausted, isStrained };
     // Evicting a key frees no disk space until the next snapshot.
     if (isOnlyForDeletes) return space;
-    return { ...space, onRejected, evictor: isStrained ? undefined : evictor };
+    const awaitsSnapshot = evictor !== undefined && memoryGuard?.isSqueezed === true;
+    return { ...space, onRejected, awaitsSnapshot, evictor: isStrained ? undefined : evictor };
   }
 
   /** Staging stops short of the guard, so that it makes no client's write fail or evict (G51). */

@@ -8,6 +8,7 @@ import { uploadIdOf } from '../../../logic/redis-commands/batch/batch.js';
 import { MAX_REDIS_BATCH_BYTES } from '../../../base/limits.js';
 import type { RequestOf } from '../../../logic/wire/requests.js';
 import { refuse, type Read, type Refusal } from '../requests/request.js';
+import type { Eviction } from './eviction.js';
 
 interface Upload {
   readonly bytes: Uint8Array;
@@ -34,9 +35,11 @@ export class Uploads {
   /** By the credential's serial number and the id, so that no other client can use an upload. */
   readonly #uploads = new Map<string, Upload>();
   readonly #memoryBytes: () => number;
+  readonly #eviction: Pick<Eviction, 'prepareFor'>;
 
   /** `memoryBytes` is the memory for all uploads together. */
-  constructor(memoryBytes: () => number) {
+  constructor(memoryBytes: () => number, eviction: Pick<Eviction, 'prepareFor'>) {
+    this.#eviction = eviction;
     this.#memoryBytes = memoryBytes;
   }
 
@@ -92,7 +95,9 @@ export class Uploads {
         maxBytes === MAX_REDIS_BATCH_BYTES
           ? `a command or transaction has at most ${maxBytes} bytes`
           : `a command or transaction has at most ${maxBytes} bytes with the memory that the leader has free. Delete keys, or give the nodes more memory`;
-      return { code: 'OMNIKV_TRANSACTION_TOO_LARGE', message, leader: 0 };
+      const delay =
+        totalBytes <= MAX_REDIS_BATCH_BYTES ? this.#eviction.prepareFor(totalBytes) : undefined;
+      return delay ?? { code: 'OMNIKV_TRANSACTION_TOO_LARGE', message, leader: 0 };
     }
     let heldBytes = totalBytes;
     for (const { bytes } of this.#uploads.values()) heldBytes += bytes.length;

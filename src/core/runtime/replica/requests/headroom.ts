@@ -34,6 +34,8 @@ const MiB = 1_024 * 1_024;
 /** Beyond a budget, a node has this share of it for commands, snapshots and garbage. */
 export const WORKING_SHARE = 1 / 2;
 const MAX_WORKING_BYTES = 256 * MiB;
+/** A command may use this share of the memory below the ceiling. The rest is for garbage (R13). */
+const SPARE_SHARE = 2 / 3;
 /** Reads and deletes must work whatever the process holds. */
 const MIN_SPARE_BYTES = 32 * MiB;
 /**
@@ -72,6 +74,24 @@ export function headroomOf(budget: MemoryBudget, use: MemoryUse): MemoryHeadroom
     spareBytes: Math.floor(spareBytes),
     commandBytes: Math.floor(copiesBytes / COMMAND_COPIES),
   };
+}
+
+/**
+ * How far the state may grow before a command of this size lacks the memory for its copies. A negative
+ * result is the amount of data that must go first.
+ */
+export function freeBytesBeside(
+  budget: MemoryBudget,
+  use: MemoryUse,
+  commandBytes: number,
+): number {
+  const { totalBytes, spareBytes = Infinity } = budget;
+  const copiesBytes = COMMAND_COPIES * commandBytes;
+  const borrowedBytes = copiesBytes - WORKING_SHARE * totalBytes;
+  return Math.min(
+    borrowedBytes > 0 ? totalBytes - use.totalBytes - borrowedBytes : Infinity,
+    copiesBytes > MIN_SPARE_BYTES ? (spareBytes - copiesBytes) / SPARE_SHARE : Infinity,
+  );
 }
 
 function spareOf(budgetBytes: number, freeBytes: number, maxWorkingBytes: number): number {

@@ -24,7 +24,7 @@ import { STATEMENTS } from '../../../logic/kv/operations/statements.js';
 import { storedHeapBytesOf } from '../../../logic/kv/table/row-values.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
-import { headroomOf, type MemoryBudget, type MemoryHeadroom } from './headroom.js';
+import { freeBytesBeside, headroomOf, type MemoryBudget, type MemoryHeadroom } from './headroom.js';
 import type { Proposal, Refusal } from './request.js';
 import { MAX_TRANSACTION_BYTES } from '../../../logic/kv/model/format-constants.js';
 
@@ -44,6 +44,14 @@ const FULL_MARGIN_SHARE = 0.01;
 const REJECTION_MS = 45_000;
 /** A process with less to spare is at its ceiling, and a snapshot that keeps more is a cause. */
 const STRAIN_BYTES = 16 * 1_024 * 1_024;
+
+/** Clients and gateways repeat a request that gets this code, so the write waits in its sender (G73). */
+export const AWAITS_SNAPSHOT: Refusal = {
+  code: 'OMNIKV_OVERLOADED',
+  message:
+    'the leader is out of memory until it has written a snapshot. Try again shortly, or give the nodes more memory',
+  leader: 0,
+};
 
 export interface MemoryGuardOptions {
   readonly consensus: Pick<Consensus, 'getAcceptedIdx'>;
@@ -97,10 +105,22 @@ export class MemoryGuard {
     return (budget().spareBytes ?? Infinity) < STRAIN_BYTES && snapshotBytes() > STRAIN_BYTES;
   }
 
+  /** Whether the old values of a snapshot strain the process, or have lowered the budget for data. */
+  get isSqueezed(): boolean {
+    const { budget, snapshotBytes } = this.#options;
+    if (snapshotBytes() <= STRAIN_BYTES) return false;
+    return this.isStrained || (budget().excessBytes ?? 0) > 0;
+  }
+
+  /** How far the state may grow before a command of this size lacks memory. It may be negative. */
+  freeBytesBeside(commandBytes: number): number {
+    const { budget, stateMachine } = this.#options;
+    return freeBytesBeside(budget(), stateMachine.memoryUse, commandBytes);
+  }
+
   /** The error for a write that does not fit. */
   get message(): string {
-    if (this.isStrained)
-      return 'the leader is out of memory until it has written a snapshot. Try again shortly, or give the nodes more memory';
+    if (this.isStrained) return AWAITS_SNAPSHOT.message;
     return `the leader is out of memory: ${describe(this.#nearestLimit())}`;
   }
 

@@ -55,7 +55,7 @@ export interface ProposerOptions {
   readonly memoryGuard?: MemoryGuard | undefined;
   /** Holds a write back until keys are evicted for it. See `Eviction.admit`. */
   readonly eviction?: {
-    admit(proposal: Proposal, operation: Operation): 'admitted' | 'funded' | 'wait';
+    admit(proposal: Proposal, operation: Operation): 'admitted' | 'funded' | 'wait' | Refusal;
   };
   readonly levels: Pick<FeatureLevels, 'admit' | 'entriesOfNewLog'>;
   readonly tableLimits: TableLimits;
@@ -342,7 +342,7 @@ export class Proposer {
     const byLevel = levels.admit(levelOf(command.operation));
     if (byLevel !== 'admitted') return byLevel;
     const space = eviction?.admit(proposal, command.operation);
-    if (space === 'wait') return space;
+    if (space === 'wait' || typeof space === 'object') return space;
     const result =
       memoryGuard?.admit(proposal, command.operation, space === 'funded') ?? 'admitted';
     if (result === 'admitted') this.#ttlCount += ttlCountOf(command.operation);

@@ -48,6 +48,8 @@ export interface SnapshotsOptions {
   readonly connected: ReadonlySet<number>;
   /** See `Transfers.isOccupied`. */
   readonly isOccupied: (pid: number) => boolean;
+  /** See `SnapshotterOptions.isShortOfMemory`. */
+  readonly isShortOfMemory?: () => boolean;
   readonly roundTripMs: () => number;
   readonly canSendTo: (to: number) => boolean;
   readonly send: (to: number, message: ChunkMessage | ChunkRequest) => void;
@@ -115,6 +117,7 @@ export class Snapshots {
       onFailure,
       consensus: options.consensus,
       stateMachine: options.stateMachine,
+      isShortOfMemory: options.isShortOfMemory,
       isOnHold: (loggedBytes, canWait) => {
         if (this.#fetcher !== undefined || this.isLoading) return true;
         if (!canWait) return false;

@@ -61,6 +61,8 @@ export interface SnapshotterOptions {
   readonly isOnHold: (loggedBytes: number, canWait: boolean) => boolean;
   /** Whether another node is fetching the newest snapshot. */
   readonly isFetched: (loggedBytes: number) => boolean;
+  /** Whether the old values of the snapshot take memory that writes are waiting for. */
+  readonly isShortOfMemory?: (() => boolean) | undefined;
   /** Called when a snapshot is durable. Entries from `keptFromIdx` on must stay in the log. */
   readonly onFinished: (snapshot: FinishedSnapshot, keptFromIdx: number) => void;
   /** Called with a disk error, which must stop the node (D17). */
@@ -447,7 +449,8 @@ export class Snapshotter {
   #isInHurry({ frozen, loggedBytes, replayWork }: Making): boolean {
     const laterBytes = this.#loggedBytes - loggedBytes + this.#replayWork - replayWork;
     const mostBytes = Math.max(frozen.keptBytes, laterBytes);
-    return this.#isAwaited() || mostBytes > MAX_FROZEN_BYTES;
+    if (this.#isAwaited() || mostBytes > MAX_FROZEN_BYTES) return true;
+    return this.#options.isShortOfMemory?.() === true;
   }
 
   #finish(making: Making): void {
