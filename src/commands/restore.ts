@@ -8,27 +8,16 @@ import { checkDirectoryFlag } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { indexFlag } from '../cli/base/flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
-import { momentFlags, momentOf } from '../cli/base/moment-flags.js';
+import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.js';
 import { networkFlags, networkOf } from '../cli/base/network-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
+import { openRestoreSource, sourceEndToJson } from '../cli/operations/restore-source.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
 import { noteMoment } from '../cli/views/render-archive.js';
+import { notePredecessors } from '../cli/views/render-predecessors.js';
 import { renderRestoredAccess, type RestoredAccess } from '../cli/views/render-restored-access.js';
 import type { JsonObject } from '../cli/terminal/output.js';
-import {
-  archiveSource,
-  latestUsers,
-  openCatalog,
-  type Catalog,
-  type Moment,
-} from '../core/tools/archive/index.js';
-import {
-  backupSource,
-  nodeSource,
-  readSavedAuthority,
-  restoreCluster,
-  usersOf,
-} from '../core/tools/backup/index.js';
+import { readSavedAuthority, restoreCluster } from '../core/tools/backup/index.js';
 import type { NodeSource, RestoreReport } from '../core/tools/backup/index.js';
 import { DEFAULT_INIT_NODES } from '../core/management/cluster/index.js';
 import { ClusterLayout } from '../core/io/config/cluster-layout.js';
@@ -40,10 +29,11 @@ export default class Restore extends BaseCommand {
   static override description =
     'The cluster is created in this directory, or in --dir, and has an id of its own: the old one can ' +
     'keep running, unless you keep its users, whose clients could then reach both. --from takes the data directory of a stopped cluster, or of one of its nodes, ' +
-    'for when half of the nodes or more are lost for good. Repeat it for copies from several hosts. Of these nodes it uses the most ' +
+    'for when half of the nodes or more are lost for good. Repeat it for copies from several hosts. Of these nodes and an archive it uses the most ' +
     'up-to-date one; writes that only lost nodes had are lost with them. The quota is kept ' +
     'and all locks are free. Other hosts must be invited again. TTLs are shortened by the age of the data, so keys that have expired ' +
-    'since then do not come back.';
+    'since then do not come back. With --keep-authority, the old cluster stops when it meets the new one, if you add ' +
+    '--replace-cluster, or if --force replaces the directory of one of its members.';
   static override examples = [
     '<%= config.bin %> restore monday.omnikv --dir copy',
     '<%= config.bin %> restore --from lost/data --dir rescued --nodes 3',
@@ -56,7 +46,7 @@ export default class Restore extends BaseCommand {
   };
   static override flags = {
     from: string({
-      description: 'the data directory of a stopped cluster instead',
+      description: 'the data directory of a stopped cluster, instead of FILE or beside an archive',
       helpValue: 'DIR',
       multiple: true,
       multipleNonGreedy: true,
@@ -70,6 +60,9 @@ export default class Restore extends BaseCommand {
       description: 'keep the certificate authority from this copy of tls/; never after a theft',
       helpValue: 'DIR',
     }),
+    'replace-cluster': boolean({
+      description: 'make the nodes of the old cluster stop when they meet the new one',
+    }),
     force: boolean({ description: 'move the data of a stopped cluster aside first' }),
     redis: boolean({ description: 'let start and stop also run a gateway for Redis clients' }),
     ...networkFlags(),
@@ -79,37 +72,31 @@ export default class Restore extends BaseCommand {
     const { args, flags } = await this.parse(Restore);
     checkDirectoryFlag(flags);
     const network = networkOf(flags);
-    const pathOf = (path: string): string => resolve(workingDirectory(), path);
-    if ((args.file === undefined) === (flags.from === undefined)) {
-      throw usageError('restore', 'restore needs a FILE, or --from and the data of a node');
-    }
-    if (args.file === '' || flags.from?.includes('') === true) {
-      throw usageError('restore', 'the name of what to restore is empty');
-    }
-    if (args.file === '-' && process.stdin.isTTY) {
-      throw usageError(
-        'restore',
-        'a backup is not read from a terminal: name a file, or pipe it in',
-      );
-    }
+    checkSources(args.file, flags);
     const saved = flags['keep-authority'];
     if (saved === '') throw usageError('restore', '--keep-authority is empty');
+    if (flags['replace-cluster'] && saved === undefined) {
+      const message =
+        '--replace-cluster needs --keep-authority, because the old nodes trust no other authority';
+      throw usageError('restore', message);
+    }
     // The directory may be the one that --force moves aside, so it is read first.
     const authority = saved === undefined ? undefined : readSavedAuthority(pathOf(saved));
     const keepsUsers = flags['keep-users'];
     const key = await keyOf(flags);
     const moment = await momentOf('restore', args.file, flags);
+    if (args.file !== undefined && flags.from !== undefined && moment === undefined) {
+      const message = `--from can be compared only with an archive, and ${args.file} is none`;
+      throw usageError('restore', message);
+    }
     const layout = new ClusterLayout({
       directory: pathOf(flags.dir ?? ''),
       fileSystem: nodeFileSystem,
     });
     const isAwaited = existsSync(layout.foundingFile);
     const report = await this.step('restoring', async () => {
-      const node = flags.from && (await nodeSource(...flags.from.map(pathOf)));
-      const archived =
-        moment && (await readArchive(await openCatalog(args.file!, key), moment, keepsUsers));
-      const source = node ?? archived?.source ?? (await backupSource(args.file!, key));
-      const users = archived?.users ?? usersOf(source);
+      const sources = { file: args.file, from: flags.from?.map(pathOf), moment, key, keepsUsers };
+      const { source, node, archived, users, ends } = await openRestoreSource(sources, this.output);
       this.interruption.begin();
       const made = await restoreCluster({
         source,
@@ -123,15 +110,17 @@ export default class Restore extends BaseCommand {
         keepsDeadlines: flags['keep-deadlines'],
         users: keepsUsers ? users : undefined,
         authority,
+        replacesSource: flags['replace-cluster'],
       }).finally(() => {
         this.interruption.end();
         source.close();
       });
-      return { made, node, users, archived };
+      return { made, node, users, archived, ends };
     });
     const access = { users: report.users, keepsUsers, keepsAuthority: authority !== undefined };
-    const fields = report.archived && noteMoment(this.output, report.archived.source);
-    this.output.success({ ...this.#show(report.made, report.node, access, isAwaited), ...fields });
+    const fields = report.archived && noteMoment(this.output, report.archived);
+    const shown = this.#show(report.made, report.node, access, isAwaited);
+    this.output.success({ ...shown, ...fields, sources: report.ends.map(sourceEndToJson) });
   }
 
   #show(
@@ -168,6 +157,7 @@ export default class Restore extends BaseCommand {
       );
     }
     const accessFields = renderRestoredAccess(this.output, access, state.oldAccess);
+    notePredecessors(this.output, report);
     if (movedTo !== undefined) this.output.note(`the old data is in ${movedTo}`);
     if (report.lacksGateway && !isAwaited)
       this.output.note(
@@ -188,17 +178,28 @@ export default class Restore extends BaseCommand {
       expiringKeyCount: state.expiringKeyCount,
       expiredKeyCount: state.overdueKeyCount,
       droppedTicketCount: state.droppedTicketCount,
+      predecessors: report.predecessors.map(({ clusterId }) => clusterId),
       ...accessFields,
     };
   }
 }
 
-/** `users` is undefined if the users of the selected state are the ones to name or keep. */
-async function readArchive(catalog: Catalog, moment: Moment, keepsUsers: boolean) {
-  const isLatest = moment.kind === 'latest' && moment.history === undefined;
-  // The latest state is read first, so that only one state is in memory at a time.
-  const latest = keepsUsers && !isLatest ? await latestUsers(catalog) : undefined;
-  const source = await archiveSource(catalog, moment);
-  const warnings = [...source.warnings, ...(latest?.warnings ?? [])];
-  return { source: { ...source, warnings }, users: latest?.users };
+function pathOf(path: string): string {
+  return resolve(workingDirectory(), path);
+}
+
+function checkSources(
+  file: string | undefined,
+  flags: MomentFlags & { readonly from?: readonly string[] | undefined },
+): void {
+  const { from } = flags;
+  if (file === undefined && from === undefined)
+    throw usageError('restore', 'restore needs a FILE, or --from and the data of a node');
+  if (file === '' || from?.includes('') === true)
+    throw usageError('restore', 'the name of what to restore is empty');
+  if (file === '-' && process.stdin.isTTY)
+    throw usageError('restore', 'a backup is not read from a terminal: name a file, or pipe it in');
+  const earlier = (['at', 'before', 'history'] as const).find((name) => flags[name] !== undefined);
+  if (file !== undefined && from !== undefined && earlier !== undefined)
+    throw usageError('restore', `--from takes the newest data, so it excludes --${earlier}`);
 }

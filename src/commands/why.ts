@@ -1,8 +1,14 @@
+import { hostname } from 'node:os';
+
 import { boolean } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { AGO_INDENT, renderPast } from '../cli/views/event-lines.js';
 import { timeoutFlag } from '../cli/base/flags.js';
-import { stepsForLostHosts, type RecoveryStep } from '../cli/views/lost-hosts.js';
+import {
+  stepsForLostHosts,
+  type KnownArchive,
+  type RecoveryStep,
+} from '../cli/views/lost-hosts.js';
 import { openPastEvents } from '../cli/views/read-past-events.js';
 import { checkHosts, lostMajority } from '../cli/views/render-status.js';
 import {
@@ -28,8 +34,11 @@ import {
 import { OmnikvError } from '../core/base/errors.js';
 import type { TcpEndpoint } from '../core/base/endpoint.js';
 import { printable } from '../core/base/text.js';
+import { readBackupsFile } from '../core/io/config/backups-file.js';
 import { loadNodeConfig } from '../core/io/config/node-config.js';
 import { defaultListen } from '../core/io/founding/index.js';
+import { isArchive } from '../core/tools/archive/index.js';
+import { isBucketUrl } from '../core/tools/object-store/index.js';
 
 const SHOWN_PAST = 6;
 const MOVED =
@@ -77,6 +86,7 @@ export default class Why extends ClusterCommand {
       listenOf: (pid, address) => (local && listenOf(local, pid)) ?? defaultListen(address),
       supervision: output.findSupervision(),
       advise: (command) => output.advise(command),
+      archive: local && findArchive(why, local),
     });
     for (const { text, commands = [] } of steps) {
       output.line('');
@@ -86,6 +96,22 @@ export default class Why extends ClusterCommand {
     }
     return steps;
   }
+}
+
+/** A stopped node reports nothing, but its file says whether an archiver has ever reported to it. */
+function findArchive(
+  { archive }: ClusterExplanation,
+  { fileSystem, layout, pids }: Cluster,
+): KnownArchive | undefined {
+  if (archive === null) return undefined;
+  const files = pids.map((pid) => readBackupsFile(fileSystem, layout.backupTimesFile(pid)));
+  const stored = files.find((file) => (file.location ?? file.archive) !== undefined);
+  if (archive?.isInherited !== false && stored === undefined) return undefined;
+  const location = archive?.location ?? stored?.location;
+  const isAccessible =
+    location !== undefined &&
+    (isBucketUrl(location.path) || (location.host === hostname() && isArchive(location.path)));
+  return { location, isAccessible };
 }
 
 function listenOf({ fileSystem, layout }: Cluster, pid: number): TcpEndpoint | undefined {

@@ -8,11 +8,19 @@ import { join } from 'node:path';
 import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../core/base/endpoint.js';
 import { fitText, type Supervision } from '../../core/base/supervision.js';
 import { commandLine } from '../../core/base/text.js';
+import type { ArchiveLocation } from '../../core/logic/wire/node-status.js';
 import type { ClusterExplanation } from '../../core/management/admin/index.js';
 
 export interface RecoveryStep {
   readonly text: string;
   readonly commands?: readonly string[];
+}
+
+export interface KnownArchive {
+  /** Undefined if no archiver has reported it, which those of older releases do not. */
+  readonly location: ArchiveLocation | undefined;
+  /** Whether a restore on this host can open the location as it is. */
+  readonly isAccessible: boolean;
 }
 
 /** What is known about the host on which `why` runs. */
@@ -24,6 +32,8 @@ export interface Surroundings {
   readonly supervision: Supervision | undefined;
   /** Adapts a command to the supervisor, and to the flag that named the cluster. */
   readonly advise: (command: string) => string;
+  /** Set if the cluster has an archive. */
+  readonly archive?: KnownArchive | undefined;
 }
 
 interface Host {
@@ -135,17 +145,20 @@ function restoreSteps(
     path,
   ]);
   const target = ['--dir', directory, '--force', '--nodes', '1', ...survivor.addressFlags];
-  const kept = ['--keep-users', '--keep-authority', join(directory, 'tls')];
-  const restore = commandLine(['omnikv', 'restore', ...sources, ...target, ...kept]);
+  const kept = ['--keep-users', '--keep-authority', join(directory, 'tls'), '--replace-cluster'];
+  const archive = here.archive && archiveSteps(here.archive, directory);
+  const words = [...(archive?.words ?? []), ...sources, ...target, ...kept];
+  const restore = commandLine(['omnikv', 'restore', ...words]);
   const replaced = all.filter(({ pid }) => pid !== survivor.pid);
   const joining = here.supervision?.supervisor === 'kubernetes' ? [] : replaced;
   return [
     {
-      text: 'A restore loses the acknowledged writes that only the lost hosts had, and can apply writes that were never acknowledged. After a theft, omit both --keep- flags, or the thief can enter the new cluster.',
+      text: 'A restore loses the acknowledged writes that only the lost hosts had, and can apply writes that were never acknowledged. After a theft, omit both --keep- flags and --replace-cluster, or the thief can enter the new cluster.',
     },
     ...others.map((host) => ({
       text: `Stop ${host.name}, which may have later writes, and copy its data/ to ${copyOf(host)} on this host.`,
     })),
+    ...(archive?.steps ?? []),
     {
       text: "Run these one at a time. The restore moves this node's old data and settings aside:",
       commands: whileStopped(restore, replaced, here),
@@ -155,6 +168,26 @@ function restoreSteps(
       text: `Clients with certificates, gateways beside applications and the archiver need new invitations. See ${PAGE}.`,
     },
   ];
+}
+
+/** Returns the steps that make the archive readable here, and the words that name it in a restore. */
+function archiveSteps({ location, isAccessible }: KnownArchive, directory: string) {
+  const [copy, keyFile] = [join(directory, 'archive-copy'), join(directory, 'backup.key')];
+  const isBucket = location?.path.startsWith('s3://') === true;
+  const sentences = [
+    `The archive${location ? ` ${location.path}` : ''} may have later writes than this host, and the restore takes the newer of the two.`,
+    location === undefined &&
+      `Copy the archive to ${copy}, or put its s3:// URL in place of that path. Add --key-file if it is encrypted.`,
+    location && !isAccessible && `Copy it from the host ${location.host} to ${copy} on this host.`,
+    isBucket && "Set the bucket's AWS_ variables for the restore.",
+    location?.isEncrypted === true && `Copy its key file to ${keyFile}.`,
+    'Omit the archive only if it is lost too.',
+  ];
+  const words = [
+    location && isAccessible ? location.path : copy,
+    ...(location?.isEncrypted === true ? ['--key-file', keyFile] : []),
+  ];
+  return { steps: [{ text: sentences.filter(Boolean).join(' ') }], words };
 }
 
 /** A container ends with its node, so the command runs in another one that has the same volume. */

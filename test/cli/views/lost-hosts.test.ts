@@ -1,11 +1,15 @@
 import { expect, it } from 'vitest';
 
-import { stepsForLostHosts } from '../../../src/cli/views/lost-hosts.js';
+import { stepsForLostHosts, type KnownArchive } from '../../../src/cli/views/lost-hosts.js';
 import { fitText, type Supervision } from '../../../src/core/base/supervision.js';
 import type { ClusterExplanation } from '../../../src/core/management/admin/index.js';
 
 /** The commands for a stuck cluster whose node 1 is on this host. */
-function commandsFor(states: string, supervisor?: Supervision['supervisor']): string[] {
+function commandsFor(
+  states: string,
+  supervisor?: Supervision['supervisor'],
+  archive?: KnownArchive,
+): string[] {
   const members = states.split(' ').map((state, at) => {
     return {
       pid: at + 1,
@@ -22,6 +26,7 @@ function commandsFor(states: string, supervisor?: Supervision['supervisor']): st
     directory: '/kv',
     listenOf: (_, address) => ({ ...address, host: '0.0.0.0' }),
     supervision,
+    archive,
     advise: (command) => fitText(command, supervision),
   }).flatMap(({ commands = [] }) => commands);
 }
@@ -33,9 +38,27 @@ it('suggests no restore if starting the node of this host gives a quorum', () =>
 it('restores from the data of every survivor', () => {
   expect(commandsFor('running running unreachable unreachable unreachable')[1]).toBe(
     'omnikv restore --from /kv/data --from /kv/data-of-node2 --dir /kv --force --nodes 1 ' +
-      '--listen 0.0.0.0:16664 --advertise db-0:16664 --keep-users --keep-authority /kv/tls',
+      '--listen 0.0.0.0:16664 --advertise db-0:16664 --keep-users --keep-authority /kv/tls --replace-cluster',
   );
 });
+
+it.each([
+  ['a bucket', 's3://acme/my shop', true, false, "'s3://acme/my shop'"],
+  ['an encrypted bucket', 's3://acme/a', true, true, 's3://acme/a --key-file /kv/backup.key'],
+  ['a directory on this host', '/archive', true, false, '/archive'],
+  ['a directory on another host', '/archive', false, false, '/kv/archive-copy'],
+  ['at an unknown place', undefined, false, false, '/kv/archive-copy'],
+])(
+  'compares the survivor with an archive that is %s',
+  (_, path, isAccessible, isEncrypted, words) => {
+    const location = path === undefined ? undefined : { path, host: 'backup', isEncrypted };
+    const commands = commandsFor('running unreachable unreachable', undefined, {
+      location,
+      isAccessible,
+    });
+    expect(commands[1]).toContain(`omnikv restore ${words} --from /kv/data --dir /kv `);
+  },
+);
 
 it('stops and starts a node through its supervisor', () => {
   expect(commandsFor('running unreachable unreachable', 'systemd')).toEqual([

@@ -86,6 +86,10 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
     }),
   }),
   fc.record({
+    kind: kind('archiveLocation'),
+    location: fc.record({ path: name, host: name, isEncrypted: fc.boolean() }),
+  }),
+  fc.record({
     kind: kind('gatewayReport'),
     notice: fc.record({ host: name, place: fc.constant('1'), report: fc.constant(undefined) }),
   }),

@@ -211,6 +211,11 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
       },
     ],
   ],
+  archiveLocation: [
+    'admin',
+    'data',
+    () => [{ kind: 'archiveLocation', location: { path: '/a', host: 'b', isEncrypted: false } }],
+  ],
   gatewayReport: [
     'reader',
     'no data',

@@ -12,6 +12,9 @@ export const MAX_ZONE_LENGTH = 63;
 /** The priority that `--leader-zone` gives, which leaves lower values for a second choice. */
 export const DEFAULT_LEADER_ZONE_PRIORITY = 100;
 
+/** A restored cluster remembers this many of the clusters that it has replaced, the latest first. */
+export const MAX_PREDECESSORS = 32;
+
 export const DEFAULT_INVITATION_MS = 3_600_000;
 export const DEFAULT_JOIN_TIMEOUT_MS = 15_000;
 export const MAX_INVITATION_MS = 30 * 86_400_000;

@@ -6,7 +6,7 @@
  * request.
  */
 
-import type { GatewayNotice } from './node-status.js';
+import type { ArchiveLocation, GatewayNotice } from './node-status.js';
 import type { ErrorId } from '../../base/errors.js';
 import type { ClientCommand, CommandReply } from '../kv/operations/command.js';
 import type { VersionedValue } from '../kv/model/value.js';
@@ -84,6 +84,8 @@ export type ClientRequestBody =
   | { readonly kind: 'logPage'; readonly fromIdx: number; readonly toIdx: number }
   /** Tells the node what the archive can restore, and which entries it still needs (Y2). */
   | { readonly kind: 'archiveReport'; readonly report: ArchiveReport }
+  /** Tells the node where the archive is, so that `why` can name it in a restore. */
+  | { readonly kind: 'archiveLocation'; readonly location: ArchiveLocation }
   /** Tells the node about a Redis gateway, for its status and metrics. */
   | { readonly kind: 'gatewayReport'; readonly notice: GatewayNotice }
   /** Records that the cluster has no archive, until an archiver reads the log again (Y11). */

@@ -265,4 +265,15 @@ export interface ArchiveStatus {
   readonly error: string | null;
   /** The compacted log that the node keeps for the archive. */
   readonly keptBytes: number;
+  /** Absent before protocol 13, until an archiver has reported it, and for a credential with a prefix. */
+  readonly location?: ArchiveLocation | undefined;
+}
+
+/** Where an archiver writes. It contains no secret. */
+export interface ArchiveLocation {
+  /** An s3:// URL, or an absolute path on `host`. */
+  readonly path: string;
+  /** The name of the archiver's host. */
+  readonly host: string;
+  readonly isEncrypted: boolean;
 }

@@ -27,6 +27,7 @@ import { keyField, readKey, writeKey } from '../kv/model/value-codec.js';
 import { members, readCommand, writeCommand } from '../kv/operations/command-codec.js';
 import {
   MAX_ARCHIVE_ERROR_LENGTH,
+  MAX_ARCHIVE_LOCATION_BYTES,
   MAX_KEY_BYTES,
   MAX_KEYS_PER_READ,
   MAX_SCAN_LIMIT,
@@ -60,6 +61,7 @@ import {
   SNAPSHOT_VERSION,
   versionOfLevel,
 } from './handshake-codec.js';
+import type { ArchiveLocation } from './node-status.js';
 import type { KeySelector } from '../kv/model/change.js';
 import { isClientCommand } from '../kv/operations/command.js';
 import { invitationIdField, offerField } from '../kv/model/access.js';
@@ -193,6 +195,11 @@ const archiveReport = record<ArchiveReport>({
   gapCount: uint,
   // A UTF-16 code unit takes up to three bytes.
   error: optional(text(3 * MAX_ARCHIVE_ERROR_LENGTH, 'error')),
+});
+const archiveLocation = record<ArchiveLocation>({
+  path: text(MAX_ARCHIVE_LOCATION_BYTES, 'path'),
+  host: text(MAX_ARCHIVE_LOCATION_BYTES, 'host'),
+  isEncrypted: bool,
 });
 const prefix = bound('prefix');
 const rowRange = record<RowRange>({ fromRow: uint, limit, prefix });
@@ -482,6 +489,18 @@ export const REQUESTS = {
     reachOf: () => ALL_DATA,
     write: (writer, body) => archiveReport.write(writer, body.report),
     read: (reader) => ({ kind: 'archiveReport', report: archiveReport.read(reader) }),
+  },
+  archiveLocation: {
+    code: 48,
+    sinceVersion: OPERATOR_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'clientService',
+    reply: 'pong',
+    role: 'admin',
+    reachOf: () => ALL_DATA,
+    write: (writer, body) => archiveLocation.write(writer, body.location),
+    read: (reader) => ({ kind: 'archiveLocation', location: archiveLocation.read(reader) }),
   },
   gatewayReport: {
     code: 45,

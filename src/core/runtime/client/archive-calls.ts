@@ -7,6 +7,7 @@ import {
   MAX_ARCHIVE_ERROR_LENGTH,
 } from '../../base/limits.js';
 import type { ArchiveReport } from '../../logic/wire/client-messages.js';
+import type { ArchiveLocation } from '../../logic/wire/node-status.js';
 import { unpackEntries } from '../../logic/wire/packed-entries.js';
 import type { AnswerTo, RequestOf } from '../../logic/wire/requests.js';
 import type { Client } from './client.js';
@@ -56,6 +57,7 @@ export async function* readLogPages(
 export async function reportArchive(
   client: Pick<Client, 'send'>,
   health: ArchiveReport,
+  location: ArchiveLocation,
 ): Promise<void> {
   const report = {
     ...health,
@@ -74,7 +76,10 @@ export async function reportArchive(
       await client.send({ kind: 'backupStored', backup: 'archive' }, { deadlineMs, node });
     }
   };
-  await Promise.allSettled((known?.members ?? []).map(({ pid }) => tell(pid)));
+  // A node before protocol 13 cannot be told the location.
+  const locate = (node: number) =>
+    client.send({ kind: 'archiveLocation', location }, { deadlineMs, node });
+  await Promise.allSettled((known?.members ?? []).flatMap(({ pid }) => [locate(pid), tell(pid)]));
 }
 
 function wholeMs(ms: number | undefined): number | undefined {

@@ -60,7 +60,7 @@ export interface ClientServiceOptions {
   readonly describeEvents: () => string;
   readonly newDownload: () => SnapshotDownload;
   readonly reloadFaults: () => void;
-  readonly backups?: Pick<BackupWatch, 'record' | 'recordArchive'> | undefined;
+  readonly backups?: Pick<BackupWatch, 'receive'> | undefined;
   readonly gateways?: ReportedGateways | undefined;
   readonly requestDigest: (atIdx: number) => void;
   /** Proposes new members. Returns why not, or undefined if they were proposed. */
@@ -215,10 +215,9 @@ export class ClientService {
         reply({ kind: 'faultsReloaded' });
         return;
       case 'backupStored':
-        void options.backups?.record(body.backup);
-        break;
       case 'archiveReport':
-        void options.backups?.recordArchive(body.report);
+      case 'archiveLocation':
+        void options.backups?.receive(body);
         break;
       case 'gatewayReport':
         options.gateways?.record(holderOf(connection.caller), body.notice);

@@ -458,6 +458,11 @@ export class ServerNode {
       : { usedBytes: use.totalBytes, budgetBytes };
   }
 
+  #describeArchive(seesAll: boolean): NodeStatus['archive'] {
+    const { archive } = this.#backups;
+    return seesAll ? archive : archive && { ...archive, location: undefined };
+  }
+
   #describeStatus(seesAll: boolean): string {
     const { config, version } = this.#options;
     const isLoading = this.#stateMachine.appliedIdx < this.#replica.appliedIdx;
@@ -483,7 +488,7 @@ export class ServerNode {
       isLoading,
       recovered: this.#recovered,
       store: isLoading ? undefined : this.#describeStore(),
-      archive: isLoading ? undefined : this.#backups.archive,
+      archive: isLoading ? undefined : this.#describeArchive(seesAll),
       isDiskFull: this.#replica.isDiskFull,
       whyNotListening,
       redis: this.gateway.status(),

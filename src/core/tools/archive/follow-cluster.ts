@@ -1,6 +1,7 @@
 /** Runs the archiver in real time, on a directory or a bucket. */
 
 import { randomBytes } from 'node:crypto';
+import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { OmnikvError } from '../../base/errors.js';
@@ -37,10 +38,11 @@ export async function followCluster(
 ): Promise<void> {
   let cluster: RealCluster | undefined;
   try {
-    await runArchiver(
-      (signal) => (cluster = new RealCluster(location, options.timeoutMs, signal)),
-      options,
-    );
+    await runArchiver((signal, path) => {
+      const archive = { path, host: hostname(), isEncrypted: options.key !== undefined };
+      const snapshotTimeoutMs = options.timeoutMs;
+      return (cluster = new RealCluster(location, { archive, snapshotTimeoutMs, signal }));
+    }, options);
   } finally {
     cluster?.close();
   }
@@ -48,7 +50,7 @@ export async function followCluster(
 
 /** Runs until the signal aborts, and waits out every outage of the cluster or the store. */
 export async function runArchiver(
-  connect: (signal: AbortSignal) => ArchivedCluster,
+  connect: (signal: AbortSignal, storeLocation: string) => ArchivedCluster,
   options: FollowOptions,
 ): Promise<void> {
   const store = withKey(
@@ -65,7 +67,7 @@ export async function runArchiver(
     ...options,
     intervalMs: options.intervalMs ?? DEFAULT_INTERVAL_MS[store.kind],
     pace: options.pace ?? PACE,
-    cluster: connect(clusterCalls.signal),
+    cluster: connect(clusterCalls.signal, store.location),
     catalog: new Catalog(archiveStoreOf(store, storeCalls.signal)),
     host: realHost(stopping),
   };

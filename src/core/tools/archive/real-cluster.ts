@@ -4,6 +4,7 @@ import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { SNAPSHOT_PIECE_BYTES } from '../../base/limits.js';
 import { withIo } from '../../io/storage/format/storage-errors.js';
 import type { ArchiveReport } from '../../logic/wire/client-messages.js';
+import type { ArchiveLocation } from '../../logic/wire/node-status.js';
 import { unpackEntries } from '../../logic/wire/packed-entries.js';
 import type { AnswerTo } from '../../logic/wire/requests.js';
 import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
@@ -28,9 +29,16 @@ interface Backlog {
 /** Pages that have waited longer may be from before an interruption that no request has noticed. */
 const MAX_BACKLOG_PAUSE_MS = 1_000;
 
+export interface RealClusterOptions {
+  readonly archive: ArchiveLocation;
+  readonly snapshotTimeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
 export class RealCluster implements ArchivedCluster {
   readonly clusterId: string;
   readonly #location: ClusterLocation;
+  readonly #archive: ArchiveLocation;
   readonly #snapshotTimeoutMs: number;
   readonly #signal: AbortSignal;
   #client: Promise<Client> | undefined;
@@ -39,7 +47,11 @@ export class RealCluster implements ArchivedCluster {
   #connectionCount = 0;
   #backlog: Backlog | undefined;
 
-  constructor(location: ClusterLocation, snapshotTimeoutMs: number, signal: AbortSignal) {
+  constructor(
+    location: ClusterLocation,
+    { archive, snapshotTimeoutMs, signal }: RealClusterOptions,
+  ) {
+    this.#archive = archive;
     this.clusterId = location.clusterId;
     this.#location = location;
     this.#snapshotTimeoutMs = snapshotTimeoutMs;
@@ -87,7 +99,7 @@ export class RealCluster implements ArchivedCluster {
     this.#reporter ??= connectToCluster(this.#location, { signal: this.#signal });
     yield* awaited(
       this.#reporter.then(
-        (client) => reportArchive(client, report),
+        (client) => reportArchive(client, report, this.#archive),
         () => undefined,
       ),
     );

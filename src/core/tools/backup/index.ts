@@ -2,7 +2,7 @@
 
 export { readSavedAuthority } from '../../io/certificates/index.js';
 export { openNewSnapshot } from './new-snapshot.js';
-export { nodeSource, type NodeSource } from './node-source.js';
+export { nodeSource, readNodes, sourceOfNode, type NodeSource } from './node-source.js';
 export { openBackup } from './open-backup.js';
 export { readSnapshot } from './read-snapshot.js';
 export { reportBackup } from './report-backup.js';

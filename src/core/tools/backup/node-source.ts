@@ -8,8 +8,11 @@
 
 import { dirname, join } from 'node:path';
 
+import { crc32 } from '../../base/codec/checksum.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { adviceForDirectory } from '../files/index.js';
+import { BACKUPS_FILE, readBackupsFile } from '../../io/config/backups-file.js';
+import { archiveStateOf } from '../../logic/kv/archive-state.js';
 import { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
 import { machine } from '../../io/platform/machine.js';
 import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
@@ -19,7 +22,8 @@ import type { DirectoryIdentity } from '../../io/storage/format/identity.js';
 import { inspectLog, type InspectedItem } from '../../io/storage/inspection.js';
 import { withIo } from '../../io/storage/format/storage-errors.js';
 import { EMPTY_STATE } from '../../io/storage/format/stored-state.js';
-import { decodeCommand } from '../../logic/kv/operations/command-codec.js';
+import { decodeCommand, wallTimeOf } from '../../logic/kv/operations/command-codec.js';
+import type { ArchiveLocation } from '../../logic/wire/node-status.js';
 import { nextTurn } from './ended.js';
 import { readSnapshot } from './read-snapshot.js';
 import { memorySource, type StateSource } from './state-source.js';
@@ -32,6 +36,8 @@ export interface NodeSource extends StateSource {
   readonly seenPids: readonly number[];
   /** The members at the end of the chosen log; undefined if its data does not name them. */
   readonly members: readonly number[] | undefined;
+  /** Set if the cluster has an archive, which may have later writes. */
+  readonly archive: { readonly location: ArchiveLocation | undefined } | undefined;
 }
 
 /**
@@ -41,7 +47,14 @@ export interface NodeSource extends StateSource {
  */
 export async function nodeSource(...given: readonly string[]): Promise<NodeSource> {
   const nodes = await readNodes(given);
-  const { path, state, clusterId } = newestOf(nodes);
+  return await sourceOfNode(newestOf(nodes), nodes);
+}
+
+/** Replays the log of the chosen node, which is one of `nodes`. */
+export async function sourceOfNode(
+  { path, state, clusterId }: StoppedNode,
+  nodes: readonly StoppedNode[],
+): Promise<NodeSource> {
   const replay = new Replay(path, state.snapshotIdx);
   for await (const { record, state: then } of recordsOf(path)) {
     if (record.kind !== 'batch') continue;
@@ -66,17 +79,43 @@ export async function nodeSource(...given: readonly string[]): Promise<NodeSourc
     undecidedCount: state.acceptedIdx - state.decidedIdx,
     seenPids: [...new Set(nodes.map(({ pid }) => pid))].sort((a, b) => a - b),
     members: changedMembersOf(stateMachine) ?? foundersOf(path),
+    archive:
+      archiveStateOf(stateMachine) === 'archived'
+        ? { location: readBackupsFile(fileSystem, join(path, BACKUPS_FILE)).location }
+        : undefined,
   };
 }
 
-interface StoppedNode {
+/** The entries that the node has not compacted, as checksums, and the last time among them. */
+export async function readLogEnd({ path, state }: StoppedNode) {
+  // Records may still hold entries below this index, which a peer's snapshot has superseded.
+  const { compactedIdx: fromIdx, decidedIdx, acceptedIdx } = state;
+  const checksums = Array.from({ length: acceptedIdx - fromIdx }, () => 0);
+  let timeMs: number | undefined;
+  for await (const { record } of recordsOf(path)) {
+    if (record.kind !== 'batch') continue;
+    for (const operation of record.operations) {
+      if (operation.kind !== 'appendOnPrefix') continue;
+      for (const [at, entry] of operation.entries.entries()) {
+        const idx = operation.fromIdx + at;
+        if (idx < fromIdx || idx >= acceptedIdx) continue;
+        checksums[idx - fromIdx] = crc32(entry);
+        timeMs = wallTimeOf(entry) || timeMs;
+      }
+    }
+  }
+  return { fromIdx, decidedIdx, checksums, timeMs };
+}
+
+export interface StoppedNode {
   readonly path: string;
   readonly clusterId: string;
   readonly pid: number;
   readonly state: LogRecord['state'];
 }
 
-async function readNodes(given: readonly string[]): Promise<readonly StoppedNode[]> {
+/** Reads where the log of each node ends. It accepts and throws what `nodeSource` does. */
+export async function readNodes(given: readonly string[]): Promise<readonly StoppedNode[]> {
   const nodes: StoppedNode[] = [];
   for (const path of given.flatMap(nodePathsIn)) {
     await refuseRunning(path);
@@ -124,7 +163,7 @@ function foundersOf(path: string): readonly number[] | undefined {
  * log has every acknowledged write. With fewer, a node that was catching up may have decided
  * entries beyond the end of that log, and is then preferred.
  */
-function newestOf(nodes: readonly StoppedNode[]): StoppedNode {
+export function newestOf(nodes: readonly StoppedNode[]): StoppedNode {
   const best = nodes.reduce((a, b) => (compareLogs(b.state, a.state) > 0 ? b : a));
   const surest = nodes.reduce((a, b) => (b.state.decidedIdx > a.state.decidedIdx ? b : a));
   return surest.state.decidedIdx > best.state.acceptedIdx ? surest : best;

@@ -7,12 +7,12 @@
  * every earlier restore of the same backup (D39).
  */
 
-import type { Authority } from '../../io/certificates/index.js';
 import type { Cluster } from '../../management/cluster/directory/find-cluster.js';
 import { initCluster, type InitReport } from '../../management/cluster/init-cluster.js';
 import type { NetworkConfig } from '../../io/config/network-config.js';
 import type { StoredUser } from '../../logic/kv/model/access.js';
 import { BASE_LEVEL, REDIS_LEVEL } from '../../logic/kv/model/format-constants.js';
+import type { Predecessor } from '../../logic/kv/predecessors.js';
 import { isGatewayConfigured } from '../../management/cluster/redis/gateway-record.js';
 import { membershipOf } from '../../base/membership.js';
 import { ZERO_BALLOT } from '../../logic/omnipaxos/model/ballot.js';
@@ -27,6 +27,7 @@ import { bytesCodec, PersistentStorage } from '../../io/storage/index.js';
 import { fragmentsOf } from '../../logic/kv/redis/snapshot-fragments.js';
 import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.js';
 import { ended, stopIfAborted } from './ended.js';
+import { findPredecessors, type ReplacementOptions } from './replaced-clusters.js';
 import { RestoredState } from './restored-state.js';
 import type { StateSource } from './state-source.js';
 
@@ -40,16 +41,13 @@ const RESTORED_DISTANCE = 2 ** 40;
 /** Leaves 2^52 entries before an index stops being a safe integer. The clock gets there in 2109. */
 const MAX_CLOCK_IDX = 2 ** 52;
 
-export interface RestoreOptions {
+export interface RestoreOptions extends ReplacementOptions {
   readonly source: StateSource;
-  readonly directory: string;
   readonly nodeCount: number;
   /** The addresses of node 1, as for `initCluster`. Default: no port is open. */
   readonly network?: NetworkConfig | undefined;
   /** Lets `start` run a Redis gateway, as for `initCluster`. */
   readonly hasRedis?: boolean | undefined;
-  /** With `replace`, an existing cluster is moved aside first. */
-  readonly mode: 'new' | 'replace';
   /** The command as a user would type it, for suggestions in errors. */
   readonly typed: string;
   readonly signal?: AbortSignal | undefined;
@@ -62,8 +60,6 @@ export interface RestoreOptions {
    * known, which may be later than `source`, so that no revoked user returns (D40).
    */
   readonly users?: readonly StoredUser[] | undefined;
-  /** The certificate authority of the new cluster. Default: a new one. */
-  readonly authority?: Authority | undefined;
 }
 
 export interface RestoreReport extends InitReport {
@@ -71,7 +67,11 @@ export interface RestoreReport extends InitReport {
   readonly hasUniqueVersions: boolean;
   /** The old cluster may have had Redis clients, and the new one has no gateway. */
   readonly lacksGateway: boolean;
-  readonly state: Readonly<Omit<RestoredState, 'convert'>>;
+  /** The clusters whose nodes retire when they meet the new one. */
+  readonly predecessors: readonly Predecessor[];
+  /** The feature level of the source. */
+  readonly sourceLevel: number;
+  readonly state: Readonly<Omit<RestoredState, 'convert' | 'addedParts'>>;
 }
 
 /** Throws the errors of `initCluster`, OMNIKV_CORRUPT_DATA or OMNIKV_INTERRUPTED. */
@@ -87,6 +87,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
   let state!: RestoredState;
   const [head] = source.parts();
   const level = (head?.kind === 'head' ? head.coordination?.level : undefined) ?? BASE_LEVEL;
+  const predecessors = findPredecessors(options, nowMs);
   let lacksGateway = level >= REDIS_LEVEL && options.hasRedis !== true;
   const report = await initCluster({
     directory,
@@ -100,12 +101,18 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
       const { clusterId } = cluster;
       lacksGateway &&= !isGatewayConfigured(cluster);
       for (const pid of cluster.pids) {
-        state = new RestoredState({ clusterId, wallMs: nowMs, keepsDeadlines, users });
+        state = new RestoredState({
+          clusterId,
+          wallMs: nowMs,
+          keepsDeadlines,
+          users,
+          predecessors,
+        });
         await fillNode(cluster, pid, { snapshotIdx, state }, options);
       }
     },
   });
-  return { ...report, hasUniqueVersions, lacksGateway, state };
+  return { ...report, hasUniqueVersions, lacksGateway, predecessors, sourceLevel: level, state };
 }
 
 async function fillNode(
@@ -141,6 +148,8 @@ async function fillNode(
       }
       stopIfAborted(signal, 'restore');
     }
+    for (const part of state.addedParts())
+      await ended((done) => writer.write(encoder.encode(part), done));
     await ended((done) => writer.write(encoder.end(), done));
     await ended((done) => writer.finish(done));
     storage.submit([{ kind: 'setSnapshot', snapshotIdx, compactedIdx: snapshotIdx }]);

@@ -2,7 +2,7 @@
  * Converts an old cluster's state for a new cluster: drops locks, credentials, invitations, and the
  * subscriptions and held replies of Redis gateways (D40), replaces the Redis users, and ages
  * deadlines (D41). The stored settings, such as eviction policies, stay. So do the keys that an
- * import has replaced and not yet saved (G50).
+ * import has replaced and not yet saved (G50). The list of predecessors is never inherited (D47).
  *
  * A ticket is a client's place in a lock, as a holder or a waiter. Ageing advances the replicated
  * clock by the age of the state, so that keys with a TTL expire when they would have in the old
@@ -12,11 +12,20 @@
 import { INHERITED_STAMP_MS } from '../../logic/kv/archive-state.js';
 import type { Coordination } from '../../logic/kv/frozen-state.js';
 import { levelOfUsers, NO_ACCESS, type StoredUser } from '../../logic/kv/model/access.js';
-import { isDue, NO_EXPIRY, type Expiry } from '../../logic/kv/model/expiry.js';
-import { REDIS_DATABASES, SETTINGS_DATABASE } from '../../logic/kv/model/format-constants.js';
+import { ENDLESS, isDue, NO_EXPIRY, type Expiry } from '../../logic/kv/model/expiry.js';
+import {
+  OPERATOR_LEVEL,
+  REDIS_DATABASES,
+  SETTINGS_DATABASE,
+} from '../../logic/kv/model/format-constants.js';
 import type { CommandReply } from '../../logic/kv/operations/replies.js';
+import {
+  formatPredecessors,
+  PREDECESSORS_SETTING,
+  type Predecessor,
+} from '../../logic/kv/predecessors.js';
 import { belongsToReplacement } from '../../logic/kv/redis/replacement.js';
-import { expiriesOf } from '../../logic/kv/redis/snapshot-parts.js';
+import { expiriesOf, piecesOf, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.js';
 import { ageingOf, FieldCounts, NO_AGEING, type Ageing } from './ageing.js';
 import type { StatePart } from './state-source.js';
 
@@ -27,6 +36,8 @@ export interface RestoredStateOptions {
   readonly keepsDeadlines: boolean;
   /** The Redis users of the new cluster. Default: none. */
   readonly users?: readonly StoredUser[] | undefined;
+  /** The clusters that the new one replaces. Default: none. */
+  readonly predecessors?: readonly Predecessor[] | undefined;
 }
 
 /** One instance converts one state. Its counts are complete after the last part. */
@@ -69,12 +80,21 @@ export class RestoredState {
         if (part.db >= REDIS_DATABASES && part.db !== SETTINGS_DATABASE) return undefined;
         for (const expiry of expiriesOf(part)) this.#countExpiry(expiry);
         this.fields.add(part, ({ expiry }) => isDue(expiry, this.ageing.logMs));
-        return part;
+        return part.db === SETTINGS_DATABASE ? withoutPredecessors(part) : part;
       case 'fragment':
         return undefined;
       case 'machineState':
         return part;
     }
+  }
+
+  /** The parts that follow the converted ones. */
+  addedParts(): readonly RedisKeysPart[] {
+    const { predecessors = [] } = this.#options;
+    if (predecessors.length === 0) return [];
+    const content = formatPredecessors(predecessors);
+    const piece = { key: PREDECESSORS_SETTING, isContinued: false, content, ...ENDLESS };
+    return [{ kind: 'redisKeys', db: SETTINGS_DATABASE, pieces: [piece] }];
   }
 
   #countExpiry(expiry: Expiry): void {
@@ -85,7 +105,7 @@ export class RestoredState {
   #convertHead(head: Extract<StatePart, { kind: 'head' }>): StatePart {
     const { clusterId, wallMs, keepsDeadlines, users = [] } = this.#options;
     this.oldAccess = head.access ?? NO_ACCESS;
-    const coordination = withLevelFor(users, head.coordination);
+    const coordination = withLevelFor(this.#options, head.coordination);
     this.ageing = ageingOf(coordination, keepsDeadlines ? undefined : wallMs);
     return {
       ...head,
@@ -106,14 +126,25 @@ export class RestoredState {
   }
 }
 
-/** The users may come from a later state, whose feature level is higher. */
+/**
+ * The users may come from a later state, whose feature level is higher. A state with predecessors
+ * must be unreadable for an older release, whose trial restore would inherit them.
+ */
 function withLevelFor(
-  users: readonly StoredUser[],
+  { users = [], predecessors = [] }: RestoredStateOptions,
   coordination: Coordination | undefined,
 ): Coordination | undefined {
-  if (users.length === 0) return coordination;
-  const level = Math.max(coordination?.level ?? 0, levelOfUsers(users));
+  if (users.length + predecessors.length === 0) return coordination;
+  const needed = predecessors.length > 0 ? OPERATOR_LEVEL : levelOfUsers(users);
+  const level = Math.max(coordination?.level ?? 0, needed);
   return { nowMs: 0, wallMs: 0, quotaBytes: undefined, ...coordination, level };
+}
+
+function withoutPredecessors(part: RedisKeysPart): RedisKeysPart | undefined {
+  const all = [...piecesOf(part)];
+  const pieces = all.filter(({ key }) => key !== PREDECESSORS_SETTING);
+  if (pieces.length === all.length) return part;
+  return pieces.length === 0 ? undefined : { ...part, pieces };
 }
 
 /**

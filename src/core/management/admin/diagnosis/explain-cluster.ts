@@ -60,6 +60,8 @@ export interface ClusterExplanation {
   readonly sickNodes?: readonly SickNode[];
   readonly connections?: ConnectionProblems;
   readonly members?: ClusterOverview['nodes'];
+  /** Undefined if no node says whether the cluster has an archive, and null if it has none. */
+  readonly archive?: ClusterOverview['archive'];
 }
 
 export async function explainCluster(
@@ -69,6 +71,7 @@ export async function explainCluster(
   const { status, overview } = await collectOverview(cluster, options);
   const deadNodes = status.nodes.flatMap(({ pid, failure }) => (failure ? [{ pid, failure }] : []));
   const connections = connectionProblemsOf(status.nodes);
+  const isArchiveKnown = status.nodes.some((node) => node.status?.archive !== undefined);
   return {
     leader: explainLeader(overview),
     stuck: explainStuck(overview),
@@ -76,5 +79,6 @@ export async function explainCluster(
     sickNodes: sickNodesOf(overview),
     connections,
     members: overview.nodes,
+    archive: overview.archive ?? (isArchiveKnown ? null : undefined),
   };
 }

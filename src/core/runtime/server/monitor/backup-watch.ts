@@ -5,33 +5,20 @@
  * The client tells every node, and each node keeps the times of its own clock in a file.
  */
 
-import { readFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
-import * as z from 'zod/mini';
 
 import { ARCHIVE_WARNING_MS } from '../../../base/limits.js';
 import { escapeControls } from '../../../base/text.js';
+import { readBackupsFile, type BackupReports } from '../../../io/config/backups-file.js';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import type { KeptSegments } from '../../../io/storage/kept/kept-segments.js';
 import { archiveStateOf } from '../../../logic/kv/archive-state.js';
 import type { KvStateMachine } from '../../../logic/kv/index.js';
 import { RECOVERY_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import type { ArchiveReport, BackupKind } from '../../../logic/wire/client-messages.js';
-import type { ArchiveStatus } from '../../../logic/wire/node-status.js';
+import type { ArchiveLocation, ArchiveStatus } from '../../../logic/wire/node-status.js';
+import type { RequestOf } from '../../../logic/wire/requests.js';
 import type { Exposition } from './exposition.js';
-
-const reportsSchema = z.partial(
-  z.object({
-    /** When a backup file was completed, and when the archive last had every write. */
-    file: z.int(),
-    archive: z.int(),
-    reportedAtMs: z.int(),
-    windowStartMs: z.int(),
-    gapCount: z.int(),
-    error: z.string(),
-  }),
-);
-
-type Reports = z.infer<typeof reportsSchema>;
 
 export interface BackupWatchOptions {
   readonly path: string;
@@ -49,16 +36,22 @@ const OLD_ARCHIVER =
 
 export class BackupWatch {
   readonly #options: BackupWatchOptions;
-  #reports: Reports;
+  #reports: BackupReports;
   #savedAtMs = -Infinity;
   #saving = Promise.resolve();
 
   constructor(options: BackupWatchOptions) {
     this.#options = options;
-    this.#reports = readReports(options.path);
+    this.#reports = readBackupsFile(nodeFileSystem, options.path);
   }
 
   /** Resolves when the file is up to date. Never rejects. */
+  receive(body: RequestOf<'backupStored' | 'archiveReport' | 'archiveLocation'>): Promise<void> {
+    if (body.kind === 'backupStored') return this.record(body.backup);
+    if (body.kind === 'archiveReport') return this.recordArchive(body.report);
+    return this.#recordLocation(body.location);
+  }
+
   record(kind: BackupKind): Promise<void> {
     const { wallMs, compactedIdx, stateMachine } = this.#options;
     if (kind === 'file') return this.#update({ file: wallMs() }, true);
@@ -67,7 +60,7 @@ export class BackupWatch {
     return this.recordArchive({ keepFromIdx: compactedIdx(), ageMs: 0, error });
   }
 
-  /** Like `record`. The age of an archive that can restore nothing goes on growing. */
+  /** The age of an archive that can restore nothing goes on growing. */
   recordArchive(report: Partial<ArchiveReport>): Promise<void> {
     const { keepFromIdx, ageMs, windowStartMs, gapCount } = report;
     if (keepFromIdx !== undefined) this.#options.kept.keepFrom(keepFromIdx);
@@ -78,6 +71,13 @@ export class BackupWatch {
     const error = text && escapeControls(text).replaceAll(/\s+/g, ' ');
     const isNews = error !== old.error || gapCount !== old.gapCount || old.archive === undefined;
     return this.#update({ archive, reportedAtMs, windowStartMs, gapCount, error }, isNews);
+  }
+
+  /** A path that is neither a URL nor absolute could pose as a flag in a command, and is ignored. */
+  #recordLocation(location: ArchiveLocation): Promise<void> {
+    const isNews = JSON.stringify(location) !== JSON.stringify(this.#reports.location);
+    const isValid = /^(?:s3:\/)?\/\P{Cc}*$/u.test(location.path);
+    return isNews && isValid ? this.#update({ location }, true) : this.#saving;
   }
 
   /** Null if the cluster has no archive. */
@@ -94,6 +94,7 @@ export class BackupWatch {
       gapCount: gapCount ?? null,
       error: error ?? null,
       keptBytes: kept.sizeBytes,
+      location: this.#reports.location,
     };
   }
 
@@ -143,7 +144,7 @@ export class BackupWatch {
     return atMs === undefined ? null : Math.abs(this.#options.wallMs() - atMs);
   }
 
-  #update(change: Reports, isNews: boolean): Promise<void> {
+  #update(change: BackupReports, isNews: boolean): Promise<void> {
     const { path, wallMs } = this.#options;
     this.#reports = { ...this.#reports, ...change };
     if (!isNews && Math.abs(wallMs() - this.#savedAtMs) < SAVE_INTERVAL_MS) return this.#saving;
@@ -159,12 +160,4 @@ export class BackupWatch {
 
 function secondsOf(ms: number | null | undefined): number | undefined {
   return typeof ms === 'number' ? ms / 1_000 : undefined;
-}
-
-function readReports(path: string): Reports {
-  try {
-    return reportsSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
-  } catch {
-    return {};
-  }
 }

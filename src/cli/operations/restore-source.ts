@@ -1,0 +1,98 @@
+/** Opens the state that `restore` is to use: a backup, an archive, or the newest of several sources. */
+
+import { printable } from '../../core/base/text.js';
+import type { StoredUser } from '../../core/logic/kv/model/access.js';
+import {
+  archiveSource,
+  findNewestSource,
+  formatTime,
+  latestUsers,
+  openCatalog,
+  type ArchiveSource,
+  type Catalog,
+  type Moment,
+  type SourceEnd,
+} from '../../core/tools/archive/index.js';
+import {
+  backupSource,
+  nodeSource,
+  readNodes,
+  sourceOfNode,
+  usersOf,
+  type NodeSource,
+  type StateSource,
+} from '../../core/tools/backup/index.js';
+import type { EncryptionKey } from '../../core/tools/object-store/index.js';
+import type { JsonObject, Output } from '../terminal/output.js';
+
+export interface RestoreSources {
+  readonly file: string | undefined;
+  /** The data directories of stopped nodes. */
+  readonly from: readonly string[] | undefined;
+  /** Set if `file` is an archive. */
+  readonly moment: Moment | undefined;
+  readonly key: EncryptionKey | undefined;
+  readonly keepsUsers: boolean;
+}
+
+export interface RestoreSource {
+  readonly source: StateSource;
+  /** The users to name or keep. */
+  readonly users: readonly StoredUser[];
+  /** The same source, if it is a node. */
+  readonly node?: NodeSource;
+  /** The same source, if it is an archive. */
+  readonly archived?: ArchiveSource;
+  /** Empty unless nodes were compared with an archive. */
+  readonly ends: readonly SourceEnd[];
+}
+
+/** Changes nothing, so the notes about the sources appear before the restore begins. */
+export async function openRestoreSource(
+  { file, from, moment, key, keepsUsers }: RestoreSources,
+  output: Output,
+): Promise<RestoreSource> {
+  if (file === undefined) {
+    const node = await nodeSource(...from!);
+    if (node.archive !== undefined)
+      output.warn(describeOmittedArchive(node.archive.location?.path));
+    return { source: node, users: usersOf(node), node, ends: [] };
+  }
+  if (moment === undefined) {
+    const source = await backupSource(file, key);
+    return { source, users: usersOf(source), ends: [] };
+  }
+  const catalog = await openCatalog(file, key);
+  if (from === undefined) return { ...(await readArchive(catalog, moment, keepsUsers)), ends: [] };
+  const nodes = await readNodes(from);
+  const { ends, survivor } = await findNewestSource(catalog, nodes);
+  for (const end of ends) output.note(describeEnd(end));
+  output.note(`${survivor?.path ?? catalog.store.location} has the newest data`);
+  if (survivor === undefined) return { ...(await readArchive(catalog, moment, keepsUsers)), ends };
+  const node = await sourceOfNode(survivor, nodes);
+  return { source: node, users: usersOf(node), node, ends };
+}
+
+async function readArchive(catalog: Catalog, moment: Moment, keepsUsers: boolean) {
+  const isLatest = moment.kind === 'latest' && moment.history === undefined;
+  // The latest state is read first, so that only one state is in memory at a time.
+  const latest = keepsUsers && !isLatest ? await latestUsers(catalog) : undefined;
+  const source = await archiveSource(catalog, moment);
+  const archived = { ...source, warnings: [...source.warnings, ...(latest?.warnings ?? [])] };
+  return { source: archived, users: latest?.users ?? usersOf(source), archived };
+}
+
+function describeOmittedArchive(path: string | undefined): string {
+  const archive = path === undefined ? 'an archive' : `an archive in ${printable(path)}`;
+  return `the cluster has ${archive}, which may have later writes; omnikv restore ARCHIVE --from DIR takes the newer of the two`;
+}
+
+function describeEnd({ path, endIdx, timeMs, isCompared }: SourceEnd): string {
+  const time = timeMs === undefined ? 'an unknown time' : formatTime(timeMs);
+  const caveat = '; it shares no index with the archive, so their entries could not be compared';
+  return `${path} ends at index ${endIdx}, at ${time}${isCompared ? '' : caveat}`;
+}
+
+export function sourceEndToJson({ path, endIdx, timeMs, isCompared }: SourceEnd): JsonObject {
+  return { path, endIdx, time: timeMs === undefined ? null : formatTime(timeMs), isCompared };
+}

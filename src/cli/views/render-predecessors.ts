@@ -1,0 +1,19 @@
+/** Says what a restore means for the cluster that it replaces. */
+
+import { OPERATOR_LEVEL } from '../../core/logic/kv/model/format-constants.js';
+import type { RestoreReport } from '../../core/tools/backup/index.js';
+import type { Output } from '../terminal/output.js';
+
+export function notePredecessors(
+  output: Output,
+  { predecessors: [replaced], sourceLevel }: RestoreReport,
+): void {
+  if (replaced === undefined) return;
+  output.note(
+    `it replaces cluster ${replaced.clusterId}, whose nodes will stop when they reach it at a member's address; keep the old hosts off all the same`,
+  );
+  if (sourceLevel >= OPERATOR_LEVEL) return;
+  output.warn(
+    `the old cluster was at feature level ${sourceLevel}: its nodes stop only if they run omnikv 0.6.0 or later. The new cluster starts at level ${OPERATOR_LEVEL}, which older releases cannot run`,
+  );
+}

@@ -1,0 +1,31 @@
+/** `data/nodeN/backups.json` holds what clients last told a node about backups and the archive. */
+
+import * as z from 'zod/mini';
+
+import type { FileSystem } from '../platform/ports/index.js';
+
+export const BACKUPS_FILE = 'backups.json';
+
+const FILE = z.partial(
+  z.object({
+    /** When a backup file was completed, and when the archive last had every write. */
+    file: z.int(),
+    archive: z.int(),
+    reportedAtMs: z.int(),
+    windowStartMs: z.int(),
+    gapCount: z.int(),
+    error: z.string(),
+    location: z.object({ path: z.string(), host: z.string(), isEncrypted: z.boolean() }),
+  }),
+);
+
+export type BackupReports = z.infer<typeof FILE>;
+
+/** A file that is missing or invalid holds no reports, because the clients repeat them. */
+export function readBackupsFile(fileSystem: FileSystem, path: string): BackupReports {
+  try {
+    return FILE.parse(JSON.parse(new TextDecoder().decode(fileSystem.readFile(path))));
+  } catch {
+    return {};
+  }
+}
