@@ -7,6 +7,7 @@
 import type { Mutant, NotApplicable } from './mutant.js';
 import { ACCESS_MUTANTS } from './mutants/access.js';
 import { ARCHIVE_MUTANTS } from './mutants/archive.js';
+import { ARRIVAL_ORDER_MUTANTS } from './mutants/arrival-order.js';
 import { CHOSEN_PASSWORD_MUTANTS } from './mutants/chosen-passwords.js';
 import { CLIENT_MUTANTS } from './mutants/client.js';
 import { COORDINATION_MUTANTS } from './mutants/coordination.js';
@@ -63,6 +64,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...GATEWAY_MUTANTS,
   ...KEPT_LOG_MUTANTS,
   ...KEY_EVENT_MUTANTS,
+  ...ARRIVAL_ORDER_MUTANTS,
   ...REDIS_QUEUE_MUTANTS,
   ...SLOW_DISK_MUTANTS,
   ...SLOW_LINK_MUTANTS,

@@ -73,7 +73,9 @@ test('a client that subscribes and leaves during a stream gets every message tha
   state.isDone = true;
   await cluster.until(publishing);
   expect(counted).not.toEqual([]);
-  expect(subscriber.messages.map(([, , message]) => message)).toEqual(counted);
+  // A subscription starts before it counts, so a few other messages arrive too (G66).
+  const received = subscriber.messages.map(([, , message]) => message as string);
+  expect(received.filter((message) => counted.includes(message))).toEqual(counted);
 });
 
 test('a client that leaves gets a message that counted it just before', async () => {

@@ -165,6 +165,8 @@ export const CONNECTION_COMMANDS: readonly GatewayCommand[] = [
     arity: -1,
     isAllowedWhileSubscribed: true,
     takesLargeArguments: true,
+    // Subscribers check their connection without waiting, and a SUBSCRIBE may be queued behind that.
+    onArrival: () => undefined,
     run: ping,
   },
   { kind, name: 'echo', arity: 2, takesLargeArguments: true, run: (args) => args[1]! },

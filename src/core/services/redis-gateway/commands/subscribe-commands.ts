@@ -1,13 +1,14 @@
 /** SUBSCRIBE, UNSUBSCRIBE and their variants, which answer with one push message for each name. */
 
+import type { ByteString } from '../../../base/codec/byte-string.js';
 import { CHECK_TOPICS, type TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
 import { isSentinelPattern } from '../../../logic/redis-commands/commands/sentinel-channels.js';
 import { ALL_KEYS, NO_KEYS, type Arguments } from '../../../logic/redis-commands/model/command.js';
+import { CommandError } from '../../../logic/redis-commands/model/errors.js';
 import {
   isFilteredTopic,
   mayGetNotifications,
 } from '../../../logic/redis-commands/model/notification-channels.js';
-import { errorReply } from '../../../logic/redis-commands/model/reply.js';
 import { NO_REPLY, type Answer } from '../model/connection.js';
 import { commandUnit } from '../model/units.js';
 import { INVALIDATION_CHANNEL } from '../tracking/tracker.js';
@@ -17,9 +18,25 @@ import type { ClientState, GatewayCommand } from './client-state.js';
 const MAX_SENTINEL_PATTERNS = 16;
 
 async function subscribe(kind: TopicKind, args: Arguments, client: ClientState): Promise<Answer> {
-  const { batcher, subscriptions, users } = client.gateway;
-  const names = args.slice(1);
-  subscriptions.checkCapacity(client, names);
+  const { subscriptions } = client.gateway;
+  const join = subscriptions.beginJoin(client, kind, args);
+  if (join instanceof CommandError) throw join;
+  try {
+    const prefix = await checkRights(kind, args.slice(1), client);
+    if (!client.isClosing) await subscriptions.subscribe(join, prefix);
+    return NO_REPLY;
+  } finally {
+    subscriptions.end(client, args);
+  }
+}
+
+/** Throws unless the client may subscribe. Returns its prefix, if a name may exceed it. */
+async function checkRights(
+  kind: TopicKind,
+  names: Arguments,
+  client: ClientState,
+): Promise<ByteString | undefined> {
+  const { batcher, users } = client.gateway;
   // Every user may subscribe to the topics on which the gateway itself speaks.
   const ownTopics = new Set(
     kind === 'pattern'
@@ -34,16 +51,15 @@ async function subscribe(kind: TopicKind, args: Arguments, client: ClientState):
       ? names
       : names.filter((name) => !ownTopics.has(name) && !isFilteredTopic(kind, name, prefix));
   const unit = commandUnit([CHECK_TOPICS, kind, ...checked], client);
-  users.noteSubscriber(client.user);
-  const { result, sinceIdx } = await batcher.readFor(unit, () => client.isEnding);
-  if (result.kind === 'discarded') return errorReply(result.error);
-  if (!client.isClosing) await subscriptions.subscribe(client, kind, names, sinceIdx, prefix);
-  return NO_REPLY;
+  const { result } = await batcher.readFor(unit, () => client.isEnding);
+  if (result.kind === 'discarded') throw new CommandError(result.error);
+  return prefix;
 }
 
 async function unsubscribe(kind: TopicKind, args: Arguments, client: ClientState): Promise<Answer> {
-  const names = args.length > 1 ? args.slice(1) : [...client.topics[kind]];
-  await client.gateway.subscriptions.unsubscribe(client, kind, names);
+  const { subscriptions } = client.gateway;
+  await subscriptions.unsubscribe(client, kind, args);
+  subscriptions.end(client, args);
   return NO_REPLY;
 }
 
@@ -55,8 +71,24 @@ function commandsOf(kind: TopicKind, prefix: string): GatewayCommand[] {
     keys: kind === 'shard' ? ALL_KEYS : NO_KEYS,
   } as const;
   return [
-    { ...common, name: `${prefix}subscribe`, arity: -2, run: subscribe.bind(undefined, kind) },
-    { ...common, name: `${prefix}unsubscribe`, arity: -1, run: unsubscribe.bind(undefined, kind) },
+    {
+      ...common,
+      name: `${prefix}subscribe`,
+      arity: -2,
+      onArrival(args, client) {
+        // The messages that are held from now on need the same check of the user as any other (G19).
+        client.gateway.users.noteSubscriber(client.user);
+        client.gateway.subscriptions.beginJoin(client, kind, args);
+      },
+      run: subscribe.bind(undefined, kind),
+    },
+    {
+      ...common,
+      name: `${prefix}unsubscribe`,
+      arity: -1,
+      onArrival: (args, client) => client.gateway.subscriptions.beginLeave(client, kind, args),
+      run: unsubscribe.bind(undefined, kind),
+    },
   ];
 }
 

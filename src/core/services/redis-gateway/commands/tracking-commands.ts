@@ -111,7 +111,7 @@ export async function setTracking(args: Arguments, client: ClientState): Promise
     return OK;
   }
   const redirect = receiverOf(request, client);
-  const { tracking, users, cluster } = client.gateway;
+  const { tracking, subscriptions, users, cluster } = client.gateway;
   const mode = modeOf(request, client.tracker?.mode);
   const old = [...(client.tracker?.prefixes ?? [])];
   const prefixes = mode === 'bcast' ? newPrefixesOf(request, old) : [];
@@ -123,7 +123,7 @@ export async function setTracking(args: Arguments, client: ClientState): Promise
   await tracking.start();
   if (client.isClosing) return OK;
   const { scheduler } = cluster.ports;
-  const tracker = client.tracker ?? new Tracker({ client, tracking, scheduler });
+  const tracker = client.tracker ?? new Tracker({ client, tracking, subscriptions, scheduler });
   tracking.add(tracker, prefixes);
   tracker.mode = mode;
   tracker.redirect = redirect;

@@ -2,9 +2,10 @@
  * The subscriptions of one gateway. A published message is an entry of the log, so following the log
  * delivers each message once and in order, also across a change of leader.
  *
- * Invariant: a subscriber gets every message from the entry that counted it up to the entry that
- * stopped counting it, or is disconnected (G18). The feed therefore delivers nothing while the counts
- * are being written, because the index of that entry is not known yet.
+ * Invariant: a subscriber gets every message from the arrival of its SUBSCRIBE (G66) up to the entry
+ * that stopped counting it (G18), or is disconnected. Messages that come before the confirmation are
+ * held for it. The feed delivers nothing while the counts are being written, because the index of that
+ * entry is not known yet.
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
@@ -12,12 +13,11 @@ import type { OmnikvError } from '../../../base/errors.js';
 import type { Notification, RedisEvent } from '../../../logic/redis-commands/batch/events.js';
 import { shardChannelOf, type TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
 import { isSentinelChannel } from '../../../logic/redis-commands/commands/sentinel-channels.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { CommandError } from '../../../logic/redis-commands/model/errors.js';
-import { Glob } from '../../../logic/redis-commands/model/glob.js';
 import {
   keyeventChannel,
   keyspaceChannel,
-  mayGetNotifications,
 } from '../../../logic/redis-commands/model/notification-channels.js';
 import { MAX_REDIS_SUBSCRIPTION_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../../base/limits.js';
 import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
@@ -26,72 +26,34 @@ import { memoryAdvice, type MemoryLimits } from '../model/memory-limits.js';
 import { Push } from '../model/push.js';
 import { RESUBMIT_MS, type Batcher } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
+import type { LogMarks } from '../requests/log-marks.js';
 import { EventPoller } from './event-poller.js';
+import { HeldMessages } from './held-messages.js';
 import { PatternBudgets } from './pattern-budgets.js';
+import { subjectsOfTopics, type Precedence } from './precedence.js';
 import { SubscriberCounts } from './subscriber-counts.js';
-import { mayWatch, type ConnectedUser, type Users } from './users.js';
+import { Topic, type Delivery, type Subscriber } from './topic.js';
+import { mayWatch, type Users } from './users.js';
 
-export interface Subscriber {
-  /** The serial number of the client's user. */
-  readonly user: number;
-  readonly login: ConnectedUser | undefined;
-  /** The names to which the client is subscribed. Only `Subscriptions` changes them. */
-  readonly topics: Readonly<Record<TopicKind, Set<ByteString>>>;
-  /** Writes a push message, which `flush` sends. */
-  push(message: Push): void;
-  flush(): void;
-  /** The subscriber would miss a message, so its connection must close. */
-  abort(reason: string): void;
+/** A SUBSCRIBE or a variant of it that has arrived, and has no answer yet. */
+export interface Join {
+  readonly subscriber: Subscriber;
+  readonly kind: TopicKind;
+  readonly topics: readonly Topic[];
+  /** The index from which the client gets messages, and a promise that resolves when it is known. */
+  startIdx: number | undefined;
+  readonly started: Promise<void>;
+  /** See `Arrival.release`. */
+  readonly release: () => void;
+  /** The memory that is reserved until the subscriptions themselves count. */
+  reservedBytes: number;
 }
 
-class Topic {
-  /** The index from which each subscriber gets messages. It is infinite until the confirmation. */
-  readonly subscribers = new Map<Subscriber, number>();
-  /** The subscribers that no longer count, and the last entry whose messages each still gets. */
-  readonly leaving = new Map<Subscriber, number>();
-  /** The subscribers whose prefix the topic exceeds, and which therefore get only some of its messages. */
-  readonly filtered = new Set<Subscriber>();
-  readonly glob: Glob | undefined;
-  readonly mayGetNotifications: boolean;
-
-  constructor(
-    readonly kind: TopicKind,
-    readonly name: ByteString,
-  ) {
-    this.glob = kind === 'pattern' ? new Glob(name) : undefined;
-    this.mayGetNotifications = mayGetNotifications(kind, name);
-  }
-
-  /** PUBLISH must not count a pattern's subscriber that might not get the message (G18). */
-  get count(): number {
-    let count = this.subscribers.size - this.leaving.size;
-    if (this.kind !== 'pattern') return count;
-    for (const subscriber of this.filtered) if (!this.leaving.has(subscriber)) count--;
-    return count;
-  }
-
-  /** Pushes the items to the subscribers that get this message, and adds those to `receivers`. */
-  send(
-    items: readonly ByteString[],
-    { index, isAllowed }: Delivery,
-    receivers: Set<Subscriber>,
-  ): void {
-    const push = new Push(items);
-    for (const [subscriber, fromIdx] of this.subscribers) {
-      if (index < fromIdx || index > (this.leaving.get(subscriber) ?? index)) continue;
-      if (!isAllowed(subscriber.login, this.filtered.has(subscriber))) continue;
-      receivers.add(subscriber);
-      subscriber.push(push);
-    }
-  }
-}
-
-/** A message on its way to the subscribers. */
-interface Delivery {
-  readonly index: number;
-  readonly channel: ByteString;
-  readonly message: ByteString;
-  readonly isAllowed: (login: ConnectedUser | undefined, isFiltered: boolean) => boolean;
+/** A subscription command that has arrived, and has no answer yet. */
+interface Arrival {
+  /** Lets the commands go that wait for this one to change the counts (G67). */
+  readonly release: () => void;
+  readonly join: Join | undefined;
 }
 
 /** What a subscription occupies in memory, besides its name. */
@@ -100,6 +62,8 @@ const KINDS = ['channel', 'pattern', 'shard'] as const;
 const PREFIXES = { channel: '', pattern: 'p', shard: 's' } as const;
 /** How long a poll waits at a node that has not yet applied the entry of an UNSUBSCRIBE. */
 const LAG_POLL_MS = 5;
+/** An UNSUBSCRIBE without names lists all topics of its client, so only the first few in a queue may. */
+const MAX_LISTING_ARRIVALS = 8;
 
 export class Subscriptions {
   readonly topics: Readonly<Record<TopicKind, Map<ByteString, Topic>>> = {
@@ -112,6 +76,14 @@ export class Subscriptions {
   readonly #counts: SubscriberCounts;
   readonly #feed: EventPoller;
   readonly #patternBudgets: PatternBudgets;
+  readonly #marks: LogMarks;
+  readonly #countChanges: Precedence;
+  /** The unanswered subscription commands of each client, in order. */
+  readonly #arrivals = new Map<Subscriber, Map<Arguments, Arrival>>();
+  readonly #held = new HeldMessages();
+  readonly #maxHeldBytes: number;
+  /** The number of subscriptions that have been confirmed. */
+  #confirmedCount = 0;
   /** Every message before this index has been delivered. Undefined while the feed is stopped. */
   #cursor: number | undefined;
   /** The feed includes key-space notifications only while a topic may get some. */
@@ -132,11 +104,20 @@ export class Subscriptions {
   /** The user and the memory of each subscriber. AUTH can change the user of a RESP3 subscriber. */
   readonly #accounts = new Map<Subscriber, { readonly user: number; sizeBytes: number }>();
 
-  constructor(cluster: Cluster, batcher: Batcher, users: Users, limits: MemoryLimits) {
+  constructor(
+    cluster: Cluster,
+    batcher: Batcher,
+    users: Users,
+    countChanges: Precedence,
+    limits: MemoryLimits,
+  ) {
+    this.#marks = batcher.marks;
+    this.#countChanges = countChanges;
+    this.#maxHeldBytes = limits.unreadBytes;
     this.#maxBytes = limits.subscriptionBytes;
     this.#scheduler = cluster.ports.scheduler;
     this.#patternBudgets = new PatternBudgets(cluster.ports.clock);
-    this.#counts = new SubscriberCounts(cluster, batcher, () => this.#allTopics());
+    this.#counts = new SubscriberCounts(cluster, batcher, () => this.#countedTopics());
     this.#feed = new EventPoller(cluster, 'messages', {
       // No user gets a message that was published after its revocation (G19).
       beforeEvents: () => users.checkSubscribers(),
@@ -148,7 +129,7 @@ export class Subscriptions {
 
   /** Whether the record of the counts is so old that the subscribers may have stopped counting. */
   get mayHaveExpired(): boolean {
-    return !this.#isEmpty && this.#counts.isStale;
+    return this.#confirmedCount > 0 && this.#counts.isStale;
   }
 
   /** Calls `done` when the subscribers count again, or with the error that prevents it. */
@@ -158,61 +139,93 @@ export class Subscriptions {
   }
 
   /**
-   * Throws a `CommandError` if the gateway has no memory for these subscriptions. A user gets at most
-   * half of what the other users leave, so that they can still subscribe.
+   * Notes the arrival of a SUBSCRIBE, unless it is known already, and holds its messages from now on.
+   * Returns the error if the gateway has no memory for it. Otherwise `end` must follow.
    */
-  checkCapacity({ user }: Subscriber, names: readonly ByteString[]): void {
-    const ownBytes = this.#userBytes.get(user) ?? 0;
-    const leftBytes = this.#maxBytes - (this.#sizeBytes - ownBytes);
-    const limit = user === 0 ? leftBytes : Math.floor(leftBytes / 2);
-    if (names.reduce((sum, name) => sum + memoryOf(name), ownBytes) <= limit) return;
-    throw new CommandError(
-      `ERR the subscriptions of this user may occupy at most ${limit} bytes` +
-        (memoryAdvice(this.#maxBytes, MAX_REDIS_SUBSCRIPTION_BYTES) || '; start a further gateway'),
-    );
-  }
-
-  /**
-   * Subscribes, and confirms each name. If the subscriber cannot be counted, it gets the messages
-   * from `readIdx` on, the index of a read that began after its command arrived. `prefix` is the
-   * user's, if a name may exceed it.
-   */
-  subscribe(
-    subscriber: Subscriber,
-    kind: TopicKind,
-    names: readonly ByteString[],
-    readIdx: number,
-    prefix: ByteString = '',
-  ): Promise<void> {
-    this.checkCapacity(subscriber, names);
-    const topics = names.map((name) => this.#join(subscriber, kind, name));
-    let count = countOf(subscriber, kind);
-    for (const { name, glob, filtered } of topics) {
-      subscriber.topics[kind].add(name);
-      if (prefix !== '' && !(glob?.prefix ?? name).startsWith(prefix)) filtered.add(subscriber);
-    }
-    return new Promise((resolve) => {
-      this.#write((sinceIdx = readIdx) => {
-        for (const { name, subscribers } of topics) {
-          if (subscribers.get(subscriber) === Infinity) {
-            subscribers.set(subscriber, sinceIdx);
-            count++;
-          }
-          subscriber.push(new Push([`${PREFIXES[kind]}subscribe`, name, count]));
-        }
-        this.#follow(sinceIdx);
+  beginJoin(subscriber: Subscriber, kind: TopicKind, command: Arguments): Join | CommandError {
+    const known = this.#arrivals.get(subscriber)?.get(command)?.join;
+    if (known !== undefined) return known;
+    const names = command.slice(1);
+    const reservedBytes = names.reduce((sum, name) => sum + memoryOf(name), 0);
+    const error = this.#checkCapacity(subscriber, reservedBytes);
+    if (error !== undefined) return error;
+    this.#account(subscriber, reservedBytes);
+    const topics = names.map((name) => this.topics[kind].get(name) ?? this.#addTopic(kind, name));
+    for (const { joining } of topics) joining.set(subscriber, (joining.get(subscriber) ?? 0) + 1);
+    const started = new Promise<void>((resolve) => {
+      this.#marks.mark((index) => {
+        join.startIdx = index;
+        // Marks end in order, so no other SUBSCRIBE can need a feed that starts earlier.
+        if (this.#arrivals.get(subscriber)?.has(command) === true) this.#follow(index);
         resolve();
       });
     });
+    const release = this.#countChanges.enter(subjectsOfTopics(kind, names));
+    const join: Join = {
+      subscriber,
+      kind,
+      topics,
+      startIdx: undefined,
+      started,
+      release,
+      reservedBytes,
+    };
+    this.#noteArrival(subscriber, command, { release, join });
+    return join;
+  }
+
+  /** Notes the arrival of an UNSUBSCRIBE, unless it is known already. `end` must follow. */
+  beginLeave(subscriber: Subscriber, kind: TopicKind, command: Arguments): void {
+    const arrivals = this.#arrivals.get(subscriber);
+    if (arrivals?.has(command) === true) return;
+    const isNear = (arrivals?.size ?? 0) < MAX_LISTING_ARRIVALS;
+    const names = command.length === 1 && isNear ? subscriber.topics[kind] : command.slice(1);
+    const release = this.#countChanges.enter(subjectsOfTopics(kind, names));
+    this.#noteArrival(subscriber, command, { release, join: undefined });
+  }
+
+  /** Call this when a subscription command has been confirmed or has failed. */
+  end(subscriber: Subscriber, command: Arguments): void {
+    const arrivals = this.#arrivals.get(subscriber);
+    const arrival = arrivals?.get(command);
+    if (arrivals === undefined || arrival === undefined) return;
+    arrivals.delete(command);
+    if (arrivals.size === 0) this.#arrivals.delete(subscriber);
+    this.#forget(arrival);
+    if (arrival.join === undefined && arrivals.size > 0) return;
+    this.#held.settle(subscriber, arrivals.size > 0, hasTopics(subscriber));
+  }
+
+  /**
+   * Subscribes a client whose rights have been checked, and confirms each name. `prefix` is the user's,
+   * if a name may exceed it.
+   */
+  async subscribe(join: Join, prefix: ByteString = ''): Promise<void> {
+    const { subscriber, kind, topics } = join;
+    let count = countOf(subscriber, kind);
+    for (const topic of topics) {
+      const { name, glob, filtered } = topic;
+      this.#addSubscriber(subscriber, topic);
+      if (prefix !== '' && !(glob?.prefix ?? name).startsWith(prefix)) filtered.add(subscriber);
+    }
+    this.#unreserve(join);
+    await new Promise((resolve) => this.#write(resolve));
+    join.release();
+    await join.started;
+    for (const { name, subscribers } of topics) {
+      if (subscribers.get(subscriber) === Infinity) {
+        subscribers.set(subscriber, join.startIdx!);
+        this.#confirmedCount++;
+        count++;
+      }
+      subscriber.push(new Push([`${PREFIXES[kind]}subscribe`, name, count]));
+    }
   }
 
   /** Delivers the messages that were published so far, and then confirms each name. */
-  async unsubscribe(
-    subscriber: Subscriber,
-    kind: TopicKind,
-    names: readonly ByteString[],
-  ): Promise<void> {
+  async unsubscribe(subscriber: Subscriber, kind: TopicKind, command: Arguments): Promise<void> {
     const own = subscriber.topics[kind];
+    const names = command.length > 1 ? command.slice(1) : [...own];
     const topics = names.filter((name) => own.has(name)).map((n) => this.topics[kind].get(n)!);
     if (topics.length > 0) {
       for (const topic of topics) {
@@ -227,8 +240,10 @@ export class Subscriptions {
           resolve(index);
         });
       });
+      this.#arrivals.get(subscriber)?.get(command)?.release();
       // The entry may also hold messages of this gateway's clients that still counted the subscriber.
       if (sinceIdx !== undefined) await this.#deliverUpTo(sinceIdx + 1);
+      this.#held.sendEarly(subscriber, topics);
     }
     for (const name of names.length > 0 ? names : [null]) {
       if (name !== null) this.#leave(subscriber, kind, name);
@@ -238,11 +253,28 @@ export class Subscriptions {
 
   /** Ends all subscriptions at once, without confirmations. Resolves when they no longer count. */
   remove(subscriber: Subscriber): Promise<unknown> | undefined {
-    if (KINDS.every((kind) => subscriber.topics[kind].size === 0)) return undefined;
+    this.#held.drop(subscriber);
+    for (const arrival of this.#arrivals.get(subscriber)?.values() ?? []) this.#forget(arrival);
+    this.#arrivals.delete(subscriber);
+    if (!hasTopics(subscriber)) return undefined;
+    const subjects = KINDS.flatMap((kind) => subjectsOfTopics(kind, subscriber.topics[kind]));
+    const release = this.#countChanges.enter(subjects);
     for (const kind of KINDS) {
       for (const name of subscriber.topics[kind]) this.#leave(subscriber, kind, name);
     }
-    return new Promise((resolve) => this.#write(resolve));
+    return new Promise((resolve) => this.#write(resolve)).then(release);
+  }
+
+  /**
+   * Sends a message that a client can read in RESP2 only while it has some subscription. The message
+   * waits for a first SUBSCRIBE that has arrived, and is dropped if there is none.
+   */
+  pushIfSubscribed(subscriber: Subscriber, push: Push, sizeBytes: number): void {
+    if (this.#isConfirmed(subscriber)) subscriber.push(push);
+    else if (this.#arrivals.has(subscriber)) {
+      this.#held.add(subscriber, { push, sizeBytes, source: undefined, isDue: false });
+      this.#limitHeld();
+    }
   }
 
   /** Sends a message of the gateway itself to its own subscribers. */
@@ -268,14 +300,63 @@ export class Subscriptions {
     for (const kind of KINDS) yield* this.topics[kind].values();
   }
 
-  #join(subscriber: Subscriber, kind: TopicKind, name: ByteString): Topic {
-    const topic = this.topics[kind].get(name) ?? this.#addTopic(kind, name);
+  /** The leader would reject a record with a topic that a client has only asked for. */
+  *#countedTopics(): Generator<Topic> {
+    for (const topic of this.#allTopics()) if (topic.subscribers.size > 0) yield topic;
+  }
+
+  /** A client has at most one SUBSCRIBE whose names it holds without a confirmation. */
+  #isConfirmed(subscriber: Subscriber): boolean {
+    for (const kind of KINDS) {
+      const [oldest] = subscriber.topics[kind];
+      if (oldest === undefined) continue;
+      if (this.topics[kind].get(oldest)!.subscribers.get(subscriber) !== Infinity) return true;
+    }
+    return false;
+  }
+
+  /** A user gets at most half of what the other users leave, so that they can still subscribe. */
+  #checkCapacity({ user }: Subscriber, addedBytes: number): CommandError | undefined {
+    const ownBytes = this.#userBytes.get(user) ?? 0;
+    const leftBytes = this.#maxBytes - (this.#sizeBytes - ownBytes);
+    const limit = user === 0 ? leftBytes : Math.floor(leftBytes / 2);
+    if (ownBytes + addedBytes <= limit) return undefined;
+    return new CommandError(
+      `ERR the subscriptions of this user may occupy at most ${limit} bytes` +
+        (memoryAdvice(this.#maxBytes, MAX_REDIS_SUBSCRIPTION_BYTES) || '; start a further gateway'),
+    );
+  }
+
+  #noteArrival(subscriber: Subscriber, command: Arguments, arrival: Arrival): void {
+    const arrivals = this.#arrivals.get(subscriber) ?? new Map<Arguments, Arrival>();
+    arrivals.set(command, arrival);
+    this.#arrivals.set(subscriber, arrivals);
+  }
+
+  #forget({ release, join }: Arrival): void {
+    release();
+    if (join === undefined) return;
+    this.#unreserve(join);
+    for (const topic of join.topics) {
+      const count = topic.joining.get(join.subscriber)! - 1;
+      if (count > 0) topic.joining.set(join.subscriber, count);
+      else topic.joining.delete(join.subscriber);
+      this.#removeIfUnused(topic);
+    }
+  }
+
+  #unreserve(join: Join): void {
+    if (join.reservedBytes > 0) this.#account(join.subscriber, -join.reservedBytes);
+    join.reservedBytes = 0;
+  }
+
+  #addSubscriber(subscriber: Subscriber, topic: Topic): void {
     if (!topic.subscribers.has(subscriber)) {
       topic.subscribers.set(subscriber, Infinity);
-      this.#account(subscriber, memoryOf(name));
+      subscriber.topics[topic.kind].add(topic.name);
+      this.#account(subscriber, memoryOf(topic.name));
     }
     this.#counts.noteChange(topic);
-    return topic;
   }
 
   #addTopic(kind: TopicKind, name: ByteString): Topic {
@@ -296,12 +377,17 @@ export class Subscriptions {
   #leave(subscriber: Subscriber, kind: TopicKind, name: ByteString): void {
     if (!subscriber.topics[kind].delete(name)) return;
     const topic = this.topics[kind].get(name)!;
+    if (topic.subscribers.get(subscriber) !== Infinity) this.#confirmedCount--;
     topic.subscribers.delete(subscriber);
     topic.filtered.delete(subscriber);
     this.#account(subscriber, -memoryOf(name));
     if (!topic.leaving.delete(subscriber)) this.#counts.noteChange(topic);
-    if (topic.subscribers.size > 0) return;
-    this.topics[kind].delete(name);
+    this.#removeIfUnused(topic);
+  }
+
+  #removeIfUnused(topic: Topic): void {
+    if (!topic.isUnused) return;
+    this.topics[topic.kind].delete(topic.name);
     if (topic.mayGetNotifications) this.#notifiedTopicCount--;
   }
 
@@ -330,7 +416,7 @@ export class Subscriptions {
       const { outage } = this.#counts;
       // A write that was in doubt may have taken effect long before it was answered. It is repeated
       // only once, or a leader that is always slow would keep the publishers waiting for ever.
-      if (outage === undefined && this.mayHaveExpired && !isRepeat) {
+      if (outage === undefined && !this.#isEmpty && this.#counts.isStale && !isRepeat) {
         isRepeat = true;
         this.#afterWrite.push(() => undefined);
         continue;
@@ -418,24 +504,60 @@ export class Subscriptions {
     if (shard === undefined) this.#deliverToTopics(delivery, receivers);
     else {
       const topic = this.topics.shard.get(shard);
-      topic?.send(['smessage', shard, delivery.message], delivery, receivers);
+      if (topic !== undefined)
+        this.#send(topic, ['smessage', shard, delivery.message], delivery, receivers);
     }
   }
 
   #deliverToTopics(delivery: Delivery, receivers: Set<Subscriber>): void {
     const { channel, message } = delivery;
-    this.topics.channel.get(channel)?.send(['message', channel, message], delivery, receivers);
+    const named = this.topics.channel.get(channel);
+    if (named !== undefined) this.#send(named, ['message', channel, message], delivery, receivers);
     this.#patternBudgets.nextMessage();
     for (const topic of this.topics.pattern.values()) {
       if (!this.#matches(topic, channel)) continue;
-      topic.send(['pmessage', topic.name, channel, message], delivery, receivers);
+      this.#send(topic, ['pmessage', topic.name, channel, message], delivery, receivers);
+    }
+  }
+
+  /** Pushes the items to the subscribers that get this message, and adds those to `receivers`. */
+  #send(
+    topic: Topic,
+    items: readonly ByteString[],
+    delivery: Delivery,
+    receivers: Set<Subscriber>,
+  ): void {
+    const push = new Push(items);
+    const hold = (subscriber: Subscriber, isDue: boolean): void => {
+      const sizeBytes = delivery.channel.length + delivery.message.length;
+      this.#held.add(subscriber, { push, sizeBytes, source: { topic, delivery }, isDue });
+    };
+    for (const subscriber of topic.subscribers.keys()) {
+      if (!topic.reaches(subscriber, delivery)) continue;
+      if (this.#held.has(subscriber)) hold(subscriber, true);
+      else {
+        receivers.add(subscriber);
+        subscriber.push(push);
+      }
+    }
+    for (const subscriber of topic.joining.keys()) {
+      if (!topic.covers(subscriber, delivery.index)) hold(subscriber, false);
+    }
+    this.#limitHeld();
+  }
+
+  #limitHeld(): void {
+    while (this.#held.sizeBytes > this.#maxHeldBytes) {
+      this.#abort(
+        this.#held.largest!,
+        'too many messages wait for the confirmation of a subscription',
+      );
     }
   }
 
   /** The user of the first subscriber that can afford the match pays. Those before it must leave. */
   #matches(topic: Topic, channel: ByteString): boolean {
-    for (const [subscriber, fromIdx] of topic.subscribers) {
-      if (fromIdx === Infinity) continue;
+    for (const subscriber of topic.clients()) {
       const isMatch = this.#patternBudgets.matches(subscriber.user, topic.glob!, channel);
       if (isMatch !== undefined) return isMatch;
       this.#abort(subscriber, 'matching the patterns of this user takes too much work');
@@ -443,14 +565,20 @@ export class Subscriptions {
     return false;
   }
 
-  /** Subscribers that still wait for their confirmation have missed nothing, and restart the feed. */
+  /** A SUBSCRIBE whose first index is still unknown has missed nothing, and restarts the feed there. */
   #onGap(): void {
     this.#stop();
-    for (const { subscribers } of [...this.#allTopics()]) {
-      for (const [subscriber, fromIdx] of subscribers) {
-        if (fromIdx === Infinity) continue;
-        this.#abort(subscriber, 'the gateway has fallen behind the published messages');
-      }
+    const behind = new Set<Subscriber>();
+    for (const { subscribers } of this.#allTopics()) {
+      for (const [subscriber, fromIdx] of subscribers)
+        if (fromIdx !== Infinity) behind.add(subscriber);
+    }
+    for (const [subscriber, arrivals] of this.#arrivals) {
+      const hasStarted = [...arrivals.values()].some(({ join }) => join?.startIdx !== undefined);
+      if (hasStarted || this.#held.has(subscriber)) behind.add(subscriber);
+    }
+    for (const subscriber of behind) {
+      this.#abort(subscriber, 'the gateway has fallen behind the published messages');
     }
   }
 
@@ -463,6 +591,10 @@ export class Subscriptions {
 
 function memoryOf(name: ByteString): number {
   return OVERHEAD_BYTES + name.length;
+}
+
+function hasTopics({ topics }: Subscriber): boolean {
+  return KINDS.some((kind) => topics[kind].size > 0);
 }
 
 /** Redis counts sharded channels apart from the other subscriptions. */

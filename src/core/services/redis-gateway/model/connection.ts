@@ -104,6 +104,11 @@ export interface ConnectionCommand<C> extends Shown {
   readonly inMulti?: 'atOnce' | 'atLeader' | 'rejected';
   /** Whether the command is CLIENT CACHING, or leaves its choice for the next command. */
   trackingRole?(args: Arguments): 'chooses' | 'keepsChoice';
+  /**
+   * The part of the command that takes effect on arrival, if only such commands are ahead of it (G66).
+   * It may be called again with the same array. `run` follows unless the connection closes.
+   */
+  onArrival?(args: Arguments, connection: C): void;
   /** Called at EXEC, before the transaction's commands go to the leader. */
   beforeExec?(args: Arguments, connection: C): void;
   /** Called with the leader's reply, if the leader has executed the command of a transaction. */

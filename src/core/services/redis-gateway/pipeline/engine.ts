@@ -13,6 +13,7 @@ import { Cluster, type ClusterPorts } from '../requests/cluster.js';
 import { KeyListing } from '../requests/key-listing.js';
 import { Quorum } from '../requests/quorum.js';
 import { CommandTable } from './command-table.js';
+import { HeldRuns } from './held-runs.js';
 import { LatePops } from './late-pops.js';
 import { Pipeline, type PipelineContext } from './pipeline.js';
 import { ScriptBodies } from './script-bodies.js';
@@ -27,6 +28,7 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
   readonly keyListing: KeyListing;
   readonly waiters: Waiters;
   readonly latePops: LatePops;
+  readonly heldRuns: HeldRuns;
   readonly subscriptions: Subscriptions;
   readonly users: Users;
   readonly tasks: TaskTurns;
@@ -51,7 +53,15 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
     this.waiters = new Waiters(this.cluster, this.batcher);
     this.latePops = new LatePops(ports);
     this.users = new Users(ports.scheduler, this.batcher);
-    this.subscriptions = new Subscriptions(this.cluster, this.batcher, this.users, limits);
+    this.heldRuns = new HeldRuns(ports, this.batcher, this.quorum);
+    const { countChanges } = this.heldRuns;
+    this.subscriptions = new Subscriptions(
+      this.cluster,
+      this.batcher,
+      this.users,
+      countChanges,
+      limits,
+    );
   }
 
   open(connection: C): Pipeline<C> {

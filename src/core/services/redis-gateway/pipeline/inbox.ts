@@ -14,6 +14,8 @@ export class Inbox {
   sizeBytes = 0;
   #items: Incoming[] = [];
   #next = 0;
+  /** How many of the first commands `lookAhead` has passed. */
+  #passedCount = 0;
 
   get isEmpty(): boolean {
     return this.#next === this.#items.length;
@@ -28,6 +30,7 @@ export class Inbox {
     const item = this.#items[this.#next];
     if (item === undefined) return undefined;
     this.#next += 1;
+    if (this.#passedCount > 0) this.#passedCount -= 1;
     this.sizeBytes -= sizeOf(item);
     if (this.isEmpty) this.clear();
     else if (this.#next > MIN_COMPACTED_COUNT && 2 * this.#next >= this.#items.length) {
@@ -37,9 +40,17 @@ export class Inbox {
     return item;
   }
 
+  /** Shows the first commands to `accepts`, until it returns false. It shows no accepted one again. */
+  lookAhead(accepts: (args: Arguments) => boolean): void {
+    for (; ; this.#passedCount++) {
+      const item = this.#items[this.#next + this.#passedCount];
+      if (typeof item !== 'object' || !accepts(item)) return;
+    }
+  }
+
   clear(): void {
     this.#items = [];
-    this.#next = this.sizeBytes = 0;
+    this.#next = this.#passedCount = this.sizeBytes = 0;
   }
 }
 

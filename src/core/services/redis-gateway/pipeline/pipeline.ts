@@ -11,9 +11,9 @@ import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { OmnikvError } from '../../../base/errors.js';
 import { unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.js';
 import type { BatchResult, UnitResult } from '../../../logic/redis-commands/batch/results.js';
-import { findCommand } from '../../../logic/redis-commands/commands/table.js';
 import { NULL_ARRAY } from '../../../logic/redis-commands/model/reply.js';
 import { MAX_REDIS_WAITING_BYTES, REDIS_BATCH_BYTES } from '../../../base/limits.js';
+import { subjectsOfTail } from '../events/precedence.js';
 import type { Subscriptions } from '../events/subscriptions.js';
 import type { Waiter } from '../events/waiter.js';
 import type { Waiters } from '../events/waiters.js';
@@ -25,6 +25,7 @@ import { isUnavailable, isUnknownOutcome } from '../requests/failures.js';
 import { deleteNativeKeys } from '../requests/native-flush.js';
 import { waitsForQuorum } from '../requests/outage-policy.js';
 import { PopForecast, submitAsRead } from './empty-pops.js';
+import type { HeldRuns } from './held-runs.js';
 import { Inbox, type Incoming } from './inbox.js';
 import type { LatePops } from './late-pops.js';
 import {
@@ -43,6 +44,7 @@ import { withTracking } from './tracked-plans.js';
 export interface PipelineContext<C> extends PlannerContext<C> {
   readonly waiters: Waiters;
   readonly latePops: LatePops;
+  readonly heldRuns: HeldRuns;
   readonly subscriptions: Subscriptions;
 }
 
@@ -57,7 +59,7 @@ type State =
   /** A command waits for a key to change. */
   | { readonly kind: 'blocked'; readonly waiter: Waiter }
   /** The gateway executes a command itself, or deletes native keys for a flush. */
-  | { readonly kind: 'inTask' };
+  | { readonly kind: 'inTask'; readonly actsOnArrival: boolean };
 
 /** How much the client still expects. */
 type Phase =
@@ -72,7 +74,8 @@ const READY: State = { kind: 'ready', isReadOnly: false };
 const READY_FOR_READS: State = { kind: 'ready', isReadOnly: true };
 const RUNNING: State = { kind: 'running' };
 const AWAITING_QUORUM: State = { kind: 'awaitingQuorum' };
-const IN_TASK: State = { kind: 'inTask' };
+const IN_TASK: State = { kind: 'inTask', actsOnArrival: false };
+const IN_SUBSCRIPTION: State = { kind: 'inTask', actsOnArrival: true };
 
 const MAX_RUN_PLANS = 1_024;
 const UNIT_TOO_LARGE =
@@ -103,6 +106,8 @@ export class Pipeline<C extends Connection> implements Run {
   #planned: Plan[] = [];
   /** See `BlockedCommand.ticket`. */
   #ticket = 0;
+  /** Lets the writes go that wait for the first result of this connection's XREAD (G67). */
+  #endTailRead: (() => void) | undefined;
   readonly #forecast = new PopForecast();
   #state = READY;
   #phase: Phase = 'open';
@@ -153,6 +158,13 @@ export class Pipeline<C extends Connection> implements Run {
     return this.#phase === 'closed';
   }
 
+  /** Whether only subscription commands, or unread replies, keep the inbox waiting (G66). */
+  get #mayLookAhead(): boolean {
+    const state = this.#state;
+    const isFirst = state.kind === 'inTask' ? state.actsOnArrival : state.kind === 'ready';
+    return isFirst && this.#planned.length === 0;
+  }
+
   /** Frees `openTransactionBytes`, and makes the EXEC of that transaction fail. */
   abandonTransaction(): void {
     this.#planner.abandon();
@@ -169,6 +181,8 @@ export class Pipeline<C extends Connection> implements Run {
     this.#isStarting = true;
     try {
       while (this.#isReady && !this.isIdle && !this.#connection.isCongested) this.#startNext();
+      if (!this.#inbox.isEmpty && this.#mayLookAhead)
+        this.#inbox.lookAhead(this.#planner.noteArrival);
     } catch (error) {
       // The caller may be delivering a batch, which also has the replies of other connections.
       this.#abort(String(error));
@@ -205,6 +219,7 @@ export class Pipeline<C extends Connection> implements Run {
     this.#phase = 'closed';
     this.#planner.isClosed = true;
     this.#context.latePops.remove(this);
+    this.#endTailRead?.();
     this.#inbox.clear();
     this.#planned = [];
     this.#planner.reset();
@@ -286,20 +301,12 @@ export class Pipeline<C extends Connection> implements Run {
     else this.#abort();
   }
 
-  /** After an outage, this gateway's subscribers must count again before its messages do (G18). */
   readonly #submit = (): void => {
-    const { batcher, subscriptions } = this.#context;
+    const { batcher, heldRuns, subscriptions } = this.#context;
     const last = this.#running.at(-1);
     const mayBlock = typeof last === 'object' && last.mayBlock;
     if (mayBlock && this.#forecast.expectsNothing(last.unit)) submitAsRead(batcher, this);
-    else if (!subscriptions.mayHaveExpired || !this.units.some(countsSubscribers))
-      batcher.submit(this);
-    else {
-      subscriptions.recount((error) => {
-        if (error === undefined) batcher.submit(this);
-        else this.failed(error);
-      });
-    }
+    else heldRuns.submit(this, subscriptions);
   };
 
   #take(): Plan | undefined {
@@ -318,7 +325,7 @@ export class Pipeline<C extends Connection> implements Run {
     if (this.#planned.length === 0) this.#planner.executingBytes = 0;
     const first = this.#take()!;
     if (typeof first === 'object' && first.kind === 'task') {
-      this.#settle(first.run());
+      this.#settle(first.run(), first.actsOnArrival === true ? IN_SUBSCRIPTION : IN_TASK);
       return;
     }
     this.#collectRun(first);
@@ -329,9 +336,11 @@ export class Pipeline<C extends Connection> implements Run {
     this.#state = RUNNING;
     this.#startedAtMs = this.#context.cluster.ports.clock.nowMs();
     const plan = this.#running.find((each) => typeof each === 'object')!;
-    const { waiters, latePops } = this.#context;
+    const { waiters, latePops, heldRuns } = this.#context;
     if (plan.mayBlock) this.#ticket = waiters.nextTicket();
     if (plan.mayBlock && !plan.isRead) latePops.add(this, this.#startedAtMs);
+    if (plan.mayBlock && plan.isRead)
+      this.#endTailRead = heldRuns.tailReads.enter(subjectsOfTail(plan.unit));
     const yields = waiters.hasWaiters && (plan.isRead || plan.mayBlock);
     if (!yields || !waiters.hold(plan.unit, this.#submit)) this.#submit();
   }
@@ -381,6 +390,8 @@ export class Pipeline<C extends Connection> implements Run {
     const plans = this.#running;
     this.#running = [];
     this.units = [];
+    this.#endTailRead?.();
+    this.#endTailRead = undefined;
     this.#context.latePops.remove(this);
     this.#state = READY;
     return plans;
@@ -468,12 +479,12 @@ export class Pipeline<C extends Connection> implements Run {
     return timeoutMs > 0 && waitedMs >= timeoutMs && latePops.isLate(this.#startedAtMs);
   }
 
-  #settle(outcome: ReturnType<Task['run']>): void {
+  #settle(outcome: ReturnType<Task['run']>, state = IN_TASK): void {
     if (typeof outcome === 'string') {
       this.#connection.reply(outcome);
       return;
     }
-    this.#state = IN_TASK;
+    this.#state = state;
     outcome.then(
       (reply) => this.#resume(reply),
       (error: unknown) => this.#abort(String(error)),
@@ -499,8 +510,4 @@ export class Pipeline<C extends Connection> implements Run {
 function hasSucceeded(result: UnitResult, { isTransaction }: Unit): boolean {
   if (result.kind === 'transaction') return !result.replies.some(isError);
   return result.kind === 'reply' && !isTransaction && !isNoOp(result) && !isError(result.reply);
-}
-
-function countsSubscribers({ commands }: Unit): boolean {
-  return commands.some(([name = '']) => findCommand(name)?.countsSubscribers === true);
 }

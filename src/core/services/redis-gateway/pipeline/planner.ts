@@ -115,8 +115,21 @@ export class Planner<C extends Connection> {
     }
     if (command.kind === 'data') return this.#planData(command, args);
     if (command.kind === 'transaction') return this.#control(command, args);
-    return { kind: 'task', run: () => this.#runLocally(command, args) };
+    command.onArrival?.(args, connection);
+    const actsOnArrival = command.onArrival !== undefined;
+    return { kind: 'task', actsOnArrival, run: () => this.#runLocally(command, args) };
   }
+
+  /** Calls `onArrival` of a command that is not planned yet. Returns false if it has none, or would fail. */
+  readonly noteArrival = (args: Arguments): boolean => {
+    const command = this.#context.table.find(args[0]!);
+    if (command?.kind !== 'connection' || command.onArrival === undefined) return false;
+    if (!this.#connection.isAuthenticated || this.queuedCount !== undefined) return false;
+    if (checkSignature(command, args) !== undefined || isTooLargeForGateway(command, args))
+      return false;
+    command.onArrival(args, this.#connection);
+    return true;
+  };
 
   /** Answers a command with an error before it runs or is queued, which fails an open MULTI. */
   reject(error: ByteString): ByteString {

@@ -32,7 +32,7 @@ export function withTracking<C>(
     const outcome = plan.run();
     return typeof outcome === 'string' ? outcome : outcome.then(tracked);
   };
-  return { kind: 'task', run };
+  return { ...plan, run };
 }
 
 function tracked(plan: ByteString | UnitPlan): ByteString | UnitPlan {

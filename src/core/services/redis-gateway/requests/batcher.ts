@@ -6,7 +6,9 @@
  * a user still keep the order of `submit`, because blocked clients are served in that order.
  */
 
+import type { SendOptions } from '../../../runtime/client/index.js';
 import { longReadOptions } from '../../../runtime/client/long-read.js';
+import { ByteReader } from '../../../base/codec/byte-reader.js';
 import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { encodeBatch, unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.js';
@@ -19,6 +21,7 @@ import { SEND_OPTIONS, type Cluster } from './cluster.js';
 import { isDelayed, isUnavailable } from './failures.js';
 import { Lanes, OWN_LANE } from './lanes.js';
 import { LargeReads } from './large-reads.js';
+import { LogMarks } from './log-marks.js';
 import { waitsForQuorum } from './outage-policy.js';
 import type { Quorum } from './quorum.js';
 
@@ -34,6 +37,10 @@ export interface Run {
   readonly sizeBytes: number;
   /** Whether the gateway sends the run for itself, ahead of all users. */
   readonly isOwn?: boolean;
+  /** What is left of the run's deadline, if it has used a part of it before it was submitted. */
+  readonly deadlineMs?: number;
+  /** The same run with a whole deadline. */
+  readonly whole?: Run;
   /** How often the leader has dropped the run's large answer. */
   readonly lossCount?: number;
   /**
@@ -70,6 +77,7 @@ export function isNoOp(result: UnitResult): boolean {
 }
 
 export class Batcher {
+  readonly marks = new LogMarks();
   readonly #cluster: Cluster;
   readonly #largeReads: LargeReads;
   readonly #reads: Lanes<Run>;
@@ -96,6 +104,20 @@ export class Batcher {
   submit(run: Run): void {
     this.#lanesOf(run).add(laneOf(run), run);
     this.#flushSoon();
+  }
+
+  /** Submits a run that has only this much of its deadline left (G31). */
+  submitWithin(run: Run, deadlineMs: number): void {
+    this.submit({
+      units: run.units,
+      isRead: run.isRead,
+      sizeBytes: run.sizeBytes,
+      deadlineMs,
+      whole: run,
+      isDropped: (delayMs) => run.isDropped(delayMs),
+      answered: (answer, isAlone) => run.answered(answer, isAlone),
+      failed: (error) => run.failed(error),
+    });
   }
 
   /** Executes one unit of the gateway itself, which has no script, and resolves to its result. */
@@ -184,26 +206,35 @@ export class Batcher {
         return batch;
       },
     } as const;
-    this.#cluster.submit(request, {
-      resolve: (reply) => {
-        release();
-        this.#deliver(runs, tryDecode(reply.results));
+    const marks = this.marks.onSent();
+    this.#cluster.submit(
+      request,
+      {
+        resolve: (reply) => {
+          release();
+          if (marks !== undefined) this.marks.onEnded(marks, sinceIdxOf(reply.results));
+          this.#deliver(runs, tryDecode(reply.results));
+        },
+        reject: (error) => {
+          release();
+          if (marks !== undefined) this.marks.onEnded(marks);
+          this.#fail(runs, error);
+        },
       },
-      reject: (error) => {
-        release();
-        this.#fail(runs, error);
-      },
-    });
+      optionsOf(runs[0]!),
+    );
   }
 
   /** `leaderBusyMs` is given once the leader has said that the first command is long. */
   #read(runs: readonly Run[], release?: () => void, leaderBusyMs?: number): void {
     const batch = encodeRuns(runs);
     const isShort = leaderBusyMs === undefined;
+    const marks = this.marks.onSent();
     this.#cluster.submit(
       isShort ? { kind: 'redisRead', batch, isShort } : { kind: 'redisRead', batch },
       {
         resolve: ({ bytes, nextId, busyMs }) => {
+          if (marks !== undefined) this.marks.onEnded(marks, sinceIdxOf(bytes));
           if (busyMs !== undefined) {
             this.#read(runs, release, busyMs);
             return;
@@ -214,10 +245,11 @@ export class Batcher {
         },
         reject: (error) => {
           release?.();
+          if (marks !== undefined) this.marks.onEnded(marks);
           this.#fail(runs, error);
         },
       },
-      isShort ? undefined : longReadOptions(SEND_OPTIONS, leaderBusyMs),
+      isShort ? optionsOf(runs[0]!) : longReadOptions(SEND_OPTIONS, leaderBusyMs),
     );
   }
 
@@ -283,7 +315,12 @@ export class Batcher {
     if (!isDelayed(error)) for (const run of runs) run.failed(error);
     else
       this.#cluster.ports.scheduler.after(RESUBMIT_MS, () =>
-        this.#queueFirst(withoutDropped(runs, Infinity)),
+        this.#queueFirst(
+          withoutDropped(
+            runs.map((run) => run.whole ?? run),
+            Infinity,
+          ),
+        ),
       );
   }
 
@@ -318,6 +355,10 @@ function withoutDropped(runs: readonly Run[], delayMs: number): Run[] {
   });
 }
 
+function optionsOf({ deadlineMs }: Run): SendOptions {
+  return deadlineMs === undefined ? SEND_OPTIONS : { ...SEND_OPTIONS, deadlineMs };
+}
+
 function laneOf(run: Run): number {
   return run.isOwn === true ? OWN_LANE : run.units[0]!.user;
 }
@@ -349,6 +390,16 @@ function encodeRuns(runs: readonly Run[], dropped?: ReadonlySet<Run>): Uint8Arra
     }
   }
   return encodeBatch(units);
+}
+
+/** An answer and its first part begin with the index. A batch that has not run has no bytes. */
+function sinceIdxOf(bytes: Uint8Array): number | undefined {
+  try {
+    return new ByteReader(bytes).uint();
+  } catch (error) {
+    if (error instanceof DecodeFailure) return undefined;
+    throw error;
+  }
 }
 
 function tryDecode(bytes: Uint8Array): BatchResult | undefined {

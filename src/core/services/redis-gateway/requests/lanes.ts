@@ -31,7 +31,13 @@ export interface LanesOptions<R> {
   readonly send: (runs: readonly R[], lane: number) => void;
 }
 
-export class Lanes<R extends { readonly sizeBytes: number }> {
+interface Queued {
+  readonly sizeBytes: number;
+  /** Runs share a batch only if they have the same deadline. */
+  readonly deadlineMs?: number;
+}
+
+export class Lanes<R extends Queued> {
   readonly #options: LanesOptions<R>;
   /** The lanes with waiting runs, in the order of their turns. */
   readonly #queues = new Map<number, R[]>();
@@ -110,9 +116,12 @@ export class Lanes<R extends { readonly sizeBytes: number }> {
 }
 
 /** Counts the first runs that fit one batch. A larger run is a batch of its own. */
-function countFitting(runs: readonly { readonly sizeBytes: number }[]): number {
+function countFitting(runs: readonly Queued[]): number {
+  const { deadlineMs } = runs[0]!;
   let sizeBytes = runs[0]!.sizeBytes;
   let count = 1;
-  while (count < runs.length && (sizeBytes += runs[count]!.sizeBytes) <= REDIS_BATCH_BYTES) count++;
+  for (; count < runs.length && runs[count]!.deadlineMs === deadlineMs; count++) {
+    if ((sizeBytes += runs[count]!.sizeBytes) > REDIS_BATCH_BYTES) break;
+  }
   return count;
 }

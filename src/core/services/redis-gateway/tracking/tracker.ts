@@ -7,7 +7,8 @@ import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/
 import type { Scheduler } from '../../../io/platform/ports/index.js';
 import { keysOf } from '../description/key-specs.js';
 import type { KeyChange } from '../events/key-changes.js';
-import type { Subscriber } from '../events/subscriptions.js';
+import type { Subscriptions } from '../events/subscriptions.js';
+import type { Subscriber } from '../events/topic.js';
 import { mayWatch } from '../events/users.js';
 import type { Caller, Executed, ReadTracker } from '../model/connection.js';
 import { Push } from '../model/push.js';
@@ -17,16 +18,16 @@ import type { Cache, Tracking } from './tracking.js';
 export type TrackingMode = 'all' | 'optin' | 'optout' | 'bcast';
 
 /** A connection that tracks, or that gets the invalidations of another. */
-export interface Receiver extends Pick<Subscriber, 'login' | 'push' | 'flush'>, Caller {
+export interface Receiver extends Subscriber, Caller {
   readonly id: number;
   readonly isAuthenticated: boolean;
-  readonly isSubscribed: boolean;
   readonly isClosing: boolean;
 }
 
 export interface TrackerOptions {
   readonly client: Receiver & { readonly inputBytes: number };
   readonly tracking: Tracking;
+  readonly subscriptions: Pick<Subscriptions, 'pushIfSubscribed'>;
   readonly scheduler: Scheduler;
 }
 
@@ -129,16 +130,25 @@ export class Tracker implements ReadTracker, Cache {
 
   /** In RESP2, only a subscriber can tell a message from a reply. */
   #sendKeys(keys: Arguments | null): void {
-    const { client } = this.#options;
+    const { client, subscriptions } = this.#options;
     const receiver = this.redirect ?? client;
     if (this.isRedirectBroken) {
       if (client.protocol === 3) this.#push(client, ['tracking-redir-broken', receiver.id]);
     } else if (receiver.protocol === 3) this.#push(receiver, ['invalidate', keys]);
-    else if (receiver.isSubscribed) this.#push(receiver, ['message', INVALIDATION_CHANNEL, keys]);
+    else {
+      const sizeBytes = keys?.reduce((sum, key) => sum + key.length, 0) ?? 0;
+      const message = new Push(['message', INVALIDATION_CHANNEL, keys]);
+      subscriptions.pushIfSubscribed(receiver, message, sizeBytes);
+      this.#flushSoon(receiver);
+    }
   }
 
   #push(receiver: Receiver, items: readonly Reply[]): void {
     receiver.push(new Push(items));
+    this.#flushSoon(receiver);
+  }
+
+  #flushSoon(receiver: Receiver): void {
     if (this.#unflushed.has(receiver)) return;
     this.#unflushed.add(receiver);
     // A flush starts further commands, which must wait until the current replies have been written.

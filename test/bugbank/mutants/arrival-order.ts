@@ -1,0 +1,56 @@
+/** Mutants of the order between the connections of a gateway (G66 to G68). */
+
+import type * as Scenarios from '../../services/redis-gateway/arrival-scenarios.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const NO_GATEWAY = "the simulator's Redis clients send their batches without a gateway";
+
+const scenariosOf = (load: Load) =>
+  load<typeof Scenarios>('test/services/redis-gateway/arrival-scenarios.ts');
+
+export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
+  {
+    id: 224,
+    title: 'a subscription starts at the entry that counts it, so a later command overtakes it',
+    takenFrom: 'rule G66',
+    edits: [
+      {
+        file: 'src/core/services/redis-gateway/events/subscriptions.ts',
+        find: 'await new Promise((resolve) => this.#write(resolve));',
+        replace:
+          'const countedIdx = await new Promise<number | undefined>((done) => this.#write(done));' +
+          'await join.started; join.startIdx = countedIdx ?? join.startIdx;',
+      },
+    ],
+    unseenBySimulator: NO_GATEWAY,
+    kill: async (load) => (await scenariosOf(load)).getsWhatFollowsALaterRead(),
+  },
+  {
+    id: 225,
+    title: 'a subscription starts at the first answer, although another batch has run before it',
+    takenFrom: 'rule G66',
+    edits: [
+      {
+        file: 'src/core/services/redis-gateway/requests/log-marks.ts',
+        find: 'this.#marks[0]?.openCount === 0 &&',
+        replace: 'this.#marks[0] !== undefined &&',
+      },
+    ],
+    unseenBySimulator: NO_GATEWAY,
+    kill: async (load) => (await scenariosOf(load)).getsAMessageWhoseAnswerIsLate(),
+  },
+  {
+    id: 226,
+    title: 'a subscriber gets a message that was acknowledged before its SUBSCRIBE arrived',
+    takenFrom: 'rule G66',
+    edits: [
+      {
+        file: 'src/core/services/redis-gateway/events/topic.ts',
+        find: 'index >= fromIdx &&',
+        replace: 'fromIdx !== Infinity &&',
+      },
+    ],
+    unseenBySimulator: NO_GATEWAY,
+    kill: async (load) => (await scenariosOf(load)).getsNothingThatWasAcknowledgedBefore(),
+  },
+];

@@ -1,0 +1,90 @@
+/** Commands that their clients do not wait for, on a gateway whose requests overtake each other. */
+
+import assert from 'node:assert/strict';
+
+import type { Request } from '../../../src/core/runtime/client/client.js';
+import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
+
+/** Delays the batches that contain `text`, either before they leave or when their answer arrives. */
+export function delay(
+  { client: { sender }, life }: SimulatedGateway,
+  what: 'request' | 'answer',
+  text: string,
+  delayMs: number,
+): void {
+  const send = sender.send.bind(sender);
+  sender.send = (request, options, settle) => {
+    const resolve: typeof settle.resolve = (reply) => {
+      life.after(delayMs, () => settle.resolve(reply));
+    };
+    if (!contains(request, text)) send(request, options, settle);
+    else if (what === 'answer') send(request, options, { ...settle, resolve });
+    else life.after(delayMs, () => send(request, options, settle));
+  };
+}
+
+export function contains(request: Request, text: string): boolean {
+  return 'batch' in request && Buffer.from(request.batch).includes(text);
+}
+
+/** The request with which a gateway checks a SUBSCRIBE. */
+export const CHECK = 'omnikv.topics';
+
+export const publishInScript = (channel: string, message: string): string[] => [
+  'EVAL',
+  `return redis.call('PUBLISH', '${channel}', '${message}')`,
+  '0',
+];
+
+function start() {
+  const cluster = new SimulatedCluster('arrival');
+  const gateway = cluster.startGateway();
+  return { cluster, gateway, subscriber: gateway.connect(), other: gateway.connect() };
+}
+
+/** Celery subscribes to a task's channel, and then reads whether the task has a result already. */
+export async function getsWhatFollowsALaterRead(): Promise<void> {
+  const { cluster, gateway, subscriber, other } = start();
+  const worker = cluster.startGateway().connect();
+  delay(gateway, 'request', CHECK, 300);
+  const confirmation = subscriber.send('SUBSCRIBE task');
+  await cluster.pass(1);
+  assert.deepEqual(await other.run('GET task'), [null]);
+  await worker.run('MULTI', 'SET task done', 'PUBLISH task done', 'EXEC');
+  await cluster.until(confirmation);
+  await cluster.pass(200);
+  assert.deepEqual(subscriber.messages, [['message', 'task', 'done']]);
+}
+
+export async function getsAMessageWhoseAnswerIsLate(): Promise<void> {
+  const { cluster, gateway, subscriber, other } = start();
+  delay(gateway, 'request', CHECK, 100);
+  delay(gateway, 'answer', 'redis.call', 600);
+  const confirmation = subscriber.send('SUBSCRIBE news');
+  await cluster.pass(1);
+  await other.run(publishInScript('news', 'early'));
+  await cluster.until(confirmation);
+  await cluster.pass(200);
+  assert.deepEqual(subscriber.messages, [['message', 'news', 'early']]);
+}
+
+/** The feed lags, so the old message reaches the gateway after the SUBSCRIBE. */
+export async function getsNothingThatWasAcknowledgedBefore(): Promise<void> {
+  const { cluster, gateway, subscriber, other } = start();
+  const remote = cluster.startGateway().connect();
+  const { sender } = gateway.client;
+  const send = sender.send.bind(sender);
+  sender.send = (request, options, settle) => {
+    if (request.kind !== 'redisEvents') send(request, options, settle);
+    else gateway.life.after(200, () => send(request, options, settle));
+  };
+  await gateway.connect().run('SUBSCRIBE keeps-the-feed-running');
+  delay(gateway, 'request', CHECK, 400);
+  await remote.run('PUBLISH news old');
+  const confirmation = subscriber.send('SUBSCRIBE news');
+  await cluster.pass(1);
+  await other.run(publishInScript('news', 'new'));
+  await cluster.until(confirmation);
+  await cluster.pass(1_000);
+  assert.deepEqual(subscriber.messages, [['message', 'news', 'new']]);
+}
