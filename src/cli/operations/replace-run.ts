@@ -339,7 +339,8 @@ export class ReplaceRun {
     const isUnknown = cause.exit === EXIT.unknownOutcome;
     let suggestions =
       isUnknown || cause.code === 'OMNIKV_OPERATIONS_FAILED' ? repeat : cause.suggestions;
-    if (cause.message.includes(': MISCONF ')) suggestions = [SMALLER_SELECTION];
+    if (cause.cause instanceof RejectionError && cause.cause.code === 'MISCONF')
+      suggestions = [SMALLER_SELECTION];
     return new OmnikvError(
       isUnknown ? 'OMNIKV_UNREACHABLE' : cause.code,
       `${message}: ${cause.message}`,

@@ -10,7 +10,7 @@ import {
 import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
 import { NO_OBSERVER } from '../../../src/core/logic/kv/state-observer.js';
 import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
-import { NOTIFY_SETTING } from '../../../src/core/logic/redis-commands/model/notifications.js';
+import { STORED_SETTINGS } from '../../../src/core/logic/redis-commands/model/stored-settings.js';
 import { takenCountOf } from '../../../src/core/logic/redis-commands/space/footprint.js';
 import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import { chunksOf, encodeEffects, RedisState, set } from '../kv/redis/redis-state.js';
@@ -60,7 +60,7 @@ class Side {
   readonly #nativeChanges: unknown[] = [];
 
   constructor(level: number, eventFlags: string) {
-    const setting = [set(NOTIFY_SETTING, eventFlags, SETTINGS_DATABASE)];
+    const setting = [set(STORED_SETTINGS.eventFlags.key, eventFlags, SETTINGS_DATABASE)];
     this.leader.level = level;
     this.leader.store.beginEffects(encodeEffects(setting), 0).run(Infinity);
     const note = (...change: unknown[]) => this.#nativeChanges.push(change);

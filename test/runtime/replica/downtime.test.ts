@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
 import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.js';
-import { RECORD_SUBSCRIBERS } from '../../../src/core/logic/redis-commands/commands/pubsub.js';
 import { RENEWAL_GRACE_MS } from '../../../src/core/base/limits.js';
 import { ReplicaWorld } from '../../support/replica-world.js';
 import { DAY_MS, DowntimeWorld, expiring } from './downtime-world.js';
@@ -489,7 +489,7 @@ describe('time that a leader loses', () => {
       if (!done || answer.reply.reply.kind !== 'redisResults') throw new Error('no results');
       return repliesOf(decodeResults(answer.reply.reply.results))[0]!;
     };
-    send(`${RECORD_SUBSCRIBERS} g 15000 replace channel news 2`);
+    send(`${HIDDEN.recordSubscribers.name} g 15000 replace channel news 2`);
     world.scheduler.advance(30_000);
     cluster.run(500);
     expect(send('PUBLISH news hello')).toBe(':2');

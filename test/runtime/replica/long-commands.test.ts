@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { ANNOUNCE_GATEWAY } from '../../../src/core/logic/redis-commands/commands/gateways.js';
 import { DEFAULT_REDIS_WORK_LIMIT, REDIS_CEILING_MS } from '../../../src/core/base/limits.js';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
 import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { increment } from '../../support/replica-world.js';
 import { costly, CostlyWorld, type Cost } from './costly-world.js';
@@ -157,7 +157,7 @@ describe('the order of users (G28)', () => {
       leader.write(increment('n')),
       leader.get('n'),
       world.send(leader, first, 1, 'SET a 1'),
-      world.send(leader, second, 1, `${ANNOUNCE_GATEWAY} group address 1000`),
+      world.send(leader, second, 1, `${HIDDEN.announceGateway.name} group address 1000`),
       leader.ask({ kind: 'redisRead', batch: batchOf(['GET a']) }),
     ];
     const kinds = ids.map((id) => world.answer(leader, id).kind);

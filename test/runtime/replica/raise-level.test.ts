@@ -2,8 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { RAISE_LEVEL } from '../../../src/core/logic/redis-commands/commands/feature-level.js';
-import { IS_UPGRADED } from '../../../src/core/logic/redis-commands/commands/figures.js';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
 import { PROTOCOL_VERSIONS, REDIS_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
 import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
 import { RedisWorld, repliesOf } from './redis-world.js';
@@ -27,12 +26,14 @@ it('the level stays while a member is older, and rises on request once none is',
   const { world, upgrade, levels } = previousRelease();
   const [first, last] = world.followers(world.leader);
   upgrade(first!.pid);
-  expect(repliesOf(world.write(RAISE_LEVEL))[0]).toContain(`node ${last!.pid} runs an older`);
+  expect(repliesOf(world.write(HIDDEN.raiseLevel.name))[0]).toContain(
+    `node ${last!.pid} runs an older`,
+  );
   upgrade(last!.pid);
   expect(repliesOf(world.write('GET key', 'DEL other'))).toEqual(['$5\r\nvalue', ':0']);
   expect(levels()).toEqual([4, 4, 4]);
   for (let request = 0; request < 2; request++) {
-    expect(repliesOf(world.write(RAISE_LEVEL))).toEqual([':6']);
+    expect(repliesOf(world.write(HIDDEN.raiseLevel.name))).toEqual([':6']);
   }
   world.ticks(5);
   expect(levels()).toEqual([6, 6, 6]);
@@ -41,11 +42,11 @@ it('the level stays while a member is older, and rises on request once none is',
 it('gateways may report Redis 7.4 once no member is older, which does not raise the level', () => {
   const { world, upgrade, levels } = previousRelease();
   for (const { pid } of world.followers(world.leader)) {
-    expect(repliesOf(world.write(IS_UPGRADED))).toEqual([':0']);
+    expect(repliesOf(world.write(HIDDEN.isUpgraded.name))).toEqual([':0']);
     expect(repliesOf(world.write('EVAL return(redis.REDIS_VERSION) 0'))).toEqual(['$5\r\n7.2.0']);
     upgrade(pid);
   }
-  expect(repliesOf(world.write(IS_UPGRADED))).toEqual([':1']);
+  expect(repliesOf(world.write(HIDDEN.isUpgraded.name))).toEqual([':1']);
   expect(levels()).toEqual([4, 4, 4]);
 });
 
@@ -57,9 +58,9 @@ it('a script sees Redis 7.4, and its os.clock advances', () => {
 
 it('neither a reader nor a script can raise the level', () => {
   const redis = new LocalRedis();
-  expect(redis.run('EVAL', `return redis.call('${RAISE_LEVEL}')`, '0')).toMatch(
+  expect(redis.run('EVAL', `return redis.call('${HIDDEN.raiseLevel.name}')`, '0')).toMatch(
     /Unknown Redis command/,
   );
   redis.rights = { ...redis.rights, mayWrite: false };
-  expect(redis.run(RAISE_LEVEL)).toMatch(/NOPERM/);
+  expect(redis.run(HIDDEN.raiseLevel.name)).toMatch(/NOPERM/);
 });

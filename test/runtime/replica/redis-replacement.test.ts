@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 
 import { STAGING_LEASE_MS, STAGING_TAKEOVER_MS } from '../../../src/core/base/limits.js';
 import { RECOVERY_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
 import { RECOVERY_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
-import { REPLACEMENT } from '../../../src/core/logic/redis-commands/commands/replacement.js';
 import { chunksOf, loadChunks } from '../../logic/kv/redis/redis-state.js';
 import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { range } from './cache-world.js';
@@ -86,7 +86,7 @@ describe('G50: the staging area', () => {
   it('passes to another replacement only when its lease is no longer renewed', () => {
     const world = staged();
     wait(world, STAGING_TAKEOVER_MS);
-    world.run(0, `${REPLACEMENT.stage} one`);
+    world.run(0, `${HIDDEN.stage.name} one`);
     expect(world.begin('two')).toBe('one');
     wait(world, STAGING_TAKEOVER_MS);
     expect(world.begin('two')).toBe('two');
@@ -131,7 +131,7 @@ describe('G51: a full store', () => {
     expect(world.run(0, `SET page ${PAGE}`)).toEqual(['+OK']);
     expect(world.evictedCount).toBe(0);
     world.fillMemory();
-    world.run(0, `${REPLACEMENT.end} one staging`);
+    world.run(0, `${HIDDEN.endReplacement.name} one staging`);
     expect(world.status).toBeUndefined();
   });
 });

@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict';
 
 import { replacementStatusOf } from '../../../src/core/logic/kv/redis/replacement.js';
-import { REPLACEMENT } from '../../../src/core/logic/redis-commands/commands/replacement.js';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
 import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { CacheWorld } from './cache-world.js';
 import { repliesOf } from './redis-world.js';
 
 /** An empty prefix is the empty word between two spaces. */
 export const exchangeOf = (prefix = '', rest = 'all 0 1') =>
-  `${REPLACEMENT.exchange} one ${prefix} ${rest}`;
+  `${HIDDEN.exchange.name} one ${prefix} ${rest}`;
 
 export class ReplacingWorld extends CacheWorld {
   get status() {
@@ -19,11 +19,11 @@ export class ReplacingWorld extends CacheWorld {
 
   /** Returns the id of the replacement that is then in progress. */
   begin(id = 'one'): string | undefined {
-    return this.run(0, `${REPLACEMENT.begin} ${id} plan`)[0]!.split('\r\n')[4];
+    return this.run(0, `${HIDDEN.beginReplacement.name} ${id} plan`)[0]!.split('\r\n')[4];
   }
 
   stage(db: number | 'notes', ...lines: string[]): string {
-    const first = [REPLACEMENT.stage, 'one', ...(db === 'notes' ? [db] : [])];
+    const first = [HIDDEN.stage.name, 'one', ...(db === 'notes' ? [db] : [])];
     const commands = [first, ...lines.map((line) => line.split(' '))];
     const unit = unitOf(commands, { db: db === 'notes' ? 0 : db, isTransaction: true });
     return repliesOf(this.write(unit))[0]!;
@@ -67,9 +67,13 @@ export function keepsWhatItReplaces(): void {
   world.run(0, exchangeOf());
   assert.deepEqual(world.keys(0), ['id', 'jobs']);
   world.failOver();
-  world.run(0, `${REPLACEMENT.end} one staging`, `${REPLACEMENT.end} other exchanged`);
+  world.run(
+    0,
+    `${HIDDEN.endReplacement.name} one staging`,
+    `${HIDDEN.endReplacement.name} other exchanged`,
+  );
   assert.equal(world.status?.keys, 4);
-  world.run(0, `${REPLACEMENT.end} one exchanged`);
+  world.run(0, `${HIDDEN.endReplacement.name} one exchanged`);
   assert.equal(world.status, undefined);
 }
 

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { STORED_SETTINGS } from '../../../src/core/services/redis-gateway/commands/stored-settings.js';
+import { STORED_SETTINGS } from '../../../src/core/logic/redis-commands/model/stored-settings.js';
 import { SimulatedCluster } from './simulated-gateway.js';
 
 const PAGE = 'x'.repeat(900);
@@ -57,7 +57,7 @@ describe('the stored settings', () => {
     await loadSnapshot(cluster);
     const gateway = cluster.startGateway();
     const [client, subscriber] = [gateway.connect(), gateway.connect()];
-    const names = [...STORED_SETTINGS.keys()];
+    const names = Object.values(STORED_SETTINGS).map(({ name }) => name);
     const stored = await client.run(...names.map((name) => `CONFIG GET ${name}`));
     expect(Object.fromEntries(stored as [string, string][])).toEqual(VALUES);
 

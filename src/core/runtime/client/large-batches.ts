@@ -9,13 +9,14 @@
 
 import { arrayOfBytes } from '../../base/codec/byte-string.js';
 import { errorIdOf, OmnikvError, reasonOf, UnknownOutcomeError } from '../../base/errors.js';
+import { lastAnswerOf } from '../../logic/redis-commands/batch/answers.js';
 import {
   allowHeldReply,
   encodeBatch,
   ownUnit,
   uploadReference,
 } from '../../logic/redis-commands/batch/batch.js';
-import { FETCH_REPLY, RELEASE_REPLY } from '../../logic/redis-commands/batch/held-reply.js';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import {
   decodeResults,
   nextStepOf,
@@ -144,7 +145,7 @@ export class LargeBatches implements Sender {
     let nextNumber = 0;
     const fetchSome = async (): Promise<void> => {
       for (let number = nextNumber++; number < held.pieceCount; number = nextNumber++) {
-        const batch = batchOf(FETCH_REPLY, held.name, String(number));
+        const batch = batchOf(HIDDEN.fetchReply.encode([held.name, number]));
         pieces[number] = pieceIn(await readWhole(this.#client, batch, patient));
       }
     };
@@ -156,7 +157,10 @@ export class LargeBatches implements Sender {
         `the commands took effect, but their reply is lost: ${reasonOf(error)}`,
       );
     } finally {
-      this.#sendAndForget({ kind: 'redis', batch: batchOf(RELEASE_REPLY, held.name) });
+      this.#sendAndForget({
+        kind: 'redis',
+        batch: batchOf(HIDDEN.releaseReply.encode([held.name])),
+      });
     }
     return { kind: 'redisResults', results: resultsAt(held.sinceIdx, pieces) };
   }
@@ -202,14 +206,15 @@ function withReference(request: RedisBatch, reference: Uint8Array | undefined): 
   };
 }
 
-function batchOf(...args: string[]): Uint8Array {
+function batchOf(args: readonly string[]): Uint8Array {
   return encodeBatch([ownUnit([args])]);
 }
 
 function pieceIn(answer: Uint8Array): Uint8Array {
   const [result] = decodeResults(answer).results;
-  if (result?.kind !== 'reply' || !/^\$\d/.test(result.reply)) throw new Error('it has expired');
-  return arrayOfBytes(result.reply.slice(result.reply.indexOf('\n') + 1, -2));
+  const piece = HIDDEN.fetchReply.tryDecode(result && lastAnswerOf(result));
+  if (typeof piece !== 'string') throw new Error('it has expired');
+  return arrayOfBytes(piece);
 }
 
 function unlessGone(error: unknown): undefined {

@@ -109,7 +109,7 @@ export class KeyBrowser {
       return await ifSupported(listRedisKeys(exchange, query, this.#costlyKeys));
     } catch (error) {
       if (!(error instanceof RejectionError)) throw error;
-      if (error.message.startsWith('NOPERM')) return undefined;
+      if (error.code === 'NOPERM') return undefined;
       throw new OmnikvError(
         'OMNIKV_OPERATIONS_FAILED',
         `cannot list the Redis keys: ${error.message}`,

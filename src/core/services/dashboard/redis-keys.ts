@@ -189,7 +189,7 @@ async function rowOf(
       ttlMs,
     };
   } catch (error) {
-    if (error instanceof RejectionError && error.message.startsWith('WRONGTYPE')) return undefined;
+    if (error instanceof RejectionError && error.code === 'WRONGTYPE') return undefined;
     throw error;
   }
 }

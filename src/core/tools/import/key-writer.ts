@@ -5,13 +5,13 @@
 
 import { randomBytes } from 'node:crypto';
 
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import type { Client, SendOptions } from '../../runtime/client/index.js';
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { UnknownOutcomeError } from '../../base/errors.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../base/limits.js';
 import { MAX_GRANT_PREFIX_BYTES } from '../../logic/kv/model/format-constants.js';
 import { unitBytes, type Unit } from '../../logic/redis-commands/batch/batch.js';
-import { CAN_LOAD } from '../../logic/redis-commands/commands/keys/load.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import {
   describeKey,
@@ -128,8 +128,9 @@ export class KeyWriter {
 
   async #askForMode(): Promise<WriteMode> {
     // An older leader does not know the command.
-    const [answer] = await this.#run([unitOf(0, [[CAN_LOAD]])], 0);
-    return { keepsExisting: this.#options.keepsExisting === true, isPacked: answer === 1 };
+    const [answer] = await this.#run([unitOf(0, [HIDDEN.canLoad.encode([])])], 0);
+    const isPacked = HIDDEN.canLoad.tryDecode(answer) === true;
+    return { keepsExisting: this.#options.keepsExisting === true, isPacked };
   }
 
   async #writeLarge(piece: KeyPiece, mode: WriteMode): Promise<void> {

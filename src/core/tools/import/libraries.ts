@@ -1,26 +1,17 @@
 /** Compares the function libraries of a source with those of a cluster, and stores them. */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
-import { OmnikvError } from '../../base/errors.js';
 import { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import {
-  READ_LIBRARIES,
-  STORE_LIBRARIES,
-} from '../../logic/redis-commands/commands/functions/transfer.js';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import { nameOfLibrary } from '../../logic/redis-commands/functions/library.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import type { Client, SendOptions } from '../../runtime/client/index.js';
-import {
-  errorOfRejection,
-  RejectionError,
-  runWrites,
-  unitOf,
-  type Answer,
-  type Exchange,
-} from '../redis-transfer/index.js';
+import { accepted, runWrites, unitOf, type Exchange } from '../redis-transfer/index.js';
 import type { ImportData } from './import-data.js';
 
 type Source = Pick<ImportData, 'libraries' | 'libraryOwners'>;
+
+const FEATURE = 'the import of function libraries';
 
 /** A library that has the same code on both sides is in none of the lists. */
 export async function compareLibraries(
@@ -29,8 +20,8 @@ export async function compareLibraries(
 ): Promise<Record<'add' | 'replace' | 'remove', OwnedLibrary[]>> {
   const stored = new Map<ByteString, OwnedLibrary>();
   for (const owner of ownersOf(source)) {
-    const [answer] = await cluster(0, [[READ_LIBRARIES, owner]]);
-    for (const code of accepted(answer) as ByteString[])
+    const [answer] = await cluster(0, [HIDDEN.readLibraries.encode([owner])]);
+    for (const code of accepted(HIDDEN.readLibraries, answer, FEATURE))
       stored.set(idOf({ owner, code }), { owner, code });
   }
   const ids = new Set(source.libraries.map(idOf));
@@ -51,8 +42,9 @@ export async function storeLibraries(
 ): Promise<void> {
   for (const owner of ownersOf(source)) {
     const codes = source.libraries.filter((each) => each.owner === owner).map(({ code }) => code);
-    const unit = unitOf(0, [...before, [STORE_LIBRARIES, owner, ...codes]], true);
-    for (const answer of (await runWrites(client, [unit], options)).flat()) accepted(answer);
+    const unit = unitOf(0, [...before, HIDDEN.storeLibraries.encode([owner, ...codes])], true);
+    for (const answer of (await runWrites(client, [unit], options)).flat())
+      accepted(HIDDEN.storeLibraries, answer, FEATURE);
   }
 }
 
@@ -70,14 +62,4 @@ function ownersOf({ libraries, libraryOwners = [] }: Source): Set<ByteString> {
 
 function idOf({ owner, code }: OwnedLibrary): ByteString {
   return `${nameOfLibrary(code)} ${owner}`;
-}
-
-function accepted(answer: Answer | undefined): Answer | undefined {
-  if (!(answer instanceof RejectionError)) return answer;
-  if (answer.message.startsWith('ERR unknown command'))
-    throw new OmnikvError(
-      'OMNIKV_UPGRADE_PENDING',
-      'function libraries need omnikv 0.5.0 or later on every node',
-    );
-  throw errorOfRejection('the leader has rejected the function libraries', answer);
 }

@@ -4,7 +4,6 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import * as z from 'zod/mini';
-import { OmnikvError } from '../../base/errors.js';
 import {
   DEFAULT_SNAPSHOT_TIMEOUT_MS,
   STAGING_RENEWAL_MS,
@@ -12,16 +11,15 @@ import {
 } from '../../base/limits.js';
 import { bytesOfValue, valueOfBytes } from '../../logic/kv/redis/native-keys.js';
 import { keptNoteOf, KINDS_NOTE, type Phase } from '../../logic/kv/redis/replacement.js';
-import { REPLACEMENT } from '../../logic/redis-commands/commands/replacement.js';
+import type { HiddenCommand, Words } from '../../logic/redis-commands/batch/hidden-command.js';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import type { Client } from '../../runtime/client/index.js';
 import {
+  accepted,
   clusterExchange,
-  errorOfRejection,
-  RejectionError,
   runWrites,
   unitOf,
-  type Answer,
   type KeyPlace,
   type NativeKey,
 } from '../redis-transfer/index.js';
@@ -46,6 +44,7 @@ export interface Replacement extends Plan {
   readonly phase: Phase;
 }
 
+const FEATURE = 'the replacement';
 const POLL_MS = 500;
 const POLL_COUNT = (STAGING_TAKEOVER_MS + STAGING_RENEWAL_MS) / POLL_MS;
 
@@ -74,7 +73,8 @@ export class ReplacementClient {
   /** Returns the replacement that is in progress, if any. */
   async current(): Promise<Replacement | undefined> {
     const read = clusterExchange(this.#client, { deadlineMs: this.#deadlineMs });
-    return replacementOf(accepted(await read(0, [[REPLACEMENT.show]])));
+    const [answer] = await read(0, [HIDDEN.showReplacement.encode([])]);
+    return replacementOf(accepted(HIDDEN.showReplacement, answer, FEATURE));
   }
 
   /**
@@ -84,26 +84,27 @@ export class ReplacementClient {
   async begin(id: string, plan: Plan, signal: AbortSignal): Promise<Replacement | undefined> {
     for (let count = 0; ; count++) {
       const current = replacementOf(
-        await this.#write([REPLACEMENT.begin, id, JSON.stringify(plan)]),
+        await this.#write(HIDDEN.beginReplacement, [id, JSON.stringify(plan)]),
       )!;
       if (current.id === id) break;
       if (current.phase === 'exchanged' || count === POLL_COUNT) return current;
       await sleep(POLL_MS, undefined, { signal });
     }
     // The next step reports a lease that is lost.
-    const renew = (): void => void this.#write([REPLACEMENT.stage, id]).catch(() => undefined);
+    const renew = (): void => void this.#write(HIDDEN.stage, [id]).catch(() => undefined);
     this.#renewals = setInterval(renew, STAGING_RENEWAL_MS).unref();
     return undefined;
   }
 
   async stage(id: string, data: ImportData, signal: AbortSignal): Promise<void> {
-    const stage = [REPLACEMENT.stage, id];
+    const stage = HIDDEN.stage.encode([id]);
+    const stageNotes = HIDDEN.stage.encode([id, 'notes']);
     const writer = new KeyWriter(this.#client, {
       deadlineMs: this.#deadlineMs,
       stage: (db, commands) => unitOf(db, [stage, ...commands], true),
     });
     const note = (place: KeyPlace, command: Arguments): Promise<void> =>
-      writer.send(unitOf(0, [[...stage, 'notes'], command], true), place);
+      writer.send(unitOf(0, [stageNotes, command], true), place);
     const writeNative = async (item: NativeKey): Promise<void> => {
       const { value, ttlMs, expiresAtMs } = item;
       const place = placeOf(item);
@@ -112,9 +113,7 @@ export class ReplacementClient {
       if (value.kind !== valueOfBytes(content.value).kind)
         await note(place, ['HSET', KINDS_NOTE, place.key, value.kind]);
     };
-    await storeLibraries(this.#client, data, { deadlineMs: this.#deadlineMs }, [
-      [...stage, 'notes'],
-    ]);
+    await storeLibraries(this.#client, data, { deadlineMs: this.#deadlineMs }, [stageNotes]);
     for (const place of data.skippedKeys())
       await note(place, ['SADD', keptNoteOf(place.db), place.key]);
     for await (const run of data.read()) {
@@ -132,38 +131,33 @@ export class ReplacementClient {
     id: string,
     { databases, prefix, isNativeOnly }: Plan['selection'],
   ): Promise<void> {
-    const selection = [prefix, isNativeOnly ? 'native' : 'all', ...databases.map(String)];
+    const keys = isNativeOnly ? 'native' : 'all';
     const deadlineMs = Math.max(this.#deadlineMs, DEFAULT_SNAPSHOT_TIMEOUT_MS);
     clearInterval(this.#renewals);
-    await this.#write([REPLACEMENT.exchange, id, ...selection], deadlineMs);
+    await this.#write(HIDDEN.exchange, [id, prefix, keys, ...databases], deadlineMs);
   }
 
   /** Drops the staging area if the replacement is in this phase. Returns the one that remains. */
   async end(id: string, phase: Phase): Promise<Replacement | undefined> {
     clearInterval(this.#renewals);
-    return replacementOf(await this.#write([REPLACEMENT.end, id, phase]));
+    return replacementOf(await this.#write(HIDDEN.endReplacement, [id, phase]));
   }
 
-  async #write(command: Arguments, deadlineMs = this.#deadlineMs): Promise<Answer> {
-    return accepted(await runWrites(this.#client, [unitOf(0, [command])], { deadlineMs }));
+  async #write<Args extends Words, Value>(
+    command: HiddenCommand<Args, Value>,
+    args: Args,
+    deadlineMs = this.#deadlineMs,
+  ): Promise<Value> {
+    const [answer] = await runWrites(this.#client, [unitOf(0, [command.encode(args)])], {
+      deadlineMs,
+    });
+    return accepted(command, answer, FEATURE);
   }
 }
 
-function accepted([answer = null]: readonly Answer[]): Answer {
-  if (!(answer instanceof RejectionError)) return answer;
-  if (/^ERR (unknown command|OMNIKV_UPGRADE_PENDING)/.test(answer.message)) {
-    const message = 'a replacement needs omnikv 0.5.0 or later on every node';
-    const [, reason] = answer.message.split('OMNIKV_UPGRADE_PENDING');
-    throw new OmnikvError(
-      'OMNIKV_UPGRADE_PENDING',
-      reason === undefined ? message : `${message}:${reason}`,
-    );
-  }
-  throw errorOfRejection('the leader has rejected the replacement', answer);
-}
-
-function replacementOf(answer: Answer): Replacement | undefined {
-  if (answer === null) return undefined;
-  const [phase, id, plan] = answer as readonly [Phase, string, string];
-  return { phase, id, ...parsePlan(plan) };
+function replacementOf(
+  stored: { phase: Phase; id: string; plan: string } | null,
+): Replacement | undefined {
+  if (stored === null) return undefined;
+  return { phase: stored.phase, id: stored.id, ...parsePlan(stored.plan) };
 }

@@ -4,7 +4,7 @@ import type { ByteString } from '../../base/codec/byte-string.js';
 import { MAX_FIELD_UNIX_MS } from '../../logic/kv/model/format-constants.js';
 import { isSmall, itemOf } from '../../logic/kv/redis/collections/leaf.js';
 import { smallFormatOf } from '../../logic/kv/redis/model/values.js';
-import { LOAD } from '../../logic/redis-commands/commands/keys/load.js';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
 import {
   bytesIn,
@@ -108,13 +108,9 @@ function contentCommands(
   // A larger hash has an index, which a node must build field by field.
   if (leaves === undefined || (content.type === 'hash' && (leaves.length > 1 || !isFirst)))
     return (isFirst ? creation(key, content) : []).concat(additions(key, content));
-  return leaves.map((leaf, at) => [
-    LOAD,
-    key,
-    content.type,
-    isFirst && at === 0 ? 'new' : 'more',
-    leaf,
-  ]);
+  return leaves.map((leaf, at) =>
+    HIDDEN.load.encode([key, content.type, isFirst && at === 0 ? 'new' : 'more', leaf]),
+  );
 }
 
 /** Returns undefined unless the content is of a hash or a list, and each element fits a small leaf. */

@@ -1,14 +1,15 @@
 /** Runs Redis commands at a cluster's leader, without a gateway. */
 
 import { errorIdOf } from '../../base/errors.js';
+import { answerOf } from '../../logic/redis-commands/batch/answers.js';
 import { Client } from '../../runtime/client/client.js';
 import type { SendOptions } from '../../runtime/client/index.js';
 import { LargeBatches, readWhole } from '../../runtime/client/large-batches.js';
 import { encodeBatch, ownUnit, type Unit } from '../../logic/redis-commands/batch/batch.js';
-import { decodeResults, type UnitResult } from '../../logic/redis-commands/batch/results.js';
+import { decodeResults } from '../../logic/redis-commands/batch/results.js';
 import { FIRST_HASH_CURSOR } from '../../logic/redis-commands/execution/redis-overlay.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
-import { parseAnswer, RejectionError, type Answer, type Exchange } from './exchange.js';
+import type { Answer, Exchange } from './exchange.js';
 
 type Sender = Pick<Client, 'send'>;
 
@@ -59,11 +60,4 @@ async function runAll(
     for (const result of results) answers.push(answerOf(result));
   }
   return answers;
-}
-
-function answerOf(result: UnitResult): Answer {
-  if (result.kind === 'discarded') return new RejectionError(result.error);
-  if (result.kind === 'transaction') return result.replies.map(parseAnswer);
-  // A unit without commands has no reply.
-  return result.reply === '' ? null : parseAnswer(result.reply);
 }

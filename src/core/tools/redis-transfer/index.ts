@@ -8,7 +8,13 @@ export {
   unitOf,
 } from './cluster-exchange.js';
 export { DatabaseReader, scanCommand, scanKeys, type KeyFacts } from './database-reader.js';
-export { errorOfRejection, RejectionError, type Answer, type Exchange } from './exchange.js';
+export {
+  accepted,
+  errorOfRejection,
+  RejectionError,
+  type Answer,
+  type Exchange,
+} from './exchange.js';
 export {
   bytesIn,
   describeKey,

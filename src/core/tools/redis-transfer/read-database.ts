@@ -61,7 +61,7 @@ export async function withFieldTtls(
   const findings = [...run];
   for (const [rank, { piece, at, fields }] of hashes.entries()) {
     const times = answers[rank];
-    if (times instanceof RejectionError && !times.message.startsWith('WRONGTYPE')) throw times;
+    if (times instanceof RejectionError && times.code !== 'WRONGTYPE') throw times;
     const value = fields.map(([name, text], index): Field => {
       const time = Array.isArray(times) ? Number(times[index]) : 0;
       if (time === -1) return [name, text];

@@ -151,7 +151,7 @@ export class RedisSource {
   /** A gateway's reported version cannot tell, because it is 7.2 until a leader has confirmed 7.4. */
   async #knowsFieldTtls(): Promise<boolean> {
     const [answer] = await this.#exchange(0, [['HTTL', '', 'FIELDS', '1', '']]);
-    return !(answer instanceof RejectionError && answer.message.startsWith('ERR unknown command'));
+    return !(answer instanceof RejectionError && answer.isUnknownCommand);
   }
 
   /** INFO describes only the gateway, but a script runs on the leader, which reports 7.2 before the upgrade. */
@@ -181,7 +181,7 @@ export class RedisSource {
   #explained(error: unknown): unknown {
     if (!(error instanceof RejectionError)) return error;
     const message = `${this.#address.name} answered: ${error.message}`;
-    if (!/^(?:NOAUTH|NOPERM|DENIED)/.test(error.message)) {
+    if (!['NOAUTH', 'NOPERM', 'DENIED'].includes(error.code)) {
       const suggestions = ['The server must be ready, and must allow INFO, SELECT and SCAN.'];
       return new OmnikvError('OMNIKV_UNREACHABLE', message, { suggestions });
     }

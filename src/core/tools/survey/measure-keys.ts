@@ -1,12 +1,10 @@
 /** Measures keys in short steps of the leader. Eviction does not count that as a use of them. */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
-import { OmnikvError } from '../../base/errors.js';
-import { MEASURE_KEYS } from '../../logic/redis-commands/commands/keys/introspection.js';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import {
   DatabaseReader,
   firstRedisCursor,
-  RejectionError,
   scanCommand,
   type Exchange,
   type KeyPlace,
@@ -25,16 +23,12 @@ const KEYS_PER_STEP = 1_000;
 
 /** Removes as many names from the front of `keys` as the leader measures in one step. */
 async function measureFirst(reader: DatabaseReader, keys: ByteString[]): Promise<MeasuredKey[]> {
-  const [answer] = await reader.callAll([[MEASURE_KEYS, ...keys]]);
-  if (answer instanceof RejectionError) {
-    if (!/^ERR (unknown command|OMNIKV_UPGRADE_PENDING)/.test(answer.message)) throw answer;
-    throw new OmnikvError('OMNIKV_UPGRADE_PENDING', 'the leader is too old to measure keys');
-  }
-  const rows = answer as ([KeyType, number, number] | null)[];
+  const [answer] = await reader.callAll([HIDDEN.measureKeys.encode(keys)]);
+  const rows = HIDDEN.measureKeys.decode(answer, 'measuring keys');
   const found: MeasuredKey[] = [];
   for (const [at, key] of keys.splice(0, rows.length).entries()) {
     const row = rows[at];
-    if (row) found.push({ db: reader.db, key, type: row[0], sizeBytes: row[1], length: row[2] });
+    if (row) found.push({ db: reader.db, key, ...row });
   }
   return found;
 }

@@ -1,6 +1,6 @@
 /** Exchanges that return the key-space events of each command in place of its reply. */
 
-import { SET_NOTIFY_FLAGS } from '../../../../src/core/logic/redis-commands/commands/notification-setting.js';
+import { HIDDEN } from '../../../../src/core/logic/redis-commands/batch/hidden-commands.js';
 import type { LocalRedis } from '../local-redis.js';
 import type { Command } from './choices.js';
 import { SocketExchange, type Exchange, type WireReply } from './exchange.js';
@@ -11,7 +11,7 @@ const CHANNEL = /^\$__keyevent@(\d+)__:(.*)$/;
 
 export function localEvents(local: LocalRedis): Exchange {
   const exchange = localExchange(local);
-  local.run(SET_NOTIFY_FLAGS, 'replace', FLAGS);
+  local.run(HIDDEN.setNotifyFlags.name, 'replace', FLAGS);
   return async (commands) => {
     const events: WireReply[] = [];
     for (const command of commands) {

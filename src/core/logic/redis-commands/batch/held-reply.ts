@@ -6,10 +6,5 @@
  * name. The sender fetches the pieces and deletes the list, which expires if the sender has died.
  */
 
-/** `NAME NUMBER` returns a piece, or null if the list is gone. */
-export const FETCH_REPLY = 'omnikv.reply';
-/** `NAME` deletes the list. */
-export const RELEASE_REPLY = 'omnikv.release';
-
 /** A piece fits one part of the answer to a read. */
 export const REPLY_PIECE_BYTES = 240 * 1_024;

@@ -10,6 +10,7 @@ import { ByteReader } from '../../../base/codec/byte-reader.js';
 import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { oneOf } from '../../../base/codec/fields.js';
+import { saysTooManyNativeKeys, saysWouldWrite } from '../../../base/error-texts.js';
 import type { Arguments, Wait } from '../model/command.js';
 
 export type UnitResult = {
@@ -32,17 +33,8 @@ export type UnitResult = {
 /** `tooManyNativeKeys`: a flush fits one entry only after its sender has deleted the native keys. */
 export type DiscardCause = 'tooManyNativeKeys';
 
-/**
- * A cause is encoded as the beginning of the error. Gateways and leaders of protocol 10 use these
- * bytes, and this cause arises only while one of their nodes is a member, so they cannot change.
- */
-export const TOO_MANY_NATIVE_KEYS = 'ERR too many native keys';
-
-/** Leaders of every protocol discard a unit of a read batch with this error if it has an effect. */
-export const WOULD_WRITE = 'ERR a command that only reads tried to write';
-
 export function wouldWrite(result: UnitResult): boolean {
-  return result.kind === 'discarded' && result.error === WOULD_WRITE;
+  return result.kind === 'discarded' && saysWouldWrite(result.error);
 }
 
 /** Why the unit after the last result did not run. */
@@ -162,7 +154,7 @@ export function decodeResults(bytes: Uint8Array): BatchResult {
 
 function discardOf(error: ByteString): UnitResult {
   const kind = 'discarded';
-  return error.startsWith(TOO_MANY_NATIVE_KEYS)
+  return saysTooManyNativeKeys(error)
     ? { kind, error, cause: 'tooManyNativeKeys' }
     : { kind, error };
 }

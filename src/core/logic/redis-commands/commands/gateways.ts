@@ -8,28 +8,13 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import { HIDDEN } from '../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
-import {
-  INTERNAL,
-  readCommand,
-  writeCommand,
-  type Command,
-  type Context,
-} from '../model/command.js';
+import { hiddenCommand, type Command, type Context } from '../model/command.js';
 import { DiscardError } from '../model/errors.js';
 import type { Reply } from '../model/reply.js';
 import { checkWriter, commonRights } from '../model/rights.js';
 import { hiddenKeys } from './pubsub.js';
-
-/**
- * `NAME PASSWORD_HASH` returns null, or the user's serial number, its database or -1, and the length of
- * its prefix.
- */
-export const LOG_IN = 'omnikv.login';
-/** `GROUP` returns the addresses of the group's gateways, oldest first, separated by spaces. */
-export const LIST_GATEWAYS = 'omnikv.gateways';
-/** `GROUP ADDRESS TTL_MS` adds or renews a gateway, and then lists them. A TTL of 0 removes it. */
-export const ANNOUNCE_GATEWAY = 'omnikv.announce';
 
 function logIn(args: ArgumentCursor, context: Context): Reply {
   const login = context.logIn(args.next(), args.next());
@@ -70,7 +55,7 @@ function announce(args: ArgumentCursor, context: Context): Reply {
 }
 
 export const GATEWAY_SERVICES: readonly Command[] = [
-  readCommand(LOG_IN, 3, logIn, INTERNAL),
-  readCommand(LIST_GATEWAYS, 2, (args, context) => list(args.next(), context), INTERNAL),
-  writeCommand(ANNOUNCE_GATEWAY, 4, announce, INTERNAL),
+  hiddenCommand(HIDDEN.logIn, logIn),
+  hiddenCommand(HIDDEN.listGateways, (args, context) => list(args.next(), context)),
+  hiddenCommand(HIDDEN.announceGateway, announce),
 ];

@@ -4,15 +4,9 @@
  */
 
 import { REPLIES_DATABASE } from '../../kv/model/format-constants.js';
-import { FETCH_REPLY, RELEASE_REPLY } from '../batch/held-reply.js';
+import { HIDDEN } from '../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
-import {
-  INTERNAL,
-  readCommand,
-  writeCommand,
-  type Command,
-  type Context,
-} from '../model/command.js';
+import { hiddenCommand, type Command, type Context } from '../model/command.js';
 import type { Reply } from '../model/reply.js';
 
 function fetch(args: ArgumentCursor, context: Context): Reply {
@@ -28,6 +22,6 @@ function release(args: ArgumentCursor, context: Context): Reply {
 }
 
 export const HELD_REPLY_COMMANDS: readonly Command[] = [
-  readCommand(FETCH_REPLY, 3, fetch, INTERNAL),
-  writeCommand(RELEASE_REPLY, 2, release, INTERNAL),
+  hiddenCommand(HIDDEN.fetchReply, fetch),
+  hiddenCommand(HIDDEN.releaseReply, release),
 ];

@@ -5,25 +5,12 @@
  */
 
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import { HIDDEN } from '../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
-import {
-  INTERNAL,
-  readCommand,
-  writeCommand,
-  type Command,
-  type Context,
-} from '../model/command.js';
+import { hiddenCommand, type Command, type Context } from '../model/command.js';
 import { DiscardError } from '../model/errors.js';
 import type { Reply } from '../model/reply.js';
 import { hiddenKeys } from './pubsub.js';
-
-/**
- * `GATEWAY TTL_MS (update|replace) [USER ID AGE_MS LINE]...` records clients, and renews the TTL. An
- * empty line removes a client. It returns the number of the gateway's clients before the change.
- */
-export const RECORD_CLIENTS = 'omnikv.recordclients';
-/** `GATEWAY` returns a line `GATEWAY ID AGE_MS LINE` for each visible client of the other gateways. */
-export const LIST_CLIENTS = 'omnikv.clients';
 
 /** The lines of one gateway. Its hash may have twice this size, with the fields and their overhead. */
 export const MAX_NAMED_CLIENT_BYTES = 8 * 1_024 * 1_024;
@@ -78,6 +65,6 @@ function list(args: ArgumentCursor, context: Context): Reply {
 }
 
 export const NAMED_CLIENT_SERVICES: readonly Command[] = [
-  writeCommand(RECORD_CLIENTS, -4, record, INTERNAL),
-  readCommand(LIST_CLIENTS, 2, list, INTERNAL),
+  hiddenCommand(HIDDEN.recordClients, record),
+  hiddenCommand(HIDDEN.listClients, list),
 ];

@@ -7,9 +7,10 @@
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Hash } from '../../kv/redis/collections/collection.js';
+import { HIDDEN } from '../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import {
-  INTERNAL,
+  hiddenCommand,
   NO_KEYS,
   readCommand,
   writeCommand,
@@ -25,14 +26,6 @@ import { isSentinelChannel, isSentinelPattern } from './sentinel-channels.js';
 
 const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
 export type TopicKind = (typeof TOPIC_KINDS)[number];
-
-/**
- * `GATEWAY TTL_MS (update|replace) [KIND NAME COUNT]...` sets counts and renews their TTL. It returns
- * the gateway's number of topics before and after.
- */
-export const RECORD_SUBSCRIBERS = 'omnikv.subscribers';
-/** `KIND NAME...` fails unless the user may subscribe to all names. It returns the user's prefix. */
-export const CHECK_TOPICS = 'omnikv.topics';
 
 /** Sharded channels are a name space of their own. In the log, their names end with this. */
 const SHARD_SUFFIX = '\0\u00ffshard';
@@ -226,6 +219,6 @@ export const PUBSUB_COMMANDS: readonly Command[] = [
       help: 2,
     },
   }),
-  readCommand(CHECK_TOPICS, -2, checkTopics, INTERNAL),
-  writeCommand(RECORD_SUBSCRIBERS, -4, recordSubscribers, INTERNAL),
+  hiddenCommand(HIDDEN.checkTopics, checkTopics),
+  hiddenCommand(HIDDEN.recordSubscribers, recordSubscribers),
 ];

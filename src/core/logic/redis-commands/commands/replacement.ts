@@ -11,25 +11,12 @@ import {
   REPLACEMENT_DATABASE,
 } from '../../kv/model/format-constants.js';
 import { belongsToReplacement, PHASES, stagingOf, type Phase } from '../../kv/redis/replacement.js';
+import { HIDDEN } from '../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
-import {
-  INTERNAL,
-  readCommand,
-  writeCommand,
-  type Command,
-  type Context,
-} from '../model/command.js';
+import { hiddenCommand, type Command, type Context } from '../model/command.js';
 import { DiscardError, syntaxError } from '../model/errors.js';
 import { OK, type Reply } from '../model/reply.js';
 import { exchangeLibraries } from './functions/transfer.js';
-
-export const REPLACEMENT = {
-  show: 'omnikv.replacement',
-  begin: 'omnikv.beginreplacement',
-  stage: 'omnikv.stage',
-  exchange: 'omnikv.exchange',
-  end: 'omnikv.endreplacement',
-} as const;
 
 interface Current {
   readonly phase: Phase;
@@ -58,13 +45,11 @@ function requireStaging(id: ByteString, context: Context): Current {
   throw new DiscardError('ERR the staged keys have expired, or another command has dropped them');
 }
 
-/** Returns the phase, the id and the plan of the replacement in progress, or null. */
 function show(context: Context): Reply {
   const current = currentOf(context);
   return current === undefined ? null : [current.phase, current.id, current.plan];
 }
 
-/** Takes an id and a plan. Replies as `show` does, with another id if that replacement goes on. */
 function begin(args: ArgumentCursor, context: Context): Reply {
   const current = currentOf(context);
   if (current !== undefined && current.idleMs < STAGING_TAKEOVER_MS) return show(context);
@@ -77,10 +62,6 @@ function begin(args: ArgumentCursor, context: Context): Reply {
   return show(context);
 }
 
-/**
- * Takes an id and optionally NOTES. Renews the lease, and selects the staging area of the unit's
- * database, or the notes, for the rest of the transaction.
- */
 function stage(args: ArgumentCursor, context: Context): Reply {
   const { idleMs } = requireStaging(args.next(), context);
   const notes = context.database(REPLACEMENT_DATABASE);
@@ -91,7 +72,6 @@ function stage(args: ArgumentCursor, context: Context): Reply {
   return OK;
 }
 
-/** Takes an id, a prefix, NATIVE or ALL, and the databases. */
 function exchange(args: ArgumentCursor, context: Context): Reply {
   requireStaging(args.next(), context);
   const prefix = args.next();
@@ -110,10 +90,7 @@ function exchange(args: ArgumentCursor, context: Context): Reply {
   return OK;
 }
 
-/**
- * Takes an id and a phase, and drops the staging area if both match. A client that gives up therefore
- * never drops the result of an exchange whose reply it has missed. Replies as `show` does.
- */
+/** The phase must match, so a client that gives up never drops the result of an exchange that it missed. */
 function end(args: ArgumentCursor, context: Context): Reply {
   const current = currentOf(context);
   const [id, phase] = [args.next(), args.oneOf(PHASES)];
@@ -126,9 +103,9 @@ function clear(context: Context): void {
 }
 
 export const REPLACEMENT_COMMANDS: readonly Command[] = [
-  readCommand(REPLACEMENT.show, 1, (_args, context) => show(context), INTERNAL),
-  writeCommand(REPLACEMENT.begin, 3, begin, INTERNAL),
-  writeCommand(REPLACEMENT.stage, -2, stage, INTERNAL),
-  writeCommand(REPLACEMENT.exchange, -5, exchange, INTERNAL),
-  writeCommand(REPLACEMENT.end, 3, end, INTERNAL),
+  hiddenCommand(HIDDEN.showReplacement, (_args, context) => show(context)),
+  hiddenCommand(HIDDEN.beginReplacement, begin),
+  hiddenCommand(HIDDEN.stage, stage),
+  hiddenCommand(HIDDEN.exchange, exchange),
+  hiddenCommand(HIDDEN.endReplacement, end),
 ];

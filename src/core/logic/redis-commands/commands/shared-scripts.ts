@@ -11,27 +11,12 @@
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
 import type { Hash } from '../../kv/redis/collections/collection.js';
+import { HIDDEN } from '../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
-import {
-  INTERNAL,
-  readCommand,
-  writeCommand,
-  type Command,
-  type Context,
-} from '../model/command.js';
+import { hiddenCommand, type Command, type Context } from '../model/command.js';
 import { DiscardError } from '../model/errors.js';
 import type { Reply } from '../model/reply.js';
 import { sha1Hex } from '../scripting/sha1.js';
-
-/** `(loaded|evaluated) BODY` stores a script. Like the next two, it returns the number of flushes. */
-export const SHARE_SCRIPT = 'omnikv.sharescript';
-/** Removes the caller's scripts. */
-export const FLUSH_SCRIPTS = 'omnikv.flushscripts';
-export const COUNT_SCRIPT_FLUSHES = 'omnikv.scriptflushes';
-/** `SHA1...` returns a string with the digit 1 or 0 for each script. */
-export const HAS_SCRIPTS = 'omnikv.hasscripts';
-/** `SHA1` returns the body, or null. */
-export const FETCH_SCRIPT = 'omnikv.script';
 
 const MiB = 1_024 * 1_024;
 export const MAX_SHARED_SCRIPT_BYTES = 4 * MiB;
@@ -133,9 +118,9 @@ function fetch(args: ArgumentCursor, context: Context): Reply {
 }
 
 export const SHARED_SCRIPT_SERVICES: readonly Command[] = [
-  writeCommand(SHARE_SCRIPT, 3, share, INTERNAL),
-  writeCommand(FLUSH_SCRIPTS, 1, flush, INTERNAL),
-  readCommand(COUNT_SCRIPT_FLUSHES, 1, (_args, context) => flushCountOf(context), INTERNAL),
-  readCommand(HAS_SCRIPTS, -2, has, INTERNAL),
-  readCommand(FETCH_SCRIPT, 2, fetch, INTERNAL),
+  hiddenCommand(HIDDEN.shareScript, share),
+  hiddenCommand(HIDDEN.flushScripts, flush),
+  hiddenCommand(HIDDEN.countScriptFlushes, (_args, context) => flushCountOf(context)),
+  hiddenCommand(HIDDEN.hasScripts, has),
+  hiddenCommand(HIDDEN.fetchScript, fetch),
 ];

@@ -1,39 +1,21 @@
 /** SLOWLOG, and the commands with which a gateway reads and resets the leader's counters. */
 
+import { HIDDEN } from '../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import { integerFrom } from '../model/arguments.js';
 import {
-  INTERNAL,
+  hiddenCommand,
   NO_KEYS,
   readCommand,
-  writeCommand,
   type Command,
   type Context,
 } from '../model/command.js';
-import { asCString, CommandError, syntaxError } from '../model/errors.js';
+import { asCString, CommandError } from '../model/errors.js';
 import { OK, type Reply } from '../model/reply.js';
 import { checkDatabase, checkWriter } from '../model/rights.js';
+import { currentValue, STORED_SETTINGS } from '../model/stored-settings.js';
 import { statisticsOf, type NodeStatistics } from '../statistics/node-statistics.js';
-import {
-  MAX_LENGTH,
-  MAX_LOGGED_ARGUMENTS,
-  shorten,
-  SLOW_LOG_SETTINGS,
-  SLOWER_THAN,
-  thresholdMsOf,
-  type SlowCommand,
-} from '../statistics/slow-log.js';
-
-/** Returns the numbers of hits, misses and expired keys. */
-export const LOOKUP_COUNTS = 'omnikv.lookups';
-/** Returns a string with a line `NAME CALLS MICROSECONDS FAILURES` for each command. */
-export const CALL_COUNTS = 'omnikv.calls';
-export const RESET_COUNTS = 'omnikv.resetcounts';
-/** `NAME` returns a setting of the slow log as a string, and `NAME VALUE` stores it. */
-export const GET_SLOW_LOG_SETTING = 'omnikv.getslowlog';
-export const SET_SLOW_LOG_SETTING = 'omnikv.setslowlog';
-/** `MICROSECONDS WORD...` logs a gateway's command if it is slow, and returns the stored threshold. */
-export const LOG_SLOW = 'omnikv.logslow';
+import { MAX_LOGGED_ARGUMENTS, shorten, type SlowCommand } from '../statistics/slow-log.js';
 
 /** A word that the gateway has shortened fits, with its note. */
 const MAX_WORD_BYTES = 160;
@@ -56,7 +38,7 @@ function slowLog(args: ArgumentCursor, context: Context): Reply {
   const subcommand = args.next();
   const option = subcommand.toLowerCase();
   if (option === 'help') return HELP.map((text) => ({ kind: 'status', text }));
-  log.trim(Number(context.setting(MAX_LENGTH.name) ?? MAX_LENGTH.preset));
+  log.trim(currentValue(STORED_SETTINGS.maxSlowCount, context));
   context.charge(ENTRY_WORK * log.length);
   if (option === 'reset') {
     log.reset(context);
@@ -83,21 +65,21 @@ function describe({ id, unixMs, durationMs, args, userName }: SlowCommand): Repl
 }
 
 function logSlow(args: ArgumentCursor, context: Context): Reply {
-  const threshold = context.setting(SLOWER_THAN.name);
+  const threshold = context.setting(STORED_SETTINGS.slowerThanMs.key);
   const durationMs = args.integer() / 1_000;
-  if (durationMs >= thresholdMsOf(threshold)) {
+  if (durationMs >= STORED_SETTINGS.slowerThanMs.valueFrom(threshold)) {
     const { user, rights, wallMs: unixMs } = context;
     const words = args.rest().slice(0, MAX_LOGGED_ARGUMENTS);
     const caller = { user, rights, userName: rights.userName ?? 'default' };
     statisticsOf(context.node).slowLog.add(
       { ...caller, unixMs, durationMs, args: words.map((word) => shorten(word, MAX_WORD_BYTES)) },
-      Number(context.setting(MAX_LENGTH.name) ?? MAX_LENGTH.preset),
+      currentValue(STORED_SETTINGS.maxSlowCount, context),
     );
   }
   return threshold ?? null;
 }
 
-function checkAllKeys(context: Context): void {
+export function checkAllKeys(context: Context): void {
   context.checkRights('');
   // A user who is restricted to one database fails at least one of these two checks.
   for (const db of [0, 1]) checkDatabase(context.rights, db);
@@ -130,28 +112,6 @@ function resetCounts(_args: ArgumentCursor, context: Context): Reply {
   return OK;
 }
 
-function settingOf(args: ArgumentCursor): (typeof SLOW_LOG_SETTINGS)[number] {
-  const wanted = args.next();
-  const setting = SLOW_LOG_SETTINGS.find(({ name }) => name === wanted);
-  if (setting === undefined) throw syntaxError();
-  return setting;
-}
-
-function getSetting(args: ArgumentCursor, context: Context): Reply {
-  const { name, preset } = settingOf(args);
-  return context.setting(name) ?? String(preset);
-}
-
-function setSetting(args: ArgumentCursor, context: Context): Reply {
-  checkWriter(context.rights);
-  checkAllKeys(context);
-  const { name, preset, min } = settingOf(args);
-  const value = args.next();
-  const number = integerFrom(min, value, 'ERR syntax error');
-  context.setSetting(name, number === preset ? undefined : value);
-  return OK;
-}
-
 export const SLOWLOG_COMMAND = readCommand('slowlog', -2, slowLog, {
   keys: NO_KEYS,
   isBannedInScripts: true,
@@ -159,10 +119,8 @@ export const SLOWLOG_COMMAND = readCommand('slowlog', -2, slowLog, {
 });
 
 export const COUNTER_SERVICES: readonly Command[] = [
-  readCommand(LOOKUP_COUNTS, 1, lookupCounts, INTERNAL),
-  readCommand(CALL_COUNTS, 1, callCounts, INTERNAL),
-  readCommand(LOG_SLOW, -3, logSlow, INTERNAL),
-  readCommand(RESET_COUNTS, 1, resetCounts, INTERNAL),
-  readCommand(GET_SLOW_LOG_SETTING, 2, getSetting, INTERNAL),
-  writeCommand(SET_SLOW_LOG_SETTING, 3, setSetting, INTERNAL),
+  hiddenCommand(HIDDEN.lookupCounts, lookupCounts),
+  hiddenCommand(HIDDEN.callCounts, callCounts),
+  hiddenCommand(HIDDEN.logSlow, logSlow),
+  hiddenCommand(HIDDEN.resetCounts, resetCounts),
 ];

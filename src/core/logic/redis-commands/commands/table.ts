@@ -14,9 +14,9 @@ import { GATEWAY_SERVICES } from './gateways.js';
 import { HELD_REPLY_COMMANDS } from './held-replies.js';
 import { LOAD_COMMANDS } from './keys/load.js';
 import { NAMED_CLIENT_SERVICES } from './named-clients.js';
-import { NOTIFY_SETTING_COMMANDS } from './notification-setting.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
 import { REPLACEMENT_COMMANDS } from './replacement.js';
+import { SETTING_COMMANDS } from './settings.js';
 import { SHARED_SCRIPT_SERVICES } from './shared-scripts.js';
 import { COUNTER_SERVICES, SLOWLOG_COMMAND } from './statistics.js';
 
@@ -34,7 +34,7 @@ const COMMANDS: readonly Command[] = [
   ...COUNTER_SERVICES,
   ...SHARED_SCRIPT_SERVICES,
   ...NAMED_CLIENT_SERVICES,
-  ...NOTIFY_SETTING_COMMANDS,
+  ...SETTING_COMMANDS,
   ...FIGURE_COMMANDS,
   ...GATEWAY_SERVICES,
   ...HELD_REPLY_COMMANDS,

@@ -1,6 +1,7 @@
 /** One database as a command sees it: with the user's rights, the limits, and overdue keys removed. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
+import { TOO_MANY_NATIVE_KEYS } from '../../../base/error-texts.js';
 import { ENDLESS, isDue, timeLeftMs, type Expiry } from '../../kv/model/expiry.js';
 import {
   LARGE_DATA_LEVEL,
@@ -22,7 +23,6 @@ import type {
 import { copiedBytesOf } from '../../kv/redis/directory/record.js';
 import type { RedisEntry } from '../../kv/redis/redis-data.js';
 import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../../base/limits.js';
-import { TOO_MANY_NATIVE_KEYS } from '../batch/results.js';
 import { bytesIn, conversionWork, maxFlatSizeOf } from '../commands/common/costs.js';
 import type { Database, Meter, Ttl } from '../model/command.js';
 import { DiscardError, wrongType } from '../model/errors.js';

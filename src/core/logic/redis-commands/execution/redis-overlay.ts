@@ -35,9 +35,9 @@ import {
   usageOf,
 } from '../../kv/redis/model/values.js';
 import { MAX_KEY_BYTES } from '../../../base/limits.js';
-import { activeEventFlags, NOTIFY_SETTING } from '../model/notifications.js';
 import { MAX_UNPAGED_BYTES, type StringValue } from '../../kv/model/paged-string.js';
 import { isLibraryKey } from '../../kv/redis/libraries.js';
+import { currentValue, STORED_SETTINGS } from '../model/stored-settings.js';
 
 /** The part of the state that commands read. */
 export type State = Pick<
@@ -119,7 +119,7 @@ export class RedisOverlay {
 
   /** The flags of the key-space notifications, or 0 if they are off. Every write reads this. */
   get eventFlags(): number {
-    return (this.#eventFlags ??= activeEventFlags(this.setting(NOTIFY_SETTING)));
+    return (this.#eventFlags ??= currentValue(STORED_SETTINGS.eventFlags, this));
   }
 
   setting(name: string): ByteString | undefined {

@@ -1,6 +1,7 @@
 /** The `Context` of one unit: a command, a script or an EXEC, which takes effect atomically. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
+import { WOULD_WRITE } from '../../../base/error-texts.js';
 import type { Expiry } from '../../kv/model/expiry.js';
 import {
   LARGE_DATA_LEVEL,
@@ -13,7 +14,6 @@ import type { Collection, Effect } from '../../kv/redis/model/effect.js';
 import { belongsToReplacement, type Selection } from '../../kv/redis/replacement.js';
 import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.js';
 import type { Unit } from '../batch/batch.js';
-import { WOULD_WRITE } from '../batch/results.js';
 import { findCommand } from '../commands/table.js';
 import { ArgumentCursor } from '../model/argument-cursor.js';
 import type { Arguments, Command, Context, Database, Login, Wait } from '../model/command.js';

@@ -258,8 +258,14 @@ export function onlyReads({ access, readingSubcommands }: Command, args: Argumen
   return access === 'read' || readingSubcommands?.includes(args[1]?.toLowerCase() ?? '') === true;
 }
 
-/** Declares a command without keys that only omnikv's own programs send. */
-export const INTERNAL = { keys: NO_KEYS, isInternal: true };
+/** Implements a row of `HIDDEN`, the table of the commands that only omnikv's own programs send. */
+export function hiddenCommand(
+  { name, arity, access }: Pick<Command, 'name' | 'arity' | 'access'>,
+  run: Command['run'],
+  more: Partial<Command> = {},
+): Command {
+  return { name, arity, access, keys: NO_KEYS, isInternal: true, run, ...more };
+}
 
 export function readCommand(
   name: string,

@@ -2,9 +2,6 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 
-/** The name of the stored setting, whose value is a result of `formatEventFlags`. */
-export const NOTIFY_SETTING = 'notify-keyspace-events';
-
 export const EVENT_CLASSES = {
   generic: 1 << 0,
   string: 1 << 1,
@@ -50,7 +47,7 @@ export function formatEventFlags(flags: number): ByteString {
 }
 
 /** Returns the flags of a stored setting, or 0 if it selects no channel. */
-export function activeEventFlags(setting: ByteString | undefined): number {
-  const flags = parseEventFlags(setting ?? '') ?? 0;
+export function activeEventFlags(setting: ByteString): number {
+  const flags = parseEventFlags(setting) ?? 0;
   return (flags & (KEYSPACE_FLAG | KEYEVENT_FLAG)) === 0 ? 0 : flags;
 }

@@ -4,16 +4,6 @@ import { arrayOfBytes, readByteString, type ByteString } from '../../../base/cod
 import type { Arguments } from '../model/command.js';
 import type { Rights } from '../model/rights.js';
 
-/** The names of the stored settings, and their defaults. A negative threshold turns the log off. */
-export const SLOWER_THAN = { name: 'slowlog-log-slower-than', preset: 10_000, min: -1 } as const;
-export const MAX_LENGTH = { name: 'slowlog-max-len', preset: 128, min: 0 } as const;
-export const SLOW_LOG_SETTINGS = [SLOWER_THAN, MAX_LENGTH] as const;
-
-export function thresholdMsOf(setting: ByteString | undefined): number {
-  const micros = Number(setting ?? SLOWER_THAN.preset);
-  return micros < 0 ? Infinity : micros / 1_000;
-}
-
 /** An entry takes up to 6 KiB, so the log has this limit whatever the setting says. */
 const MAX_ENTRIES = 4_096;
 /** Redis keeps this much of a command. */

@@ -3,21 +3,21 @@
  * 4, so a running one is not replaced until the cluster has it. Only some commands need a higher one.
  */
 
+import { obstacleIn } from '../../../base/error-texts.js';
+import { lastAnswerOf, RejectionError } from '../../../logic/redis-commands/batch/answers.js';
+import { OLDER_LEADER } from '../../../logic/redis-commands/batch/hidden-command.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import type { Client } from '../../../runtime/client/index.js';
 import { errorIdOf, OmnikvError } from '../../../base/errors.js';
 import { encodeBatch, ownUnit } from '../../../logic/redis-commands/batch/batch.js';
 import { decodeResults } from '../../../logic/redis-commands/batch/results.js';
-import { RAISE_LEVEL, RAISED_LEVEL } from '../../../logic/redis-commands/commands/feature-level.js';
+import { RAISED_LEVEL } from '../../../logic/redis-commands/commands/feature-level.js';
 import { connectToCluster } from '../directory/connect-to-cluster.js';
 import { locateCluster, type Cluster } from '../directory/find-cluster.js';
 
 export type LevelOutcome =
   | { readonly kind: 'reached'; readonly level: number }
   | { readonly kind: 'unchanged'; readonly reason: string };
-
-const UPGRADE_PENDING = /^ERR OMNIKV_UPGRADE_PENDING .*?, but /;
-const OLDER_LEADER =
-  'the leader runs an older omnikv. Install this version and run: omnikv restart --rolling';
 
 /**
  * Raises the cluster to the feature level that the gateway needs, with an empty batch. Throws
@@ -51,8 +51,8 @@ export async function raiseRedisLevel(cluster: Cluster): Promise<LevelOutcome> {
   try {
     return await requestLevel(client);
   } catch (error) {
-    if (!(error instanceof OmnikvError)) throw error;
-    return { kind: 'unchanged', reason: error.message };
+    if (!(error instanceof OmnikvError || error instanceof RejectionError)) throw error;
+    return { kind: 'unchanged', reason: obstacleIn(error.message) };
   } finally {
     client.close();
   }
@@ -67,14 +67,11 @@ function connect(cluster: Cluster): Promise<Client> {
 }
 
 async function requestLevel(client: Pick<Client, 'send'>): Promise<LevelOutcome> {
-  const batch = encodeBatch([ownUnit([[RAISE_LEVEL]])]);
+  const batch = encodeBatch([ownUnit([HIDDEN.raiseLevel.encode([])])]);
   const answer = await client.send({ kind: 'redis', batch });
   const [result] = decodeResults(answer.results).results;
-  if (result?.kind === 'discarded') {
-    return { kind: 'unchanged', reason: result.error.replace(UPGRADE_PENDING, '') };
-  }
-  // A leader of release 0.3.0 replies that the command is unknown, and a later one with its own level.
-  const level = result?.kind === 'reply' ? Number(result.reply.slice(1)) : 0;
+  const level = HIDDEN.raiseLevel.decode(result && lastAnswerOf(result));
+  // An older leader replies with the highest level that it knows.
   return level >= RAISED_LEVEL
     ? { kind: 'reached', level }
     : { kind: 'unchanged', reason: OLDER_LEADER };

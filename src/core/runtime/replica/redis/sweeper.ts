@@ -9,7 +9,7 @@
  */
 
 import { encodeBatch, ownUnit, type Unit } from '../../../logic/redis-commands/batch/batch.js';
-import { SWEEP } from '../../../logic/redis-commands/commands/keys/expiry.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import {
   countOf,
   OverdueKeys,
@@ -145,7 +145,8 @@ function unitsOf(holds: readonly Hold[]): Unit[] {
   for (const { keys } of holds.toSorted((a, b) => a.keys.length - b.keys.length)) {
     for (let at = keys.length - 1; at >= 0 && count < MAX_SWEPT_KEYS; at--) {
       const { db, key } = keys[at]!;
-      if ((commands.at(-1)?.length ?? Infinity) > 2 * KEYS_PER_COMMAND) commands.push([SWEEP]);
+      if ((commands.at(-1)?.length ?? Infinity) > 2 * KEYS_PER_COMMAND)
+        commands.push([HIDDEN.sweep.name]);
       commands.at(-1)!.push(String(db), key);
       count += countOf(key);
     }

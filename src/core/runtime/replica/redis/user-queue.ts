@@ -7,9 +7,7 @@
  */
 
 import { headOfBatch } from '../../../logic/redis-commands/batch/batch.js';
-import { MEASURE_KEYS } from '../../../logic/redis-commands/commands/keys/introspection.js';
-import { FEW_KEYS } from '../../../logic/redis-commands/commands/keys/listing.js';
-import { LOAD } from '../../../logic/redis-commands/commands/keys/load.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import { findCommand } from '../../../logic/redis-commands/commands/table.js';
 import { DEFAULT_REDIS_WORK_LIMIT } from '../../../base/limits.js';
 
@@ -26,6 +24,8 @@ const COSTLY_WORK = DEFAULT_REDIS_WORK_LIMIT / 10;
 export type Account = number;
 
 const GATEWAYS: Account = -1;
+/** These hidden commands do a client's work, and not a gateway's own. */
+const FOR_CLIENTS = new Set([HIDDEN.fewKeys.name, HIDDEN.load.name, HIDDEN.measureKeys.name]);
 
 /** `serial` is that of the gateway's credential, whose rights user 0 has. */
 export function accountOfUser(serial: number | undefined, user: number): Account {
@@ -39,8 +39,7 @@ export function accountOfBatch(
   isLong = false,
 ): Account {
   const { user, name } = headOfBatch(batch);
-  // A gateway lists keys for its clients, and not for itself.
-  const isForClient = name === FEW_KEYS || name === LOAD || name === MEASURE_KEYS;
+  const isForClient = FOR_CLIENTS.has(name);
   const isOwn = user === 0 && !isForClient && findCommand(name)?.isInternal === true;
   // The account of the gateways is never charged, so it gives no long command a turn.
   return isOwn && !isLong ? GATEWAYS : accountOfUser(serial, user);

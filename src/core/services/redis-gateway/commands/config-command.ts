@@ -6,12 +6,16 @@ import { asCString, wrongArity } from '../../../logic/redis-commands/model/error
 import { Glob } from '../../../logic/redis-commands/model/glob.js';
 import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
 import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import {
+  findStoredSetting,
+  STORED_SETTINGS,
+} from '../../../logic/redis-commands/model/stored-settings.js';
 import { MatchMeter } from '../model/match-meter.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 import { resetCounters } from './counters.js';
 import { readFigures } from './figures.js';
 import { withoutUnit } from './settings.js';
-import { STORED_SETTINGS } from './stored-settings.js';
+import { getStored, setStored } from './stored-settings.js';
 import { withSubcommands } from './subcommands.js';
 
 /** Each pattern is compiled and matched on the event loop, which all clients share. */
@@ -50,11 +54,12 @@ async function get(args: Arguments, client: ClientState): Promise<Reply> {
   const isWanted = (name: string): boolean => globs.some((glob) => meter.matches(glob, name));
   const fixed = await fixedSettings(client, isWanted('maxmemory'));
   const isLeaderSilent = isWanted('maxmemory') && !fixed.has('maxmemory');
-  for (const [name, setting] of STORED_SETTINGS) {
+  for (const setting of Object.values(STORED_SETTINGS)) {
+    const { name } = setting;
     // Without a leader, a pattern still lists the other settings.
-    if (lowered.includes(name)) fixed.set(name, await setting.get(client));
+    if (lowered.includes(name)) fixed.set(name, await getStored(setting, client));
     else if (isWanted(name) && !isLeaderSilent) {
-      await setting.get(client).then((value) => fixed.set(name, value), ignoreOutage);
+      await getStored(setting, client).then((value) => fixed.set(name, value), ignoreOutage);
     }
   }
   const items = [...fixed, ...Object.entries(client.gateway.settings.all())].flatMap(
@@ -82,14 +87,14 @@ async function set(args: Arguments, client: ClientState): Promise<Reply> {
   const wanted = new Map<string, string>();
   for (let at = 2; at < args.length; at += 2) {
     const name = args[at]!.toLowerCase();
-    if (client.user !== 0 && STORED_SETTINGS.get(name)?.isForUsers !== true) return NOT_FOR_USERS;
+    if (client.user !== 0 && findStoredSetting(name)?.right !== 'user') return NOT_FOR_USERS;
     if (wanted.has(name)) return failure(name, 'duplicate parameter');
     wanted.set(name, args[at + 1]!);
   }
   const fixed = await fixedSettings(client, wanted.has('maxmemory'));
   for (const [name, value] of wanted) {
     const current = fixed.get(name);
-    const stored = STORED_SETTINGS.get(name);
+    const stored = findStoredSetting(name);
     if (stored !== undefined || settings.has(name)) {
       const problem = stored === undefined ? settings.check(name, value) : stored.check(value);
       if (problem !== undefined) return failure(name, problem);
@@ -103,7 +108,10 @@ async function set(args: Arguments, client: ClientState): Promise<Reply> {
       return failure(name, `omnikv supports only the value '${current}'`);
     }
   }
-  for (const [name, value] of wanted) await STORED_SETTINGS.get(name)?.set(value, client);
+  for (const [name, value] of wanted) {
+    const stored = findStoredSetting(name);
+    if (stored !== undefined) await setStored(stored, value, client);
+  }
   for (const [name, value] of wanted) if (settings.has(name)) settings.set(name, value);
   return OK;
 }

@@ -1,44 +1,39 @@
 /** The counters of INFO that the leader keeps, because it executes the commands of all gateways. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import {
-  CALL_COUNTS,
-  LOOKUP_COUNTS,
-  RESET_COUNTS,
-} from '../../../logic/redis-commands/commands/statistics.js';
+import type { HiddenCommand } from '../../../logic/redis-commands/batch/hidden-command.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import { CommandCounts } from '../../../logic/redis-commands/statistics/command-counts.js';
 import { commandUnit } from '../model/units.js';
-import { briefly, bulkOf, optionalReply } from '../requests/optional.js';
+import { briefly, optionalValue } from '../requests/optional.js';
 import type { ClientState } from './client-state.js';
 
 type Fields = Readonly<Record<string, string | number>>;
 
-function ask(name: string, { gateway, db, user }: ClientState): Promise<ByteString | undefined> {
-  const unit = commandUnit([name], { protocol: 2, db, user });
-  const request = optionalReply(gateway.batcher.readFor(unit, () => true));
+function ask<Value>(
+  command: HiddenCommand<[], Value>,
+  { gateway, db, user }: ClientState,
+): Promise<Value | undefined> {
+  const unit = commandUnit(command.encode([]), { protocol: 2, db, user });
+  const request = optionalValue(
+    command,
+    gateway.batcher.readFor(unit, () => true),
+  );
   return briefly(gateway.cluster.ports.scheduler, request);
 }
 
 /** Resolves to no fields if the leader does not answer in time. */
 export async function readLookupFields(client: ClientState): Promise<Fields> {
-  const [hits, misses, expired] = (await ask(LOOKUP_COUNTS, client))?.match(/(?<=:)\d+/g) ?? [];
-  if (hits === undefined || misses === undefined || expired === undefined) return {};
-  return { expired_keys: expired, keyspace_hits: hits, keyspace_misses: misses };
+  const counts = await ask(HIDDEN.lookupCounts, client);
+  if (counts === undefined) return {};
+  const { expiredCount, hitCount, missCount } = counts;
+  return { expired_keys: expiredCount, keyspace_hits: hitCount, keyspace_misses: missCount };
 }
 
 /** Adds the leader's counts of commands to those of the gateway. */
 export async function readCommandFields(client: ClientState): Promise<Fields> {
   const counts = new CommandCounts();
-  const lines = bulkOf(await ask(CALL_COUNTS, client)) ?? '';
-  for (const [, name, calls, micros, failures] of lines.matchAll(/(\S+) (\d+) (\d+) (\d+)\n/g)) {
-    const durationMs = Number(micros) / 1_000;
-    counts.add(name!, {
-      calls: Number(calls),
-      durationMs,
-      rejectedCalls: 0,
-      failedCalls: Number(failures),
-    });
-  }
+  for (const { name, ...count } of (await ask(HIDDEN.callCounts, client)) ?? [])
+    counts.add(name, { ...count, rejectedCalls: 0 });
   for (const [name, count] of client.gateway.calls.used()) counts.add(name, count);
   return Object.fromEntries(
     counts.used().map(([name, { calls, durationMs, rejectedCalls, failedCalls }]) => {
@@ -54,5 +49,5 @@ export async function readCommandFields(client: ClientState): Promise<Fields> {
 export async function resetCounters(client: ClientState): Promise<void> {
   client.gateway.totals.reset();
   client.gateway.calls.reset();
-  await ask(RESET_COUNTS, client);
+  await ask(HIDDEN.resetCounts, client);
 }

@@ -2,11 +2,11 @@
 
 import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import { OmnikvError } from '../../../base/errors.js';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
 import { encodeBatch } from '../../../logic/redis-commands/batch/batch.js';
-import { decodeResults, type UnitResult } from '../../../logic/redis-commands/batch/results.js';
-import { EVICTION } from '../../../logic/redis-commands/commands/eviction.js';
-import { KEY_COUNTS, USAGE } from '../../../logic/redis-commands/commands/figures.js';
-import { EVICTION_POLICIES, type EvictionPolicy } from '../../../logic/kv/model/eviction.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
+import { decodeResults } from '../../../logic/redis-commands/batch/results.js';
+import type { EvictionPolicy } from '../../../logic/kv/model/eviction.js';
 import { commandUnit } from '../model/units.js';
 import type { ClientState, GatewayState } from './client-state.js';
 
@@ -33,25 +33,25 @@ const DEADLINE_MS = 1_000;
 
 export async function readFigures(client: ClientState): Promise<Figures> {
   const batch = encodeBatch(
-    [USAGE, KEY_COUNTS, EVICTION].map((name) => commandUnit([name], client)),
+    [HIDDEN.usage, HIDDEN.keyCounts, HIDDEN.eviction].map((each) =>
+      commandUnit(each.encode([]), client),
+    ),
   );
   try {
     const options = { deadlineMs: DEADLINE_MS };
     const { bytes } = await client.gateway.cluster.send({ kind: 'redisRead', batch }, options);
-    const [usage, keyCounts, numbers] = decodeResults(bytes).results.map(integersOf);
-    const eviction = numbers && {
-      evictedKeyCount: numbers[0]!,
-      policies: numbers.slice(1).map((number) => EVICTION_POLICIES[number] ?? 'noeviction'),
-    };
+    const answers = decodeResults(bytes).results.map(lastAnswerOf);
+    const usage = HIDDEN.usage.tryDecode(answers[0]);
+    const keyCounts = HIDDEN.keyCounts.tryDecode(answers[1]);
+    const eviction = HIDDEN.eviction.tryDecode(answers[2]);
     if (eviction !== undefined) lastEviction.set(client.gateway, eviction);
-    return { usage: usage && { usedBytes: usage[0]!, quotaBytes: usage[1]! }, keyCounts, eviction };
+    return { usage, keyCounts, eviction };
   } catch (error) {
     if (!(error instanceof OmnikvError || error instanceof DecodeFailure)) throw error;
     return { eviction: lastEviction.get(client.gateway) };
   }
 }
 
-function integersOf(result: UnitResult): number[] | undefined {
-  if (result.kind !== 'reply' || !result.reply.startsWith('*')) return undefined;
-  return [...result.reply.matchAll(/:(\d+)/g)].map(([, digits]) => Number(digits));
+export function policyOf({ eviction }: Figures, db: number): EvictionPolicy {
+  return eviction?.policies[db] ?? 'noeviction';
 }

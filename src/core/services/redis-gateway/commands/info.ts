@@ -9,8 +9,7 @@ import { residentBytes } from '../../../io/platform/node/resident-bytes.js';
 import type { Reply } from '../../../logic/redis-commands/model/reply.js';
 import { visibleClients, type ClientState, type GatewayState } from './client-state.js';
 import { readCommandFields, readLookupFields } from './counters.js';
-import { readFigures, type Figures } from './figures.js';
-import { policyOf } from './policy-setting.js';
+import { policyOf, readFigures, type Figures } from './figures.js';
 
 type Fields = Readonly<Record<string, string | number>>;
 

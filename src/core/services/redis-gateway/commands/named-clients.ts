@@ -6,17 +6,14 @@
 import { Buffer } from 'node:buffer';
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import {
-  LIST_CLIENTS,
-  MAX_NAMED_CLIENT_BYTES,
-  RECORD_CLIENTS,
-} from '../../../logic/redis-commands/commands/named-clients.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
+import { MAX_NAMED_CLIENT_BYTES } from '../../../logic/redis-commands/commands/named-clients.js';
 import { REDIS_BATCH_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../../base/limits.js';
 import type { Timer } from '../../../io/platform/ports/index.js';
 import { commandUnit, GATEWAY } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import type { ClusterPorts } from '../requests/cluster.js';
-import { briefly, bulkOf, integerReplyOf, optionalReply } from '../requests/optional.js';
+import { briefly, optionalValue } from '../requests/optional.js';
 import { completeLine, steadyLineOf } from './client-line.js';
 import type { ClientState, ListedClient } from './client-state.js';
 
@@ -77,20 +74,17 @@ export class NamedClients {
   }
 
   async #read(user: number): Promise<ListedClient[]> {
-    const unit = commandUnit([LIST_CLIENTS, this.#id], { ...GATEWAY, user });
-    const request = optionalReply(this.#batcher.readFor(unit, () => true));
-    const text = bulkOf(await briefly(this.#ports.scheduler, request)) ?? '';
-    return [...text.matchAll(/(\S+) (\d+) (\d+) ([^\n]*)\n/g)].map(
-      ([, gateway, own, age, line]) => {
-        const offset = Number.parseInt(gateway!.slice(0, OFFSET_DIGITS), 16) + 1;
-        const id = Number(own) + (Number(own) < IDS_PER_GATEWAY ? offset * IDS_PER_GATEWAY : 0);
-        return {
-          id,
-          isSubscribed: line!.includes(' flags=P '),
-          line: completeLine(line!, id, Number(age)),
-        };
-      },
+    const unit = commandUnit(HIDDEN.listClients.encode([this.#id]), { ...GATEWAY, user });
+    const request = optionalValue(
+      HIDDEN.listClients,
+      this.#batcher.readFor(unit, () => true),
     );
+    const clients = (await briefly(this.#ports.scheduler, request)) ?? [];
+    return clients.map(({ gateway, id: ownId, ageMs, line }) => {
+      const offset = Number.parseInt(gateway.slice(0, OFFSET_DIGITS), 16) + 1;
+      const id = ownId + (ownId < IDS_PER_GATEWAY ? offset * IDS_PER_GATEWAY : 0);
+      return { id, isSubscribed: line.includes(' flags=P '), line: completeLine(line, id, ageMs) };
+    });
   }
 
   /** Removes the record. The connections must have closed. */
@@ -170,15 +164,18 @@ export class NamedClients {
     let firstCount: number | undefined;
     let at = 0;
     do {
-      const args = [RECORD_CLIENTS, this.#id, String(TTL_MS), at === 0 ? mode : 'update'];
+      const partMode = at === 0 ? mode : 'update';
+      const items: (ByteString | number)[] = [];
       for (let sizeBytes = 0; at < entries.length && sizeBytes < REDIS_BATCH_BYTES; at++) {
         const { user, id, ageMs, line } = entries[at]!;
-        args.push(String(user), String(id), String(ageMs), line);
+        items.push(user, id, ageMs, line);
         sizeBytes += line.length + 128;
       }
-      const reply = await optionalReply(this.#batcher.execute(commandUnit(args, GATEWAY), false));
-      if (reply === undefined) return undefined;
-      firstCount ??= integerReplyOf(reply);
+      const args = HIDDEN.recordClients.encode([this.#id, TTL_MS, partMode, ...items]);
+      const request = this.#batcher.execute(commandUnit(args, GATEWAY), false);
+      const count = await optionalValue(HIDDEN.recordClients, request);
+      if (count === undefined) return undefined;
+      firstCount ??= count;
     } while (at < entries.length);
     return firstCount;
   }

@@ -1,115 +1,98 @@
-/** The settings of CONFIG that the cluster stores, so that they apply at every gateway and last. */
+/** Reads and writes the settings of CONFIG that the cluster stores. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { OmnikvError } from '../../../base/errors.js';
-import {
-  GET_NOTIFY_FLAGS,
-  SET_NOTIFY_FLAGS,
-} from '../../../logic/redis-commands/commands/notification-setting.js';
-import {
-  GET_SLOW_LOG_SETTING,
-  SET_SLOW_LOG_SETTING,
-} from '../../../logic/redis-commands/commands/statistics.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import type { EvictionPolicy } from '../../../logic/kv/model/eviction.js';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
+import type { HiddenCommand, Words } from '../../../logic/redis-commands/batch/hidden-command.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import { CommandError } from '../../../logic/redis-commands/model/errors.js';
 import {
   formatEventFlags,
-  NOTIFY_SETTING,
   parseEventFlags,
 } from '../../../logic/redis-commands/model/notifications.js';
 import {
-  SLOW_LOG_SETTINGS,
-  SLOWER_THAN,
-  thresholdMsOf,
-} from '../../../logic/redis-commands/statistics/slow-log.js';
-import { parseI64 } from '../../../logic/kv/model/signed.js';
-import { bulkStringOf, commandUnit } from '../model/units.js';
+  STORED_SETTINGS,
+  type StoredSetting,
+} from '../../../logic/redis-commands/model/stored-settings.js';
+import { commandUnit } from '../model/units.js';
 import { isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
 import type { ClientState } from './client-state.js';
-import { checkPolicy, getPolicy, setPolicy } from './policy-setting.js';
+import { policyOf, readFigures } from './figures.js';
 
-export interface StoredSetting {
-  /** Whether a user may set it, and not only a client with the gateway's own rights. */
-  readonly isForUsers: boolean;
-  /** Returns the reason if the value is not valid. */
-  check(value: ByteString): string | undefined;
-  get(client: ClientState): Promise<ByteString>;
-  /** The value has been checked. Throws a `CommandError`, or the error of a failed read. */
-  set(value: ByteString, client: ClientState): Promise<void>;
+const { eventFlags, policies, slowerThanMs } = STORED_SETTINGS;
+
+/** A leader that is older than a setting acts as if it had the default. */
+export async function getStored(setting: StoredSetting, client: ClientState): Promise<ByteString> {
+  const { db } = client;
+  if (setting === policies) return policyOf(await readFigures(client), db);
+  const stored =
+    setting === eventFlags
+      ? await read(HIDDEN.getNotifyFlags, [], client)
+      : await read(HIDDEN.getSetting, [setting.name], client);
+  return stored ?? setting.preset;
 }
 
-const NEEDS_UPGRADE =
-  'ERR OMNIKV_UPGRADE_PENDING the leader runs an older omnikv. Install this version and run: omnikv restart --rolling';
-
-function checkNotifyFlags(value: ByteString): string | undefined {
-  if (parseEventFlags(value.replaceAll('m', '')) === undefined) {
-    return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
-  }
-  if (!value.includes('m')) return undefined;
-  return "omnikv has no key-miss events, because a read is not logged; omit the class 'm'";
-}
-
-/** A leader of an earlier release does not know the command, and has no notifications. */
-async function getNotifyFlags(client: ClientState): Promise<ByteString> {
-  const unit = commandUnit([GET_NOTIFY_FLAGS], client);
-  const { result } = await client.gateway.batcher.readFor(unit, () => client.isEnding);
-  if (result.kind === 'discarded') throw new CommandError(result.error);
-  return bulkStringOf(result) ?? '';
+/** The text has been checked. Throws a `CommandError`, or the error of a failed read. */
+export async function setStored(
+  setting: StoredSetting,
+  text: ByteString,
+  client: ClientState,
+): Promise<void> {
+  if (setting === policies) await setPolicy(text.toLowerCase() as EvictionPolicy, client);
+  else if (setting === eventFlags) await setEventFlags(text, client);
+  else await write(HIDDEN.setSetting, [setting.name, text], client);
+  if (setting === slowerThanMs) client.gateway.slowCommands.thresholdMs = slowerThanMs.parse(text);
 }
 
 /** Applications set this whenever they start, so a value that changes nothing is not written. */
-async function setNotifyFlags(value: ByteString, client: ClientState): Promise<void> {
+async function setEventFlags(letters: ByteString, client: ClientState): Promise<void> {
   const mode = client.user === 0 ? 'replace' : 'add';
-  const current = await getNotifyFlags(client);
-  const wanted = formatEventFlags(parseEventFlags(mode === 'add' ? value + current : value)!);
-  if (wanted === current) return;
-  await write([SET_NOTIFY_FLAGS, mode, wanted], client);
+  const current = await getStored(eventFlags, client);
+  const wanted = formatEventFlags(parseEventFlags(mode === 'add' ? letters + current : letters)!);
+  if (wanted !== current) await write(HIDDEN.setNotifyFlags, [mode, wanted], client);
 }
 
-async function write(args: Arguments, client: ClientState): Promise<void> {
+/**
+ * Sets the policy of all databases. A value that changes nothing is not written, so it needs neither an
+ * admin nor feature level 5.
+ */
+async function setPolicy(policy: EvictionPolicy, client: ClientState): Promise<void> {
+  const { usage, eviction } = await readFigures(client);
+  const current = eviction?.policies ?? ['noeviction'];
+  if (usage !== undefined && current.every((each) => each === policy)) return;
+  const change = { policy, db: undefined, keepsQuota: true };
+  await client.gateway.cluster
+    .send({ kind: 'setQuota', quotaBytes: undefined, eviction: change })
+    .catch((error: unknown) => failWrite(error, client));
+}
+
+async function read<Args extends Words>(
+  command: HiddenCommand<Args, ByteString>,
+  args: Args,
+  client: ClientState,
+): Promise<ByteString | undefined> {
+  const unit = commandUnit(command.encode(args), client);
+  const { result } = await client.gateway.batcher.readFor(unit, () => client.isEnding);
+  return command.decodeIfKnown(lastAnswerOf(result));
+}
+
+async function write<Args extends Words>(
+  command: HiddenCommand<Args>,
+  args: Args,
+  client: ClientState,
+): Promise<void> {
   try {
-    const unit = commandUnit(args, client);
-    const { result } = await client.gateway.batcher.writeFor(unit);
-    if (result.kind === 'discarded') throw new CommandError(result.error);
-    if (result.kind !== 'reply' || result.reply.startsWith('-'))
-      throw new CommandError(NEEDS_UPGRADE);
+    const unit = commandUnit(command.encode(args), client);
+    command.decode(lastAnswerOf((await client.gateway.batcher.writeFor(unit)).result));
   } catch (error) {
-    if (!(error instanceof OmnikvError)) throw error;
-    // An error reply would say that nothing has happened (G5).
-    if (isUnknownOutcome(error)) client.abort(error.message);
-    throw new CommandError(replyOfFailure(error, { isRead: false }).text);
+    failWrite(error, client);
   }
 }
 
-function slowLogSetting({
-  name,
-  preset,
-  min,
-}: (typeof SLOW_LOG_SETTINGS)[number]): [string, StoredSetting] {
-  const check = (value: ByteString): string | undefined => {
-    const number = parseI64(value);
-    if (number === undefined) return "argument couldn't be parsed into an integer";
-    return number >= min
-      ? undefined
-      : `argument must be between ${min} and ${2n ** 63n - 1n} inclusive`;
-  };
-  const get = async (client: ClientState): Promise<ByteString> => {
-    const unit = commandUnit([GET_SLOW_LOG_SETTING, name], client);
-    const { result } = await client.gateway.batcher.readFor(unit, () => client.isEnding);
-    return bulkStringOf(result) ?? String(preset);
-  };
-  const set: StoredSetting['set'] = async (value, client) => {
-    await write([SET_SLOW_LOG_SETTING, name, value], client);
-    if (name === SLOWER_THAN.name) client.gateway.slowCommands.thresholdMs = thresholdMsOf(value);
-  };
-  return [name, { isForUsers: false, check, get, set }];
+function failWrite(error: unknown, client: ClientState): never {
+  if (!(error instanceof OmnikvError)) throw error;
+  // An error reply would say that nothing has happened (G5).
+  if (isUnknownOutcome(error)) client.abort(error.message);
+  throw new CommandError(replyOfFailure(error, { isRead: false }).text);
 }
-
-export const STORED_SETTINGS: ReadonlyMap<string, StoredSetting> = new Map([
-  ...SLOW_LOG_SETTINGS.map(slowLogSetting),
-  [
-    NOTIFY_SETTING,
-    { isForUsers: true, check: checkNotifyFlags, get: getNotifyFlags, set: setNotifyFlags },
-  ],
-  ['maxmemory-policy', { isForUsers: false, check: checkPolicy, get: getPolicy, set: setPolicy }],
-]);

@@ -1,7 +1,8 @@
 /** SUBSCRIBE, UNSUBSCRIBE and their variants, which answer with one push message for each name. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import { CHECK_TOPICS, type TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
+import type { TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
 import { isSentinelPattern } from '../../../logic/redis-commands/commands/sentinel-channels.js';
 import { ALL_KEYS, NO_KEYS, type Arguments } from '../../../logic/redis-commands/model/command.js';
 import { CommandError } from '../../../logic/redis-commands/model/errors.js';
@@ -50,7 +51,7 @@ async function checkRights(
     prefix === undefined || prefix === ''
       ? names
       : names.filter((name) => !ownTopics.has(name) && !isFilteredTopic(kind, name, prefix));
-  const unit = commandUnit([CHECK_TOPICS, kind, ...checked], client);
+  const unit = commandUnit(HIDDEN.checkTopics.encode([kind, ...checked]), client);
   const { result } = await batcher.readFor(unit, () => client.isEnding);
   if (result.kind === 'discarded') throw new CommandError(result.error);
   return prefix;

@@ -12,11 +12,9 @@
 
 import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
 import { OmnikvError } from '../../../base/errors.js';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
 import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import {
-  ANNOUNCE_GATEWAY,
-  LIST_GATEWAYS,
-} from '../../../logic/redis-commands/commands/gateways.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { REDIS_ANNOUNCE_MS, REDIS_ANNOUNCEMENT_TTL_MS } from '../../../base/limits.js';
 import type { Timer } from '../../../io/platform/ports/index.js';
@@ -187,7 +185,7 @@ export class Discovery {
   }
 
   #list(): Promise<Listing> {
-    return this.#execute(commandUnit([LIST_GATEWAYS, this.#groupName], GATEWAY), true);
+    return this.#execute(commandUnit(HIDDEN.listGateways.encode([this.#groupName]), GATEWAY), true);
   }
 
   #announce(ttlMs: number) {
@@ -195,16 +193,13 @@ export class Discovery {
   }
 
   #announcement(address: string, ttlMs: number): Arguments {
-    return [ANNOUNCE_GATEWAY, this.#groupName, address, String(ttlMs)];
+    return HIDDEN.announceGateway.encode([this.#groupName, address, ttlMs]);
   }
 
   async #execute(unit: Unit, isRead: boolean): Promise<Listing> {
     try {
       const { result } = await this.#options.batcher.execute(unit, isRead);
-      if (result.kind === 'discarded') return 'rejected';
-      const reply = result.kind === 'transaction' ? result.replies.at(-1)! : result.reply;
-      if (!reply.startsWith('$')) return 'rejected';
-      return reply.split('\r\n')[1]!.match(/\S+/g) ?? [];
+      return HIDDEN.listGateways.tryDecode(lastAnswerOf(result)) ?? 'rejected';
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
       return isUnavailable(error) ? 'unavailable' : 'rejected';

@@ -6,12 +6,9 @@
  * gateway that restarts still knows a peer that died before.
  */
 
-import {
-  ANNOUNCE_GATEWAY,
-  LIST_GATEWAYS,
-} from '../../../logic/redis-commands/commands/gateways.js';
 import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
 import type { Clock } from '../../../io/platform/ports/index.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import { commandUnit, GATEWAY, transactionUnit } from '../model/units.js';
 
 /** The addresses that the unit's last command has listed, or why there are none. */
@@ -75,7 +72,7 @@ export class KnownGateways {
   async #sync(): Promise<void> {
     if (!this.#isLoaded) {
       const stored = await this.#execute(
-        commandUnit([LIST_GATEWAYS, this.#groupName], GATEWAY),
+        commandUnit(HIDDEN.listGateways.encode([this.#groupName]), GATEWAY),
         true,
       );
       if (stored === 'unavailable') return;
@@ -90,12 +87,9 @@ export class KnownGateways {
   }
 
   #store(addresses: readonly string[], ttlMs: number): Promise<Listing> {
-    const commands = addresses.map((each) => [
-      ANNOUNCE_GATEWAY,
-      this.#groupName,
-      each,
-      String(ttlMs),
-    ]);
+    const commands = addresses.map((each) =>
+      HIDDEN.announceGateway.encode([this.#groupName, each, ttlMs]),
+    );
     return this.#execute(transactionUnit(commands, GATEWAY), false);
   }
 }

@@ -7,10 +7,9 @@ import { Buffer } from 'node:buffer';
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { OmnikvError } from '../../../base/errors.js';
-import {
-  RECORD_SUBSCRIBERS,
-  type TopicKind,
-} from '../../../logic/redis-commands/commands/pubsub.js';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
+import type { TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,
   REDIS_BATCH_BYTES,
@@ -94,18 +93,24 @@ export class SubscriberCounts {
     for (let at = 0; ;) {
       const expectedCount = this.#recordedCount;
       const mode = expectedCount === undefined ? 'replace' : 'update';
-      const args = [RECORD_SUBSCRIBERS, this.#id, String(REDIS_SUBSCRIBERS_TTL_MS), mode];
+      const items: (ByteString | number)[] = [];
       for (let sizeBytes = 0; at < topics.length && sizeBytes < REDIS_BATCH_BYTES; at++) {
         const { kind, name, count } = topics[at]!;
-        args.push(kind, name, String(count));
+        items.push(kind, name, count);
         sizeBytes += name.length + 16;
       }
+      const args = HIDDEN.recordSubscribers.encode([
+        this.#id,
+        REDIS_SUBSCRIBERS_TTL_MS,
+        mode,
+        ...items,
+      ]);
       this.#recordedCount = undefined;
       const { result, sinceIdx } = await this.#batcher.execute(commandUnit(args, GATEWAY), false);
-      const counts = result.kind === 'reply' && /^\*2\r\n:(\d+)\r\n:(\d+)/.exec(result.reply);
-      if (!counts) return undefined;
-      if (expectedCount !== undefined && Number(counts[1]) !== expectedCount) return sinceIdx;
-      this.#recordedCount = Number(counts[2]);
+      const counts = HIDDEN.recordSubscribers.tryDecode(lastAnswerOf(result));
+      if (counts === undefined) return undefined;
+      if (expectedCount !== undefined && counts.before !== expectedCount) return sinceIdx;
+      this.#recordedCount = counts.after;
       if (at === topics.length) return sinceIdx;
     }
   }

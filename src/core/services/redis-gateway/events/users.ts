@@ -7,14 +7,14 @@ import { createHash } from 'node:crypto';
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { OmnikvError } from '../../../base/errors.js';
-import { LOG_IN } from '../../../logic/redis-commands/commands/gateways.js';
-import { CHECK_TOPICS } from '../../../logic/redis-commands/commands/pubsub.js';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import { CommandError } from '../../../logic/redis-commands/model/errors.js';
 import { checkName } from '../../../logic/kv/model/access.js';
 import { REDIS_USER_CHECK_MS } from '../../../base/limits.js';
 import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
 import type { Caller } from '../model/connection.js';
-import { bulkStringOf, commandUnit, copyOf, GATEWAY } from '../model/units.js';
+import { commandUnit, copyOf, GATEWAY } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import { isUnavailable } from '../requests/failures.js';
 
@@ -49,7 +49,6 @@ interface Entry {
   hasSubscribed: boolean;
 }
 
-const LOGIN_REPLY = /^\*3\r\n:(\d+)\r\n:(-?\d+)\r\n:(\d+)/;
 /** Clients take this code for a failed connection, and try again or ask the next Sentinel. */
 const NO_QUORUM = 'LOADING omnikv cannot verify the password, because it has no quorum';
 
@@ -69,15 +68,14 @@ export class Users {
     if (checkName(name) !== undefined) return undefined;
     const hash = createHash('sha256').update(password, 'latin1').digest('hex');
     try {
-      const unit = commandUnit([LOG_IN, name, hash], GATEWAY);
+      const unit = commandUnit(HIDDEN.logIn.encode([name, hash]), GATEWAY);
       const { result } = await this.#batcher.execute(unit, true);
-      if (result.kind === 'discarded') throw new CommandError(result.error);
-      const match = result.kind === 'reply' ? LOGIN_REPLY.exec(result.reply) : null;
-      if (match === null) return undefined;
-      const db = match[2] === '-1' ? undefined : Number(match[2]);
-      const isConfined = db !== undefined || match[3] !== '0';
-      const prefix = match[3] === '0' ? '' : undefined;
-      return { serial: Number(match[1]), name: copyOf(name), db, isConfined, prefix };
+      const login = HIDDEN.logIn.decode(lastAnswerOf(result));
+      if (login === null) return undefined;
+      const db = login.db < 0 ? undefined : login.db;
+      const isConfined = db !== undefined || login.prefixLength > 0;
+      const prefix = login.prefixLength === 0 ? '' : undefined;
+      return { serial: login.serial, name: copyOf(name), db, isConfined, prefix };
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
       if (error.code === 'OMNIKV_UPGRADE_PENDING') return undefined;
@@ -92,10 +90,10 @@ export class Users {
   async readPrefix(client: PrefixReader): Promise<ByteString | undefined> {
     const { login } = client;
     if (login?.prefix !== undefined) return login.prefix;
-    const unit = commandUnit([CHECK_TOPICS, 'channel'], client);
+    const unit = commandUnit(HIDDEN.checkTopics.encode(['channel']), client);
     const { result } = await this.#batcher.readFor(unit, () => client.isEnding);
-    if (result.kind === 'discarded') throw new CommandError(result.error);
-    const prefix = bulkStringOf(result);
+    const answered = HIDDEN.checkTopics.decode(lastAnswerOf(result));
+    const prefix = answered === null ? undefined : copyOf(answered);
     if (login !== undefined) login.prefix = prefix;
     return prefix;
   }

@@ -4,7 +4,6 @@ import { Buffer } from 'node:buffer';
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Unit, Watch } from '../../../logic/redis-commands/batch/batch.js';
-import type { UnitResult } from '../../../logic/redis-commands/batch/results.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import type { Caller } from './connection.js';
 import { ARGUMENT_OVERHEAD_BYTES } from './memory-limits.js';
@@ -29,12 +28,6 @@ export function transactionUnit(
   watches = NO_WATCHES,
 ): Unit {
   return { commands, isTransaction: true, isRetry: false, protocol, db, user, watches };
-}
-
-/** Returns a copy of the string with which a command has answered, or undefined for any other reply. */
-export function bulkStringOf(result: UnitResult): ByteString | undefined {
-  const match = result.kind === 'reply' ? /^\$\d+\r\n(.*)\r\n$/s.exec(result.reply) : null;
-  return match === null ? undefined : copyOf(match[1]!);
 }
 
 export function memoryOf(args: Arguments): number {

@@ -1,6 +1,7 @@
 /** What a command becomes before it is executed. */
 
 import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
+import { unknownFunctionIn } from '../../../base/error-texts.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.js';
 import { FUNCTION_HELP } from '../../../logic/redis-commands/commands/functions/commands.js';
@@ -15,9 +16,6 @@ import {
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { replyOfFailure } from '../requests/failures.js';
 import type { Bodies } from './script-bodies.js';
-
-const UNKNOWN_FUNCTION =
-  /^-ERR unknown command 'function',[^']*(?:'flush' (?:'a?sync' )?|('help' ))\r/i;
 
 /** The RESP bytes of a reply, now or later. */
 export type Outcome = ByteString | Promise<ByteString>;
@@ -79,9 +77,9 @@ export function runLocally<C extends Caller>(
 
 /** A leader of 0.4.0 has no libraries, and leaves FUNCTION FLUSH and HELP to its gateways. */
 export function answerForOlderLeader(reply: ByteString): ByteString {
-  const match = isError(reply) ? UNKNOWN_FUNCTION.exec(reply) : null;
-  if (match === null) return reply;
-  return match[1] === undefined ? OK_BYTES : encodeReply(FUNCTION_HELP, 2);
+  const subcommand = isError(reply) ? unknownFunctionIn(reply) : undefined;
+  if (subcommand === undefined) return reply;
+  return subcommand === 'flush' ? OK_BYTES : encodeReply(FUNCTION_HELP, 2);
 }
 
 export function encodeFailedRead(error: unknown): ByteString {

@@ -6,15 +6,12 @@
  * this is optional: without it, a script still runs through the gateway that has loaded it.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
 import { OmnikvError } from '../../../base/errors.js';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
+import type { HiddenCommand } from '../../../logic/redis-commands/batch/hidden-command.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import {
-  COUNT_SCRIPT_FLUSHES,
-  FETCH_SCRIPT,
-  FLUSH_SCRIPTS,
-  HAS_SCRIPTS,
   MAX_SHARED_SCRIPT_BYTES,
-  SHARE_SCRIPT,
   type ScriptPool,
 } from '../../../logic/redis-commands/commands/shared-scripts.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
@@ -24,7 +21,7 @@ import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
 import { commandUnit, GATEWAY, memoryOf, transactionUnit } from '../model/units.js';
 import type { Batcher } from '../requests/batcher.js';
 import { isUnavailable } from '../requests/failures.js';
-import { briefly, bulkOf, integerReplyOf, optionalReply } from '../requests/optional.js';
+import { briefly, optionalValue } from '../requests/optional.js';
 import type { Bodies, CachedScript, ScriptBodies } from './script-bodies.js';
 
 interface Write {
@@ -86,15 +83,18 @@ export class SharedScripts {
   flush(user: number): Promise<void> {
     this.#cache.clear(user);
     const isQueued = this.#isFlushLast(user) && this.#stateOf(user).isLate;
-    return this.#waitFor(user, isQueued ? Promise.resolve() : this.#write(user, [FLUSH_SCRIPTS]));
+    return this.#waitFor(
+      user,
+      isQueued ? Promise.resolve() : this.#write(user, HIDDEN.flushScripts.encode([])),
+    );
   }
 
   /** Resolves to those of the SHA-1s, in lower case, that the cache lacks but the cluster has. */
   async find(user: number, sha1s: readonly string[]): Promise<string[]> {
     const wanted = [...new Set(sha1s)].filter((sha1) => this.mayFetch(user, sha1));
     if (wanted.length === 0) return [];
-    const digits = bulkOf(await this.#read(user, [HAS_SCRIPTS].concat(wanted)));
-    return wanted.filter((_, at) => digits?.[at] === '1');
+    const isShared = await this.#read(user, HIDDEN.hasScripts, wanted);
+    return wanted.filter((_, at) => isShared?.[at] === true);
   }
 
   /** Whether the cache lacks a script that another gateway may have shared. */
@@ -114,8 +114,8 @@ export class SharedScripts {
         !(await this.#poll(this.#stateOf(user)))
       )
         return;
-      const body = bulkOf(await this.#read(user, [FETCH_SCRIPT, sha1]));
-      if (body === undefined) return;
+      const body = await this.#read(user, HIDDEN.fetchScript, [sha1]);
+      if (typeof body !== 'string') return;
       if (this.mayFetch(user, sha1)) this.#cache.add(user, sha1, body).isShared = true;
     }
   }
@@ -135,7 +135,7 @@ export class SharedScripts {
     script.isShared = true;
     const fits =
       body.length <= Math.min(MAX_SHARED_SCRIPT_BYTES, MAX_WAITING_BYTES - this.#waitingBytes);
-    return fits ? this.#write(user, [SHARE_SCRIPT, pool, body]) : Promise.resolve();
+    return fits ? this.#write(user, HIDDEN.shareScript.encode([pool, body])) : Promise.resolve();
   }
 
   async #waitFor(user: number, write: Promise<void>): Promise<void> {
@@ -181,8 +181,7 @@ export class SharedScripts {
     try {
       const unit = transactionUnit(commands, { ...GATEWAY, user: state.user });
       const { result } = await this.#batcher.writeFor(unit);
-      const count =
-        result.kind === 'transaction' ? integerReplyOf(result.replies.at(-1)) : undefined;
+      const count = HIDDEN.shareScript.tryDecode(lastAnswerOf(result));
       if (count === undefined) return true;
       // The cache was emptied when this gateway's own flush was queued.
       if (writes.some(isFlush)) state.flushCount = count;
@@ -194,9 +193,16 @@ export class SharedScripts {
     }
   }
 
-  #read(user: number, args: Arguments): Promise<ByteString | undefined> {
-    const unit = commandUnit(args, { ...GATEWAY, user });
-    return optionalReply(this.#batcher.readFor(unit, () => true));
+  #read<Args extends Arguments, Value>(
+    user: number,
+    command: HiddenCommand<Args, Value>,
+    args: Args,
+  ): Promise<Value | undefined> {
+    const unit = commandUnit(command.encode(args), { ...GATEWAY, user });
+    return optionalValue(
+      command,
+      this.#batcher.readFor(unit, () => true),
+    );
   }
 
   #stateOf(user: number): UserState {
@@ -224,9 +230,9 @@ export class SharedScripts {
     const wasWriting = state.isWriting;
     state.isPolling = true;
     try {
-      const unit = commandUnit([COUNT_SCRIPT_FLUSHES], { ...GATEWAY, user });
+      const unit = commandUnit(HIDDEN.countScriptFlushes.encode([]), { ...GATEWAY, user });
       const { result } = await this.#batcher.execute(unit, true);
-      const count = result.kind === 'reply' ? integerReplyOf(result.reply) : undefined;
+      const count = HIDDEN.countScriptFlushes.tryDecode(lastAnswerOf(result));
       if (wasWriting || writeCount !== state.writeCount) return count !== undefined;
       state.isLate = false;
       if (count !== undefined) this.#noteFlushCount(state, count);
@@ -248,5 +254,5 @@ export class SharedScripts {
 }
 
 function isFlush({ args }: Write): boolean {
-  return args[0] === FLUSH_SCRIPTS;
+  return args[0] === HIDDEN.flushScripts.name;
 }

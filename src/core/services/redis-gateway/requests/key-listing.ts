@@ -5,7 +5,7 @@
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import { FEW_KEYS } from '../../../logic/redis-commands/commands/keys/listing.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { CommandError } from '../../../logic/redis-commands/model/errors.js';
 import { hashOfName } from '../../../logic/kv/redis/collections/name-index.js';
@@ -39,7 +39,7 @@ export class KeyListing {
   ): Promise<ByteString> {
     // An array of strings is the same in both protocols.
     const caller: Caller = { db, user, protocol: 2 };
-    const reply = await this.#read([FEW_KEYS, pattern], caller);
+    const reply = await this.#read(HIDDEN.fewKeys.encode([pattern]), caller);
     if (reply !== NULL) return reply;
     const scan = this.#lastScan.then(() => this.#scan(pattern, caller, isDropped));
     this.#lastScan = scan.then(ignore, ignore);

@@ -7,7 +7,7 @@
  */
 
 import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import { CHECK_TOPICS } from '../../../logic/redis-commands/commands/pubsub.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import { isSentinelChannel } from '../../../logic/redis-commands/commands/sentinel-channels.js';
 import { findCommand } from '../../../logic/redis-commands/commands/table.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
@@ -52,7 +52,7 @@ export function waitsForQuorum({ commands, watches, isUnlisted }: Unit): boolean
 /** Scripts, blocking commands and subscriptions. */
 function isWorkerCommand(args: Arguments): boolean {
   // A Sentinel client whose subscription fails asks the next Sentinel.
-  if (args[0] === CHECK_TOPICS) return !isSentinelChannel(args[2] ?? '');
+  if (args[0] === HIDDEN.checkTopics.name) return !isSentinelChannel(args[2] ?? '');
   const command = findCommand(args[0]!);
   return command?.mayBlock === true || command?.runsLua === true;
 }

@@ -1,10 +1,10 @@
 /** The version of Redis that a gateway reports. Clients choose their commands by it. */
 
 import type { Scheduler } from '../../../io/platform/ports/index.js';
-import { IS_UPGRADED } from '../../../logic/redis-commands/commands/figures.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import { commandUnit, GATEWAY } from '../model/units.js';
 import type { Batcher } from './batcher.js';
-import { briefly, integerReplyOf, optionalReply } from './optional.js';
+import { briefly, optionalValue } from './optional.js';
 
 export class RedisVersion {
   /** Whether a leader has confirmed that every node has the commands of 7.4. */
@@ -23,8 +23,8 @@ export class RedisVersion {
   }
 
   async #ask(): Promise<void> {
-    const request = this.batcher.execute(commandUnit([IS_UPGRADED], GATEWAY), true);
-    this.isUpgraded = integerReplyOf(await optionalReply(request)) === 1;
+    const request = this.batcher.execute(commandUnit(HIDDEN.isUpgraded.encode([]), GATEWAY), true);
+    this.isUpgraded = (await optionalValue(HIDDEN.isUpgraded, request)) === true;
     this.#asking = undefined;
   }
 }

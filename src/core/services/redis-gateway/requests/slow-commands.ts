@@ -1,23 +1,21 @@
 /** Sends the slow ones among the gateway's own commands to the leader's slow log. */
 
 import type { Clock } from '../../../io/platform/ports/index.js';
-import { LOG_SLOW } from '../../../logic/redis-commands/commands/statistics.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import {
-  shortenCommand,
-  thresholdMsOf,
-} from '../../../logic/redis-commands/statistics/slow-log.js';
+import { STORED_SETTINGS } from '../../../logic/redis-commands/model/stored-settings.js';
+import { shortenCommand } from '../../../logic/redis-commands/statistics/slow-log.js';
 import type { Caller } from '../model/connection.js';
 import { commandUnit } from '../model/units.js';
 import type { Batcher } from './batcher.js';
-import { bulkOf, optionalReply } from './optional.js';
+import { optionalValue } from './optional.js';
 
 /** After this long, any command is sent, because the leader's reply has the current threshold. */
 const REFRESH_MS = 10_000;
 const MAX_PENDING = 256;
 
 export class SlowCommands {
-  thresholdMs = thresholdMsOf(undefined);
+  thresholdMs = STORED_SETTINGS.slowerThanMs.valueFrom();
   #sentAtMs: number;
   #pendingCount = 0;
 
@@ -34,11 +32,12 @@ export class SlowCommands {
     if (!isDue || this.#pendingCount >= MAX_PENDING) return;
     this.#sentAtMs = nowMs;
     this.#pendingCount++;
-    const micros = String(Math.round(durationMs * 1_000));
-    const unit = commandUnit([LOG_SLOW, micros, ...shortenCommand(args)], caller);
-    void optionalReply(this.batcher.execute(unit, true)).then((reply) => {
+    const micros = Math.round(durationMs * 1_000);
+    const unit = commandUnit(HIDDEN.logSlow.encode([micros, ...shortenCommand(args)]), caller);
+    void optionalValue(HIDDEN.logSlow, this.batcher.execute(unit, true)).then((stored) => {
       this.#pendingCount--;
-      if (reply !== undefined) this.thresholdMs = thresholdMsOf(bulkOf(reply));
+      if (stored !== undefined)
+        this.thresholdMs = STORED_SETTINGS.slowerThanMs.valueFrom(stored ?? undefined);
     });
   }
 }

@@ -5,7 +5,7 @@
 
 import { keptNoteOf, PHASES } from '../../../logic/kv/redis/replacement.js';
 import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import { REPLACEMENT } from '../../../logic/redis-commands/commands/replacement.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { REPLACED_DATABASES, REPLACED_KEYS } from '../invariants/replacement.js';
 import { sendRead, sendWrite, unitOf, type RedisActorOptions } from './redis-calls.js';
@@ -63,9 +63,9 @@ export class RedisReplacer implements Actor {
 
   #begin(): void {
     const { name, prng } = this.#options;
-    const end = [REPLACEMENT.end, this.#id, prng.pick(PHASES)];
+    const end = [HIDDEN.endReplacement.name, this.#id, prng.pick(PHASES)];
     this.#id = `${name}-${++this.#count}`;
-    const begin = [REPLACEMENT.begin, this.#id, 'plan'];
+    const begin = [HIDDEN.beginReplacement.name, this.#id, 'plan'];
     this.#send([this.#unit(end), this.#unit(begin), ...this.#steps()]);
   }
 
@@ -74,7 +74,9 @@ export class RedisReplacer implements Actor {
     sendWrite(this.#options, units, (answer) => {
       const { results = [] } = answer ?? {};
       const begun =
-        results[units.findIndex(({ commands }) => commands[0]![0] === REPLACEMENT.begin)];
+        results[
+          units.findIndex(({ commands }) => commands[0]![0] === HIDDEN.beginReplacement.name)
+        ];
       if (begun?.kind === 'reply') this.#id = begun.reply.split('\r\n')[4]!;
       if (results.length > 0 && results.length < units.length)
         this.#send(units.slice(results.length));
@@ -84,7 +86,7 @@ export class RedisReplacer implements Actor {
 
   #steps(): Unit[] {
     const { prng } = this.#options;
-    const stage = [REPLACEMENT.stage, this.#id];
+    const stage = [HIDDEN.stage.name, this.#id];
     const steps = Array.from({ length: prng.int(0, 3) }, () => this.#unit(stage, this.#write()));
     if (prng.chance(0.4)) {
       const keep = ['SADD', keptNoteOf(prng.pick(REPLACED_DATABASES)), prng.pick(REPLACED_KEYS)];
@@ -98,7 +100,7 @@ export class RedisReplacer implements Actor {
       ['x/', 'native', shared],
       ['', 'all', own],
     ]);
-    return [...steps, this.#unit([REPLACEMENT.exchange, this.#id, ...selection])];
+    return [...steps, this.#unit([HIDDEN.exchange.name, this.#id, ...selection])];
   }
 
   #write(): Arguments {

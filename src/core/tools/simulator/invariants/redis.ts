@@ -11,13 +11,10 @@
  */
 
 import { ByteReader } from '../../../base/codec/byte-reader.js';
+import { WOULD_WRITE } from '../../../base/error-texts.js';
 import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
 import type { RedisEvent } from '../../../logic/redis-commands/batch/events.js';
-import {
-  decodeResults,
-  WOULD_WRITE,
-  type UnitResult,
-} from '../../../logic/redis-commands/batch/results.js';
+import { decodeResults, type UnitResult } from '../../../logic/redis-commands/batch/results.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
 import { isDue, NO_EXPIRY, type Expiry } from '../../../logic/kv/model/expiry.js';

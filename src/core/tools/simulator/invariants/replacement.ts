@@ -10,7 +10,7 @@ import type { Effect } from '../../../logic/kv/redis/model/effect.js';
 import { bytesOfValue } from '../../../logic/kv/redis/native-keys.js';
 import { keptNoteOf, stagingOf, type Phase } from '../../../logic/kv/redis/replacement.js';
 import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import { REPLACEMENT } from '../../../logic/redis-commands/commands/replacement.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { wrongType } from '../../../logic/redis-commands/model/errors.js';
 import type { Mark } from '../base/marks.js';
@@ -23,7 +23,15 @@ export const REPLACED_KEYS = ['x/a1', 'x/a2', 'x/b'];
 /** Strings and lists, by their database and key. The model has the staging area's databases too. */
 type Keys = Map<string, string | readonly string[]>;
 
-const STEPS: ReadonlySet<string> = new Set(Object.values(REPLACEMENT));
+const STEPS: ReadonlySet<string> = new Set(
+  [
+    HIDDEN.showReplacement,
+    HIDDEN.beginReplacement,
+    HIDDEN.stage,
+    HIDDEN.exchange,
+    HIDDEN.endReplacement,
+  ].map(({ name }) => name),
+);
 const OK = '+OK\r\n';
 
 export function isOfReplacement({ commands: [args = []] }: Unit): boolean {
@@ -58,19 +66,19 @@ export class ReplacementCheck {
     const subject = `the reply to ${commands.join(' ')}`;
     const current = this.#current;
     const phase = current?.id === id ? current?.phase : undefined;
-    if (name === REPLACEMENT.begin) {
+    if (name === HIDDEN.beginReplacement.name) {
       // The leader's clock decides whether staged keys count as abandoned.
       if (!reply.includes(`\n${id}\r`) || current?.phase === 'exchanged') return;
       this.#end();
       this.#current = { id: id!, phase: 'staging', kept: new Set() };
-    } else if (name === REPLACEMENT.end) {
+    } else if (name === HIDDEN.endReplacement.name) {
       if (phase === args[0]) this.#end();
     } else if (!STEPS.has(name!)) {
       requireEqual(subject, reply, commands.map((each) => run(this.#keys, db, each)).join(''));
     } else if (phase !== 'staging') {
       requireEqual(subject, reply.split(' ', 2).join(' '), 'discarded: ERR');
       this.#mark('step of an ended replacement rejected');
-    } else if (name === REPLACEMENT.exchange) this.#exchange(args);
+    } else if (name === HIDDEN.exchange.name) this.#exchange(args);
     else if (args.length > 0) current!.kept.add(commands[1]!.slice(1).join(' '));
     else requireEqual(subject, reply, OK + run(this.#keys, stagingOf(db), commands[1]!));
   }

@@ -3,23 +3,13 @@
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { REPLACEMENT_DATABASE, SETTINGS_DATABASE } from '../../../kv/model/format-constants.js';
 import { CODE_PREFIX, INDEX_PREFIX, OWNERS_NOTE, SHARED } from '../../../kv/redis/libraries.js';
+import { HIDDEN } from '../../batch/hidden-commands.js';
 import { Catalog, ownerOf } from '../../functions/catalog.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import {
-  INTERNAL,
-  readCommand,
-  writeCommand,
-  type Command,
-  type Context,
-} from '../../model/command.js';
+import { hiddenCommand, type Command, type Context } from '../../model/command.js';
 import { DiscardError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 import { checkWriter, isRestricted } from '../../model/rights.js';
-
-/** `OWNER` returns the code of each library. */
-export const READ_LIBRARIES = 'omnikv.libraries';
-/** `OWNER CODE...` stores libraries, or stages them if the notes of a replacement are selected. */
-export const STORE_LIBRARIES = 'omnikv.storelibraries';
 
 /** What a restricted credential imports is private to it, like what it loads (G62). */
 function ownerIn(args: ArgumentCursor, { rights }: Context): ByteString {
@@ -63,6 +53,6 @@ export function exchangeLibraries(context: Context): void {
 }
 
 export const LIBRARY_SERVICES: readonly Command[] = [
-  readCommand(READ_LIBRARIES, 2, read, INTERNAL),
-  writeCommand(STORE_LIBRARIES, -2, store, INTERNAL),
+  hiddenCommand(HIDDEN.readLibraries, read),
+  hiddenCommand(HIDDEN.storeLibraries, store),
 ];

@@ -2,10 +2,11 @@
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { REPLIES_DATABASE } from '../../../kv/model/format-constants.js';
+import { HIDDEN } from '../../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { optionOf } from '../../model/arguments.js';
 import {
-  INTERNAL,
+  hiddenCommand,
   readCommand,
   writeCommand,
   type Command,
@@ -25,9 +26,6 @@ import {
   type TimeFormat,
 } from '../common/times.js';
 
-/** `DB KEY [DB KEY ...]` deletes those of the keys that are overdue. A node sends it to itself (G14). */
-export const SWEEP = 'omnikv.sweep';
-
 export const CONDITIONS = ['nx', 'xx', 'gt', 'lt'];
 const MAX_QUOTED_BYTES = 1_024;
 
@@ -42,7 +40,7 @@ export const EXPIRY_COMMANDS: readonly Command[] = [
   ttlCommand('pttl', MILLISECONDS),
   ttlCommand('expiretime', UNIX_SECONDS),
   ttlCommand('pexpiretime', UNIX_MILLISECONDS),
-  writeCommand(SWEEP, -3, sweep, INTERNAL),
+  hiddenCommand(HIDDEN.sweep, sweep),
 ];
 
 /** Gives a key that exists a TTL, or deletes it if the time has passed. */

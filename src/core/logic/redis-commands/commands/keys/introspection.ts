@@ -3,17 +3,18 @@
 import { MAX_SCAN_BYTES } from '../../../../base/limits.js';
 import { copiedBytesOf } from '../../../kv/redis/directory/record.js';
 import { isString, usageOf } from '../../../kv/redis/model/values.js';
+import { HIDDEN } from '../../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { readCommand, type Command, type Context } from '../../model/command.js';
+import {
+  ALL_KEYS,
+  hiddenCommand,
+  readCommand,
+  type Command,
+  type Context,
+} from '../../model/command.js';
 import { CommandError, syntaxError } from '../../model/errors.js';
 import type { Reply } from '../../model/reply.js';
 import { encodingOf } from '../common/encodings.js';
-
-/**
- * `KEY...` returns the type, the size under the quota and the length of each key, or null. Finding a
- * value can copy it, so the reply covers only the first keys if they are large.
- */
-export const MEASURE_KEYS = 'omnikv.measure';
 
 const OBJECT_HELP = [
   'OBJECT ENCODING <key>: the encoding that Redis would choose for the value by default.',
@@ -30,7 +31,7 @@ export const INTROSPECTION_COMMANDS: readonly Command[] = [
     subcommands: { encoding: 3, refcount: 3, idletime: 3, freq: 3, help: 2 },
   }),
   readCommand('memory', -2, memory, { keys: [2, 2, 1], subcommands: { usage: -3, help: 2 } }),
-  readCommand(MEASURE_KEYS, -2, measure, { keys: [1, -1, 1], isInternal: true }),
+  hiddenCommand(HIDDEN.measureKeys, measure, { keys: ALL_KEYS }),
 ];
 
 function measure(args: ArgumentCursor, { db }: Context): Reply {

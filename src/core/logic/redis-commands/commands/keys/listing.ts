@@ -5,8 +5,15 @@
 
 import type { ByteString } from '../../../../base/codec/byte-string.js';
 import { MAX_SCAN_LIMIT } from '../../../../base/limits.js';
+import { HIDDEN } from '../../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { NO_KEYS, readCommand, type Command, type Context } from '../../model/command.js';
+import {
+  hiddenCommand,
+  NO_KEYS,
+  readCommand,
+  type Command,
+  type Context,
+} from '../../model/command.js';
 import { Glob } from '../../model/glob.js';
 import type { Reply } from '../../model/reply.js';
 import { reserveItems } from '../common/costs.js';
@@ -16,9 +23,7 @@ import { typeOf } from './keys.js';
 /** Each page is a round trip to a quorum, so a smaller COUNT is raised to this. */
 const MIN_PAGE_KEYS = 1_000;
 
-/** `PATTERN` is like KEYS, but returns null if the database is too large for one short step (R8). */
-export const FEW_KEYS = 'omnikv.keys';
-/** The most pages, of MAX_SCAN_LIMIT keys each, that `FEW_KEYS` examines. */
+/** The most pages, of MAX_SCAN_LIMIT keys each, that `omnikv.keys` examines. */
 const MAX_FEW_PAGES = 5;
 
 export const LISTING_COMMANDS: readonly Command[] = [
@@ -28,9 +33,7 @@ export const LISTING_COMMANDS: readonly Command[] = [
     keys: NO_KEYS,
     listsKeys: true,
   }),
-  readCommand(FEW_KEYS, 2, (args, context) => listKeys(args, context, MAX_FEW_PAGES), {
-    keys: NO_KEYS,
-    isInternal: true,
+  hiddenCommand(HIDDEN.fewKeys, (args, context) => listKeys(args, context, MAX_FEW_PAGES), {
     standsFor: 'keys',
   }),
   // RANDOMKEY

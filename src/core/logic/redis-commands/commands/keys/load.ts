@@ -2,33 +2,20 @@
 
 import { RECOVERY_LEVEL } from '../../../kv/model/format-constants.js';
 import { smallFormatOf } from '../../../kv/redis/model/values.js';
+import { HIDDEN } from '../../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import {
-  NO_KEYS,
-  readCommand,
-  writeCommand,
-  type Command,
-  type Context,
-} from '../../model/command.js';
+import { hiddenCommand, ONE_KEY, type Command, type Context } from '../../model/command.js';
 import { CommandError } from '../../model/errors.js';
 import { OK, type Reply } from '../../model/reply.js';
 import { deleteKey } from '../common/events.js';
-
-/** `KEY hash|list new|more LEAF` acts like HSET or RPUSH with the leaf's items, after DEL if `new`. */
-export const LOAD = 'omnikv.load';
-/** Returns 1 if `LOAD` works without raising the feature level, which an import must not do (O8). */
-export const CAN_LOAD = 'omnikv.canload';
 
 const ITEM_WORK = 20;
 const TYPES = ['hash', 'list'] as const;
 const MODES = ['new', 'more'] as const;
 
 export const LOAD_COMMANDS: readonly Command[] = [
-  writeCommand(LOAD, 5, load, { isInternal: true, standsFor: 'restore' }),
-  readCommand(CAN_LOAD, 1, (_, { level }) => Number(level >= RECOVERY_LEVEL), {
-    keys: NO_KEYS,
-    isInternal: true,
-  }),
+  hiddenCommand(HIDDEN.load, load, { keys: ONE_KEY, standsFor: 'restore' }),
+  hiddenCommand(HIDDEN.canLoad, (_, { level }) => Number(level >= RECOVERY_LEVEL)),
 ];
 
 function load(args: ArgumentCursor, context: Context): Reply {

@@ -1,0 +1,41 @@
+/**
+ * The only decisions that depend on the wording of an error. Each concerns a released omnikv, a Redis
+ * or a library that offers no code for the case. Other code decides by a class, a kind or a code.
+ */
+
+/**
+ * Gateways and leaders of protocol 10 exchange this cause as the beginning of an error. It arises only
+ * while one of their nodes is a member, so the words cannot change.
+ */
+export const TOO_MANY_NATIVE_KEYS = 'ERR too many native keys';
+
+export function saysTooManyNativeKeys(error: string): boolean {
+  return error.startsWith(TOO_MANY_NATIVE_KEYS);
+}
+
+/** Leaders of every protocol discard a unit of a read batch with this error if it has an effect. */
+export const WOULD_WRITE = 'ERR a command that only reads tried to write';
+
+export function saysWouldWrite(error: string): boolean {
+  return error === WOULD_WRITE;
+}
+
+/** Redis, and every leader, answer a command that they lack with the general code `ERR`. */
+export function saysUnknownCommand(error: string): boolean {
+  return error.startsWith('ERR unknown command');
+}
+
+const UNKNOWN_FUNCTION =
+  /^-ERR unknown command 'function',[^']*(?:'flush' (?:'a?sync' )?|('help' ))\r/i;
+
+/** Returns the subcommand if the encoded reply is how a leader of 0.4.0 rejects FUNCTION FLUSH or HELP. */
+export function unknownFunctionIn(reply: string): 'flush' | 'help' | undefined {
+  const match = UNKNOWN_FUNCTION.exec(reply);
+  if (match === null) return undefined;
+  return match[1] === undefined ? 'flush' : 'help';
+}
+
+/** Leaders explain a feature level that they cannot reach as "this needs …, but" and the obstacle. */
+export function obstacleIn(message: string): string {
+  return message.replace(/^this operation needs .*?, but /, '');
+}

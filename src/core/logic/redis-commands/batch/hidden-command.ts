@@ -1,0 +1,130 @@
+/** One row of the table of hidden commands, and the decoders that several rows share. */
+
+import { textOfBytes, type ByteString } from '../../../base/codec/byte-string.js';
+import { OmnikvError } from '../../../base/errors.js';
+import type { Arguments } from '../model/command.js';
+import { RejectionError, type Answer } from './answers.js';
+
+/** The first release whose leader executes a command. */
+type Release = `0.${number}.0`;
+
+/** The number of words as in `CommandSignature.arity`. `Args` exists only for the compiler. */
+interface Signature<Args> {
+  readonly arity: number;
+  readonly args?: Args;
+}
+
+export type Words = readonly (ByteString | number)[];
+
+export function takes<Args extends Words>(arity: number): Signature<Args> {
+  return { arity };
+}
+
+export const NO_ARGUMENTS = takes<[]>(1);
+
+/** The beginning of the error with which a leader rejects what the feature level does not allow. */
+const UPGRADE_PENDING = 'ERR OMNIKV_UPGRADE_PENDING ';
+export const OLDER_LEADER =
+  'the leader runs an older omnikv. Install this version and run: omnikv restart --rolling';
+
+export class HiddenCommand<Args extends Words = never, Value = unknown> {
+  readonly arity: number;
+  readonly #valueOf: (answer: Answer) => Value;
+
+  constructor(
+    readonly access: 'read' | 'write',
+    readonly name: string,
+    readonly since: Release,
+    signature: Signature<Args>,
+    valueOf: (answer: Answer) => Value,
+  ) {
+    this.arity = signature.arity;
+    this.#valueOf = valueOf;
+  }
+
+  encode(args: Readonly<Args>): Arguments {
+    return [this.name, ...args.map(String)];
+  }
+
+  /**
+   * Throws `OMNIKV_UPGRADE_PENDING` if the leader or the feature level is too old, and any other
+   * rejection as it is. `feature` names what the user has asked for.
+   */
+  decode(answer: Answer | undefined, feature?: string): Value {
+    if (!(answer instanceof RejectionError)) return this.#valueOf(answer ?? null);
+    const { message, isUnknownCommand } = answer;
+    if (!isUnknownCommand && !message.startsWith(UPGRADE_PENDING)) throw answer;
+    const obstacle = isUnknownCommand
+      ? undefined
+      : textOfBytes(message.slice(UPGRADE_PENDING.length));
+    const need = feature && `${feature} needs omnikv ${this.since} or later on every node`;
+    const reason = [need, obstacle].filter((part) => part !== undefined).join(': ');
+    throw new OmnikvError('OMNIKV_UPGRADE_PENDING', reason || OLDER_LEADER);
+  }
+
+  /** Like `decode`, but returns undefined if the leader is older than the command. */
+  decodeIfKnown(answer: Answer): Value | undefined {
+    const isUnknown = answer instanceof RejectionError && answer.isUnknownCommand;
+    return isUnknown ? undefined : this.decode(answer);
+  }
+
+  /** Returns undefined for any rejection. */
+  tryDecode(answer: Answer | undefined): Value | undefined {
+    if (answer === undefined || answer instanceof RejectionError) return undefined;
+    return this.#valueOf(answer);
+  }
+}
+
+function declaring(access: 'read' | 'write') {
+  return <Args extends Words, Value>(
+    name: string,
+    since: Release,
+    signature: Signature<Args>,
+    valueOf: (answer: Answer) => Value,
+  ) => new HiddenCommand(access, name, since, signature, valueOf);
+}
+
+export const read = declaring('read');
+export const write = declaring('write');
+
+export function text(answer: Answer | undefined): ByteString {
+  return typeof answer === 'string' ? answer : malformed();
+}
+
+export function integer(answer: Answer | undefined): number {
+  return typeof answer === 'number' ? answer : malformed();
+}
+
+export function flag(answer: Answer): boolean {
+  return integer(answer) === 1;
+}
+
+/** For a reply whose caller only needs to know that it is no error. */
+export function done(): true {
+  return true;
+}
+
+export function orNull<Value>(valueOf: (answer: Answer) => Value) {
+  return (answer: Answer): Value | null => (answer === null ? null : valueOf(answer));
+}
+
+export function listOf<Value>(valueOf: (answer: Answer) => Value) {
+  return (answer: Answer): Value[] =>
+    Array.isArray(answer) ? (answer as readonly Answer[]).map(valueOf) : malformed();
+}
+
+/** Decodes an array into an object, whose fields are given in the order of the items. */
+export function fieldsOf<Fields extends object>(decoders: {
+  readonly [Name in keyof Fields]: (answer: Answer) => Fields[Name];
+}) {
+  const entries = Object.entries<(answer: Answer) => unknown>(decoders);
+  return (answer: Answer): Fields => {
+    const items = listOf((item) => item)(answer);
+    const fields = entries.map(([name, valueOf], at) => [name, valueOf(items[at] ?? null)]);
+    return Object.fromEntries(fields) as Fields;
+  };
+}
+
+function malformed(): never {
+  throw new OmnikvError('OMNIKV_PROTOCOL', "the leader's reply to a hidden command is malformed");
+}

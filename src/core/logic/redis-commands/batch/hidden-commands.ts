@@ -1,0 +1,171 @@
+/**
+ * The commands that only omnikv's own programs send to the leader. Clients and scripts find them
+ * unknown. A released row never changes, because programs and leaders of all releases meet.
+ */
+
+import type { ByteString } from '../../../base/codec/byte-string.js';
+import { EVICTION_POLICIES } from '../../kv/model/eviction.js';
+import type { CollectionType } from '../../kv/redis/model/effect.js';
+import type { Phase } from '../../kv/redis/replacement.js';
+import type { Answer } from './answers.js';
+import {
+  done,
+  fieldsOf,
+  flag,
+  integer,
+  listOf,
+  NO_ARGUMENTS,
+  orNull,
+  read,
+  takes,
+  text,
+  write,
+} from './hidden-command.js';
+
+type Bytes = ByteString;
+type Rest = (ByteString | number)[];
+type RecordArgs = [gateway: Bytes, ttlMs: number, mode: 'update' | 'replace', ...items: Rest];
+
+/** A user's database is -1 if it may use all. */
+const login = fieldsOf({ serial: integer, db: integer, prefixLength: integer });
+const lookupCounts = fieldsOf({ hitCount: integer, missCount: integer, expiredCount: integer });
+const measuredKey = fieldsOf({
+  type: (answer) => text(answer) as CollectionType | 'string',
+  sizeBytes: integer,
+  length: integer,
+});
+const replacement = orNull(
+  fieldsOf({ phase: (answer) => text(answer) as Phase, id: text, plan: text }),
+);
+
+function addresses(answer: Answer): string[] {
+  return text(answer).match(/\S+/g) ?? [];
+}
+
+function digits(answer: Answer): boolean[] {
+  return Array.from(text(answer), (digit) => digit === '1');
+}
+
+function clientLines(answer: Answer) {
+  return [...text(answer).matchAll(/(\S+) (\d+) (\d+) ([^\n]*)\n/g)].map((match) => ({
+    gateway: match[1]!,
+    id: Number(match[2]),
+    ageMs: Number(match[3]),
+    line: match[4]!,
+  }));
+}
+
+function callLines(answer: Answer) {
+  return [...text(answer).matchAll(/(\S+) (\d+) (\d+) (\d+)\n/g)].map((match) => ({
+    name: match[1]!,
+    calls: Number(match[2]),
+    durationMs: Number(match[3]) / 1_000,
+    failedCalls: Number(match[4]),
+  }));
+}
+
+function evictionFigures(answer: Answer) {
+  const [evictedKeyCount = 0, ...numbers] = listOf(integer)(answer);
+  const policies = numbers.map((number) => EVICTION_POLICIES[number] ?? 'noeviction');
+  return { evictedKeyCount, policies };
+}
+
+// prettier-ignore
+export const HIDDEN = {
+  // Gateways and their users
+
+  /** Returns null if the name or the password is wrong. */
+  logIn: read('omnikv.login', '0.3.0', takes<[name: Bytes, passwordHash: Bytes]>(3), orNull(login)),
+  /** Returns the addresses of the group's gateways, oldest first. */
+  listGateways: read('omnikv.gateways', '0.3.0', takes<[group: Bytes]>(2), addresses),
+  /** Adds or renews a gateway, and then lists the group. A TTL of 0 removes the gateway. */
+  announceGateway: write('omnikv.announce', '0.3.0', takes<[group: Bytes, address: Bytes, ttlMs: number]>(4), addresses),
+  /**
+   * Records clients, each as `USER ID AGE_MS LINE`, and renews the TTL. An empty line removes a client.
+   * Returns the number of the gateway's clients before the change.
+   */
+  recordClients: write('omnikv.recordclients', '0.4.0', takes<RecordArgs>(-4), integer),
+  /** Returns the visible clients of the other gateways. */
+  listClients: read('omnikv.clients', '0.4.0', takes<[ownGateway: Bytes]>(2), clientLines),
+
+  // Pub/sub
+
+  /** Sets counts, each as `KIND NAME COUNT`, and renews the TTL. Returns the gateway's numbers of topics. */
+  recordSubscribers: write('omnikv.subscribers', '0.3.0', takes<RecordArgs>(-4), fieldsOf({ before: integer, after: integer })),
+  /** Fails unless the user may subscribe to all names. Returns the user's prefix, or null if the leader is of 0.3.0. */
+  checkTopics: read('omnikv.topics', '0.3.0', takes<[kind: Bytes, ...names: Bytes[]]>(-2), orNull(text)),
+
+  // Keys and replies
+
+  /** Acts like KEYS, but returns null if the database is too large for one short step (R8). */
+  fewKeys: read('omnikv.keys', '0.3.0', takes<[pattern: Bytes]>(2), orNull(listOf(text))),
+  /**
+   * Returns the type, the size under the quota and the length of each key, or null for a missing one.
+   * Finding a value can copy it, so the reply covers only the first keys if they are large.
+   */
+  measureKeys: read('omnikv.measure', '0.5.0', takes<Bytes[]>(-2), listOf(orNull(measuredKey))),
+  /** Takes pairs `DB KEY`, and deletes the keys that are overdue. A node sends it to itself (G14). */
+  sweep: write('omnikv.sweep', '0.4.0', takes<Rest>(-3), done),
+  /** Returns a piece of a held reply, or null if the reply is gone (G23). */
+  fetchReply: read('omnikv.reply', '0.4.0', takes<[name: Bytes, piece: number]>(3), orNull(text)),
+  releaseReply: write('omnikv.release', '0.4.0', takes<[name: Bytes]>(2), done),
+
+  // Shared scripts. The first three return how often the caller's scripts were flushed.
+
+  shareScript: write('omnikv.sharescript', '0.4.0', takes<[pool: 'loaded' | 'evaluated', body: Bytes]>(3), integer),
+  flushScripts: write('omnikv.flushscripts', '0.4.0', NO_ARGUMENTS, integer),
+  countScriptFlushes: read('omnikv.scriptflushes', '0.4.0', NO_ARGUMENTS, integer),
+  hasScripts: read('omnikv.hasscripts', '0.4.0', takes<Bytes[]>(-2), digits),
+  fetchScript: read('omnikv.script', '0.4.0', takes<[sha1: Bytes]>(2), orNull(text)),
+
+  // Figures for INFO and SLOWLOG
+
+  /** The quota is 0 if there is none. */
+  usage: read('omnikv.usage', '0.3.0', NO_ARGUMENTS, fieldsOf({ usedBytes: integer, quotaBytes: integer })),
+  /** Returns, for each database, the number of its keys and of those with a TTL. */
+  keyCounts: read('omnikv.keycounts', '0.3.0', NO_ARGUMENTS, listOf(integer)),
+  eviction: read('omnikv.eviction', '0.4.0', NO_ARGUMENTS, evictionFigures),
+  lookupCounts: read('omnikv.lookups', '0.4.0', NO_ARGUMENTS, lookupCounts),
+  callCounts: read('omnikv.calls', '0.4.0', NO_ARGUMENTS, callLines),
+  resetCounts: read('omnikv.resetcounts', '0.4.0', NO_ARGUMENTS, done),
+  /** Logs a gateway's command if it is slow. Returns the stored threshold, or null for the default. */
+  logSlow: read('omnikv.logslow', '0.5.0', takes<[micros: number, ...words: Bytes[]]>(-3), orNull(text)),
+
+  // Stored settings. The names of the first two date from when only the slow log had any.
+
+  getSetting: read('omnikv.getslowlog', '0.4.0', takes<[name: string]>(2), text),
+  setSetting: write('omnikv.setslowlog', '0.4.0', takes<[name: string, value: Bytes]>(3), done),
+  getNotifyFlags: read('omnikv.getnotify', '0.4.0', NO_ARGUMENTS, text),
+  /** Turns classes of events on. `replace` also turns all others off. */
+  setNotifyFlags: write('omnikv.setnotify', '0.4.0', takes<[mode: 'add' | 'replace', letters: Bytes]>(3), done),
+
+  // Feature levels
+
+  /** Raises the feature level as far as a request can without an admin, and returns that level. */
+  raiseLevel: write('omnikv.raiselevel', '0.4.0', NO_ARGUMENTS, integer),
+  /** Whether the cluster can execute the commands of Redis 7.4. */
+  isUpgraded: read('omnikv.isupgraded', '0.5.0', NO_ARGUMENTS, flag),
+
+  // Import
+
+  /** Acts like HSET or RPUSH with the items of a packed leaf, after DEL if the mode is `new`. */
+  load: write('omnikv.load', '0.5.0', takes<[key: Bytes, type: string, mode: 'new' | 'more', leaf: Bytes]>(5), done),
+  /** Whether `load` works without raising the feature level, which an import must not do (O8). */
+  canLoad: read('omnikv.canload', '0.5.0', NO_ARGUMENTS, flag),
+  /** Returns the code of each library. */
+  readLibraries: read('omnikv.libraries', '0.5.0', takes<[owner: Bytes]>(2), listOf(text)),
+  /** Stores libraries, or stages them if the notes of a replacement are selected. */
+  storeLibraries: write('omnikv.storelibraries', '0.5.0', takes<[owner: Bytes, ...codes: Bytes[]]>(-2), done),
+
+  // `import --replace`
+
+  /** Returns the replacement in progress, or null. */
+  showReplacement: read('omnikv.replacement', '0.5.0', NO_ARGUMENTS, replacement),
+  /** Returns the new replacement, or another one that goes on. */
+  beginReplacement: write('omnikv.beginreplacement', '0.5.0', takes<[id: Bytes, plan: Bytes]>(3), replacement),
+  /** Renews the lease. The rest of the transaction writes to the database's staging area, or the notes. */
+  stage: write('omnikv.stage', '0.5.0', takes<[id: Bytes] | [id: Bytes, area: 'notes']>(-2), done),
+  exchange: write('omnikv.exchange', '0.5.0', takes<[id: Bytes, prefix: Bytes, keys: 'native' | 'all', ...databases: number[]]>(-5), done),
+  /** Drops the staging area if the id and the phase match. Returns the replacement that remains. */
+  endReplacement: write('omnikv.endreplacement', '0.5.0', takes<[id: Bytes, phase: Phase]>(3), replacement),
+};

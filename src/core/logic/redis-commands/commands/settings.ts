@@ -1,0 +1,60 @@
+/** The commands behind CONFIG GET and CONFIG SET of the stored settings. */
+
+import { HIDDEN } from '../batch/hidden-commands.js';
+import type { ArgumentCursor } from '../model/argument-cursor.js';
+import { hiddenCommand, type Command, type Context } from '../model/command.js';
+import { syntaxError } from '../model/errors.js';
+import { formatEventFlags, parseEventFlags } from '../model/notifications.js';
+import { OK, type Reply } from '../model/reply.js';
+import { checkWriter } from '../model/rights.js';
+import {
+  findStoredSetting,
+  STORED_SETTINGS,
+  type StoredSetting,
+} from '../model/stored-settings.js';
+import { checkAllKeys } from './statistics.js';
+
+const NOTIFY_SETTING = STORED_SETTINGS.eventFlags.key;
+
+function settingOf(args: ArgumentCursor): StoredSetting {
+  const setting = findStoredSetting(args.next());
+  if (setting?.right !== 'writer') throw syntaxError();
+  return setting;
+}
+
+function get(args: ArgumentCursor, context: Context): Reply {
+  const { key, preset } = settingOf(args);
+  return context.setting(key) ?? preset;
+}
+
+function set(args: ArgumentCursor, context: Context): Reply {
+  checkWriter(context.rights);
+  checkAllKeys(context);
+  const { key, preset, check } = settingOf(args);
+  const text = args.next();
+  if (check(text) !== undefined) throw syntaxError();
+  context.setSetting(key, text === preset ? undefined : text);
+  return OK;
+}
+
+function flagsOf(context: Context): string {
+  return context.setting(NOTIFY_SETTING) ?? '';
+}
+
+function setFlags(args: ArgumentCursor, context: Context): Reply {
+  const { mayWrite, prefix, db } = context.rights;
+  // Other applications may depend on a class, so limited rights never suffice to turn one off.
+  const mayTurnOff = mayWrite && prefix === '' && db === undefined;
+  const replaces = args.oneOf(['add', 'replace']) === 'replace' && mayTurnOff;
+  const flags = parseEventFlags(args.next() + (replaces ? '' : flagsOf(context)));
+  if (flags === undefined) throw syntaxError();
+  context.setSetting(NOTIFY_SETTING, flags === 0 ? undefined : formatEventFlags(flags));
+  return OK;
+}
+
+export const SETTING_COMMANDS: readonly Command[] = [
+  hiddenCommand(HIDDEN.getSetting, get),
+  hiddenCommand(HIDDEN.setSetting, set),
+  hiddenCommand(HIDDEN.getNotifyFlags, (_args, context) => flagsOf(context)),
+  hiddenCommand(HIDDEN.setNotifyFlags, setFlags),
+];
