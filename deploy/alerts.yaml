@@ -5,8 +5,10 @@ groups:
     rules:
       - alert: OmnikvNoLeader
         # A waiting node of version 0.2.0 answers without any series.
+        # The leader's host may not be scraped. The nodes that follow it then still report a quorum.
         expr: >-
-          sum by (job) (omnikv_is_leader) == 0
+          (sum by (job) (omnikv_is_leader) == 0 unless on (job)
+          (max by (job) (omnikv_has_quorum) == 1 unless on (job) omnikv_is_taking_over == 1))
           or (max by (job) (up{job=~".*omnikv.*"}) == 1 unless on (job) omnikv_is_leader)
         for: 10s
         labels:

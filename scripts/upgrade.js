@@ -7,7 +7,7 @@
  * No request may fail, the clients' history must be linearizable, and all nodes must have the same state. The
  * earlier commit is built once and cached.
  *
- * node scripts/upgrade.js --from 7d7b0918 --concurrency 16 --pause-ms 0
+ * node scripts/upgrade.js --from da5c3d9a --concurrency 16 --pause-ms 0
  */
 
 import { existsSync } from 'node:fs';
@@ -25,10 +25,12 @@ const FIRST = '35b0596';
 const SECOND = '220eb36';
 /** Release 0.2.0. Its gateway has only strings, and needs feature level 3. */
 const THIRD = '18c3494f';
-const PREVIOUS = '7d7b0918';
-/** The feature levels of releases 0.3.0 and 0.4.0. */
-const LEVELS = { '38d8db21': 4, [PREVIOUS]: 5 };
-const HIGHEST_LEVEL = 6;
+const PREVIOUS = 'da5c3d9a';
+/** The feature levels of releases 0.3.0, 0.4.0 and 0.5.0. */
+const LEVELS = { '38d8db21': 4, '7d7b0918': 5, [PREVIOUS]: 6 };
+/** `restart redis` raises the level this far, and only `upgrade finish` goes further. */
+const AUTOMATIC_LEVEL = 6;
+const HIGHEST_LEVEL = 7;
 /** The exit status if the clone lacks the earlier commit. */
 const UNAVAILABLE = 69;
 const GATEWAY_SOCKET = 'run/redis.sock';
@@ -42,8 +44,8 @@ async function expectMembersToStay(lab) {
   throw new Error(`member remove beside earlier nodes ended with ${exit}: ${stderr}`);
 }
 
-async function expectOutput(lab, args, pattern) {
-  const stdout = await lab.ok(args);
+async function expectOutput(lab, args, pattern, bin) {
+  const stdout = await lab.ok(args, bin);
   if (!pattern.test(stdout)) throw new Error(`omnikv ${args.join(' ')} printed ${stdout}`);
 }
 
@@ -167,17 +169,45 @@ async function writeLargeData(lab, expected) {
   await gateway.expect(`EVAL "${script}" 0`, expected).finally(() => gateway.close());
 }
 
+async function expectNoFinish(lab, flags, pattern) {
+  const { exit, stderr } = await lab.run(['upgrade', 'finish', ...flags]);
+  if (exit === 0 || !pattern.test(stderr))
+    throw new Error(`upgrade finish ended with ${exit}: ${stderr}`);
+}
+
+/** Afterwards the earlier release still works as a client, but cannot run a node or harm its data. */
+async function finishUpgrade(lab, earlier) {
+  await lab.ok(['stop', '3']);
+  await expectNoFinish(lab, ['--yes'], /node 3 does not answer/);
+  await lab.ok(['start', '3']);
+  await expectOutput(lab, ['upgrade', 'finish', '--yes'], /the upgrade is finished/);
+  await expectCluster(lab, HIGHEST_LEVEL);
+  await expectOutput(lab, ['get', 'old'], /kept/, earlier);
+  await lab.ok(['verify']);
+  await lab.ok(['stop', '3']);
+  const { exit, stderr } = await lab.run(['start', '3'], earlier);
+  if (exit === 0) throw new Error('the earlier release started at the highest level');
+  process.stdout.write(`the earlier release refuses to start: ${stderr}`);
+  await lab.ok(['restart', '3']);
+}
+
 async function upgradeAndRollBack(lab, earlier) {
   const level = LEVELS[options.from];
   await lab.ok(['restart', '1']);
+  const unchanged = (reason) =>
+    new RegExp(level < AUTOMATIC_LEVEL ? `not raised: ${reason}` : `at feature level ${level}`);
   await lab.ok(['leader', 'move', '2']);
-  await restartGateway(lab, /level was not raised: the leader runs an older omnikv/);
+  await restartGateway(lab, unchanged('the leader runs an older omnikv'));
   await lab.ok(['leader', 'move', '1']);
-  await restartGateway(lab, /level was not raised: node 2 runs an older omnikv/);
+  await restartGateway(lab, unchanged('node 2 runs an older omnikv'));
+  await expectNoFinish(lab, ['--yes'], /node 2, 3 runs an older omnikv/);
   await writeLargeData(lab, level < 5 ? /^-.*OMNIKV_UPGRADE_PENDING/ : '+OK');
   await lab.ok(['restart', '--rolling']);
   await useNewOperations(lab);
   await lab.ok(['backup', 'upgraded.backup']);
+  if (level === AUTOMATIC_LEVEL) await restartGateway(lab, unchanged());
+  await expectNoFinish(lab, [], /no terminal to ask on/);
+  await expectOutput(lab, ['upgrade'], /A rollback is possible/);
   await expectCluster(lab, level);
 
   await lab.ok(['restart', '--rolling'], earlier);
@@ -187,8 +217,10 @@ async function upgradeAndRollBack(lab, earlier) {
   await expectCluster(lab, level, earlier);
 
   await lab.ok(['restart', '--rolling']);
-  await restartGateway(lab, new RegExp(`the cluster is at feature level ${HIGHEST_LEVEL}`));
-  await expectCluster(lab, HIGHEST_LEVEL);
+  const warning = level < AUTOMATIC_LEVEL ? `[^]*this raises the feature level from ${level}` : '';
+  await restartGateway(lab, new RegExp(`is at feature level ${AUTOMATIC_LEVEL}${warning}`));
+  await expectCluster(lab, AUTOMATIC_LEVEL);
+  await finishUpgrade(lab, earlier);
   await writeLargeData(lab, '+OK');
   await lab.ok(['leader', 'move']);
 }

@@ -21,11 +21,20 @@ import {
   type LevelOutcome,
   type StartedGateway,
 } from '../core/management/cluster/index.js';
+import {
+  collectStatus,
+  firstReleaseOf,
+  type ManagedCluster,
+} from '../core/management/admin/index.js';
+import { storeOf } from '../core/management/admin/status/store-usage.js';
+import { HIGHEST_AUTOMATIC_LEVEL } from '../core/logic/kv/model/format-constants.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { printable } from '../core/base/text.js';
 import { counted } from './terminal/counted.js';
 import type { JsonObject, Output } from './terminal/output.js';
 import { wrapText } from './terminal/wrap-text.js';
+
+const LEVEL_QUERY_MS = 2_000;
 
 /** The argument NODES, in which the word `redis` names the gateway. */
 export interface ProcessChoice {
@@ -73,9 +82,25 @@ export async function stopChosenGateway(
   return await stopGateway(cluster, timeoutMs);
 }
 
+/** Warns before a restart that names the gateway, if that would end the chance of a rollback. */
+export async function warnOfLevel(output: Output, cluster: ManagedCluster): Promise<void> {
+  const status = await collectStatus(cluster, { timeoutMs: LEVEL_QUERY_MS }).catch(
+    (error: unknown) => {
+      if (error instanceof OmnikvError) return undefined;
+      throw error;
+    },
+  );
+  const level = status && storeOf(status)?.level;
+  if (level === undefined || level >= HIGHEST_AUTOMATIC_LEVEL) return;
+  output.warn(
+    `this raises the feature level from ${level} to ${HIGHEST_AUTOMATIC_LEVEL} if every member supports that, and release ${firstReleaseOf(level)} can then no longer read the data. ` +
+      'Stopping and starting the gateway would keep the level',
+  );
+}
+
 /**
- * Naming the gateway is the last step of an upgrade, so it also raises the feature level. That ends
- * the chance of a rollback, and therefore happens only after the new gateway has started.
+ * Naming the gateway also raises the feature level to 6, on which the upgrade scripts of earlier
+ * releases rely. That cannot be undone, and therefore happens only after the new gateway has started.
  */
 export async function restartChosenGateway(
   cluster: Cluster,

@@ -1,7 +1,10 @@
-import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.js';
+import { ClusterCommand, nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { readNodeConfig } from '../cli/base/node-config-file.js';
+import { chooseProcesses } from '../cli/redis-gateway.js';
 import { renderTable, toJson, type JsonObject } from '../cli/terminal/output.js';
 import {
+  isGatewayConfigured,
+  requireValidGateway,
   validateCluster,
   type Cluster,
   type ConfigReport,
@@ -11,28 +14,68 @@ import type { NodeConfig } from '../core/io/config/node-config.js';
 import { formatEndpoint, tcpEndpoint } from '../core/base/endpoint.js';
 import { OmnikvError } from '../core/base/errors.js';
 
+type FileReport = Omit<ConfigReport, 'pid'>;
+
 export default class Config extends ClusterCommand {
   static override readonly effect = 'reads';
-  static override summary = 'Show the configuration of nodes, and check it.';
+  static override summary = 'Show and check the configuration of nodes and the gateway.';
   static override description =
     'Defaults are filled in. Each file is checked on its own, against the files of the other nodes, and ' +
-    'against its data directory. Errors name the file, line and key.';
+    'against its data directory. The files that config/redis.toml names are checked too. Errors name the file, line and key.';
   static override examples = ['<%= config.bin %> config', '<%= config.bin %> config 2 --json'];
   static override args = {
-    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)' }),
+    nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (all)', offersRedis: true }),
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Config);
-    const cluster = this.findCluster(flags);
-    const pids = await resolveSelectors(cluster, { selectors: args.nodes ?? [], fallback: 'all' });
-    const reports = (await validateCluster(cluster)).filter(({ pid }) => pids.includes(pid));
+    const choice = chooseProcesses(this.namedProcesses(args.nodes, flags));
+    const reports = choice.hasNodes ? await this.#validate(flags, choice.selectors) : [];
+    const cluster = this.findGatewayDirectory(flags);
     const nodes: JsonObject[] = [];
     for (const report of reports) nodes.push(...(await this.#show(cluster, report)));
-    const files = reports.map(({ pid, path, error }) => {
-      return { pid, path, isValid: error === undefined, message: error?.message ?? null };
-    });
-    this.conclude({ clusterId: cluster.clusterId, nodes, files }, errorOf(reports));
+    const files = reports.map((report) => ({ pid: report.pid, ...fileToJson(report) }));
+    const hasGateway = choice.gateway !== 'no' && isGatewayConfigured(cluster);
+    if (choice.gateway === 'named' && !hasGateway)
+      this.output.note('there is no config/redis.toml');
+    const gateway = hasGateway ? await this.#showGateway(cluster) : undefined;
+    this.conclude(
+      {
+        clusterId: cluster.clusterId,
+        nodes,
+        files,
+        ...(gateway && { redis: fileToJson(gateway) }),
+      },
+      errorOf(gateway === undefined ? reports : [...reports, gateway]),
+    );
+  }
+
+  async #validate(flags: DirectoryFlags, selectors: readonly string[]): Promise<ConfigReport[]> {
+    const cluster = this.findCluster(flags);
+    const pids = await resolveSelectors(cluster, { selectors, fallback: 'all' });
+    return (await validateCluster(cluster)).filter(({ pid }) => pids.includes(pid));
+  }
+
+  async #showGateway(cluster: Cluster): Promise<FileReport> {
+    const path = cluster.layout.redisConfigFile;
+    try {
+      const config = await requireValidGateway(cluster);
+      this.output.line(`# ${path}`);
+      const rows = Object.entries(config).map(([name, value]) => [snakeCase(name), toText(value)]);
+      for (const row of renderTable(rows)) this.output.line(row);
+      if (
+        config.port !== undefined &&
+        config.passwordFile === undefined &&
+        config.noPassword !== true
+      )
+        this.output.note(`port ${config.port} needs OMNIKV_REDIS_PASSWORD when the gateway starts`);
+      return { path, error: undefined };
+    } catch (error) {
+      if (!(error instanceof OmnikvError)) throw error;
+      this.output.line(`# ${path}: not valid`);
+      this.output.prose(error.message);
+      return { path, error };
+    }
   }
 
   /**
@@ -55,7 +98,11 @@ export default class Config extends ClusterCommand {
   }
 }
 
-function errorOf(reports: readonly ConfigReport[]): OmnikvError | undefined {
+function fileToJson({ path, error }: FileReport): JsonObject {
+  return { path, isValid: error === undefined, message: error?.message ?? null };
+}
+
+function errorOf(reports: readonly FileReport[]): OmnikvError | undefined {
   const errors = reports.flatMap(({ error }) => (error === undefined ? [] : [error]));
   const [first] = errors;
   if (first === undefined) return undefined;

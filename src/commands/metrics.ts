@@ -3,6 +3,7 @@ import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { timeoutFlag } from '../cli/base/flags.js';
 import { resolveSelectors } from '../core/management/admin/index.js';
 import { OmnikvError } from '../core/base/errors.js';
+import { printable } from '../core/base/text.js';
 
 export default class Metrics extends ClusterCommand {
   static override readonly effect = 'reads';
@@ -33,7 +34,8 @@ export default class Metrics extends ClusterCommand {
     const client = await cluster.connect();
     try {
       const { text } = await client.send({ kind: 'metrics' }, { node, deadlineMs: flags.timeout });
-      for (const line of text.trimEnd().split('\n')) this.output.line(line);
+      // An older node does not escape what a gateway has reported.
+      for (const line of printable(text).trimEnd().split('\n')) this.output.line(line);
       this.output.success({ node, text });
     } finally {
       client.close();

@@ -3,8 +3,17 @@ import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-co
 import { startTimeoutFlag } from '../cli/base/flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { renderStart } from '../cli/views/render-report.js';
-import { checkRestart, restartNodes } from '../core/management/cluster/index.js';
-import { chooseProcesses, renderGatewayStart, restartChosenGateway } from '../cli/redis-gateway.js';
+import {
+  checkRestart,
+  requireValidGateway,
+  restartNodes,
+} from '../core/management/cluster/index.js';
+import {
+  chooseProcesses,
+  renderGatewayStart,
+  restartChosenGateway,
+  warnOfLevel,
+} from '../cli/redis-gateway.js';
 import { resolveSelectors } from '../core/management/admin/index.js';
 
 export default class Restart extends ClusterCommand {
@@ -12,7 +21,8 @@ export default class Restart extends ClusterCommand {
   static override description =
     'Without --rolling, all nodes stop and then all start. With it, they restart one at a time and the ' +
     'cluster stays available; the Redis gateway then keeps its connections, unless it is named. ' +
-    'Naming redis completes an upgrade: it raises the feature level if every member supports that. ' +
+    'Naming redis also raises a feature level below 6 to 6, after which 0.4.0 cannot read the data. ' +
+    '--check waits up to --timeout for other nodes that are catching up. ' +
     'Under systemd, run omnikv restart --check && sudo systemctl restart omnikv.';
   static override examples = ['<%= config.bin %> restart 2', '<%= config.bin %> restart --rolling'];
   static override args = {
@@ -34,6 +44,8 @@ export default class Restart extends ClusterCommand {
       if (flags.rolling && choice.gateway !== 'named') return undefined;
       return await restartChosenGateway(this.findGatewayDirectory(flags), choice, flags.timeout);
     };
+    if (choice.gateway === 'named' && !flags.check)
+      await warnOfLevel(this.output, this.reachCluster(flags));
     if (!choice.hasNodes) {
       if (flags.check) throw usageError('restart', '--check is for nodes; a gateway has no vote');
       this.output.success(renderGatewayStart(this.output, await restartGateway()));
@@ -42,7 +54,10 @@ export default class Restart extends ClusterCommand {
     const cluster = this.findCluster(flags);
     const pids = await resolveSelectors(cluster, { selectors: choice.selectors, fallback: 'all' });
     if (flags.check) {
-      await this.step('asking the nodes', () => checkRestart(cluster, { pids, mode }));
+      await requireValidGateway(cluster);
+      await this.step('asking the nodes', (onStep) =>
+        checkRestart(cluster, { pids, mode, timeoutMs: flags.timeout, onStep }),
+      );
       this.output.line(`a restart of ${nameNodes(pids)} takes no quorum away`);
       this.output.success({ checked: pids });
       return;

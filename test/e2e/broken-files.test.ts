@@ -62,6 +62,23 @@ async function expectRefused(pid: number, code: RegExp, status: number): Promise
 }
 
 describe('configuration', () => {
+  it.each([
+    ['master_name = shop', /redis\.toml:1/],
+    ['tls = true', /TLS is configured, but listen is not/],
+    ['port = 6379\npassword_file = "absent"', /absent cannot be read/],
+    ['listen = "127.0.0.1:6379"\ncertificate_file = "absent.pem"', /absent\.pem/],
+  ])('of a gateway that cannot start fails both checks: %j', async (text, problem) => {
+    const path = cluster.path('config', 'redis.toml');
+    writeFileSync(path, `${text}\n`);
+    try {
+      for (const words of [['config'], ['config', 'redis'], ['restart', '1', '--check']])
+        expect((await cluster.json(...words)).error?.message).toMatch(problem);
+      await cluster.ok('config', '2');
+    } finally {
+      rmSync(path);
+    }
+  });
+
   it('with a wrong type or an unknown key names file, line and key', async () => {
     const path = cluster.path('config', 'node2.toml');
     await cluster.ok('stop', '2');

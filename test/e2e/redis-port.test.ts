@@ -323,6 +323,24 @@ it('a rotation closes only the connections of the old password, also after a res
   await cluster.ok('init', '--nodes', '1');
   await patiently('start', '--redis', String(port));
   const first = await patiently('access', 'password', 'shop', '--role', 'reader');
+  const secondFromFile = async (name: string, password: string) => {
+    writeFileSync(cluster.path('password'), `${password}\n`);
+    const flags = ['--second', '--password-file', 'password', '--timeout', '60s'];
+    return (await cluster.json('access', 'password', name, ...flags)).error?.message;
+  };
+  expect(await secondFromFile('shop', first)).toContain('is the current password');
+  await patiently(
+    'access',
+    'password',
+    'chosen',
+    '--role',
+    'reader',
+    '--password-file',
+    'password',
+  );
+  expect(await secondFromFile('chosen', first)).toContain('is the current password');
+  expect(await secondFromFile('chosen', `not ${first}`)).toBeUndefined();
+  await patiently('access', 'revoke', 'chosen');
   const second = await patiently('access', 'password', 'shop', '--second');
   await cluster.ok('stop');
   const restore = ['restore', '--from', 'data', '--force', '--nodes', '1', '--keep-users'];

@@ -7,8 +7,8 @@ import { IS_WHOLE_SWEEP, sweep } from '../support/sweep.js';
 import { LOAD_PAUSE_MS } from '../support/until.js';
 
 const UNAVAILABLE = 69;
-const OLDER = IS_WHOLE_SWEEP ? ['35b0596', '220eb36', '18c3494f'] : ['38d8db21'];
-const RELEASES = [...OLDER, '7d7b0918'];
+const OLDER = IS_WHOLE_SWEEP ? ['35b0596', '220eb36', '18c3494f', '38d8db21'] : [];
+const RELEASES = [...OLDER, '7d7b0918', 'da5c3d9a'];
 const WORKERS = sweep({ part: 4, whole: 16 });
 const LOAD = ['--concurrency', String(WORKERS), '--pause-ms', String(LOAD_PAUSE_MS)];
 

@@ -4,16 +4,18 @@ import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { ROOT } from '../style/sources.js';
-import { cliEnvironment } from '../support/cli.js';
+import { cliEnvironment, RUN_JS } from '../support/cli.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
-const RELEASE = '7d7b0918c87d89abaf17c296438bb1f2379cfbfe';
+const FIFTH_RELEASE = '7d7b0918c87d89abaf17c296438bb1f2379cfbfe';
+const SIXTH_RELEASE = 'da5c3d9a9c081c3e1cfa37ce638820217d80fc36';
 
-it('an archiver of 0.4.0 misses nothing while the nodes are upgraded, nor at level 6', async () => {
+/** Starts a cluster and an archiver of an earlier commit. `archive` waits until a write is archived. */
+async function archivedCluster(commit: string) {
   const script = pathToFileURL(join(ROOT, 'scripts/lab/built-commit.js')).href;
   const { builtCommit } = (await import(script)) as { builtCommit: (commit: string) => string };
-  const program = join(builtCommit(RELEASE), 'bin/run.js');
+  const program = join(builtCommit(commit), 'bin/run.js');
   const cluster = new TempCluster('c');
   onTestFinished(() => cluster.dispose());
   const options = { cwd: cluster.directory, env: cliEnvironment(), extendEnv: false };
@@ -27,9 +29,9 @@ it('an archiver of 0.4.0 misses nothing while the nodes are upgraded, nor at lev
     archiver.kill('SIGKILL');
     await ended;
   });
-  let output = '';
+  const said = { output: '' };
   for (const stream of [archiver.stdout, archiver.stderr]) {
-    stream.on('data', (chunk: Buffer) => (output += chunk.toString()));
+    stream.on('data', (chunk: Buffer) => (said.output += chunk.toString()));
   }
   const isArchived = async (value: string) =>
     (await cluster.run(['export', '../archive'])).stdout.includes(value);
@@ -37,9 +39,14 @@ it('an archiver of 0.4.0 misses nothing while the nodes are upgraded, nor at lev
     await cluster.ok('put', 'key', value, '--timeout', '60s');
     await until(
       () => isArchived(value),
-      () => `${value} in the archive:\n${output}`,
+      () => `${value} in the archive:\n${said.output}`,
     );
   };
+  return { cluster, archiver, ended, archive, said };
+}
+
+it('an archiver of 0.4.0 misses nothing while the nodes are upgraded, nor at level 6', async () => {
+  const { cluster, archiver, archive, said } = await archivedCluster(FIFTH_RELEASE);
   await archive('before the upgrade');
   await cluster.ok('restart', '--rolling', '--timeout', '60s');
   await archive('after the upgrade');
@@ -68,13 +75,45 @@ it('an archiver of 0.4.0 misses nothing while the nodes are upgraded, nor at lev
   expect(await cluster.statusOnce(0)).toMatchObject({ store: { level: 6 } });
   await archive('at level 6');
   await until(
-    () => output.includes('version 6 of snapshots'),
-    () => `a complaint in:\n${output}`,
+    () => said.output.includes('version 6 of snapshots'),
+    () => `a complaint in:\n${said.output}`,
   );
   await until(
     async () => (await cluster.run(['status'])).stdout.includes('runs an older omnikv'),
     'the warning',
   );
   await archive('after a failed snapshot');
-  expect(output).not.toContain('gap');
+  expect(said.output).not.toContain('gap');
+}, 600_000);
+
+it('an upgrade is not finished before the archiver of 0.5.0 is replaced', async () => {
+  const { cluster, archiver, ended, archive } = await archivedCluster(SIXTH_RELEASE);
+  const archiverIs = (release: string) =>
+    until(async () => (await cluster.json('upgrade')).archiver === release, `${release} archiver`);
+  await archive('before the upgrade');
+  await cluster.ok('restart', '--rolling', '--timeout', '60s');
+  await archive('after the upgrade');
+  await archiverIs('older');
+  expect((await cluster.json('upgrade', 'finish', '--yes')).error).toMatchObject({
+    code: 'OMNIKV_UPGRADE_PENDING',
+    message: expect.stringContaining('the archiver runs an older omnikv') as string,
+  });
+
+  archiver.kill('SIGTERM');
+  await ended;
+  const options = {
+    cwd: cluster.directory,
+    env: cliEnvironment(),
+    extendEnv: false,
+    reject: false,
+  };
+  const current = execa(process.execPath, [RUN_JS, 'backup', '../archive', '--follow'], options);
+  onTestFinished(async () => {
+    current.kill('SIGKILL');
+    await current;
+  });
+  await archiverIs('current');
+  expect(await cluster.json('upgrade', 'finish', '--yes')).toMatchObject({ from: 6, level: 7 });
+  await archive('at level 7');
+  expect(await cluster.statusOnce(0)).toMatchObject({ archive: { error: null, gapCount: 0 } });
 }, 600_000);

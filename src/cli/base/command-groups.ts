@@ -39,8 +39,13 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   },
   {
     title: 'Maintenance',
-    about: 'Restart nodes, back up the data, and move keys in and out.',
-    commands: ['restart', 'leader move', 'backup', 'restore', 'export', 'import', 'replaced'],
+    about: 'Restart and upgrade nodes while clients work.',
+    commands: ['restart', 'leader move', 'upgrade', 'upgrade finish'],
+  },
+  {
+    title: 'Backups',
+    about: 'Back up the data, and move keys in and out.',
+    commands: ['backup', 'restore', 'export', 'import', 'replaced'],
   },
   {
     title: 'Members',

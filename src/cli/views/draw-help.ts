@@ -28,7 +28,6 @@ type HelpDrawing = Pick<Drawing, 'paint' | 'columns' | 'rows'>;
 export function drawFirstSteps({ paint, columns }: Omit<HelpDrawing, 'rows'>): string[] {
   return [
     ...wrapText(ABOUT, columns),
-    '',
     paint('Try', 'bold'),
     ...indented(renderTable(FIRST_COMMANDS)),
     '',
@@ -54,9 +53,10 @@ export function drawCommandList(
       '',
     ]);
   };
-  const about = [...wrapText(ABOUT, columns), ''];
+  const about = wrapText(ABOUT, columns);
   const whole = [
     ...about,
+    '',
     ...drawSummaries(COMMAND_GROUPS),
     'omnikv COMMAND --help has the details; omnikv explain WORD defines a term.',
   ];

@@ -35,6 +35,7 @@ import {
 } from '../../core/management/admin/diagnosis/failures.js';
 import { adviceOn } from '../../core/management/admin/diagnosis/describe-symptoms.js';
 import { isStalled } from '../../core/management/admin/status/symptoms.js';
+import { silentLeaders } from '../../core/management/admin/nodes/find-leader.js';
 import { isFault } from '../../core/management/admin/status/link-overview.js';
 
 const DETAIL_HEADER = ['NODE', 'PROCESS', 'UPTIME', 'RELEASE', 'BALLOT', 'DISK'] as const;
@@ -229,9 +230,10 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string | undefined)
     // A node that reaches a quorum takes over by itself, so other problems can wait.
     const comesByItself = candidatesOf(overview).length > 0 || suggestions.length === 0;
     const next = comesByItself ? ['omnikv wait --for leader'] : suggestions;
+    const isKnown = isSure && silentLeaders(members, status.quorum).length === 0;
     return new OmnikvError(
       'OMNIKV_NO_QUORUM',
-      `${running}; no leader ${isSure ? 'serves' : 'found'}`,
+      `${running}; no leader ${isKnown ? 'serves' : 'found'}`,
       {
         suggestions: withFailureRemedies(withData, isStopped ? ['omnikv start'] : next),
       },

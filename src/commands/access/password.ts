@@ -61,7 +61,7 @@ export default class AccessPassword extends StoreCommand {
     const chosen = file === undefined ? undefined : await readPassword(file);
     if (role === undefined) {
       const added = await this.withClient(flags, (client) =>
-        addSecondPassword(client, args.name, chosen),
+        addSecondPassword(client, args.name, { chosen, timeoutMs: flags.timeout }),
       );
       this.output.note(
         `once all clients have the new password: omnikv access revoke ${args.name} --password old`,

@@ -5,8 +5,7 @@
 
 import { ClusterCommand } from '../../cli/base/cluster-command.js';
 import { timeoutFlag } from '../../cli/base/flags.js';
-import { collectStatus } from '../../core/management/admin/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { collectStatus, noLeaderError } from '../../core/management/admin/index.js';
 
 export default class Leader extends ClusterCommand {
   static override readonly effect = 'reads';
@@ -21,11 +20,8 @@ export default class Leader extends ClusterCommand {
     const status = await this.step('asking the nodes', async () => {
       return await collectStatus(cluster, { timeoutMs: flags.timeout });
     });
-    const { leader, runningCount, nodes } = status;
-    if (leader === undefined) {
-      const message = `no node leads: ${runningCount} of ${nodes.length} nodes running`;
-      throw new OmnikvError('OMNIKV_NO_QUORUM', message, { suggestions: ['omnikv status'] });
-    }
+    const { leader, nodes, quorum } = status;
+    if (leader === undefined) throw noLeaderError(nodes, quorum);
     const ballot = nodes.find((node) => node.pid === leader)?.status?.ballot ?? null;
     this.output.line(`node ${leader} leads`);
     this.output.success({ leader, ballot });

@@ -22,7 +22,7 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
     'expire', 'export', 'get', 'import', 'incr', 'invite', 'leader', 'leader move', 'lock',
     'lock list', 'member list', 'member remove', 'member replace', 'metrics', 'mget', 'put', 'quota',
     'redis', 'replaced', 'scan', 'shell', 'status', 'top', 'transaction', 'verify', 'wait', 'watch',
-    'usage', 'why',
+    'upgrade', 'upgrade finish', 'usage', 'why',
   ],
   /**
    * These act on the processes and files of the nodes in the cluster directory. When they act only

@@ -434,8 +434,8 @@ const registry = {
   OMNIKV_UPGRADE_PENDING: {
     exit: EXIT.unavailable,
     meaning:
-      'The operation is new in this version, and a node may still run an older one. Nothing was changed.',
-    next: 'Install this version for the node that the message names, and run omnikv restart --rolling. If it is gone for good, remove it with omnikv member remove.',
+      'The operation is new in this version, and a node may still run an older one, or the upgrade is not finished. Nothing was changed.',
+    next: 'omnikv upgrade shows what is older. Install this version there, and run omnikv restart --rolling, or remove a lost node with omnikv member remove. Then run omnikv upgrade finish.',
   },
   OMNIKV_HISTORY_GONE: {
     exit: EXIT.notFound,

@@ -114,6 +114,24 @@ export function printable(text: string): string {
   );
 }
 
+/** Like `printable`, for text that must not begin a new line or column either. */
+export function printableLine(text: string): string {
+  return printable(text).replaceAll('\n', '\\x0a').replaceAll('\t', '\\x09');
+}
+
+/**
+ * Parses the JSON of another process, whose strings may in turn come from a client. Every string is
+ * made safe to print, so that no view has to remember which ones those are.
+ */
+export function parseReport(json: string): unknown {
+  // JSON writes the other control characters as escapes.
+  const isPlain = !json.includes('\\') && printable(json) === json;
+  if (isPlain) return JSON.parse(json);
+  return JSON.parse(json, (_key, value: unknown) =>
+    typeof value === 'string' ? printableLine(value) : value,
+  );
+}
+
 /** Replaces control and bidirectional characters, except tab and newline, with JSON escapes. */
 export function escapeControls(text: string): string {
   return text.replaceAll(

@@ -3,6 +3,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 
+import { findLeader } from '../../../src/core/management/admin/nodes/find-leader.js';
 import type { ManagedCluster } from '../../../src/core/management/admin/nodes/managed-cluster.js';
 import { resolveSelectors } from '../../../src/core/management/admin/nodes/selectors.js';
 import { OmnikvError } from '../../../src/core/base/errors.js';
@@ -47,4 +48,28 @@ it('does not wait for a leader if too few nodes run, or if all links are cut', a
       await expect(leaderOf({ nodes: 3, ...lab })).rejects.toThrow('no node leads');
     }),
   );
+});
+
+/** Node 2 leads, and every node needs `needsMs` to answer. */
+function overloadedCluster(needsMs: number): ManagedCluster {
+  const send = async (_request: unknown, options: { node: number; deadlineMs: number }) => {
+    const { status } = labStatus({ nodes: 3, leader: 2 }).nodes[options.node - 1]!;
+    if (options.deadlineMs >= needsMs) return { json: JSON.stringify(status) };
+    await setTimeout(options.deadlineMs + 5);
+    throw new OmnikvError('OMNIKV_TIMEOUT', 'no response');
+  };
+  const connect = () => Promise.resolve({ send, close: () => undefined });
+  return { ...slowCluster({ nodes: 3 }), connect } as unknown as ManagedCluster;
+}
+
+it('finds a leader whose every answer takes longer than a usual poll', async () => {
+  const { leader } = await findLeader(overloadedCluster(1_500), 1, { expectedMs: 100_000 });
+  expect(leader.pid).toBe(2);
+});
+
+it('does not take its own timeout for a missing leader', async () => {
+  await expect(findLeader(overloadedCluster(Infinity), 1)).rejects.toMatchObject({
+    message: expect.stringContaining('node 1, 2, 3 did not answer in time') as string,
+    suggestions: ['Repeat the command with a longer --timeout.', 'omnikv status'],
+  });
 });

@@ -88,3 +88,21 @@ it.each([5, 6])(
     expect([watch.archive?.ageMs, node.keptFromIdx]).toEqual([0, 3]);
   },
 );
+
+it('knows of an older archiver until it has gone and a current one has reported', async () => {
+  const { start, watch } = setUp();
+  const older = { version: 12, isClosed: false };
+  await watch.recordArchive(HEALTHY, older);
+  expect(start().archive).toMatchObject({ isArchiverOlder: true, error: null });
+  await watch.recordArchive(HEALTHY);
+  expect(watch.archive?.isArchiverOlder).toBe(true);
+  older.isClosed = true;
+  expect(watch.archive?.isArchiverOlder).toBe(false);
+  expect(start().archive?.isArchiverOlder).toBe(false);
+});
+
+it('warns of an archiver that cannot read the snapshots of the feature level', async () => {
+  const { watch } = setUp(1_000, 7);
+  await watch.recordArchive(HEALTHY, { version: 12, isClosed: false });
+  expect(watch.archive?.error).toContain('its archiver runs an older omnikv');
+});

@@ -32,4 +32,4 @@ export {
   publicKeyOf,
 } from './issue.js';
 export type { ServerCertificate } from './server-certificate.js';
-export { issueServerCertificate, readServerCertificate } from './server-certificate.js';
+export { expiryOf, issueServerCertificate, readServerCertificate } from './server-certificate.js';

@@ -42,6 +42,16 @@ export function readServerCertificate(files: CertificateFiles): ServerCertificat
   }
 }
 
+/**
+ * When clients begin to reject the chain, in milliseconds since 1970: at the first expiry of the
+ * server's certificate or an intermediate one. A client has its own copy of a root.
+ */
+export function expiryOf({ cert }: ServerCertificate): number {
+  const chain = pemBlocks(cert, 'CERTIFICATE').map((block) => new X509Certificate(block));
+  const checked = chain.filter(({ subject, issuer }, at) => at === 0 || subject !== issuer);
+  return Math.min(...checked.map(({ validTo }) => Date.parse(validTo)));
+}
+
 function readPair({ certificateFile, keyFile }: CertificateFiles): ServerCertificate {
   const chain = pemBlocks(readPemFile(certificateFile), 'CERTIFICATE');
   const [own] = chain.map((block) => {

@@ -15,6 +15,8 @@ const FILE = z.partial(
     windowStartMs: z.int(),
     gapCount: z.int(),
     error: z.string(),
+    /** The protocol version of the last report. Release 0.5.0 did not store it. */
+    protocol: z.int(),
     location: z.object({ path: z.string(), host: z.string(), isEncrypted: z.boolean() }),
   }),
 );

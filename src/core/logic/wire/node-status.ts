@@ -32,6 +32,8 @@ export interface NodeStatus {
   readonly uptimeMs: number;
   /** The version of omnikv that the node runs. */
   readonly version: string;
+  /** The highest feature level that this version supports. Absent before protocol 13. */
+  readonly highestLevel?: number | undefined;
   readonly links: Readonly<Record<string, LinkStatus>>;
   /**
    * The digest of the configuration file at startup. If the file's digest differs now, it has been
@@ -263,6 +265,8 @@ export interface ArchiveStatus {
   readonly windowStartMs: number | null;
   readonly gapCount: number | null;
   readonly error: string | null;
+  /** Whether an archiver of a release before the node's own reports. Absent before protocol 13. */
+  readonly isArchiverOlder?: boolean | undefined;
   /** The compacted log that the node keeps for the archive. */
   readonly keptBytes: number;
   /** Absent before protocol 13, until an archiver has reported it, and for a credential with a prefix. */

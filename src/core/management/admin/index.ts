@@ -44,6 +44,14 @@ export {
 export { resolveLinks } from './faults/resolve-links.js';
 export { runScenario, type ScenarioReport } from './faults/scenario.js';
 export { changeMembers, type MemberChange, type MemberReport } from './members/change-members.js';
+export { checkFinish, finishUpgrade, type FinishPlan } from './members/finish-upgrade.js';
+export { noLeaderError } from './nodes/find-leader.js';
+export {
+  firstReleaseOf,
+  obstacleToFinish,
+  upgradeOf,
+  type UpgradeOverview,
+} from './status/upgrade-overview.js';
 export { moveLeader } from './members/move-leader.js';
 export { whoRuns } from './nodes/current-members.js';
 export { allPids, type ManagedCluster, type NodeState } from './nodes/managed-cluster.js';

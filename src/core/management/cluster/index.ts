@@ -39,6 +39,7 @@ export { crashNodes, stopNodes, type StopReport } from './processes/stop-nodes.j
 export {
   configuredSettings,
   renewSupervisedGateway,
+  requireValidGateway,
   startGateway,
   stopGateway,
   type GatewayStopOutcome,

@@ -1,6 +1,7 @@
 /** Converts responses into the results or errors of calls. */
 
 import { OmnikvError, type OmnikvErrorOptions } from '../../base/errors.js';
+import { parseReport } from '../../base/text.js';
 import type { OperationReply } from '../../logic/kv/operations/command.js';
 import type { Value } from '../../logic/kv/model/value.js';
 import type { NodeStatus } from '../../logic/wire/node-status.js';
@@ -89,7 +90,7 @@ export async function nodeStatus(
   const { json } = await client.send({ kind: 'status' }, { ...options, node: pid });
   let status: unknown;
   try {
-    status = JSON.parse(json);
+    status = parseReport(json);
   } catch (cause) {
     throw new OmnikvError('OMNIKV_PROTOCOL', `the status of node ${pid} is not JSON`, { cause });
   }

@@ -217,7 +217,7 @@ export class ClientService {
       case 'backupStored':
       case 'archiveReport':
       case 'archiveLocation':
-        void options.backups?.receive(body);
+        void options.backups?.receive(body, connection);
         break;
       case 'gatewayReport':
         options.gateways?.record(holderOf(connection.caller), body.notice);

@@ -13,6 +13,7 @@ import { residentBytes } from '../../io/platform/node/resident-bytes.js';
 import type { NodeConfig } from '../../io/config/node-config.js';
 import type { TcpEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
+import { HIGHEST_LEVEL } from '../../logic/kv/model/format-constants.js';
 import { KvStateMachine } from '../../logic/kv/index.js';
 import { evictedKeyCountOf, policiesOf } from '../../logic/kv/redis/eviction.js';
 import { replacementStatusOf } from '../../logic/kv/redis/replacement.js';
@@ -476,6 +477,7 @@ export class ServerNode {
       appliedIdx: this.#replica.appliedIdx,
       uptimeMs: Math.round(nodeClock.nowMs() - this.#startedAtMs),
       version,
+      highestLevel: HIGHEST_LEVEL,
       configDigest: config.digest,
       zone: config.zone,
       leaderPriority: config.omniPaxos.leaderPriority,

@@ -141,7 +141,7 @@ export const HIDDEN = {
 
   // Feature levels
 
-  /** Raises the feature level as far as a request can without an admin, and returns that level. */
+  /** Raises the feature level as far as a request can without an admin, and returns the level. */
   raiseLevel: write('omnikv.raiselevel', '0.4.0', NO_ARGUMENTS, integer),
   /** Whether the cluster can execute the commands of Redis 7.4. */
   isUpgraded: read('omnikv.isupgraded', '0.5.0', NO_ARGUMENTS, flag),

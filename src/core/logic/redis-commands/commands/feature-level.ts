@@ -12,7 +12,7 @@ export const RAISED_LEVEL = HIGHEST_AUTOMATIC_LEVEL;
 function raiseLevel(_args: ArgumentCursor, context: Context): Reply {
   checkWriter(context.rights);
   context.requireLevel(RAISED_LEVEL);
-  return RAISED_LEVEL;
+  return Math.max(context.level, RAISED_LEVEL);
 }
 
 export const LEVEL_COMMAND = hiddenCommand(HIDDEN.raiseLevel, raiseLevel);

@@ -2,6 +2,7 @@
 
 import type { Client } from '../../../runtime/client/index.js';
 import { errorIdOf } from '../../../base/errors.js';
+import { parseReport } from '../../../base/text.js';
 import { epochMs } from '../../../io/platform/node/real-time.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
 import type { LoggedLine } from './past-events.js';
@@ -25,7 +26,7 @@ async function linesOf(client: Client, pid: number): Promise<readonly LoggedLine
   try {
     const { json } = await client.send({ kind: 'events' }, { node: pid, deadlineMs: TIMEOUT_MS });
     const nowEpochMs = epochMs();
-    const lines = JSON.parse(json) as readonly { readonly ageMs: number }[];
+    const lines = parseReport(json) as readonly { readonly ageMs: number }[];
     return lines.map((line) => {
       return { pid, fields: { ...line, time: new Date(nowEpochMs - line.ageMs).toISOString() } };
     });

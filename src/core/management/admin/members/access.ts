@@ -24,6 +24,12 @@ import { denialError } from '../../../logic/kv/model/denials.js';
 import type { AccessChange } from '../../../logic/kv/operations/access.js';
 import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../../base/limits.js';
 import { nodeRandom } from '../../../io/platform/node/node-random.js';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
+import { encodeBatch, ownUnit } from '../../../logic/redis-commands/batch/batch.js';
+import { decodeResults } from '../../../logic/redis-commands/batch/results.js';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
+import { readWhole } from '../../../runtime/client/large-batches.js';
 import { scrypt } from '../../../io/platform/node/scrypt.js';
 
 export interface CreatedInvitation {
@@ -36,6 +42,7 @@ export interface CreatedInvitation {
 export type InvitationState = 'open' | 'expired' | 'used';
 
 const PASSWORD_BYTES = 24;
+const LOGIN_POLL_MS = 20;
 
 export async function createInvitation(
   client: Client,
@@ -78,12 +85,38 @@ export async function createUser(
 export async function addSecondPassword(
   client: Client,
   name: string,
-  chosen: string | undefined,
+  { chosen, timeoutMs }: { readonly chosen: string | undefined; readonly timeoutMs: number },
 ): Promise<{ readonly user: User; readonly password: string | undefined }> {
-  const [user] = await recordsOf(client, name);
+  const [user, second] = await recordsOf(client, name);
+  if (second !== undefined) throw denialError('hasTwoPasswords');
   const { random, ...hashed } = await newPassword(chosen);
+  // Each chosen password has its own salt, so the log cannot tell that two are equal.
+  if (chosen !== undefined && (await logsIn(client, [name, sha256Of(chosen)], timeoutMs))) {
+    const message = `this is the current password of ${name}, which would then survive its revocation`;
+    throw new OmnikvError('OMNIKV_ACCESS_UNCHANGED', message, {
+      suggestions: [
+        'Put the new password into the file, or omit --password-file to get a random one.',
+      ],
+    });
+  }
   await changeAccess(client, { kind: 'secondPassword', name, ...hashed, nowMs: Date.now() });
   return { user: user!, password: random };
+}
+
+/** Asks the leader as a gateway does. The leader has no result until it has hashed the password. */
+async function logsIn(
+  client: Client,
+  login: [name: string, digest: string],
+  timeoutMs: number,
+): Promise<boolean> {
+  const batch = encodeBatch([ownUnit([HIDDEN.logIn.encode(login)])]);
+  const deadlineMs = nowMs() + timeoutMs;
+  do {
+    const [result] = decodeResults(await readWhole(client, batch, {})).results;
+    if (result?.kind === 'reply') return HIDDEN.logIn.decode(lastAnswerOf(result)) !== null;
+    await sleep(LOGIN_POLL_MS);
+  } while (nowMs() < deadlineMs);
+  throw new OmnikvError('OMNIKV_TIMEOUT', 'the leader has not compared the two passwords in time');
 }
 
 export async function revokePassword(

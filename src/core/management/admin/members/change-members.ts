@@ -12,6 +12,7 @@ import { errorIdOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../..
 import { MAX_PID } from '../../../base/limits.js';
 import type { Configuration, FlexibleQuorum } from '../../../base/membership.js';
 import { askUntil, servingLeader } from '../nodes/node-contact.js';
+import { findLeader } from '../nodes/find-leader.js';
 import { moveLeader } from './move-leader.js';
 import { learnedOf, snapshotStepOf } from '../status/cluster-overview.js';
 import { describeRemark } from '../diagnosis/describe-diagnosis.js';
@@ -183,23 +184,15 @@ interface Members {
 
 async function queryMembers(
   cluster: ManagedCluster,
-  { timeoutMs }: MemberChange,
+  { timeoutMs, signal }: MemberChange,
 ): Promise<Members> {
-  return await askUntil(cluster, Math.min(timeoutMs, QUERY_MS), (answers, isOver) => {
-    const leader = servingLeader(answers);
-    const inForce = newestConfiguration(answers);
-    if (leader !== undefined && inForce !== undefined) return { inForce, leader, answers };
-    if (!isOver) return undefined;
-    if (leader !== undefined) throw olderVersionError();
-    const running = answers.filter(({ process }) => process.kind === 'running').length;
-    const message = `a membership change needs a leader, and no node leads: ${running} of ${answers.length} nodes running`;
-    throw new OmnikvError('OMNIKV_NO_QUORUM', message, {
-      suggestions: [
-        cluster.network.remotePids.length > 0 ? 'omnikv status' : 'omnikv recover',
-        'if a majority has lost its data for good, run omnikv restore --from with the data of a surviving node',
-      ],
-    });
+  const { leader, answers } = await findLeader(cluster, Math.min(timeoutMs, QUERY_MS), {
+    expectedMs: timeoutMs,
+    signal,
   });
+  const inForce = newestConfiguration(answers);
+  if (inForce === undefined) throw olderVersionError();
+  return { inForce, leader, answers };
 }
 
 function olderVersionError(): OmnikvError {

@@ -6,7 +6,7 @@
 
 import { nowMs } from '../../../io/platform/node/real-time.js';
 import { askUntil, requireRunning } from '../nodes/node-contact.js';
-import { findLeader } from '../nodes/selectors.js';
+import { findLeader } from '../nodes/find-leader.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
 
 export interface MoveLeaderOptions {
@@ -33,7 +33,7 @@ export async function moveLeader(
   const leftMs = () => Math.max(1, deadlineMs - nowMs());
   const client = await cluster.connect();
   try {
-    const { leader: from } = await findLeader(cluster, timeoutMs);
+    const from = (await findLeader(cluster, timeoutMs)).leader.pid;
     if (from === to) return { outcome: 'ledAlready', from, leader: from };
     if (
       to !== undefined &&

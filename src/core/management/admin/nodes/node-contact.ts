@@ -25,6 +25,7 @@ const STATE_POLL_MS = 50;
 const MAX_ASK_MS = 1_000;
 /** The same for a node on another host, whose first response follows a handshake over the network. */
 const MAX_REMOTE_ASK_MS = 2_500;
+const MAX_SLOWNESS = 8;
 /** Even the last poll before a deadline gives a node time to respond, because it decides the error. */
 const MIN_ASK_MS = 500;
 /** A starved node that is still suspended after this time counts as paused. */
@@ -75,6 +76,8 @@ export class NodeContact {
   readonly #cluster: ManagedCluster;
   readonly #remote: RemoteContact;
   #client: Promise<Client> | undefined;
+  /** The factor by which a poll's timeouts have grown. */
+  #slowness = 1;
 
   constructor(cluster: ManagedCluster) {
     this.#cluster = cluster;
@@ -83,11 +86,19 @@ export class NodeContact {
 
   /**
    * Like `ask`, with the short timeouts of a repeated poll. `leftMs` shortens them further, but not
-   * below `MIN_ASK_MS`.
+   * below `MIN_ASK_MS`. They double while no leader has answered and a running node is silent,
+   * because on an overloaded host every poll could time out although the cluster serves.
    */
   async poll(leftMs = Number.POSITIVE_INFINITY): Promise<readonly NodeAnswer[]> {
     const allowedMs = Math.max(leftMs, MIN_ASK_MS);
-    return await this.ask(Math.min(allowedMs, MAX_ASK_MS), Math.min(allowedMs, MAX_REMOTE_ASK_MS));
+    const within = (askMs: number): number => Math.min(allowedMs, askMs * this.#slowness);
+    const answers = await this.ask(within(MAX_ASK_MS), within(MAX_REMOTE_ASK_MS));
+    const isSlow = answers.some(({ unresponsive }) => unresponsive !== undefined);
+    const hasLeader = servingLeader(answers) !== undefined;
+    if (isSlow && !hasLeader) this.#slowness = Math.min(2 * this.#slowness, MAX_SLOWNESS);
+    // One hung node beside a leader must not slow every later poll down.
+    else if (isSlow) this.#slowness = Math.max(1, this.#slowness / 2);
+    return answers;
   }
 
   /**

@@ -5,10 +5,9 @@
 
 import { nearest } from '../../../base/text.js';
 import { OmnikvError } from '../../../base/errors.js';
-import { nowMs } from '../../../io/platform/node/real-time.js';
-import { askUntil, nodesThatAre, servingLeader } from './node-contact.js';
-import { membersInForce, quorumSizeOf } from './current-members.js';
-import { allPids, notHere, type ManagedCluster, type NodeAnswer } from './managed-cluster.js';
+import { askUntil, nodesThatAre } from './node-contact.js';
+import { findLeader } from './find-leader.js';
+import { allPids, notHere, type ManagedCluster } from './managed-cluster.js';
 import { findMembers } from './remote-contact.js';
 
 export const NODE_WORDS = ['all', 'leader', 'followers', 'random', 'minority', 'down'] as const;
@@ -105,10 +104,16 @@ async function resolveWord(
     case 'paused':
       return await nodesThatAre(cluster, 'paused');
     case 'leader':
-      return [(await findLeader(cluster, timeoutMs, EXPECTED_LEADER_TIMEOUT_MS)).leader];
+      return [
+        (await findLeader(cluster, timeoutMs, { expectedMs: EXPECTED_LEADER_TIMEOUT_MS })).leader
+          .pid,
+      ];
     case 'followers': {
-      const { leader, running } = await findLeader(cluster, timeoutMs, EXPECTED_LEADER_TIMEOUT_MS);
-      return running.filter((pid) => pid !== leader);
+      const { leader, answers } = await findLeader(cluster, timeoutMs, {
+        expectedMs: EXPECTED_LEADER_TIMEOUT_MS,
+      });
+      const running = answers.filter(({ process }) => process.kind === 'running');
+      return running.map(({ pid }) => pid).filter((pid) => pid !== leader.pid);
     }
     case 'random':
       return pick(await findRunning(), 1, word);
@@ -117,42 +122,6 @@ async function resolveWord(
       return pick(await findRunning(), count, word);
     }
   }
-}
-
-/**
- * Waits up to `timeoutMs` for a leader, because an election may be in progress, and up to
- * `expectedMs` while nothing is known to prevent one. Throws `OMNIKV_NO_QUORUM` after that time, or
- * at once if no node is running.
- */
-export async function findLeader(
-  cluster: ManagedCluster,
-  timeoutMs: number,
-  expectedMs = timeoutMs,
-): Promise<{ readonly leader: number; readonly running: readonly number[] }> {
-  const untilMs = nowMs() + timeoutMs;
-  return await askUntil(cluster, expectedMs, async (answers, isOver) => {
-    const running = answers.filter(({ process }) => process.kind === 'running');
-    const leader = servingLeader(answers)?.pid;
-    if (leader !== undefined) return { leader, running: running.map(({ pid }) => pid) };
-    if (running.length > 0 && !isOver) {
-      const quorumSize = quorumSizeOf(await membersInForce(cluster, answers));
-      const listening = running.filter(({ pid }) => {
-        return !cluster.pids.includes(pid) || cluster.isListening(pid);
-      });
-      if (nowMs() < untilMs || canElect(listening, quorumSize)) return undefined;
-    }
-    const message = `no node leads: ${running.length} of ${answers.length} nodes running`;
-    throw new OmnikvError('OMNIKV_NO_QUORUM', message, { suggestions: ['omnikv status'] });
-  });
-}
-
-/** Whether one of the running nodes has links without an injected cut to a quorum. */
-function canElect(running: readonly NodeAnswer[], quorumSize: number): boolean {
-  const isCut = (from: NodeAnswer, to: NodeAnswer) =>
-    from.status?.links[String(to.pid)]?.fault?.isCut === true;
-  return running.some(
-    (a) => running.filter((b) => !isCut(a, b) && !isCut(b, a)).length >= quorumSize,
-  );
 }
 
 function pick(pids: readonly number[], count: number, word: Word): readonly number[] {

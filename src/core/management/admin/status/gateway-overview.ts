@@ -27,6 +27,8 @@ export interface GatewayOverview {
   readonly errorCount?: number | undefined;
   /** Undefined unless `omnikv run` supervises the gateway. */
   readonly restartCount: number | undefined;
+  /** Set if the certificate that the operator has supplied has expired, or will soon. */
+  readonly certificateProblem?: string | undefined;
   /** The state and the counts in words, such as "ready, 2 clients". */
   readonly summary: string;
 }
@@ -36,6 +38,9 @@ interface ReportingNode {
   readonly isRemote?: boolean | undefined;
   readonly status: Pick<NodeStatus, 'redis' | 'reportedGateways'> | undefined;
 }
+
+/** The alert `OmnikvRedisCertificateExpires` warns equally early. */
+const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
 
 const STATES = {
   ready: 'ready',
@@ -94,6 +99,7 @@ function figuresOf(status: GatewayStatus): Omit<GatewayOverview, 'pids' | 'name'
     commandsPerSecond: report?.commandsPerSecond,
     errorCount: report?.errorCount,
     restartCount,
+    certificateProblem: certificateProblemOf(report),
     summary: summaryOf(status),
   };
 }
@@ -101,11 +107,25 @@ function figuresOf(status: GatewayStatus): Omit<GatewayOverview, 'pids' | 'name'
 /** Returns what is wrong with the gateways in a few words, or undefined if nothing is. */
 export function gatewayWarning(gateways: readonly GatewayOverview[] = []): string | undefined {
   const [first, ...others] = gateways.filter(({ state }) => state !== 'ready');
-  if (others.length > 0) return `${others.length + 1} Redis gateways are not ready`;
-  return (
-    first &&
-    `the Redis gateway of ${first.name} is ${first.state === 'down' ? 'down' : 'not ready'}`
+  const notReady =
+    others.length > 0
+      ? `${others.length + 1} Redis gateways are not ready`
+      : first &&
+        `the Redis gateway of ${first.name} is ${first.state === 'down' ? 'down' : 'not ready'}`;
+  const certificates = gateways.flatMap(({ name, certificateProblem }) =>
+    certificateProblem === undefined
+      ? []
+      : `the Redis certificate of ${name} ${certificateProblem}`,
   );
+  return [notReady ?? [], certificates].flat().join('; ') || undefined;
+}
+
+/** The gateway's own clock decides, so that this module needs none. */
+function certificateProblemOf(report: GatewayReport | undefined): string | undefined {
+  if (report?.certificateExpiresAtEpochMs === undefined) return undefined;
+  const leftMs = report.certificateExpiresAtEpochMs - report.atEpochMs;
+  if (leftMs <= 0) return 'has expired, so clients reject it';
+  return leftMs < CERTIFICATE_WARNING_MS ? `expires in ${formatDuration(leftMs)}` : undefined;
 }
 
 function summaryOf({ report, restartCount = 0 }: GatewayStatus): string {
@@ -113,6 +133,8 @@ function summaryOf({ report, restartCount = 0 }: GatewayStatus): string {
   const parts: string[] = [STATES[report?.state ?? 'down']];
   if (report !== undefined) parts.push(counted(report.clientCount, 'client'));
   if (restartCount > 0) parts.push(counted(restartCount, 'restart'));
+  const problem = certificateProblemOf(report);
+  if (problem !== undefined) parts.push(`its certificate ${problem}`);
   return parts.join(', ');
 }
 
@@ -136,5 +158,6 @@ export function gatewayToJson(gateway: GatewayOverview): Readonly<Record<string,
     version: gateway.version ?? null,
     commandsPerSecond: gateway.commandsPerSecond ?? null,
     errorCount: gateway.errorCount ?? null,
+    certificateProblem: gateway.certificateProblem ?? null,
   };
 }

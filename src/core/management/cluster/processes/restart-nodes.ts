@@ -7,9 +7,11 @@
  */
 
 import { OmnikvError } from '../../../base/errors.js';
+import { DEFAULT_START_TIMEOUT_MS } from '../../../base/limits.js';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
 import type { Cluster } from '../directory/find-cluster.js';
 import { collectStatus, type ClusterStatus } from '../../admin/status/cluster-status.js';
-import { isStalled, symptomsOf } from '../../admin/status/symptoms.js';
+import { quorumLossOf, type QuorumLoss } from '../../admin/status/quorum-loss.js';
 import {
   startNodes,
   type StartedNode,
@@ -33,6 +35,9 @@ export interface RestartOptions extends StartOptions {
 const ACCEPT_OUTAGE = 'To accept a short outage, restart without this check.';
 const ASK_MS = 1_000;
 const REMOTE_ASK_MS = 3_000;
+const POLL_MS = 100;
+/** Under load a healthy follower is always behind, but by less than this. */
+const MAX_LAG_MS = 1_000;
 
 export async function restartNodes(
   cluster: Cluster,
@@ -53,7 +58,7 @@ export async function restartNodes(
   let report: StartReport | undefined;
   const isAborted = (): boolean => options.signal?.aborted === true;
   for (const pid of await rollingOrder(cluster, pids)) {
-    if (!isAborted()) await requireSpare(cluster, pid);
+    if (!isAborted()) await requireSpare(cluster, pid, options);
     if (isAborted()) break;
     await stopNodes(cluster, { pids: [pid], onStep, onStopping, needsSpace: true });
     report = await startNodes(cluster, { ...options, pids: [pid], readiness: 'caughtUp' });
@@ -71,12 +76,12 @@ export async function restartNodes(
  */
 export async function checkRestart(
   cluster: Cluster,
-  { pids, mode }: Pick<RestartOptions, 'pids' | 'mode'>,
+  options: Pick<RestartOptions, 'pids' | 'mode' | 'timeoutMs' | 'onStep'>,
 ): Promise<void> {
+  const { pids, mode } = options;
   await requireValid(cluster, pids);
-  const status = await statusOf(cluster);
   for (const group of mode === 'rolling' ? pids.map((pid) => [pid]) : [pids]) {
-    const loss = quorumLossOf(status, group);
+    const loss = await lastingLoss(cluster, group, options);
     if (loss === undefined) continue;
     const next = loss.cause === 'tooFewMembers' ? ACCEPT_OUTAGE : 'omnikv status';
     throw new OmnikvError('OMNIKV_DEGRADED', loss.message, { suggestions: [next] });
@@ -111,47 +116,39 @@ async function rollingOrder(cluster: Cluster, pids: readonly number[]): Promise<
 
 /**
  * Throws `OMNIKV_DEGRADED` if stopping this node would lose the quorum only because other nodes are
- * not running or have stalled.
+ * not running, have failed or do not catch up.
  */
-async function requireSpare(cluster: Cluster, pid: number): Promise<void> {
-  const loss = quorumLossOf(await statusOf(cluster), [pid]);
+async function requireSpare(cluster: Cluster, pid: number, options: RestartOptions): Promise<void> {
+  const loss = await lastingLoss(cluster, [pid], options);
   if (loss === undefined || loss.cause === 'tooFewMembers') return;
+  if (options.signal?.aborted === true) return;
   const first = 'omnikv restart --rolling starts with the nodes that are not running';
   const suggestions = [...(loss.cause === 'missing' ? [first] : []), 'omnikv status'];
   throw new OmnikvError('OMNIKV_DEGRADED', loss.message, { suggestions });
 }
 
-interface QuorumLoss {
-  readonly cause: 'tooFewMembers' | 'stalled' | 'missing';
-  readonly message: string;
-}
-
-/** Says why the other members form no quorum, or returns undefined if these nodes may stop. */
-function quorumLossOf(
-  { quorum, nodes }: ClusterStatus,
+/** Like `quorumLossOf`, but waits up to the timeout for the nodes that are not ready yet. */
+async function lastingLoss(
+  cluster: Cluster,
   pids: readonly number[],
-): QuorumLoss | undefined {
-  const needed = Math.max(quorum.readQuorumSize, quorum.writeQuorumSize);
-  const members = nodes.filter(({ standing }) => standing === 'member');
-  // A node that is not a running member contributes to no quorum, so stopping it is harmless.
-  if (!members.some(({ pid, state }) => pids.includes(pid) && state === 'running'))
-    return undefined;
-  const others = members.filter(({ pid }) => !pids.includes(pid));
-  const missing = others.filter(({ state }) => state !== 'running').map((node) => node.pid);
-  const stalled = others.filter((node) => isStalled(symptomsOf(node, members)));
-  if (others.length - missing.length - stalled.length >= needed) return undefined;
-  const loss = (cause: QuorumLoss['cause'], reason: string): QuorumLoss => {
-    return {
-      cause,
-      message: `without node ${pids.join(', ')} there would be no quorum: ${reason}`,
-    };
-  };
-  if (others.length < needed) {
-    return loss('tooFewMembers', `it needs ${needed} of ${members.length} members`);
+  options: Pick<RestartOptions, 'timeoutMs' | 'onStep' | 'signal'>,
+): Promise<QuorumLoss | undefined> {
+  const { timeoutMs = DEFAULT_START_TIMEOUT_MS, onStep, signal } = options;
+  const startedAtMs = nowMs();
+  let target: { readonly decidedIdx: number; readonly atMs: number } | undefined;
+  let shown: string | undefined;
+  for (;;) {
+    const status = await statusOf(cluster);
+    const decidedIdx = Math.max(...status.nodes.map((node) => node.status?.decidedIdx ?? 0));
+    target ??= { decidedIdx, atMs: nowMs() };
+    const loss = quorumLossOf(status, pids, target.decidedIdx);
+    const waitedMs = nowMs() - startedAtMs;
+    if (loss?.cause !== 'notReady' || waitedMs >= timeoutMs || signal?.aborted === true)
+      return loss;
+    // With a fixed target, a node that falls further and further behind would pass in the end.
+    if (nowMs() - target.atMs >= MAX_LAG_MS) target = { decidedIdx, atMs: nowMs() };
+    if (waitedMs >= MAX_LAG_MS && shown !== loss.message)
+      onStep?.(`waiting, because ${(shown = loss.message)}`);
+    await sleep(POLL_MS);
   }
-  if (stalled.length > 0) {
-    return loss('stalled', `node ${stalled.map((node) => node.pid).join(', ')} has stalled`);
-  }
-  const state = others.some((node) => node.state === 'unreachable') ? 'unreachable' : 'not running';
-  return loss('missing', `node ${missing.join(', ')} is ${state}`);
 }

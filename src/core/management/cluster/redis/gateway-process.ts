@@ -7,6 +7,7 @@
 
 import { closeSync, openSync } from 'node:fs';
 
+import type { RedisConfig } from '../../../io/config/redis-config.js';
 import type { FailureFile } from '../../../io/config/run-file.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { DEFAULT_START_TIMEOUT_MS, SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
@@ -22,6 +23,7 @@ import { nodeEnvironment } from '../processes/spawn-node.js';
 import { killProcesses } from '../processes/stop-nodes.js';
 import {
   findGateway,
+  isGatewayConfigured,
   forgetGateway,
   type GatewayRecord,
   type PlacedCluster,
@@ -61,6 +63,14 @@ const POLL_MS = 50;
 export async function configuredSettings(cluster: Cluster): Promise<GatewaySettings> {
   const { gatewaySettings } = await import('./gateway-settings.js');
   return gatewaySettings(cluster);
+}
+
+/** Returns the settings in `config/redis.toml`. Throws if a gateway could not serve with them. */
+export async function requireValidGateway(cluster: Cluster): Promise<RedisConfig> {
+  if (!isGatewayConfigured(cluster)) return {};
+  const { checkGatewayFile } = await import('./gateway-settings.js');
+  const running = await findGateway(cluster);
+  return checkGatewayFile(cluster, { hasFlags: running?.isManaged === false });
 }
 
 /** Resolves once the gateway listens. The nodes need not be running. */

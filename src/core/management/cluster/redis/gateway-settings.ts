@@ -1,8 +1,9 @@
 /** Combines flags, the environment and `config/redis.toml` into the settings of a Redis gateway. */
 
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 
+import { expiryOf, readServerCertificate } from '../../../io/certificates/server-certificate.js';
 import { textOfFile } from '../../../io/config/file-text.js';
 import { readRedisConfig, type RedisConfig } from '../../../io/config/redis-config.js';
 import { OmnikvError } from '../../../base/errors.js';
@@ -59,6 +60,33 @@ export async function rereadGatewaySettings(
       password = status.size > READ_BYTES ? undefined : lineOf(await readFile(file));
   }
   return settingsOf(cluster, config, { flags, readFile: () => password });
+}
+
+/**
+ * Throws unless a gateway can serve with `config/redis.toml` and the files that it names. With
+ * `hasFlags`, the gateway gets further settings, so those of the file need not be complete. The
+ * password may come from the gateway's environment, and a pipe is not read, because that empties it.
+ */
+export function checkGatewayFile(
+  cluster: Cluster,
+  { hasFlags }: { hasFlags: boolean },
+): RedisConfig {
+  const config = readRedisConfig(cluster) ?? {};
+  const { passwordFile, certificateFile, keyFile } = config;
+  const network = hasFlags ? undefined : gatewayNetwork(config, cluster);
+  if (passwordFile !== undefined && !reading(passwordFile, () => statSync(passwordFile)).isFIFO()) {
+    const isExposed = network !== undefined && !isLoopback(network.listen);
+    checked(readPassword(passwordFile), passwordFile, isExposed);
+  }
+  if (certificateFile === undefined || (hasFlags && keyFile === undefined)) return config;
+  const expiresAtMs = expiryOf(
+    readServerCertificate({ certificateFile, keyFile: keyFile ?? certificateFile }),
+  );
+  if (expiresAtMs > Date.now()) return config;
+  const message = `the certificate in ${certificateFile} expired at ${new Date(expiresAtMs).toISOString()}, so clients reject it`;
+  throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
+    suggestions: ['Replace the file, and send SIGHUP to the gateway.'],
+  });
 }
 
 interface PasswordSources {

@@ -14,11 +14,21 @@ import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import type { KeptSegments } from '../../../io/storage/kept/kept-segments.js';
 import { archiveStateOf } from '../../../logic/kv/archive-state.js';
 import type { KvStateMachine } from '../../../logic/kv/index.js';
-import { RECOVERY_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import type { ArchiveReport, BackupKind } from '../../../logic/wire/client-messages.js';
+import {
+  LARGE_DATA_VERSION,
+  PROTOCOL_VERSIONS,
+  versionOfLevel,
+} from '../../../logic/wire/handshake-codec.js';
 import type { ArchiveLocation, ArchiveStatus } from '../../../logic/wire/node-status.js';
 import type { RequestOf } from '../../../logic/wire/requests.js';
 import type { Exposition } from './exposition.js';
+
+/** The connection on which an archiver reports. */
+interface Reporter {
+  readonly version: number;
+  readonly isClosed: boolean;
+}
 
 export interface BackupWatchOptions {
   readonly path: string;
@@ -39,6 +49,8 @@ export class BackupWatch {
   #reports: BackupReports;
   #savedAtMs = -Infinity;
   #saving = Promise.resolve();
+  /** An older archiver counts while it is connected, even if a newer one has reported since. */
+  #olderReporter: Reporter | undefined;
 
   constructor(options: BackupWatchOptions) {
     this.#options = options;
@@ -46,31 +58,41 @@ export class BackupWatch {
   }
 
   /** Resolves when the file is up to date. Never rejects. */
-  receive(body: RequestOf<'backupStored' | 'archiveReport' | 'archiveLocation'>): Promise<void> {
-    if (body.kind === 'backupStored') return this.record(body.backup);
-    if (body.kind === 'archiveReport') return this.recordArchive(body.report);
+  receive(
+    body: RequestOf<'backupStored' | 'archiveReport' | 'archiveLocation'>,
+    reporter?: Reporter,
+  ): Promise<void> {
+    if (body.kind === 'backupStored') return this.record(body.backup, reporter);
+    if (body.kind === 'archiveReport') return this.recordArchive(body.report, reporter);
     return this.#recordLocation(body.location);
   }
 
-  record(kind: BackupKind): Promise<void> {
-    const { wallMs, compactedIdx, stateMachine } = this.#options;
+  record(kind: BackupKind, reporter?: Reporter): Promise<void> {
+    const { wallMs, compactedIdx } = this.#options;
     if (kind === 'file') return this.#update({ file: wallMs() }, true);
     // An archiver of protocol 11 says only that it has the whole log.
-    const error = stateMachine.level >= RECOVERY_LEVEL ? OLD_ARCHIVER : undefined;
-    return this.recordArchive({ keepFromIdx: compactedIdx(), ageMs: 0, error });
+    const older = reporter ?? { version: LARGE_DATA_VERSION, isClosed: true };
+    return this.recordArchive({ keepFromIdx: compactedIdx(), ageMs: 0 }, older);
   }
 
   /** The age of an archive that can restore nothing goes on growing. */
-  recordArchive(report: Partial<ArchiveReport>): Promise<void> {
+  recordArchive(report: Partial<ArchiveReport>, reporter?: Reporter): Promise<void> {
+    const protocol = reporter?.version ?? PROTOCOL_VERSIONS.highest;
+    if (protocol < PROTOCOL_VERSIONS.highest) this.#olderReporter = reporter;
+    const isTooOld = protocol < versionOfLevel(this.#options.stateMachine.level);
     const { keepFromIdx, ageMs, windowStartMs, gapCount } = report;
     if (keepFromIdx !== undefined) this.#options.kept.keepFrom(keepFromIdx);
     const old = this.#reports;
     const reportedAtMs = this.#options.wallMs();
     const archive = ageMs === undefined ? old.archive : reportedAtMs - ageMs;
-    const text = report.error ?? (ageMs === undefined ? NOTHING_RESTORABLE : undefined);
+    const problem = report.error ?? (ageMs === undefined ? NOTHING_RESTORABLE : undefined);
+    const text = isTooOld ? OLD_ARCHIVER : problem;
     const error = text && escapeControls(text).replaceAll(/\s+/g, ' ');
     const isNews = error !== old.error || gapCount !== old.gapCount || old.archive === undefined;
-    return this.#update({ archive, reportedAtMs, windowStartMs, gapCount, error }, isNews);
+    return this.#update(
+      { archive, reportedAtMs, windowStartMs, gapCount, error, protocol },
+      isNews || protocol !== old.protocol,
+    );
   }
 
   /** A path that is neither a URL nor absolute could pose as a flag in a command, and is ignored. */
@@ -86,6 +108,7 @@ export class BackupWatch {
     const state = archiveStateOf(stateMachine);
     if (state === 'none') return null;
     const { archive, reportedAtMs = archive, windowStartMs, gapCount, error } = this.#reports;
+    const { protocol = 0 } = this.#reports;
     return {
       isInherited: state === 'inherited',
       ageMs: this.#msSince(archive),
@@ -93,6 +116,8 @@ export class BackupWatch {
       windowStartMs: windowStartMs ?? null,
       gapCount: gapCount ?? null,
       error: error ?? null,
+      isArchiverOlder:
+        protocol < PROTOCOL_VERSIONS.highest || this.#olderReporter?.isClosed === false,
       keptBytes: kept.sizeBytes,
       location: this.#reports.location,
     };

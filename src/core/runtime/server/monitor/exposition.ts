@@ -1,5 +1,7 @@
 /** Writes metrics in the Prometheus text format, version 0.0.4. */
 
+import { printable } from '../../../base/text.js';
+
 export type Labels = Readonly<Record<string, string | number>>;
 
 /** One unlabelled value or a list of labelled ones. Undefined values are left out. */
@@ -71,6 +73,7 @@ export class Exposition {
   }
 }
 
+/** A label may hold text of another process, and the format has no escapes for control characters. */
 function escape(text: string): string {
-  return text.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n');
+  return printable(text).replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n');
 }

@@ -137,6 +137,11 @@ export class NodeMonitor implements HealthSource {
       'Whether this node leads a quorum, or hears a leader that does.',
       role === 'leader' ? election.hasQuorum : election.isHappy,
     );
+    out.gauge(
+      'omnikv_is_taking_over',
+      'Whether this node leads a quorum, but does not serve yet.',
+      role === 'leader' && election.hasQuorum && !isServing,
+    );
     out.counter(
       'omnikv_leader_changes_total',
       'Elections and hand-overs that this node has seen, including its first leader.',

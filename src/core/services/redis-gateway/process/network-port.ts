@@ -5,6 +5,7 @@ import type { Server as TlsServer, TLSSocket } from 'node:tls';
 
 import {
   ensureAuthority,
+  expiryOf,
   issueServerCertificate,
   readAuthority,
   readServerCertificate,
@@ -145,8 +146,7 @@ export class NetworkPort {
       });
     this.#tls.setSecureContext(context);
     if (this.#options.network.tls?.kind !== 'files') return;
-    const { X509Certificate } = process.getBuiltinModule('node:crypto');
-    this.certificateExpiresAt = Date.parse(new X509Certificate(certificate.cert).validTo);
+    this.certificateExpiresAt = expiryOf(certificate);
   }
 
   #secured(socket: TLSSocket): void {

@@ -1,0 +1,92 @@
+/** Waits for a leader, and tells a cluster without one from nodes that are slow to answer. */
+
+import { OmnikvError } from '../../../base/errors.js';
+import type { FlexibleQuorum } from '../../../base/membership.js';
+import { nowMs } from '../../../io/platform/node/real-time.js';
+import { membersInForce, quorumSizeOf } from './current-members.js';
+import type { ManagedCluster, NodeAnswer, NodeState } from './managed-cluster.js';
+import { askUntil, servingLeader } from './node-contact.js';
+
+export interface FoundLeader {
+  readonly leader: NodeAnswer;
+  readonly answers: readonly NodeAnswer[];
+}
+
+interface LeaderWait {
+  readonly expectedMs?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+type Asked = Pick<NodeAnswer, 'pid' | 'status'> & { readonly state: NodeState };
+
+/**
+ * Waits up to `timeoutMs` for a leader, because an election may be in progress, and up to
+ * `expectedMs` while nothing is known to prevent one. Throws `noLeaderError` after that time, or at
+ * once if no node is running.
+ */
+export async function findLeader(
+  cluster: ManagedCluster,
+  timeoutMs: number,
+  { expectedMs = timeoutMs, signal }: LeaderWait = {},
+): Promise<FoundLeader> {
+  const untilMs = nowMs() + timeoutMs;
+  return await askUntil(cluster, expectedMs, async (answers, isOver) => {
+    const leader = servingLeader(answers);
+    if (leader !== undefined) return { leader, answers };
+    if (signal?.aborted === true)
+      throw new OmnikvError('OMNIKV_INTERRUPTED', 'the wait for a leader was interrupted');
+    const quorum = await membersInForce(cluster, answers);
+    const asked = answers.map(({ pid, status, process }) => ({ pid, status, state: process.kind }));
+    const running = answers.filter(({ process }) => process.kind === 'running');
+    if (running.length > 0 && !isOver) {
+      const listening = running.filter(({ pid }) => {
+        return !cluster.pids.includes(pid) || cluster.isListening(pid);
+      });
+      const isSlow = listening.length === running.length && silentLeaders(asked, quorum).length > 0;
+      if (nowMs() < untilMs || isSlow || canElect(listening, quorumSizeOf(quorum)))
+        return undefined;
+    }
+    throw noLeaderError(asked, quorum);
+  });
+}
+
+/**
+ * The error for a command that has found no leader. It claims that there is none only if the nodes
+ * that did not answer in time cannot have one.
+ */
+export function noLeaderError(nodes: readonly Asked[], quorum: FlexibleQuorum): OmnikvError {
+  const silent = silentLeaders(nodes, quorum);
+  const running = nodes.filter(({ state }) => state === 'running').length;
+  if (silent.length > 0) {
+    const message = `no leader was found, because node ${silent.join(', ')} did not answer in time; the cluster may be serving`;
+    return new OmnikvError('OMNIKV_NO_QUORUM', message, {
+      suggestions: ['Repeat the command with a longer --timeout.', 'omnikv status'],
+    });
+  }
+  const message = nodes.some(({ state }) => state === 'unreachable')
+    ? `no leader was found: ${running} of ${nodes.length} nodes reachable`
+    : `no node leads: ${running} of ${nodes.length} nodes running`;
+  return new OmnikvError('OMNIKV_NO_QUORUM', message, { suggestions: ['omnikv status'] });
+}
+
+/**
+ * Returns the running nodes that did not answer, if one of them may lead: the nodes that are known
+ * to have no leader leave enough others for a quorum.
+ */
+export function silentLeaders(nodes: readonly Asked[], quorum: FlexibleQuorum): number[] {
+  const silent = nodes.filter(({ state, status }) => state === 'running' && status === undefined);
+  const others = nodes.filter(({ state, status }) => {
+    return state === 'unreachable' || status?.election?.isHappy === true;
+  });
+  const mayLead = silent.length + others.length >= quorum.writeQuorumSize;
+  return mayLead ? silent.map(({ pid }) => pid) : [];
+}
+
+/** Whether one of the running nodes has links without an injected cut to a quorum. */
+function canElect(running: readonly NodeAnswer[], quorumSize: number): boolean {
+  const isCut = (from: NodeAnswer, to: NodeAnswer) =>
+    from.status?.links[String(to.pid)]?.fault?.isCut === true;
+  return running.some(
+    (a) => running.filter((b) => !isCut(a, b) && !isCut(b, a)).length >= quorumSize,
+  );
+}

@@ -1,0 +1,90 @@
+/** How far an upgrade has come, and whether it can be finished or rolled back. This module is pure. */
+
+import { OmnikvError } from '../../../base/errors.js';
+import { HIGHEST_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import { archiveOf } from './archive-health.js';
+import type { ClusterStatus } from './cluster-status.js';
+import { gatewaysOf } from './gateway-overview.js';
+import { storeOf } from './store-usage.js';
+
+/** The first release that reads the data of each feature level, from level 1 on. */
+const FIRST_RELEASES = ['0.1.0', '0.2.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'];
+
+export interface UpgradeOverview {
+  /** Undefined unless a leader serves, because only then is no higher level on its way. */
+  readonly level: number | undefined;
+  readonly highestLevel: number;
+  readonly nodes: readonly NodeRelease[];
+  readonly gateways: readonly { readonly name: string; readonly version: string | undefined }[];
+  /** `unknown` means that no node has a report of the archiver. */
+  readonly archiver: 'none' | 'current' | 'older' | 'unknown';
+}
+
+interface NodeRelease {
+  readonly pid: number;
+  /** This and the next field are undefined if the node did not answer. */
+  readonly version: string | undefined;
+  readonly isOlder: boolean | undefined;
+}
+
+/** Returns undefined for a level of a later release. */
+export function firstReleaseOf(level: number): string | undefined {
+  return FIRST_RELEASES[level - 1];
+}
+
+export function upgradeOf(status: ClusterStatus): UpgradeOverview {
+  const nodes = status.nodes.filter(({ standing }) => standing !== 'removed');
+  const leader = nodes.find(({ pid }) => pid === status.leader)?.status;
+  // A leader of release 0.1.0 reports no store, and knows only level 1.
+  const isKnown = leader !== undefined && leader.isLoading !== true;
+  return {
+    level: isKnown ? (storeOf(status)?.level ?? 1) : undefined,
+    highestLevel: HIGHEST_LEVEL,
+    nodes: nodes.map(({ pid, status: node }) => {
+      const isOlder = node && (node.highestLevel ?? 0) < HIGHEST_LEVEL;
+      return { pid, version: node?.version, isOlder };
+    }),
+    gateways: gatewaysOf(nodes).map(({ name, version }) => ({ name, version })),
+    archiver: archiverOf(status),
+  };
+}
+
+function archiverOf(status: ClusterStatus): UpgradeOverview['archiver'] {
+  const archive = archiveOf(status);
+  if (archive === undefined || archive.isInherited) return 'none';
+  if (archive.reportAgeMs === null || archive.isArchiverOlder === undefined) return 'unknown';
+  return archive.isArchiverOlder ? 'older' : 'current';
+}
+
+/**
+ * Returns why the upgrade must not be finished yet. A node that does not answer may have been rolled
+ * back since the leader last saw it, and an older archiver could add no snapshot at the new level.
+ */
+export function obstacleToFinish({ nodes, archiver }: UpgradeOverview): OmnikvError | undefined {
+  const pidsOf = (isOlder: boolean | undefined) =>
+    nodes.filter((node) => node.isOlder === isOlder).map(({ pid }) => pid);
+  const [older, silent] = [pidsOf(true), pidsOf(undefined)];
+  if (older.length > 0) {
+    return pending(`node ${older.join(', ')} runs an older omnikv`, [
+      'Install this version there, and run: omnikv restart --rolling',
+    ]);
+  }
+  if (silent.length > 0) {
+    return pending(`node ${silent.join(', ')} does not answer, so its release is unknown`, [
+      'omnikv status',
+      `If it is gone for good, run: omnikv member remove ${silent.join(',')}`,
+    ]);
+  }
+  if (archiver === 'none' || archiver === 'current') return undefined;
+  const problem =
+    archiver === 'older' ? 'runs an older omnikv' : 'has not reported, so its release is unknown';
+  return pending(`the archiver ${problem}`, [
+    'Stop it, and start it with this version.',
+    'If the archive was given up, run: omnikv backup --no-archive',
+  ]);
+}
+
+function pending(reason: string, suggestions: readonly string[]): OmnikvError {
+  const message = `the upgrade cannot be finished yet: ${reason}`;
+  return new OmnikvError('OMNIKV_UPGRADE_PENDING', message, { suggestions });
+}

@@ -1,0 +1,58 @@
+import { expect, it } from 'vitest';
+
+import { upgradeLines, upgradeToJson } from '../../../src/cli/views/render-upgrade.js';
+import { OmnikvError } from '../../../src/core/base/errors.js';
+import type { NodeStatus } from '../../../src/core/logic/wire/node-status.js';
+import { finishUpgrade } from '../../../src/core/management/admin/members/finish-upgrade.js';
+import {
+  obstacleToFinish,
+  upgradeOf,
+} from '../../../src/core/management/admin/status/upgrade-overview.js';
+import type { Client } from '../../../src/core/runtime/client/index.js';
+import { labStatus, type Lab } from '../../support/lab-status.js';
+
+/** Three upgraded nodes at level 6, which all report `shared`. */
+function upgradeIn(lab: Partial<Lab> = {}, shared: object = {}) {
+  const upgraded = { version: '0.6.0', highestLevel: 7, store: { level: 6 }, ...shared };
+  const says = [1, 2, 3].map((pid) => [pid, { ...upgraded, ...lab.says?.[pid] }] as const);
+  const all = Object.fromEntries(says) as Record<number, Partial<NodeStatus>>;
+  return upgradeOf(labStatus({ nodes: 3, leader: 1, ...lab, says: all }));
+}
+
+it('an upgrade can be rolled back until it is finished', () => {
+  expect(upgradeLines(upgradeIn()).at(-1)).toContain('possible, to release 0.5.0');
+  expect(upgradeToJson(upgradeIn())).toMatchObject({ canRollBack: true, canFinish: true });
+  const finished = upgradeIn({}, { store: { level: 7 } });
+  expect(upgradeToJson(finished)).toMatchObject({ level: 7, canRollBack: false, canFinish: false });
+});
+
+it('a rollback is not promised without a leader, because the nodes that answer may be behind', () => {
+  const upgrade = upgradeIn({ leader: undefined, down: [1, 2] });
+  expect(upgradeToJson(upgrade)).toMatchObject({ level: null, canRollBack: null });
+  expect(upgradeLines(upgrade).join()).not.toContain('rollback');
+});
+
+it.each<[string, Partial<Lab>, object]>([
+  ['node 2 runs an older omnikv', { says: { 2: { highestLevel: undefined } } }, {}],
+  ['node 3 does not answer', { down: [3] }, {}],
+  ['the archiver runs an older', {}, { archive: { reportAgeMs: 5, isArchiverOlder: true } }],
+  ['the archiver has not reported', {}, { archive: { reportAgeMs: null, isArchiverOlder: true } }],
+])('an upgrade cannot be finished if %s', (reason, lab, shared) => {
+  expect(obstacleToFinish(upgradeIn(lab, shared))?.message).toContain(reason);
+});
+
+it('an older gateway and an inherited archive do not prevent the end of an upgrade', () => {
+  const redis = { id: 'one', report: { state: 'ready', version: '0.5.0' } };
+  const upgrade = upgradeIn({}, { redis, archive: { isInherited: true, reportAgeMs: null } });
+  expect(upgrade.gateways).toEqual([{ name: 'nodes 1, 2, 3', version: '0.5.0' }]);
+  expect(obstacleToFinish(upgrade)).toBeUndefined();
+});
+
+it.each([
+  ['OMNIKV_TIMEOUT', 'OMNIKV_UNKNOWN_OUTCOME'],
+  ['OMNIKV_NO_QUORUM', 'OMNIKV_UNKNOWN_OUTCOME'],
+  ['OMNIKV_NOT_ALLOWED', 'OMNIKV_NOT_ALLOWED'],
+] as const)('a request to finish that fails with %s ends with %s', async (failure, code) => {
+  const client = { send: () => Promise.reject(new OmnikvError(failure, 'failed')) };
+  await expect(finishUpgrade(client as unknown as Client, 7)).rejects.toMatchObject({ code });
+});
