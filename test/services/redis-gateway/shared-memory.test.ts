@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 
 import { DEFAULT_MEMORY_LIMITS } from '../../../src/core/services/redis-gateway/model/memory-limits.js';
-import { GatewayHarness } from './gateway-harness.js';
+import { GatewayHarness, type TestSocket } from './gateway-harness.js';
 import { encodeCommand } from './resp-streams.js';
 
 const KiB = 1024;
@@ -56,4 +56,38 @@ it('drops the queued write of a connection that is gone', async () => {
   harness.isClusterSilent = false;
   await harness.settle();
   expect(harness.requests).toHaveLength(2);
+});
+
+const LARGE_ECHO = encodeCommand('ECHO', 'v'.repeat(1_024 * KiB));
+
+/** Sends the same bytes on all sockets, in interleaved chunks as a network delivers them. */
+async function sendTogether(harness: GatewayHarness, sockets: TestSocket[], bytes: string) {
+  for (let at = 0; at < bytes.length; at += 32 * KiB) {
+    for (const socket of sockets) socket.send(bytes.slice(at, at + 32 * KiB));
+    await harness.settle();
+  }
+}
+
+function isEchoed({ received }: TestSocket): boolean {
+  return received.startsWith(`$${1_024 * KiB}\r\n`);
+}
+
+it('serves large commands in turn that would not fit its memory together (G74)', async () => {
+  const harness = withLimits({ incompleteBytes: 3_000 * KiB });
+  const sockets = Array.from({ length: 8 }, () => harness.connect());
+  await sendTogether(harness, sockets, LARGE_ECHO);
+  expect(sockets.map(isEchoed)).not.toContain(false);
+});
+
+it('lets a large command pass those whose clients have stopped sending (G74)', async () => {
+  const harness = withLimits({ incompleteBytes: 3_500 * KiB });
+  const [stalled, eager] = [[harness.connect(), harness.connect()], harness.connect()];
+  await sendTogether(harness, stalled, LARGE_ECHO.slice(0, 850 * KiB));
+  await sendTogether(harness, [eager], LARGE_ECHO);
+  expect(eager.received).toBe('');
+  harness.scheduler.advance(500);
+  await harness.settle();
+  expect(isEchoed(eager)).toBe(true);
+  await sendTogether(harness, stalled, LARGE_ECHO.slice(850 * KiB));
+  expect(stalled.map(isEchoed)).toEqual([true, true]);
 });

@@ -445,8 +445,14 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     }
     if (this.#phase === 'finishing' && this.#pipeline.isIdle) this.#stopExecuting();
     if (this.#phase === 'flushing' && this.#queue.isEmpty) this.#end();
-    this.#setPaused(this.#phase === 'open' && (this.#hasUnparsedInput || !budget.mayRead(this)));
+    this.#setPaused(this.#phase === 'open' && !this.#mayRead());
     if (this.#waitsForReader()) this.#timers.awaitReader();
+  }
+
+  #mayRead(): boolean {
+    const { budget } = this.#context;
+    if (this.#hasUnparsedInput || !budget.mayRead(this)) return false;
+    return this.#isWaitingToPop() || budget.hasTurn(this);
   }
 
   #waitsForReader(): boolean {

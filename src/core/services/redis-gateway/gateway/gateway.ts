@@ -106,7 +106,7 @@ export class Gateway implements GatewayState {
     const throttle = new LogThrottle(logger, clock);
     this.#context = {
       gateway: this,
-      budget: new MemoryBudget(this.limits),
+      budget: new MemoryBudget(this.limits, scheduler),
       unauthenticated: new Unauthenticated(scheduler),
       scheduler,
       newClientId: () => ++this.#lastClientId,

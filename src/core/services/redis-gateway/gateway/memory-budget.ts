@@ -4,10 +4,16 @@
  * can each stay just below theirs. When memory is short, the user that holds the most pays for it.
  */
 
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
 import type { MemoryLimits } from '../model/memory-limits.js';
 
 /** A user that holds less than this part of a budget does not wait when others have used it up. */
 const MODEST_SHARE = 1 / 8;
+/** Above this part of their limit, incomplete commands take turns. The rest holds one of any size. */
+const CROWDED_SHARE = 1 / 2;
+/** A connection loses its turn if it sends less than this within `TURN_MS`. */
+const MIN_PROGRESS_BYTES = 64 * 1_024;
+const TURN_MS = 250;
 
 export interface MemoryUser {
   /** The serial number of the connection's user. */
@@ -16,7 +22,7 @@ export interface MemoryUser {
   abandonCommand(): void;
   /** Closes the connection, and discards its unread replies. */
   evict(): void;
-  /** Continues reading after `mayRead` returned false. */
+  /** Continues reading after `mayRead` or `hasTurn` returned false. */
   wake(): void;
 }
 
@@ -75,9 +81,16 @@ export class MemoryBudget {
   readonly #unanswered: Ledger;
   readonly #unread: Ledger;
   readonly #waiting = new Set<MemoryUser>();
+  readonly #scheduler: Scheduler;
+  /** The connections that wait for an older incomplete command of their user. */
+  readonly #queued = new Set<MemoryUser>();
+  /** The size of each incomplete command at the last check, and whether it had stopped growing. */
+  readonly #progress = new Map<MemoryUser, { bytes: number; isStalled: boolean }>();
+  #timer: Timer | undefined;
 
-  constructor(limits: MemoryLimits) {
+  constructor(limits: MemoryLimits, scheduler: Scheduler) {
     this.#limits = limits;
+    this.#scheduler = scheduler;
     this.#incomplete = new Ledger(limits.reservedBytes);
     this.#unanswered = new Ledger(limits.reservedBytes);
     this.#unread = new Ledger(limits.reservedBytes);
@@ -90,12 +103,29 @@ export class MemoryBudget {
    */
   setIncomplete(user: MemoryUser, bytes: number): void {
     const ledger = this.#incomplete;
+    const { size } = ledger.holders;
     ledger.set(user, bytes);
     while (ledger.totalBytes > this.#limits.incompleteBytes) {
       const [oldest] = ledger.holdersOfLargestUser()[0]!;
       ledger.set(oldest, 0);
+      this.#progress.delete(oldest);
       oldest.abandonCommand();
     }
+    if (ledger.holders.size >= size) return;
+    this.#progress.delete(user);
+    this.#passTurns();
+  }
+
+  /**
+   * Many large commands that arrive together would all stay incomplete until one is rejected. They are
+   * therefore read one after another, oldest first (G74). If this returns false, `user.wake` is called
+   * when the connection's turn has come.
+   */
+  hasTurn(user: MemoryUser): boolean {
+    if (!this.#isBehindAnother(user)) return true;
+    this.#queued.add(user);
+    this.#timer ??= this.#scheduler.after(TURN_MS, () => this.#checkProgress());
+    return false;
   }
 
   /** Records the size of the commands that wait for their replies. */
@@ -142,9 +172,46 @@ export class MemoryBudget {
 
   release(user: MemoryUser): void {
     this.#waiting.delete(user);
+    this.#queued.delete(user);
     this.setUnread(user, 0);
     this.setIncomplete(user, 0);
     this.setUnanswered(user, 0);
+  }
+
+  #isBehindAnother(connection: MemoryUser): boolean {
+    const { totalBytes, holders } = this.#incomplete;
+    if (totalBytes <= CROWDED_SHARE * this.#limits.incompleteBytes || !holders.has(connection))
+      return false;
+    for (const [holder, { user }] of holders) {
+      if (holder === connection) break;
+      if (user === connection.user && this.#progress.get(holder)?.isStalled !== true) return true;
+    }
+    return false;
+  }
+
+  /** A client that sends slowly, or leaves its transaction open, must not hold up the others. */
+  #checkProgress(): void {
+    for (const [holder, { bytes }] of this.#incomplete.holders) {
+      const before = this.#progress.get(holder)?.bytes ?? -Infinity;
+      const isPaused = this.#queued.has(holder) || this.#waiting.has(holder);
+      this.#progress.set(holder, {
+        bytes,
+        isStalled: !isPaused && bytes < before + MIN_PROGRESS_BYTES,
+      });
+    }
+    this.#timer = this.#scheduler.after(TURN_MS, () => this.#checkProgress());
+    this.#passTurns();
+  }
+
+  #passTurns(): void {
+    for (const connection of this.#queued) {
+      if (this.#isBehindAnother(connection)) continue;
+      this.#queued.delete(connection);
+      connection.wake();
+    }
+    if (this.#queued.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
   }
 
   #isInputFull({ user }: MemoryUser): boolean {
