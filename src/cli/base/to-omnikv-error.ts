@@ -6,6 +6,11 @@
  * else is a bug and is reported as OMNIKV_INTERNAL, without a stack trace.
  */
 
+import {
+  nodeNamedIn,
+  oclifFlagProblemIn,
+  oclifMissingFlagIn,
+} from '../../core/base/error-texts.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { systemError } from '../../core/base/system-error.js';
 import { nearest } from '../../core/base/text.js';
@@ -53,7 +58,7 @@ export function toOmnikvError(thrown: unknown, facts: CommandFacts = NO_COMMAND)
  * pasted.
  */
 function withNode(error: OmnikvError): OmnikvError {
-  const pid = /^node (\d+)\b/.exec(error.message)?.[1];
+  const pid = nodeNamedIn(error.message);
   if (pid === undefined || !error.suggestions.some((text) => /\bNODE\b/.test(text))) return error;
   const suggestions = error.suggestions.map((text) => text.replaceAll(/\bNODE\b/g, pid));
   return new OmnikvError(error.code, error.message, { suggestions, cause: error });
@@ -64,10 +69,10 @@ function withNode(error: OmnikvError): OmnikvError {
  * messages.
  */
 function withoutParserNoise(error: OmnikvError, facts: CommandFacts): OmnikvError {
-  const match = /^Parsing (--\S+) \n\t([^]*)\nSee more help with --help$/.exec(error.message);
+  const problem = oclifFlagProblemIn(error.message);
   const isUsage = error.code === 'OMNIKV_USAGE';
-  if (match === null && !(isUsage && error.suggestions.length === 0)) return error;
-  const message = match === null ? error.message : `${match[1] ?? ''}: ${match[2] ?? ''}`;
+  if (problem === undefined && !(isUsage && error.suggestions.length === 0)) return error;
+  const message = problem ?? error.message;
   const suggestions = error.suggestions.length > 0 ? error.suggestions : helpSuggestions(facts);
   return new OmnikvError(error.code, message, { suggestions, cause: error });
 }
@@ -102,7 +107,7 @@ function describeParseError(thrown: Error, facts: CommandFacts): ParseErrorText 
     };
   }
   const plain = thrown.message.replaceAll(/\u001b\[[0-9;]*m/g, '');
-  const required = /Missing required flag (\S+)/.exec(plain)?.[1];
+  const required = oclifMissingFlagIn(plain);
   if (required !== undefined) {
     return { message: `${facts.command} needs --${required}`, hints: [] };
   }

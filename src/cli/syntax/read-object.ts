@@ -6,6 +6,7 @@
  * responses. A bare string is rejected, because "5" could mean the number or the text.
  */
 
+import { jsonPositionIn } from '../../core/base/error-texts.js';
 import type { Value } from '../../core/runtime/client/index.js';
 import { nearest } from '../../core/base/text.js';
 import { parseSize, parseTtl } from '../base/units.js';
@@ -113,7 +114,7 @@ function readJson(line: string): JsonObject {
     const parsed: unknown = JSON.parse(line);
     if (isJsonObject(parsed)) return parsed;
   } catch (error) {
-    at = Number(/at position (\d+)/.exec(String(error))?.[1] ?? line.trimEnd().length);
+    at = jsonPositionIn(String(error)) ?? line.trimEnd().length;
   }
   throw new LineError(at, 'this is not a JSON object', ['{"op":"put","key":"a","value":5}']);
 }

@@ -7,6 +7,7 @@
  */
 
 import type { ErrorId } from './errors.js';
+import { READ_ONLY_ADVICE } from './system-error.js';
 
 export const SUPERVISORS = ['systemd', 'kubernetes', 'container', 'other'] as const;
 
@@ -97,6 +98,8 @@ function waysOf({ supervisor, name, hasMembers }: Supervision): Ways {
 /** A command that acts on the processes of nodes, and not on the Redis gateway or another directory. */
 const PROCESS_COMMAND =
   /(?<![\w/-])omnikv (start|recover|stop|restart)\b(?! redis| without| --dir| --foreground| --check| &&)( --rolling)?(?: (?:\d+(?:[, ]\d+)*|NODE)\b)?/g;
+export const NODE_PORT_ADVICE =
+  "Stop the other program, or change listen in the node's configuration file.";
 /** How a spawned node gets a larger heap. */
 export const HEAP_SETTING = 'OMNIKV_NODE_OPTIONS=--max-old-space-size=MEGABYTES';
 const V8_FLAG = /OMNIKV_NODE_OPTIONS=(--[\w=-]+)(?: omnikv start)?/g;
@@ -161,10 +164,8 @@ export function fitSuggestions(
     return ['Give the claims a storage class with block volumes, instead of NFS or SMB.'];
   }
   return suggestions.map((text) => {
-    if (text.startsWith('That file system is read-only'))
-      return `${text} ${makeWritable ?? ''}`.trim();
-    const isNodePort = code === 'OMNIKV_PORT_IN_USE' && text.includes("node's configuration");
-    return isNodePort && hasMembers
+    if (text === READ_ONLY_ADVICE) return `${text} ${makeWritable ?? ''}`.trim();
+    return text === NODE_PORT_ADVICE && hasMembers
       ? 'Stop the other program, or change the port in --members.'
       : text;
   });

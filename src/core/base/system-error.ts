@@ -6,11 +6,13 @@ import { isError, OmnikvError, reasonOf } from './errors.js';
 
 const ACCESS =
   'Check the owner and the permissions of that path (ls -ld), and which user runs omnikv.';
+export const READ_ONLY_ADVICE =
+  'That file system is read-only: mount it writable, or use another directory.';
 const ADVICE: Readonly<Record<string, string>> = {
   ENOSPC: 'Free space on the disk of that file. If a node has stopped, omnikv recover restarts it.',
   EDQUOT: 'Free space, or raise the quota. If a node has stopped, omnikv recover restarts it.',
   EIO: 'The disk or its connection has failed; dmesg has details. If a node has stopped, run omnikv recover once the disk works.',
-  EROFS: 'That file system is read-only: mount it writable, or use another directory.',
+  EROFS: READ_ONLY_ADVICE,
   EACCES: ACCESS,
   EPERM: ACCESS,
   ENFILE: 'The system has too many open files: close programs, or raise fs.file-max.',
@@ -26,6 +28,11 @@ const ADVICE: Readonly<Record<string, string>> = {
 /** Whether a call failed because the disk is full or a disk quota is exhausted. */
 export function isOutOfSpace(error: unknown): boolean {
   return isError(error) && 'code' in error && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
+}
+
+/** Whether a connection failed because no server listens at its port or socket file. */
+export function hasNoListener({ code }: NodeJS.ErrnoException): boolean {
+  return code === 'ECONNREFUSED' || code === 'ENOENT';
 }
 
 /** Errnos that indicate a resource limit of the process rather than a disk problem. */

@@ -5,4 +5,17 @@
 
 export class DecodeFailure extends Error {
   override readonly name = 'DecodeFailure';
+
+  /** Input is `unsupported` if it has a code or a version that a later omnikv may have defined. */
+  constructor(
+    message: string,
+    readonly kind: 'malformed' | 'unsupported' = 'malformed',
+  ) {
+    super(message);
+  }
+}
+
+/** `what` names the field and its value, such as "chunk kind 9". */
+export function notKnown(what: string): DecodeFailure {
+  return new DecodeFailure(`${what} is not known`, 'unsupported');
 }

@@ -12,14 +12,23 @@ import { DecodeFailure } from './decode-failure.js';
 export interface ProtocolError {
   readonly code: 'OMNIKV_PROTOCOL';
   readonly reason: string;
+  /** The input may be intact, but comes from a later version. */
+  readonly isUnsupported?: true;
 }
 
 export type Decoded<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: ProtocolError };
 
-export function protocolError(reason: string): ProtocolError {
-  return { code: 'OMNIKV_PROTOCOL', reason };
+export function protocolError(
+  reason: string,
+  kind: DecodeFailure['kind'] = 'malformed',
+): ProtocolError {
+  return {
+    code: 'OMNIKV_PROTOCOL',
+    reason,
+    ...(kind === 'unsupported' && { isUnsupported: true }),
+  };
 }
 
 interface ItemFormat<T> {
@@ -47,7 +56,7 @@ export function decodeEach<T>(
       if (count > maxItems) throw new DecodeFailure(`more than ${maxItems} items in a frame`);
       item = read(reader);
     } catch (error) {
-      if (error instanceof DecodeFailure) return protocolError(error.message);
+      if (error instanceof DecodeFailure) return protocolError(error.message, error.kind);
       throw error;
     }
     take(item);
@@ -67,7 +76,8 @@ export function decodeAll<T>(
     reader.expectEnd();
     return { ok: true, value };
   } catch (error) {
-    if (error instanceof DecodeFailure) return { ok: false, error: protocolError(error.message) };
+    if (error instanceof DecodeFailure)
+      return { ok: false, error: protocolError(error.message, error.kind) };
     throw error;
   }
 }

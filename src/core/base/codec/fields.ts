@@ -9,7 +9,7 @@
 import { MAX_PID } from '../limits.js';
 import type { ByteReader } from './byte-reader.js';
 import type { ByteWriter } from './byte-writer.js';
-import { DecodeFailure } from './decode-failure.js';
+import { notKnown } from './decode-failure.js';
 
 export interface Field<T> {
   write(writer: ByteWriter, value: T): void;
@@ -82,7 +82,7 @@ export function oneOf<Name extends string>(
     read: (reader) => {
       const number = reader.u8();
       const name = names[number];
-      if (name === undefined) throw new DecodeFailure(`${what} ${number} is not known`);
+      if (name === undefined) throw notKnown(`${what} ${number}`);
       return name;
     },
   };

@@ -2,7 +2,7 @@
 
 import type { ByteReader } from '../../base/codec/byte-reader.js';
 import { ByteWriter } from '../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import { notKnown } from '../../base/codec/decode-failure.js';
 import { decodeAll } from '../../base/codec/decoded.js';
 import type { Field } from '../../base/codec/fields.js';
 import { OmnikvError } from '../../base/errors.js';
@@ -13,7 +13,7 @@ const FORMAT = 1;
 export function messageCodec<T>(field: Field<T>, failure: string) {
   const read = (reader: ByteReader): T => {
     const format = reader.uint();
-    if (format !== FORMAT) throw new DecodeFailure(`format ${format} is not known`);
+    if (format !== FORMAT) throw notKnown(`format ${format}`);
     return field.read(reader);
   };
   return {

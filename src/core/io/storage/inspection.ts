@@ -25,7 +25,7 @@ import { LogWalk, type SegmentBytes } from './recovery/log-walk.js';
 import { describeEnd, listSegments } from './recovery/recovery.js';
 import type { SegmentName } from './format/segment-header.js';
 import { EMPTY_STATE } from './format/stored-state.js';
-import { missingSnapshot, withIo } from './format/storage-errors.js';
+import { DamageError, missingSnapshot, withIo } from './format/storage-errors.js';
 
 /** A storage operation whose entries are still encoded. */
 export type InspectedOperation = StorageOperation<Uint8Array>;
@@ -151,8 +151,7 @@ function readUnlessGone(
 export function problemOf(error: unknown, file: string): LogProblem | undefined {
   const codes: readonly string[] = ['OMNIKV_CORRUPT_DATA', 'OMNIKV_IDENTITY_MISMATCH'];
   if (!(error instanceof OmnikvError) || !codes.includes(error.code)) return undefined;
-  const offset = / at offset (\d+): /.exec(error.message)?.[1];
-  return { file, offset: Number(offset ?? 0), what: error.message };
+  return { file, offset: error instanceof DamageError ? error.offset : 0, what: error.message };
 }
 
 /** Yields the segment, its records and its end, and returns that last item. */

@@ -188,7 +188,7 @@ export class ClientConnection {
   #dialError(failure: DialFailure): OmnikvError {
     const { pid, endpoint } = this.#options;
     const isOneCause = failure.kind === 'unreachable' && this.#options.detour === undefined;
-    const isDown = isOneCause && NO_LISTENER.test(failure.detail);
+    const isDown = isOneCause && failure.hasNoListener === true;
     const reason = isDown ? 'nothing listens there' : failure.detail;
     const address = endpoint.kind === 'unix' ? endpoint.path : formatEndpoint(endpoint);
     return new OmnikvError(
@@ -199,11 +199,6 @@ export class ClientConnection {
     );
   }
 }
-
-/**
- * Matches connect errors that mean no server is listening. Node's text for them repeats the path.
- */
-const NO_LISTENER = /\b(?:ECONNREFUSED|ENOENT)\b/;
 
 const ERROR_OF_FAILURE = {
   unreachable: 'OMNIKV_UNREACHABLE',

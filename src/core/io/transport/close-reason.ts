@@ -2,7 +2,7 @@
 
 export type CloseReason =
   /** The other end closed the connection or stopped answering probes, or the socket failed. */
-  | { readonly kind: 'disconnected'; readonly detail: string | undefined }
+  | { readonly kind: 'disconnected'; readonly detail: string | undefined; readonly cause?: Error }
   /** The other end sent a malformed frame, or a kind of frame that is not allowed here (N5). */
   | { readonly kind: 'protocolError'; readonly detail: string }
   /** The other end read too slowly, and too much output was buffered for it (R3, R4). */

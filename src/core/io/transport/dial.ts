@@ -22,6 +22,7 @@ import {
   NETWORK_HANDSHAKE_TIMEOUT_MS,
 } from '../../base/limits.js';
 import { differenceOf, type Membership } from '../../base/membership.js';
+import { hasNoListener } from '../../base/system-error.js';
 import type { Scheduler } from '../platform/ports/index.js';
 import type { Acceptance, Hello, HelloReply, RejectionReason } from '../../logic/wire/index.js';
 import { decodeHelloReply, encodeHello, FRAME_KIND } from '../../logic/wire/index.js';
@@ -64,8 +65,13 @@ const FROZEN =
   'although its host accepts connections; the process may be paused, or blocked by a stalled disk';
 
 export type DialFailure =
-  /** `isFrozen` says that the host accepted the TCP connection, and the process stayed silent. */
-  | { readonly kind: 'unreachable'; readonly detail: string; readonly isFrozen?: true }
+  | {
+      readonly kind: 'unreachable';
+      readonly detail: string;
+      /** The host accepted the TCP connection, and the process stayed silent. */
+      readonly isFrozen?: true;
+      readonly hasNoListener?: boolean | undefined;
+    }
   /** Another cluster or another node answered. */
   | { readonly kind: 'wrongNode'; readonly detail: string }
   /** This end has no certificate, or does not accept that of the other end. */
@@ -180,7 +186,12 @@ function connectToNode(
     },
     onFailed(error) {
       if (isNotTls(error)) fail({ kind: 'certificate', detail: 'it does not speak TLS 1.3' });
-      else fail({ kind: 'unreachable', detail: describeTlsError(error) });
+      else
+        fail({
+          kind: 'unreachable',
+          detail: describeTlsError(error),
+          hasNoListener: hasNoListener(error),
+        });
     },
   });
   const atNode = expecting(hello.to, (socket, to) => greet(socket, { ...hello, to }));
@@ -238,5 +249,10 @@ function checkReply(
 function fromCloseReason(reason: CloseReason): DialFailure {
   if (reason.kind === 'protocolError') return { kind: 'protocolError', detail: reason.detail };
   const detail = 'detail' in reason ? reason.detail : undefined;
-  return { kind: 'unreachable', detail: detail ?? 'closed before the handshake' };
+  const cause = reason.kind === 'disconnected' ? reason.cause : undefined;
+  return {
+    kind: 'unreachable',
+    detail: detail ?? 'closed before the handshake',
+    hasNoListener: cause && hasNoListener(cause),
+  };
 }

@@ -83,7 +83,9 @@ export class FrameSocket {
     this.#limits = options;
     socket.on('data', (chunk: Uint8Array) => this.#receive(chunk));
     socket.on('drain', () => this.#handlers?.onDrain?.());
-    socket.on('error', (error) => this.close({ kind: 'disconnected', detail: error.message }));
+    socket.on('error', (error) =>
+      this.close({ kind: 'disconnected', detail: error.message, cause: error }),
+    );
     // Half-open connections are not used: once the other end finishes, buffered output is useless.
     socket.on('end', () => this.close({ kind: 'disconnected', detail: undefined }));
     socket.on('close', () => this.#closed());

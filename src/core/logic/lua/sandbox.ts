@@ -1,6 +1,7 @@
 /** Compiles scripts, and runs them among read-only globals. */
 
 import { assert } from '../../base/assert.js';
+import { saysEngineLimit } from '../../base/error-texts.js';
 import { CJSON } from './codecs/cjson.js';
 import { CMSGPACK } from './codecs/cmsgpack.js';
 import { STRUCT } from './codecs/struct.js';
@@ -111,15 +112,13 @@ function failOnUnknownGlobal(args: Value[]): never {
   fail(`Script attempted to access nonexistent global variable '${beforeZero(name)}'`);
 }
 
-const ENGINE_LIMIT = /^(Maximum call stack size exceeded|Invalid (string|array) length)/;
-
 function guarded<Success>(meter: Meter, action: () => Success): Outcome<Success> {
   const { depth, height } = stack;
   try {
     const value = withMeter(meter, () => protect(action));
     return value instanceof LuaError ? { kind: 'error', error: value } : { kind: 'done', value };
   } catch (error) {
-    if (!(error instanceof RangeError && ENGINE_LIMIT.test(error.message))) throw error;
+    if (!(error instanceof RangeError && saysEngineLimit(error.message))) throw error;
     return { kind: 'exhausted', reason: error.message };
   } finally {
     stack.depth = depth;

@@ -9,7 +9,7 @@ import {
   readByteString,
   type ByteString,
 } from '../../base/codec/byte-string.js';
-import { check, type Meter } from './format.js';
+import { check, TruncatedError, type Meter } from './format.js';
 import { decompress } from './lzf.js';
 
 export interface ByteSource {
@@ -29,8 +29,6 @@ const FIRST_SPECIAL = 0xc0;
 const COMPRESSED = 0xc3;
 const SCRATCH = new DataView(new ArrayBuffer(8));
 const NO_BYTES = new Uint8Array(0);
-
-export const ENDS_EARLY = 'the data ends too early';
 
 export class Cursor {
   /** The caller may move it back to a position that it has passed. */
@@ -54,7 +52,7 @@ export class Cursor {
   }
 
   skip(sizeBytes: number): void {
-    check(sizeBytes <= this.remainingBytes, ENDS_EARLY);
+    if (sizeBytes > this.remainingBytes) throw new TruncatedError();
     this.meter.charge(READ_WORK);
     this.position += sizeBytes;
   }
@@ -181,7 +179,7 @@ export class Cursor {
     if (at >= 0 && at + sizeBytes <= this.#window.length) return at;
     this.#window = fastViewOf(this.#source!.read(position, Math.max(sizeBytes, WINDOW_BYTES)));
     this.#windowPosition = position;
-    check(this.#window.length >= sizeBytes, ENDS_EARLY);
+    if (this.#window.length < sizeBytes) throw new TruncatedError();
     return 0;
   }
 }

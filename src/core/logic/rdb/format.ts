@@ -71,6 +71,12 @@ export const ENTRY_HAS_SAME_FIELDS = 2;
 /** The bytes are not valid RDB. */
 export class MalformedError extends Error {}
 
+export class TruncatedError extends MalformedError {
+  constructor() {
+    super('the data ends too early');
+  }
+}
+
 /** The bytes may be valid, but use an encoding whose length this reader cannot determine. */
 export class UnknownEncodingError extends Error {}
 

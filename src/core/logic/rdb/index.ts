@@ -3,8 +3,7 @@
  * input as hostile. A collection enters and leaves it as the edits that build it.
  */
 
-export { ENDS_EARLY } from './cursor.js';
-export { MalformedError, UnknownEncodingError } from './format.js';
+export { MalformedError, TruncatedError, UnknownEncodingError } from './format.js';
 export { LISTPACK_FORMS, type ListpackForm } from './packed.js';
 export { librariesInPayload, openPayload, sealPayload } from './payload.js';
 export { FileReader, verifyChecksum, type FileRecord, type KeyRecord } from './read-file.js';

@@ -12,7 +12,7 @@
 
 import type { ByteReader } from '../../base/codec/byte-reader.js';
 import type { ByteWriter } from '../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.js';
 import {
   decodeAll,
   decodeEach,
@@ -131,7 +131,7 @@ export function readRequest(reader: ByteReader): ReceivedRequest {
   const isRelayable = first === RELAYABLE;
   const code = isRelayable ? reader.u8() : first;
   const spec = SPECS_BY_CODE[code];
-  if (spec === undefined) throw new DecodeFailure(`request kind ${code} is not known`);
+  if (spec === undefined) throw notKnown(`request kind ${code}`);
   const from = reader.offset;
   const body = spec.read(reader);
   const isEntry = body.kind === 'execute' && !isRedisRequest(body);

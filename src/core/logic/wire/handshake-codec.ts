@@ -16,12 +16,12 @@
  */
 
 import { assert } from '../../base/assert.js';
+import { notKnown } from '../../base/codec/decode-failure.js';
 import { MAX_HANDSHAKE_BYTES, MAX_PID } from '../../base/limits.js';
 import type { Membership } from '../../base/membership.js';
 import type { ConfigurationId, LogIndex, Pid } from '../omnipaxos/model/ballot.js';
 import type { ByteReader } from '../../base/codec/byte-reader.js';
 import type { ByteWriter } from '../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../base/codec/decode-failure.js';
 import type { Decoded } from '../../base/codec/decoded.js';
 import { decodeAll } from '../../base/codec/decoded.js';
 import { oneOf, pid, record, u8, uint, uintUpTo, type Field } from '../../base/codec/fields.js';
@@ -209,7 +209,7 @@ function readHelloReply(reader: ByteReader): HelloReply {
     const membership = said.version >= MEMBERSHIP_VERSION ? readMembership(reader) : undefined;
     return { kind: 'accepted', ...said, membership };
   }
-  if (kind !== REPLY.rejected) throw new DecodeFailure(`handshake reply ${kind} is not known`);
+  if (kind !== REPLY.rejected) throw notKnown(`handshake reply ${kind}`);
   return {
     kind: 'rejected',
     reason: reason.read(reader),

@@ -24,7 +24,7 @@ import type { LogSlice, Message, MessageBody } from '../omnipaxos/model/messages
 import type { ByteReader } from '../../base/codec/byte-reader.js';
 import type { ByteWriter } from '../../base/codec/byte-writer.js';
 import { crc32 } from '../../base/codec/checksum.js';
-import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.js';
 import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
 import {
   bool,
@@ -262,7 +262,7 @@ function readEntries(reader: ByteReader): readonly Uint8Array[] {
   for (let i = 0; i < count; i++) {
     const entryKind = reader.u8();
     if (entryKind !== NORMAL_ENTRY) {
-      throw new DecodeFailure(`entry kind ${entryKind} is not known`);
+      throw notKnown(`entry kind ${entryKind}`);
     }
     const length = reader.uintUpTo(MAX_RECORD_BYTES, 'entry length');
     const offset = reader.offset;

@@ -7,7 +7,7 @@
  */
 
 import type { ByteReader } from '../../base/codec/byte-reader.js';
-import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import { notKnown } from '../../base/codec/decode-failure.js';
 import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
 import { MAX_MESSAGE_BYTES, writeMessage } from '../../base/codec/message-text.js';
 import { isErrorId, OmnikvError } from '../../base/errors.js';
@@ -44,7 +44,7 @@ export function decodePskReply(body: Uint8Array): Decoded<Uint8Array | OmnikvErr
   return decodeAll(body, (reader) => {
     const kind = reader.u8();
     if (kind === REPLY.error) return readError(reader);
-    if (kind !== REPLY.payload) throw new DecodeFailure(`reply ${kind} is not known`);
+    if (kind !== REPLY.payload) throw notKnown(`reply ${kind}`);
     return reader.fixedBytes(reader.uintUpTo(MAX_PSK_FRAME_BYTES, 'payload'));
   });
 }

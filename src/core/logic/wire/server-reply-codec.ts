@@ -29,7 +29,7 @@ import type {
   ServerReplyBody,
   ValueWithTtl,
 } from './client-messages.js';
-import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.js';
 import type { Decoded } from '../../base/codec/decoded.js';
 import { decodeAll, decodeEach, type ProtocolError } from '../../base/codec/decoded.js';
 import {
@@ -145,7 +145,7 @@ export const REPLIES: ReplyTable = {
     },
     read: (reader) => {
       const code = reader.text(MAX_ERROR_ID_BYTES, 'error id');
-      if (!isErrorId(code)) throw new DecodeFailure('an error id that is not known');
+      if (!isErrorId(code)) throw new DecodeFailure('an error id that is not known', 'unsupported');
       const message = reader.text(MAX_MESSAGE_BYTES, 'message');
       return { kind: 'refused', code, message, leader: reader.uintUpTo(MAX_PID, 'leader') };
     },
@@ -275,7 +275,7 @@ export function readReply(reader: ByteReader): ServerReply {
   const id = reader.uint();
   const code = reader.u8();
   const codec = CODECS_BY_CODE[code];
-  if (codec === undefined) throw new DecodeFailure(`reply kind ${code} is not known`);
+  if (codec === undefined) throw notKnown(`reply kind ${code}`);
   return { id, body: codec.read(reader) };
 }
 

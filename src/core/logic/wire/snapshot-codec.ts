@@ -58,7 +58,7 @@ import { readU32, writeU32 } from '../../base/codec/fixed-width.js';
 import { crc32, crc32OfRange, joinCrc32 } from '../../base/codec/checksum.js';
 import { configuration } from '../kv/operations/command-codec.js';
 import { machineNameField } from '../kv/operations/machine.js';
-import { DecodeFailure } from '../../base/codec/decode-failure.js';
+import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.js';
 import { decodeAll, protocolError, type Decoded } from '../../base/codec/decoded.js';
 import { optional, record, uint, uintUpTo } from '../../base/codec/fields.js';
 import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.js';
@@ -310,14 +310,15 @@ export function readChunkHeader(bytes: Uint8Array, offset = 0): ChunkHeader | un
 
 /** Verifies and decodes a chunk. Decoded rows are views of `chunk`. */
 export function decodeChunk(chunk: Uint8Array): Decoded<SnapshotPart> {
-  const refuse = (reason: string): Decoded<SnapshotPart> => ({
+  const refuse = (reason: string, kind?: DecodeFailure['kind']): Decoded<SnapshotPart> => ({
     ok: false,
-    error: protocolError(reason),
+    error: protocolError(reason, kind),
   });
   const header = chunk.length < CHUNK_HEADER_BYTES ? undefined : readChunkHeader(chunk);
   if (header?.sizeBytes !== chunk.length) return refuse('a chunk with a damaged header');
   const layout = chunk[20]! | (chunk[21]! << 8);
-  if (layout !== SNAPSHOT_LAYOUT) return refuse(`layout ${layout} is not known to this version`);
+  if (layout !== SNAPSHOT_LAYOUT)
+    return refuse(`layout ${layout} is not known to this version`, 'unsupported');
   const body = chunk.subarray(CHUNK_HEADER_BYTES, CHUNK_HEADER_BYTES + readU32(chunk, 0));
   const padding = chunk.subarray(CHUNK_HEADER_BYTES + body.length);
   if (crc32(body) !== header.bodyCrc || padding.some((byte) => byte !== 0)) {
@@ -423,7 +424,7 @@ function readBody(reader: ByteReader, kind: number): SnapshotPart {
     case KIND.end:
       return { kind: 'end', chunkCount: reader.uint(), digest: reader.uint() };
     default:
-      throw new DecodeFailure(`chunk kind ${kind} is not known`);
+      throw notKnown(`chunk kind ${kind}`);
   }
 }
 
@@ -432,7 +433,7 @@ function readHead(reader: ByteReader): SnapshotHead {
   if (hexOf(magic) !== hexOf(MAGIC)) throw new DecodeFailure('not a snapshot: wrong magic number');
   const version = reader.uint();
   if (version < BASE_VERSION || version > OPERATOR_VERSION) {
-    throw new DecodeFailure(`version ${version} of snapshots is not known`);
+    throw notKnown(`version ${version} of snapshots`);
   }
   return {
     kind: 'head',

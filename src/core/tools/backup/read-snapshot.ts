@@ -3,9 +3,10 @@
  * one chunk of the file, such as the head or a batch of keys.
  */
 
+import type { ProtocolError } from '../../base/codec/decoded.js';
 import { OmnikvError } from '../../base/errors.js';
 import type { FileHandle, FileSystem } from '../../io/platform/ports/index.js';
-import { unsupportedFormat, withIo } from '../../io/storage/format/storage-errors.js';
+import { DamageError, unsupportedFormat, withIo } from '../../io/storage/format/storage-errors.js';
 import {
   CHUNK_HEADER_BYTES,
   readChunkHeader,
@@ -47,11 +48,11 @@ export function* readOpenSnapshot(
     if (header === undefined) throw notWhole(path, position, head.length < CHUNK_HEADER_BYTES);
     const chunk = read(position, header.sizeBytes);
     const decoded = decoder.decode(chunk);
-    if (!decoded.ok) throw refused(path, position, decoded.error.reason);
+    if (!decoded.ok) throw refused(path, position, decoded.error);
     position += header.sizeBytes;
     const part = decoded.value;
     if (part.kind === 'end' && read(position, 1).length > 0) {
-      throw damaged(`${path} at offset ${position}: bytes follow the end of the state`);
+      throw damaged(path, position, 'bytes follow the end of the state');
     }
     yield { snapshotIdx: decoder.snapshotIdx, part, chunk };
     if (part.kind === 'end') return;
@@ -70,21 +71,23 @@ function notWhole(path: string, position: number, isShort: boolean): OmnikvError
       },
     );
   }
-  return damaged(
-    `${path} at offset ${position}: ${isShort ? 'the file ends too early' : 'damaged'}`,
-  );
+  return damaged(path, position, isShort ? 'the file ends too early' : 'damaged');
 }
 
 /**
  * An intact chunk with unknown content comes from a later version, and is not reported as damage.
  */
-function refused(path: string, position: number, reason: string): OmnikvError {
-  if (reason.includes('not known')) return unsupportedFormat(path, reason);
-  return damaged(`${path} at offset ${position}: ${reason}`);
+function refused(
+  path: string,
+  position: number,
+  { reason, isUnsupported }: ProtocolError,
+): OmnikvError {
+  if (isUnsupported === true) return unsupportedFormat(path, reason);
+  return damaged(path, position, reason);
 }
 
-function damaged(message: string): OmnikvError {
-  return new OmnikvError('OMNIKV_CORRUPT_DATA', message, {
+function damaged(path: string, position: number, what: string): OmnikvError {
+  return new DamageError(path, position, what, {
     suggestions: ['Use another copy of this file, or an earlier backup: this one is not whole.'],
   });
 }

@@ -8,6 +8,7 @@
 import { TextDecoder } from 'node:util';
 import { Tokenizer, TokenizerError, TokenType } from '@streamparser/json';
 
+import { unexpectedCharacterIn } from '../../base/error-texts.js';
 import { findOpenQuote, SpanningString } from './json-string.js';
 import { FormatError, MAX_RECORD_LENGTH, quoted } from './record.js';
 
@@ -176,7 +177,7 @@ export class JsonParser {
       this.#tokenizer.write(piece);
     } catch (error) {
       if (!(error instanceof TokenizerError)) throw error;
-      const found = /^Unexpected "(.)"/s.exec(error.message)?.[1];
+      const found = unexpectedCharacterIn(error.message);
       throw this.#unexpected(found === undefined || found > '~' ? 'character' : quoted(found));
     }
     this.#checkSize();

@@ -1,5 +1,6 @@
 /** Classifies the errors of AWS's client, and names the setting that the user has to correct. */
 
+import { saysWrongRegion } from '../../base/error-texts.js';
 import { printable } from '../../base/text.js';
 import { StoreError, type StoreFailure } from './store.js';
 
@@ -94,7 +95,7 @@ function diagnose(error: ClientError, detail: string, settings: Settings): Diagn
     const reason = `${server} ${status === undefined ? 'cannot be reached' : `answers ${status}`}`;
     return ['unavailable', `${reason} (${detail})`, `Check ${address}, or try again later.`];
   }
-  if (/PermanentRedirect|LocationConstraint|region/i.test(`${name} ${message}`)) {
+  if (saysWrongRegion(`${name} ${message}`)) {
     const actual = error.Region ?? error.$response?.headers?.['x-amz-bucket-region'];
     const advice = `Set AWS_REGION to ${actual ?? "the bucket's region"}.`;
     return ['rejected', `the bucket ${bucket} is not in the region ${region}`, advice];

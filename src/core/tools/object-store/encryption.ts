@@ -1,5 +1,6 @@
 /** Encrypts and decrypts streams in the age format, and tells a wrong key from damage. */
 
+import { saysWrongKey } from '../../base/error-texts.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
 import { startsWith } from '../files/input.js';
 import type { EncryptionKey } from './key-file.js';
@@ -35,7 +36,7 @@ export async function* decrypted(
     }
     const decrypt = async (stream: ByteStream) => await key.decrypter.decrypt(stream);
     yield* transformed(all, decrypt, (cause) => {
-      if (!reasonOf(cause).startsWith('no identity matched')) return damaged(name);
+      if (!saysWrongKey(reasonOf(cause))) return damaged(name);
       const message = `${name} was encrypted with another key than the one in ${key.path}`;
       return keyError(message, 'Use --key-file with the key that encrypted it.');
     });

@@ -8,9 +8,9 @@ import { APPEND_ONLY_ADVICE, type SeekableFile } from '../files/index.js';
 import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import type { Edit } from '../../logic/kv/redis/model/effect.js';
 import {
-  ENDS_EARLY,
   FileReader,
   MalformedError,
+  TruncatedError,
   UnknownEncodingError,
   verifyChecksum,
   type FileRecord,
@@ -135,7 +135,7 @@ export class RdbSource implements ImportSource {
 
   #explained(error: Error, place: string): OmnikvError {
     if (error instanceof MalformedError) {
-      const isCutOff = error.message === ENDS_EARLY && !this.#isVerified;
+      const isCutOff = error instanceof TruncatedError && !this.#isVerified;
       return this.#damaged(`${isCutOff ? 'it seems to be cut off' : error.message} (${place})`);
     }
     const message = `${this.#name} has ${error.message}, which omnikv cannot read (${place})`;

@@ -1,11 +1,22 @@
 /** Constructors for storage errors. Each message names the file, and the offset if there is one. */
 
 import { AssertionError } from '../../../base/assert.js';
-import { OmnikvError } from '../../../base/errors.js';
+import { OmnikvError, type OmnikvErrorOptions } from '../../../base/errors.js';
 import { systemError } from '../../../base/system-error.js';
 
+export class DamageError extends OmnikvError {
+  constructor(
+    file: string,
+    readonly offset: number,
+    what: string,
+    options?: OmnikvErrorOptions,
+  ) {
+    super('OMNIKV_CORRUPT_DATA', `${file} at offset ${offset}: ${what}`, options);
+  }
+}
+
 export function corruptData(file: string, offset: number, what: string): OmnikvError {
-  return new OmnikvError('OMNIKV_CORRUPT_DATA', `${file} at offset ${offset}: ${what}`);
+  return new DamageError(file, offset, what);
 }
 
 /**

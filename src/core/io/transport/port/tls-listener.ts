@@ -15,6 +15,7 @@ import type { TcpEndpoint } from '../../../base/endpoint.js';
 import { errorIdOf } from '../../../base/errors.js';
 import type { Credentials, Identity } from '../../../base/identity.js';
 import { HANDSHAKE_TIMEOUT_MS, MAX_HANDSHAKE_BYTES, PSK_TIMEOUT_MS } from '../../../base/limits.js';
+import { NODE_PORT_ADVICE } from '../../../base/supervision.js';
 import type { Clock, Logger, Scheduler } from '../../platform/ports/index.js';
 import { encodeHelloReply } from '../../../logic/wire/index.js';
 import { FrameSocket } from '../frame-socket.js';
@@ -134,7 +135,7 @@ export class TlsListener {
    */
   async listen(): Promise<TcpEndpoint> {
     const bound = await bind(this.#server, this.#options.endpoint, {
-      remedy: "Stop the other program, or change listen in the node's configuration file.",
+      remedy: NODE_PORT_ADVICE,
       isClosed: () => this.#isClosed,
     });
     this.#server.on('error', ({ message }) =>

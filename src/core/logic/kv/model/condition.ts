@@ -2,7 +2,7 @@
 
 import type { ByteReader } from '../../../base/codec/byte-reader.js';
 import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { notKnown } from '../../../base/codec/decode-failure.js';
 import { checkValue, type Violation } from './validate.js';
 import { readValue, writeValue } from './value-codec.js';
 import { isEqualValue, valueSizeBytes, type Value, type VersionedValue } from './value.js';
@@ -62,6 +62,6 @@ export function readCondition(reader: ByteReader): Condition | undefined {
     case CODE.equal:
       return { kind: 'equal', value: readValue(reader) };
     default:
-      throw new DecodeFailure(`condition kind ${code} is not known`);
+      throw notKnown(`condition kind ${code}`);
   }
 }

@@ -7,7 +7,7 @@
 
 import type { ByteReader } from '../../../base/codec/byte-reader.js';
 import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { DecodeFailure, notKnown } from '../../../base/codec/decode-failure.js';
 import type { Reach, Role } from './rights.js';
 import type { Violation } from './validate.js';
 
@@ -86,7 +86,7 @@ export class OperationTable<O extends { readonly kind: string }> {
   read(reader: ByteReader): O {
     const code = reader.u8();
     const encoding = this.#byCode[code];
-    if (encoding === undefined) throw new DecodeFailure(`operation kind ${code} is not known`);
+    if (encoding === undefined) throw notKnown(`operation kind ${code}`);
     const operation = encoding.read(reader);
     if (this.encodingOf(operation) === encoding) return operation;
     throw new DecodeFailure(`operation kind ${code} is not the encoding of this ${operation.kind}`);

@@ -15,7 +15,7 @@ import { checkKey, checkKeys, checkValue, refuse } from './validate.js';
 import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE, MAX_VALUE_BYTES } from '../../../base/limits.js';
 import type { ByteReader } from '../../../base/codec/byte-reader.js';
 import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { DecodeFailure, notKnown } from '../../../base/codec/decode-failure.js';
 import type { Field } from '../../../base/codec/fields.js';
 
 export const VALUE_KIND = { u64: 1, text: 2, bytes: 3 } as const satisfies Record<
@@ -79,7 +79,7 @@ export function readValue(reader: ByteReader): Value {
     case VALUE_KIND.bytes:
       return { kind: 'bytes', value: reader.bytes(MAX_VALUE_BYTES, 'value') };
     default:
-      throw new DecodeFailure(`value kind ${kind} is not known`);
+      throw notKnown(`value kind ${kind}`);
   }
 }
 

@@ -24,6 +24,7 @@
  */
 
 import { assert } from '../../../base/assert.js';
+import { notKnown } from '../../../base/codec/decode-failure.js';
 import type { Command, EffectsCommand, PartCommand } from './command.js';
 import { NONCE_BYTES } from '../model/nonce.js';
 import { readOperation, writeOperation } from './index.js';
@@ -31,7 +32,6 @@ import { machineNameField } from './machine.js';
 import type { ByteReader } from '../../../base/codec/byte-reader.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import type { Configuration } from '../../../base/membership.js';
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import type { Decoded } from '../../../base/codec/decoded.js';
 import { decodeAll } from '../../../base/codec/decoded.js';
 import { pid, record, uint, type Field } from '../../../base/codec/fields.js';
@@ -234,7 +234,7 @@ export function readCommand(reader: ByteReader): Command {
         operation: readOperation(reader),
       };
     default:
-      throw new DecodeFailure(`command kind ${kind} is not known`);
+      throw notKnown(`command kind ${kind}`);
   }
 }
 

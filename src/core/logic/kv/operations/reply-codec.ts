@@ -5,7 +5,7 @@
 
 import type { ByteReader } from '../../../base/codec/byte-reader.js';
 import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { DecodeFailure, notKnown } from '../../../base/codec/decode-failure.js';
 import { list, type Field } from '../../../base/codec/fields.js';
 import { denialField, offerField } from '../model/access.js';
 import { readExpiry, readTtl, writeExpiry } from '../model/expiry.js';
@@ -52,7 +52,7 @@ function union<T extends { readonly kind: string }>(variants: Variants<T>, what:
     read: (reader) => {
       const code = reader.u8();
       const variant = byCode[code];
-      if (variant === undefined) throw new DecodeFailure(`${what} kind ${code} is not known`);
+      if (variant === undefined) throw notKnown(`${what} kind ${code}`);
       return variant.read(reader);
     },
   };

@@ -3,7 +3,7 @@
 import type { ByteReader } from '../../../base/codec/byte-reader.js';
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { DecodeFailure, notKnown } from '../../../base/codec/decode-failure.js';
 import { NO_EXPIRY, readExpiry, writeExpiry, type Lifetime } from '../model/expiry.js';
 import { formatOfEdit, formatOfTag, readElement } from './model/edit-codec.js';
 import { readRedisKey } from './effect-codec.js';
@@ -69,7 +69,7 @@ export function readPieceKind(reader: ByteReader): { kind: PieceKind; hasUnixTim
   const kind = PIECE_KINDS[(byte % WITH_UNIX_TIME) - 1];
   const hasUnixTime = byte >= WITH_UNIX_TIME;
   if (kind === undefined || (kind === 'continued' && hasUnixTime)) {
-    throw new DecodeFailure(`kind ${byte} of a Redis key is not known`);
+    throw notKnown(`kind ${byte} of a Redis key`);
   }
   return { kind, hasUnixTime };
 }

@@ -113,8 +113,8 @@ export class ObjectReader {
     if (header === undefined) throw this.damage();
     const decoded = decoder.decode(yield* this.take(header.sizeBytes, head));
     if (!decoded.ok) {
-      const { reason } = decoded.error;
-      throw reason.includes('not known') ? unsupportedFormat(this.path, reason) : this.damage();
+      const { reason, isUnsupported } = decoded.error;
+      throw isUnsupported === true ? unsupportedFormat(this.path, reason) : this.damage();
     }
     if (decoded.value.kind === 'head') this.checkCluster(decoded.value.clusterId);
     if (decoded.value.kind === 'end' && (yield* this.#hasMore())) throw this.damage();

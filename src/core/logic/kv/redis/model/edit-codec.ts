@@ -147,7 +147,7 @@ export function formatOfEdit(edit: Edit): EditFormat<Edit> {
 
 export function formatOfTag(tag: number): EditFormat<Edit> {
   const format = FORMAT_OF_TAG.get(tag);
-  if (format === undefined) throw new DecodeFailure(`unknown effect ${tag}`);
+  if (format === undefined) throw new DecodeFailure(`unknown effect ${tag}`, 'unsupported');
   return format;
 }
 
