@@ -12,15 +12,15 @@ import { pathToFileURL } from 'node:url';
 const [mutantPlace, sourcePlace, capText, minutesText, firstSeedText] = process.argv.slice(2);
 
 async function simulatorAt(place) {
-  const file = join(place, 'src/core/tools/simulator/index.js');
-  const { simulate } = await import(pathToFileURL(file).href);
-  return simulate;
+  const file = join(place, 'src/core/services/gateway-simulator/index.js');
+  const { simulateSeed } = await import(pathToFileURL(file).href);
+  return simulateSeed;
 }
 
 /** Returns the violation that the run found, or undefined if it passed. */
-function violationOf(simulate, seed) {
+async function violationOf(simulate, seed) {
   try {
-    const { verdict } = simulate({ seed });
+    const { verdict } = await simulate({ seed });
     return verdict.kind === 'passed' ? undefined : verdict;
   } catch (error) {
     return { name: String(error?.name), message: String(error?.message) };
@@ -31,16 +31,16 @@ const mutated = await simulatorAt(mutantPlace);
 const source = await simulatorAt(sourcePlace);
 const endsAtMs = Date.now() + Number(minutesText) * 60_000;
 
-function hunt() {
+async function hunt() {
   let tried = 0;
   for (let seed = BigInt(firstSeedText); tried < Number(capText) && Date.now() < endsAtMs; seed++) {
     tried += 1;
-    const violation = violationOf(mutated, seed);
-    if (violation === undefined || violationOf(source, seed) !== undefined) continue;
+    const violation = await violationOf(mutated, seed);
+    if (violation === undefined || (await violationOf(source, seed)) !== undefined) continue;
     const { name, message } = violation;
     return { kind: 'killed', tried, seed: String(seed), name, message };
   }
   return { kind: 'survived', tried };
 }
 
-process.stdout.write(`${JSON.stringify(hunt())}\n`);
+process.stdout.write(`${JSON.stringify(await hunt())}\n`);

@@ -59,7 +59,10 @@ export default class Simulate extends BaseCommand {
   }
 
   async #runOne(flags: SimulateFlags): Promise<void> {
-    const { LEGEND, simulate } = await import('../core/tools/simulator/index.js');
+    const [{ LEGEND }, { simulateSeed }] = await Promise.all([
+      import('../core/tools/simulator/index.js'),
+      import('../core/services/gateway-simulator/index.js'),
+    ]);
     const seed = flags.seed ?? drawSeed();
     // The run blocks the event loop, so Ctrl-C needs its default action to stop it.
     process.removeAllListeners('SIGINT');
@@ -68,7 +71,7 @@ export default class Simulate extends BaseCommand {
       this.output.streamItem({ trace: line });
     };
     if (flags.trace) LEGEND.forEach((line) => this.output.line(line));
-    const report = simulate({
+    const report = await simulateSeed({
       seed,
       nodeCount: flags.nodes,
       safetyMs: flags.for,

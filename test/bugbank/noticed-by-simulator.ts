@@ -1,4 +1,4 @@
-import type * as Simulator from '../../src/core/tools/simulator/index.js';
+import type * as Simulator from '../../src/core/services/gateway-simulator/index.js';
 import { loaderOf } from './loader.js';
 import { MUTANTS } from './mutants.js';
 import { SEEDS } from './seeds.js';
@@ -9,9 +9,14 @@ import { SEEDS } from './seeds.js';
  */
 export async function isNoticedBySimulator(id: number, seedCount: number): Promise<boolean> {
   const load = loaderOf(`?mutant=${id}`);
-  const { simulate } = await load<typeof Simulator>('src/core/tools/simulator/index.ts');
+  const { simulateSeed } = await load<typeof Simulator>(
+    'src/core/services/gateway-simulator/index.ts',
+  );
   const { firstSeed = 1n } = MUTANTS.find((mutant) => mutant.id === id)!;
   const firstSeeds = Array.from({ length: seedCount }, (_, i) => firstSeed + BigInt(i));
   const seeds = new Set([SEEDS.get(id) ?? firstSeed, ...firstSeeds]);
-  return [...seeds].some((seed) => simulate({ seed }).verdict.kind === 'violated');
+  for (const seed of seeds) {
+    if ((await simulateSeed({ seed })).verdict.kind === 'violated') return true;
+  }
+  return false;
 }

@@ -5,7 +5,8 @@
  */
 
 import { parentPort } from 'node:worker_threads';
-import { simulate, type SimulationReport } from '../../core/tools/simulator/index.js';
+import { simulateSeed } from '../../core/services/gateway-simulator/index.js';
+import type { SimulationReport } from '../../core/tools/simulator/index.js';
 
 export interface SeedJob {
   readonly seed: bigint;
@@ -19,12 +20,12 @@ export type SeedResult =
   | { readonly kind: 'threw'; readonly message: string };
 
 parentPort?.on('message', (job: SeedJob) => {
-  parentPort?.postMessage(run(job));
+  void run(job).then((result) => parentPort?.postMessage(result));
 });
 
-function run(job: SeedJob): SeedResult {
+async function run(job: SeedJob): Promise<SeedResult> {
   try {
-    return { kind: 'ran', report: simulate(job) };
+    return { kind: 'ran', report: await simulateSeed(job) };
   } catch (error) {
     const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
     return { kind: 'threw', message };

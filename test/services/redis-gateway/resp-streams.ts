@@ -6,10 +6,9 @@ import {
   type RequestError,
 } from '../../../src/core/services/redis-gateway/resp/request-parser.js';
 import { mutate } from '../../logic/wire/mutation.js';
+import { encodeArguments } from '../../../src/core/services/gateway-simulator/clients/resp.js';
 
-export function encodeArguments(args: readonly string[]): string {
-  return `*${args.length}\r\n${args.map((bytes) => `$${bytes.length}\r\n${bytes}\r\n`).join('')}`;
-}
+export { encodeArguments };
 
 export function encodeCommand(...args: readonly string[]): string {
   return encodeArguments(args);

@@ -4,29 +4,34 @@
  */
 
 import assert from 'node:assert/strict';
-import { setImmediate } from 'node:timers/promises';
 
-import { CallbackClient } from '../../../src/core/runtime/client/callback-client.js';
-import { Client, type Request, type Sender } from '../../../src/core/runtime/client/client.js';
-import type { Connector } from '../../../src/core/runtime/client/dispatch/connector.js';
+import type { Client, Request } from '../../../src/core/runtime/client/client.js';
 import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.js';
 import { createUser } from '../../../src/core/management/admin/members/access.js';
 import type { OmnikvError } from '../../../src/core/base/errors.js';
-import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.js';
 import type { UserOffer } from '../../../src/core/logic/kv/model/access.js';
-import { Gateway } from '../../../src/core/services/redis-gateway/gateway/gateway.js';
 import {
-  DEFAULT_MEMORY_LIMITS,
-  type MemoryLimits,
-} from '../../../src/core/services/redis-gateway/model/memory-limits.js';
-import type { ClusterPorts } from '../../../src/core/services/redis-gateway/requests/cluster.js';
-import { Life } from '../../../src/core/tools/simulator/base/life.js';
-import { Prng, seededRandom } from '../../../src/core/tools/simulator/base/prng.js';
+  argumentsOf,
+  encodeArguments,
+  ReplyParser,
+  type CommandLine,
+} from '../../../src/core/services/gateway-simulator/clients/resp.js';
+import { EventLoop } from '../../../src/core/services/gateway-simulator/process/event-loop.js';
+import {
+  readyLeaderOf,
+  startGatewayProcess,
+  type GatewayProcessOptions,
+} from '../../../src/core/services/gateway-simulator/process/gateway-process.js';
+import type { Gateway } from '../../../src/core/services/redis-gateway/gateway/gateway.js';
+import type { MemoryLimits } from '../../../src/core/services/redis-gateway/model/memory-limits.js';
+import type { Life } from '../../../src/core/tools/simulator/base/life.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
 import { World } from '../../../src/core/tools/simulator/world.js';
 import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
 import { calmPlan } from '../../tools/simulator/calm-cluster.js';
 import { TestSocket } from './gateway-harness.js';
-import { encodeArguments } from './resp-streams.js';
+
+export type { CommandLine };
 
 export interface SimulatedOptions {
   /** The probability that a frame breaks its connection between the gateway and a node. */
@@ -42,15 +47,11 @@ export interface SimulatedOptions {
   readonly snapshots?: SnapshotDistances;
 }
 
-/** A string is split at its spaces. */
-export type CommandLine = string | Arguments;
-
 export class SimulatedCluster {
   readonly world: World;
   readonly #prng: Prng;
+  readonly #loop: EventLoop;
   #gatewayCount = 0;
-  /** Set when a promise may have been settled, so that its callbacks run before time moves on. */
-  #hasWoken = false;
 
   constructor(seed: string, options: SimulatedOptions = {}) {
     const { breakProbability = 0, sessionLimit = 1_024, segmentBytes = 256 << 10 } = options;
@@ -68,52 +69,19 @@ export class SimulatedCluster {
       prng: this.#prng,
       onExit: () => undefined,
     });
+    this.#loop = new EventLoop(this.world);
     for (const pid of this.world.pids) this.world.start(pid);
     this.world.run(5_000_000, () => this.leader !== undefined);
   }
 
   get leader(): number | undefined {
-    return this.world.pids.find((pid) => {
-      const node = this.world.node(pid);
-      return node.isAlive && node.consensus.getCurrentLeader()?.isReady === true;
-    });
+    return readyLeaderOf(this.world);
   }
 
   startGateway(limits: Partial<MemoryLimits> = {}): SimulatedGateway {
     const id = ++this.#gatewayCount;
-    const life = new Life({
-      queue: this.world.queue,
-      clockRate: 1,
-      handle: (event) => {
-        this.#hasWoken = true;
-        event();
-      },
-    });
-    const ports = {
-      clock: life,
-      scheduler: life,
-      random: seededRandom(this.#prng.split(`gateway ${id}`)),
-    };
-    const { clientNetwork } = this.world;
-    const connect = clientNetwork.connectorFor(id, life);
-    const attempts: ClientRequestBody[] = [];
-    const connector: Connector = (pid, handlers) => {
-      const connection = connect(pid, handlers);
-      return {
-        send: (request) => {
-          attempts.push(request.body);
-          return connection.send(request);
-        },
-        close: () => connection.close(),
-      };
-    };
-    const sender = new CallbackClient({
-      findNodes: () => clientNetwork.pids,
-      connector,
-      ports,
-      maxSessions: 256,
-    });
-    return new SimulatedGateway(this, life, sender, ports, attempts, limits);
+    const prng = this.#prng.split(`gateway ${id}`);
+    return new SimulatedGateway(this, this.#loop.startLife(), { id, prng, limits });
   }
 
   /** Lets virtual time pass until the promise has settled. */
@@ -130,12 +98,7 @@ export class SimulatedCluster {
   }
 
   async #run(limitMs: number, isReached: () => boolean): Promise<boolean> {
-    const untilUs = this.world.queue.nowUs + limitMs * 1_000;
-    do {
-      await setImmediate();
-      if (isReached()) return true;
-      this.#hasWoken = false;
-    } while (this.world.run(untilUs, () => this.#hasWoken));
+    if (await this.#loop.run(limitMs, isReached)) return true;
     if (this.world.violation !== undefined) throw new Error(this.world.violation.message);
     return false;
   }
@@ -146,6 +109,8 @@ export class SimulatedGateway {
   readonly gateway: Gateway;
   /** Every request to the cluster, without its retries. */
   readonly requests: Request[] = [];
+  /** Every request that was sent to a node, with its retries. */
+  readonly attempts: ClientRequestBody[] = [];
   readonly warnings: unknown[] = [];
   /** A request for which this returns an error fails with it, and is not sent. */
   intercept: (request: Request) => OmnikvError | undefined = () => undefined;
@@ -154,37 +119,21 @@ export class SimulatedGateway {
     readonly cluster: SimulatedCluster,
     /** The gateway's process, which a test can stop and resume. */
     readonly life: Life,
-    sender: Sender,
-    ports: ClusterPorts,
-    /** Every request that was sent to a node, with its retries. */
-    readonly attempts: readonly ClientRequestBody[],
-    limits: Partial<MemoryLimits>,
+    options: Pick<GatewayProcessOptions, 'id' | 'prng' | 'limits'>,
   ) {
-    this.client = new Client({
-      send: (request, options, settle) => {
+    const { client, gateway } = startGatewayProcess({
+      ...options,
+      world: cluster.world,
+      life,
+      onRequest: (request) => {
         this.requests.push(request);
-        const error = this.intercept(request);
-        if (error !== undefined) settle.reject(error);
-        else if (request.kind !== 'status') sender.send(request, options, settle);
-        else {
-          // Simulated nodes have no status, of which a gateway needs only this part.
-          const json = JSON.stringify({ role: 'leader', isServing: cluster.leader !== undefined });
-          settle.resolve({ kind: 'status', json } as never);
-        }
+        return this.intercept(request);
       },
-      close: () => sender.close(),
+      onAttempt: (body) => this.attempts.push(body),
+      onLog: (event, fields) => this.warnings.push({ event, ...fields }),
     });
-    const log = (event: string, fields?: object) => void this.warnings.push({ event, ...fields });
-    const logger = { info: log, warn: log, error: log };
-    this.gateway = new Gateway({
-      ...ports,
-      client: this.client,
-      logger,
-      version: '1.2.3',
-      password: undefined,
-      maxConnections: 20_000,
-      memoryLimits: { ...DEFAULT_MEMORY_LIMITS, ...limits },
-    });
+    this.client = client;
+    this.gateway = gateway;
   }
 
   /** With a host, the connection is one to the TCP port, and needs a password. */
@@ -205,10 +154,7 @@ export class SimulatedGateway {
   }
 }
 
-/**
- * A Redis client. In its replies, a status is `+OK`, an error `-ERR …`, an integer a number, the null
- * array `*-1`, and every aggregate an array.
- */
+/** A Redis client. `ReplyParser` says how it represents the replies. */
 export class TestConnection {
   /** The messages of subscriptions and of client tracking, as arrays. */
   readonly messages: unknown[][] = [];
@@ -217,8 +163,10 @@ export class TestConnection {
   readonly #cluster: SimulatedCluster;
   readonly #waiting: ((reply: unknown) => void)[] = [];
   #answeredCount = 0;
-  /** The aggregates that have begun, and how many items each still lacks. */
-  readonly #open: { readonly items: unknown[]; left: number }[] = [];
+  readonly #parser = new ReplyParser({
+    onReply: (reply) => this.#waiting[this.#answeredCount++]!(reply),
+    onMessage: (message) => this.messages.push(message),
+  });
 
   constructor({ cluster, gateway }: SimulatedGateway, host?: string) {
     this.#cluster = cluster;
@@ -235,7 +183,7 @@ export class TestConnection {
 
   /** Pipelines the commands without letting time pass. A command that gets no reply gives undefined. */
   send(...commands: readonly CommandLine[]): Promise<unknown[]> {
-    const lines = commands.map((line) => (typeof line === 'string' ? line.split(' ') : line));
+    const lines = commands.map(argumentsOf);
     const replies = lines.map(() => new Promise((resolve) => this.#waiting.push(resolve)));
     this.socket.send(lines.map((args) => encodeArguments(args)).join(''));
     return Promise.all(replies);
@@ -252,34 +200,6 @@ export class TestConnection {
   }
 
   #parse(): void {
-    const text = this.socket.received;
-    let at = 0;
-    for (let end; (end = text.indexOf('\r\n', at)) >= 0;) {
-      const [type, line] = [text[at]!, text.slice(at + 1, end)];
-      const length = Number(line);
-      const isBulk = '$='.includes(type) && length >= 0;
-      if (isBulk && text.length < end + length + 4) break;
-      at = isBulk ? end + length + 4 : end + 2;
-      if (isBulk) this.#add(text.slice(end + 2, at - 2));
-      else if (type === ':') this.#add(length);
-      else if (type === '$' || type === '_') this.#add(null);
-      else if (!'*>~%'.includes(type) || length < 0) this.#add(type + line);
-      else if (length === 0) this.#add([]);
-      else this.#open.push({ items: [], left: type === '%' ? 2 * length : length });
-    }
-    this.socket.received = text.slice(at);
-  }
-
-  #add(value: unknown): void {
-    const parent = this.#open.at(-1);
-    if (parent !== undefined) {
-      parent.items.push(value);
-      if (--parent.left === 0) this.#add(this.#open.pop()!.items);
-    } else if (
-      Array.isArray(value) &&
-      /^(?:[ps]?message|invalidate|tracking-redir-broken)$/.test(String(value[0]))
-    ) {
-      this.messages.push(value);
-    } else this.#waiting[this.#answeredCount++]!(value);
+    this.socket.received = this.#parser.parse(this.socket.received);
   }
 }

@@ -11,6 +11,7 @@ import {
   ARCHIVE_MARKS,
   ARCHIVER_MARKS,
   BACKLOG_MARKS,
+  GATEWAY_MARKS,
   OUTAGE_MARKS,
   PART_MARKS,
   REDIS_MARKS,
@@ -21,6 +22,7 @@ import {
   FIRST_ARCHIVE_SEED,
   FIRST_ARCHIVER_SEED,
   FIRST_CACHE_SEED,
+  FIRST_GATEWAY_SEED,
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
@@ -28,7 +30,8 @@ import {
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
 } from '../../../src/core/tools/simulator/base/plan.js';
-import { MARKS, simulate } from '../../../src/core/tools/simulator/index.js';
+import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.js';
+import { MARKS } from '../../../src/core/tools/simulator/index.js';
 
 const SEEDS_PER_TEST = 25;
 /** This many seeds hit every coverage mark. */
@@ -52,6 +55,7 @@ const RARE: ReadonlySet<string> = new Set([
 
 /** The marks of the features that the range of seeds from `first` adds. */
 function marksFrom(first: number): readonly string[] {
+  if (first >= FIRST_GATEWAY_SEED) return GATEWAY_MARKS;
   if (first >= FIRST_CACHE_SEED) return REDIS_MARKS.filter((mark) => mark.includes('evicted'));
   if (first >= FIRST_ARCHIVER_SEED) return ARCHIVER_MARKS;
   if (first >= FIRST_SLOW_LINK_SEED) return BACKLOG_MARKS;
@@ -70,6 +74,7 @@ function marksFrom(first: number): readonly string[] {
     ...REPLACEMENT_MARKS,
     ...ARCHIVE_MARKS,
     ...ARCHIVER_MARKS,
+    ...GATEWAY_MARKS,
   ]);
   return MARKS.filter((mark) => !later.has(mark));
 }
@@ -79,18 +84,25 @@ export function describeSeeds(first: number, count: number): void {
     const met = new Set<string>();
     for (let from = first; from < first + count; from += SEEDS_PER_TEST) {
       const to = Math.min(from + SEEDS_PER_TEST, first + count);
-      it(`keep every invariant under faults: ${from} to ${to - 1}`, { timeout: 600_000 }, () => {
-        for (let seed = from; seed < to; seed++) {
-          const { verdict, marks } = simulate({ seed: BigInt(seed), safetyMs: SAFETY_MS });
-          for (const mark of Object.keys(marks)) met.add(mark);
-          // This happens once in thousands of seeds, so here it would mean that the checker has
-          // regressed.
-          expect(marks['history too hard to judge'], `seed ${seed}`).toBeUndefined();
-          expect(verdict, `omnikv simulate --seed ${seed} --for 3s --trace`).toEqual({
-            kind: 'passed',
-          });
-        }
-      });
+      it(
+        `keep every invariant under faults: ${from} to ${to - 1}`,
+        { timeout: 600_000 },
+        async () => {
+          for (let seed = from; seed < to; seed++) {
+            const { verdict, marks } = await simulateSeed({
+              seed: BigInt(seed),
+              safetyMs: SAFETY_MS,
+            });
+            for (const mark of Object.keys(marks)) met.add(mark);
+            // This happens once in thousands of seeds, so here it would mean that the checker has
+            // regressed.
+            expect(marks['history too hard to judge'], `seed ${seed}`).toBeUndefined();
+            expect(verdict, `omnikv simulate --seed ${seed} --for 3s --trace`).toEqual({
+              kind: 'passed',
+            });
+          }
+        },
+      );
     }
 
     afterAll(() => {

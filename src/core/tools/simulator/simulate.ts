@@ -9,6 +9,7 @@
 import { checkHistory } from '../checker/index.js';
 import { ArchiveRun } from './archive/archive-run.js';
 import {
+  drawGatewayPlan,
   drawPlan,
   FIRST_ARCHIVE_SEED,
   FIRST_ARCHIVER_SEED,
@@ -20,6 +21,7 @@ import {
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
   replacesKeys,
+  runsGateways,
   type RunPlan,
 } from './base/plan.js';
 import { InvariantViolation } from './invariants/invariant-violation.js';
@@ -88,14 +90,37 @@ const DEFAULT_SAFETY_MS = 6_000;
 /** The checker's step limit, which is far more than the history of a run needs. */
 const MAX_CHECK_STEPS = 5_000_000;
 
+/** A run whose nodes, clients and faults have been started. */
+export interface StartedRun {
+  readonly world: World;
+  readonly plan: RunPlan;
+  readonly prng: Prng;
+  readonly nemesis: Nemesis;
+  /** Runs the rest of the safety phase, the later phases and the final checks. */
+  readonly finish: () => SimulationReport;
+}
+
+/** Runs a seed without gateways. `simulateSeed` of the module `gateway-simulator` runs any seed. */
 export function simulate(options: SimulationOptions): SimulationReport {
-  const prng = new Prng(formatSeed(options.seed));
-  const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, onTrace, workload } = options;
-  const isFrom = (seed: bigint): boolean => workload === undefined && options.seed >= seed;
+  const { plan, finish } = startRun(options);
+  if (plan.gateways !== undefined) throw new RangeError(`seed ${options.seed} needs gateways`);
+  return finish();
+}
+
+/** Whether the run has the features that the range of seeds from `first` on adds. */
+function hasFeaturesFrom({ seed, workload }: SimulationOptions, first: bigint): boolean {
+  return workload === undefined && seed >= first && !runsGateways(seed);
+}
+
+function planOf(options: SimulationOptions, prng: Prng): RunPlan {
+  const { nodeCount, safetyMs = DEFAULT_SAFETY_MS, workload } = options;
+  if (workload === undefined && runsGateways(options.seed))
+    return drawGatewayPlan(prng.split('plan'), nodeCount, safetyMs);
+  const isFrom = (seed: bigint): boolean => hasFeaturesFrom(options, seed);
   const hasReplacements = replacesKeys(options.seed);
   const hasFullCaches = isFrom(FIRST_CACHE_SEED) && fillsCaches(options.seed);
   const needsOverlap = hasFullCaches || (hasReplacements && options.seed % 2n === 0n);
-  const plan = drawPlan(prng.split('plan'), {
+  return drawPlan(prng.split('plan'), {
     nodeCount,
     safetyMs,
     mayUseRedis: isFrom(FIRST_REDIS_SEED),
@@ -107,6 +132,12 @@ export function simulate(options: SimulationOptions): SimulationReport {
     // Rounds overlap only if their effects fit one entry.
     hasSmallParts: isFrom(FIRST_PARTS_SEED) && !needsOverlap,
   });
+}
+
+export function startRun(options: SimulationOptions): StartedRun {
+  const prng = new Prng(formatSeed(options.seed));
+  const plan = planOf(options, prng);
+  const { onTrace, workload } = options;
   // The box breaks a cycle: the nemesis (the fault injector) needs the world (the simulated
   // cluster), which asks the nemesis to restart exited nodes.
   const nemesisBox: { nemesis?: Nemesis } = {};
@@ -131,6 +162,18 @@ export function simulate(options: SimulationOptions): SimulationReport {
   for (const pid of world.pids) world.start(pid);
   for (const client of world.clients.values()) client.start();
   nemesis.start();
+  const run = { world, plan, prng, nemesis };
+  return { ...run, finish: () => finishRun(options, run, nemesisBox) };
+}
+
+function finishRun(
+  options: SimulationOptions,
+  { world, plan, prng, nemesis }: Omit<StartedRun, 'finish'>,
+  nemesisBox: { nemesis?: Nemesis },
+): SimulationReport {
+  const { onTrace, workload } = options;
+  const { safetyMs } = plan;
+  const isFrom = (seed: bigint): boolean => hasFeaturesFrom(options, seed);
   startRedisClients(world, plan);
   if (isFrom(FIRST_ARCHIVE_SEED)) followLog(world, prng.split('archive'), safetyMs * 1_000);
   const { coordination } = plan;

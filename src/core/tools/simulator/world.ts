@@ -39,6 +39,7 @@ import {
 import { checkAssertions } from './invariants/end.js';
 import { Invariants } from './invariants/invariants.js';
 import { observeAnswer } from './invariants/observe-answers.js';
+import { ReadRoundCheck } from './invariants/read-rounds.js';
 import { MarkCounter } from './base/marks.js';
 import {
   markAnswer,
@@ -115,6 +116,8 @@ export class World {
   readonly #receivers = new Map<number, PeerReceiver>();
   readonly #relayMarks = new RelayMarks(this.marks);
   readonly #memberMarks: MemberMarks;
+  /** Only the bursts of a gateway's reads put many rounds into one tick. */
+  readonly #readRounds: ReadRoundCheck | undefined;
 
   constructor(options: WorldOptions) {
     const { plan, prng } = options;
@@ -135,6 +138,7 @@ export class World {
     const { configurations } = this.invariants;
     this.needed = new NeededMembers(configurations, (pid) => !this.node(pid).isDamaged);
     this.#memberMarks = new MemberMarks(this.marks, configurations);
+    this.#readRounds = plan.gateways && new ReadRoundCheck(this.queue, plan.cluster.tickMs);
     this.network = this.#buildNetwork(pids);
     for (const pid of pids) this.nodes.set(pid, this.#buildNode(pid, pids, { isJoining: false }));
     this.clientNetwork = new ClientNetwork({
@@ -301,6 +305,7 @@ export class World {
     this.#say(pid, 'is stopped');
     this.marks.hit('process stopped');
     this.node(pid).stop();
+    this.#readRounds?.onStopped(pid);
   }
 
   resume(pid: number): void {
@@ -499,6 +504,7 @@ export class World {
   #send(node: SimulatedNode, messages: readonly Message<Uint8Array>[]): void {
     for (const message of messages) {
       this.invariants.onSend(node, message);
+      this.#readRounds?.onSend(node, message);
       this.marks.hit(OF_MESSAGES[message.body.kind]);
       const frame = encodePeerMessage(message);
       this.trace.record('send', `n${node.pid} → n${message.to}`, checksumOf(frame), () => {
@@ -536,6 +542,7 @@ export class World {
         this.trace.record('deliver', `n${from} ⇢ n${to}`, [from, to], () => {
           return describeMessage(message);
         });
+        this.#readRounds?.onReceive(message);
         replica.handleIncoming(message);
       }
       if (!this.#options.plan.hasBacklogs) return;

@@ -67,6 +67,23 @@ export const BACKLOG_MARKS = [
   'leader replaced on slow links',
 ] as const;
 
+/** The marks of runs with Redis gateways. */
+export const GATEWAY_MARKS = [
+  'gateway killed',
+  'gateway shut down',
+  'gateway paused',
+  'connection closed by a gateway',
+  'command failed for lack of a quorum',
+  'message owed to an unconfirmed subscriber',
+  'job delivered',
+  'job lost with its worker',
+  'order of two waiters checked',
+  'transfer committed',
+  'transfer aborted by a watched key',
+  'function called',
+  'need of an eviction checked',
+] as const;
+
 export const MARKS = [
   'leader ready',
   'leadership lost',
@@ -155,6 +172,7 @@ export const MARKS = [
   ...REPLACEMENT_MARKS,
   ...ARCHIVE_MARKS,
   ...ARCHIVER_MARKS,
+  ...GATEWAY_MARKS,
 ] as const;
 
 export type Mark = (typeof MARKS)[number];

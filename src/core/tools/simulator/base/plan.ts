@@ -21,9 +21,13 @@ export type CoordinationPlan = Readonly<ReturnType<typeof drawCoordination>>;
 export type RedisPlan = Readonly<ReturnType<typeof drawRedis>>;
 export type SlowDiskPlan = Readonly<ReturnType<typeof drawSlowDisks>>;
 export type OutagePlan = Readonly<ReturnType<typeof drawOutages>>;
+export type GatewayPlan = Readonly<ReturnType<typeof drawGateways>>;
+export type CachePlan = Readonly<ReturnType<typeof drawCache>>;
 export type NemesisPlan = Readonly<ReturnType<typeof drawNemesis>>;
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7];
+/** A gateway meets the same faults in a small cluster, which takes less time to simulate. */
+const GATEWAY_NODE_COUNTS = [1, 2, 3, 3, 3, 3, 3, 5];
 /**
  * A run starts with at most seven nodes, and random joins stop at this total. The final check that
  * a node can join (liveness.ts) may add one more.
@@ -81,6 +85,14 @@ export function fillsCaches(seed: bigint): boolean {
   return seed > LAST_RECORDED_SEED ? seed % 8n === 2n : seed >= FIRST_CACHE_SEED;
 }
 
+export const FIRST_GATEWAY_SEED = 20_001n;
+const LAST_GATEWAY_SEED = 21_000n;
+
+/** Redis gateways run in one range of seeds, and in an eighth of the higher ones. */
+export function runsGateways(seed: bigint): boolean {
+  return seed > LAST_GATEWAY_SEED ? seed % 8n === 7n : seed >= FIRST_GATEWAY_SEED;
+}
+
 export interface DrawOptions {
   readonly nodeCount: number | undefined;
   readonly safetyMs: number;
@@ -132,6 +144,8 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     coordination: isCoordinating ? drawCoordination(prng.split('coordination')) : undefined,
     redis: usesRedis ? drawRedis(prng.split('Redis'), hasReplacements, hasFullCaches) : undefined,
     parts: usesRedis && options.hasSmallParts === true ? drawParts(prng.split('parts')) : undefined,
+    /** Only `drawGatewayPlan` sets this. */
+    gateways: undefined as GatewayPlan | undefined,
     slowDisks,
     countsDowntime,
     /** Whether nodes are told of each read from a peer (E15). */
@@ -161,6 +175,58 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     safetyMs: options.safetyMs,
     /** The names of the fault classes that are enabled, for the report. */
     faults: faults.present as readonly string[],
+  };
+}
+
+/**
+ * The plan of a run with Redis gateways. Their clients are its main load, so it has at most one other
+ * client, and none of the long phases, in which the gateways would no longer run.
+ */
+export function drawGatewayPlan(prng: Prng, nodeCount: number | undefined, safetyMs: number) {
+  const own = prng.split('gateways');
+  const plan = drawPlan(prng, { nodeCount: nodeCount ?? own.pick(GATEWAY_NODE_COUNTS), safetyMs });
+  const faults = new FaultClasses(own.split('classes'));
+  const gateways = drawGateways(own, faults);
+  const isCache = gateways.cache !== undefined;
+  return {
+    ...plan,
+    gateways,
+    coordination: undefined,
+    parts: own.chance(0.2) && !isCache ? drawParts(own.split('parts')) : undefined,
+    countsDowntime: true,
+    cluster: { ...plan.cluster, snapshots: drawSnapshots(own.split('snapshots'), 8) },
+    // A leader whose disk is almost full evicts nothing.
+    disk: isCache ? { ...plan.disk, capacityBytes: Infinity } : plan.disk,
+    clients: { ...plan.clients, count: own.chance(0.1) && !isCache ? 1 : 0 },
+    faults: [...plan.faults.filter((name) => !isCache || name !== 'full disk'), ...faults.present],
+  };
+}
+
+function drawGateways(prng: Prng, faults: FaultClasses) {
+  const every = (name: string, probability: number): number => {
+    return faults.draw(name, probability, Infinity, () => logUniform(prng.split(name), 400, 4_000));
+  };
+  return {
+    count: prng.pick([1, 2, 2, 3]),
+    killEveryMs: every('gateway killed', 0.5),
+    shutDownEveryMs: every('gateway shut down', 0.3),
+    pauseEveryMs: every('gateway paused', 0.3),
+    /** How long all nodes are down after the other faults. Most commands fail after 5 s (G31). */
+    outageMs: faults.draw('outage under gateways', 0.2, 0, () => prng.int(4_000, 14_000)),
+    /** The share of calls after which a client closes its connection, with or without the reply. */
+    leaveShare: faults.draw('Redis clients that leave', 0.5, 0, () => prng.pick([0.02, 0.1])),
+    thinkMs: prng.pick([50, 200, 300]),
+    /** If this is set, the clients use the cluster only as a cache. */
+    cache: prng.chance(0.15) ? drawCache(prng.split('cache')) : undefined,
+  };
+}
+
+function drawCache(prng: Prng) {
+  return {
+    limit: prng.pick(['quota', 'memory'] as const),
+    limitBytes: prng.int(50_000, 70_000),
+    /** The mean time between the writes of a burst. */
+    gapMs: prng.pick([0.3, 1, 3]),
   };
 }
 

@@ -431,9 +431,15 @@ export class SimulatedNode implements ObservedNode {
 }
 
 /** The settings of a replica that depend on the features that the run's clients use. */
-function optionsForClients({ coordination, redis, parts }: RunPlan): Partial<ReplicaOptions> {
+function optionsForClients({
+  coordination,
+  redis,
+  parts,
+  gateways,
+}: RunPlan): Partial<ReplicaOptions> {
   // With peers of this version, the cluster raises itself to level 6, as an upgraded one does.
   const versionOf = (): number => RECOVERY_VERSION;
+  const cache = gateways?.cache;
   return {
     ...(coordination && { historySizes: coordination.historySizes }),
     ...(coordination?.knowsVersions === true && { versionOf }),
@@ -443,6 +449,11 @@ function optionsForClients({ coordination, redis, parts }: RunPlan): Partial<Rep
     ...(redis?.hasFullCaches === true && {
       redisOverlapMarginBytes: 256,
       versionOf,
+    }),
+    // A new cluster of this release starts at its highest feature level.
+    ...(gateways && { versionOf: () => Infinity, redisOverlapMarginBytes: 256 }),
+    ...(cache?.limit === 'memory' && {
+      memoryBudget: () => ({ heapBytes: Infinity, totalBytes: cache.limitBytes }),
     }),
     // A small limit keeps a clock hold shorter than the time that liveness.ts allows (G13).
     ...(redis && { redisWorkLimit: REDIS_TRIAL_WORK }),

@@ -1,0 +1,98 @@
+/** Replays the decided log, which tells the checks what really happened and in which order. */
+
+import { arrayOfBytes } from '../../../base/codec/byte-string.js';
+import { REPLIES_DATABASE } from '../../../logic/kv/model/format-constants.js';
+import { isCollection } from '../../../logic/kv/redis/model/values.js';
+import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
+import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
+import { bytesOfValue } from '../../../logic/kv/redis/native-keys.js';
+import {
+  decodeResults,
+  nextStepOf,
+  resultsAt,
+} from '../../../logic/redis-commands/batch/results.js';
+import { requestIdOf } from '../process/observed-gateway.js';
+
+/** The size of the state under each kind of limit. */
+type Use = Readonly<Record<'quota' | 'memory', number>>;
+
+/** An entry that has executed a batch of Redis commands. */
+export interface ExecutedEntry {
+  readonly index: number;
+  readonly requestId: string;
+  /** The replies in RESP, whether or not a client got them. */
+  readonly replies: readonly string[];
+  readonly published: readonly { readonly channel: string; readonly message: string }[];
+  /** The values of the observed counters after the entry. */
+  readonly counters: ReadonlyMap<string, number>;
+  readonly useBefore: Use;
+  /** The size of the state after each effect. */
+  readonly steps: readonly { readonly evictedKey: string | undefined; readonly use: Use }[];
+}
+
+export interface DecidedLog {
+  readonly entries: readonly ExecutedEntry[];
+  /** The elements of a list or sorted set at the end of the log. */
+  elementsOf(key: string): readonly string[];
+}
+
+export function replayLog(decided: readonly Uint8Array[], counters: readonly string[]): DecidedLog {
+  const machine = new KvStateMachine();
+  const { store } = machine;
+  let published: ExecutedEntry['published'][number][] = [];
+  let steps: ExecutedEntry['steps'][number][] = [];
+  const measure = (): Use => ({ quota: store.usedBytes, memory: machine.memoryUse.totalBytes });
+  const ignore = (): void => undefined;
+  store.observe({
+    onPut: ignore,
+    onDelete: ignore,
+    onTouch: ignore,
+    onTicket: ignore,
+    onLoaded: ignore,
+    onEffect: (_index, effect) => {
+      if (effect.kind === 'publish') published.push(effect);
+      const isEviction = effect.kind === 'drop' && effect.isEvicted === true;
+      steps.push({ evictedKey: isEviction ? effect.key : undefined, use: measure() });
+    },
+  });
+  const entries = new Map<string, ExecutedEntry>();
+  decided.forEach((bytes, index) => {
+    const decoded = decodeCommand(bytes);
+    if (!decoded.ok) throw new Error(`cannot decode decided entry ${index}`);
+    const command = decoded.value;
+    const useBefore = measure();
+    [published, steps] = [[], []];
+    const { kind } = machine.apply(index, command);
+    if (command.kind !== 'effects' || kind !== 'executed' || command.results.length === 0) return;
+    const requestId = requestIdOf(command);
+    // A repeated request gets its stored reply, and changes nothing.
+    if (entries.has(requestId)) return;
+    const replies = repliesOf(command.results, machine);
+    const values = counters.map((key) => {
+      const found = store.get(key);
+      return [key, found === undefined ? 0 : Number(bytesOfValue(found.value))] as const;
+    });
+    const changes = { published, counters: new Map(values), useBefore, steps };
+    entries.set(requestId, { index, requestId, replies, ...changes });
+  });
+  return { entries: [...entries.values()], elementsOf: (key) => elementsOf(machine, 0, key) };
+}
+
+function repliesOf(encoded: Uint8Array, machine: KvStateMachine): string[] {
+  // The entry has stored large results in a list (G23).
+  const held = nextStepOf(encoded);
+  if (held === 'upload') return [];
+  const pieces = held && elementsOf(machine, REPLIES_DATABASE, held.name).map(arrayOfBytes);
+  const { results } = decodeResults(pieces === undefined ? encoded : resultsAt(0, pieces));
+  return results.flatMap((result) => {
+    if (result.kind === 'transaction') return result.replies;
+    return result.kind === 'reply' ? [result.reply] : [];
+  });
+}
+
+function elementsOf({ store }: KvStateMachine, db: number, key: string): string[] {
+  const value = store.redis.database(db).get(key)?.value;
+  if (!isCollection(value)) return [];
+  if (value.type === 'list') return [...value.range(0, value.size)];
+  return value.type === 'zset' ? Array.from(value.range(0, value.size), (each) => each.member) : [];
+}

@@ -1,0 +1,27 @@
+/** A part of invariant 40: a Redis command evicts a key only while the cache is beyond its limit. */
+
+import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
+import type { CachePlan } from '../../../tools/simulator/base/plan.js';
+import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
+import type { DecidedLog } from './decided-log.js';
+
+/** The leader counts a command's growth as the quota does, and a victim as what it really frees (G37). */
+export function checkEvictions(log: DecidedLog, plan: CachePlan, marks: MarkCounter): void {
+  const { limit, limitBytes } = plan;
+  for (const { index, useBefore, steps } of log.entries) {
+    let before = useBefore;
+    let usedBytes = before[limit];
+    for (const { evictedKey, use } of steps) {
+      if (evictedKey !== undefined) {
+        if (usedBytes <= limitBytes) {
+          const what = `although only ${usedBytes} of ${limitBytes} bytes were used`;
+          throw new InvariantViolation(40, `entry ${index} evicts ${evictedKey}, ${what}`);
+        }
+        marks.hit('need of an eviction checked');
+      }
+      const measure = evictedKey === undefined ? 'quota' : limit;
+      usedBytes += use[measure] - before[measure];
+      before = use;
+    }
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * Invariant 52: blocking pops lose no job and repeat none (G17).
+ *
+ * The log holds the reply of every pop, so it shows which jobs left their queues. Such a job must reach
+ * a worker, unless the gateway sent the pop before it could know that the worker's connection ended.
+ */
+
+import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
+import { MAX_CLOCK_DRIFT } from '../../../tools/simulator/base/plan.js';
+import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
+import { describeCall, type Call } from '../clients/connection.js';
+import { isNullReply } from '../clients/resp.js';
+import type { DecidedLog, ExecutedEntry } from './decided-log.js';
+import { outcomeOf } from './replies.js';
+
+export const QUEUES = ['queue1', 'queue2'];
+export const ZSET_QUEUE = 'ranked';
+
+const JOB = /job-\d+/;
+
+interface Pop {
+  readonly call: Call;
+  /** Zero waits without end, and undefined does not wait. */
+  readonly timeoutMs: number | undefined;
+}
+
+export class JobCheck {
+  /** The command that stores each job. */
+  readonly pushes = new Map<string, Call>();
+  readonly pops: Pop[] = [];
+  readonly #pairs: { readonly pops: readonly Call[]; readonly jobs: readonly string[] }[] = [];
+
+  constructor(readonly marks: MarkCounter) {}
+
+  /** The pops arrived at one gateway in this order, and were waiting when the jobs were pushed at once. */
+  onPairServed(pops: readonly Call[], jobs: readonly string[]): void {
+    this.#pairs.push({ pops, jobs });
+  }
+
+  /** The cluster must have been healthy and idle for long enough to serve every waiter. */
+  check(log: DecidedLog): void {
+    const taken = new Map<string, ExecutedEntry>();
+    for (const entry of log.entries) {
+      for (const job of entry.replies.flatMap((reply) => JOB.exec(reply) ?? [])) {
+        if (taken.has(job)) fail(`entry ${entry.index} hands out ${job} again`);
+        taken.set(job, entry);
+      }
+    }
+    for (const [job, push] of this.pushes) {
+      const key = push.args[0] === 'EXEC' ? undefined : push.args[1];
+      const isStored = taken.has(job) || (key !== undefined && log.elementsOf(key).includes(job));
+      const outcome = outcomeOf(push);
+      if (outcome === 'rejected' && isStored)
+        fail(`${describeCall(push)} failed, but stored ${job}`);
+      if (outcome === 'done' && !isStored)
+        fail(`${job} was stored, but no worker was woken for it`);
+    }
+    for (const key of [...QUEUES, ZSET_QUEUE]) {
+      const [job] = log.elementsOf(key);
+      if (job !== undefined) fail(`${job} stays in ${key}, although a worker waits for it`);
+    }
+    this.#checkLosses(this.#checkDeliveries(taken));
+    this.#checkOrder();
+  }
+
+  /** Returns the jobs that left their queues and reached no worker. */
+  #checkDeliveries(taken: ReadonlyMap<string, ExecutedEntry>): ReadonlyMap<string, ExecutedEntry> {
+    const undelivered = new Map(taken);
+    for (const { call, timeoutMs } of this.pops) {
+      const job = jobOf(call);
+      if (job !== undefined) {
+        if (!undelivered.delete(job)) fail(`${describeCall(call)} got ${job} without taking it`);
+        this.marks.hit('job delivered');
+      } else if (timeoutMs !== undefined && isNullReply(call.reply)) {
+        const waitedMs = ((call.answeredUs - call.arrivedUs) / 1_000) * (1 + MAX_CLOCK_DRIFT);
+        if (timeoutMs === 0 || waitedMs + 1 < timeoutMs) fail(`${describeCall(call)} ended early`);
+      }
+    }
+    return undelivered;
+  }
+
+  /** Each pop without a reply excuses one job. The earliest end is used first, which suits most jobs. */
+  #checkLosses(lost: ReadonlyMap<string, ExecutedEntry>): void {
+    const abandoned = this.pops
+      .map(({ call }) => call)
+      .filter(({ reply, connection: { endedBy, process } }) => {
+        if (reply !== undefined || endedBy === undefined) return false;
+        return endedBy !== 'gateway' || process.hasLostOutcome;
+      })
+      .sort((a, b) => a.connection.endedUs - b.connection.endedUs || 0);
+    for (const [job, { index, requestId }] of lost) {
+      const at = abandoned.findIndex(({ arrivedUs, connection: { process, endedUs } }) => {
+        const sentUs = process.firstSentUs.get(requestId);
+        return sentUs !== undefined && arrivedUs < sentUs && sentUs < endedUs;
+      });
+      if (at < 0) fail(`entry ${index} took ${job}, which reached no worker`);
+      abandoned.splice(at, 1);
+      this.marks.hit('job lost with its worker');
+    }
+  }
+
+  #checkOrder(): void {
+    for (const { pops, jobs } of this.#pairs) {
+      const received = pops.map(jobOf);
+      if (pops.length < 2 || received.includes(undefined)) continue;
+      if (received[0] !== jobs[0]) fail(`${describeCall(pops[1]!)} overtook an earlier waiter`);
+      this.marks.hit('order of two waiters checked');
+    }
+  }
+}
+
+function jobOf({ reply }: Call): string | undefined {
+  return JOB.exec(JSON.stringify(reply ?? null))?.[0];
+}
+
+function fail(message: string): never {
+  throw new InvariantViolation(52, message);
+}

@@ -1,0 +1,47 @@
+/** Invariant 54: a gateway answers every command, and only with an error that has a cause. */
+
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
+import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
+import { MAX_CLOCK_DRIFT } from '../../../tools/simulator/base/plan.js';
+import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
+import { describeCall, type Call, type Connection } from '../clients/connection.js';
+import { isErrorReply } from '../clients/resp.js';
+
+const NO_QUORUM = /^-(?:EXECABORT .*)?(?:NOREPLICAS|MASTERDOWN) /;
+const FULL_DISK = /^-(?:EXECABORT .*)?MISCONF /;
+/** Clients send INCRBY without arguments to make a transaction fail. */
+const PROVOKED = /^-(?:ERR wrong number of arguments for 'incrby'|EXECABORT .* previous errors)/;
+/** The commands of workers wait for the quorum, because an error would end the worker (G31). */
+const WAITS_FOR_QUORUM = /^(?:B[LRZ]|FCALL|[PS]?SUBSCRIBE)/;
+
+export function checkErrors(connections: readonly Connection[], marks: MarkCounter): void {
+  for (const call of connections.flatMap(({ calls }) => calls)) {
+    const error = [call.reply].flat().find(isErrorText);
+    if (error === undefined || FULL_DISK.test(error) || PROVOKED.test(error)) continue;
+    const waitedMs = (call.answeredUs - call.arrivedUs) / 1_000;
+    const isLate = waitedMs * (1 + MAX_CLOCK_DRIFT) >= DEFAULT_COMMAND_TIMEOUT_MS / 2;
+    if (!NO_QUORUM.test(error) || WAITS_FOR_QUORUM.test(call.args[0]!) || !isLate) {
+      const what = `was answered after ${Math.round(waitedMs)} ms with ${error}`;
+      throw new InvariantViolation(54, `${describeCall(call)} ${what}`);
+    }
+    marks.hit('command failed for lack of a quorum');
+  }
+}
+
+/** Returns the first command on an open connection that has no reply and is no blocking pop. */
+export function findUnanswered(connections: readonly Connection[]): Call | undefined {
+  return connections
+    .flatMap(({ isOpen, calls }) => (isOpen ? calls : []))
+    .find(({ reply, args }) => reply === undefined && !/^B[LRZ]/.test(args[0]!));
+}
+
+/** Says what a reply promises about the effect of a write. */
+export function outcomeOf({ reply }: Call): 'done' | 'rejected' | 'unknown' {
+  if (reply === undefined) return 'unknown';
+  return isErrorReply(reply) || reply === null || reply === '*-1' ? 'rejected' : 'done';
+}
+
+/** A negative balance begins with a minus too. */
+function isErrorText(reply: unknown): reply is string {
+  return isErrorReply(reply) && !/^-\d/.test(reply);
+}

@@ -1,0 +1,116 @@
+/** What the simulated Redis clients share: their time, their gateways and the record of their calls. */
+
+import type { Life } from '../../../tools/simulator/base/life.js';
+import type { GatewayPlan } from '../../../tools/simulator/base/plan.js';
+import type { Prng } from '../../../tools/simulator/base/prng.js';
+import type { World } from '../../../tools/simulator/world.js';
+import type { EventLoop } from '../process/event-loop.js';
+import type { GatewayFleet } from '../process/gateway-fleet.js';
+import type { ObservedGateway } from '../process/observed-gateway.js';
+import { Connection, type Call } from './connection.js';
+import type { CommandLine } from './resp.js';
+
+const RECONNECT_MS = 20;
+
+export class Application {
+  readonly connections: Connection[] = [];
+  /** The clients finish what they have begun, and begin nothing else. */
+  isStopping = false;
+  readonly life: Life;
+  #runningCount = 0;
+  #idCount = 0;
+
+  constructor(
+    readonly loop: EventLoop,
+    readonly fleet: GatewayFleet,
+    readonly plan: GatewayPlan,
+    readonly prng: Prng,
+  ) {
+    this.life = loop.startLife();
+  }
+
+  get world(): World {
+    return this.loop.world;
+  }
+
+  /** Whether every client of `repeat` has ended. */
+  get isDone(): boolean {
+    return this.#runningCount === 0;
+  }
+
+  /** Returns a number that no other job, message or transfer has. */
+  nextId(): number {
+    return ++this.#idCount;
+  }
+
+  /** Runs a client, which repeats `step` with pauses until the application stops. */
+  repeat(name: string, step: (client: RedisClient) => Promise<void>): void {
+    void this.#repeat(new RedisClient(name, this), step);
+  }
+
+  async #repeat(client: RedisClient, step: (client: RedisClient) => Promise<void>): Promise<void> {
+    this.#runningCount++;
+    while (!this.isStopping) {
+      await step(client);
+      await client.think();
+    }
+    this.#runningCount--;
+  }
+}
+
+export class RedisClient {
+  readonly prng: Prng;
+  readonly #name: string;
+  readonly #application: Application;
+  #connection: Connection | undefined;
+
+  constructor(name: string, application: Application) {
+    this.prng = application.prng.split(name);
+    this.#name = name;
+    this.#application = application;
+  }
+
+  sleep(delayMs: number): Promise<void> {
+    return new Promise((resolve) => this.#application.life.after(delayMs, resolve));
+  }
+
+  /** Some pauses are very short, because most races need commands that follow each other closely. */
+  think(): Promise<void> {
+    const { thinkMs } = this.#application.plan;
+    return this.sleep(this.prng.exponential(this.prng.chance(0.3) ? 0.5 : thinkMs));
+  }
+
+  /** Returns the client's main connection, which it opens again if that has ended. */
+  async connect(): Promise<Connection> {
+    const { fleet } = this.#application;
+    while (this.#connection?.isOpen !== true) {
+      if (fleet.accepting.length === 0) await this.sleep(RECONNECT_MS);
+      else this.#connection = this.open(this.prng.pick(fleet.accepting));
+    }
+    return this.#connection;
+  }
+
+  /** Opens a further connection. */
+  open(process: ObservedGateway): Connection {
+    const { connections, loop } = this.#application;
+    const connection = new Connection(`${this.#name}.${connections.length}`, process, loop);
+    connections.push(connection);
+    if (process.life.isDead) connection.close();
+    if (this.prng.chance(0.3)) connection.send('HELLO 3');
+    return connection;
+  }
+
+  /** Pipelines commands on the main connection. The client may leave before it has the replies. */
+  async send(...lines: readonly CommandLine[]): Promise<Call[]> {
+    const connection = await this.connect();
+    const calls = connection.send(...lines);
+    this.mayLeave(connection);
+    return calls;
+  }
+
+  mayLeave(connection: Connection): void {
+    const { life, plan, isStopping } = this.#application;
+    if (isStopping || !this.prng.chance(plan.leaveShare)) return;
+    life.after(this.prng.exponential(this.prng.pick([1, 20, 700])), () => connection.close());
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * Keeps a cache at its limit with bursts of writes, whose rounds overlap at the leader (G57).
+ * Under a quota, the bursts also delete keys, and include the writes of a native client.
+ */
+
+import { OmnikvError } from '../../../base/errors.js';
+import { CallbackClient } from '../../../runtime/client/callback-client.js';
+import { Client, type Request } from '../../../runtime/client/client.js';
+import type { CachePlan } from '../../../tools/simulator/base/plan.js';
+import { seededRandom } from '../../../tools/simulator/base/prng.js';
+import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
+import type { Application, RedisClient } from './application.js';
+import type { Connection } from './connection.js';
+
+const NATIVE_CLIENT_ID = 99;
+const CACHE_DB = 1;
+/** A value of either size takes at least as much memory as it counts under a quota. */
+const PAGE_BYTES = [600, 4_000];
+const NATIVE_PUT: Request = {
+  kind: 'put',
+  key: 'native',
+  value: { kind: 'text', value: 'x'.repeat(1_000) },
+  condition: undefined,
+};
+
+export function startCache(application: Application, plan: CachePlan): void {
+  const cache = new CacheUser(application, plan);
+  application.repeat('cache', (client) => cache.step(client));
+}
+
+class CacheUser {
+  readonly #application: Application;
+  readonly #plan: CachePlan;
+  readonly #native: Client;
+  /** The keys that were written, the latest last. */
+  readonly #pages: string[] = [];
+  #pool: Connection[] = [];
+  #hasPolicy = false;
+
+  constructor(application: Application, plan: CachePlan) {
+    const { world, life, prng } = application;
+    this.#application = application;
+    this.#plan = plan;
+    this.#native = new Client(
+      new CallbackClient({
+        maxSessions: 1,
+        findNodes: () => world.clientNetwork.pids,
+        connector: world.clientNetwork.connectorFor(NATIVE_CLIENT_ID, life),
+        ports: { clock: life, scheduler: life, random: seededRandom(prng.split('native')) },
+      }),
+    );
+  }
+
+  async step(client: RedisClient): Promise<void> {
+    const { limit, limitBytes, gapMs } = this.#plan;
+    if (!this.#hasPolicy) {
+      const quotaBytes = limit === 'quota' ? limitBytes : undefined;
+      const eviction = { policy: 'allkeys-random', db: CACHE_DB, keepsQuota: false } as const;
+      const reply = await this.#sendNative({ kind: 'setQuota', quotaBytes, eviction });
+      this.#hasPolicy = reply !== undefined;
+      return;
+    }
+    if (this.#pool.length === 0 || !this.#pool.every(({ isOpen }) => isOpen)) {
+      for (const connection of this.#pool) connection.close();
+      const { process } = await client.connect();
+      this.#pool = [0, 1, 2].map(() => client.open(process));
+      for (const connection of this.#pool) connection.send(`SELECT ${CACHE_DB}`);
+    }
+    const writes: Promise<unknown>[] = [];
+    for (const connection of this.#pool) {
+      const lines = Array.from({ length: client.prng.int(1, 2) }, () => this.#drawWrite(client));
+      writes.push(connection.send(...lines).at(-1)!.ended);
+      await client.sleep(client.prng.exponential(gapMs));
+    }
+    if (limit === 'quota') writes.push(this.#writeNative());
+    await Promise.all(writes);
+  }
+
+  /** SETRANGE creates a large value with a small entry, which keeps the run cheap. */
+  #drawWrite({ prng }: RedisClient): string {
+    const pages = this.#pages;
+    if (this.#plan.limit === 'quota' && pages.length > 0 && prng.chance(0.3))
+      return `DEL ${pages.pop()}`;
+    pages.push(`page${this.#application.nextId()}`);
+    return `SETRANGE ${pages.at(-1)} ${prng.pick(PAGE_BYTES)} x`;
+  }
+
+  /** The key is deleted afterwards, because it cannot be evicted. */
+  async #writeNative(): Promise<void> {
+    const { world } = this.#application;
+    const sentUs = world.queue.nowUs;
+    const reply = await this.#sendNative(NATIVE_PUT);
+    // A write that is proposed again after a change of leader gets no evictions (G38).
+    if (reply?.kind === 'quotaExceeded' && world.leaderReadyUs < sentUs) {
+      const message = 'the quota rejected a native write, although keys could be evicted for it';
+      world.violation ??= new InvariantViolation(40, message);
+    }
+    await this.#sendNative({ kind: 'delete', keys: ['native'] });
+  }
+
+  /** Resolves to undefined if the request fails. */
+  async #sendNative(request: Request): Promise<{ readonly kind: string } | undefined> {
+    try {
+      return await this.#native.send(request);
+    } catch (error) {
+      if (error instanceof OmnikvError) return undefined;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,104 @@
+/** The real gateway and the real client as one simulated process, whose traffic the simulator sees. */
+
+import { CallbackClient } from '../../../runtime/client/callback-client.js';
+import { Client, type Request, type Sender } from '../../../runtime/client/client.js';
+import type { Connector } from '../../../runtime/client/dispatch/connector.js';
+import type { OmnikvError } from '../../../base/errors.js';
+import type { ClientRequestBody } from '../../../logic/wire/client-messages.js';
+import type { Life } from '../../../tools/simulator/base/life.js';
+import { seededRandom, type Prng } from '../../../tools/simulator/base/prng.js';
+import type { World } from '../../../tools/simulator/world.js';
+import { Gateway } from '../../redis-gateway/gateway/gateway.js';
+import {
+  DEFAULT_MEMORY_LIMITS,
+  type MemoryLimits,
+} from '../../redis-gateway/model/memory-limits.js';
+
+export interface GatewayProcessOptions {
+  /** The number of the process among the clients of the cluster. */
+  readonly id: number;
+  readonly world: World;
+  readonly life: Life;
+  readonly prng: Prng;
+  readonly limits?: Partial<MemoryLimits>;
+  /** Sees each request without its retries. If it returns an error, the request fails unsent. */
+  readonly onRequest?: (request: Request) => OmnikvError | undefined;
+  /** Sees each request that is sent to a node, including the retries. */
+  readonly onAttempt: (body: ClientRequestBody) => void;
+  /** Sees each request that the client has given up. */
+  readonly onFailure?: (request: Request, error: OmnikvError) => void;
+  readonly onLog: (event: string, fields?: Readonly<Record<string, unknown>>) => void;
+}
+
+export function startGatewayProcess(options: GatewayProcessOptions): {
+  readonly client: Client;
+  readonly gateway: Gateway;
+} {
+  const { world, life, onLog } = options;
+  const ports = { clock: life, scheduler: life, random: seededRandom(options.prng) };
+  const sender = new CallbackClient({
+    findNodes: () => world.clientNetwork.pids,
+    connector: observedConnector(options),
+    ports,
+    maxSessions: 256,
+  });
+  const client = new Client(observedSender(sender, options));
+  const gateway = new Gateway({
+    ...ports,
+    client,
+    logger: { info: onLog, warn: onLog, error: onLog },
+    version: '1.2.3',
+    password: undefined,
+    maxConnections: 20_000,
+    memoryLimits: { ...DEFAULT_MEMORY_LIMITS, ...options.limits },
+  });
+  return { client, gateway };
+}
+
+/** Returns a live node that leads and is ready for reads, if there is one. */
+export function readyLeaderOf(world: World): number | undefined {
+  return world.pids.find((pid) => {
+    const node = world.node(pid);
+    return node.isAlive && node.consensus.getCurrentLeader()?.isReady === true;
+  });
+}
+
+function observedConnector({ id, world, life, onAttempt }: GatewayProcessOptions): Connector {
+  const connect = world.clientNetwork.connectorFor(id, life);
+  return (pid, handlers) => {
+    const connection = connect(pid, handlers);
+    return {
+      send: (request) => {
+        onAttempt(request.body);
+        return connection.send(request);
+      },
+      close: () => connection.close(),
+    };
+  };
+}
+
+function observedSender(sender: Sender, options: GatewayProcessOptions): Sender {
+  return {
+    send: (request, sendOptions, settle) => {
+      const injected = options.onRequest?.(request);
+      if (injected !== undefined) settle.reject(injected);
+      else if (request.kind === 'status') answerStatus(options.world, settle);
+      else {
+        sender.send(request, sendOptions, {
+          resolve: (response) => settle.resolve(response),
+          reject: (error) => {
+            options.onFailure?.(request, error);
+            settle.reject(error);
+          },
+        });
+      }
+    },
+    close: () => sender.close(),
+  };
+}
+
+/** Simulated nodes have no status, of which a gateway needs only this part. */
+function answerStatus(world: World, settle: { resolve(response: unknown): void }): void {
+  const isServing = readyLeaderOf(world) !== undefined;
+  settle.resolve({ kind: 'status', json: JSON.stringify({ role: 'leader', isServing }) });
+}

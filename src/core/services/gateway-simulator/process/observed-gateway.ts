@@ -1,0 +1,73 @@
+/** One life of a gateway in a seed, with what the simulator has seen of its requests to the cluster. */
+
+import { reasonOf, UnknownOutcomeError } from '../../../base/errors.js';
+import type { Life } from '../../../tools/simulator/base/life.js';
+import { drawClockRate } from '../../../tools/simulator/base/plan.js';
+import type { Prng } from '../../../tools/simulator/base/prng.js';
+import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
+import type { Gateway } from '../../redis-gateway/gateway/gateway.js';
+import type { EventLoop } from './event-loop.js';
+import { startGatewayProcess } from './gateway-process.js';
+
+/** The ids of gateways follow those of the simulator's other clients. */
+const FIRST_CLIENT_ID = 100;
+
+export class ObservedGateway {
+  readonly life: Life;
+  readonly gateway: Gateway;
+  /** When each write was first sent to a node, by `requestIdOf`. */
+  readonly firstSentUs = new Map<string, number>();
+  /** The functions that end the open connections when the process dies. */
+  readonly onDeath = new Set<() => void>();
+  isShuttingDown = false;
+  /** The cluster has forgotten the session of a write, so its outcome can never be known (G5). */
+  hasLostOutcome = false;
+  /** The nodes no longer had the messages that the gateway asked for (G16). */
+  hasLostMessages = false;
+
+  constructor(
+    readonly number: number,
+    loop: EventLoop,
+    prng: Prng,
+  ) {
+    const { world } = loop;
+    this.life = loop.startLife(drawClockRate(prng.split('clock')));
+    this.gateway = startGatewayProcess({
+      id: FIRST_CLIENT_ID + number,
+      world,
+      life: this.life,
+      prng,
+      onAttempt: (body) => {
+        if (body.kind !== 'execute' || body.command.kind !== 'request') return;
+        const id = requestIdOf(body.command);
+        if (!this.firstSentUs.has(id)) this.firstSentUs.set(id, loop.nextMomentUs());
+      },
+      onFailure: (request, error) => {
+        this.hasLostOutcome ||= error instanceof UnknownOutcomeError;
+        const isFeed = request.kind === 'redisEvents' || request.kind === 'redisMessages';
+        this.hasLostMessages ||= isFeed && error.code === 'OMNIKV_HISTORY_GONE';
+      },
+      onLog: (event, fields = {}) => {
+        const details = Object.values(fields).map((value) => reasonOf(value));
+        const line = [event, ...details].join(' ');
+        world.trace.record('client', `g${number}`, [number, event.length], () => line);
+        // The check of closed connections decides whether an abort had a cause.
+        if (event !== 'connection-aborted')
+          world.violation ??= new InvariantViolation(54, `gateway ${number} has logged: ${line}`);
+      },
+    }).gateway;
+  }
+
+  get isAccepting(): boolean {
+    return !this.life.isDead && !this.isShuttingDown;
+  }
+
+  kill(): void {
+    this.life.end();
+    for (const end of this.onDeath) end();
+  }
+}
+
+export function requestIdOf(request: { sessionId: number; sequence: number }): string {
+  return `${request.sessionId} ${request.sequence}`;
+}

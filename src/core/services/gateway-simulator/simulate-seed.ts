@@ -1,0 +1,124 @@
+/**
+ * Runs any seed of the simulator, including those with Redis gateways.
+ *
+ * In such a run, Redis clients use the real gateways while the faults strike. The cluster is then
+ * repaired, the clients finish, and their calls are compared with the decided log. The usual later
+ * phases follow without the gateways.
+ */
+
+import { reasonOf } from '../../base/errors.js';
+import type { GatewayPlan } from '../../tools/simulator/base/plan.js';
+import {
+  InvariantViolation,
+  violationIn,
+} from '../../tools/simulator/invariants/invariant-violation.js';
+import { healCluster, repairMachines } from '../../tools/simulator/liveness.js';
+import {
+  startRun,
+  type SimulationOptions,
+  type SimulationReport,
+  type StartedRun,
+} from '../../tools/simulator/simulate.js';
+import { replayLog } from './checks/decided-log.js';
+import { checkEvictions } from './checks/evictions.js';
+import { JobCheck } from './checks/jobs.js';
+import { checkErrors, findUnanswered } from './checks/replies.js';
+import { SubscriptionCheck, VERSION_KEY } from './checks/subscriptions.js';
+import { ACCOUNTS, TransferCheck } from './checks/transfers.js';
+import { Application } from './clients/application.js';
+import { startBank } from './clients/bank.js';
+import { startCache } from './clients/cache.js';
+import { describeCall } from './clients/connection.js';
+import { startPubSub } from './clients/pubsub.js';
+import { startQueues, startWaiterPairs } from './clients/queues.js';
+import { EventLoop } from './process/event-loop.js';
+import { GatewayFleet } from './process/gateway-fleet.js';
+
+/** The clients go on for this long after the repair, so that every seed has some healthy traffic. */
+const HEALTHY_MS = 1_000;
+const FINISH_MS = 60_000;
+/** This is longer than a poll that waits at a node which no longer follows the log. */
+const QUIET_MS = 3_500;
+
+/** A thread can run only one seed at a time. */
+export async function simulateSeed(options: SimulationOptions): Promise<SimulationReport> {
+  const run = startRun(options);
+  const { world, plan } = run;
+  if (plan.gateways === undefined) return run.finish();
+  // An exception in a callback or a promise would end a real gateway's process.
+  const onError = (error: unknown): void => {
+    const message = `an exception was not caught: ${reasonOf(error)}`;
+    world.violation ??= violationIn(error) ?? new InvariantViolation(54, message, { cause: error });
+  };
+  process.on('unhandledRejection', onError);
+  await runGateways(run, plan.gateways).catch(onError);
+  process.off('unhandledRejection', onError);
+  return run.finish();
+}
+
+async function runGateways(run: StartedRun, plan: GatewayPlan): Promise<void> {
+  const { world, prng, nemesis } = run;
+  const loop = new EventLoop(world);
+  const fleet = new GatewayFleet(loop, plan, prng.split('gateways'));
+  const application = new Application(loop, fleet, plan, prng.split('Redis clients'));
+  const checks = startClients(application);
+  await loop.run(run.plan.safetyMs);
+  nemesis.end();
+  if (plan.outageMs > 0 && world.violation === undefined) {
+    world.blackout();
+    await loop.run(plan.outageMs);
+  }
+  fleet.endFaults();
+  if (world.violation === undefined) repairMachines(world);
+  if (world.violation === undefined) healCluster(world);
+  await loop.run(HEALTHY_MS);
+  await finishClients(application);
+  application.life.end();
+  fleet.end();
+  if (world.violation !== undefined) return;
+  checkErrors(application.connections, world.marks);
+  const log = replayLog(world.invariants.decided, [...ACCOUNTS, VERSION_KEY]);
+  for (const each of checks) each.check(log);
+  if (plan.cache !== undefined) checkEvictions(log, plan.cache, world.marks);
+}
+
+/** Each kind of client is absent from some runs, so that the others meet an idle gateway too. */
+function startClients(application: Application) {
+  const { world, prng, plan } = application;
+  if (plan.cache !== undefined) {
+    startCache(application, plan.cache);
+    return [];
+  }
+  const jobs = new JobCheck(world.marks);
+  const subscriptions = new SubscriptionCheck(world.marks);
+  const transfers = new TransferCheck(world.marks);
+  const kinds = prng.shuffle([
+    () => startQueues(application, jobs),
+    () => startWaiterPairs(application, jobs),
+    () => startPubSub(application, subscriptions),
+    () => startBank(application, transfers),
+  ]);
+  for (const start of kinds.slice(0, prng.pick([1, 2, 3, 4, 4]))) start();
+  return [jobs, subscriptions, transfers];
+}
+
+/** Waits until the clients have ended, and neither a worker nor a subscriber gets anything more. */
+async function finishClients(application: Application): Promise<void> {
+  const { loop, world, connections } = application;
+  application.isStopping = true;
+  for (const client of world.clients.values()) client.stopNew();
+  const untilUs = world.queue.nowUs + FINISH_MS * 1_000;
+  const callCount = (): number => connections.reduce((sum, { calls }) => sum + calls.length, 0);
+  await loop.run(FINISH_MS, () => application.isDone);
+  while (world.violation === undefined && world.queue.nowUs < untilUs) {
+    const count = callCount();
+    await loop.run(QUIET_MS);
+    if (count === callCount() && findUnanswered(connections) === undefined) return;
+  }
+  const call = findUnanswered(connections);
+  const when = `${FINISH_MS} ms after the repair`;
+  world.violation ??=
+    call === undefined
+      ? new InvariantViolation(52, `a blocked client has not been served ${when}`)
+      : new InvariantViolation(54, `${describeCall(call)} has no reply ${when}`);
+}
