@@ -53,4 +53,19 @@ export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: NO_GATEWAY,
     kill: async (load) => (await scenariosOf(load)).getsNothingThatWasAcknowledgedBefore(),
   },
+  {
+    id: 227,
+    title: 'a read overtakes the blocked move that brings an element back to its key',
+    takenFrom: 'rule G68',
+    edits: [
+      {
+        file: 'src/core/services/redis-gateway/events/waiters.ts',
+        find: 'if (!isWrite || lines.has(key)) found.add(line);',
+        replace: '',
+      },
+    ],
+    unseenBySimulator:
+      'the simulator checks that a queue loses no job, but not when a move happens',
+    kill: async (load) => (await scenariosOf(load)).findsACirclingElement(),
+  },
 ];

@@ -1,4 +1,4 @@
-/** Commands that their clients do not wait for are not overtaken by other connections (G66, G67). */
+/** Commands that their clients do not wait for are not overtaken by other connections (G66 to G68). */
 
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 
@@ -245,4 +245,86 @@ test('G67: a held write fails at its deadline without a quorum, and waits for a 
   await cluster.pass(7_000);
   gateway.intercept = () => undefined;
   expect(await cluster.until(replies)).toEqual(['2-1']);
+});
+
+/** Blocks each command on a connection of its own. */
+async function block(...commands: string[]): Promise<void> {
+  await other.run('DEL a b c');
+  for (const command of commands) await sendOnly(gateway.connect(), command);
+  await cluster.pass(200);
+}
+
+test('G67: CLIENT UNBLOCK ends a blocking command that is still on its way', async () => {
+  const [id] = await subscriber.run('CLIENT ID');
+  delay(gateway, 'request', 'BLPOP', 300);
+  const { replies } = await sendOnly(subscriber, 'BLPOP empty 0');
+  expect(await other.run(`CLIENT UNBLOCK ${String(id)}`)).toEqual([1]);
+  expect(await cluster.until(replies)).toEqual(['*-1']);
+});
+
+test('G68: a read finds an element that two waiters move in a circle', async () => {
+  await expect(scenarios.findsACirclingElement()).resolves.toBeUndefined();
+});
+
+test.each<[string[], unknown]>([
+  [['LLEN c'], 1],
+  [['GET unrelated', 'LLEN c'], 1],
+  [['LPOP c'], 'x'],
+  [
+    ['MULTI', 'LLEN a', 'LLEN b', 'LLEN c', 'EXEC'],
+    [0, 0, 1],
+  ],
+])('G68: a chain of slow moves precedes the next %j, also in one pipeline', async (next, reply) => {
+  delay(gateway, 'request', 'RPOPLPUSH', 50);
+  await block('BRPOPLPUSH a b 0', 'BRPOPLPUSH b c 0');
+  await other.run('RPUSH a x');
+  expect((await other.run(...next)).at(-1)).toEqual(reply);
+  await block('BRPOPLPUSH a b 0', 'BRPOPLPUSH b c 0');
+  expect((await other.run('RPUSH a x', ...next)).at(-1)).toEqual(reply);
+});
+
+test('G68: an attempt that has not seen the push lets no read overtake the waiter', async () => {
+  await block('BLPOP a 0');
+  delay(gateway, 'answer', 'BLPOP', 100);
+  // Deleting the key wakes the waiter, whose attempt finds nothing.
+  await remote.run('SET a text');
+  await remote.run('DEL a');
+  await cluster.pass(50);
+  delay(gateway, 'request', 'BLPOP', 100);
+  expect(await other.run('RPUSH a x', 'LLEN a')).toEqual([1, 0]);
+});
+
+test('G68: waiters that move an element around for ever hold no read for ever', async () => {
+  await block();
+  const circle = async (connection: TestConnection, command: string): Promise<void> => {
+    while ((await connection.send(command))[0] !== undefined);
+  };
+  const movers = [gateway.connect(), gateway.connect()] as const;
+  void circle(movers[0], 'BRPOPLPUSH a b 0');
+  void circle(movers[1], 'BRPOPLPUSH b a 0');
+  await cluster.pass(100);
+  await other.run('RPUSH a x');
+  expect((await timed(other, 'EXISTS a b')).tookMs).toBeLessThan(200);
+  for (const mover of movers) mover.end();
+});
+
+test("G68: a worker's write to the destination of a slow move does not wait for it", async () => {
+  await block('BRPOPLPUSH a b 0');
+  delay(gateway, 'request', 'RPOPLPUSH', 1_000);
+  await other.run('RPUSH a x');
+  await cluster.pass(10);
+  expect((await timed(other, 'LREM b 1 done')).tookMs).toBeLessThan(200);
+  await cluster.pass(1_000);
+});
+
+test('G68: a read behind a waiter keeps its deadline', async () => {
+  await block('BLPOP a 0');
+  delay(gateway, 'request', 'BLPOP', 8_000);
+  await other.run('RPUSH a x');
+  gateway.intercept = noQuorum;
+  expect(await timed(other, 'LLEN a')).toEqual({
+    reply: expect.stringMatching(/^-MASTERDOWN/),
+    tookMs: expect.closeTo(5_000, -2),
+  });
+  await cluster.pass(3_500);
 });

@@ -56,6 +56,18 @@ export async function getsWhatFollowsALaterRead(): Promise<void> {
   assert.deepEqual(subscriber.messages, [['message', 'task', 'done']]);
 }
 
+/** The second move is slow, and the pusher sends its command when the first one is over. */
+export async function findsACirclingElement(): Promise<void> {
+  const { cluster, gateway, other } = start();
+  void gateway.connect().send('BRPOPLPUSH a b 0');
+  void gateway.connect().send('BLMOVE b a RIGHT LEFT 0');
+  await cluster.pass(200);
+  delay(gateway, 'request', 'BLMOVE', 300);
+  await other.run('RPUSH a x');
+  await cluster.pass(100);
+  assert.deepEqual(await other.run('LLEN a'), [1]);
+}
+
 export async function getsAMessageWhoseAnswerIsLate(): Promise<void> {
   const { cluster, gateway, subscriber, other } = start();
   delay(gateway, 'request', CHECK, 100);

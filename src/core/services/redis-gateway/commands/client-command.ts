@@ -17,7 +17,7 @@ import {
   type ErrorReply,
   type Reply,
 } from '../../../logic/redis-commands/model/reply.js';
-import { MAX_REDIS_NAME_BYTES } from '../../../base/limits.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS, MAX_REDIS_NAME_BYTES } from '../../../base/limits.js';
 import { Encoded, NO_REPLY, type Answer } from '../model/connection.js';
 import { encodeError, encodeReply } from '../model/encode-reply.js';
 import { copyOf } from '../model/units.js';
@@ -181,9 +181,17 @@ async function unblock(args: Arguments, caller: ClientState): Promise<Reply> {
     return errorReply('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
   }
   const wanted = integerOf(args[2]!);
-  const waiter = clientsOf(caller).find(({ id }) => id === wanted)?.waiter;
+  const client = clientsOf(caller).find(({ id }) => id === wanted);
+  // A blocking command that has arrived earlier may still be on its way to the leader (G67).
+  const attempt = client?.awaitFirstAttempt();
+  if (attempt !== undefined) {
+    await new Promise<void>((done) => {
+      const timer = caller.gateway.cluster.ports.scheduler.after(DEFAULT_COMMAND_TIMEOUT_MS, done);
+      void attempt.then(() => timer.cancel()).then(done);
+    });
+  }
   const error = encodeError('UNBLOCKED client unblocked via CLIENT UNBLOCK');
-  return Number((await waiter?.unblock(reason === 'error' ? error : undefined)) === true);
+  return Number((await client?.waiter?.unblock(reason === 'error' ? error : undefined)) === true);
 }
 
 function setReplyMode([, , word = '']: Arguments, client: ClientState): Answer {

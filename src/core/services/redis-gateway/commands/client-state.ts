@@ -94,6 +94,8 @@ export interface ClientState extends Caller, Subscriber, Monitor {
   readonly lastCommand: string;
   /** The command that is blocked, if there is one. */
   readonly waiter: Waiter | undefined;
+  /** See `Pipeline.awaitFirstAttempt`. */
+  awaitFirstAttempt(): Promise<void> | undefined;
   /** The number of commands in the open MULTI, or undefined if there is none. */
   readonly queuedCount: number | undefined;
   readonly isSubscribed: boolean;

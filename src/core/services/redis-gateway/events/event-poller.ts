@@ -9,7 +9,7 @@ import { isUnavailable } from '../requests/failures.js';
 
 export interface FeedReader {
   /** Receives the events of one response. The feed is idle until `poll` is called again. */
-  onEvents(events: readonly RedisEvent[], nextIdx: number): void;
+  onEvents(events: readonly RedisEvent[], nextIdx: number, sinceIdx: number): void;
   /** The events of a response are held back until the returned promise has resolved. */
   beforeEvents?(): Promise<unknown> | undefined;
   /** Whether the next poll asks for all changes of keys, or for notifications among the messages. */
@@ -55,7 +55,7 @@ export class EventPoller {
             if (cancellation.aborted) return;
             this.#cancellation = undefined;
             if (events === undefined) this.#reader.onGap();
-            else this.#reader.onEvents(events, Math.max(next, since));
+            else this.#reader.onEvents(events, Math.max(next, since), since);
           };
           this.#complete([], changes, cancellation, (events) => {
             const ready = changes.length > 0 ? this.#reader.beforeEvents?.() : undefined;

@@ -8,6 +8,7 @@
  * entry is not known yet.
  */
 
+import { AssertionError, assertRule } from '../../../base/assert.js';
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { OmnikvError } from '../../../base/errors.js';
 import type { Notification, RedisEvent } from '../../../logic/redis-commands/batch/events.js';
@@ -121,7 +122,8 @@ export class Subscriptions {
     this.#feed = new EventPoller(cluster, 'messages', {
       // No user gets a message that was published after its revocation (G19).
       beforeEvents: () => users.checkSubscribers(),
-      onEvents: (events, nextIdx) => this.#unlessWriting(() => this.#onEvents(events, nextIdx)),
+      onEvents: (events, nextIdx, sinceIdx) =>
+        this.#unlessWriting(() => this.#onResponse(events, nextIdx, sinceIdx)),
       isExtended: () => this.#notifiedTopicCount > 0,
       onGap: () => this.#unlessWriting(() => this.#onGap()),
     });
@@ -152,9 +154,11 @@ export class Subscriptions {
     this.#account(subscriber, reservedBytes);
     const topics = names.map((name) => this.topics[kind].get(name) ?? this.#addTopic(kind, name));
     for (const { joining } of topics) joining.set(subscriber, (joining.get(subscriber) ?? 0) + 1);
+    const passedIdx = this.#cursor ?? 0;
     const started = new Promise<void>((resolve) => {
       this.#marks.mark((index) => {
         join.startIdx = index;
+        if (index < passedIdx) this.#onGap("the cluster's log is shorter than it was");
         // Marks end in order, so no other SUBSCRIBE can need a feed that starts earlier.
         if (this.#arrivals.get(subscriber)?.has(command) === true) this.#follow(index);
         resolve();
@@ -212,6 +216,9 @@ export class Subscriptions {
     await new Promise((resolve) => this.#write(resolve));
     join.release();
     await join.started;
+    // The client was removed meanwhile.
+    if (!this.#arrivals.has(subscriber)) return;
+    assertRule(this.#cursor !== undefined, 'G66', 'a subscription is confirmed without a feed');
     for (const { name, subscribers } of topics) {
       if (subscribers.get(subscriber) === Infinity) {
         subscribers.set(subscriber, join.startIdx!);
@@ -242,7 +249,15 @@ export class Subscriptions {
       });
       this.#arrivals.get(subscriber)?.get(command)?.release();
       // The entry may also hold messages of this gateway's clients that still counted the subscriber.
-      if (sinceIdx !== undefined) await this.#deliverUpTo(sinceIdx + 1);
+      if (sinceIdx !== undefined) {
+        await this.#deliverUpTo(sinceIdx + 1);
+        const isDelivered = (this.#cursor ?? Infinity) > sinceIdx || !hasTopics(subscriber);
+        assertRule(
+          isDelivered,
+          'G18',
+          'an UNSUBSCRIBE overtakes a message that counted its client',
+        );
+      }
       this.#held.sendEarly(subscriber, topics);
     }
     for (const name of names.length > 0 ? names : [null]) {
@@ -351,6 +366,8 @@ export class Subscriptions {
   }
 
   #addSubscriber(subscriber: Subscriber, topic: Topic): void {
+    const isListed = this.topics[topic.kind].get(topic.name) === topic;
+    assertRule(isListed, 'G18', 'a client is counted for a topic that gets no messages');
     if (!topic.subscribers.has(subscriber)) {
       topic.subscribers.set(subscriber, Infinity);
       subscriber.topics[topic.kind].add(topic.name);
@@ -445,7 +462,7 @@ export class Subscriptions {
   }
 
   #stop(): void {
-    this.#cursor = undefined;
+    this.#cursor = this.#heldResponse = undefined;
     this.#feed.stop();
     for (const { resolve } of this.#afterDelivery.splice(0)) resolve();
   }
@@ -459,6 +476,17 @@ export class Subscriptions {
       this.#afterDelivery.push({ index, resolve });
       if (isPolling) this.#feed.poll(cursor, 0);
     });
+  }
+
+  /** A broken rule of the feed concerns all subscribers, but no other client (G76). */
+  #onResponse(events: readonly RedisEvent[], nextIdx: number, sinceIdx: number): void {
+    try {
+      assertRule(sinceIdx === this.#cursor, 'G16', 'the feed skips or repeats messages');
+      this.#onEvents(events, nextIdx);
+    } catch (error) {
+      if (!(error instanceof AssertionError)) throw error;
+      this.#onGap(String(error));
+    }
   }
 
   #onEvents(events: readonly RedisEvent[], nextIdx: number): void {
@@ -566,7 +594,7 @@ export class Subscriptions {
   }
 
   /** A SUBSCRIBE whose first index is still unknown has missed nothing, and restarts the feed there. */
-  #onGap(): void {
+  #onGap(reason = 'the gateway has fallen behind the published messages'): void {
     this.#stop();
     const behind = new Set<Subscriber>();
     for (const { subscribers } of this.#allTopics()) {
@@ -577,9 +605,7 @@ export class Subscriptions {
       const hasStarted = [...arrivals.values()].some(({ join }) => join?.startIdx !== undefined);
       if (hasStarted || this.#held.has(subscriber)) behind.add(subscriber);
     }
-    for (const subscriber of behind) {
-      this.#abort(subscriber, 'the gateway has fallen behind the published messages');
-    }
+    for (const subscriber of behind) this.#abort(subscriber, reason);
   }
 
   /** Disconnects a subscriber that may have missed a message. */

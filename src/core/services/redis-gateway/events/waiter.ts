@@ -1,9 +1,11 @@
 /** One blocked command, which is tried again until it has a reply, times out or is cancelled. */
 
+import { assertRule } from '../../../base/assert.js';
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { OmnikvError } from '../../../base/errors.js';
 import { unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.js';
 import type { BatchResult, UnitResult } from '../../../logic/redis-commands/batch/results.js';
+import { findCommand } from '../../../logic/redis-commands/commands/table.js';
 import { NULL_ARRAY } from '../../../logic/redis-commands/model/reply.js';
 import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
 import { encodeError, encodeReply } from '../model/encode-reply.js';
@@ -39,6 +41,8 @@ export class Waiter implements Run {
   readonly isRead: boolean;
   readonly sizeBytes: number;
   readonly ticket: number;
+  /** The key to which the command moves an element, if it is BLMOVE or BRPOPLPUSH. */
+  readonly destination: ByteString | undefined;
   /** While an attempt is open, it may pop an element, so the command cannot end otherwise (G17). */
   isAttemptOpen = false;
 
@@ -47,7 +51,7 @@ export class Waiter implements Run {
   readonly #onEnd: BlockedCommand['onEnd'];
   #timer: Timer | undefined;
   /** How the command ends unless the open attempt succeeds. */
-  #ending: { readonly reply: ByteString | undefined } | undefined;
+  #ending: { readonly reply: ByteString | undefined; readonly reason?: string } | undefined;
   #onUnblocked: ((isUnblocked: boolean) => void) | undefined;
 
   constructor(host: WaiterHost, command: BlockedCommand) {
@@ -57,6 +61,8 @@ export class Waiter implements Run {
     this.isRead = command.isRead;
     this.sizeBytes = unitBytes(this.units[0]);
     this.ticket = command.ticket;
+    const [name, , destination] = unit.commands[0]!;
+    this.destination = findCommand(name!)?.isBlockingMove === true ? destination : undefined;
     this.#host = host;
     // `result.reply` is the reply inside MULTI, which differs for the commands that move an element.
     this.#timeoutReply = encodeReply(NULL_ARRAY, unit.protocol);
@@ -64,9 +70,20 @@ export class Waiter implements Run {
     if (timeoutMs > 0) this.#timeOutAfter(timeoutMs);
   }
 
-  attempt(): void {
+  /** Returns whether an attempt has begun. */
+  attempt(): boolean {
+    try {
+      // Two attempts at once, or one after the end, would pop an element that no client gets.
+      const isIdle = !this.isAttemptOpen && this.#ending === undefined;
+      assertRule(isIdle, 'G17', 'a blocked command is tried although it is not waiting');
+    } catch (error) {
+      // The caller is waking other clients too. The open attempt, if there is one, closes this one (G76).
+      this.#ending ??= { reply: undefined, reason: String(error) };
+      return false;
+    }
     this.isAttemptOpen = true;
     this.#host.batcher.submit(this);
+    return true;
   }
 
   /** Ends the command without a reply, unless an attempt has already succeeded. */
@@ -117,7 +134,7 @@ export class Waiter implements Run {
     if (this.#ending === undefined) this.#host.onStillBlocked(this, sinceIdx);
     else {
       this.#onUnblocked?.(true);
-      this.#leave(this.#ending.reply);
+      this.#leave(this.#ending.reply, undefined, this.#ending.reason);
     }
   }
 

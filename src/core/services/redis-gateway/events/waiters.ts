@@ -7,6 +7,9 @@
  * all attempts succeed, the next wave is twice as large.
  *
  * Invariant: a line rests only if an attempt has seen its key's latest known change (G17).
+ *
+ * Redis serves its blocked clients before it executes the next command, and repeats that for the
+ * elements which they move. A command therefore waits for the lines that can still change its keys (G68).
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
@@ -23,6 +26,24 @@ import { Waiter, type BlockedCommand, type WaiterHost } from './waiter.js';
 
 /** One attempt takes a new element, and the other finds that there are no more. */
 const FIRST_WAVE = 2;
+/** A command looks at no more lines than this, however many blocked moves lead to its keys. */
+const MAX_EXAMINED_LINES = 256;
+
+/** A command or transaction that is about to be sent. */
+export interface Newcomer {
+  readonly unit: Unit;
+  readonly isRead: boolean;
+  readonly mayBlock: boolean;
+}
+
+/** The lines that must be served before a run of commands. */
+export class LinesAhead {
+  count = 0;
+  onServed: (() => void) | undefined;
+
+  /** The run follows only the moves of waiters up to `lastTicket`, or a ring could hold it forever. */
+  constructor(readonly lastTicket: number) {}
+}
 
 class Line {
   waiters = new Set<Waiter>();
@@ -33,10 +54,8 @@ class Line {
   /** An attempt has found nothing, and has seen every entry before this index. */
   checkedIdx = -1;
   wave = FIRST_WAVE;
-  /** The connections whose next command waits until the line has been served. */
-  held: (() => void)[] = [];
-  /** Held connections that followed a moved element here. They follow it no further, or a ring could hold them forever. */
-  followers: (() => void)[] = [];
+  /** The runs that wait until an attempt has found nothing after the change at some index. */
+  readonly held = new Map<LinesAhead, number>();
   #lastTicket = 0;
   #isSorted = true;
 
@@ -56,6 +75,20 @@ class Line {
     else this.#lastTicket = waiter.ticket;
   }
 
+  hold(ahead: LinesAhead): void {
+    if (!this.held.has(ahead)) ahead.count++;
+    this.held.set(ahead, this.changedIdx);
+  }
+
+  /** Lets the runs go that wait for a change before this index. */
+  release(checkedIdx: number): void {
+    for (const [ahead, changedIdx] of this.held) {
+      if (changedIdx >= checkedIdx) continue;
+      this.held.delete(ahead);
+      if (--ahead.count === 0) ahead.onServed?.();
+    }
+  }
+
   inOrder(): Iterable<Waiter> {
     if (!this.#isSorted)
       this.waiters = new Set([...this.waiters].sort((a, b) => a.ticket - b.ticket));
@@ -73,6 +106,11 @@ export class Waiters implements WaiterHost, KeyListener {
     () => new Map<ByteString, Map<string, Line>>(),
   );
   readonly #linesOf = new Map<Waiter, readonly Line[]>();
+  /** For each database and key, the lines with blocked moves to that key, and the number of such moves. */
+  readonly #sources = Array.from(
+    { length: REDIS_DATABASES },
+    () => new Map<ByteString, Map<Line, number>>(),
+  );
   #ticketCount = 0;
 
   constructor(
@@ -102,6 +140,7 @@ export class Waiters implements WaiterHost, KeyListener {
     const lines = [...new Set(command.result.wait.keys)].map((key) => this.#lineFor(db, key, want));
     for (const line of lines) line.add(waiter);
     this.#linesOf.set(waiter, lines);
+    this.#countMove(waiter, lines[0]!, 1);
     this.onStillBlocked(waiter, command.sinceIdx);
     return waiter;
   }
@@ -129,18 +168,29 @@ export class Waiters implements WaiterHost, KeyListener {
     return commands.some((args) => this.#linesNamedBy(db, args).length > 0);
   }
 
-  /**
-   * Returns false unless waiters are being served from a key that the unit names. `resume` is then
-   * called when they are done, so that a read or a newcomer does not overtake them.
-   */
-  hold({ db, commands }: Unit, resume: () => void): boolean {
-    for (const args of commands) {
-      const line = this.#linesNamedBy(db, args).find(({ isDue }) => isDue);
-      if (line === undefined) continue;
-      line.held.push(resume);
-      return true;
+  /** Whether the unit names a key that serving the waiters may change. */
+  isAffected(unit: Unit): boolean {
+    const sources = this.#sources[unit.db]!;
+    if (this.isAwaited(unit)) return true;
+    return sources.size > 0 && unit.commands.some((args) => args.some((word) => sources.has(word)));
+  }
+
+  /** Returns the lines that are being served and that these commands would overtake, if there are any. */
+  findAhead(run: readonly (ByteString | Newcomer)[]): LinesAhead | undefined {
+    let ahead: LinesAhead | undefined;
+    for (const newcomer of run) {
+      if (typeof newcomer === 'string') continue;
+      const { db, commands } = newcomer.unit;
+      // A write follows the attempts that are open, because writes keep their order.
+      const isWrite = !newcomer.isRead && !newcomer.mayBlock;
+      if (isWrite && this.#sources[db]!.size === 0) continue;
+      for (const args of commands) {
+        for (const line of this.#linesBefore(db, args, isWrite)) {
+          if (line.isDue) line.hold((ahead ??= new LinesAhead(this.#ticketCount)));
+        }
+      }
     }
-    return false;
+    return ahead;
   }
 
   close(): void {
@@ -176,7 +226,8 @@ export class Waiters implements WaiterHost, KeyListener {
     for (const line of lines) {
       line.wave = FIRST_WAVE;
       this.#advance(line);
-      this.#release(line);
+      // After a failed attempt, the runs get their own answer from the cluster.
+      line.release(sinceIdx === undefined ? Infinity : line.checkedIdx);
     }
   }
 
@@ -184,7 +235,11 @@ export class Waiters implements WaiterHost, KeyListener {
     const lines = this.#closeAttempt(waiter);
     this.#linesOf.delete(waiter);
     for (const line of lines) line.waiters.delete(waiter);
-    if (servedIdx !== undefined) this.noteWrite(waiter.units[0], servedIdx);
+    this.#countMove(waiter, lines[0]!, -1);
+    if (servedIdx !== undefined) {
+      this.noteWrite(waiter.units[0], servedIdx);
+      this.#followMove(waiter, lines[0]!);
+    }
     for (const line of lines) {
       if (line.waiters.size > 0) this.#advance(line);
       else {
@@ -192,18 +247,50 @@ export class Waiters implements WaiterHost, KeyListener {
         const siblings = keys.get(line.key)!;
         siblings.delete(line.want);
         if (siblings.size === 0) keys.delete(line.key);
-        if (servedIdx !== undefined)
-          this.#lineFedBy(waiter)?.followers.push(...line.held.splice(0));
-        this.#release(line);
+        line.release(Infinity);
       }
     }
   }
 
-  /** A line that a served move has woken. Its waiter may move the element back. */
-  #lineFedBy({ units: [{ db, commands }] }: Waiter): Line | undefined {
-    const args = commands[0]!;
-    if (findCommand(args[0]!)?.isBlockingMove !== true) return undefined;
-    return this.#linesNamedBy(db, args.slice(1, 3)).find(({ openCount }) => openCount > 0);
+  /** A blocked move has one line, which is that of its source. */
+  #countMove(waiter: Waiter, line: Line, change: 1 | -1): void {
+    const { destination } = waiter;
+    if (destination === undefined) return;
+    const sources = this.#sources[line.db]!;
+    let counts = sources.get(destination);
+    if (counts === undefined) sources.set(copyOf(destination), (counts = new Map<Line, number>()));
+    const count = (counts.get(line) ?? 0) + change;
+    if (count > 0) counts.set(line, count);
+    else if (counts.delete(line) && counts.size === 0) sources.delete(destination);
+  }
+
+  /** The runs that wait for a served move also wait for the lines that its element has woken. */
+  #followMove({ destination, ticket }: Waiter, source: Line): void {
+    if (destination === undefined) return;
+    for (const line of this.#lines[source.db]!.get(destination)?.values() ?? []) {
+      if (!line.isDue) continue;
+      for (const ahead of source.held.keys()) if (ticket <= ahead.lastTicket) line.hold(ahead);
+    }
+  }
+
+  /**
+   * The lines of the named keys, and those from which blocked moves can bring an element there. A
+   * write needs only the lines that can wake a further waiter on that way.
+   */
+  #linesBefore(db: number, args: Arguments, isWrite: boolean): Iterable<Line> {
+    const [lines, sources] = [this.#lines[db]!, this.#sources[db]!];
+    if (sources.size === 0) return this.#linesNamedBy(db, args);
+    const found = new Set(isWrite ? [] : this.#linesNamedBy(db, args));
+    const keys = new Set(args.filter((word, at) => at > 0 && sources.has(word)));
+    let leftCount = MAX_EXAMINED_LINES;
+    for (const key of keys) {
+      for (const line of sources.get(key)?.keys() ?? []) {
+        if (leftCount-- === 0) return found;
+        if (!isWrite || lines.has(key)) found.add(line);
+        keys.add(line.key);
+      }
+    }
+    return found;
   }
 
   #lineFor(db: number, key: ByteString, want: string): Line {
@@ -241,8 +328,7 @@ export class Waiters implements WaiterHost, KeyListener {
       if (waiter.isAttemptOpen) continue;
       // A read takes nothing away, so what serves one reader serves them all.
       if (!waiter.isRead && left-- <= 0) return;
-      for (const each of this.#linesOf.get(waiter)!) each.openCount++;
-      waiter.attempt();
+      if (waiter.attempt()) for (const each of this.#linesOf.get(waiter)!) each.openCount++;
     }
   }
 
@@ -251,11 +337,6 @@ export class Waiters implements WaiterHost, KeyListener {
     if (waiter.isAttemptOpen) for (const line of lines) line.openCount--;
     waiter.isAttemptOpen = false;
     return lines;
-  }
-
-  #release(line: Line): void {
-    for (const resume of [...line.followers.splice(0), ...line.held.splice(0)])
-      this.scheduler.defer(resume);
   }
 }
 

@@ -185,6 +185,10 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
     return this.unreadBytes > this.#context.budget.unreadLimit(this, this.isAuthenticated);
   }
 
+  awaitFirstAttempt(): Promise<void> | undefined {
+    return this.#pipeline.awaitFirstAttempt();
+  }
+
   noteCommand(command: Shown, args: Arguments): void {
     this.lastCommand = fullNameOf(command, args);
     this.gateway.monitors.show(this, command, args);

@@ -34,9 +34,9 @@ export class PopForecast {
   }
 }
 
-/** Submits a run that consists of one blocking pop. */
-export function submitAsRead(batcher: Batcher, pop: Run): void {
-  batcher.submit({
+/** Wraps a run that consists of one blocking pop. The wrapper submits the pop if it must write. */
+export function asRead(batcher: Batcher, pop: Run): Run {
+  return {
     units: pop.units,
     isRead: true,
     sizeBytes: pop.sizeBytes,
@@ -49,5 +49,5 @@ export function submitAsRead(batcher: Batcher, pop: Run): void {
       if (isUnavailable(error)) pop.failed(error);
       else batcher.submit(pop);
     },
-  });
+  };
 }

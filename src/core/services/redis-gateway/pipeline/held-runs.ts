@@ -4,6 +4,7 @@
  *
  * - One that counts subscribers, while the counts of its topics are changing or may have expired.
  * - One that writes a stream, while an XREAD has yet to learn which entry `$` stands for.
+ * - One that names a key which blocked clients are about to change (G68).
  *
  * The time in which a run is held counts towards its deadline (G31).
  */
@@ -12,6 +13,7 @@ import { OmnikvError } from '../../../base/errors.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
 import type { Timer } from '../../../io/platform/ports/index.js';
 import { countedSubjects, Precedence, writtenSubjects } from '../events/precedence.js';
+import type { LinesAhead } from '../events/waiters.js';
 import type { Batcher, Run } from '../requests/batcher.js';
 import type { ClusterPorts } from '../requests/cluster.js';
 import type { Quorum } from '../requests/quorum.js';
@@ -28,6 +30,7 @@ interface Hold {
   /** Each is undefined if the run does not wait for it. */
   areCountsWritten: (() => boolean) | undefined;
   readonly areTailsRead: (() => boolean) | undefined;
+  readonly lines: LinesAhead | undefined;
   isRecounting: boolean;
   timer?: Timer;
 }
@@ -58,20 +61,21 @@ export class HeldRuns {
   }
 
   /** Submits the run now, or once nothing precedes it. */
-  submit(run: Run, recounter: Recounter): void {
+  submit(run: Run, recounter: Recounter, lines?: LinesAhead): void {
     const { countChanges, tailReads } = this;
     const { mayHaveExpired } = recounter;
-    if (countChanges.isEmpty && tailReads.isEmpty && !mayHaveExpired) {
+    if (countChanges.isEmpty && tailReads.isEmpty && !mayHaveExpired && lines === undefined) {
       this.#batcher.submit(run);
       return;
     }
-    const counted = countedSubjects(run.units);
+    const counted = countChanges.isEmpty && !mayHaveExpired ? [] : countedSubjects(run.units);
     const mayWriteTail = !run.isRead && !tailReads.isEmpty;
     const hold: Hold = {
       run,
       startedAtMs: this.#ports.clock.nowMs(),
       areCountsWritten: countChanges.find(counted),
       areTailsRead: mayWriteTail ? tailReads.find(writtenSubjects(run.units)) : undefined,
+      lines,
       isRecounting: mayHaveExpired && counted.length > 0,
     };
     if (isFree(hold)) {
@@ -80,6 +84,7 @@ export class HeldRuns {
     }
     this.#holds.add(hold);
     this.#after(hold, COUNT_WAIT_MS, () => this.#onLongWait(hold));
+    if (lines !== undefined) lines.onServed = () => this.#checkSoon();
     if (!hold.isRecounting) return;
     recounter.recount((error) => {
       hold.isRecounting = false;
@@ -148,6 +153,7 @@ export class HeldRuns {
   }
 }
 
-function isFree({ areCountsWritten, areTailsRead, isRecounting }: Hold): boolean {
-  return !isRecounting && areCountsWritten?.() !== false && areTailsRead?.() !== false;
+function isFree({ areCountsWritten, areTailsRead, lines, isRecounting }: Hold): boolean {
+  if (isRecounting || (lines?.count ?? 0) > 0) return false;
+  return areCountsWritten?.() !== false && areTailsRead?.() !== false;
 }

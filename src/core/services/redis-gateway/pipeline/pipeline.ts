@@ -16,7 +16,7 @@ import { MAX_REDIS_WAITING_BYTES, REDIS_BATCH_BYTES } from '../../../base/limits
 import { subjectsOfTail } from '../events/precedence.js';
 import type { Subscriptions } from '../events/subscriptions.js';
 import type { Waiter } from '../events/waiter.js';
-import type { Waiters } from '../events/waiters.js';
+import type { LinesAhead, Waiters } from '../events/waiters.js';
 import type { Connection } from '../model/connection.js';
 import { encodeError, encodeReply, isError } from '../model/encode-reply.js';
 import { MAX_UNIT_BYTES } from '../model/units.js';
@@ -24,7 +24,7 @@ import { isNoOp, RESUBMIT_MS, type Run } from '../requests/batcher.js';
 import { isUnavailable, isUnknownOutcome } from '../requests/failures.js';
 import { deleteNativeKeys } from '../requests/native-flush.js';
 import { waitsForQuorum } from '../requests/outage-policy.js';
-import { PopForecast, submitAsRead } from './empty-pops.js';
+import { asRead, PopForecast } from './empty-pops.js';
 import type { HeldRuns } from './held-runs.js';
 import { Inbox, type Incoming } from './inbox.js';
 import type { LatePops } from './late-pops.js';
@@ -106,8 +106,8 @@ export class Pipeline<C extends Connection> implements Run {
   #planned: Plan[] = [];
   /** See `BlockedCommand.ticket`. */
   #ticket = 0;
-  /** Lets the writes go that wait for the first result of this connection's XREAD (G67). */
-  #endTailRead: (() => void) | undefined;
+  /** The commands of other connections that wait for the first result of a blocking command (G67). */
+  readonly #afterFirstAttempt: (() => void)[] = [];
   readonly #forecast = new PopForecast();
   #state = READY;
   #phase: Phase = 'open';
@@ -165,6 +165,13 @@ export class Pipeline<C extends Connection> implements Run {
     return isFirst && this.#planned.length === 0;
   }
 
+  /** If a blocking command waits for its first result, resolves once it has a reply or a waiter. */
+  awaitFirstAttempt(): Promise<void> | undefined {
+    const last = this.#running.at(-1);
+    if (typeof last !== 'object' || !last.mayBlock) return undefined;
+    return new Promise((resolve) => this.#afterFirstAttempt.push(resolve));
+  }
+
   /** Frees `openTransactionBytes`, and makes the EXEC of that transaction fail. */
   abandonTransaction(): void {
     this.#planner.abandon();
@@ -219,7 +226,7 @@ export class Pipeline<C extends Connection> implements Run {
     this.#phase = 'closed';
     this.#planner.isClosed = true;
     this.#context.latePops.remove(this);
-    this.#endTailRead?.();
+    this.#endFirstAttempt();
     this.#inbox.clear();
     this.#planned = [];
     this.#planner.reset();
@@ -297,17 +304,17 @@ export class Pipeline<C extends Connection> implements Run {
   #awaitQuorum(): void {
     this.#state = AWAITING_QUORUM;
     if (this.#phase === 'open')
-      this.#context.cluster.ports.scheduler.after(RESUBMIT_MS, this.#submit);
+      this.#context.cluster.ports.scheduler.after(RESUBMIT_MS, () => this.#submit());
     else this.#abort();
   }
 
-  readonly #submit = (): void => {
+  #submit(lines?: LinesAhead): void {
     const { batcher, heldRuns, subscriptions } = this.#context;
     const last = this.#running.at(-1);
     const mayBlock = typeof last === 'object' && last.mayBlock;
-    if (mayBlock && this.#forecast.expectsNothing(last.unit)) submitAsRead(batcher, this);
-    else heldRuns.submit(this, subscriptions);
-  };
+    const isProbe = mayBlock && this.#forecast.expectsNothing(last.unit);
+    heldRuns.submit(isProbe ? asRead(batcher, this) : this, subscriptions, lines);
+  }
 
   #take(): Plan | undefined {
     if (this.#planned.length > 0) return this.#planned.pop();
@@ -340,9 +347,8 @@ export class Pipeline<C extends Connection> implements Run {
     if (plan.mayBlock) this.#ticket = waiters.nextTicket();
     if (plan.mayBlock && !plan.isRead) latePops.add(this, this.#startedAtMs);
     if (plan.mayBlock && plan.isRead)
-      this.#endTailRead = heldRuns.tailReads.enter(subjectsOfTail(plan.unit));
-    const yields = waiters.hasWaiters && (plan.isRead || plan.mayBlock);
-    if (!yields || !waiters.hold(plan.unit, this.#submit)) this.#submit();
+      this.#afterFirstAttempt.push(heldRuns.tailReads.enter(subjectsOfTail(plan.unit)));
+    this.#submit(waiters.hasWaiters ? waiters.findAhead(this.#running) : undefined);
   }
 
   #collectRun(first: Plan): void {
@@ -383,18 +389,21 @@ export class Pipeline<C extends Connection> implements Run {
     // Blocked clients are served before the writer looks at their key again. A series of equal
     // pushes stays together, or it would take a round trip for each.
     if (waker === undefined || waker === plan.unit.commands[0]![0]) return true;
-    return !this.#context.waiters.isAwaited(plan.unit);
+    return !this.#context.waiters.isAffected(plan.unit);
   }
 
   #endRun(): readonly (ByteString | UnitPlan)[] {
     const plans = this.#running;
     this.#running = [];
     this.units = [];
-    this.#endTailRead?.();
-    this.#endTailRead = undefined;
+    if (this.#afterFirstAttempt.length > 0) this.#endFirstAttempt();
     this.#context.latePops.remove(this);
     this.#state = READY;
     return plans;
+  }
+
+  #endFirstAttempt(): void {
+    for (const done of this.#afterFirstAttempt.splice(0)) done();
   }
 
   /** Prepares the plan at which the leader stopped for being sent again. */
