@@ -41,7 +41,7 @@ describe.for([
   it(`in ${TRIES} tries`, ({ skip }) =>
     runOnce(repeated(open, TRIES), new Clients(cluster.redisUrl, cluster.dir), skip));
 
-  it(`in ${TRIES} tries through ${KILLS} kills of the leader`, async ({ skip }) => {
+  it(`in ${TRIES} tries while leaders are killed`, async ({ skip }) => {
     if (LACKS_VENV) skip(`${LACKS_VENV} is not installed`);
     // At least two rounds run for each kill.
     await runThroughKills([repeated(open, TRIES / KILLS / 2)], cluster, KILLS);
