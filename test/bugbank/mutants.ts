@@ -32,6 +32,7 @@ import { REDIS_MUTANTS } from './mutants/redis.js';
 import { OBJECT_STORE_MUTANTS } from './mutants/object-store.js';
 import { NET_EFFECT_MUTANTS } from './mutants/net-effects.js';
 import { OVERLAP_MUTANTS } from './mutants/overlap.js';
+import { PREFERRED_LEADER_MUTANTS } from './mutants/preferred-leader.js';
 import { REDIS_QUEUE_MUTANTS } from './mutants/redis-queues.js';
 import { REPLACEMENT_MUTANTS } from './mutants/replacement.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
@@ -68,6 +69,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REDIS_QUEUE_MUTANTS,
   ...SLOW_DISK_MUTANTS,
   ...SLOW_LINK_MUTANTS,
+  ...PREFERRED_LEADER_MUTANTS,
   ...FULL_STORE_MUTANTS,
   ...EVICTION_MUTANTS,
   ...FIELD_EXPIRY_MUTANTS,

@@ -57,7 +57,13 @@ export class ReplicaNode implements ReplySink {
     readonly snapshots = new MemorySnapshots(world.scheduler, () => disk.state().snapshotIdx),
   ) {
     this.omniPaxos = new OmniPaxos<Uint8Array>(
-      { configurationId: 1, pid, peers, stopSigns: commandStopSigns },
+      {
+        configurationId: 1,
+        pid,
+        peers,
+        leaderPriority: world.priorities[pid - 1],
+        stopSigns: commandStopSigns,
+      },
       disk,
     );
     this.replica = new Replica({
@@ -168,6 +174,8 @@ export class ReplicaWorld {
       pid: number,
       scheduler: ManualScheduler,
     ) => Partial<ReplicaOptions> = () => ({}),
+    /** The priority of each node, starting with node 1. A change applies at its restart. */
+    readonly priorities: number[] = [],
   ) {
     const pids = Array.from({ length: count }, (_, index) => index + 1);
     this.nodes = pids.map(

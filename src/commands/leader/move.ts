@@ -8,7 +8,8 @@ export default class LeaderMove extends ClusterCommand {
   static override summary = 'Transfer leadership to another node without downtime.';
   static override description =
     'No request is rejected or lost: the leader stays in charge until the other node has taken over. ' +
-    'Without NODE, the node with the longest log takes over.';
+    'Without NODE, the node with the highest priority takes over, or the one with the longest log. The new ' +
+    'leader stays until it loses the leadership, even if another node has a higher priority.';
   static override examples = [
     '<%= config.bin %> leader move',
     '<%= config.bin %> leader move 2 --timeout 10s',
@@ -36,11 +37,16 @@ export default class LeaderMove extends ClusterCommand {
       to = pids[0];
     }
     const report = await this.step('transferring leadership', async () => {
-      return await moveLeader(cluster, { to, timeoutMs: flags.timeout });
+      return await moveLeader(cluster, { to, isPinned: true, timeoutMs: flags.timeout });
     });
     const { outcome, from, leader } = report;
     if (outcome === 'ledAlready') this.output.note(`node ${leader} is already the leader`);
     else this.output.line(`node ${leader} leads, node ${from} has handed over`);
+    if (!report.isPinned) {
+      this.output.note(
+        `node ${leader} has not confirmed that it stays, so a node with a higher priority may take over`,
+      );
+    }
     this.output.success({ outcome, from, leader });
   }
 }

@@ -6,6 +6,7 @@ import {
   FIRST_CACHE_SEED,
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
+  FIRST_PREFERENCE_SEED,
   FIRST_REPLACEMENT_SEED,
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
@@ -19,5 +20,6 @@ describeSeeds(Number(FIRST_PARTS_SEED), sweep({ part: 1, whole: 100 }));
 describeSeeds(Number(FIRST_ARCHIVE_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_SLOW_LINK_SEED), sweep({ part: 1, whole: 60 }));
 describeSeeds(Number(FIRST_REPLACEMENT_SEED), sweep({ part: 1, whole: 50 }));
+describeSeeds(Number(FIRST_PREFERENCE_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_ARCHIVER_SEED), sweep({ part: 1, whole: 50 }));
 describeSeeds(Number(FIRST_CACHE_SEED), sweep({ part: 1, whole: 50 }));

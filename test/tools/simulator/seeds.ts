@@ -14,6 +14,7 @@ import {
   GATEWAY_MARKS,
   OUTAGE_MARKS,
   PART_MARKS,
+  PREFERENCE_MARKS,
   REDIS_MARKS,
   REPLACEMENT_MARKS,
   SLOW_DISK_MARKS,
@@ -29,6 +30,7 @@ import {
   FIRST_REPLACEMENT_SEED,
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
+  prefersLeader,
 } from '../../../src/core/tools/simulator/base/plan.js';
 import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.js';
 import { MARKS } from '../../../src/core/tools/simulator/index.js';
@@ -56,6 +58,7 @@ const RARE: ReadonlySet<string> = new Set([
 /** The marks of the features that the range of seeds from `first` adds. */
 function marksFrom(first: number): readonly string[] {
   if (first >= FIRST_GATEWAY_SEED) return GATEWAY_MARKS;
+  if (prefersLeader(BigInt(first))) return PREFERENCE_MARKS;
   if (first >= FIRST_CACHE_SEED) return REDIS_MARKS.filter((mark) => mark.includes('evicted'));
   if (first >= FIRST_ARCHIVER_SEED) return ARCHIVER_MARKS;
   if (first >= FIRST_SLOW_LINK_SEED) return BACKLOG_MARKS;
@@ -71,6 +74,7 @@ function marksFrom(first: number): readonly string[] {
     ...OUTAGE_MARKS,
     ...BACKLOG_MARKS,
     ...PART_MARKS,
+    ...PREFERENCE_MARKS,
     ...REPLACEMENT_MARKS,
     ...ARCHIVE_MARKS,
     ...ARCHIVER_MARKS,

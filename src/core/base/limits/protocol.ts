@@ -55,3 +55,10 @@ export const HAND_OVER_ROUND_TRIPS = 3;
 export const HAND_OVER_ATTEMPT_MS = 100;
 /** The longest time that `leader move` waits (E8). */
 export const HAND_OVER_TIMEOUT_MS = 1_000;
+
+/** How long a follower with a higher priority must be in step before it gets the leadership (E16). */
+export const LEADER_RETURN_MS = 10_000;
+/** That wait doubles up to this limit (E17). */
+export const MAX_LEADER_RETURN_MS = 3_600_000;
+/** A leadership that ends sooner doubles the wait, and one that lasts this long resets it (E17). */
+export const STEADY_LEADERSHIP_MS = 600_000;

@@ -44,6 +44,8 @@ export interface NodeStatus {
   readonly zone?: string | undefined;
   /** Absent before protocol 13. */
   readonly leaderPriority?: number | undefined;
+  /** Present if this node leads although an answering peer has a higher priority. */
+  readonly preferredLeader?: PreferredLeader | undefined;
   /** This node's own leader election state. */
   readonly election?: HeartbeatStatus & {
     /** True if this node leads and an accept quorum followed it in the last heartbeat round. */
@@ -105,6 +107,20 @@ export interface NodeStatus {
   readonly snapshotDigests?: SnapshotDigestsStatus;
   /** The snapshot covers all entries below this index; 0 if there is none. Older nodes omit it. */
   readonly snapshotIdx?: number;
+}
+
+/** Why a peer with a higher priority does not lead yet. */
+export interface PreferredLeader {
+  readonly pid: number;
+  /**
+   * `behind` means that the peer is not in step, `declined` that it ignored the last hand-over, and
+   * `overridden` that `leader move` chose the current leader.
+   */
+  readonly state: 'waiting' | 'behind' | 'declined' | 'overridden';
+  /** How long the peer must be in step. It grows if the peer keeps losing the leadership. */
+  readonly waitMs: number;
+  /** The rest of that time. Null unless the state is `waiting`. */
+  readonly leftMs: number | null;
 }
 
 export interface Symptom {

@@ -3,6 +3,7 @@
  * because the protocol tolerates message loss (N9).
  */
 
+import type { Ballot } from '../../logic/omnipaxos/model/ballot.js';
 import type { Message } from '../../logic/omnipaxos/model/messages.js';
 import type { DiskRoom } from '../../io/storage/directory/disk-reserve.js';
 import type { Consensus } from './ports/consensus.js';
@@ -15,10 +16,10 @@ export interface MessageGateOptions {
   /** Returns false if more log would take the disk space that a snapshot in progress needs. */
   readonly snapshotLeavesSpace: () => boolean;
   /**
-   * Returns false if the node is about to stop, and so must not accept a hand-over of the
-   * leadership (E8).
+   * Returns false if the node must not accept a hand-over from the leader of this ballot, because
+   * it is about to stop (E8) or could not serve yet (E16).
    */
-  readonly mayLead: () => boolean;
+  readonly mayLead: (ballot: Ballot) => boolean;
 }
 
 export class MessageGate {
@@ -40,7 +41,7 @@ export class MessageGate {
         return this.#options.consensus.getAcceptedIdx() > 0;
       }
       case 'handOver':
-        return this.#options.mayLead() && this.#options.diskRoom() === 'enough';
+        return this.#options.mayLead(body.ballot) && this.#options.diskRoom() === 'enough';
       case 'acceptSync':
       case 'acceptDecide':
       case 'decidedEntries':

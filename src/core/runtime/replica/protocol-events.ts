@@ -29,6 +29,7 @@ function handleEvent(parts: ReplicaParts, event: ProtocolEvent): void {
       // log (C3).
       if (event.ballot.pid === pid) parts.proposer.proposeLimits();
       repeatPending(parts);
+      parts.preference.leaderKnown(event.ballot);
       break;
     case 'quorumLost':
       // The pending entries may still be decided later, so their outcome is unknown (H11).

@@ -11,6 +11,7 @@ import type { SpareDisk } from './redis/capacity.js';
 import type { Scrypt } from './redis/chosen-passwords.js';
 import type { MemoryBudget } from './requests/headroom.js';
 import type { TableLimits } from './requests/proposer.js';
+import type { ReturnTiming } from './requests/return-wait.js';
 import type { SnapshotSettings } from './snapshot/snapshots.js';
 import type { ReplicaPorts } from './ports/replica-ports.js';
 import type { StateMachine } from './ports/state-machine.js';
@@ -79,6 +80,8 @@ export interface ReplicaOptions {
   readonly wallMs?: () => number;
   /** If omitted, log time advances only while a leader serves, so outages prolong TTLs (V4). */
   readonly downtime?: DowntimePorts | undefined;
+  /** If omitted, priorities only break ties in an election, and never move a leader (E16). */
+  readonly leaderReturn?: ReturnTiming | undefined;
   /** The interval at which the host calls `tick`. Default: `TICK_MS`. */
   readonly tickMs?: number;
   /** The work that one Redis command, script or EXEC may do. Default: `DEFAULT_REDIS_WORK_LIMIT`. */

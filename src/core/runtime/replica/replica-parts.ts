@@ -25,6 +25,7 @@ import { RedisService } from './redis/redis-service.js';
 import type { ReplicaOptions } from './replica-options.js';
 import { FeatureLevels } from './requests/feature-levels.js';
 import { HandOver } from './requests/hand-over.js';
+import { LeaderPreference } from './requests/leader-preference.js';
 import { LogClock } from './requests/log-clock.js';
 import { LogReads } from './requests/log-reads.js';
 import { MemoryGuard } from './requests/memory-guard.js';
@@ -69,6 +70,7 @@ export class ReplicaParts {
   readonly applier: Applier;
   readonly snapshots: Snapshots | undefined;
   readonly handOver: HandOver;
+  readonly preference: LeaderPreference;
   readonly relay: Relay;
   readonly authorizer: Authorizer;
   readonly messageGate: MessageGate;
@@ -87,7 +89,6 @@ export class ReplicaParts {
     this.options = options;
     this.consensus = consensus;
     this.#owner = owner;
-    const roundTripMs = (): number => this.roundTripMs;
     this.protocolLog = new ProtocolLog(options.ports);
     this.slowDisks = new SlowDisks(options);
     this.blockedFlush = new BlockedFlush({
@@ -126,7 +127,8 @@ export class ReplicaParts {
       sliceEffects: options.redisSliceEffects ?? REDIS_SLICE_EFFECTS,
       snapshots: this.snapshots,
     });
-    this.handOver = new HandOver({ pid, consensus, connected: this.connected, roundTripMs });
+    this.handOver = this.#buildHandOver();
+    this.preference = this.#buildPreference();
     this.relay = this.#buildRelay();
     this.messageGate = this.#buildMessageGate();
   }
@@ -215,7 +217,7 @@ export class ReplicaParts {
       proposer: this.proposer,
       diskRoom: this.diskRoom,
       snapshotLeavesSpace: () => this.snapshots?.leavesSpaceForLog !== false,
-      mayLead: this.#owner.mayLead,
+      mayLead: (ballot) => this.#owner.mayLead() && !this.preference.isTooEarlyToLead(ballot),
     });
   }
 
@@ -340,6 +342,30 @@ export class ReplicaParts {
           commandBytes: undefined,
         });
       },
+    });
+  }
+
+  #buildHandOver(): HandOver {
+    return new HandOver({
+      pid: this.options.pid,
+      consensus: this.consensus,
+      connected: this.connected,
+      roundTripMs: () => this.roundTripMs,
+      rankOf: (peer) => this.preference.rankOf(peer),
+    });
+  }
+
+  #buildPreference(): LeaderPreference {
+    const { pid, leaderReturn, stateMachine, ports } = this.options;
+    return new LeaderPreference({
+      pid,
+      timing: leaderReturn,
+      consensus: this.consensus,
+      handOver: this.handOver,
+      appliedIdx: () => (this.isLoading ? 0 : stateMachine.appliedIdx),
+      roundTripMs: () => this.roundTripMs,
+      nowMs: () => this.nowMs(),
+      logger: ports.logger,
     });
   }
 

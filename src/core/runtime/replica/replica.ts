@@ -21,6 +21,7 @@ import { systemError } from '../../base/system-error.js';
 import type { ClientRequest, Reconfiguration } from '../../logic/wire/client-messages.js';
 import type { ReplicaRequest } from '../../logic/wire/client-request-codec.js';
 import { isClockMessage } from '../../logic/wire/clock-codec.js';
+import type { PreferredLeader } from '../../logic/wire/node-status.js';
 import type { ReceivedSideMessage } from '../../logic/wire/relay-codec.js';
 import { isForLeader, isHandledBy, isRedisRequest } from '../../logic/wire/requests.js';
 import type { Authorizer } from './access/authorizer.js';
@@ -137,6 +138,11 @@ export class Replica {
   /** The neighbour through which this node reaches the leader, if one is needed and known (X7). */
   get relaysThrough(): number | undefined {
     return this.#relay.neighbourAt(this.#parts.nowMs());
+  }
+
+  /** Set if this node leads although a peer has a higher priority. */
+  get preferredLeader(): PreferredLeader | undefined {
+    return this.#parts.preference.preferred;
   }
 
   /** The current members. Undefined for a joining node that has not seen a stop sign yet. */
@@ -331,6 +337,10 @@ export class Replica {
         this.#parts.transfers.heartbeatFrom(message.from);
         const { progress } = message.body;
         if (progress !== undefined) this.#slowDisks.leaderAnnounced(progress.decidedIdx);
+        if (progress !== undefined) this.#parts.preference.leaderAnnounced(progress.decidedIdx);
+      }
+      if (message.body.kind === 'heartbeatReply' && !this.isStopping) {
+        this.#parts.preference.onReply(message.from, message.body);
       }
       // A forwarded write must not precede the time of an outage. Its sender repeats it (H12).
       if (message.body.kind === 'proposalForward' && this.#parts.logClock.isSettling) return;
@@ -380,6 +390,7 @@ export class Replica {
       this.#consensus.disconnected(pid);
       this.#parts.transfers.linkDown(pid);
       this.#parts.busyPeriods.linkDown(pid);
+      this.#parts.preference.forgetProgress(pid);
       this.#snapshots?.linkDown(pid);
       this.#relay.linkDown(pid, this.#parts.nowMs());
     });
@@ -387,7 +398,7 @@ export class Replica {
 
   /**
    * Transfers the leadership, and keeps leading until then (E8). Calls `done` once, in this turn or
-   * later.
+   * later. A leader that is asked to hand over to itself stays, whatever the priorities (E19).
    */
   handOver(request: HandOverRequest, done: OnHandOver): void {
     this.#scheduleTurn();
@@ -395,7 +406,11 @@ export class Replica {
       done({ kind: 'refused', refusal: { ...SHUTTING_DOWN, leader: this.leaderHint } });
       return;
     }
-    this.#beginHandOver(request, done);
+    this.#beginHandOver(request, (outcome) => {
+      const isStaying = outcome.kind === 'handedOver' && request.to === this.#options.pid;
+      if (isStaying) this.#parts.preference.pin();
+      done(outcome);
+    });
   }
 
   /**

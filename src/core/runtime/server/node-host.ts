@@ -26,6 +26,7 @@ import type { Logger } from '../../io/platform/ports/index.js';
 import type { ReplicaOptions } from '../replica/replica-options.js';
 import { Replica } from '../replica/replica.js';
 import type { Refusal } from '../replica/requests/request.js';
+import { DEFAULT_RETURN_TIMING } from '../replica/requests/return-wait.js';
 import { TickDriver } from '../replica/tick-driver.js';
 import { ClockFile } from '../../io/storage/directory/clock-file.js';
 import type { PersistentStorage } from '../../io/storage/index.js';
@@ -192,6 +193,7 @@ export class NodeHost {
       versionOf: (peer) => this.links.versionOf(peer),
       wallMs: () => Date.now(),
       downtime: this.#downtimePorts(),
+      leaderReturn: DEFAULT_RETURN_TIMING,
       tickMs: this.#options.tickMs,
       redisWorkLimit: this.#options.redisWorkLimit,
       scrypt,

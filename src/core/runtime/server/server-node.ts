@@ -481,6 +481,7 @@ export class ServerNode {
       configDigest: config.digest,
       zone: config.zone,
       leaderPriority: config.omniPaxos.leaderPriority,
+      preferredLeader: this.#replica.preferredLeader,
       relaysThrough: this.#replica.relaysThrough ?? null,
       configuration: this.#replica.configuration ?? null,
       fetched: this.#replica.snapshots?.fetched ?? null,

@@ -20,6 +20,7 @@ import {
   FIRST_REDIS_SEED,
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
+  prefersLeader,
   replacesKeys,
   runsGateways,
   type RunPlan,
@@ -37,6 +38,7 @@ import {
 import { followLog } from './log-follower.js';
 import { Nemesis } from './nemesis.js';
 import { Outages } from './outages.js';
+import { PreferredLeaderPhase } from './preferred-leader.js';
 import { requireSlowProgress } from './slow-disks.js';
 import { SlowLinks } from './slow-links.js';
 import { Prng } from './base/prng.js';
@@ -129,6 +131,7 @@ function planOf(options: SimulationOptions, prng: Prng): RunPlan {
     hasBacklogs: isFrom(FIRST_SLOW_LINK_SEED),
     hasReplacements,
     hasFullCaches,
+    hasPreference: workload === undefined && prefersLeader(options.seed),
     // Rounds overlap only if their effects fit one entry.
     hasSmallParts: isFrom(FIRST_PARTS_SEED) && !needsOverlap,
   });
@@ -208,7 +211,9 @@ function runLivenessPhase(world: World, plan: RunPlan, prng: Prng): void {
 }
 
 function longPhasesOf(world: World, plan: RunPlan, prng: Prng): readonly (() => void)[] {
-  const { slowDisks, outages } = plan;
+  const { slowDisks, outages, preference } = plan;
+  // The other phases require that a working leader stays.
+  if (preference) return [() => new PreferredLeaderPhase(world, plan, preference).run()];
   return [
     slowDisks && (() => requireSlowProgress(world, plan, slowDisks)),
     outages && (() => new Outages(world, outages, prng.split('outages')).run()),

@@ -4,14 +4,17 @@
  * This takes no lock: no file changes, and to a concurrent command a handover is just an election.
  */
 
+import { errorIdOf } from '../../../base/errors.js';
 import { nowMs } from '../../../io/platform/node/real-time.js';
 import { askUntil, requireRunning } from '../nodes/node-contact.js';
 import { findLeader } from '../nodes/find-leader.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
 
 export interface MoveLeaderOptions {
-  /** Default: the node that can lead soonest. */
+  /** Default: the node with the highest priority among those that can lead soonest. */
   readonly to?: number | undefined;
+  /** Whether the new leader stays although another node has a higher priority (E19). */
+  readonly isPinned?: boolean;
   readonly timeoutMs: number;
 }
 
@@ -19,6 +22,8 @@ export interface MoveLeaderReport {
   readonly outcome: 'moved' | 'ledAlready';
   readonly from: number;
   readonly leader: number;
+  /** False unless the leader has confirmed that it stays. */
+  readonly isPinned: boolean;
 }
 
 /**
@@ -27,14 +32,27 @@ export interface MoveLeaderReport {
  */
 export async function moveLeader(
   cluster: ManagedCluster,
-  { to, timeoutMs }: MoveLeaderOptions,
+  { to, isPinned = false, timeoutMs }: MoveLeaderOptions,
 ): Promise<MoveLeaderReport> {
   const deadlineMs = nowMs() + timeoutMs;
   const leftMs = () => Math.max(1, deadlineMs - nowMs());
   const client = await cluster.connect();
+  // A leader stays once it has been asked to hand over to itself. The move has succeeded even if
+  // this request fails.
+  const pin = async (leader: number): Promise<boolean> => {
+    if (!isPinned) return false;
+    try {
+      await client.send({ kind: 'handOver', to: leader }, { deadlineMs: leftMs() });
+      return true;
+    } catch (error) {
+      if (errorIdOf(error) === undefined) throw error;
+      return false;
+    }
+  };
   try {
     const from = (await findLeader(cluster, timeoutMs)).leader.pid;
-    if (from === to) return { outcome: 'ledAlready', from, leader: from };
+    if (from === to)
+      return { outcome: 'ledAlready', from, leader: from, isPinned: await pin(from) };
     if (
       to !== undefined &&
       cluster.pids.includes(to) &&
@@ -54,7 +72,7 @@ export async function moveLeader(
       const isServing = answers.some(({ pid, status }) => pid === leader && status?.isServing);
       return isServing || isOver ? true : undefined;
     });
-    return { outcome: 'moved', from, leader };
+    return { outcome: 'moved', from, leader, isPinned: await pin(leader) };
   } finally {
     client.close();
   }

@@ -2,8 +2,9 @@
  * Transfers the leadership: chooses a follower, waits for it, and reports the outcome (E8).
  *
  * The protocol tells one follower to take over. There is no acknowledgement other than the takeover
- * itself, so followers are asked one by one, longest log first, until another leader is known or
- * the time is up. This node keeps serving until then, so a failed hand-over costs nothing.
+ * itself, so followers are asked one by one, by priority and then longest log first, until another
+ * leader is known or the time is up. This node keeps serving until then, so a failed hand-over costs
+ * nothing.
  */
 
 import { HAND_OVER_ATTEMPT_MS } from '../../../base/limits.js';
@@ -11,7 +12,7 @@ import type { Consensus } from '../ports/consensus.js';
 import type { Refusal } from './request.js';
 
 export interface HandOverRequest {
-  /** The node that should lead, or 0 for whichever can take over soonest. */
+  /** The node that should lead, or 0 for the best one that can take over. */
   readonly to: number;
   readonly timeoutMs: number;
 }
@@ -31,6 +32,8 @@ export interface HandOverOptions {
   /** Peers with an open connection. */
   readonly connected: ReadonlySet<number>;
   readonly roundTripMs: () => number;
+  /** The priority of a follower that is in step, and 0 for any other (E18). */
+  readonly rankOf: (pid: number) => number;
 }
 
 interface Task {
@@ -103,7 +106,7 @@ export class HandOver {
       return;
     }
     if (reachable.every((pid) => task.tried.has(pid))) task.tried.clear();
-    for (const pid of this.#longestFirst(reachable)) {
+    for (const pid of this.#bestFirst(reachable)) {
       if (task.tried.has(pid) || !consensus.handOver(pid)) continue;
       task.tried.add(pid);
       task.asked = pid;
@@ -118,11 +121,11 @@ export class HandOver {
     return consensus.getConfiguration()?.members.filter((member) => member !== pid) ?? [];
   }
 
-  #longestFirst(pids: readonly number[]): readonly number[] {
-    const lengths = new Map(
-      this.#options.consensus.status().peers.map((peer) => [peer.pid, peer.acceptedIdx ?? -1]),
-    );
-    return [...pids].sort((a, b) => (lengths.get(b) ?? -1) - (lengths.get(a) ?? -1));
+  #bestFirst(pids: readonly number[]): readonly number[] {
+    const { consensus, rankOf } = this.#options;
+    const lengths = new Map(consensus.status().peers.map((peer) => [peer.pid, peer.acceptedIdx]));
+    const lengthOf = (pid: number): number => lengths.get(pid) ?? -1;
+    return [...pids].sort((a, b) => rankOf(b) - rankOf(a) || lengthOf(b) - lengthOf(a));
   }
 
   #refusal(to: number): Refusal | undefined {

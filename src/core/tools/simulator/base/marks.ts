@@ -59,6 +59,12 @@ export const OUTAGE_MARKS = [
   'first read after an outage checked',
 ] as const;
 
+/** The marks of runs in which priorities move the leader. */
+export const PREFERENCE_MARKS = [
+  'preferred node leads again',
+  'preferred node lost the leadership',
+] as const;
+
 /** The marks of runs in which messages wait on slow links, or for a frozen node. */
 export const BACKLOG_MARKS = [
   'node frozen during an outage',
@@ -168,6 +174,7 @@ export const MARKS = [
   ...SLOW_DISK_MARKS,
   ...OUTAGE_MARKS,
   ...BACKLOG_MARKS,
+  ...PREFERENCE_MARKS,
   ...PART_MARKS,
   ...REPLACEMENT_MARKS,
   ...ARCHIVE_MARKS,

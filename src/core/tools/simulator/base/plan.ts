@@ -23,6 +23,7 @@ export type SlowDiskPlan = Readonly<ReturnType<typeof drawSlowDisks>>;
 export type OutagePlan = Readonly<ReturnType<typeof drawOutages>>;
 export type GatewayPlan = Readonly<ReturnType<typeof drawGateways>>;
 export type CachePlan = Readonly<ReturnType<typeof drawCache>>;
+export type PreferencePlan = Readonly<ReturnType<typeof drawPreference>>;
 export type NemesisPlan = Readonly<ReturnType<typeof drawNemesis>>;
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7];
@@ -93,7 +94,16 @@ export function runsGateways(seed: bigint): boolean {
   return seed > LAST_GATEWAY_SEED ? seed % 8n === 7n : seed >= FIRST_GATEWAY_SEED;
 }
 
+export const FIRST_PREFERENCE_SEED = 8_501n;
+const LAST_PREFERENCE_SEED = 9_000n;
+
+/** Priorities move the leader only in one range of seeds. Elsewhere they only break ties. */
+export function prefersLeader(seed: bigint): boolean {
+  return seed >= FIRST_PREFERENCE_SEED && seed <= LAST_PREFERENCE_SEED;
+}
+
 export interface DrawOptions {
+  readonly hasPreference?: boolean;
   readonly nodeCount: number | undefined;
   readonly safetyMs: number;
   readonly mayUseRedis?: boolean;
@@ -153,6 +163,8 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     /** The bandwidth in the phase of slow-links.ts, or 0 if there is no such phase. */
     slowBytesPerSecond,
     outages: hasOutages ? drawOutages(prng.split('outages'), hasBacklogs) : undefined,
+    preference:
+      options.hasPreference === true ? drawPreference(prng.split('preference')) : undefined,
     // Starting a segment takes four syncs, which with real segment sizes is too rare to matter.
     cluster: slowDisks === undefined ? cluster : { ...cluster, segmentBytes: 262_144 },
     // A synchronous sync takes no virtual time, so it cannot be slow.
@@ -344,7 +356,23 @@ function drawOutages(prng: Prng, mayFreeze: boolean) {
   };
 }
 
-function drawCluster(prng: Prng, { nodeCount: wanted, hasFullCaches }: DrawOptions) {
+/** The waits are so short that the leader also returns during the faults of the safety phase. */
+function drawPreference(prng: Prng) {
+  return {
+    timing: { firstWaitMs: prng.pick([300, 600]), maxWaitMs: 9_600, steadyMs: 60_000 },
+    /** What happens to the preferred node in a phase of its own (preferred-leader.ts). */
+    fault: prng.pick(['stallsAsLeader', 'stallsAsLeader', 'reachesOnlyLeader'] as const),
+  };
+}
+
+/** Priorities above 0 are distinct if they move the leader, so that one node is the preferred one. */
+function drawPriority(prng: Prng, index: number, hasPreference = false): number {
+  if (!hasPreference) return prng.pick([0, 0, 0, 1, 5]);
+  return prng.chance(0.4) ? 0 : prng.int(1, 9) * MAX_NODES + index;
+}
+
+function drawCluster(prng: Prng, options: DrawOptions) {
+  const { nodeCount: wanted, hasFullCaches, hasPreference } = options;
   const nodeCount = wanted ?? prng.split('nodes').pick(NODE_COUNTS);
   const numbers = Array.from({ length: MAX_NODES }, (_, i) => i);
   return {
@@ -354,7 +382,9 @@ function drawCluster(prng: Prng, { nodeCount: wanted, hasFullCaches }: DrawOptio
     tickMs: 10,
     /** The speed of each node's clock relative to true time. */
     clockRates: numbers.map((i) => drawClockRate(prng.split(`clock ${i}`))),
-    leaderPriorities: numbers.map((i) => prng.split(`priority ${i}`).pick([0, 0, 0, 1, 5])),
+    leaderPriorities: numbers.map((i) =>
+      drawPriority(prng.split(`priority ${i}`), i, hasPreference),
+    ),
     segmentBytes: prng.pick([4_096, 8_192, 16_384, 65_536]),
     tailCacheBytes: prng.pick([1_024, 16_384, 1_048_576]),
     sessionLimit: prng.pick([4, 8, 64, 1_024]),

@@ -321,6 +321,7 @@ export class SimulatedNode implements ObservedNode {
       diskRoom: () => opened.diskRoom(),
       keptLog: opened.keptLog,
       tickMs: cluster.tickMs,
+      leaderReturn: plan.preference?.timing,
       ...(stateMachine.machineName !== undefined && { wallMs: () => FIRST_WALL_MS + life.nowMs() }),
       ...(plan.countsDowntime && this.#downtimeOptions(fileSystem, logger)),
       ...optionsForClients(plan),
