@@ -51,6 +51,15 @@ groups:
         annotations:
           summary: The leader of {{ $labels.job }} keeps changing. Check its disks, CPUs and links.
 
+      - alert: OmnikvZoneLossRisksWrites
+        # A cluster that grows node by node is lopsided for a while.
+        expr: max by (job, lost_zone) (omnikv_zone_loss_cost) == 2
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The loss of zone {{ $labels.lost_zone }} can lose acknowledged writes of {{ $labels.job }}. Move nodes to other zones.
+
       - alert: OmnikvSlowDisk
         # This is half of the default election timeout.
         expr: histogram_quantile(0.99, rate(omnikv_log_sync_duration_seconds_bucket[5m])) > 0.15

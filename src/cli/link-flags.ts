@@ -9,7 +9,8 @@ import { durationFlag } from './base/flags.js';
 
 /** Defines the variadic argument LINKS. */
 export function linksArgument(options: { readonly isRequired: boolean; readonly meaning: string }) {
-  const form = "1-3, '1>3' for one direction, 2-others, leader-followers, all, or groups: 1,2/3";
+  const form =
+    "1-3, '1>3' for one direction, 2-others, zone:NAME-others, leader-followers, all, or groups: 1,2/3";
   const description = `${options.meaning}: ${form}`;
   return string({ description, required: options.isRequired, multiple: true, ignoreStdin: true });
 }

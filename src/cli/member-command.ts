@@ -8,6 +8,7 @@ import {
   type ReachedCluster,
 } from '../core/management/cluster/index.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../core/base/limits.js';
+import type { Placement } from '../core/io/config/placement.js';
 import { ClusterCommand } from './base/cluster-command.js';
 import { byDefault, durationFlag } from './base/flags.js';
 import { renderMembers } from './views/render-members.js';
@@ -28,13 +29,22 @@ export abstract class MemberCommand extends ClusterCommand {
   protected async change(
     cluster: ReachedCluster,
     flags: { readonly timeout: number },
-    what: { readonly addedCount: number; readonly removed: readonly number[] },
+    {
+      placement,
+      ...what
+    }: {
+      readonly addedCount: number;
+      readonly removed: readonly number[];
+      readonly placement?: Placement;
+    },
   ): Promise<void> {
     const { interruption } = this;
     interruption.begin();
     const report = await this.step('changing the members', async (onStep) => {
       const { signal } = interruption;
-      const provisioner = isRemote(cluster) ? NO_PROVISIONER : localProvisioner(cluster, onStep);
+      const provisioner = isRemote(cluster)
+        ? NO_PROVISIONER
+        : localProvisioner(cluster, onStep, placement);
       return await changeMembers(cluster, provisioner, {
         ...what,
         timeoutMs: flags.timeout,

@@ -15,6 +15,7 @@ import {
   loopbackWarning,
 } from '../core/management/cluster/index.js';
 import { withPortOffset } from '../core/io/config/network-config.js';
+import { parseZone } from '../core/io/config/placement.js';
 import { formatEndpoint } from '../core/base/endpoint.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { shellQuote } from '../core/base/text.js';
@@ -58,7 +59,7 @@ export default class Init extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(Init);
     checkDirectoryFlag(flags);
-    const zones = flags.zone?.split(',') ?? [];
+    const zones = zonesOf(flags);
     const nodeCount = flags.nodes ?? (zones.length > 1 ? zones.length : DEFAULT_INIT_NODES);
     if (nodeCount < 1 || nodeCount > MAX_INIT_NODES) {
       throw usageError('init', `--nodes is ${nodeCount}; 1 to ${MAX_INIT_NODES} are possible`);
@@ -113,4 +114,14 @@ export default class Init extends BaseCommand {
     if (!this.output.isJson) this.output.note('next: omnikv start');
     this.output.success({ ...report, movedTo: report.movedTo ?? null });
   }
+}
+
+/** A list describes the whole cluster, so it must give each node a zone, and contain the leader's. */
+function zonesOf(flags: Readonly<Record<'zone' | 'leader-zone', string | undefined>>): string[] {
+  const zones = flags.zone?.split(',') ?? [];
+  if (zones.length < 2) return zones;
+  if (zones.includes('')) throw usageError('init', '--zone has an empty entry');
+  const leaderZone = parseZone(flags['leader-zone'], '--leader-zone');
+  if (leaderZone === undefined || zones.includes(leaderZone)) return zones;
+  throw usageError('init', `--leader-zone ${leaderZone} is not one of the entries of --zone`);
 }

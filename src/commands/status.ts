@@ -18,6 +18,7 @@ import {
   statusNotes,
   usageLines,
 } from '../cli/views/render-status.js';
+import { placementLines, roundTripTable } from '../cli/views/render-placement.js';
 import { workloadLines } from '../cli/views/render-workload.js';
 import { archiveLines, collectOverview, statusToJson } from '../core/management/admin/index.js';
 import { renderGatewayStatus } from '../cli/redis-gateway.js';
@@ -37,7 +38,7 @@ export default class Status extends ClusterCommand {
   ];
   static override flags = {
     timeout: timeoutFlag(),
-    detail: boolean({ description: 'also all links, processes, versions, disks, whole ballots' }),
+    detail: boolean({ description: 'also all links and round trips, processes, versions, disks' }),
     watch: boolean({ hidden: true }),
     interval: durationFlag({ hidden: true, dependsOn: ['watch'] }),
     for: durationFlag({ hidden: true, dependsOn: ['watch'] }),
@@ -68,8 +69,11 @@ export default class Status extends ClusterCommand {
       ...usageLines(status, flags.detail),
     ];
     for (const line of lines) this.output.line(this.output.fit(line));
-    for (const line of archiveLines(status)) this.output.paragraph(this.output.fit(line));
-    const details = flags.detail ? ['', ...detailTable(status), ...loopDelays(status)] : [];
+    const paragraphs = [...placementLines(status, overview), ...archiveLines(status)];
+    for (const line of paragraphs) this.output.paragraph(this.output.fit(line));
+    const details = flags.detail
+      ? ['', ...detailTable(status), ...loopDelays(status), ...roundTripTable(status)]
+      : [];
     for (const line of details) this.output.line(this.output.fit(line));
     const gateway = await renderGatewayStatus(this.output, cluster, overview.gateways);
     for (const note of statusNotes(status)) this.output.note(note);

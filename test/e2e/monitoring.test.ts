@@ -76,6 +76,8 @@ describe('the metrics', () => {
     // These need omnikv run and a supplied certificate. redis-port.test.ts has both.
     wanted.delete('omnikv_redis_restarts_total');
     wanted.delete('omnikv_redis_certificate_expiry_timestamp_seconds');
+    // This one needs zones. test/e2e/zones.test.ts has them.
+    wanted.delete('omnikv_zone_loss_cost');
     // These need an archiver. test/long/alerts.test.ts has one.
     wanted.delete('omnikv_archive_gaps');
     wanted.delete('omnikv_archive_error');

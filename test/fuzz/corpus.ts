@@ -29,6 +29,7 @@ import {
   decodeAnnouncement,
   encodeAnnouncement,
 } from '../../src/core/logic/wire/announcement-codec.js';
+import { decodeZoneNotice, encodeZoneNotice } from '../../src/core/logic/wire/zone-codec.js';
 import { announcement } from '../logic/wire/access-arbitraries.js';
 import * as arbitrary from '../logic/wire/arbitraries.js';
 import { bodyOf } from '../logic/wire/frames.js';
@@ -184,6 +185,17 @@ export function createCorpus(seed: number): readonly Sample[] {
         decode: (body) => decodeRelay(FRAME_KIND.busy, body),
         values: arbitrary.busyNotice,
         encode: inFrame(encodeRelay),
+      },
+      seed,
+    ),
+    ...samplesOf(
+      {
+        name: 'zone notice',
+        frameKind: FRAME_KIND.zone,
+        maxBodyBytes: MAX_PEER_FRAME_BYTES,
+        decode: decodeZoneNotice,
+        values: fc.constantFrom(undefined, 'a', 'eu-central-1a').map((zone) => ({ zone })),
+        encode: inFrame(encodeZoneNotice),
       },
       seed,
     ),

@@ -66,7 +66,7 @@ function openRedis(db = 0): Redis {
 describe('on three nodes', () => {
   beforeAll(async () => {
     cluster = new TempCluster();
-    await cluster.ok('init', '--nodes', '3', '--redis');
+    await cluster.ok('init', '--zone', 'a,b,c', '--redis');
     const ports = await freePorts(3);
     for (const [at, port] of ports.entries()) {
       appendFileSync(
@@ -108,6 +108,12 @@ describe('on three nodes', () => {
       await sleep(400);
       process.kill(osPidOf('node3'), 'SIGCONT');
     },
+  });
+  // This fault is the last one, because it stays.
+  itFires('ZoneLossRisksWrites', 'two nodes share a zone', async () => {
+    const path = cluster.path('config', 'node2.toml');
+    writeFileSync(path, readFileSync(path, 'utf8').replace('zone = "b"', 'zone = "a"'));
+    await cluster.ok('restart', '2');
   });
 });
 

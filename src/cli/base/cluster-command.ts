@@ -46,7 +46,7 @@ interface NodesArgumentOptions {
 export function nodesArgument(options: NodesArgumentOptions) {
   const { offersDown = !options.isRequired } = options;
   const words = ['all', 'leader', 'followers', 'random', 'minority'];
-  const form = `2 or 1,3 or ${[...words, ...(offersDown ? ['down'] : [])].join(', ')}`;
+  const form = `2 or 1,3 or zone:NAME or ${[...words, ...(offersDown ? ['down'] : [])].join(', ')}`;
   const redis = options.offersRedis === true ? '; redis is the Redis gateway' : '';
   const description = `${options.meaning}: ${form}${redis}`;
   return string({ description, required: options.isRequired, multiple: true, ignoreStdin: true });

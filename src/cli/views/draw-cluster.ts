@@ -60,9 +60,10 @@ const NODE_HEADER = ['NODE', 'STATE', 'REACHES', 'BALLOT', 'DECIDED', 'ACCEPTED'
 
 function drawNodes(overview: ClusterOverview, paint: Paint): string[] {
   const { nodes, outsiders } = overview;
+  const hasZones = overview.zones !== undefined;
   const rows = [
-    NODE_HEADER,
-    ...nodes.map((node) => nodeCells(node, overview)),
+    [...NODE_HEADER, ...(hasZones ? ['ZONE'] : [])],
+    ...nodes.map((node) => [...nodeCells(node, overview), ...(hasZones ? [node.zone ?? '-'] : [])]),
     ...outsiders.map(nonMemberCells),
   ];
   const styles = [...nodes.map(styleOf), ...outsiders.map(() => STYLES.nonMember)];

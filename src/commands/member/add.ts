@@ -1,4 +1,5 @@
 import { countFlag } from '../../cli/base/flags.js';
+import { newPlacementOf, placementFlags } from '../../cli/base/placement-flags.js';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
 import { MAX_INIT_NODES } from '../../core/base/limits.js';
 
@@ -19,11 +20,16 @@ export default class MemberAdd extends MemberCommand {
       typical: 1,
       description: 'how many nodes',
     }),
+    ...placementFlags(),
     timeout: learnTimeoutFlag(),
   };
 
   async run(): Promise<void> {
     const { flags } = await this.parse(MemberAdd);
-    await this.change(this.findCluster(flags), flags, { addedCount: flags.count, removed: [] });
+    await this.change(this.findCluster(flags), flags, {
+      addedCount: flags.count,
+      removed: [],
+      placement: newPlacementOf(flags),
+    });
   }
 }

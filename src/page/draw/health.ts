@@ -15,6 +15,7 @@ export function healthOf({ health, picture: overview }: Scene): PageHealth {
     nodes.every((node) => node.symptoms === undefined && !node.hasWarning) &&
     gateways.every(({ state }) => state === 'ready') &&
     overview.archiveWarning === undefined &&
+    (overview.zones?.warning ?? null) === null &&
     links.every(({ state }) => state === 'works') &&
     overview.diskFaults === undefined &&
     difference === undefined;

@@ -1,12 +1,12 @@
-/** The host and the memory of each member, and the number of keys. */
+/** The host, zone and memory of each member, the number of keys, and the cost of losing a zone. */
 
 import type { JSX } from 'preact';
 
 import type { ClusterOverview } from '../state/scene.js';
-import { bytesText, countText } from './format.js';
+import { asSentence, bytesText, countText } from './format.js';
 
 export function NodesCard({ overview }: { readonly overview: ClusterOverview }): JSX.Element {
-  const { nodes, keyCount } = overview;
+  const { nodes, keyCount, zones } = overview;
   return (
     <section class="card nodes" aria-labelledby="nodes">
       <h2 id="nodes">
@@ -16,14 +16,16 @@ export function NodesCard({ overview }: { readonly overview: ClusterOverview }):
         )}
       </h2>
       <ul>
-        {nodes.map(({ pid, address, isRemote, memoryBytes }) => (
+        {nodes.map(({ pid, address, isRemote, zone, memoryBytes }) => (
           <li key={pid}>
             <b>{pid}</b>
             <code>{address ?? (isRemote === true ? 'another host' : 'this host')}</code>
+            {zone !== undefined && <code class="zone">{`zone ${zone}`}</code>}
             <span>{memoryBytes === undefined ? '–' : bytesText(memoryBytes)}</span>
           </li>
         ))}
       </ul>
+      {zones !== undefined && <p class="zones">{asSentence(zones.summary)}</p>}
     </section>
   );
 }

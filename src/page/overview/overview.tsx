@@ -15,7 +15,7 @@ import type { Scene } from '../state/scene.js';
 import type { Server } from '../state/server.js';
 import { usePolled } from '../state/use-polled.js';
 import { Chart, type ChartProps } from './chart.js';
-import { BackupCard, GatewaysCard } from './status-cards.js';
+import { BackupCard, GatewaysCard, ZonesCard } from './status-cards.js';
 
 interface OverviewProps {
   readonly server: Server;
@@ -79,6 +79,7 @@ export function Overview({ server, scenes, onOpen }: OverviewProps): JSX.Element
       <div class="column">
         <GatewaysCard {...latest} />
         <BackupCard {...latest} />
+        <ZonesCard {...latest} />
       </div>
     </main>
   );

@@ -33,6 +33,25 @@ export function GatewaysCard({ picture: { gateways = [] } }: Scene): JSX.Element
   );
 }
 
+export function ZonesCard({ picture: { zones } }: Scene): JSX.Element | null {
+  if (zones === undefined) return null;
+  const summary = asSentence(zones.summary);
+  return (
+    <section class="card zones">
+      <h2>Zones</h2>
+      <dl>
+        {zones.zones.map(({ name, members, isDown }) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{`${members.length === 1 ? 'node' : 'nodes'} ${members.join(', ')}${isDown ? ' (down)' : ''}`}</dd>
+          </div>
+        ))}
+      </dl>
+      {zones.warning === null ? <p>{summary}</p> : <strong>{summary}</strong>}
+    </section>
+  );
+}
+
 export function BackupCard({ atMs, picture: { archive, archiveWarning } }: Scene): JSX.Element {
   const { windowStartMs = null, ageMs = null, gapCount } = archive ?? {};
   return (

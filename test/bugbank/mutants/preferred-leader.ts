@@ -1,7 +1,8 @@
-/** Incidents of leader priorities: a leader that never returns, flaps, or cannot serve. */
+/** Incidents of placement: a leader that never returns, flaps or cannot serve, and a wrong report. */
 
 import assert from 'node:assert/strict';
 
+import type * as ZonesModule from '../../../src/core/base/zones.js';
 import { FIRST_PREFERENCE_SEED } from '../../../src/core/tools/simulator/base/plan.js';
 import type * as WorldModule from '../../support/preferring-world.js';
 import { put } from '../../support/replica-world.js';
@@ -133,6 +134,24 @@ export const PREFERRED_LEADER_MUTANTS: readonly Mutant[] = [
       world.elect().write(put('key', 1n));
       world.run(3_000);
       assert.notEqual(world.node(1).omniPaxos.status().role, 'leader');
+    },
+  },
+  {
+    id: 273,
+    title: 'the report on zones assumes majorities, although the write quorum is smaller',
+    takenFrom: 'foundationdb #4970',
+    unseenBySimulator: 'no quorum depends on a zone',
+    edits: [
+      {
+        file: 'src/core/base/zones.ts',
+        find: 'survivors.length + writeQuorumSize <= memberCount',
+        replace: '2 * survivors.length < memberCount',
+      },
+    ],
+    async kill(load) {
+      const { lossCostOf } = await load<typeof ZonesModule>('src/core/base/zones.ts');
+      const survivors = [1, 2, 3].map(() => ({ isWorking: true }));
+      assert.equal(lossCostOf(survivors, 5, { readQuorumSize: 4, writeQuorumSize: 2 }), 'writes');
     },
   },
 ];

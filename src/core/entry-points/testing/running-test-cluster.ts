@@ -191,7 +191,7 @@ export class RunningTestCluster implements TestCluster {
 
   async moveLeader(): Promise<number> {
     return await this.#track(async () => {
-      const options = { timeoutMs: DEFAULT_START_TIMEOUT_MS };
+      const options = { isPinned: true, timeoutMs: DEFAULT_START_TIMEOUT_MS };
       return (await moveLeader(this.#cluster, options)).leader;
     });
   }

@@ -16,6 +16,8 @@ import {
   type Cluster,
 } from '../../management/cluster/index.js';
 import { MAX_INIT_NODES } from '../../base/limits.js';
+import { ALLOWED_ZONE, isZoneName } from '../../base/zones.js';
+import { placementToWrite, type Placement } from '../../io/config/placement.js';
 import { withTestSuggestions, refuse } from './advice.js';
 import { RunningTestCluster } from './running-test-cluster.js';
 import { spawnReaper, type Reaper } from './spawn-reaper.js';
@@ -24,8 +26,15 @@ import { makeTestDirectory } from './test-directory.js';
 
 /** The options of `startCluster`. */
 export interface StartClusterOptions {
-  /** The number of nodes, from 1 to 9. Default: 3. */
+  /** The number of nodes, from 1 to 9. Default: 3, or one for each entry of `zones`. */
   readonly nodes?: number;
+  /**
+   * The zone of each node, such as `['a', 'a', 'b', 'b', 'c']`. A fault can then name a whole zone:
+   * `crash('zone:a')` or `cut('zone:a-others')`.
+   */
+  readonly zones?: readonly string[];
+  /** One of `zones`, whose nodes get a higher priority, so that the leadership returns to them. */
+  readonly leaderZone?: string;
   /**
    * Records the gets, writes and transactions of the handles from `connect`, so that `verify` can
    * check linearizability. Scans, watches, locks and local reads are not recorded.
@@ -58,7 +67,12 @@ export function startCluster(
 ): Promise<TestCluster & { readonly redisUrl: string }>;
 export function startCluster(options?: StartClusterOptions): Promise<TestCluster>;
 export async function startCluster(options: StartClusterOptions = {}): Promise<TestCluster> {
-  const { nodes = 3, record = false, isDurable = false, redis = false } = options;
+  const {
+    nodes = options.zones?.length ?? 3,
+    record = false,
+    isDurable = false,
+    redis = false,
+  } = options;
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > MAX_INIT_NODES) {
     const message = `a cluster has 1 to ${MAX_INIT_NODES} nodes, not ${String(nodes)}`;
     refuse(message, 'startCluster({ nodes: 3 })');
@@ -67,6 +81,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<T
     const message = 'record and redis exclude each other: Redis commands are not recorded';
     refuse(message, 'startCluster({ redis: true })');
   }
+  const placements = placementsOf(options, nodes);
   const directory = makeTestDirectory();
   let reaper: Reaper | undefined;
   try {
@@ -75,6 +90,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<T
       directory,
       nodeCount: nodes,
       mode: 'new',
+      placements,
       storage: { segmentBytes: SEGMENT_BYTES, sync: isDurable ? 'always' : 'never' },
     });
     const cluster = findCluster({ directory });
@@ -86,6 +102,19 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<T
     await reaper?.dismiss();
     throw withTestSuggestions(error);
   }
+}
+
+function placementsOf({ zones, leaderZone }: StartClusterOptions, nodes: number): Placement[] {
+  const example = "startCluster({ zones: ['a', 'b', 'c'], leaderZone: 'a' })";
+  if (zones !== undefined && (!Array.isArray(zones) || zones.length !== nodes)) {
+    refuse(`zones must be a list with one entry for each of the ${nodes} nodes`, example);
+  }
+  const names: readonly string[] = zones ?? [];
+  if (!names.every(isZoneName)) refuse(`each zone must be ${ALLOWED_ZONE}`, example);
+  if (leaderZone !== undefined && !names.includes(leaderZone)) {
+    refuse('leaderZone must be one of zones', example);
+  }
+  return names.map((zone) => placementToWrite({ zone, leaderZone }));
 }
 
 /**

@@ -37,7 +37,7 @@ export type WaitTarget =
 
 /**
  * A cluster of real processes. Nodes are named as on the command line: `'2'`, `'1,3'`, `'all'`,
- * `'leader'`, `'followers'`, `'random'`, `'minority'`, `'down'`.
+ * `'leader'`, `'followers'`, `'random'`, `'minority'`, `'down'`, `'zone:a'`.
  */
 export interface TestCluster extends AsyncDisposable {
   /** The cluster directory, which contains `logs/` and works with `omnikv status --dir`. */
@@ -65,9 +65,9 @@ export interface TestCluster extends AsyncDisposable {
   /** Resumes paused nodes. Default: all of them. */
   resume(nodes?: string): Promise<void>;
   /**
-   * Cuts links so that they silently drop messages: `'1-3'`, `'1>3'` for one direction, or
-   * `'leader-followers'`. With `forMs` the links heal automatically, but the call does not wait for
-   * that.
+   * Cuts links so that they silently drop messages: `'1-3'`, `'1>3'` for one direction,
+   * `'leader-followers'` or `'zone:a-others'`. With `forMs` the links heal automatically, but the
+   * call does not wait for that.
    */
   cut(links: string, options?: FaultOptions): Promise<void>;
   /**

@@ -166,6 +166,11 @@ export class ClusterLayout {
     return join(this.runDirectory, `node${pid}.failure.json`);
   }
 
+  /** The node's cache of the other nodes' zones. */
+  zonesFile(pid: number): string {
+    return join(this.nodeDataDirectory(pid), 'zones.json');
+  }
+
   /** Says when the node was last told of a backup. */
   backupTimesFile(pid: number): string {
     return join(this.nodeDataDirectory(pid), 'backups.json');

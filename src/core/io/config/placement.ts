@@ -44,3 +44,11 @@ export function placementToWrite(flags: PlacementFlags): Placement {
   const { zone } = flags;
   return { zone, leaderPriority: priorityIn(zone ?? zoneOfEnvironment(), flags) };
 }
+
+/** The placement in a node's configuration, for the file of the node that takes its place. */
+export function placementOf(config: {
+  readonly zone?: string | undefined;
+  readonly omniPaxos: { readonly leaderPriority: number };
+}): Placement {
+  return { zone: config.zone, leaderPriority: config.omniPaxos.leaderPriority || undefined };
+}

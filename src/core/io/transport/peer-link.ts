@@ -71,6 +71,7 @@ export interface PeerLinkOptions {
   onRelay(from: Pid, kind: RelayFrameKind, body: Uint8Array): void;
   onBytes?(sizeBytes: number, openBytes: number): void;
   onAnnouncement(body: Uint8Array): void;
+  onZoneNotice?(body: Uint8Array): void;
   onRejected?(reason: RejectionReason, message: string): void;
   onUp(pid: Pid): void;
   onDown(pid: Pid, reason: string): void;
@@ -260,6 +261,10 @@ export class PeerLink {
   #received(socket: FrameSocket, kind: number, body: Uint8Array): void {
     if (kind === FRAME_KIND.announcement) {
       this.#options.onAnnouncement(body);
+      return;
+    }
+    if (kind === FRAME_KIND.zone) {
+      this.#options.onZoneNotice?.(body);
       return;
     }
     if (isRelayFrameKind(kind)) {

@@ -41,6 +41,8 @@ export interface PeerLinksHandlers {
   onBytes?(from: Pid, sizeBytes: number, openBytes: number): void;
   /** Delivers a body for `decodeAnnouncement`, in which the peer says where it listens. */
   onAnnouncement?(from: Pid, body: Uint8Array): void;
+  /** Delivers a body for `decodeZoneNotice`. */
+  onZoneNotice?(from: Pid, body: Uint8Array): void;
   /**
    * The peer is reachable, but earlier frames may be lost. Maps to the protocol's `reconnected()`.
    */
@@ -256,6 +258,7 @@ export class PeerLinks {
       onRelay: (sender, kind, body) => handlers.onRelay(sender, kind, body),
       onBytes: (sizeBytes, openBytes) => handlers.onBytes?.(pid, sizeBytes, openBytes),
       onAnnouncement: (body) => handlers.onAnnouncement?.(pid, body),
+      onZoneNotice: (body) => handlers.onZoneNotice?.(pid, body),
       onRejected: (reason, message) => handlers.onRejected?.(pid, reason, message),
       onUp: (peer) => {
         logger.info('peer-up', { peer });

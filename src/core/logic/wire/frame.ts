@@ -38,6 +38,7 @@ export const FRAME_KIND = {
   busy: 14,
   clock: 15,
   transfer: 16,
+  zone: 17,
 } as const;
 
 export type FrameKind = (typeof FRAME_KIND)[keyof typeof FRAME_KIND];

@@ -172,6 +172,10 @@ export interface LinkStatus {
   readonly fault?: LinkFault;
   /** Present while the node dials the peer over TCP without success. Older nodes omit it. */
   readonly dial?: DialStatus;
+  /** Absent unless the peer is heard. Over a Unix socket it is rounded down to whole ticks. */
+  readonly roundTripMs?: number | undefined;
+  /** The zone that the peer last reported, even if it is down now. */
+  readonly zone?: string | undefined;
 }
 
 export interface DialStatus {

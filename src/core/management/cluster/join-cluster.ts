@@ -21,7 +21,7 @@ import {
 import { encodeAddressesFile } from '../../io/config/addresses-file.js';
 import { ClusterLayout } from '../../io/config/cluster-layout.js';
 import type { NetworkConfig } from '../../io/config/network-config.js';
-import type { Placement } from '../../io/config/placement.js';
+import { placementOf, type Placement } from '../../io/config/placement.js';
 import { renderClusterFile, renderNodeFile } from '../../io/config/templates.js';
 import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
@@ -136,8 +136,9 @@ export async function rejoinIfPassedOver(cluster: Cluster): Promise<JoinReport |
   const path = layout.invitationFile(pid);
   if (!existsSync(path)) return undefined;
   const { loadNodeConfig } = await import('../../io/config/node-config.js');
-  const { network, zone, omniPaxos } = loadNodeConfig({ fileSystem, layout, pid });
-  const placement = { zone, leaderPriority: omniPaxos.leaderPriority || undefined };
+  const config = loadNodeConfig({ fileSystem, layout, pid });
+  const { network } = config;
+  const placement = placementOf(config);
   const invitation = reading(path, () => readFileSync(path, 'utf8'));
   try {
     return await joinCluster({ directory: layout.directory, invitation, network, placement });

@@ -8,6 +8,7 @@
 import { encodeAddressesFile, readAddressesFile } from '../../io/config/addresses-file.js';
 import { nextNetwork } from '../../io/config/network-config.js';
 import { loadNodeConfig } from '../../io/config/node-config.js';
+import { placementOf, type Placement } from '../../io/config/placement.js';
 import { renderNodeFile } from '../../io/config/templates.js';
 import { membershipOf, type Configuration } from '../../base/membership.js';
 import { nodeRandom } from '../../io/platform/node/node-random.js';
@@ -36,13 +37,24 @@ export const NO_PROVISIONER: NodeProvisioner = {
   retire: () => Promise.resolve([]),
 };
 
-export function localProvisioner(cluster: Cluster, onStep?: OnStep): NodeProvisioner {
+/** `placement` is for new nodes that replace no other. */
+export function localProvisioner(
+  cluster: Cluster,
+  onStep?: OnStep,
+  placement?: Placement,
+): NodeProvisioner {
   return {
     lock: () => lockMembers(cluster),
     joiningPids: (inForce) => joiningPids(cluster, inForce),
-    create: (pids, members) =>
+    create: (pids, members, replaced) =>
       withCliLock(cluster, { onStep, needsSpace: true }, () => {
-        for (const pid of pids) createNode(cluster, { pid, members });
+        for (const [at, pid] of pids.entries()) {
+          createNode(cluster, {
+            pid,
+            members,
+            placement: placementOfNode(cluster, replaced[at]) ?? placement,
+          });
+        }
       }),
     async start(pids) {
       const nodes = await launchNodes(cluster, { pids, purpose: 'start', channel: 'none', onStep });
@@ -75,10 +87,24 @@ export interface NewNode {
   readonly pid: number;
   /** The members that the new node contacts first. */
   readonly members: readonly number[];
+  readonly placement?: Placement | undefined;
+}
+
+/** Undefined if the node has no usable file here, which may be why it is being replaced. */
+function placementOfNode(
+  { fileSystem, layout }: Cluster,
+  pid: number | undefined,
+): Placement | undefined {
+  try {
+    return pid === undefined ? undefined : placementOf(loadNodeConfig({ fileSystem, layout, pid }));
+  } catch (error) {
+    if (errorIdOf(error) === undefined) throw error;
+    return undefined;
+  }
 }
 
 /** Creates whatever the node still lacks, because an earlier command may have died halfway. */
-export function createNode(cluster: Cluster, { pid, members }: NewNode): void {
+export function createNode(cluster: Cluster, { pid, members, placement }: NewNode): void {
   const { fileSystem, layout, clusterId } = cluster;
   const path = layout.nodeDataDirectory(pid);
   writing(path, () => {
@@ -106,6 +132,7 @@ export function createNode(cluster: Cluster, { pid, members }: NewNode): void {
     pids: [...peers, pid],
     like: loadNodeConfig({ fileSystem, layout, pid: like }),
     network: nextNetwork(networks),
+    placement,
   });
   writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), new TextEncoder().encode(text));
 }

@@ -48,7 +48,10 @@ import {
 } from './peer-messages.js';
 
 /** How the host informs its owner. No handler is called during the constructor. */
-export interface NodeHostHandlers extends Pick<PeerLinksHandlers, 'onAnnouncement' | 'onRejected'> {
+export interface NodeHostHandlers extends Pick<
+  PeerLinksHandlers,
+  'onAnnouncement' | 'onZoneNotice' | 'onRejected'
+> {
   readonly onEvent: (event: ProtocolEvent) => void;
   /** Called after the last response of each turn, in which the replica handles a batch of input. */
   readonly onTurnEnd: () => void;
@@ -243,6 +246,7 @@ export class NodeHost {
         onBytes: (from, sizeBytes, openBytes) =>
           this.replica.bytesArrived(from, sizeBytes, openBytes),
         onAnnouncement: (from, body) => handlers.onAnnouncement?.(from, body),
+        onZoneNotice: (from, body) => handlers.onZoneNotice?.(from, body),
         onRejected: (peer, reason, message) => handlers.onRejected?.(peer, reason, message),
         onUp: (peer) => {
           handlers.onPeerUp?.(peer);

@@ -18,6 +18,7 @@ import { KvStateMachine } from '../../logic/kv/index.js';
 import { evictedKeyCountOf, policiesOf } from '../../logic/kv/redis/eviction.js';
 import { replacementStatusOf } from '../../logic/kv/redis/replacement.js';
 import { machine } from '../../io/platform/machine.js';
+import { nodeAsyncFiles } from '../../io/platform/node/node-async-files.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
 import { nodeRandom } from '../../io/platform/node/node-random.js';
@@ -48,6 +49,7 @@ import { NodeMonitor } from './monitor/node-monitor.js';
 import { ReportedGateways } from './monitor/reported-gateways.js';
 import { RequestMeter } from './monitor/request-meter.js';
 import { SymptomWatch } from './monitor/symptom-watch.js';
+import { ZoneWatch } from './monitor/zone-watch.js';
 import { NodeHost, type NodeHostHandlers } from './node-host.js';
 import { NodeNetwork } from './node-network.js';
 import { openNodeStorage } from './node-storage.js';
@@ -101,6 +103,7 @@ export class ServerNode {
   readonly #backups: BackupWatch;
   readonly #loopDelay = new LoopDelay();
   readonly #watch: SymptomWatch;
+  readonly #zones: ZoneWatch;
   readonly #startedAtMs = nodeClock.nowMs();
   readonly #recovered: RecoveredStatus | null;
   #isStopping = false;
@@ -179,6 +182,7 @@ export class ServerNode {
     });
     this.gateway = new GatewayWatch(this.#options.layout);
     this.#watch = this.#buildWatch(observer);
+    this.#zones = this.#buildZones();
     this.monitor = this.#buildMonitor(syncDurations);
     logger.info('data-opened', { ...this.#recovered });
   }
@@ -233,6 +237,7 @@ export class ServerNode {
     await this.#host.socketServer.close();
     this.#options.runDirectory.removeRunFile();
     await this.access.saved;
+    await this.#zones.saved;
     await this.#storage.close();
   }
 
@@ -304,7 +309,11 @@ export class ServerNode {
         if (hasLearned || this.#replica.isMember) this.#lowPriorityStart.end();
       },
       onTurnEnd: () => this.access.onTurnEnd(),
-      onPeerUp: (peer) => this.access.linkUp(peer),
+      onPeerUp: (peer) => {
+        this.access.linkUp(peer);
+        this.#zones.linkUp(peer);
+      },
+      onZoneNotice: (from, body) => this.#zones.receive(from, body),
       onAnnouncement: (from, body) => this.access.receiveAnnouncement(from, body),
       onRejected: (_peer, reason, message) => {
         if (reason === 'removed') onFatal(new OmnikvError('OMNIKV_NODE_REMOVED', message));
@@ -362,6 +371,21 @@ export class ServerNode {
     });
   }
 
+  #buildZones(): ZoneWatch {
+    const { config, layout, logger } = this.#options;
+    const { pid } = config.omniPaxos;
+    return new ZoneWatch({
+      pid,
+      zone: config.zone,
+      path: layout.zonesFile(pid),
+      fileSystem: nodeFileSystem,
+      files: nodeAsyncFiles,
+      replica: this.#replica,
+      links: this.#host.links,
+      logger,
+    });
+  }
+
   #buildMonitor(syncDurations: Histogram): NodeMonitor {
     const { config, clusterId, version } = this.#options;
     return new NodeMonitor({
@@ -384,6 +408,7 @@ export class ServerNode {
       memoryBudget: this.#memory.budget,
       syncDurations,
       watch: this.#watch,
+      zones: this.#zones,
     });
   }
 
@@ -471,7 +496,12 @@ export class ServerNode {
     const status: NodeStatus = {
       memoryBytes: residentBytes(),
       memory: isLoading ? undefined : this.#describeMemory(),
-      ...describeProtocol(this.#replica.status(), this.#host.links, this.#watch.peers),
+      ...describeProtocol(this.#replica.status(), {
+        links: this.#host.links,
+        watch: this.#watch.peers,
+        zones: this.#zones,
+        tickMs: config.tickMs,
+      }),
       osPid: process.pid,
       state: 'running',
       appliedIdx: this.#replica.appliedIdx,

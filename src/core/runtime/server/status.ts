@@ -4,12 +4,18 @@ import { formatBallot } from '../../logic/omnipaxos/model/ballot.js';
 import type { ElectionStatus, OmniPaxosStatus } from '../../logic/omnipaxos/omnipaxos.js';
 import type { PeerLinks } from '../../io/transport/peer-links.js';
 import type { DialStatus, HeartbeatStatus, LinkStatus } from '../../logic/wire/node-status.js';
-import type { PeerWatch } from './monitor/peer-watch.js';
+import { roundTripMsTo, type PeerWatch } from './monitor/peer-watch.js';
+import type { ZoneWatch } from './monitor/zone-watch.js';
 
-type Links = Pick<PeerLinks, 'isUp' | 'faultTo' | 'failedDial'>;
+interface LinkSources {
+  readonly links: Pick<PeerLinks, 'isUp' | 'faultTo' | 'failedDial' | 'rttMs'>;
+  readonly watch: PeerWatch;
+  readonly zones: Pick<ZoneWatch, 'zoneOf'>;
+  readonly tickMs: number;
+}
 
 /** Returns the fields of `NodeStatus` that come from the protocol and the links. */
-export function describeProtocol(protocol: OmniPaxosStatus, links: Links, watch: PeerWatch) {
+export function describeProtocol(protocol: OmniPaxosStatus, sources: LinkSources) {
   const { election } = protocol;
   return {
     pid: protocol.pid,
@@ -23,28 +29,34 @@ export function describeProtocol(protocol: OmniPaxosStatus, links: Links, watch:
     decidedIdx: protocol.decidedIdx,
     acceptedIdx: protocol.acceptedIdx,
     compactedIdx: protocol.compactedIdx,
-    links: describeLinks(protocol, links, watch),
+    links: describeLinks(protocol, sources),
     election: { ...heartbeatOf(election), hasQuorum: election.hasQuorum },
   };
 }
 
 function describeLinks(
   { peers }: OmniPaxosStatus,
-  links: Links,
-  watch: PeerWatch,
+  sources: LinkSources,
 ): Readonly<Record<string, LinkStatus>> {
-  const described = peers.map(({ pid, acceptedIdx, lastReply }): [string, LinkStatus] => [
-    String(pid),
-    {
-      state: links.isUp(pid) ? 'connected' : 'down',
-      isHeard: lastReply !== undefined,
-      ...watch.timesOf(pid),
-      acceptedIdx,
-      heartbeat: lastReply && heartbeatOf(lastReply),
-      fault: links.faultTo(pid),
-      dial: dialOf(links.failedDial(pid)),
-    },
-  ]);
+  const { links, watch, zones } = sources;
+  const described = peers.map((peer): [string, LinkStatus] => {
+    const { pid, acceptedIdx, lastReply } = peer;
+    const roundTripMs = lastReply && roundTripMsTo(peer, sources);
+    return [
+      String(pid),
+      {
+        state: links.isUp(pid) ? 'connected' : 'down',
+        isHeard: lastReply !== undefined,
+        ...watch.timesOf(pid),
+        acceptedIdx,
+        heartbeat: lastReply && heartbeatOf(lastReply),
+        fault: links.faultTo(pid),
+        dial: dialOf(links.failedDial(pid)),
+        roundTripMs: roundTripMs && Math.round(10 * roundTripMs) / 10,
+        zone: zones.zoneOf(pid),
+      },
+    ];
+  });
   return Object.fromEntries(described);
 }
 

@@ -50,6 +50,7 @@ const KNOWN_NAMES: ReadonlySet<string> = new Set([
   LOCK_FILE,
   CLOCK_FILE,
   'backups.json',
+  'zones.json',
   MEMBERSHIP_FILE,
   LOG_DIRECTORY,
   SNAPSHOT_DIRECTORY,

@@ -109,6 +109,7 @@ export function describeRemark(remark: Remark): string {
       return `node ${remark.pid} lacks ${remark.lag} decided entries`;
     case 'archive':
     case 'gateway':
+    case 'zone':
       return remark.warning;
     case 'warnings':
       return `${nodeList(remark.pids)} ${remark.pids.length === 1 ? 'reports a warning' : 'report warnings'}`;

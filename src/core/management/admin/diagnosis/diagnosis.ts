@@ -100,7 +100,7 @@ export type Remark =
   | { readonly kind: 'absent'; readonly state: AbsentState; readonly pids: readonly number[] }
   | { readonly kind: 'silent'; readonly pids: readonly number[] }
   | { readonly kind: 'behind'; readonly pid: number; readonly lag: number }
-  | { readonly kind: 'archive' | 'gateway'; readonly warning: string }
+  | { readonly kind: 'archive' | 'gateway' | 'zone'; readonly warning: string }
   | { readonly kind: 'warnings'; readonly pids: readonly number[] }
   | SnapshotStep
   | { readonly kind: 'harmlessCuts'; readonly links: readonly string[] }
@@ -130,6 +130,8 @@ export function diagnose(overview: ClusterOverview): Diagnosis {
     if (warning !== undefined) remarks.push({ kind: 'archive', warning });
     const ofGateways = gatewayWarning(overview.gateways);
     if (ofGateways !== undefined) remarks.push({ kind: 'gateway', warning: ofGateways });
+    const ofZones = overview.zones?.warning ?? undefined;
+    if (ofZones !== undefined) remarks.push({ kind: 'zone', warning: ofZones });
     return { kind: 'leads', pid, n: ballot?.n, remarks, spare };
   }
   const sickNodes = sickNodesOf(overview);

@@ -31,6 +31,7 @@ export function statusToJson(status: ClusterStatus): Json {
     diskFaults: (status.diskFaults ?? []).map(diskFaultToJson),
     store: storeToJson(status),
     archive: archiveOf(status) ?? null,
+    zones: overviewOf(status).zones ?? null,
     gateways: gatewaysOf(status.nodes).map(gatewayToJson),
     nodes: status.nodes.map((node) => nodeToJson(node, status)),
   };
@@ -87,6 +88,7 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     address: node.address ?? null,
     zone: node.zone ?? null,
     leaderPriority: status?.leaderPriority ?? null,
+    preferredLeader: status?.preferredLeader ?? null,
     role: status?.role ?? null,
     phase: status?.phase ?? null,
     leader: status?.leader ?? null,

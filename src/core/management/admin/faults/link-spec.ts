@@ -1,12 +1,13 @@
 /**
  * The syntax for links. `1-3` is both directions between two nodes, and `1>3` only the direction
- * from 1 to 3. A side may be a selector, as in `leader>followers` or `2-others`. The split `1,2/3`
- * is all links between the groups that `/` separates.
+ * from 1 to 3. A side may be a selector, as in `leader>followers` or `zone:fra-others`.
+ * The split `1,2/3` is all links between the groups that `/` separates.
  *
  * This module is pure. resolve-links.ts resolves selectors such as `leader` to nodes.
  */
 
 import { OmnikvError } from '../../../base/errors.js';
+import { ZONE_PREFIX } from '../nodes/selectors.js';
 
 /** One direction of a link: the messages that `from` sends to `to`. */
 export interface DirectedLink {
@@ -24,6 +25,16 @@ export interface LinkSpec {
 }
 
 const SPEC = /^([^<>-]*)([<>-])([^<>-]*)$/;
+/**
+ * The name of a zone may contain dashes. After one, a dash separates the sides only if another zone
+ * or a word follows, as in `zone:eu-west-1a-others`.
+ */
+const SPECS_WITH_ZONES = [
+  /^([^<>]*)([<>])([^<>]*)$/,
+  /^([^<>]*)(-)(others|leader|followers|all)$/,
+  /^([^<>]*?)(-)(zone:[^<>]*)$/,
+  /^([^<>:-]*)(-)([^<>]*)$/,
+];
 const DIRECTIONS = { '-': 'both', '>': 'leftToRight', '<': 'rightToLeft' } as const;
 /**
  * The hints for a malformed link. A bare node is rejected rather than taken to mean all its links,
@@ -51,10 +62,12 @@ export function parseLinkSpecs(texts: readonly string[]): readonly LinkSpec[] {
 /** Throws `OMNIKV_USAGE`. */
 export function parseLinkSpec(text: string): LinkSpec {
   if (text === 'all') return { text, left: text, right: text, directions: 'both' };
-  const [, left = '', operator = '', right = ''] = SPEC.exec(text) ?? [];
+  const patterns = text.includes(ZONE_PREFIX) ? SPECS_WITH_ZONES : [SPEC];
+  const match = patterns.map((pattern) => pattern.exec(text)).find((found) => found !== null);
+  const [, left = '', operator = '', right = ''] = match ?? [];
   if (left.trim() === '' || right.trim() === '') {
     const message = `${shown(text)} is not a link: a link has two sides, as in 1-3`;
-    const isNode = /^[\w,]+$/.test(text);
+    const isNode = /^(?:[\w,]+|zone:[\w.-]+)$/.test(text);
     throw new OmnikvError('OMNIKV_USAGE', message, {
       suggestions: isNode
         ? [`${text}-others for all links of ${text}`, ...ADVICE.slice(0, 1)]

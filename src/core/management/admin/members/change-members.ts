@@ -49,8 +49,15 @@ export interface NodeProvisioner {
   lock(): Promise<{ release(): Promise<void> | void }>;
   /** Nodes that were created and have never been members, ascending. */
   joiningPids(inForce: Configuration): readonly number[];
-  /** Also completes a node that an interrupted command left half created. */
-  create(pids: readonly number[], members: readonly number[]): Promise<void>;
+  /**
+   * Also completes a node that an interrupted command left half created. Each node inherits the zone
+   * and the priority of the node at its position in `replaced`.
+   */
+  create(
+    pids: readonly number[],
+    members: readonly number[],
+    replaced: readonly number[],
+  ): Promise<void>;
   start(pids: readonly number[]): Promise<readonly JoiningNode[]>;
   stop(pids: readonly number[]): Promise<unknown>;
   /** Moves the data of stopped nodes aside. */
@@ -274,7 +281,7 @@ async function prepareNodes(
     throw new OmnikvError('OMNIKV_USAGE', `no node can have an id above ${MAX_PID}`);
   }
   const pids = [...taken, ...made];
-  await provisioner.create(pids, inForce.members);
+  await provisioner.create(pids, inForce.members, stillIn);
   return pids;
 }
 

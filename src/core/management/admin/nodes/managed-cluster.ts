@@ -91,6 +91,8 @@ export interface ManagedCluster {
   readonly isStarved?: (pid: number) => boolean;
   /** Whether the process of a node on this host runs or waits for a CPU, if that is known. */
   readonly isRunnable?: (pid: number) => boolean | undefined;
+  /** The zone in the file of a node on this host. Undefined if it has none, or is invalid. */
+  readonly configuredZoneOf?: (pid: number) => Promise<string | undefined>;
   readonly detailsOf: (answer: NodeAnswer) => Promise<NodeDetails>;
   /** The members to assume when no node reports a configuration. */
   readonly storedMembership: () => Promise<Membership>;

@@ -1,17 +1,24 @@
 /**
- * Resolves node selectors (`2`, `1,3`, `all`, `leader`, `followers`, `random`, `minority`, `down`)
- * to pids. The nodes are contacted only if a selector or the `cluster` scope requires it.
+ * Resolves node selectors (`2`, `1,3`, `all`, `leader`, `followers`, `random`, `minority`, `down`,
+ * `zone:fra`) to pids. The nodes are contacted only if a selector or the `cluster` scope requires it.
  */
 
 import { nearest } from '../../../base/text.js';
 import { OmnikvError } from '../../../base/errors.js';
-import { askUntil, nodesThatAre } from './node-contact.js';
+import { askUntil, NodeContact, nodesThatAre } from './node-contact.js';
 import { findLeader } from './find-leader.js';
 import { allPids, notHere, type ManagedCluster } from './managed-cluster.js';
+import { zoneOf } from './node-zones.js';
 import { findMembers } from './remote-contact.js';
 
 export const NODE_WORDS = ['all', 'leader', 'followers', 'random', 'minority', 'down'] as const;
 type Word = (typeof NODE_WORDS)[number];
+
+interface ZoneSelector {
+  readonly zone: string;
+}
+
+export const ZONE_PREFIX = 'zone:';
 
 const LEADER_TIMEOUT_MS = 1_000;
 /** Leaves time to connect to a distant host. */
@@ -52,7 +59,7 @@ export async function resolveSelectors(
     words.length === 0 ? [options.fallback] : words.map((word) => parse(cluster, word));
   const resolved = new Set<number>();
   for (const item of parsed) {
-    const pids = typeof item === 'number' ? [item] : await resolveWord(cluster, item, isWide);
+    const pids = typeof item === 'number' ? [item] : await resolveName(cluster, item, isWide);
     const usable = isWide ? pids : pids.filter((pid) => cluster.pids.includes(pid));
     if (usable.length === 0 && pids.length > 0) throw notHere(cluster, pids[0]!);
     for (const pid of usable) resolved.add(pid);
@@ -65,7 +72,8 @@ function digitsOf(word: string): string | undefined {
   return /^(?:node)?([0-9]+)$/.exec(word)?.[1];
 }
 
-function parse(cluster: ManagedCluster, word: string): number | Word {
+function parse(cluster: ManagedCluster, word: string): number | Word | ZoneSelector {
+  if (word.startsWith(ZONE_PREFIX)) return { zone: word.slice(ZONE_PREFIX.length) };
   const digits = digitsOf(word);
   if (digits !== undefined) {
     const pid = Number(digits);
@@ -80,6 +88,34 @@ function parse(cluster: ManagedCluster, word: string): number | Word {
     cluster,
     `${JSON.stringify(word)} is neither a node nor one of ${NODE_WORDS.join(', ')}${guess}`,
   );
+}
+
+function resolveName(
+  cluster: ManagedCluster,
+  name: Word | 'paused' | ZoneSelector,
+  isWide: boolean,
+): Promise<readonly number[]> {
+  if (typeof name === 'string') return resolveWord(cluster, name, isWide);
+  return resolveZone(cluster, name.zone, isWide);
+}
+
+/** A zone is selected whole or not at all, so a rehearsal cannot miss its nodes on other hosts. */
+async function resolveZone(
+  cluster: ManagedCluster,
+  name: string,
+  isWide: boolean,
+): Promise<readonly number[]> {
+  await findMembers(cluster);
+  const contact = new NodeContact(cluster);
+  const answers = await contact.ask(REMOTE_LEADER_TIMEOUT_MS).finally(() => contact.close());
+  const zones = await Promise.all(answers.map((answer) => zoneOf(cluster, answer, answers)));
+  const pids = answers.filter((_, at) => zones[at] === name).map(({ pid }) => pid);
+  const remote = pids.find((pid) => !cluster.pids.includes(pid));
+  if (remote !== undefined && !isWide) throw notHere(cluster, remote);
+  if (pids.length > 0) return pids;
+  const known = [...new Set(zones.filter((zone) => zone !== undefined))].sort();
+  const rest = known.length === 0 ? 'no node has a zone' : `the zones are ${known.join(', ')}`;
+  throw unknown(cluster, `there is no zone ${JSON.stringify(name)}; ${rest}`);
 }
 
 async function resolveWord(

@@ -22,6 +22,7 @@ import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
 import { archiveOf, archiveWarning } from './archive-health.js';
 import { storeOf } from './store-usage.js';
 import { isStalled, symptomsOf, type NodeSymptom, type SickNode } from './symptoms.js';
+import { zoneOverviewOf, type ZoneOverview } from './zone-overview.js';
 import type { NodeDiskFault } from '../../../logic/wire/disk-fault.js';
 import type { FlexibleQuorum } from '../../../base/membership.js';
 
@@ -46,6 +47,8 @@ export interface NodeOverview {
   readonly isRemote?: boolean | undefined;
   /** The `HOST:PORT` at which other hosts reach the node, if it has one. */
   readonly address?: string | undefined;
+  /** Absent if the node has no zone, or if its zone is not known. */
+  readonly zone?: string;
   /** False if the node's disk is lost or not mounted. */
   readonly hasData: boolean;
   /** The node is running and reported its status. Most of the fields below need that report. */
@@ -124,6 +127,8 @@ export interface ClusterOverview {
   readonly archiveWarning?: string | undefined;
   /** Absent if no node reports a Redis gateway. */
   readonly gateways?: readonly GatewayOverview[];
+  /** Absent if no member has a zone. */
+  readonly zones?: ZoneOverview;
 }
 
 export function overviewOf(status: ClusterStatus): ClusterOverview {
@@ -137,7 +142,13 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   const configurationId = status.configuration?.configurationId;
   const gateways = gatewaysOf(status.nodes);
   const archive = archiveOf(status);
+  const leading = nodes.find(({ pid }) => pid === leader);
+  const zones = zoneOverviewOf(
+    nodes.map((node) => ({ pid: node.pid, zone: node.zone, isWorking: isWorking(node, leading) })),
+    quorum,
+  );
   const states = {
+    ...(zones && { zones }),
     ...(archive && { archive, archiveWarning: archiveWarning(archive) }),
     ...(gateways.length > 0 && { gateways }),
     ...(diskFaults.length > 0 && { diskFaults }),
@@ -146,6 +157,14 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
     snapshotSteps: status.nodes.flatMap((view) => snapshotStepOf(view.status) ?? []),
   };
   return { leader, quorum, configurationId, decidedIdx, links, nodes, outsiders, ...states };
+}
+
+/** Whether the node could be part of a quorum now. The leader may hear a node that this host cannot. */
+function isWorking(node: NodeOverview, leader: NodeOverview | undefined): boolean {
+  if (node.isDiskFull || isStalled(node.symptoms)) return false;
+  if (leader?.isAnswering !== true) return node.isAnswering;
+  if (node === leader || leader.reaches.includes(node.pid)) return true;
+  return node.follows === leader.pid && (node.hearsLeader || node.relaysThrough !== undefined);
 }
 
 export function snapshotStepOf(status: NodeStatus | undefined): SnapshotStep | undefined {
@@ -236,6 +255,7 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
     state: view.state,
     isRemote: view.isRemote,
     address: view.address,
+    ...(view.zone !== undefined && { zone: view.zone }),
     hasData: view.hasData,
     isAnswering: status !== undefined,
     isLeader,

@@ -10,6 +10,7 @@ import type { LinkStatus, NodeStatus } from '../../../logic/wire/node-status.js'
 import { diskFaultsOf } from '../faults/disk-faults.js';
 import { linkFaultsOf } from '../faults/link-faults.js';
 import { NodeContact, servingLeader } from '../nodes/node-contact.js';
+import { zoneOf } from '../nodes/node-zones.js';
 import { leaderByHearsay } from '../nodes/remote-contact.js';
 import type { Configuration, FlexibleQuorum } from '../../../base/membership.js';
 import {
@@ -98,7 +99,7 @@ export async function describeAnswers(
       const details = isRemote ? remoteDetailsOf(answer) : await cluster.detailsOf(answer);
       const address = cluster.network.addressOf(pid);
       const state = process.kind;
-      const zone = status?.zone;
+      const zone = await zoneOf(cluster, answer, answers);
       return { ...details, pid, standing, state, isRemote, address, zone, status, unresponsive };
     }),
   );

@@ -49,6 +49,7 @@ export function manage(cluster: Cluster): LocalCluster {
       const process = inspected.get(pid);
       return process?.kind === 'running' ? machine.isRunnable(process.osPid) : undefined;
     },
+    configuredZoneOf: (pid) => configuredZoneOf(cluster, pid),
     detailsOf: (answer) => detailsOf(cluster, answer, inspected.get(answer.pid)),
     storedMembership: async () => knownMembership(cluster) ?? (await membersByFiles(cluster)),
     readLinks,
@@ -58,6 +59,15 @@ export function manage(cluster: Cluster): LocalCluster {
         writeFileAtomically(fileSystem, path, encodeLinksFile(change(readLinks())));
       }),
   };
+}
+
+async function configuredZoneOf(cluster: Cluster, pid: number): Promise<string | undefined> {
+  try {
+    return (await nodeConfigOf(cluster, pid)).zone;
+  } catch (error) {
+    if (!(error instanceof OmnikvError)) throw error;
+    return undefined;
+  }
 }
 
 async function detailsOf(

@@ -7,7 +7,7 @@
 import { existsSync } from 'node:fs';
 
 import { readAuthority } from '../../../io/certificates/index.js';
-import { readAddressesFile } from '../../../io/config/addresses-file.js';
+import { encodeAddressesFile, readAddressesFile } from '../../../io/config/addresses-file.js';
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import type { NodeConfig } from '../../../io/config/node-config.js';
 import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
@@ -29,8 +29,8 @@ import { decodeAnnouncement, encodeAnnouncement } from '../../../logic/wire/anno
 import type { MemberAddress } from '../../../logic/wire/client-messages.js';
 import { NETWORK_VERSION } from '../../../logic/wire/handshake-codec.js';
 import type { AnswerTo } from '../../../logic/wire/requests.js';
+import { CacheWriter } from '../cache-writer.js';
 import { AddressBook } from './address-book.js';
-import { AddressesWriter } from './addresses-writer.js';
 import { Invitations } from './invitations.js';
 import { OwnRequests } from './own-requests.js';
 import { RosterKeeper } from './roster-keeper.js';
@@ -55,7 +55,7 @@ export class NodeAccess {
   readonly #options: NodeAccessOptions;
   readonly #pid: number;
   readonly #book: AddressBook;
-  readonly #writer: AddressesWriter;
+  readonly #writer: CacheWriter;
   readonly #keeper: RosterKeeper;
   #state: AccessState = NO_ACCESS;
   #usesNetwork: boolean;
@@ -68,8 +68,15 @@ export class NodeAccess {
     const { tickMs, network } = config;
     const address = network && formatEndpoint(network.advertise);
     const cached = readAddressesFile(nodeFileSystem, layout.addressesFile(pid));
-    this.#writer = new AddressesWriter(nodeAsyncFiles, layout.addressesFile(pid), logger);
-    const book = new AddressBook({ pid, address }, cached, (roster) => this.#writer.save(roster));
+    this.#writer = new CacheWriter({
+      files: nodeAsyncFiles,
+      path: layout.addressesFile(pid),
+      logger,
+      failureEvent: 'addresses-not-saved',
+    });
+    const book = new AddressBook({ pid, address }, cached, (roster) =>
+      this.#writer.save(encodeAddressesFile(roster)),
+    );
     const requests = new OwnRequests(replica, nodeRandom);
     this.#options = options;
     this.#pid = pid;

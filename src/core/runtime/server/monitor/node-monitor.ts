@@ -22,10 +22,12 @@ import { Exposition, Histogram } from './exposition.js';
 import { writeGatewayMetrics } from './gateway-health.js';
 import type { GatewayWatch } from './gateway-watch.js';
 import type { Lockouts } from './lockouts.js';
+import { roundTripMsTo } from './peer-watch.js';
 import { whyNotReady } from './readiness.js';
 import type { ReportedGateways } from './reported-gateways.js';
 import type { RequestMeter } from './request-meter.js';
 import type { SymptomWatch } from './symptom-watch.js';
+import type { ZoneWatch } from './zone-watch.js';
 
 export interface MonitoredNode {
   readonly pid: number;
@@ -51,6 +53,7 @@ export interface MonitoredNode {
   readonly memoryBudget: () => MemoryBudget;
   readonly syncDurations: Histogram;
   readonly watch: SymptomWatch;
+  readonly zones: ZoneWatch;
 }
 
 export class NodeMonitor implements HealthSource {
@@ -87,6 +90,7 @@ export class NodeMonitor implements HealthSource {
     this.#writeProcess(out);
     this.#writeConsensus(out);
     this.#writeLinks(out);
+    this.#node.zones.writeMetrics(out);
     this.#writeRequests(out);
     this.#writeStore(out);
     this.#writeMemory(out);
@@ -172,9 +176,9 @@ export class NodeMonitor implements HealthSource {
     out.gauge(
       'omnikv_link_rtt_seconds',
       'The round trip to the peer. Over a Unix socket it is rounded down to whole ticks.',
-      peers.map(({ pid, roundTripTicks }) => {
-        const rttMs = links.rttMs(pid) ?? (roundTripTicks && roundTripTicks * tickMs);
-        return [{ peer: pid }, rttMs && rttMs / 1_000];
+      peers.map((peer) => {
+        const rttMs = roundTripMsTo(peer, { links, tickMs });
+        return [{ peer: peer.pid }, rttMs && rttMs / 1_000];
       }),
     );
     out.gauge(

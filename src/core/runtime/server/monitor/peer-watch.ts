@@ -5,6 +5,7 @@
  * of a version that does not watch its own disk.
  */
 
+import type { PeerLinks } from '../../../io/transport/peer-links.js';
 import type { OmniPaxosStatus } from '../../../logic/omnipaxos/omnipaxos.js';
 import type { LinkStatus } from '../../../logic/wire/node-status.js';
 
@@ -73,4 +74,12 @@ export class PeerWatch {
 
 function reported(ms = 0): number | undefined {
   return ms < MIN_REPORTED_MS ? undefined : Math.round(ms);
+}
+
+/** A Unix socket has no probes, so its round trip is that of the heartbeats, in whole ticks. */
+export function roundTripMsTo(
+  { pid, roundTripTicks }: { readonly pid: number; readonly roundTripTicks?: number | undefined },
+  { links, tickMs }: { readonly links: Pick<PeerLinks, 'rttMs'>; readonly tickMs: number },
+): number | undefined {
+  return links.rttMs(pid) ?? (roundTripTicks && roundTripTicks * tickMs);
 }

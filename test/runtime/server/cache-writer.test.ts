@@ -3,13 +3,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { readAddressesFile } from '../../../src/core/io/config/addresses-file.js';
+import {
+  encodeAddressesFile,
+  readAddressesFile,
+} from '../../../src/core/io/config/addresses-file.js';
 import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
 import { nodeAsyncFiles } from '../../../src/core/io/platform/node/node-async-files.js';
 import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { AddressesWriter } from '../../../src/core/runtime/server/access/addresses-writer.js';
+import { CacheWriter } from '../../../src/core/runtime/server/cache-writer.js';
 
 const rosterAt = (idx: number) => ({ idx, lastPid: 3, nodes: [] });
+const failureEvent = 'addresses-not-saved';
 
 function newDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-addresses-'));
@@ -23,10 +27,15 @@ describe('the writer of addresses.json (R8)', () => {
     const path = join(directory, 'addresses.json');
     writeFileSync(`${path}.tmp`, 'left by a crash');
     const replace = vi.fn(nodeAsyncFiles.replace.bind(nodeAsyncFiles));
-    const writer = new AddressesWriter({ replace }, path, silentLogger);
-    writer.save(rosterAt(1));
+    const writer = new CacheWriter({
+      files: { replace },
+      path,
+      logger: silentLogger,
+      failureEvent,
+    });
+    writer.save(encodeAddressesFile(rosterAt(1)));
     await Promise.resolve();
-    for (const idx of [2, 3, 4]) writer.save(rosterAt(idx));
+    for (const idx of [2, 3, 4]) writer.save(encodeAddressesFile(rosterAt(idx)));
     await writer.saved;
     expect(replace).toHaveBeenCalledTimes(2);
     expect(readAddressesFile(nodeFileSystem, path)).toEqual(rosterAt(4));
@@ -37,8 +46,9 @@ describe('the writer of addresses.json (R8)', () => {
   it('only logs a failure', async () => {
     const warn = vi.fn();
     const path = join(newDirectory(), 'gone', 'addresses.json');
-    const writer = new AddressesWriter(nodeAsyncFiles, path, { ...silentLogger, warn });
-    writer.save(rosterAt(1));
+    const logger = { ...silentLogger, warn };
+    const writer = new CacheWriter({ files: nodeAsyncFiles, path, logger, failureEvent });
+    writer.save(encodeAddressesFile(rosterAt(1)));
     await writer.saved;
     expect(warn).toHaveBeenCalledWith('addresses-not-saved', expect.anything());
   });

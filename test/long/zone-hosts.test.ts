@@ -1,0 +1,183 @@
+/**
+ * Three zones on hosts made of network namespaces, one of them 40 ms away, while BullMQ runs. The
+ * leadership must return to the preferred zone, and every acknowledged job must run exactly once.
+ */
+
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import { packagePath } from '../../src/core/base/package-path.js';
+import { encodeLinksFile, NO_LINKS } from '../../src/core/io/config/links-file.js';
+import { NO_FAULT } from '../../src/core/logic/wire/link-fault.js';
+import type { ZoneOverview } from '../../src/core/management/admin/status/zone-overview.js';
+import { Hosts, lacksHosts, type Host, type HostProcess } from '../support/hosts.js';
+import { OMNIKV } from '../support/run-process.js';
+import { until } from '../support/until.js';
+
+const ZONES = ['fra', 'ams', 'far-away'];
+const FAR = 3;
+const PATIENT = ['--timeout', '120s'];
+const WAIT_MS = 180_000;
+const RETURN_MS = 60_000;
+
+/** Prints `added N` for each acknowledged job, and `ran N` for each run. */
+const JOBS = `
+  const { Queue, Worker } = require(${JSON.stringify(packagePath('test/redis-clients/node_modules/bullmq'))});
+  const connection = { host: '127.0.0.1', port: 6379, password: process.argv[1] };
+  const report = (error) => console.log('error', error.message);
+  const queue = new Queue('jobs', { connection }).on('error', report);
+  const run = async ({ data }) => console.log('ran', data.n);
+  new Worker('jobs', run, { connection, lockDuration: 600_000 }).on('error', report);
+  (async () => {
+    for (let n = 0; ; n++) {
+      await queue.add('job', { n }).then(() => console.log('added', n), report);
+      await new Promise((done) => setTimeout(done, 200));
+    }
+  })();`;
+
+interface Status {
+  readonly health?: string;
+  readonly leader?: number | null;
+  readonly members?: readonly number[] | null;
+  readonly zones?: ZoneOverview | null;
+}
+
+function linesOf({ child }: HostProcess): string[] {
+  const lines: string[] = [];
+  for (const stream of [child.stdout!, child.stderr!])
+    createInterface(stream).on('line', (line) => lines.push(line));
+  return lines;
+}
+
+/** Node N runs on the host `dbN`. The host `app` has a gateway and BullMQ. */
+class Zones {
+  readonly #nodes = new Map<number, HostProcess>();
+  #jobLines: readonly string[] = [];
+
+  constructor(readonly hosts: Hosts) {}
+
+  db(pid: number): Host {
+    return this.hosts.get(`db${pid}`);
+  }
+
+  async setUp(): Promise<void> {
+    const invite = async (...offer: readonly string[]): Promise<string> =>
+      String((await this.db(1).json('invite', ...offer, ...PATIENT)).invitation);
+    for (const pid of [1, 2, 3]) {
+      const listen = ['--listen', `db${pid}:16664`];
+      if (pid === 1) await this.db(pid).ok('init', '--nodes', '1', ...listen);
+      else await this.db(pid).ok('join', await invite('node'), ...listen, ...PATIENT);
+      this.#delayFarLinks(pid);
+      this.start(pid);
+      await this.statusOnce(1, ({ health, members }) => {
+        return health === 'healthy' && members?.length === pid;
+      });
+    }
+    const app = this.hosts.get('app');
+    await app.ok('join', await invite('writer', 'shop'), '--redis', '6379', ...PATIENT);
+    const password = readFileSync(join(app.disk, 'config/gateway.password'), 'utf8');
+    this.#jobLines = linesOf(app.spawn([process.execPath, '--eval', JOBS, password.trim()]));
+  }
+
+  /** All nodes have the same command line, and get their zones from the environment. */
+  start(pid: number): void {
+    const environment = { OMNIKV_ZONE: ZONES[pid - 1]! };
+    const node = this.db(pid).spawn([...OMNIKV, 'run', '--leader-zone', 'fra'], { environment });
+    linesOf(node);
+    this.#nodes.set(pid, node);
+  }
+
+  async stop(pid: number, signal: NodeJS.Signals): Promise<void> {
+    const node = this.#nodes.get(pid)!;
+    const exited = once(node.child, 'exit');
+    node.kill(signal);
+    await exited;
+  }
+
+  async statusOnce(pid: number, isWanted: (status: Status) => boolean, timeoutMs = WAIT_MS) {
+    let last: Status = {};
+    const ask = async () => {
+      last = (await this.db(pid).json('status', '--timeout', '2s')) as Status;
+      return isWanted(last) && last;
+    };
+    return await until(ask, () => JSON.stringify(last), timeoutMs);
+  }
+
+  /** Waits for further jobs, and returns how many have been acknowledged. */
+  async expectJobsToRunOnce(): Promise<number> {
+    const numbers = (word: string) =>
+      this.#jobLines.flatMap((line) => (line.startsWith(`${word} `) ? line.split(' ')[1]! : []));
+    const wanted = numbers('added').length + 10;
+    const lastLines = () => this.#jobLines.slice(-10).join('\n');
+    await until(() => numbers('added').length >= wanted, lastLines, WAIT_MS);
+    const added = numbers('added');
+    await until(() => new Set(numbers('ran')).isSupersetOf(new Set(added)), lastLines, WAIT_MS);
+    expect(numbers('ran')).toEqual([...new Set(numbers('ran'))]);
+    return added.length;
+  }
+
+  /** Not every kernel has netem, so the nodes delay their own frames, as after `omnikv link`. */
+  #delayFarLinks(from: number): void {
+    const fault = { ...NO_FAULT, delayMs: 20 };
+    const faults = (from === FAR ? [1, 2] : [FAR]).map((to) => {
+      return { from, to, fault, expiresAtEpochMs: undefined };
+    });
+    const path = join(this.db(from).disk, 'run/links.json');
+    writeFileSync(path, encodeLinksFile({ ...NO_LINKS, faults }));
+  }
+}
+
+describe.skipIf(lacksHosts())('three zones, one of them 40 ms away', () => {
+  it(
+    'give the leadership back to the preferred zone, and lose no job',
+    { timeout: 900_000 },
+    async () => {
+      const zones = new Zones(await Hosts.create(['app', 'db1', 'db2', 'db3']));
+      onTestFinished(() => zones.hosts.close());
+      const expectReturn = async (after: string): Promise<void> => {
+        const { zones: report } = await zones.statusOnce(
+          2,
+          (status) => status.leader === 1 && status.zones?.worstLossCost === 'nothing',
+          RETURN_MS,
+        );
+        expect(report?.zones.map(({ name }) => name)).toEqual([...ZONES].sort());
+        const count = await zones.expectJobsToRunOnce();
+        process.stdout.write(`after ${after}: ${count} acknowledged jobs, and each ran once\n`);
+      };
+      const expectLossOfFra = async (): Promise<void> => {
+        const summary =
+          /^zone fra is down or cut off; .* zone ams or far-away would leave no quorum/;
+        await zones.statusOnce(2, (status) => {
+          return status.health === 'degraded' && summary.test(status.zones?.summary ?? '');
+        });
+        await zones.expectJobsToRunOnce();
+      };
+      await zones.setUp();
+      await expectReturn('the start');
+
+      for (const pid of [1, 2, 3]) {
+        await zones.stop(pid, 'SIGTERM');
+        zones.start(pid);
+        await zones.statusOnce(pid, ({ health }) => health === 'healthy');
+      }
+      await expectReturn('a rolling restart');
+
+      await zones.stop(1, 'SIGKILL');
+      await expectLossOfFra();
+      // Only their files can tell the restarted survivors in which zone node 1 is.
+      for (const pid of [2, 3]) await zones.stop(pid, 'SIGTERM');
+      for (const pid of [2, 3]) zones.start(pid);
+      await expectLossOfFra();
+      zones.start(1);
+      await expectReturn('a crash');
+
+      for (const name of ['app', 'db2', 'db3']) zones.hosts.cut('db1', name);
+      await expectLossOfFra();
+      zones.hosts.heal();
+      await expectReturn('a cut');
+    },
+  );
+});
