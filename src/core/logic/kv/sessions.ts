@@ -120,9 +120,9 @@ export class SessionTable {
     session.lastSequence += 1;
     // Usually no stored reply contains a value, so both sums are 0, and the old reply then need not
     // be fetched from memory.
-    if (this.#replyBytes + this.#storedBytes > 0) this.#subtractReply(session);
-    session.lastReply = reply;
-    if (reply.kind !== 'executed' || reply.reply.kind !== 'stored') this.#addReply(session);
+    const isPlain = reply.kind === 'executed' && reply.reply.kind === 'stored';
+    if (isPlain && this.#replyBytes + this.#storedBytes === 0) session.lastReply = reply;
+    else this.#replaceReply(session, reply);
     session.lastCommittedIdx = index;
   }
 
@@ -152,7 +152,9 @@ export class SessionTable {
   /** Adds sessions from a snapshot, in order of id. The table takes ownership of the objects. */
   load(sessions: readonly Session[]): void {
     for (const session of sessions) {
-      this.#addReply(session);
+      const { lastReply } = session;
+      session.lastReply = undefined;
+      this.#replaceReply(session, lastReply);
       this.#byId.set(session.id, session);
       this.#byNonce.set(session.nonce, session);
     }
@@ -186,26 +188,24 @@ export class SessionTable {
     }
   }
 
-  #addReply(session: Session): void {
-    const sizeBytes = replySizeBytes(session.lastReply);
-    if (sizeBytes > 0) this.#replySizes.set(session, sizeBytes);
-    this.#storedBytes += sizeBytes;
-    this.#replyBytes += replyMemoryBytes(session.lastReply, sizeBytes);
-  }
-
-  #subtractReply(session: Session): void {
-    const sizeBytes = this.#replySizes.get(session) ?? 0;
-    this.#replySizes.delete(session);
-    this.#storedBytes -= sizeBytes;
-    this.#replyBytes -= replyMemoryBytes(session.lastReply, sizeBytes);
+  /** Stores the reply and counts its size instead of that of the last one. */
+  #replaceReply(session: Session, reply: CommandReply | undefined): void {
+    const oldBytes = this.#replySizes.get(session) ?? 0;
+    const sizeBytes = replySizeBytes(reply);
+    // Deleting and adding a key for every reply would make the Map rehash all the time.
+    if (sizeBytes > 0 && sizeBytes !== oldBytes) this.#replySizes.set(session, sizeBytes);
+    else if (sizeBytes === 0 && oldBytes > 0) this.#replySizes.delete(session);
+    this.#storedBytes += sizeBytes - oldBytes;
+    this.#replyBytes +=
+      replyMemoryBytes(reply, sizeBytes) - replyMemoryBytes(session.lastReply, oldBytes);
+    session.lastReply = reply;
   }
 
   #remove(session: Session): void {
-    this.#subtractReply(session);
+    // The list of candidates may still refer to the session, which must not keep its reply alive.
+    this.#replaceReply(session, undefined);
     this.#byId.delete(session.id);
     this.#byNonce.delete(session.nonce);
-    // The list of candidates may still refer to the session.
-    session.lastReply = undefined;
   }
 }
 
