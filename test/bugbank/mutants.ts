@@ -31,6 +31,7 @@ import { LONG_COMMAND_MUTANTS } from './mutants/long-commands.js';
 import { REDIS_MUTANTS } from './mutants/redis.js';
 import { OBJECT_STORE_MUTANTS } from './mutants/object-store.js';
 import { NET_EFFECT_MUTANTS } from './mutants/net-effects.js';
+import { OUTCOME_MUTANTS } from './mutants/outcomes.js';
 import { OVERLAP_MUTANTS } from './mutants/overlap.js';
 import { PREFERRED_LEADER_MUTANTS } from './mutants/preferred-leader.js';
 import { REDIS_QUEUE_MUTANTS } from './mutants/redis-queues.js';
@@ -60,6 +61,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...OBJECT_STORE_MUTANTS,
   ...IMPORT_MUTANTS,
   ...USER_MACHINE_MUTANTS,
+  ...OUTCOME_MUTANTS,
   ...REDIS_MUTANTS,
   ...LONG_COMMAND_MUTANTS,
   ...GATEWAY_MUTANTS,

@@ -40,7 +40,7 @@ let nonceCount = 0;
 
 export class ReplicaNode implements ReplySink {
   readonly replies = new Map<number, ServerReplyBody>();
-  readonly stateMachine = new KvStateMachine();
+  readonly stateMachine: KvStateMachine;
   readonly fatal: unknown[] = [];
   readonly omniPaxos: OmniPaxos<Uint8Array>;
   readonly replica: Replica;
@@ -66,6 +66,8 @@ export class ReplicaNode implements ReplySink {
       },
       disk,
     );
+    const ownOptions = world.optionsOf(pid, world.scheduler);
+    this.stateMachine = ownOptions.stateMachine ?? new KvStateMachine();
     this.replica = new Replica({
       pid,
       consensus: this.omniPaxos,
@@ -76,7 +78,7 @@ export class ReplicaNode implements ReplySink {
       memoryBudget: () => this.memoryBudget,
       snapshots: { store: snapshots, clusterId: CLUSTER_ID, distances: world.distances },
       ...world.replicaOptions,
-      ...world.optionsOf(pid, world.scheduler),
+      ...ownOptions,
       firstRelayId: ++lifeCount * 1_000_000,
       handlers: {
         onMessages: (messages) => {
@@ -173,7 +175,7 @@ export class ReplicaWorld {
     readonly optionsOf: (
       pid: number,
       scheduler: ManualScheduler,
-    ) => Partial<ReplicaOptions> = () => ({}),
+    ) => Partial<ReplicaOptions & { stateMachine: KvStateMachine }> = () => ({}),
     /** The priority of each node, starting with node 1. A change applies at its restart. */
     readonly priorities: number[] = [],
   ) {

@@ -44,6 +44,8 @@ function describeCommand(command: Command): string {
       return `clock ${command.logMs} ms`;
     case 'stamp':
       return `the time is ${new Date(command.wallMs).toJSON()}`;
+    case 'outcomes':
+      return `${command.failures.length} more commands below ${command.untilIdx} have failed`;
     case 'level':
       return `feature level ${command.level}`;
     case 'effects': {

@@ -60,6 +60,12 @@ const registry = {
     meaning: 'The apply function of a replicated state machine threw. The command changed nothing.',
     next: 'Correct the command or the machine. For a failure that is expected, return a result instead of throwing.',
   },
+  OMNIKV_COMMAND_DIVERGED: {
+    exit: EXIT.failed,
+    meaning:
+      'The apply function of a replicated state machine threw on this node, for a command that the cluster has accepted. The node has stopped, and its data is intact.',
+    next: 'Start the node again with code that can apply the command. Do not delete its directory.',
+  },
   OMNIKV_WRONG_MACHINE: {
     exit: EXIT.corrupt,
     meaning:

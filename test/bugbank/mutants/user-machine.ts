@@ -14,7 +14,7 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/logic/machine/machine-state.ts',
-        find: '      this.#rollBack();\n',
+        find: "if (outcome.kind === 'threw') this.rollBack();\n    else ",
         replace: '',
       },
     ],

@@ -157,6 +157,55 @@ describe('three nodes', () => {
   });
 });
 
+describe('older code', () => {
+  const older: typeof notes = {
+    ...notes,
+    apply(state, command, context) {
+      const result = notes.apply(state, command, context);
+      if ('add' in command && command.add === 'new\u009b') throw new Error('unknown \u001b[2J');
+      return result;
+    },
+  };
+
+  it('stops its node, which names the command and keeps its data (F7)', async () => {
+    const node = await start(1);
+    await node.submit({ add: 'new\u009b' });
+    await node.close();
+    await expect(replicate(older, optionsOf(1, [1]))).rejects.toMatchObject({
+      ...withCode('OMNIKV_COMMAND_DIVERGED', '{"add":"new\\u009b"}: unknown \\u001b[2J'),
+      cause: { message: 'unknown \u001b[2J' },
+    });
+    expect(await (await start(1)).read((state) => state.count)).toBe(1);
+  });
+
+  it('answers no read without an acknowledged command, and resolves stopped (F7)', async () => {
+    const current = await start(1);
+    const learner = await replicate(older, optionsOf(2, [1, 2]));
+    started.push(learner);
+    await current.submit({ add: 'new\u009b' });
+    const diverged = withCode('OMNIKV_COMMAND_DIVERGED', 'machine notes/1 threw on this node');
+    await expect(learner.read((state) => state.count)).rejects.toMatchObject(diverged);
+    expect(await learner.stopped).toMatchObject(diverged);
+    expect(await current.submit({ add: 'more' })).toHaveLength(2);
+  });
+
+  it('is noticed in the data of an earlier release once finishUpgrade has resolved', async () => {
+    cpSync(join(ROOT, 'test/fixtures/machine-1'), dirOf(1), { recursive: true });
+    chmodSync(join(dirOf(1), 'data'), 0o700);
+    const node = await start(1);
+    await expect(node.submit({ fail: 'throw' })).rejects.toThrow('half done');
+    await node.finishUpgrade();
+    await node.finishUpgrade();
+    await node.submit({ add: 'new\u009b' });
+    await node.close();
+    await expect(node.finishUpgrade()).rejects.toMatchObject(withCode('OMNIKV_SHUTTING_DOWN'));
+    await expect(replicate(older, optionsOf(1, [1]))).rejects.toMatchObject(
+      withCode('OMNIKV_COMMAND_DIVERGED'),
+    );
+    expect(await (await start(1)).read((state) => state.count)).toBe(4);
+  });
+});
+
 describe('a node', () => {
   it('shares no object between the caller and the state', async () => {
     const node = await start(1);

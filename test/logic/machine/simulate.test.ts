@@ -85,6 +85,23 @@ describe('simulate', () => {
     });
   });
 
+  it('catches a machine that throws only when a command runs again', async () => {
+    const seen = new Set<number>();
+    const apply: Shop['apply'] = (_state, item, { index }) => {
+      if (seen.has(index)) throw new Error('seen before');
+      seen.add(index);
+      return item;
+    };
+    const { code, message } = await failureOf(
+      simulate(
+        shop(() => 0, { apply }),
+        { command },
+      ),
+    );
+    expect(code).toBe('OMNIKV_STATES_DIFFER');
+    expect(message).toContain("threw: 'seen before'");
+  });
+
   it('names the line that read the clock, repeats its values, and restores the globals', async () => {
     const globals = () => [
       Date,

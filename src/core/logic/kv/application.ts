@@ -13,6 +13,7 @@ import type { ContentPart, FrozenContent, StateHead } from './frozen-state.js';
 import type { MemoryUse } from './memory-use.js';
 import type { Command, OperationReply } from './operations/command.js';
 import type { ApplicationOperation } from './operations/index.js';
+import type { RecordedOutcome } from './operations/machine.js';
 
 /** The content of the last clock entry, by which the leader advances the replicated time. */
 export interface LogTime {
@@ -29,8 +30,17 @@ export interface Application {
   /** Whether a TTL may be waiting for the clock entry that starts it. */
   readonly hasUnstartedTtls: boolean;
 
-  /** Executes the operation of the log entry at `index`. An exception stops the node. */
-  execute(operation: ApplicationOperation, index: number): OperationReply;
+  /**
+   * Executes the operation of the log entry at `index`. An exception stops the node. `recorded` is
+   * given for a user's machine from feature level 7 on (F6).
+   */
+  execute(
+    operation: ApplicationOperation,
+    index: number,
+    recorded?: RecordedOutcome,
+  ): OperationReply;
+  /** Returns a copy of a user's machine, on which a leader tries commands that are not decided. */
+  dryRun?(): DryRunApplication;
   /** What the operation that was just executed costs to replay beyond its size (D44). */
   replayWorkOf?(operation: ApplicationOperation, reply: OperationReply): number;
   /** Applies the clock entry at `index`. */
@@ -54,6 +64,13 @@ export interface Application {
   digestContent(digest: Digest): void;
   /** Adds what exists only from feature level 2 on, and so must not change older digests (O5). */
   digestCoordination(digest: Digest): void;
+}
+
+export interface DryRunApplication extends Application {
+  /** Whether a command has thrown and left changes behind, which the next one must not see. */
+  readonly needsRollback: boolean;
+  /** Undoes those changes, which takes time in proportion to the size of the state. */
+  rollBack(): void;
 }
 
 /** The error for data or a node of another application. An undefined name means the store. */

@@ -22,13 +22,14 @@ import {
   type OperationReply,
   type SlicedCommand,
 } from './operations/command.js';
-import { wrongMachine, type Application } from './application.js';
+import { wrongMachine, type Application, type DryRunApplication } from './application.js';
 import type { EffectApplier } from './apply-effects.js';
 import { CommandParts } from './command-parts.js';
 import { Digest } from './digest.js';
 import { afterStopSign, executeAccess } from './execute/execute-access.js';
 import { accessStateField, NO_ACCESS, type AccessState } from './model/access.js';
 import type { Operation } from './operations/index.js';
+import type { RecordedOutcome } from './operations/machine.js';
 import { FrozenState, type Coordination, type StatePart } from './frozen-state.js';
 import { KvApplication } from './kv-application.js';
 import type { MemoryUse } from './memory-use.js';
@@ -45,6 +46,12 @@ import {
 interface Tables {
   readonly sessions: SessionTable;
   readonly oneShots: OneShotTable;
+}
+
+/** A copy of a user's machine with its sessions, which may run ahead of the decided log (F6). */
+export interface DryRun {
+  readonly stateMachine: Pick<KvStateMachine, 'appliedIdx' | 'apply'>;
+  readonly application: Pick<DryRunApplication, 'needsRollback' | 'rollBack'>;
 }
 
 const CONFIGURED: CommandReply = { kind: 'configured' };
@@ -155,9 +162,9 @@ export class KvStateMachine {
   }
 
   /** Applies the entry at `index`, which must be the next one, and returns its reply. */
-  apply(index: number, command: Command): CommandReply {
+  apply(index: number, command: Command, recorded?: RecordedOutcome): CommandReply {
     assert(index === this.#appliedIdx, 'entries are applied in log order');
-    const reply = this.#applyCommand(index, command);
+    const reply = this.#applyCommand(index, command, recorded);
     if (command.kind !== 'part' && this.#parts.isOpen) this.#parts.discard();
     this.#appliedIdx = index + 1;
     return reply;
@@ -272,6 +279,26 @@ export class KvStateMachine {
     });
   }
 
+  /** Copies the state of a user's machine. It takes time in proportion to the size of that state. */
+  dryRun(): DryRun {
+    const application = this.#application.dryRun?.();
+    assert(application !== undefined && this.#tables !== undefined, 'a machine has a state');
+    const copy = new KvStateMachine(undefined, application);
+    const { sessions, oneShots } = this.#tables;
+    copy.#tables = {
+      sessions: new SessionTable(sessions.limit),
+      oneShots: new OneShotTable(oneShots.limit, oneShots.evictedIdx),
+    };
+    copy.#tables.sessions.load(Array.from(sessions.sessions(), (each) => ({ ...each })));
+    copy.#tables.oneShots.load([...oneShots.oneShots()]);
+    copy.#appliedIdx = this.#appliedIdx;
+    copy.#level = this.#level;
+    copy.#nowMs = this.#nowMs;
+    copy.#configuration = this.#configuration;
+    copy.#access = this.#access;
+    return { stateMachine: copy, application };
+  }
+
   /**
    * Whether a snapshot is partly loaded. `appliedIdx` keeps its old value meanwhile, and the state
    * must not be read.
@@ -337,7 +364,7 @@ export class KvStateMachine {
     return { level, nowMs, wallMs: this.#wallMs, quotaBytes };
   }
 
-  #applyCommand(index: number, command: Command): CommandReply {
+  #applyCommand(index: number, command: Command, recorded?: RecordedOutcome): CommandReply {
     if (command.kind === 'configure') return this.#configure(command);
     const tables = this.#tables;
     assert(tables !== undefined, 'entry 0 sets the limits, before any other');
@@ -363,12 +390,15 @@ export class KvStateMachine {
         if (this.#level >= RECOVERY_LEVEL || command.wallMs > this.#stampMs)
           this.#stampMs = command.wallMs;
         return CONFIGURED;
+      case 'outcomes':
+        // The record was read ahead, before the commands that it covers were applied.
+        return CONFIGURED;
       case 'register':
         return tables.sessions.register(nonceKey(command.nonce), index);
       case 'request': {
         const verdict = tables.sessions.classify(command.sessionId, command.sequence);
         if (verdict.kind === 'answered') return verdict.reply;
-        const reply = this.#execute(command.operation, index);
+        const reply = this.#execute(command.operation, index, recorded);
         const answer: CommandReply = { kind: 'executed', reply };
         // The client gets a rejection for this reply, and then reuses its sequence number (K11).
         if (reply.kind === 'wrongType') tables.sessions.end(verdict.session);
@@ -385,7 +415,7 @@ export class KvStateMachine {
         const nonce = nonceKey(command.nonce);
         const verdict = tables.oneShots.classify(nonce, command.floorIdx, index);
         if (verdict.kind === 'answered') return verdict.reply;
-        const reply = this.#execute(command.operation, index);
+        const reply = this.#execute(command.operation, index, recorded);
         return tables.oneShots.executed(nonce, reply, index);
       }
       default:
@@ -423,10 +453,10 @@ export class KvStateMachine {
     if (this.#level >= RECOVERY_LEVEL) this.#replayWork += work;
   }
 
-  #execute(operation: Operation, index: number): OperationReply {
+  #execute(operation: Operation, index: number, recorded?: RecordedOutcome): OperationReply {
     assert(operation.kind !== 'redis', 'the log holds the effects of Redis commands instead');
     if (operation.kind !== 'access') {
-      const result = this.#application.execute(operation, index);
+      const result = this.#application.execute(operation, index, recorded);
       this.#addReplayWork(this.#application.replayWorkOf?.(operation, result) ?? 0);
       return result;
     }

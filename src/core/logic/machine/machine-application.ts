@@ -8,13 +8,13 @@
  * time and the joined nodes, and then the state as data-codec.ts encodes it.
  */
 
-import { assert } from '../../base/assert.js';
-import type { Application, LogTime } from '../kv/application.js';
+import { assert, assertRule } from '../../base/assert.js';
+import type { DryRunApplication, LogTime } from '../kv/application.js';
 import type { Digest } from '../kv/digest.js';
 import type { ContentPart, FrozenContent } from '../kv/frozen-state.js';
 import type { MemoryUse } from '../kv/memory-use.js';
 import type { Operation } from '../kv/operations/index.js';
-import type { Enroll } from '../kv/operations/machine.js';
+import type { Enroll, RecordedOutcome } from '../kv/operations/machine.js';
 import type { OperationReply } from '../kv/operations/replies.js';
 import { SNAPSHOT_CHUNK_BYTES } from '../../base/limits.js';
 import { MachineState } from './machine-state.js';
@@ -27,12 +27,15 @@ interface Header {
   readonly joined: readonly JoinedNode[];
 }
 
-export class MachineApplication implements Application {
+export class MachineApplication implements DryRunApplication {
   readonly machineName: string;
   readonly nextDeadlineMs = Infinity;
   readonly hasUnstartedTtls = false;
   readonly #machine: AnyMachine;
+  /** The state from which this one was copied, if this is a dry run. */
+  readonly #original: MachineState | undefined;
   #state: MachineState;
+  #needsRollback = false;
   #nowMs = 0;
   #wallMs = 0;
   #joined = new Map<number, JoinedNode>();
@@ -40,10 +43,11 @@ export class MachineApplication implements Application {
   #chunks: Uint8Array[] = [];
 
   /** Throws `OMNIKV_INVALID_MACHINE` if the initial state is unusable. */
-  constructor(machine: AnyMachine) {
+  constructor(machine: AnyMachine, original?: MachineState) {
     this.machineName = machine.name;
     this.#machine = machine;
-    this.#state = new MachineState(machine);
+    this.#original = original;
+    this.#state = new MachineState(machine, original?.checkpoint());
   }
 
   get state(): MachineState {
@@ -60,11 +64,36 @@ export class MachineApplication implements Application {
     return this.#joined.get(pid)?.address;
   }
 
-  execute(operation: Operation, index: number): OperationReply {
+  execute(operation: Operation, index: number, recorded?: RecordedOutcome): OperationReply {
     if (operation.kind === 'enroll')
       return { kind: 'enrolled', isAccepted: this.#enroll(operation) };
     assert(operation.kind === 'apply', "a machine's log holds no operation of the store");
-    return this.#state.run(operation.command, { index, nowMs: this.#nowMs, wallMs: this.#wallMs });
+    const { command } = operation;
+    const context = { index, nowMs: this.#nowMs, wallMs: this.#wallMs };
+    if (recorded === 'succeeded') return this.#state.runSucceeded(command, context);
+    if (recorded !== undefined) return { kind: 'threw', message: recorded.message };
+    if (this.#original === undefined) return this.#state.run(command, context);
+    assertRule(!this.#needsRollback, 'F2', 'a dry run undoes a failed command before the next');
+    this.#state.shareCheckpoint(this.#original);
+    const outcome = this.#state.attempt(command, context);
+    this.#needsRollback = outcome.kind === 'threw';
+    return outcome;
+  }
+
+  dryRun(): DryRunApplication {
+    const copy = new MachineApplication(this.#machine, this.#state);
+    copy.advance(this.time);
+    copy.#joined = new Map(this.#joined);
+    return copy;
+  }
+
+  get needsRollback(): boolean {
+    return this.#needsRollback;
+  }
+
+  rollBack(): void {
+    this.#state.rollBack();
+    this.#needsRollback = false;
   }
 
   advance({ nowMs, wallMs }: LogTime): void {

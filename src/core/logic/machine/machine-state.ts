@@ -7,9 +7,13 @@
  * journal on the checkpoint. A new checkpoint is taken when the journal has outgrown the last one,
  * which keeps the average cost of a successful command constant. A failed command costs time in
  * proportion to the size of the state.
+ *
+ * From feature level 7 on, only the leader finds out whether a command throws, on a copy of the
+ * state. All nodes then run just the commands that have succeeded there (F6).
  */
 
 import { OmnikvError, reasonOf } from '../../base/errors.js';
+import { escapeControls } from '../../base/text.js';
 import { MAX_MACHINE_MESSAGE_LENGTH, checkMachineData } from '../kv/operations/machine.js';
 import type { OperationReply } from '../kv/operations/replies.js';
 import { decodeData, encodeData, type Purpose } from './data-codec.js';
@@ -22,11 +26,14 @@ export type Outcome = Extract<OperationReply, { kind: 'applied' | 'threw' }>;
 const JOURNAL_OVERHEAD = 32;
 /** A small state gets a checkpoint at the latest when the journal weighs this much. */
 const MIN_JOURNAL_WEIGHT = 32 * 1_024;
+const MAX_QUOTED_COMMAND_LENGTH = 200;
 
 export class MachineState {
   readonly #machine: AnyMachine;
   #state: object;
   #checkpoint: string;
+  /** The index of the last command that this object has put into its checkpoint. */
+  #checkpointIdx = -1;
   #commands: string[] = [];
   #contexts: ApplyContext[] = [];
   #journalWeight = 0;
@@ -68,6 +75,7 @@ export class MachineState {
   checkpoint(): string {
     if (this.#commands.length === 0) return this.#checkpoint;
     this.#checkpoint = this.encode();
+    this.#checkpointIdx = this.#contexts.at(-1)!.index;
     this.#commands = [];
     this.#contexts = [];
     this.#journalWeight = 0;
@@ -77,19 +85,65 @@ export class MachineState {
 
   /** Runs an encoded command. Throws `OMNIKV_INVALID_MACHINE` if the node cannot continue. */
   run(command: string, context: ApplyContext): Outcome {
+    const outcome = this.attempt(command, context);
+    if (outcome.kind === 'threw') this.rollBack();
+    else this.#checkpointIfDue();
+    return outcome;
+  }
+
+  /**
+   * Runs a command that the log records as a success. If it throws here, this throws
+   * `OMNIKV_COMMAND_DIVERGED`, and the state must not be used again (F7).
+   */
+  runSucceeded(command: string, context: ApplyContext): Outcome {
     let result: string;
     try {
-      result = encodeResult(this.#apply(command, context));
+      result = this.#runAndJournal(command, context);
+    } catch (cause) {
+      const isLong = command.length > MAX_QUOTED_COMMAND_LENGTH;
+      const quoted = isLong ? `${command.slice(0, MAX_QUOTED_COMMAND_LENGTH)}...` : command;
+      const message = `machine ${this.#machine.name} threw on this node at log index ${context.index}, where the cluster has accepted the command ${quoted}: ${messageOf(cause)}`;
+      throw new OmnikvError('OMNIKV_COMMAND_DIVERGED', escapeControls(message), { cause });
+    }
+    this.#checkpointIfDue();
+    return { kind: 'applied', result };
+  }
+
+  /** Runs a command, and takes no checkpoint. If it throws, the caller must call `rollBack` next. */
+  attempt(command: string, context: ApplyContext): Outcome {
+    try {
+      return { kind: 'applied', result: this.#runAndJournal(command, context) };
     } catch (error) {
-      this.#rollBack();
       return { kind: 'threw', message: messageOf(error) };
     }
+  }
+
+  /**
+   * Shortens the journal without encoding the state. `original` must have run the same commands as
+   * this copy of it, or fewer.
+   */
+  shareCheckpoint(original: MachineState): void {
+    const index = original.#checkpointIdx;
+    if (index <= this.#checkpointIdx) return;
+    const count = this.#contexts.findLastIndex((context) => context.index <= index) + 1;
+    this.#checkpoint = original.#checkpoint;
+    this.#checkpointIdx = index;
+    this.#commands = this.#commands.slice(count);
+    this.#contexts = this.#contexts.slice(count);
+  }
+
+  /** Returns the encoded result. */
+  #runAndJournal(command: string, context: ApplyContext): string {
+    const result = encodeResult(this.#apply(command, context));
     this.#commands.push(command);
     this.#contexts.push(context);
     this.#journalWeight += JOURNAL_OVERHEAD + command.length;
+    return result;
+  }
+
+  #checkpointIfDue(): void {
     if (this.#journalWeight >= Math.max(this.#minWeight, this.#checkpoint.length))
       this.checkpoint();
-    return { kind: 'applied', result };
   }
 
   #apply(command: string, { index, nowMs, wallMs }: ApplyContext): unknown {
@@ -101,7 +155,8 @@ export class MachineState {
     throw new Error('apply returned a promise, but it must be synchronous');
   }
 
-  #rollBack(): void {
+  /** Undoes what a command has changed before it threw. Throws `OMNIKV_INVALID_MACHINE`. */
+  rollBack(): void {
     this.#state = this.#decode();
     try {
       this.#commands.forEach((command, at) => this.#apply(command, this.#contexts[at]!));

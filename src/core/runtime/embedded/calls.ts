@@ -19,6 +19,8 @@ const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
   OMNIKV_TIMEOUT: 'Call again, with a longer deadlineMs if the cluster is busy.',
   OMNIKV_OVERLOADED: 'Await earlier calls before you make more, then call again.',
   OMNIKV_SHUTTING_DOWN: 'Use a node that is running.',
+  OMNIKV_UPGRADE_PENDING:
+    'Start that node with this version of omnikv, or remove it with reconfigure(), and call again.',
   OMNIKV_UNKNOWN_OUTCOME:
     'Read the state before you submit the command again, or give commands an id that apply remembers.',
 };
@@ -52,7 +54,10 @@ export function forCaller(error: unknown, failure: OmnikvError | undefined): unk
     return new UnknownOutcomeError(message, { ...optionsOf(error), cause: failure ?? error.cause });
   }
   const source = failure ?? error;
-  return new OmnikvError(source.code, source.message, optionsOf(source));
+  // After its first sentence, this message advises commands that only the store has.
+  const isForStore = source.code === 'OMNIKV_UPGRADE_PENDING';
+  const message = isForStore ? source.message.split('. ')[0]! : source.message;
+  return new OmnikvError(source.code, message, optionsOf(source));
 }
 
 function optionsOf({ code, suggestions, cause }: OmnikvError) {

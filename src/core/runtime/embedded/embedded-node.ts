@@ -18,6 +18,7 @@ import { OmniPaxosConfig } from '../../io/config/omnipaxos-config.js';
 import { formatEndpoint, type Endpoint } from '../../base/endpoint.js';
 import { OmnikvError, reasonOf } from '../../base/errors.js';
 import { KvStateMachine } from '../../logic/kv/index.js';
+import { HIGHEST_LEVEL } from '../../logic/kv/model/format-constants.js';
 import { MAX_MACHINE_STATE_BYTES, TICK_MS } from '../../base/limits.js';
 import { decodeData } from '../../logic/machine/data-codec.js';
 import type { MachineApplication } from '../../logic/machine/machine-application.js';
@@ -170,6 +171,16 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
       const isShown = (): boolean => this.members.join() === change.members.join();
       if (members.includes(this.id)) await this.#conditions.until(isShown, ending);
     });
+  }
+
+  async finishUpgrade(options?: CallOptions): Promise<void> {
+    checkOptions('finishUpgrade', options);
+    try {
+      this.#requireRunning();
+      await this.#client.send({ kind: 'finishUpgrade', level: HIGHEST_LEVEL }, options);
+    } catch (error) {
+      throw forCaller(error, this.#failure);
+    }
   }
 
   async *leadership(options?: {

@@ -71,6 +71,13 @@ export interface ReplicatedNode<State, Command, Result> extends AsyncDisposable 
   reconfigure(members: readonly number[], options?: CallOptions): Promise<void>;
 
   /**
+   * Gives a cluster that an earlier omnikv created the features of this one, above all the agreement
+   * on which commands have failed. Every member must run this omnikv, and none can return to an
+   * earlier one afterwards. It does nothing if the upgrade is finished, as it is in a new cluster.
+   */
+  finishUpgrade(options?: CallOptions): Promise<void>;
+
+  /**
    * Yields the current value of `isLeader`, and then a new one whenever it differs from the last,
    * until the node stops or `signal` aborts. A change that is undone while the caller is busy is
    * not reported.

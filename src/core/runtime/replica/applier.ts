@@ -6,7 +6,6 @@
  * make the state diverge from that of nodes which applied it (D4).
  */
 
-import { AssertionError } from '../../base/assert.js';
 import { hasEqualBytes } from '../../base/bytes.js';
 import { SLICE_MS } from '../../base/limits.js';
 import type {
@@ -16,12 +15,10 @@ import type {
   SlicedCommand,
 } from '../../logic/kv/operations/command.js';
 import type { Clock } from '../../io/platform/ports/index.js';
-import {
-  decodeCommand,
-  isClockEntry,
-  isEffectsEntry,
-} from '../../logic/kv/operations/command-codec.js';
+import { isClockEntry, isEffectsEntry } from '../../logic/kv/operations/command-codec.js';
 import { wrongTypeIn } from '../../logic/kv/operations/replies.js';
+import { decodeEntry } from './decode-entry.js';
+import type { RecordedOutcomes } from './outcomes/recorded-outcomes.js';
 import type { Consensus } from './ports/consensus.js';
 import type { Proposal } from './requests/request.js';
 import type { Snapshots } from './snapshot/snapshots.js';
@@ -49,6 +46,8 @@ export interface ApplierOptions {
   /** How many Redis effects of one entry are applied in a turn. */
   readonly sliceEffects: number;
   readonly snapshots: Pick<Snapshots, 'isLoading' | 'applied'> | undefined;
+  /** Undefined for the store. */
+  readonly outcomes?: RecordedOutcomes | undefined;
 }
 
 export class Applier {
@@ -74,11 +73,11 @@ export class Applier {
       this.#applyInSlices(unfinished.command, unfinished.sizeBytes);
       return true;
     }
-    const decidedIdx = consensus.getDecidedIdx();
-    if (stateMachine.appliedIdx >= decidedIdx) return false;
+    if (this.#applicableCount() <= 0) return false;
     const endsAtMs = clock.nowMs() + SLICE_MS;
-    while (stateMachine.appliedIdx < decidedIdx) {
-      const entries = consensus.readDecided(stateMachine.appliedIdx, READ_BYTES);
+    for (let count = this.#applicableCount(); count > 0; count = this.#applicableCount()) {
+      const decided = consensus.readDecided(stateMachine.appliedIdx, READ_BYTES);
+      const entries = decided.length > count ? decided.slice(0, count) : decided;
       for (let from = 0; from < entries.length;) {
         const to = endOfGroup(entries, from);
         this.#applyGroup(entries, from, to);
@@ -86,14 +85,20 @@ export class Applier {
         from = to;
         // Check the time after each group, because code that V8 has not compiled yet is twenty
         // times slower.
-        if (clock.nowMs() >= endsAtMs) return stateMachine.appliedIdx < decidedIdx;
+        if (clock.nowMs() >= endsAtMs) return this.#applicableCount() > 0;
       }
     }
     return false;
   }
 
+  /** A command of a user's machine also waits until the record of its outcome is decided (F6). */
+  #applicableCount(): number {
+    const { consensus, stateMachine, outcomes } = this.#options;
+    return (outcomes?.applicableIdx() ?? consensus.getDecidedIdx()) - stateMachine.appliedIdx;
+  }
+
   #applyGroup(entries: readonly Uint8Array[], from: number, to: number): void {
-    const { stateMachine, listener, snapshots } = this.#options;
+    const { stateMachine, listener, snapshots, outcomes } = this.#options;
     const firstIdx = stateMachine.appliedIdx;
     const own = new Array<Proposal | undefined>(to - from);
     const commands = new Array<Command>(to - from);
@@ -101,7 +106,7 @@ export class Applier {
       const entry = entries[from + i]!;
       // A leader finds its own proposals without decoding them again.
       own[i] = listener.takeOldestIf(entry);
-      const command = own[i]?.command ?? decode(entry, firstIdx + i);
+      const command = own[i]?.command ?? decodeEntry(entry, firstIdx + i);
       commands[i] = command;
       // If a request is in the log twice, answer with the first copy, which is the one executed.
       own[i] ??= listener.take(command);
@@ -112,7 +117,7 @@ export class Applier {
         this.#applyInSlices(command, entries[from + i]!.length);
         return;
       }
-      const reply = stateMachine.apply(firstIdx + i, command);
+      const reply = stateMachine.apply(firstIdx + i, command, outcomes?.take(firstIdx + i));
       snapshots?.applied(entries[from + i]!.length);
       const proposal = own[i];
       if (proposal !== undefined)
@@ -156,10 +161,4 @@ function replyFor(
 ): CommandReply {
   if (command.kind !== 'request' || wrongTypeIn(reply) === undefined) return reply;
   return hasEqualBytes(entry, applied) ? reply : { kind: 'sessionExpired' };
-}
-
-function decode(entry: Uint8Array, idx: number): Command {
-  const decoded = decodeCommand(entry);
-  if (decoded.ok) return decoded.value;
-  throw new AssertionError(`cannot decode decided entry ${idx}: ${decoded.error.reason}`);
 }

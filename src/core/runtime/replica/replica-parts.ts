@@ -19,6 +19,8 @@ import { Applier } from './applier.js';
 import { BlockedFlush } from './blocked-flush.js';
 import { DecideDelay } from './decide-delay.js';
 import { MessageGate } from './message-gate.js';
+import { OutcomeRecorder } from './outcomes/outcome-recorder.js';
+import { RecordedOutcomes } from './outcomes/recorded-outcomes.js';
 import type { Consensus } from './ports/consensus.js';
 import { ProtocolLog } from './protocol-log.js';
 import { RedisService } from './redis/redis-service.js';
@@ -68,6 +70,8 @@ export class ReplicaParts {
   readonly longPolls: LongPolls;
   readonly redis: RedisService;
   readonly applier: Applier;
+  /** Undefined for the store. */
+  readonly outcomeRecorder: OutcomeRecorder | undefined;
   readonly snapshots: Snapshots | undefined;
   readonly handOver: HandOver;
   readonly preference: LeaderPreference;
@@ -118,7 +122,11 @@ export class ReplicaParts {
     this.proposer = this.#buildProposer();
     this.reader = this.#buildReader(wallMs);
     this.snapshots = options.snapshots && this.#buildSnapshots(options.snapshots);
+    const isStore = stateMachine.machineName === undefined;
+    const outcomes = isStore ? undefined : new RecordedOutcomes({ consensus, stateMachine });
+    this.outcomeRecorder = outcomes && this.#buildOutcomeRecorder(outcomes);
     this.applier = new Applier({
+      outcomes,
       consensus,
       stateMachine,
       clock: options.ports.clock,
@@ -208,6 +216,19 @@ export class ReplicaParts {
       connected: this.connected,
       send: (to, notice) => handlers.onRelay(to, notice),
       tellClients: handlers.onBusy,
+    });
+  }
+
+  #buildOutcomeRecorder(outcomes: RecordedOutcomes): OutcomeRecorder {
+    const { consensus, storage, stateMachine, ports } = this.options;
+    return new OutcomeRecorder({
+      consensus,
+      storage,
+      stateMachine,
+      outcomes,
+      clock: ports.clock,
+      busyPeriods: this.busyPeriods,
+      isLoading: () => this.isLoading,
     });
   }
 

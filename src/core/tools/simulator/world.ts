@@ -28,6 +28,7 @@ import { redisActors } from './clients/redis-actors.js';
 import { Watcher } from './clients/watcher.js';
 import { SimulatedClient, type SimulatedClientOptions } from './clients/simulated-client.js';
 import { describeMessage } from './base/describe-message.js';
+import { Deployments, STEADY_CLIENT } from './deployments.js';
 import type { DiskEvent } from './disk/faults.js';
 import { EventQueue } from './base/event-queue.js';
 import { checksumOf, EventTrace } from './base/event-trace.js';
@@ -111,6 +112,8 @@ export class World {
   violation: Violation | undefined;
   /** A test that makes an assertion fail on purpose replaces this by a new counter. */
   assertions = new AssertionCounter();
+  /** Undefined unless some nodes run older code of a user's machine. */
+  readonly #deployments: Deployments | undefined;
   readonly #holders = new Holders();
   readonly #options: WorldOptions;
   readonly #receivers = new Map<number, PeerReceiver>();
@@ -138,6 +141,7 @@ export class World {
     const { configurations } = this.invariants;
     this.needed = new NeededMembers(configurations, (pid) => !this.node(pid).isDamaged);
     this.#memberMarks = new MemberMarks(this.marks, configurations);
+    this.#deployments = this.#buildDeployments();
     this.#readRounds = plan.gateways && new ReadRoundCheck(this.queue, plan.cluster.tickMs);
     this.network = this.#buildNetwork(pids);
     for (const pid of pids) this.nodes.set(pid, this.#buildNode(pid, pids, { isJoining: false }));
@@ -150,6 +154,9 @@ export class World {
       trace: this.trace,
     });
     for (let id = 1; id <= plan.clients.count; id++) this.addClient(id);
+    if (this.#deployments === undefined) return;
+    const steady = { ...drawClientPlan(prng.split('steady client')), ...STEADY_CLIENT };
+    this.addClient(plan.clients.count + 1, steady);
   }
 
   /** The ids of all nodes except the permanently lost ones. */
@@ -431,6 +438,18 @@ export class World {
 
   // -- construction ----------------------------------------------------------------------------
 
+  #buildDeployments(): Deployments | undefined {
+    const { workload, prng, plan } = this.#options;
+    if (workload?.hasOlderCode !== true) return undefined;
+    return new Deployments({
+      workload,
+      prng: prng.split('deployments'),
+      queue: this.queue,
+      nodes: () => this.nodes.values(),
+      safetyMs: plan.safetyMs,
+    });
+  }
+
   #buildNetwork(pids: readonly number[]): SimulatedNetwork {
     return new SimulatedNetwork({
       pids,
@@ -462,12 +481,14 @@ export class World {
     members: readonly number[],
     { isJoining }: { readonly isJoining: boolean },
   ): SimulatedNode {
+    const { workload } = this.#options;
     return new SimulatedNode({
       pid,
       isJoining,
       peers: members.filter((peer) => peer !== pid),
       decided: this.invariants.decided,
-      newStateMachine: this.#options.workload?.newStateMachine,
+      newStateMachine: this.#deployments?.stateMachinesOf(pid) ?? workload?.newStateMachine,
+      startsAtHighestLevel: workload !== undefined && this.#deployments?.startsBelowLevel !== true,
       plan: this.#options.plan,
       prng: this.#options.prng.split(`node ${pid}`),
       queue: this.queue,
@@ -582,6 +603,12 @@ export class World {
     this.#noteViolation(error, { orGoOn: true });
     if (error instanceof OmnikvError && error.code === 'OMNIKV_CONFIG_CHANGED') {
       this.marks.hit('other quorums refused over data');
+      return;
+    }
+    if (this.#deployments?.explains(node.pid, error) === true) {
+      // The node must have kept its data, which this audits.
+      this.invariants.onExit(node, undefined, true);
+      this.#options.onExit(node.pid);
       return;
     }
     const isRefusal = node.state === 'refused';

@@ -16,6 +16,7 @@
  *               10 effects    | its own index | session id | sequence | size of its parts | results
  *               11 stamp      | Unix time
  *               20 configure  | session limit | oneShot limit | name of a user's machine
+ *               21 outcomes   | index that it reaches | count | for each failure: index | message
  *
  * Each operation's file defines its bytes. The encoding is canonical: equal commands have equal
  * bytes, and no other bytes decode to them. Limits are checked in both directions, so no node
@@ -28,7 +29,7 @@ import { notKnown } from '../../../base/codec/decode-failure.js';
 import type { Command, EffectsCommand, PartCommand } from './command.js';
 import { NONCE_BYTES } from '../model/nonce.js';
 import { readOperation, writeOperation } from './index.js';
-import { machineNameField } from './machine.js';
+import { machineNameField, outcomeRecordField } from './machine.js';
 import type { ByteReader } from '../../../base/codec/byte-reader.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import type { Configuration } from '../../../base/membership.js';
@@ -53,6 +54,7 @@ const COMMAND_KIND = {
   effects: 8,
   part: 9,
   stamp: 11,
+  outcomes: 21,
 } as const satisfies Record<Command['kind'], number>;
 
 const COMMIT_PARTS = 10;
@@ -131,6 +133,19 @@ export function isEffectsEntry(entry: Uint8Array): boolean {
   return entry[0] === COMMAND_KIND.effects || entry[0] === COMMIT_PARTS;
 }
 
+/** Whether the entry holds a client's operation. */
+export function isOperationEntry(entry: Uint8Array): boolean {
+  return entry[0] === COMMAND_KIND.request || entry[0] === COMMAND_KIND.oneShot;
+}
+
+export function isLevelEntry(entry: Uint8Array): boolean {
+  return entry[0] === COMMAND_KIND.level;
+}
+
+export function isOutcomesEntry(entry: Uint8Array): boolean {
+  return entry[0] === COMMAND_KIND.outcomes;
+}
+
 function codeOf(command: Command): number {
   if (command.kind === 'request') return COMMAND_KIND.request;
   if (command.kind === 'configure' && command.machineName !== undefined) return CONFIGURE_MACHINE;
@@ -173,6 +188,9 @@ export function writeCommand(writer: ByteWriter, command: Command): void {
       writer.uint(command.maxTotalBytes);
       writer.uint(command.offset);
       writer.bytes(command.bytes);
+      return;
+    case 'outcomes':
+      outcomeRecordField.write(writer, command);
       return;
     case 'register':
       writeNonce(writer, command.nonce);
@@ -217,6 +235,8 @@ export function readCommand(reader: ByteReader): Command {
       return readPart(reader);
     case COMMIT_PARTS:
       return readCommit(reader);
+    case COMMAND_KIND.outcomes:
+      return { kind: 'outcomes', ...outcomeRecordField.read(reader) };
     case COMMAND_KIND.register:
       return { kind: 'register', nonce: reader.fixedBytes(NONCE_BYTES) };
     case COMMAND_KIND.request:

@@ -7,6 +7,7 @@
 
 import type { Configuration } from '../../../base/membership.js';
 import type { Operation } from './index.js';
+import type { OutcomeRecord } from './machine.js';
 
 export type { CommandReply, OperationReply } from './replies.js';
 
@@ -58,6 +59,7 @@ export type Command =
   | { readonly kind: 'stamp'; readonly wallMs: number }
   | EffectsCommand
   | PartCommand
+  | ({ readonly kind: 'outcomes' } & OutcomeRecord)
   /** Raises the feature level, which says which operations all nodes support. */
   | { readonly kind: 'level'; readonly level: number };
 

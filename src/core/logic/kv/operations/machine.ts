@@ -3,7 +3,7 @@
  * results are text that only the machine interprets.
  */
 
-import { pid, record, text } from '../../../base/codec/fields.js';
+import { list, pid, record, text, uint } from '../../../base/codec/fields.js';
 import { MAX_VALUE_BYTES } from '../../../base/limits.js';
 import { utf8ByteLength } from '../../../base/text.js';
 import { NETWORK_LEVEL } from '../model/format-constants.js';
@@ -24,6 +24,25 @@ export interface Enroll {
   readonly address: string;
 }
 
+/**
+ * The leader's record of which commands have failed. It covers the entries below `untilIdx` that no
+ * earlier record covers, and each command among them that it does not list has succeeded (F6).
+ */
+export interface OutcomeRecord {
+  readonly untilIdx: number;
+  readonly failures: readonly RecordedFailure[];
+}
+
+export interface RecordedFailure {
+  readonly index: number;
+  readonly message: string;
+}
+
+/** What the log says about one command. */
+export type RecordedOutcome = 'succeeded' | RecordedFailure;
+
+/** With this many of the longest messages, a record is still smaller than the largest command. */
+export const MAX_RECORDED_FAILURES = 256;
 /** The message of a command that threw is cut to this many UTF-16 code units. */
 export const MAX_MACHINE_MESSAGE_LENGTH = 1_024;
 const MAX_NAME_BYTES = 128;
@@ -32,6 +51,11 @@ const MAX_ENROLL_TEXT_BYTES = 512;
 export const machineNameField = text(MAX_NAME_BYTES, 'machine name');
 export const machineDataField = text(MAX_VALUE_BYTES, 'machine data');
 export const machineMessageField = text(3 * MAX_MACHINE_MESSAGE_LENGTH, 'message');
+
+export const outcomeRecordField = record<OutcomeRecord>({
+  untilIdx: uint,
+  failures: list(record({ index: uint, message: machineMessageField }), MAX_RECORDED_FAILURES),
+});
 
 export function isMachineName(name: string): boolean {
   return name.length <= MAX_NAME_BYTES && /^[!-~]+$/.test(name);

@@ -57,6 +57,7 @@ export class PendingProposals {
       case 'level':
       case 'effects':
       case 'part':
+      case 'outcomes':
         return undefined;
     }
   }

@@ -11,7 +11,13 @@ export const newStore: NewStateMachine = () => new KvStateMachine();
 
 /** A user's machine that a run uses instead of the key-value store. */
 export interface Workload {
-  readonly newStateMachine: NewStateMachine;
+  /** The replica's code also throws at the log indices for which `isUnknown` returns true. */
+  readonly newStateMachine: (
+    replica: string,
+    isUnknown?: (index: number) => boolean,
+  ) => KvStateMachine;
+  /** Whether some nodes run older code, which throws on commands that the others accept. */
+  readonly hasOlderCode?: boolean | undefined;
   /** Returns an encoded command. */
   readonly drawCommand: (prng: Prng) => string;
 }

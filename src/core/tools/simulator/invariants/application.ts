@@ -19,6 +19,7 @@ import { CoordinationCheck, type CoordinationOptions, type Execution } from './c
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
 import type { ObservedNode } from './observed-node.js';
+import { checkFailure, OutcomeLog } from './outcome-log.js';
 import { RedisCheck } from './redis.js';
 
 const REDIS_BATCH = { kind: 'redis', batch: new Uint8Array() } as const;
@@ -42,6 +43,7 @@ export class Application {
   readonly #decided: readonly Uint8Array[];
   readonly #newStateMachine: NewStateMachine;
   readonly #machine: KvStateMachine;
+  readonly #outcomeLog: OutcomeLog;
   readonly #commands: Command[] = [];
   readonly #replies: CommandReply[] = [];
   /** The digests of the reference state, by applied index. */
@@ -66,6 +68,7 @@ export class Application {
     this.#newStateMachine = newStateMachine;
     this.#machine = newStateMachine(REPLAYING);
     this.#decided = decided;
+    this.#outcomeLog = new OutcomeLog(decided);
     this.#nowUs = options.nowUs;
     this.redis = new RedisCheck(this.#machine, options);
     this.coordination = new CoordinationCheck(this.#machine, options, this.redis);
@@ -111,6 +114,7 @@ export class Application {
       throw new InvariantViolation(7, `node ${pid} ${what}: ${text(applied)}`);
     }
     const expected = this.#replies[index]!;
+    checkFailure(pid, index, reply, expected);
     if (!areEntriesEqual(reply, expected)) {
       throw new InvariantViolation(
         7,
@@ -167,7 +171,7 @@ export class Application {
       if (digest === undefined || machine.appliedIdx < appliedIdx) {
         this.#foldTo(appliedIdx);
         while (machine.appliedIdx < appliedIdx) {
-          machine.apply(machine.appliedIdx, this.#commands[machine.appliedIdx]!);
+          this.#outcomeLog.apply(machine, this.#commands[machine.appliedIdx]!);
         }
         digest = machine.digest();
       }
@@ -214,7 +218,7 @@ export class Application {
         throw new InvariantViolation(7, `the decided entry ${idx}: ${decoded.error.reason}`);
       }
       const command = decoded.value;
-      const reply = machine.apply(idx, command);
+      const reply = this.#outcomeLog.apply(machine, command);
       this.#commands.push(command);
       this.#replies.push(reply);
       const execution = this.#rememberOutcome(command, { idx, reply });
@@ -310,6 +314,7 @@ function requestKey(command: Command): string | undefined {
     case 'stamp':
     case 'level':
     case 'part':
+    case 'outcomes':
       return undefined;
     case 'register':
       return `register ${nonceKey(command.nonce)}`;

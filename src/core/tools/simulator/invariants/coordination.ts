@@ -10,6 +10,7 @@
 import {
   LARGE_DATA_LEVEL,
   NETWORK_LEVEL,
+  OPERATOR_LEVEL,
   RECOVERY_LEVEL,
   REDIS_LEVEL,
 } from '../../../logic/kv/model/format-constants.js';
@@ -40,6 +41,7 @@ const RESERVE_BYTES = 32 * 2 ** 20;
 const LEVELS: Partial<Record<Command['kind'], number>> = {
   clock: 2,
   effects: REDIS_LEVEL,
+  outcomes: OPERATOR_LEVEL,
   part: LARGE_DATA_LEVEL,
 };
 

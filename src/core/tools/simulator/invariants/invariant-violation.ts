@@ -53,6 +53,7 @@ export const INVARIANTS = {
   47: 'a window that the archiver reported can be restored',
   48: 'an archiver that returns within the bound of the nodes has no gap',
   49: 'no process spins while it waits',
+  50: "a command of a user's machine fails on all nodes or on none, as its one decided record says",
   51: 'a subscriber gets every message from its SUBSCRIBE on, once and in order, and no earlier one',
   52: 'a job is handed out once, is lost only with its worker, and goes to the first waiter',
   53: 'a transaction or function takes effect whole, in order, and as its reply says',

@@ -6,7 +6,7 @@
  * |------------------|--------------------------------------------------|-------------------|
  * | `afterEvent`     | after every event that a live node handled       | 1 2 4 5 6 8* 12 17 18 |
  * | `onSend`         | a message leaves its node                        | 1 4 5 8 12 17 35  |
- * | `onApplied`      | the state machine has applied an entry           | 1 2 5 7 9 21 23 25 26 28 29 32 33 35 |
+ * | `onApplied`      | the state machine has applied an entry           | 1 2 5 7 9 21 23 25 26 28 29 32 33 35 50 |
  * | `onChanges`      | a node answers a watch                           | 24                |
  * | `onLoaded`       | the state machine has loaded a snapshot          | 7 15              |
  * | `onRemoved`      | the removal of a file has become durable         | 8 15 16           |
@@ -142,7 +142,9 @@ export class Invariants {
 
   onApplied(node: ObservedNode, index: number, applied: Command, reply: CommandReply): void {
     this.#check(() => {
-      if (index >= this.decided.length) this.#agreement.observe(node);
+      // The record for a command of a user's machine is decided after the command.
+      const needsRecord = node.stateMachine.machineName !== undefined;
+      if (needsRecord || index >= this.decided.length) this.#agreement.observe(node);
       this.#application.onApplied(node, index, applied, reply);
     });
   }

@@ -7,7 +7,8 @@
  * that data which a snapshot loses is noticed at once and not only after a well-timed crash.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
+import type { DryRunApplication } from '../../../logic/kv/application.js';
 import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
 import { MachineApplication } from '../../../logic/machine/machine-application.js';
 import { MachineState, type Outcome } from '../../../logic/machine/machine-state.js';
@@ -36,12 +37,16 @@ export type MachineFault = Position &
   );
 
 const RESTORED = 'a replica restored from a snapshot';
+const DRY_RUN = "the leader's dry run, before the command succeeded there";
+const UNKNOWN_COMMAND = 'the older code does not know this command';
 
 export class MachineCheck {
   /** The first fault of the machine. The run then ends with a violation. */
   fault: MachineFault | undefined;
   appliedCount = 0;
   threwCount = 0;
+  /** How often a node has stopped because its older code threw. */
+  stopCount = 0;
   readonly #machine: AnyMachine;
   readonly #checkState: ((state: object) => void) | undefined;
   readonly #expected = new Map<number, Observation>();
@@ -55,22 +60,32 @@ export class MachineCheck {
     this.#checkState = checkState;
   }
 
-  /** Returns a state machine that reports each command to this check. */
-  newStateMachine(replica: string): KvStateMachine {
+  /** Returns a state machine that reports each command to this check. See `Workload`. */
+  newStateMachine(replica: string, isUnknown?: (index: number) => boolean): KvStateMachine {
+    const machine = isUnknown === undefined ? this.#machine : olderCode(this.#machine, isUnknown);
     const start = { index: 0, command: undefined };
     const application = this.#guard(start, () => {
-      const created = new MachineApplication(this.#machine);
+      const created = new MachineApplication(machine);
       const seen = { replica, state: created.state.encode() };
       if (this.#initial === undefined) this.#advance(start, (this.#initial = seen));
       else this.#compare(start, this.#initial, seen);
       return created;
     });
     const execute = application.execute.bind(application);
-    application.execute = (operation, index) => {
-      if (operation.kind !== 'apply') return execute(operation, index);
+    application.execute = (operation, index, recorded) => {
+      if (operation.kind !== 'apply') return execute(operation, index, recorded);
       const position = { index, command: operation.command };
       return this.#guard(position, () => {
-        const outcome = execute(operation, index) as Outcome;
+        let outcome: Outcome;
+        try {
+          outcome = execute(operation, index, recorded) as Outcome;
+        } catch (error) {
+          if (errorIdOf(error) !== 'OMNIKV_COMMAND_DIVERGED') throw error;
+          if (isUnknown?.(index) !== true)
+            this.#threwAlone(position, { replica, state: application.state.encode() }, error);
+          this.stopCount += 1;
+          throw error;
+        }
         const seen = { replica, state: application.state.encode(), outcome };
         const expected = this.#expected.get(index);
         if (expected !== undefined) this.#compare(position, expected, seen);
@@ -78,7 +93,33 @@ export class MachineCheck {
         return outcome;
       });
     };
+    const dryRun = application.dryRun.bind(application);
+    application.dryRun = () => this.#guarded(dryRun());
     return new KvStateMachine(undefined, application);
+  }
+
+  /** The rollback of a dry run may be the first to meet a state that cannot be saved. */
+  #guarded(dryRun: DryRunApplication): DryRunApplication {
+    let position: Position = { index: 0, command: undefined };
+    const [execute, rollBack] = [dryRun.execute.bind(dryRun), dryRun.rollBack.bind(dryRun)];
+    dryRun.execute = (operation, index) => {
+      const reply = execute(operation, index);
+      if (operation.kind === 'apply' && reply.kind === 'applied')
+        position = { index, command: operation.command };
+      return reply;
+    };
+    dryRun.rollBack = () => this.#guard(position, rollBack);
+    return dryRun;
+  }
+
+  /** Reports a command that threw on a replica with the current code, against its record. */
+  #threwAlone(position: Position, seen: Observation, error: unknown): never {
+    const outcome = { kind: 'threw', message: reasonOf((error as Error).cause) } as const;
+    const other = this.#expected.get(position.index) ?? {
+      replica: DRY_RUN,
+      state: this.#latest!.state,
+    };
+    this.#fail({ ...position, kind: 'diverged', seen: [other, { ...seen, outcome }] });
   }
 
   #firstRun(
@@ -87,7 +128,8 @@ export class MachineCheck {
     seen: Required<Observation>,
   ): void {
     const { state: before, restored } = this.#latest!;
-    const outcome = restored.run(position.command, context);
+    const isByOlderCode = seen.outcome.kind === 'threw' && seen.outcome.message === UNKNOWN_COMMAND;
+    const outcome = isByOlderCode ? seen.outcome : restored.run(position.command, context);
     this.#compare(position, seen, { replica: RESTORED, state: restored.encode(), outcome });
     if (outcome.kind === 'applied') this.appliedCount += 1;
     else this.threwCount += 1;
@@ -136,4 +178,15 @@ export class MachineCheck {
       `the machine ${fault.kind === 'diverged' ? 'diverged' : 'failed'} at entry ${fault.index}`,
     );
   }
+}
+
+function olderCode(machine: AnyMachine, isUnknown: (index: number) => boolean): AnyMachine {
+  return {
+    ...machine,
+    apply(state, command, context) {
+      const result = machine.apply(state, command, context);
+      if (isUnknown(context.index)) throw new Error(UNKNOWN_COMMAND);
+      return result;
+    },
+  };
 }

@@ -11,8 +11,8 @@ export function observeApplies(
   },
 ): void {
   const apply = stateMachine.apply.bind(stateMachine);
-  stateMachine.apply = (index, command) => {
-    const reply = apply(index, command);
+  stateMachine.apply = (index, command, recorded) => {
+    const reply = apply(index, command, recorded);
     told.onApplied(index, command, reply);
     return reply;
   };

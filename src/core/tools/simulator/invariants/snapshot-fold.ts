@@ -16,10 +16,12 @@ import {
 import { newStore, REPLAYING, type NewStateMachine } from '../base/workload.js';
 import { areBytesEqual } from './entry-bytes.js';
 import { InvariantViolation } from './invariant-violation.js';
+import { OutcomeLog } from './outcome-log.js';
 
 export class SnapshotFold {
   readonly #decided: readonly Uint8Array[];
   readonly #newStateMachine: NewStateMachine;
+  readonly #outcomeLog: OutcomeLog;
   #machine: KvStateMachine;
   #loggedBytes = 0;
   /** Caches the digest of the state at each index that was checked. */
@@ -30,6 +32,7 @@ export class SnapshotFold {
     this.#newStateMachine = newStateMachine;
     this.#machine = newStateMachine(REPLAYING);
     this.#decided = decided;
+    this.#outcomeLog = new OutcomeLog(decided);
   }
 
   /** Checks the digest of a state that a node has loaded from the snapshot at `snapshotIdx`. */
@@ -93,7 +96,7 @@ export class SnapshotFold {
       const entry = this.#decided[idx]!;
       const command = decodeCommand(entry);
       if (!command.ok) throw new InvariantViolation(7, `entry ${idx}: ${command.error.reason}`);
-      this.#machine.apply(idx, command.value);
+      this.#outcomeLog.apply(this.#machine, command.value);
       this.#loggedBytes += entry.length;
     }
   }

@@ -96,6 +96,8 @@ export interface SimulatedNodeOptions {
   readonly decided: readonly Uint8Array[];
   /** Default: the key-value store. */
   readonly newStateMachine?: NewStateMachine | undefined;
+  /** Whether a new log starts at the highest feature level, as it does on a real node. */
+  readonly startsAtHighestLevel?: boolean;
   readonly plan: RunPlan;
   readonly prng: Prng;
   readonly queue: EventQueue;
@@ -324,6 +326,7 @@ export class SimulatedNode implements ObservedNode {
       leaderReturn: plan.preference?.timing,
       ...(stateMachine.machineName !== undefined && { wallMs: () => FIRST_WALL_MS + life.nowMs() }),
       ...(plan.countsDowntime && this.#downtimeOptions(fileSystem, logger)),
+      ...(this.#options.startsAtHighestLevel === true && { versionOf: () => Infinity }),
       ...optionsForClients(plan),
       firstRelayId: this.life * 2 ** 32,
       snapshots: { store: opened.snapshots, clusterId: CLUSTER_ID, distances: cluster.snapshots },

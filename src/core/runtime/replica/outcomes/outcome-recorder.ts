@@ -1,0 +1,180 @@
+/**
+ * Lets the leader of a user's machine record in the log which commands fail (F6).
+ *
+ * The leader keeps a second copy of the state, the dry run, on which it runs each command as soon
+ * as the command is in its own log. The record then leaves in the same batch as the commands, so it
+ * costs no further round trip or disk write. If a record is decided, so are the entries before it,
+ * which are exactly those that the dry run has seen.
+ *
+ * No node applies or acknowledges a command without a decided record. A new leader may therefore
+ * record any outcome for the commands that it inherits without one, whatever code it runs.
+ *
+ * The dry run blocks only the leader, and before the commands have left it. If that caused an
+ * election, the next leader would get the same commands and be replaced as well. So work that is
+ * expected to take long is announced with a busy notice (G27).
+ */
+
+import { SLICE_MS } from '../../../base/limits.js';
+import type { Clock } from '../../../io/platform/ports/index.js';
+import type { DryRun } from '../../../logic/kv/kv-state-machine.js';
+import { OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import { encodeCommand, isOperationEntry } from '../../../logic/kv/operations/command-codec.js';
+import {
+  MAX_RECORDED_FAILURES,
+  type RecordedFailure,
+} from '../../../logic/kv/operations/machine.js';
+import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
+import type { Storage } from '../../../logic/omnipaxos/model/storage-port.js';
+import { decodeEntry } from '../decode-entry.js';
+import type { Consensus } from '../ports/consensus.js';
+import type { StateMachine } from '../ports/state-machine.js';
+import type { BusyPeriods } from '../time/busy-periods.js';
+import type { RecordedOutcomes } from './recorded-outcomes.js';
+
+const READ_BYTES = 16 * 1_024;
+/** The clock is read after this many entries, because reading it costs as much as a small command. */
+const CLOCK_INTERVAL = 8;
+/** Copying or rolling back a state of this size takes some tens of milliseconds. */
+const LARGE_STATE_BYTES = 1_024 * 1_024;
+/** A slice that takes this long may be why the leader is replaced. */
+const SLOW_SLICE_MS = 50;
+/** A node that leads again within this time after a slow slice announces all its slices. */
+const SLOW_PERIOD_MS = 60_000;
+const BUSY_NOTICE_MS = 10_000;
+
+export interface OutcomeRecorderOptions {
+  readonly consensus: Consensus;
+  readonly storage: Pick<Storage<Uint8Array>, 'entries'>;
+  readonly stateMachine: StateMachine;
+  readonly outcomes: Pick<RecordedOutcomes, 'applicableIdx'>;
+  readonly clock: Clock;
+  readonly busyPeriods: Pick<BusyPeriods, 'announce' | 'runLong'>;
+  readonly isLoading: () => boolean;
+}
+
+export class OutcomeRecorder {
+  readonly #options: OutcomeRecorderOptions;
+  /** The ballot in which this node leads, and to which the following fields belong. */
+  #ballot: Ballot | undefined;
+  #dryRun: DryRun | undefined;
+  /** Whether the dry run has passed a command since the last record, and which of those failed. */
+  #hasUnrecorded = false;
+  #failures: RecordedFailure[] = [];
+  /** Whether the last turn had to wait for a tick, or for the log to accept the record. */
+  #isWaiting = false;
+  #announcesAll = false;
+  #slowUntilMs = -Infinity;
+
+  constructor(options: OutcomeRecorderOptions) {
+    this.#options = options;
+  }
+
+  /** Whether another turn would make progress. */
+  get hasWork(): boolean {
+    return !this.#isWaiting && this.#leads() && this.#isBehind();
+  }
+
+  /** Called in every turn, after the writes were appended and before they are sent. */
+  afterWrites(): void {
+    this.#isWaiting = false;
+    if (!this.#leads()) return;
+    if (this.#isBehind()) this.#advance();
+    if (this.#hasUnrecorded) this.#record(this.#dryRun!);
+  }
+
+  /** Discards the dry run of an earlier ballot, whose entries may have been replaced. */
+  #leads(): boolean {
+    const { consensus, stateMachine, clock } = this.#options;
+    const leader = consensus.getCurrentLeader();
+    if (leader?.isReady !== true || stateMachine.level < OPERATOR_LEVEL) {
+      if (this.#ballot !== undefined) this.#reset(undefined);
+      return false;
+    }
+    if (this.#ballot === undefined || !ballotsEqual(this.#ballot, leader.ballot)) {
+      this.#reset(leader.ballot);
+      this.#announcesAll = clock.nowMs() < this.#slowUntilMs;
+    }
+    return true;
+  }
+
+  #reset(ballot: Ballot | undefined): void {
+    this.#ballot = ballot;
+    this.#dryRun = undefined;
+    this.#hasUnrecorded = false;
+    this.#failures = [];
+  }
+
+  #isBehind(): boolean {
+    const { consensus, stateMachine, outcomes, isLoading } = this.#options;
+    // Entries that need no record are applied, and may be compacted, without the dry run.
+    if ((this.#dryRun?.stateMachine.appliedIdx ?? Infinity) < consensus.getCompactedIdx())
+      this.#reset(this.#ballot);
+    const dryRun = this.#dryRun;
+    // A ready leader has decided all records of earlier leaders. The dry run starts where they end.
+    if (dryRun === undefined)
+      return !isLoading() && outcomes.applicableIdx() === stateMachine.appliedIdx;
+    if (dryRun.application.needsRollback) return true;
+    return dryRun.stateMachine.appliedIdx < consensus.getAcceptedIdx();
+  }
+
+  #advance(): void {
+    const { stateMachine, busyPeriods, clock } = this.#options;
+    const isLarge = stateMachine.contentBytes >= LARGE_STATE_BYTES;
+    const copiesState = this.#dryRun?.application.needsRollback !== false;
+    this.#announcesAll &&= clock.nowMs() < this.#slowUntilMs;
+    if (!this.#announcesAll && !(isLarge && copiesState)) this.#runSlice(isLarge);
+    else if (busyPeriods.announce(BUSY_NOTICE_MS))
+      busyPeriods.runLong(() => this.#runSlice(isLarge));
+    else this.#isWaiting = true;
+  }
+
+  #runSlice(isLarge: boolean): void {
+    const { stateMachine, clock } = this.#options;
+    const dryRun = (this.#dryRun ??= stateMachine.dryRun());
+    if (dryRun.application.needsRollback) dryRun.application.rollBack();
+    const startedAtMs = clock.nowMs();
+    this.#runEntries(dryRun, startedAtMs + SLICE_MS, isLarge);
+    const nowMs = clock.nowMs();
+    if (nowMs - startedAtMs >= SLOW_SLICE_MS) this.#slowUntilMs = nowMs + SLOW_PERIOD_MS;
+  }
+
+  /** The rollback of a large state ends the slice, because it must be announced. */
+  #runEntries({ stateMachine, application }: DryRun, endsAtMs: number, isLarge: boolean): void {
+    const { consensus, storage, clock } = this.#options;
+    const endIdx = consensus.getAcceptedIdx();
+    while (stateMachine.appliedIdx < endIdx) {
+      const entries = storage.entries(stateMachine.appliedIdx, endIdx, READ_BYTES, 'byReference');
+      for (const entry of entries) {
+        if (this.#failures.length === MAX_RECORDED_FAILURES) return;
+        const index = stateMachine.appliedIdx;
+        const reply = stateMachine.apply(index, decodeEntry(entry, index));
+        this.#hasUnrecorded ||= isOperationEntry(entry);
+        // A retry gets the stored failure without running, and so leaves nothing to roll back.
+        if (
+          application.needsRollback &&
+          reply.kind === 'executed' &&
+          reply.reply.kind === 'threw'
+        ) {
+          this.#failures.push({ index, message: reply.reply.message });
+          if (isLarge) return;
+          application.rollBack();
+        }
+        if (index % CLOCK_INTERVAL === 0 && clock.nowMs() >= endsAtMs) return;
+      }
+    }
+  }
+
+  #record({ stateMachine }: DryRun): void {
+    const { consensus } = this.#options;
+    const untilIdx = stateMachine.appliedIdx;
+    const record = { kind: 'outcomes', untilIdx, failures: this.#failures } as const;
+    if (!consensus.appendNow([encodeCommand(record)])) {
+      this.#isWaiting = true;
+      return;
+    }
+    this.#hasUnrecorded = false;
+    this.#failures = [];
+    // Usually the record is the only entry that is left, and then needs no turn of its own.
+    if (consensus.getAcceptedIdx() === untilIdx + 1) stateMachine.apply(untilIdx, record);
+  }
+}

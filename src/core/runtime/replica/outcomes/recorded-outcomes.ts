@@ -1,0 +1,103 @@
+/**
+ * Reads ahead in the decided log of a user's machine, to find the record of each command's outcome.
+ *
+ * Invariant: from feature level 7 on, a node applies a command only when a decided record covers it,
+ * and then does what the record says (F6). All nodes thus agree on which commands have failed, even
+ * if they run different code.
+ *
+ * A record follows the commands that it covers. A snapshot therefore needs no records: those for
+ * later commands are in the log after it.
+ */
+
+import { assertRule } from '../../../base/assert.js';
+import { OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import {
+  isLevelEntry,
+  isOperationEntry,
+  isOutcomesEntry,
+} from '../../../logic/kv/operations/command-codec.js';
+import type {
+  OutcomeRecord,
+  RecordedFailure,
+  RecordedOutcome,
+} from '../../../logic/kv/operations/machine.js';
+import { decodeEntry } from '../decode-entry.js';
+import type { Consensus } from '../ports/consensus.js';
+import type { StateMachine } from '../ports/state-machine.js';
+
+const READ_BYTES = 16 * 1_024;
+
+export interface RecordedOutcomesOptions {
+  readonly consensus: Pick<Consensus, 'getDecidedIdx' | 'readDecided'>;
+  readonly stateMachine: Pick<StateMachine, 'appliedIdx' | 'level'>;
+}
+
+export class RecordedOutcomes {
+  readonly #options: RecordedOutcomesOptions;
+  /** The entries below this index have been read. */
+  #readIdx = 0;
+  /** Commands need a record from this index on. It is Infinity below level 7. */
+  #recordsFromIdx = Infinity;
+  /** The index after the last command that was read and needs a record. */
+  #commandsEndIdx = 0;
+  /** No entry below this index lacks its record. */
+  #applicableIdx = 0;
+  /** The failures among the commands that are not applied yet, by index. */
+  readonly #failures = new Map<number, RecordedFailure>();
+
+  constructor(options: RecordedOutcomesOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns an index below which entries may be applied. It equals the applied index only if the
+   * decided log allows nothing more. No snapshot may be loading.
+   */
+  applicableIdx(): number {
+    const { consensus, stateMachine } = this.#options;
+    const { appliedIdx } = stateMachine;
+    if (appliedIdx > this.#applicableIdx) this.#continueAfterSnapshot();
+    while (this.#applicableIdx === appliedIdx && this.#readIdx < consensus.getDecidedIdx()) {
+      for (const entry of consensus.readDecided(this.#readIdx, READ_BYTES)) this.#read(entry);
+    }
+    return this.#applicableIdx;
+  }
+
+  /** Returns the outcome for the entry that is applied next, or undefined below level 7. */
+  take(index: number): RecordedOutcome | undefined {
+    assertRule(index < this.#applicableIdx, 'F6', 'a command is applied only with its record');
+    if (index < this.#recordsFromIdx) return undefined;
+    const failure = this.#failures.size === 0 ? undefined : this.#failures.get(index);
+    if (failure === undefined) return 'succeeded';
+    this.#failures.delete(index);
+    return failure;
+  }
+
+  #continueAfterSnapshot(): void {
+    const { appliedIdx, level } = this.#options.stateMachine;
+    this.#readIdx = this.#commandsEndIdx = this.#applicableIdx = appliedIdx;
+    this.#recordsFromIdx = level >= OPERATOR_LEVEL ? appliedIdx : Infinity;
+    this.#failures.clear();
+  }
+
+  #read(entry: Uint8Array): void {
+    const index = this.#readIdx++;
+    if (isOperationEntry(entry)) {
+      if (index >= this.#recordsFromIdx) this.#commandsEndIdx = index + 1;
+    } else if (isOutcomesEntry(entry) || isLevelEntry(entry)) {
+      const command = decodeEntry(entry, index);
+      if (command.kind === 'outcomes') this.#add(command);
+      else if (command.kind === 'level' && command.level >= OPERATOR_LEVEL)
+        this.#recordsFromIdx = Math.min(this.#recordsFromIdx, index + 1);
+    }
+    if (this.#commandsEndIdx <= this.#applicableIdx) this.#applicableIdx = index + 1;
+  }
+
+  /** The first record after a snapshot may also cover commands that are in the snapshot. */
+  #add({ untilIdx, failures }: OutcomeRecord): void {
+    for (const failure of failures) {
+      if (failure.index >= this.#applicableIdx) this.#failures.set(failure.index, failure);
+    }
+    this.#applicableIdx = Math.max(this.#applicableIdx, untilIdx);
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * Says what the decided log records about each command of a user's machine, and checks that all
+ * nodes agree on which commands have failed (invariant 50). It shares no code with the nodes' own
+ * reading of the records.
+ */
+
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
+import { OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.js';
+import { decodeCommand, isOutcomesEntry } from '../../../logic/kv/operations/command-codec.js';
+import type { Command, CommandReply } from '../../../logic/kv/operations/command.js';
+import type { RecordedFailure, RecordedOutcome } from '../../../logic/kv/operations/machine.js';
+import { InvariantViolation } from './invariant-violation.js';
+
+export class OutcomeLog {
+  readonly #decided: readonly Uint8Array[];
+  readonly #failures = new Map<number, RecordedFailure>();
+  #readIdx = 0;
+  #recordedIdx = 0;
+
+  constructor(decided: readonly Uint8Array[]) {
+    this.#decided = decided;
+  }
+
+  /** Applies the next entry to a reference replica. A node must have applied it already. */
+  apply(machine: KvStateMachine, command: Command): CommandReply {
+    const index = machine.appliedIdx;
+    return machine.apply(index, command, this.#outcomeOf(index, command, machine.level));
+  }
+
+  #outcomeOf(index: number, command: Command, level: number): RecordedOutcome | undefined {
+    const isCommand = 'operation' in command && command.operation.kind === 'apply';
+    if (!isCommand || level < OPERATOR_LEVEL) return undefined;
+    while (this.#readIdx < this.#decided.length) this.#read(this.#readIdx++);
+    if (index >= this.#recordedIdx)
+      throw new InvariantViolation(50, `entry ${index} was applied before its record was decided`);
+    return this.#failures.get(index) ?? 'succeeded';
+  }
+
+  #read(index: number): void {
+    const entry = this.#decided[index]!;
+    const decoded = isOutcomesEntry(entry) ? decodeCommand(entry) : undefined;
+    if (decoded?.ok !== true || decoded.value.kind !== 'outcomes') return;
+    const { untilIdx, failures } = decoded.value;
+    const fromIdx = this.#recordedIdx;
+    const isInRange = (at: number): boolean => at >= fromIdx && at < untilIdx;
+    if (
+      untilIdx <= fromIdx ||
+      untilIdx > index ||
+      !failures.every((each) => isInRange(each.index))
+    ) {
+      const what = `does not continue from ${fromIdx}: ${JSON.stringify(decoded.value)}`;
+      throw new InvariantViolation(50, `the record at ${index} ${what}`);
+    }
+    for (const failure of failures) this.#failures.set(failure.index, failure);
+    this.#recordedIdx = untilIdx;
+  }
+}
+
+/** `expected` is the reply of a replica that follows the records. */
+export function checkFailure(
+  pid: number,
+  index: number,
+  reply: CommandReply,
+  expected: CommandReply,
+): void {
+  if (hasFailed(reply) === hasFailed(expected)) return;
+  const what = hasFailed(reply) ? 'failed' : 'succeeded';
+  throw new InvariantViolation(50, `entry ${index} ${what} on node ${pid}, against its record`);
+}
+
+function hasFailed(reply: CommandReply): boolean {
+  return reply.kind === 'executed' && reply.reply.kind === 'threw';
+}

@@ -1,0 +1,135 @@
+/** Bugs in how the nodes of a user's machine agree on which commands have failed. */
+
+import type * as Scenarios from '../../runtime/replica/outcome-scenarios.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const RECORDS = 'src/core/runtime/replica/outcomes/recorded-outcomes.ts';
+const RECORDER = 'src/core/runtime/replica/outcomes/outcome-recorder.ts';
+const APPLICATION = 'src/core/logic/machine/machine-application.ts';
+
+/** test/long/bugbank-older-code.test.ts hunts the mutants that have this reason. */
+export const NEEDS_OLDER_CODE = "it takes the seeds of a user's machine with older code";
+
+function scenario(name: Exclude<keyof typeof Scenarios, 'shopCluster'>): Mutant['kill'] {
+  return async (load: Load) =>
+    (await load<typeof Scenarios>('test/runtime/replica/outcome-scenarios.ts'))[name]();
+}
+
+export const OUTCOME_MUTANTS: readonly Mutant[] = [
+  {
+    id: 230,
+    title: 'a node applies a decided command before its record is decided',
+    takenFrom: 'rule F6',
+    edits: [
+      {
+        file: RECORDS,
+        find: 'if (index >= this.#recordsFromIdx) this.#commandsEndIdx = index + 1;',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: NEEDS_OLDER_CODE,
+    kill: scenario('unrecordedCommandWaits'),
+  },
+  {
+    id: 231,
+    title: 'a node on which a recorded success throws goes on without the command',
+    takenFrom: 'hashicorp/raft#307',
+    edits: [{ file: APPLICATION, find: '#state.runSucceeded(', replace: '#state.run(' }],
+    unseenBySimulator: NEEDS_OLDER_CODE,
+    kill: scenario('olderFollowerStops'),
+  },
+  {
+    id: 232,
+    title: 'a node runs a recorded failure, which takes effect under newer code',
+    takenFrom: 'rule F6',
+    edits: [
+      {
+        file: APPLICATION,
+        find: "if (recorded !== undefined) return { kind: 'threw', message: recorded.message };",
+        replace: '',
+      },
+    ],
+    unseenBySimulator: NEEDS_OLDER_CODE,
+    kill: scenario('olderLeaderFailsForAll'),
+  },
+  {
+    id: 233,
+    title: 'a leader continues the dry run of an earlier ballot',
+    takenFrom: 'rule F6',
+    edits: [{ file: RECORDER, find: '    this.#dryRun = undefined;\n', replace: '' }],
+    unseenBySimulator: NEEDS_OLDER_CODE,
+    kill: scenario('lostEntriesLeaveNoTrace'),
+  },
+  {
+    id: 234,
+    title: 'a dry run keeps the changes of a command that threw',
+    takenFrom: 'rule F2',
+    edits: [{ file: APPLICATION, find: '    this.#state.rollBack();\n', replace: '' }],
+    unseenBySimulator: NEEDS_OLDER_CODE,
+    kill: scenario('failuresLeaveNoTrace'),
+  },
+  {
+    id: 235,
+    title: 'a dry run starts without the sessions, and so skips their commands',
+    takenFrom: 'rules F6 and C2',
+    edits: [
+      {
+        file: 'src/core/logic/kv/kv-state-machine.ts',
+        find: 'Array.from(sessions.sessions(), (each) => ({ ...each }))',
+        replace: '[]',
+      },
+    ],
+    unseenBySimulator: NEEDS_OLDER_CODE,
+    kill: scenario('retriesGetTheRecordedOutcome'),
+  },
+  {
+    id: 236,
+    title: 'a node ignores the records after it has loaded a snapshot',
+    takenFrom: 'rule F6',
+    edits: [
+      {
+        file: RECORDS,
+        find: 'level >= OPERATOR_LEVEL ? appliedIdx : Infinity',
+        replace: 'Infinity',
+      },
+    ],
+    unseenBySimulator: NEEDS_OLDER_CODE,
+    kill: scenario('snapshotsKeepFailures'),
+  },
+  {
+    id: 237,
+    title: 'a replay takes the failures from before the upgrade for recorded successes',
+    takenFrom: 'rules F6 and O1',
+    edits: [
+      {
+        file: RECORDS,
+        find: 'if (index < this.#recordsFromIdx) return undefined;',
+        replace: 'if (this.#recordsFromIdx === Infinity) return undefined;',
+      },
+    ],
+    unseenBySimulator: NEEDS_OLDER_CODE,
+    kill: scenario('upgradeStartsTheRecords'),
+  },
+  {
+    id: 238,
+    title: 'the rollback of a dry run repeats the last command of its checkpoint',
+    takenFrom: 'rule F2',
+    edits: [
+      {
+        file: 'src/core/logic/machine/machine-state.ts',
+        find: 'context.index <= index',
+        replace: 'context.index < index',
+      },
+    ],
+    unseenBySimulator: NEEDS_OLDER_CODE,
+    kill: scenario('failuresLeaveNoTrace'),
+  },
+  {
+    id: 239,
+    title: 'a leader rolls back a large state without a busy notice, and is replaced',
+    takenFrom: 'rule G27',
+    edits: [{ file: RECORDER, find: ' && !(isLarge && copiesState)', replace: '' }],
+    unseenBySimulator: 'work takes no virtual time, and the simulated states are small',
+    kill: scenario('largeRollbackIsAnnounced'),
+  },
+];

@@ -1,0 +1,97 @@
+/** All nodes of a user's machine agree on which commands have failed, whatever code they run. */
+
+import { describe, expect, it } from 'vitest';
+
+import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
+import { MAX_RECORDED_FAILURES } from '../../../src/core/logic/kv/operations/machine.js';
+import { RECOVERY_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
+import type { ReplicaNode } from '../../support/replica-world.js';
+import * as scenarios from './outcome-scenarios.js';
+
+const { shopCluster } = scenarios;
+
+function kindsIn({ omniPaxos }: ReplicaNode): string[] {
+  return omniPaxos.readDecided(0).map((entry) => {
+    const command = decodeCommand(entry);
+    return command.ok ? command.value.kind : 'damaged';
+  });
+}
+
+describe('with older code on some nodes', () => {
+  it.each([
+    ['a follower stops, names the command and keeps its data (F7)', scenarios.olderFollowerStops],
+    ['a failure on the leader changes nothing on any node (F6)', scenarios.olderLeaderFailsForAll],
+    ['a rollback just after an acknowledgement loses nothing (F7)', scenarios.rollbackLosesNothing],
+    ['a command without a record is left to the next leader', scenarios.unrecordedCommandWaits],
+    ['a retry gets the recorded failure from any leader', scenarios.retriesGetTheRecordedOutcome],
+    ['a snapshot and the log after it keep all failures', scenarios.snapshotsKeepFailures],
+    ['an existing machine agrees once its upgrade is finished', scenarios.upgradeStartsTheRecords],
+  ])('%s', (_, scenario) => scenario());
+});
+
+describe('the dry run of a leader', () => {
+  it('leaves no trace of entries that were never decided', () =>
+    scenarios.lostEntriesLeaveNoTrace());
+
+  it('undoes a command that threw, before it runs the next (F2)', () =>
+    scenarios.failuresLeaveNoTrace());
+
+  it('announces the rollback of a large state, and no other command (G27)', () =>
+    scenarios.largeRollbackIsAnnounced());
+
+  it('sends the record with its commands, so that they need one round trip', () => {
+    const { world, leader, followers, send } = shopCluster();
+    world.posted.length = 0;
+    const answers = [send(leader, 'lamp'), send(leader, 'bad')];
+    world.settle();
+    expect(answers.map((answer) => answer())).toEqual([1, `node ${leader.pid} rejects bad`]);
+    const sent = world.posted.filter(({ to }) => to === followers[0].pid);
+    expect(sent.map(({ body }) => body.kind)).toEqual(['acceptDecide']);
+  });
+
+  it('splits a long run of failures over several records', () => {
+    const { world, leader, send } = shopCluster();
+    const count = 2 * MAX_RECORDED_FAILURES + 1;
+    const answers = Array.from({ length: count }, (_, i) => send(leader, `bad ${i}`));
+    world.settle();
+    expect(answers.map((answer) => answer())).toEqual(
+      answers.map((_, i) => `node ${leader.pid} rejects bad ${i}`),
+    );
+    expect(kindsIn(leader).filter((kind) => kind === 'outcomes')).toHaveLength(3);
+  });
+
+  it('announces its commands when it leads again after a slow one, but not for ever', () => {
+    let slowMs = 0;
+    const { world, leader, followers, order } = shopCluster({
+      onApply: () => {
+        world.scheduler.sleep(slowMs);
+        slowMs = 0;
+      },
+    });
+    const announces = (text: string): boolean => {
+      world.relayed.length = 0;
+      order(text);
+      return world.relayed.some(({ message }) => message.kind === 'busy');
+    };
+    slowMs = 100;
+    expect([announces('slow'), announces('lamp')]).toEqual([false, false]);
+    for (const next of [followers[0], leader]) {
+      world.serving()!.replica.handOver({ to: next.pid, timeoutMs: 1_000 }, () => undefined);
+      world.until(() => world.serving() === next);
+    }
+    expect(announces('desk')).toBe(true);
+    world.scheduler.advance(60_000);
+    expect(announces('chair')).toBe(false);
+  });
+});
+
+it('a machine below level 7 writes no record, and runs each command once', () => {
+  const runs: number[] = [];
+  const { leader, order } = shopCluster({
+    version: RECOVERY_VERSION,
+    onApply: (pid) => runs.push(pid),
+  });
+  expect(order('lamp')).toBe(1);
+  expect(runs.toSorted((a, b) => a - b)).toEqual([1, 2, 3]);
+  expect(new Set(kindsIn(leader))).toEqual(new Set(['configure', 'clock', 'oneShot']));
+});

@@ -1,0 +1,26 @@
+/** Whole clusters of a user's machine under faults, in which some nodes run older code. */
+
+import { expect, it } from 'vitest';
+
+import { sweep } from '../../support/sweep.js';
+import { runWithOlderCode } from './older-code.js';
+
+const SEEDS_PER_TEST = sweep({ part: 4, whole: 25 });
+const firstSeeds = Array.from(
+  { length: sweep({ part: 1, whole: 16 }) },
+  (_, i) => 1 + i * SEEDS_PER_TEST,
+);
+
+it.each(firstSeeds)(
+  'all nodes agree on the commands that failed, from seed %i on (F6)',
+  (first) => {
+    let [stopCount, threwCount] = [0, 0];
+    for (let seed = first; seed < first + SEEDS_PER_TEST; seed++) {
+      const run = runWithOlderCode(seed);
+      expect(run.violation, `seed ${seed}`).toBeUndefined();
+      stopCount += run.stopCount;
+      threwCount += run.threwCount;
+    }
+    expect(Math.min(stopCount, threwCount)).toBeGreaterThan(0);
+  },
+);
