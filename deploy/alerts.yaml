@@ -27,6 +27,13 @@ groups:
         annotations:
           summary: No node of {{ $labels.job }} answers.
 
+      - alert: OmnikvTwoClusters
+        expr: max by (job, cluster, successor) (omnikv_successor_running) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: Cluster {{ $labels.cluster }} of {{ $labels.job }} and its restored successor {{ $labels.successor }} can both accept writes. Stop one of them.
+
       - alert: OmnikvNodeDown
         expr: up{job=~".*omnikv.*"} == 0
         for: 1m

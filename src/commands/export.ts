@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 
 import { string as stringArgument } from '@oclif/core/args';
@@ -11,8 +12,14 @@ import { counted } from '../cli/terminal/counted.js';
 import { noteAgeing } from '../cli/views/render-ageing.js';
 import { noteMoment } from '../cli/views/render-archive.js';
 import { archiveSource, backupOf, openCatalog } from '../core/tools/archive/index.js';
-import { openBackup, openNewSnapshot, sortRecords } from '../core/tools/backup/index.js';
+import {
+  nodeSource,
+  openBackup,
+  openNewSnapshot,
+  sortRecords,
+} from '../core/tools/backup/index.js';
 import { errorIdOf, OmnikvError } from '../core/base/errors.js';
+import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
 import { isBucketUrl, writeFileAt, type EncryptionKey } from '../core/tools/object-store/index.js';
 import {
@@ -39,6 +46,7 @@ const FIELD_TTLS_WARNING =
 type Format = (typeof FORMATS)[number];
 
 interface ExportFlags extends DirectoryFlags, MomentFlags {
+  readonly from?: string | undefined;
   readonly timeout: number;
   readonly 'keep-deadlines': boolean;
   readonly 'native-only': boolean;
@@ -73,6 +81,10 @@ export default class Export extends ClusterCommand {
       description: 'a new file; .gz compresses it, and .age encrypts it with --key-file',
       helpValue: 'FILE',
     }),
+    from: string({
+      description: 'read the data directory of a stopped node instead',
+      helpValue: 'DIR',
+    }),
     'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the backup' }),
     'native-only': boolean({ description: 'leave out the keys that only Redis clients see' }),
     listpacks: option({ options: LISTPACK_FORMS })({
@@ -93,6 +105,8 @@ export default class Export extends ClusterCommand {
     const path = flags.output ?? (format === 'rdb' ? '-' : undefined);
     const isPrinted = path === undefined || isStandardOutput(path);
     if (path === '') throw usageError('export', '--output is empty: it names the file to write');
+    if (flags.from === '' || (flags.from !== undefined && args.file !== undefined))
+      throw usageError('export', '--from names a data directory, and excludes FILE');
     if (isPrinted && format !== 'jsonl' && this.output.isJson) {
       throw usageError(
         'export',
@@ -153,7 +167,8 @@ export default class Export extends ClusterCommand {
     // Only the TTLs of a backup are shortened by its age. A running cluster has its own clock,
     // which stops while it has no leader.
     const nowMs = Date.now();
-    const wallMs = backup === undefined || flags['keep-deadlines'] ? undefined : nowMs;
+    const wallMs =
+      (backup ?? flags.from) === undefined || flags['keep-deadlines'] ? undefined : nowMs;
     const sorted = await sortRecords(file, name, { signal, wallMs }).finally(() => file.close());
     const { sorter, pieces, redisKeyCount } = sorted;
     try {
@@ -213,6 +228,10 @@ export default class Export extends ClusterCommand {
       const source = await archiveSource(await openCatalog(backup, this.#key), moment);
       noteMoment(this.output, source);
       return await backupOf(source, backup);
+    }
+    if (flags.from !== undefined) {
+      const source = await nodeSource(resolve(workingDirectory(), flags.from));
+      return await backupOf(source, source.path);
     }
     if (backup !== undefined) return await openBackup(backup, this.#key);
     const options = { deadlineMs: flags.timeout, signal: this.interruption.signal };

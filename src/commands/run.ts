@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { integer } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { checkDirectoryFlag, ClusterCommand } from '../cli/base/cluster-command.js';
+import { ignoreSuccessorFlag } from '../cli/base/flags.js';
 import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
 import { startCommand } from '../cli/base/own-start.js';
 import { placementFlags, placementFlagsOf } from '../cli/base/placement-flags.js';
@@ -82,6 +83,7 @@ export default class Run extends ClusterCommand {
       dependsOn: ['members'],
     }),
     ...placementFlags(),
+    'ignore-successor': ignoreSuccessorFlag(),
     'print-command': boolean({
       description:
         'only print a command that runs the node with its V8 flags, for Node.js before 22.15',
@@ -105,6 +107,12 @@ export default class Run extends ClusterCommand {
     const gateway = gatewayConfigOf(flags, 'redis-');
     const redis =
       (gateway.listen ?? gateway.port) === undefined ? undefined : { flags: gateway, logger };
+    const shared = {
+      http: flags.http,
+      placement,
+      redis,
+      ignoredSuccessor: flags['ignore-successor'],
+    };
     const fitAdvice = (pid?: number): void => {
       this.output.findSupervision = () => detectSupervision(flags.members !== undefined, pid);
     };
@@ -120,7 +128,7 @@ export default class Run extends ClusterCommand {
       const cluster = this.findCluster(flags);
       fitAdvice(args.node ?? cluster.pids[0]);
       makePrivate(cluster.layout.directory);
-      return await runHere(cluster, { pid: args.node, http: flags.http, placement, redis });
+      return await runHere(cluster, { ...shared, pid: args.node });
     }
     if (args.node !== undefined) throw usageError('run', 'NODE and --members exclude each other');
     const members = parseMemberList(flags.members);
@@ -132,13 +140,7 @@ export default class Run extends ClusterCommand {
     const [key, isListenGiven] = [keyOfToken(token), flags.listen !== undefined];
     await foundOrJoin({ directory, members, network, isListenGiven, key, http, logger });
     const founding = { members: members.map(formatEndpoint), address, token };
-    await runHere(findCluster({ directory }), {
-      pid: undefined,
-      http: flags.http,
-      placement,
-      founding,
-      redis,
-    });
+    await runHere(findCluster({ directory }), { ...shared, pid: undefined, founding });
   }
 
   #printCommand(): void {

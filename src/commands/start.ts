@@ -5,7 +5,7 @@ import {
   nodesArgument,
   type DirectoryFlags,
 } from '../cli/base/cluster-command.js';
-import { startTimeoutFlag } from '../cli/base/flags.js';
+import { ignoreSuccessorFlag, startTimeoutFlag } from '../cli/base/flags.js';
 import { noPasswordFlag } from '../cli/base/gateway-flags.js';
 import {
   preparePort,
@@ -18,6 +18,7 @@ import { usageError } from '../cli/base/to-omnikv-error.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import {
+  ignoreSuccessor,
   initIfEmpty,
   rejoinIfPassedOver,
   runInForeground,
@@ -53,6 +54,7 @@ export default class Start extends ClusterCommand {
         'from now on, serve Redis clients here, with a password; HOST defaults to 127.0.0.1',
     }),
     'no-password': noPasswordFlag(['redis']),
+    'ignore-successor': ignoreSuccessorFlag(),
     timeout: startTimeoutFlag(),
   };
 
@@ -88,6 +90,7 @@ export default class Start extends ClusterCommand {
     this.#nameOuterCluster(cluster, flags);
     const pids = await resolveSelectors(cluster, { selectors: choice.selectors, fallback: 'down' });
     await this.noteFailures(cluster, pids);
+    ignoreSuccessor(cluster, pids, flags['ignore-successor']);
     if (flags.foreground) {
       await this.#foreground(cluster, pids, flags.timeout, await startGateway());
       return;

@@ -80,6 +80,9 @@ export default class Why extends ClusterCommand {
 
   #adviseOnLostHosts(why: ClusterExplanation, cluster: ReachedCluster): readonly RecoveryStep[] {
     const { output } = this;
+    // The hosts of a retired cluster are not lost, and another restore would create a third cluster.
+    if (why.deadNodes?.some(({ failure }) => failure?.code === 'OMNIKV_CLUSTER_REPLACED'))
+      return [];
     const local = isRemote(cluster) ? undefined : cluster;
     const steps = stepsForLostHosts(why, {
       directory: local?.layout.directory,

@@ -38,6 +38,7 @@ import { REDIS_QUEUE_MUTANTS } from './mutants/redis-queues.js';
 import { REPLACEMENT_MUTANTS } from './mutants/replacement.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
+import { RESTORE_MUTANTS } from './mutants/restore.js';
 import { SLOW_DISK_MUTANTS } from './mutants/slow-disks.js';
 import { SLOW_LINK_MUTANTS } from './mutants/slow-links.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
@@ -77,6 +78,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FIELD_EXPIRY_MUTANTS,
   ...FUNCTION_MUTANTS,
   ...REPLACEMENT_MUTANTS,
+  ...RESTORE_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
   ...DOWNTIME_MUTANTS,
   ...OVERLAP_MUTANTS,

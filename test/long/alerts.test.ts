@@ -295,6 +295,38 @@ describe('with a gateway beside an application', () => {
   itFires('ClientLockedOut', 'its access is revoked', commands('access revoke shop'));
 });
 
+describe('with a restored cluster at the address of a member', () => {
+  const [second, third] = [new TempCluster(), new TempCluster()];
+  let address: string;
+
+  beforeAll(async () => {
+    cluster = new TempCluster();
+    const [http, ...ports] = await freePorts(4);
+    await commands(`init --nodes 1 --listen 127.0.0.1:${ports[0]}`)();
+    const file = cluster.path('config', 'node1.toml');
+    writeFileSync(
+      file,
+      readFileSync(file, 'utf8').replace(/^\[http\]$/m, `$&\nlisten = "127.0.0.1:${http}"`),
+    );
+    await cluster.ok('start');
+    for (const [at, host] of [second, third].entries()) {
+      const { invitation } = await cluster.json('invite', 'node');
+      address = `127.0.0.1:${ports[at + 1]}`;
+      await host.ok('join', String(invitation), '--listen', address);
+      await host.ok('start');
+    }
+    rules = new AlertRules(cluster, () => [http!]);
+  }, 120_000);
+  afterAll(() => Promise.all([cluster, second, third].map((host) => host.dispose())));
+
+  itFires('TwoClusters', 'the old cluster had never stopped', async () => {
+    await third.ok('stop');
+    const flags = `--from data --force --nodes 1 --listen ${address} --keep-authority tls`;
+    await third.ok('restore', ...flags.split(' '));
+    await third.ok('start');
+  });
+});
+
 it('every shipped alert has a fault above', () => {
   expect(ALERT_NAMES.filter((name) => !tested.has(name))).toEqual([]);
 });

@@ -70,10 +70,11 @@ export interface NodeData {
 export async function writeNodeData(
   path: string,
   fill: (data: NodeData) => Promise<void>,
+  clusterId = CLUSTER_ID,
 ): Promise<void> {
   const storage = await PersistentStorage.create<Uint8Array>({
     path,
-    identity: { clusterId: CLUSTER_ID, pid: 1 },
+    identity: { clusterId, pid: 1 },
     codec: bytesCodec,
     logOptions: { segmentBytes: 16_384 },
     ports: {

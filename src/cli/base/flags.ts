@@ -1,6 +1,6 @@
 /** Flags that several commands share. */
 
-import { boolean, custom, integer } from '@oclif/core/flags';
+import { boolean, custom, integer, string } from '@oclif/core/flags';
 import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import {
@@ -103,3 +103,10 @@ export const portFlag = custom<number>({
     });
   },
 });
+
+export function ignoreSuccessorFlag() {
+  return string({
+    description: 'never retire for the restored cluster with this id, which was a mistake',
+    helpValue: 'ID',
+  });
+}

@@ -34,6 +34,7 @@ import {
   withFailureRemedies,
 } from '../../core/management/admin/diagnosis/failures.js';
 import { adviceOn } from '../../core/management/admin/diagnosis/describe-symptoms.js';
+import { staleNotes } from '../../core/management/admin/status/staleness.js';
 import { isStalled } from '../../core/management/admin/status/symptoms.js';
 import { silentLeaders } from '../../core/management/admin/nodes/find-leader.js';
 import { isFault } from '../../core/management/admin/status/link-overview.js';
@@ -89,7 +90,7 @@ function pidsThatAre(status: ClusterStatus, state: NodeState): number[] {
 
 /** Returns notes about problems of individual nodes, with remedies. */
 export function statusNotes(status: ClusterStatus): string[] {
-  const notes = describeFailures(status.nodes);
+  const notes = [...describeFailures(status.nodes), ...staleNotes(status)];
   const open = status.nodes.filter((node) => node.isDataOpenToAll).map(({ pid }) => pid);
   if (open.length > 0) {
     notes.push(

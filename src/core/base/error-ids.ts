@@ -114,6 +114,12 @@ const registry = {
       'The node is no longer part of its cluster, so the members reject it. Its id is never used again.',
     next: 'To use the host again, run omnikv invite node on a member, and the printed omnikv join here.',
   },
+  OMNIKV_CLUSTER_REPLACED: {
+    exit: EXIT.invalidConfig,
+    meaning:
+      "A restore has replaced the node's cluster, so the node has retired. Its data is unchanged.",
+    next: 'omnikv export --from data saves its writes. If the restore was the mistake, stop the new cluster, and start the node with --ignore-successor.',
+  },
   OMNIKV_CLUSTER_EXISTS: {
     exit: EXIT.alreadyExists,
     meaning: 'init found a cluster here and did not touch it.',

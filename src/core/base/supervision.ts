@@ -97,7 +97,7 @@ function waysOf({ supervisor, name, hasMembers }: Supervision): Ways {
 
 /** A command that acts on the processes of nodes, and not on the Redis gateway or another directory. */
 const PROCESS_COMMAND =
-  /(?<![\w/-])omnikv (start|recover|stop|restart)\b(?! redis| without| --dir| --foreground| --check| &&)( --rolling)?(?: (?:\d+(?:[, ]\d+)*|NODE)\b)?/g;
+  /(?<![\w/-])omnikv (start|recover|stop|restart)\b(?! redis| without| --dir| --foreground| --check| --ignore-successor| &&)( --rolling)?(?: (?:\d+(?:[, ]\d+)*|NODE)\b)?/g;
 export const NODE_PORT_ADVICE =
   "Stop the other program, or change listen in the node's configuration file.";
 /** How a spawned node gets a larger heap. */

@@ -151,6 +151,7 @@ function noteOf(node: NodeOverview, diskFault: string | undefined): string {
   const [symptom = diskFault] = symptomTexts(node);
   if (symptom !== undefined) return symptom;
   if (decidedIdx === undefined) return '';
+  if (node.staleForMs !== undefined) return 'log: may be behind';
   const isBehind = lag >= LAG_TO_SHOW || (lag > 0 && !hearsLeader && !isLeader);
   return isBehind ? `${entriesText(lag)} behind` : `log: ${entriesText(decidedIdx)}`;
 }

@@ -13,7 +13,7 @@ import type { Selection } from '../state/selection.js';
 import { ActionButtons, type ActionsProps } from './buttons.js';
 import { faultText } from './link-view.js';
 import { diskFaultText, nodeViews, symptomTexts } from './node-view.js';
-import { bytesText, countText, entriesText } from './format.js';
+import { bytesText, countdownText, countText, entriesText } from './format.js';
 
 export interface SelectionCardProps extends Omit<ActionsProps, 'actions'> {
   readonly overview: ClusterOverview;
@@ -77,10 +77,11 @@ function allFaults(fault: NonNullable<LinkOverview['fault']>): readonly string[]
 }
 
 function nodeFacts(overview: ClusterOverview, node: NodeOverview): readonly Fact[] {
-  const { pid, state, reaches, ballot, decidedIdx, lag = 0, disk } = node;
+  const { pid, state, reaches, ballot, decidedIdx, lag = 0, staleForMs, disk } = node;
   const view = nodeViews(overview).find((candidate) => candidate.pid === pid);
   const reach = `reaches ${reaches.length + 1} of ${overview.nodes.length} nodes`;
   const behind = lag > 0 ? `, ${countText(lag)} behind` : '';
+  const age = staleForMs === undefined ? '' : `, no quorum for ${countdownText(staleForMs)}`;
   const unknown = 'unknown';
   const symptoms = symptomTexts(node);
   const diskFault = diskFaultText(overview, pid);
@@ -92,7 +93,10 @@ function nodeFacts(overview: ClusterOverview, node: NodeOverview): readonly Fact
         ? unknown
         : `${view?.label.replace(', no quorum', '') ?? ''}, ballot ${ballot.n}`,
     ],
-    ['log', decidedIdx === undefined ? unknown : `${entriesText(decidedIdx)} decided${behind}`],
+    [
+      'log',
+      decidedIdx === undefined ? unknown : `${entriesText(decidedIdx)} decided${behind}${age}`,
+    ],
     ['disk', disk === undefined ? unknown : diskText(node.isDiskFull, disk.freeBytes)],
     ...(diskFault === undefined ? [] : [['fault', diskFault] as const]),
     ...(symptoms.length === 0 ? [] : [['problem', symptoms.join(', ')] as const]),

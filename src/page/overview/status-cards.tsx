@@ -53,10 +53,10 @@ export function ZonesCard({ picture: { zones } }: Scene): JSX.Element | null {
 }
 
 export function BackupCard({ atMs, picture: { archive, archiveWarning } }: Scene): JSX.Element {
-  const { windowStartMs = null, ageMs = null, gapCount } = archive ?? {};
+  const { windowStartMs = null, ageMs = null, gapCount, isStale } = archive ?? {};
   return (
     <section class="card backup">
-      <h2>Restorable window</h2>
+      <h2>{isStale ? 'Restorable window, as last reported' : 'Restorable window'}</h2>
       {windowStartMs === null || ageMs === null ? (
         <p class="empty">No archive is reported. “omnikv backup --follow” keeps one.</p>
       ) : (

@@ -28,7 +28,7 @@ const clusterId = hexOf(CLUSTER);
 const node = (pid: number): Identity => ({ clusterId, role: 'node', pid, serial: 0 });
 export const WRITER: Identity = { clusterId, role: 'writer', name: 'shop', serial: 2 ** 50 + 7 };
 
-async function issueAll<Name extends string>(
+export async function issueAll<Name extends string>(
   identities: Record<Name, Identity>,
 ): Promise<Record<Name, Credentials>> {
   const authority = await createAuthority(clusterId);

@@ -27,9 +27,9 @@ function setUp(stampMs = 1_000, level = 6) {
   return { node, start, watch: start() };
 }
 
-function samplesOf(watch: BackupWatch): string[] {
+function samplesOf(watch: BackupWatch, isWithoutQuorum = false): string[] {
   const out = new Exposition();
-  watch.writeMetrics(out);
+  watch.writeMetrics(out, isWithoutQuorum);
   return out.toString().match(/(?<=^omnikv_)(?!archive_kept).*/gm) ?? [];
 }
 
@@ -77,6 +77,31 @@ it('shows no age of an archive that the cluster does not have', async () => {
   const { watch } = setUp(0);
   await watch.recordArchive(HEALTHY);
   expect(samplesOf(watch)).toEqual(['archive_expected 0']);
+});
+
+const LOCATION = { path: 's3://acme/shop', host: 'backup', isEncrypted: true };
+
+it('remembers the archive and its location through a restart that forgets the first stamp', async () => {
+  const { start, watch } = setUp(0);
+  await watch.receive({ kind: 'archiveLocation', location: LOCATION });
+  expect(watch.archive).toBeNull();
+  await watch.recordArchive(HEALTHY);
+  expect(start().archive?.location).toEqual(LOCATION);
+});
+
+it.each(['--force', 'relative', '/a\nomnikv destroy'])('ignores the location %j', async (path) => {
+  const { watch } = setUp();
+  await watch.receive({ kind: 'archiveLocation', location: { ...LOCATION, path } });
+  expect(watch.archive?.location).toBeUndefined();
+});
+
+it('exports no window and no count of gaps without a quorum', async () => {
+  const { watch } = setUp();
+  await watch.recordArchive(HEALTHY);
+  expect(samplesOf(watch, true)).toEqual([
+    'backup_age_seconds{kind="archive"} 1',
+    'archive_expected 1',
+  ]);
 });
 
 it.each([5, 6])(

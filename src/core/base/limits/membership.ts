@@ -14,6 +14,14 @@ export const DEFAULT_LEADER_ZONE_PRIORITY = 100;
 
 /** A restored cluster remembers this many of the clusters that it has replaced, the latest first. */
 export const MAX_PREDECESSORS = 32;
+/** How long a starting node waits to learn whether a successor has taken a member's address (N36). */
+export const SUCCESSOR_CALL_TIMEOUT_MS = 3_000;
+/**
+ * A node that lacks a quorum for up to this many heartbeat rounds, or this long if that is more, has
+ * only seen an election, and still counts as having had a quorum (N35).
+ */
+export const ORDINARY_ELECTION_ROUNDS = 30;
+export const ORDINARY_ELECTION_MS = 10_000;
 
 export const DEFAULT_INVITATION_MS = 3_600_000;
 export const DEFAULT_JOIN_TIMEOUT_MS = 15_000;

@@ -23,6 +23,11 @@ const FILE = z.partial(
 
 export type BackupReports = z.infer<typeof FILE>;
 
+/** Whether an archiver has said where it writes, and that it once had every write. */
+export function isArchiveReported({ archive, location }: BackupReports): boolean {
+  return archive !== undefined && location !== undefined;
+}
+
 /** A file that is missing or invalid holds no reports, because the clients repeat them. */
 export function readBackupsFile(fileSystem: FileSystem, path: string): BackupReports {
   try {

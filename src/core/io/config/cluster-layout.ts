@@ -131,6 +131,11 @@ export class ClusterLayout {
     return join(this.nodeDataDirectory(pid), 'addresses.json');
   }
 
+  /** Exists if the node has retired or ignores a successor. See `successors-file.ts`. */
+  successorsFile(pid: number): string {
+    return join(this.nodeDataDirectory(pid), 'successors.json');
+  }
+
   /** Exists if the node founded its cluster for a list of several nodes, which must all enter (M14). */
   founderFile(pid: number): string {
     return join(this.nodeDataDirectory(pid), 'founder');

@@ -93,6 +93,8 @@ type Outbound =
 export interface FailedDial extends DialStatus {
   /** Whether another node or cluster answered at the address. */
   readonly isWrongNode: boolean;
+  /** Whether this node did not accept the certificate at the address, such as another cluster's. */
+  readonly isUntrusted: boolean;
   /** Whether the host accepted the connection, and the process did not answer. */
   readonly isFrozen: boolean;
 }
@@ -297,8 +299,9 @@ export class PeerLink {
     const note = (problem: string, failure?: DialFailure): void => {
       if (endpoint.kind !== 'tcp') return;
       const isWrongNode = failure?.kind === 'wrongNode';
+      const isUntrusted = failure?.kind === 'certificate';
       const isFrozen = failure?.kind === 'unreachable' && failure.isFrozen === true;
-      this.#failedDial = { address, resolved, problem, isWrongNode, isFrozen };
+      this.#failedDial = { address, resolved, problem, isWrongNode, isUntrusted, isFrozen };
     };
     const isFirst = this.#failedDial?.address !== address;
     if (isFirst) note('no answer yet');

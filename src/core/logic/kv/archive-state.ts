@@ -14,10 +14,15 @@ export const NO_ARCHIVE_SETTING = 'no-archive';
 /** `inherited`: the cluster was restored from one with an archive, and has none of its own yet. */
 export type ArchiveState = 'none' | 'inherited' | 'archived';
 
-export function archiveStateOf({
-  stampMs,
-  store,
-}: Pick<KvStateMachine, 'stampMs' | 'store'>): ArchiveState {
-  if (stampMs === 0 || storedSetting(store.redis, NO_ARCHIVE_SETTING) !== undefined) return 'none';
-  return stampMs === INHERITED_STAMP_MS ? 'inherited' : 'archived';
+/**
+ * `isReported` says that an archiver has told this node of a complete archive. That counts too,
+ * because a node that restarts without a quorum may not know that the first stamp was decided (Y19).
+ */
+export function archiveStateOf(
+  { stampMs, store }: Pick<KvStateMachine, 'stampMs' | 'store'>,
+  isReported = false,
+): ArchiveState {
+  if (storedSetting(store.redis, NO_ARCHIVE_SETTING) !== undefined) return 'none';
+  if (isReported || stampMs > INHERITED_STAMP_MS) return 'archived';
+  return stampMs === 0 ? 'none' : 'inherited';
 }

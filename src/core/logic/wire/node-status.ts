@@ -74,6 +74,8 @@ export interface NodeStatus {
   readonly store?: StoreStatus | undefined;
   /** Null if the cluster has no archive. Absent while a snapshot loads, and before protocol 12. */
   readonly archive?: ArchiveStatus | null | undefined;
+  /** Present while the node has heard no leader with a quorum. Absent before protocol 13. */
+  readonly withoutQuorum?: WithoutQuorum | undefined;
   /** True if the disk is nearly full, so that new writes are rejected (D19). */
   readonly isDiskFull: boolean;
   /** Present while the node's listen address does not exist. The text is also in `warnings`. */
@@ -121,6 +123,12 @@ export interface PreferredLeader {
   readonly waitMs: number;
   /** The rest of that time. Null unless the state is `waiting`. */
   readonly leftMs: number | null;
+}
+
+export interface WithoutQuorum {
+  readonly forMs: number;
+  /** True if the node has had none since it started, so that its state may be older still. */
+  readonly isSinceStart: boolean;
 }
 
 export interface Symptom {
@@ -289,6 +297,8 @@ export interface ArchiveStatus {
   readonly isArchiverOlder?: boolean | undefined;
   /** The compacted log that the node keeps for the archive. */
   readonly keptBytes: number;
+  /** Set by a command, if the reports come only from nodes without a quorum and may be old (Y18). */
+  readonly isStale?: true;
   /** Absent before protocol 13, until an archiver has reported it, and for a credential with a prefix. */
   readonly location?: ArchiveLocation | undefined;
 }

@@ -22,6 +22,7 @@ export { removeGroupAccess } from './directory/group-access.js';
 export { loopbackWarning } from './loopback-name.js';
 export { validateCluster, type ConfigReport } from './directory/validate-cluster.js';
 export { discardCluster } from './discard-cluster.js';
+export { ignoreSuccessor } from './ignore-successor.js';
 export { addGateway, DEFAULT_INIT_NODES, initCluster, initIfEmpty } from './init-cluster.js';
 export { foundOrJoin } from './found-or-join.js';
 export { joinCluster, rejoinIfPassedOver, type JoinReport } from './join-cluster.js';

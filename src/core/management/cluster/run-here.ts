@@ -19,6 +19,7 @@ import { ensureDirectory } from './directory/cluster-files.js';
 import type { Cluster } from './directory/find-cluster.js';
 import { prepareSocketDirectory } from './directory/socket-directory.js';
 import { requireValid } from './directory/validate-cluster.js';
+import { ignoreSuccessor } from './ignore-successor.js';
 import { checkCopy } from './processes/copied-cluster.js';
 import { dataError } from './processes/launch-nodes.js';
 import { inspectNodes, isLive } from './processes/node-process.js';
@@ -31,6 +32,8 @@ export interface RunHereOptions {
   readonly http: string | undefined;
   readonly placement?: PlacementFlags | undefined;
   readonly founding?: Founding | undefined;
+  /** The value of `--ignore-successor`. */
+  readonly ignoredSuccessor?: string | undefined;
   /** The flags of the gateway, if `--redis` was given. */
   readonly redis?: { readonly flags: RedisConfig; readonly logger: Logger } | undefined;
 }
@@ -56,6 +59,7 @@ export async function runHere(cluster: Cluster, options: RunHereOptions): Promis
   const { http, founding } = options;
   const pid = chooseNode(cluster, options.pid);
   await prepare(cluster, pid);
+  ignoreSuccessor(cluster, [pid], options.ignoredSuccessor);
   if (founding !== undefined) await requireAddress(cluster, pid, founding.address);
   const gateway = options.redis && (await superviseGateway(cluster, pid, options.redis));
   const { directory } = cluster.layout;

@@ -120,7 +120,7 @@ async function run(): Promise<void> {
   stopInGoodOrder(node, logger);
   process.on('SIGHUP', () => node.reloadCertificates());
   process.on('SIGCONT', () => node.continued());
-  await node.start();
+  if (!(await node.start())) return;
   events.info('started', { socket: layout.socketPath(pid) });
   if (isSupervised) notifyWhenReady({ source: node.monitor, scheduler: nodeScheduler, logger });
 }

@@ -12,15 +12,21 @@ import {
 } from '../../io/certificates/index.js';
 import type { ClusterLayout } from '../../io/config/cluster-layout.js';
 import type { NetworkConfig } from '../../io/config/network-config.js';
-import { formatEndpoint } from '../../base/endpoint.js';
+import { formatEndpoint, parseTcpEndpoint } from '../../base/endpoint.js';
 import { reasonOf } from '../../base/errors.js';
 import type { Credentials } from '../../base/identity.js';
-import { CREDENTIALS_CHECK_MS } from '../../base/limits.js';
+import { CREDENTIALS_CHECK_MS, SUCCESSOR_CALL_TIMEOUT_MS } from '../../base/limits.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
 import type { Logger, Timer } from '../../io/platform/ports/index.js';
 import type { SocketServer } from '../../io/transport/socket-server.js';
 import type { ForwarderOptions } from '../../io/transport/port/forwarder.js';
+import {
+  callNode,
+  type NodeAnswer,
+  type NodeCall,
+  type NodeService,
+} from '../../io/transport/port/node-service.js';
 import type { PskService } from '../../io/transport/port/psk-service.js';
 import { contextOf } from '../../io/transport/tls/tls-connect.js';
 import { TlsListener, type TlsListenerCounters } from '../../io/transport/port/tls-listener.js';
@@ -35,6 +41,7 @@ export interface NodeNetworkOptions {
   readonly handshakeLimit: number;
   readonly socketServer: Pick<SocketServer, 'acceptAuthenticated'>;
   readonly routeTo: ForwarderOptions['routeTo'];
+  readonly nodeService: NodeService;
   readonly onLockedOut: (caller: string, reason: string) => void;
   readonly logger: Logger;
 }
@@ -84,6 +91,7 @@ export class NodeNetwork {
         credentials: this.#credentials!,
         onAuthenticated: (socket, identity) => socketServer.acceptAuthenticated(socket, identity),
         routeTo: this.#options.routeTo,
+        service: this.#options.nodeService,
         onLockedOut: this.#options.onLockedOut,
       },
       pskServices,
@@ -118,6 +126,17 @@ export class NodeNetwork {
       if (problem !== this.#lastProblem) logger.warn('certificates-not-reloaded', { problem });
       this.#lastProblem = problem;
     }
+  }
+
+  /** Calls the `NodeService` at this address. The credentials must be loaded. */
+  async call(address: string, requestFor: NodeCall['requestFor']): Promise<NodeAnswer | undefined> {
+    return await callNode({
+      endpoint: parseTcpEndpoint(address),
+      credentials: this.#credentials!,
+      requestFor,
+      scheduler: nodeScheduler,
+      timeoutMs: SUCCESSOR_CALL_TIMEOUT_MS,
+    });
   }
 
   counters(): TlsListenerCounters | undefined {

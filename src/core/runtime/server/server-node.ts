@@ -11,10 +11,12 @@
 import type { ClusterLayout } from '../../io/config/cluster-layout.js';
 import { residentBytes } from '../../io/platform/node/resident-bytes.js';
 import type { NodeConfig } from '../../io/config/node-config.js';
-import type { TcpEndpoint } from '../../base/endpoint.js';
+import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
 import { OmnikvError } from '../../base/errors.js';
+import { ORDINARY_ELECTION_MS, ORDINARY_ELECTION_ROUNDS } from '../../base/limits.js';
 import { HIGHEST_LEVEL } from '../../logic/kv/model/format-constants.js';
 import { KvStateMachine } from '../../logic/kv/index.js';
+import { predecessorsOf } from '../../logic/kv/predecessors.js';
 import { evictedKeyCountOf, policiesOf } from '../../logic/kv/redis/eviction.js';
 import { replacementStatusOf } from '../../logic/kv/redis/replacement.js';
 import { machine } from '../../io/platform/machine.js';
@@ -46,6 +48,7 @@ import { Histogram } from './monitor/exposition.js';
 import { GatewayWatch } from './monitor/gateway-watch.js';
 import { Lockouts } from './monitor/lockouts.js';
 import { NodeMonitor } from './monitor/node-monitor.js';
+import { QuorumWatch } from './monitor/quorum-watch.js';
 import { ReportedGateways } from './monitor/reported-gateways.js';
 import { RequestMeter } from './monitor/request-meter.js';
 import { SymptomWatch } from './monitor/symptom-watch.js';
@@ -58,6 +61,8 @@ import { RunFileWatchdog } from './run-file-watchdog.js';
 import type { RunDirectory } from './run-directory.js';
 import { SnapshotDownload } from './snapshot-download.js';
 import { describeProtocol } from './status.js';
+import { Retirement } from './succession/retirement.js';
+import { Succession } from './succession/succession.js';
 
 export interface ServerNodeOptions {
   readonly layout: ClusterLayout;
@@ -74,6 +79,12 @@ export interface ServerNodeOptions {
   readonly supervision: Supervision | undefined;
   /** Where to look for peers that do not answer at their known addresses. */
   readonly seeds: readonly TcpEndpoint[];
+}
+
+interface OpenedData {
+  readonly storage: PersistentStorage<Uint8Array>;
+  readonly disk: FaultyDisk;
+  readonly retirement: Retirement;
 }
 
 export class ServerNode {
@@ -93,6 +104,8 @@ export class ServerNode {
   /** Undefined if the node opens no port. */
   readonly #network: NodeNetwork | undefined;
   readonly #search: PeerSearch | undefined;
+  readonly #succession: Succession | undefined;
+  readonly #quorum: QuorumWatch;
   /** The services that the port offers to callers without a certificate. */
   readonly #pskServices: PskService[] = [];
   readonly #founding: FoundingService | undefined;
@@ -112,6 +125,14 @@ export class ServerNode {
   /** Opens and locks the data. The node neither sends nor listens until `start` is called. */
   static async open(options: ServerNodeOptions): Promise<ServerNode> {
     const { layout, config, logger, clusterId } = options;
+    // A retired node must not even recover its log, which rewrites the last segment (D48).
+    const retirement = new Retirement({
+      fileSystem: nodeFileSystem,
+      layout,
+      pid: config.omniPaxos.pid,
+      supervision: options.supervision,
+      logger,
+    });
     const syncDurations = new Histogram();
     const observer = new DiskWatch();
     const onSync = (durationMs: number): void => syncDurations.record(durationMs);
@@ -125,7 +146,11 @@ export class ServerNode {
       onSync,
       observer,
     });
-    const node = new ServerNode(options, { storage, disk }, { syncDurations, observer });
+    const node = new ServerNode(
+      options,
+      { storage, disk, retirement },
+      { syncDurations, observer },
+    );
     const members = node.#replica.configuration?.members ?? [];
     await node.#network?.loadCredentials([
       ...members,
@@ -136,7 +161,7 @@ export class ServerNode {
 
   private constructor(
     options: ServerNodeOptions,
-    { storage, disk }: { storage: PersistentStorage<Uint8Array>; disk: FaultyDisk },
+    { storage, disk, retirement }: OpenedData,
     { syncDurations, observer }: { syncDurations: Histogram; observer: DiskWatch },
   ) {
     const { config, logger } = options;
@@ -168,6 +193,8 @@ export class ServerNode {
       disk,
       epochMs: () => Date.now(),
     });
+    this.#quorum = this.#buildQuorumWatch();
+    this.#succession = this.#buildSuccession(retirement);
     this.#network = this.#buildNetwork();
     this.#search = this.#network && this.#buildSearch();
     this.#watchdog = new RunFileWatchdog({
@@ -187,19 +214,22 @@ export class ServerNode {
     logger.info('data-opened', { ...this.#recovered });
   }
 
-  async start(): Promise<void> {
+  /** Resolves to false if the node is already stopping or retiring. */
+  async start(): Promise<boolean> {
     this.#memory.held.start();
     this.#replica.start();
     // Load the faults before listening, so that a restart does not bypass an injected fault (N11).
     this.#faults.reload();
+    if ((await this.#succession?.start()) === false) return false;
     // Open the port first, because commands treat an answer on the socket as a successful start.
     await this.#network?.listen();
     await this.#host.socketServer.listen();
-    if (this.#isStopping) return;
+    if (this.#isStopping) return false;
     this.#host.connect();
     this.#search?.start();
     this.#writeRunFile();
     this.#watchdog.start();
+    return true;
   }
 
   /** Reads the certificate files again, for new connections. */
@@ -219,6 +249,7 @@ export class ServerNode {
     const wasPaused = this.#isContinued && lateMs >= this.#options.config.tickMs;
     this.#isContinued = false;
     this.#watch.onTick(lateMs, wasPaused);
+    this.#quorum.onTick();
     // A pause closes no connection, and would leave no other trace of an outage. The pauses of a
     // throttled process would flood the log, which already says that the node is starved.
     if (!wasPaused || this.#watch.find('starved') !== undefined) return;
@@ -232,6 +263,7 @@ export class ServerNode {
     this.#watchdog.stop();
     this.#memory.held.stop();
     this.#search?.stop();
+    this.#succession?.stop();
     await this.#host.stop();
     this.#network?.close();
     await this.#host.socketServer.close();
@@ -409,6 +441,8 @@ export class ServerNode {
       syncDurations,
       watch: this.#watch,
       zones: this.#zones,
+      quorum: this.#quorum,
+      succession: this.#succession,
     });
   }
 
@@ -424,7 +458,48 @@ export class ServerNode {
       handshakeLimit: tlsHandshakeLimit(machine.openFileLimit()),
       socketServer: this.#host.socketServer,
       routeTo: (pid, caller) => this.access.routeTo(pid, caller),
+      nodeService: this.#succession!,
       onLockedOut: (caller, reason) => this.#lockouts.record(caller, reason),
+      logger,
+    });
+  }
+
+  #buildQuorumWatch(): QuorumWatch {
+    const { omniPaxos, tickMs } = this.#options.config;
+    const roundMs = omniPaxos.electionTickTimeout * tickMs;
+    return new QuorumWatch({
+      status: () => this.#replica.status(),
+      clock: nodeClock,
+      wallMs: () => Date.now(),
+      electionMs: Math.max(ORDINARY_ELECTION_MS, ORDINARY_ELECTION_ROUNDS * roundMs),
+    });
+  }
+
+  #buildSuccession(retirement: Retirement): Succession | undefined {
+    const { config, clusterId, onFatal, logger } = this.#options;
+    if (config.network === undefined) return undefined;
+    const { links, socketServer } = this.#host;
+    return new Succession({
+      clusterId,
+      address: formatEndpoint(config.network.advertise),
+      members: () =>
+        this.access.loggedMembers().filter(({ pid }) => links.faultTo(pid)?.isCut !== true),
+      isRemote: (peer) => this.access.endpointOf(peer) !== undefined,
+      isTaken: (peer) => links.failedDial(peer)?.isUntrusted === true,
+      predecessors: () => predecessorsOf(this.#stateMachine.store.redis),
+      ignored: retirement.ignored,
+      steadyForMs: () => this.#quorum.steadyForMs,
+      call: (address, requestFor) => this.#network!.call(address, requestFor),
+      onRetiring: (successor) => {
+        retirement.store(successor);
+        links.close();
+        socketServer.stopAccepting();
+        this.#replica.refuseNew();
+      },
+      onRetired: (successor) => onFatal(retirement.errorFor(successor)),
+      clock: nodeClock,
+      wallMs: () => Date.now(),
+      scheduler: nodeScheduler,
       logger,
     });
   }
@@ -522,12 +597,14 @@ export class ServerNode {
       recovered: this.#recovered,
       store: isLoading ? undefined : this.#describeStore(),
       archive: isLoading ? undefined : this.#describeArchive(seesAll),
+      withoutQuorum: this.#quorum.withoutQuorum,
       isDiskFull: this.#replica.isDiskFull,
       whyNotListening,
       redis: this.gateway.status(),
       reportedGateways: seesAll ? this.#reportedGateways.list() : undefined,
       warnings: [
         ...(whyNotListening === undefined ? [] : [whyNotListening]),
+        ...(this.#succession?.warnings ?? []),
         ...(seesAll ? this.#lockouts.warnings() : []),
         ...this.#replica.warnings.map((text) => fitText(text, this.#options.supervision)),
       ],

@@ -11,7 +11,7 @@ import { dirname, join } from 'node:path';
 import { crc32 } from '../../base/codec/checksum.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { adviceForDirectory } from '../files/index.js';
-import { BACKUPS_FILE, readBackupsFile } from '../../io/config/backups-file.js';
+import { BACKUPS_FILE, isArchiveReported, readBackupsFile } from '../../io/config/backups-file.js';
 import { archiveStateOf } from '../../logic/kv/archive-state.js';
 import { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
 import { machine } from '../../io/platform/machine.js';
@@ -79,11 +79,14 @@ export async function sourceOfNode(
     undecidedCount: state.acceptedIdx - state.decidedIdx,
     seenPids: [...new Set(nodes.map(({ pid }) => pid))].sort((a, b) => a - b),
     members: changedMembersOf(stateMachine) ?? foundersOf(path),
-    archive:
-      archiveStateOf(stateMachine) === 'archived'
-        ? { location: readBackupsFile(fileSystem, join(path, BACKUPS_FILE)).location }
-        : undefined,
+    archive: archiveOf(stateMachine, path),
   };
+}
+
+function archiveOf(stateMachine: KvStateMachine, path: string): NodeSource['archive'] {
+  const reports = readBackupsFile(fileSystem, join(path, BACKUPS_FILE));
+  const isArchived = archiveStateOf(stateMachine, isArchiveReported(reports)) === 'archived';
+  return isArchived ? { location: reports.location } : undefined;
 }
 
 /** The entries that the node has not compacted, as checksums, and the last time among them. */

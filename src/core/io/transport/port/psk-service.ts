@@ -28,7 +28,7 @@ export interface PskService {
 
 export interface PskRequestOptions {
   readonly name: string;
-  readonly service: PskService;
+  readonly service: Pick<PskService, 'handle'>;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
 }

@@ -5,7 +5,9 @@
  *     the caller has                        what happens
  *     a valid certificate of this cluster   the connection goes to `onAuthenticated`, or is forwarded
  *     the key of a `PskService`             one request is answered, and nothing else
- *     neither                               its first frame is answered with a rejection
+ *     a node's certificate, and asks by     one request is answered, even for another cluster of
+ *     ALPN for the `NodeService`            this authority
+ *     none of these                         its first frame is answered with a rejection
  */
 
 import { createServer, type Server } from 'node:net';
@@ -23,6 +25,7 @@ import { LogThrottle } from '../log-throttle.js';
 import { AddressWait, bind } from './bind.js';
 import { Forwarder, type ForwarderOptions } from './forwarder.js';
 import { HandshakeQueue } from './handshake-queue.js';
+import { NODE_SERVICE_PROTOCOL, type NodeService } from './node-service.js';
 import { servePskRequest, type PskService } from './psk-service.js';
 import { TCP_OPTIONS } from '../tls/tcp-connect.js';
 import { describeTlsError } from '../tls/tls-connect.js';
@@ -31,6 +34,7 @@ import {
   contextOptions,
   forwardingTarget,
   loadTls,
+  nodeOfAuthority,
   type CertificateProblem,
 } from '../tls/tls-context.js';
 
@@ -45,6 +49,7 @@ export interface TlsListenerOptions {
     onAuthenticated(socket: TLSSocket, identity: Identity): void;
     /** Without this, the node forwards no connection to another node. */
     readonly routeTo?: ForwarderOptions['routeTo'];
+    readonly service?: NodeService | undefined;
     /** Called for a caller whose certificate is one of omnikv, but is not valid in this cluster. */
     readonly onLockedOut?: (caller: string, reason: string) => void;
   };
@@ -192,6 +197,7 @@ export class TlsListener {
       socket.destroy();
       return;
     }
+    if (node.service !== undefined && this.#servesNode(socket, node.service)) return;
     const result = authenticate(socket, node.credentials.identity.clusterId);
     if (!('problem' in result)) {
       this.#queue.release(socket, { isNode: result.role === 'node' });
@@ -210,6 +216,23 @@ export class TlsListener {
         detail: 'its invitation or token is not known',
       });
     }
+  }
+
+  /** Returns false unless a node has asked for the service. */
+  #servesNode(socket: TLSSocket, service: NodeService): boolean {
+    const { scheduler, logger } = this.#options;
+    const caller = socket.alpnProtocol === NODE_SERVICE_PROTOCOL && nodeOfAuthority(socket);
+    if (!caller) return false;
+    this.#queue.holdFor(socket, HANDSHAKE_TIMEOUT_MS);
+    const handle = (_name: string, request: Uint8Array) =>
+      Promise.resolve(service.respond(caller, request));
+    servePskRequest(socket, {
+      name: NODE_SERVICE_PROTOCOL,
+      service: { handle },
+      scheduler,
+      logger,
+    });
+    return true;
   }
 
   #reject(

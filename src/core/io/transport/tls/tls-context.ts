@@ -3,7 +3,12 @@
 import type * as Tls from 'node:tls';
 
 import { identityOfCertificate } from '../../certificates/certificate-fields.js';
-import { describeIdentity, type Credentials, type Identity } from '../../../base/identity.js';
+import {
+  describeIdentity,
+  type Credentials,
+  type Identity,
+  type NodeIdentity,
+} from '../../../base/identity.js';
 
 /** Loads `node:tls` on first use, so that a process that uses no TCP never pays for it. */
 export function loadTls(): typeof Tls {
@@ -65,4 +70,12 @@ export function authenticate(
     ? 'is not valid at this time'
     : "was not issued by this cluster's authority for this purpose";
   return { problem: 'untrusted', detail: `${whose} ${fault} (${code})` };
+}
+
+/** Returns the other end if a trusted authority has certified it as a node, of whichever cluster. */
+export function nodeOfAuthority(socket: Tls.TLSSocket): NodeIdentity | undefined {
+  const certificate = socket.getPeerCertificate() as Partial<Tls.PeerCertificate> | null;
+  if (!socket.authorized || certificate?.serialNumber === undefined) return undefined;
+  const identity = identityOfCertificate(certificate.subjectaltname, certificate.serialNumber);
+  return identity?.role === 'node' ? identity : undefined;
 }

@@ -6,6 +6,7 @@ import { archiveOf } from '../status/archive-health.js';
 import { overviewOf } from '../status/cluster-overview.js';
 import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
 import { gatewaysOf, gatewayToJson } from '../status/gateway-overview.js';
+import { isStale } from '../status/staleness.js';
 import { storeOf } from '../status/store-usage.js';
 import { symptomsOf } from '../status/symptoms.js';
 import { describeDiagnosis } from './describe-diagnosis.js';
@@ -23,6 +24,7 @@ export function statusToJson(status: ClusterStatus): Json {
     summary: sentenceOn(status),
     clusterId: status.clusterId,
     health: status.health,
+    isStale: isStale(status),
     leader: status.leader ?? null,
     runningCount: status.runningCount,
     members: status.configuration?.members ?? null,
@@ -69,8 +71,10 @@ function linksOf(node: NodeView, cluster: ClusterStatus): Links {
   return Object.fromEntries(links);
 }
 
-function highestDecided(status: ClusterStatus): number {
-  return Math.max(0, ...status.nodes.map((node) => node.status?.decidedIdx ?? 0));
+function lagOf({ status }: NodeView, cluster: ClusterStatus): number | null {
+  if (status === undefined || isStale(cluster)) return null;
+  const highestIdx = Math.max(...cluster.nodes.map((node) => node.status?.decidedIdx ?? 0));
+  return highestIdx - status.decidedIdx;
 }
 
 /**
@@ -98,7 +102,8 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     acceptedIdx: status?.acceptedIdx ?? null,
     compactedIdx: status?.compactedIdx ?? null,
     appliedIdx: status?.appliedIdx ?? null,
-    lag: status === undefined ? null : highestDecided(cluster) - status.decidedIdx,
+    lag: lagOf(node, cluster),
+    withoutQuorum: status?.withoutQuorum ?? null,
     digest: status?.digest ?? null,
     uptimeMs: status?.uptimeMs ?? null,
     startedAt: node.startedAt ?? null,

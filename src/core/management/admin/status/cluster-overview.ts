@@ -20,6 +20,7 @@ import type { Difference } from './compare-states.js';
 import { gatewaysOf, type GatewayOverview } from './gateway-overview.js';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.js';
 import { archiveOf, archiveWarning } from './archive-health.js';
+import { isStale } from './staleness.js';
 import { storeOf } from './store-usage.js';
 import { isStalled, symptomsOf, type NodeSymptom, type SickNode } from './symptoms.js';
 import { zoneOverviewOf, type ZoneOverview } from './zone-overview.js';
@@ -72,8 +73,10 @@ export interface NodeOverview {
   readonly heartbeats: readonly HeartbeatOverview[];
   readonly decidedIdx: number | undefined;
   readonly acceptedIdx: number | undefined;
-  /** The number of decided entries that the node lacks. */
+  /** The number of decided entries that the node lacks. Undefined if that is unknown (Y18). */
   readonly lag: number | undefined;
+  /** Set if the cluster may have gone on without this node: how long it has had no quorum. */
+  readonly staleForMs?: number | undefined;
   readonly isDiskFull: boolean;
   readonly disk: DiskSpace | undefined;
   /** The resident memory of the node's process. */
@@ -136,9 +139,9 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   const views = status.nodes.filter(({ standing }) => standing === 'member');
   const links = linksBetween(views, status.faults);
   const decidedIdx = Math.max(0, ...status.nodes.map((view) => view.status?.decidedIdx ?? 0));
-  const facts = { views, quorum, links, decidedIdx };
+  const facts = { views, quorum, links, decidedIdx, isStale: isStale(status) };
   const nodes = views.map((view) => nodeOf(view, facts));
-  const outsiders = status.nodes.flatMap((view) => nonMemberOf(view, decidedIdx));
+  const outsiders = status.nodes.flatMap((view) => nonMemberOf(view, facts));
   const configurationId = status.configuration?.configurationId;
   const gateways = gatewaysOf(status.nodes);
   const archive = archiveOf(status);
@@ -175,12 +178,12 @@ export function snapshotStepOf(status: NodeStatus | undefined): SnapshotStep | u
   return isLoading === true ? { kind: 'loads', pid } : undefined;
 }
 
-function nonMemberOf(view: NodeView, highestIdx: number): readonly NonMemberOverview[] {
+function nonMemberOf(view: NodeView, facts: Facts): readonly NonMemberOverview[] {
   const { pid, state, isRemote, standing, status } = view;
   if (standing === 'member') return [];
   const decidedIdx = status?.decidedIdx;
-  const lag = decidedIdx === undefined ? undefined : highestIdx - decidedIdx;
-  const learned = learnedOf(status, highestIdx);
+  const lag = lagOf(status, facts);
+  const learned = learnedOf(status, facts.decidedIdx);
   return [{ pid, state, isRemote, standing, decidedIdx, lag, learned }];
 }
 
@@ -235,6 +238,11 @@ interface Facts {
   readonly quorum: FlexibleQuorum;
   readonly links: readonly LinkOverview[];
   readonly decidedIdx: number;
+  readonly isStale: boolean;
+}
+
+function lagOf(status: NodeStatus | undefined, facts: Facts): number | undefined {
+  return status === undefined || facts.isStale ? undefined : facts.decidedIdx - status.decidedIdx;
 }
 
 function nodeOf(view: NodeView, facts: Facts): NodeOverview {
@@ -281,7 +289,8 @@ function nodeOf(view: NodeView, facts: Facts): NodeOverview {
     heartbeats: heard.map((peer) => heartbeatOf(view, peer.other.pid, peer.isHeard)),
     decidedIdx: status?.decidedIdx,
     acceptedIdx: status?.acceptedIdx,
-    lag: status === undefined ? undefined : facts.decidedIdx - status.decidedIdx,
+    lag: lagOf(status, facts),
+    ...(facts.isStale && { staleForMs: status?.withoutQuorum?.forMs }),
     isDiskFull: lacksDiskSpace(status),
     disk: status?.disk,
     memoryBytes: status?.memoryBytes,

@@ -141,6 +141,15 @@ export class NodeAccess {
     return this.#book.roster.nodes.flatMap(({ pid }) => this.#book.dialAddressOf(pid) ?? []);
   }
 
+  /** The other members that have an address in the log, which may differ from the dialled one. */
+  loggedMembers(): readonly { readonly pid: number; readonly address: string }[] {
+    return this.#book.roster.nodes.flatMap(({ pid, address, standing }) => {
+      return pid === this.#pid || address === undefined || standing !== 'member'
+        ? []
+        : { pid, address };
+    });
+  }
+
   /** Dials the peer at this address, until the peer or the log names another. */
   found(peer: number, address: string): void {
     if (this.#book.dialAddressOf(peer) === address) return;

@@ -9,7 +9,11 @@ import { rename, writeFile } from 'node:fs/promises';
 
 import { ARCHIVE_WARNING_MS } from '../../../base/limits.js';
 import { escapeControls } from '../../../base/text.js';
-import { readBackupsFile, type BackupReports } from '../../../io/config/backups-file.js';
+import {
+  isArchiveReported,
+  readBackupsFile,
+  type BackupReports,
+} from '../../../io/config/backups-file.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
 import type { KeptSegments } from '../../../io/storage/kept/kept-segments.js';
 import { archiveStateOf } from '../../../logic/kv/archive-state.js';
@@ -105,7 +109,7 @@ export class BackupWatch {
   /** Null if the cluster has no archive. */
   get archive(): ArchiveStatus | null {
     const { stateMachine, kept } = this.#options;
-    const state = archiveStateOf(stateMachine);
+    const state = archiveStateOf(stateMachine, isArchiveReported(this.#reports));
     if (state === 'none') return null;
     const { archive, reportedAtMs = archive, windowStartMs, gapCount, error } = this.#reports;
     const { protocol = 0 } = this.#reports;
@@ -123,8 +127,10 @@ export class BackupWatch {
     };
   }
 
-  writeMetrics(out: Exposition): void {
+  /** A node without a quorum exports only the ages, which stay true because they grow (Y18). */
+  writeMetrics(out: Exposition, isWithoutQuorum = false): void {
     const { archive } = this;
+    const current = isWithoutQuorum ? undefined : archive;
     const { kept } = this.#options;
     out.gauge(
       'omnikv_backup_age_seconds',
@@ -142,9 +148,9 @@ export class BackupWatch {
     out.gauge(
       'omnikv_archive_window_start_timestamp_seconds',
       'The Unix time from which the archive can restore every moment.',
-      secondsOf(archive?.windowStartMs),
+      secondsOf(current?.windowStartMs),
     );
-    out.gauge('omnikv_archive_gaps', 'The gaps in the archive.', archive?.gapCount ?? undefined);
+    out.gauge('omnikv_archive_gaps', 'The gaps in the archive.', current?.gapCount ?? undefined);
     // A node that the archiver no longer reaches must not go on showing an error that was resolved.
     const message = (archive?.reportAgeMs ?? Infinity) < ARCHIVE_WARNING_MS ? archive?.error : null;
     out.gauge(

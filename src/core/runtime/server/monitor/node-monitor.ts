@@ -17,12 +17,14 @@ import type { PeerLinks } from '../../../io/transport/peer-links.js';
 import type { TlsListenerCounters } from '../../../io/transport/port/tls-listener.js';
 import type { SocketServer } from '../../../io/transport/socket-server.js';
 import type { Symptom } from '../../../logic/wire/node-status.js';
+import type { Succession } from '../succession/succession.js';
 import type { BackupWatch } from './backup-watch.js';
 import { Exposition, Histogram } from './exposition.js';
 import { writeGatewayMetrics } from './gateway-health.js';
 import type { GatewayWatch } from './gateway-watch.js';
 import type { Lockouts } from './lockouts.js';
 import { roundTripMsTo } from './peer-watch.js';
+import type { QuorumWatch } from './quorum-watch.js';
 import { whyNotReady } from './readiness.js';
 import type { ReportedGateways } from './reported-gateways.js';
 import type { RequestMeter } from './request-meter.js';
@@ -54,6 +56,9 @@ export interface MonitoredNode {
   readonly syncDurations: Histogram;
   readonly watch: SymptomWatch;
   readonly zones: ZoneWatch;
+  readonly quorum: Pick<QuorumWatch, 'withoutQuorum'>;
+  /** Undefined if the node opens no port. */
+  readonly succession: Pick<Succession, 'rivals'> | undefined;
 }
 
 export class NodeMonitor implements HealthSource {
@@ -96,7 +101,8 @@ export class NodeMonitor implements HealthSource {
     this.#writeMemory(out);
     this.#writeDisk(out);
     this.#writeSymptoms(out);
-    this.#node.backups.writeMetrics(out);
+    this.#node.backups.writeMetrics(out, this.#node.quorum.withoutQuorum !== undefined);
+    this.#writeRivals(out);
     this.#writeGateways(out, showsOthers);
     return out.toString();
   }
@@ -115,6 +121,15 @@ export class NodeMonitor implements HealthSource {
       'omnikv_locked_out_clients',
       'Callers whose certificates this node keeps rejecting.',
       lockouts.warnings().length,
+    );
+  }
+
+  #writeRivals(out: Exposition): void {
+    const { clusterId: cluster, succession } = this.#node;
+    out.gauge(
+      'omnikv_successor_running',
+      'A restored cluster that was to replace this one, and runs while this one keeps serving.',
+      (succession?.rivals ?? []).map(({ clusterId: successor }) => [{ cluster, successor }, 1]),
     );
   }
 
@@ -146,6 +161,11 @@ export class NodeMonitor implements HealthSource {
       'Whether this node leads a quorum, but does not serve yet.',
       role === 'leader' && election.hasQuorum && !isServing,
     );
+    out.gauge(
+      'omnikv_without_quorum_seconds',
+      'How long this node has heard no leader with a quorum. Its other values may be that old.',
+      (this.#node.quorum.withoutQuorum?.forMs ?? 0) / 1_000,
+    );
     out.counter(
       'omnikv_leader_changes_total',
       'Elections and hand-overs that this node has seen, including its first leader.',
@@ -164,7 +184,7 @@ export class NodeMonitor implements HealthSource {
 
   #writeLinks(out: Exposition): void {
     const { replica, links, tickMs } = this.#node;
-    const { peers, acceptedIdx } = replica.status();
+    const { peers, acceptedIdx, election } = replica.status();
     out.gauge(
       'omnikv_link_up',
       'Whether the peer is connected and answered the last heartbeat round.',
@@ -183,8 +203,8 @@ export class NodeMonitor implements HealthSource {
     );
     out.gauge(
       'omnikv_link_lag_entries',
-      'Entries that the peer has not accepted yet. Only the leader reports it.',
-      peers.map((peer) => [
+      'Entries that the peer has not accepted yet. Only a leader with a quorum reports it.',
+      (election.hasQuorum ? peers : []).map((peer) => [
         { peer: peer.pid },
         peer.acceptedIdx === undefined ? undefined : Math.max(0, acceptedIdx - peer.acceptedIdx),
       ]),

@@ -1,0 +1,32 @@
+/** Lets retired nodes run again, if the restore that replaced their cluster was a mistake (D48). */
+
+import { OmnikvError } from '../../base/errors.js';
+import { encodeSuccessorsFile, readSuccessorsFile } from '../../io/config/successors-file.js';
+import { writeFileAtomically } from './directory/cluster-files.js';
+import type { Cluster } from './directory/find-cluster.js';
+
+/** The nodes read the decision at their next start, and keep it for good. Throws `OMNIKV_USAGE`. */
+export function ignoreSuccessor(
+  cluster: Cluster,
+  pids: readonly number[],
+  successorId: string | undefined,
+): void {
+  if (successorId === undefined) return;
+  if (!/^[0-9a-f]{32}$/.test(successorId)) {
+    const message =
+      '--ignore-successor needs the id of the restored cluster, which has 32 hexadecimal digits';
+    throw new OmnikvError('OMNIKV_USAGE', message, {
+      suggestions: ['omnikv status on the host of a retired node shows that id.'],
+    });
+  }
+  const { fileSystem, layout } = cluster;
+  for (const pid of pids) {
+    // The start itself reports a node without data.
+    if (fileSystem.status(layout.nodeDataDirectory(pid)) === undefined) continue;
+    const path = layout.successorsFile(pid);
+    const stored = readSuccessorsFile(fileSystem, path);
+    if (stored.ignored.includes(successorId)) continue;
+    const ignored = [...stored.ignored, successorId];
+    writeFileAtomically(fileSystem, path, encodeSuccessorsFile({ ...stored, ignored }));
+  }
+}

@@ -1,0 +1,188 @@
+/** Incidents after a lost site: a restore of older data, and two clusters or none afterwards. */
+
+import { deepStrictEqual, strictEqual, throws } from 'node:assert';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { TLSSocket } from 'node:tls';
+
+import type * as Logs from '../../../src/core/io/platform/node/file-logger.js';
+import type * as Files from '../../../src/core/io/platform/node/node-file-system.js';
+import type * as Tls from '../../../src/core/io/transport/tls/tls-context.js';
+import type * as ArchiveState from '../../../src/core/logic/kv/archive-state.js';
+import type * as Kv from '../../../src/core/logic/kv/kv-state-machine.js';
+import type * as Overview from '../../../src/core/management/admin/status/cluster-overview.js';
+import type * as Retired from '../../../src/core/runtime/server/succession/retirement.js';
+import type * as Successions from '../../../src/core/runtime/server/succession/succession.js';
+import type * as Compare from '../../../src/core/tools/archive/model/compare-survivor.js';
+import type * as Restored from '../../../src/core/tools/backup/restored-state.js';
+import type * as Worlds from '../../runtime/server/succession-world.js';
+import type * as Lab from '../../support/lab-status.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const COMPARE = 'src/core/tools/archive/model/compare-survivor.ts';
+const OVERVIEW = 'src/core/management/admin/status/cluster-overview.ts';
+const ARCHIVE_STATE = 'src/core/logic/kv/archive-state.ts';
+const SUCCESSION = 'src/core/runtime/server/succession/succession.ts';
+const RETIREMENT = 'src/core/runtime/server/succession/retirement.ts';
+const TLS = 'src/core/io/transport/tls/tls-context.ts';
+const RESTORED = 'src/core/tools/backup/restored-state.ts';
+const unseenBySimulator = 'the simulator runs one cluster, without restores, TLS or status reports';
+
+/** The archive has the entries 1, 2 and 3, and the survivor knows only the first to be decided. */
+async function expectArchiveToWin(load: Load, checksums: readonly number[]): Promise<void> {
+  const { compareSurvivor } = await load<typeof Compare>(COMPARE);
+  const archived = { fromIdx: 0, checksums: [1, 2, 3].slice(0, checksums.length) };
+  const { kind } = compareSurvivor({ fromIdx: 0, decidedIdx: 1, checksums }, archived, 3);
+  strictEqual(kind, 'archive');
+}
+
+/** Starts an old node beside a successor, and returns whether it may serve. */
+async function servesBeside(
+  load: Load,
+  successor: Partial<Successions.SuccessionOptions>,
+  old: Partial<Successions.SuccessionOptions>,
+): Promise<boolean> {
+  const { Succession } = await load<typeof Successions>(SUCCESSION);
+  const { SuccessionWorld } = await load<typeof Worlds>('test/runtime/server/succession-world.ts');
+  const world = new SuccessionWorld(Succession);
+  world.successor(successor);
+  return await world.oldNode(1, old).start();
+}
+
+async function staysRetired(load: Load): Promise<void> {
+  const { Retirement } = await load<typeof Retired>(RETIREMENT);
+  const files = await load<typeof Files>('src/core/io/platform/node/node-file-system.ts');
+  const logs = await load<typeof Logs>('src/core/io/platform/node/file-logger.ts');
+  const directory = mkdtempSync(join(tmpdir(), 'omnikv-retired-'));
+  const start = () =>
+    new Retirement({
+      fileSystem: files.nodeFileSystem,
+      layout: { successorsFile: () => join(directory, 'file'), nodeDataDirectory: () => directory },
+      pid: 1,
+      supervision: undefined,
+      logger: logs.silentLogger,
+    });
+  try {
+    start().store({ clusterId: 'b'.repeat(32), address: 'db3:1' });
+    throws(start, /has retired/);
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
+export const RESTORE_MUTANTS: readonly Mutant[] = [
+  {
+    id: 255,
+    title: 'a restore prefers a survivor that was cut off to the newer archive',
+    takenFrom: 'rule Y17',
+    edits: [
+      { file: COMPARE, find: "hasLastEntry ? 'survivor' : 'archive'", replace: "'survivor'" },
+    ],
+    unseenBySimulator,
+    kill: (load) => expectArchiveToWin(load, [1, 2]),
+  },
+  {
+    id: 256,
+    title: "a deposed leader's longer log wins, although its end was never chosen",
+    takenFrom: 'rule Y17',
+    edits: [{ file: COMPARE, find: 'if (at >= 0) {', replace: 'if (at === 0) {' }],
+    unseenBySimulator,
+    kill: (load) => expectArchiveToWin(load, [1, 7, 8, 9]),
+  },
+  {
+    id: 257,
+    title: 'a node that is cut off shows a lag of 0',
+    takenFrom: 'repmgr #519; rule Y18',
+    edits: [{ file: OVERVIEW, find: ' || facts.isStale ?', replace: ' ?' }],
+    unseenBySimulator,
+    async kill(load) {
+      const { overviewOf } = await load<typeof Overview>(OVERVIEW);
+      const { labStatus } = await load<typeof Lab>('test/support/lab-status.ts');
+      const says = { 3: { withoutQuorum: { forMs: 60_000, isSinceStart: false } } };
+      strictEqual(overviewOf(labStatus({ nodes: 3, down: [1, 2], says })).nodes[2]!.lag, undefined);
+    },
+  },
+  {
+    id: 258,
+    title: 'a survivor forgets the archive when it restarts before its first stamp is decided',
+    takenFrom: 'rule Y19',
+    edits: [{ file: ARCHIVE_STATE, find: 'if (isReported || ', replace: 'if (' }],
+    unseenBySimulator,
+    async kill(load) {
+      const { archiveStateOf } = await load<typeof ArchiveState>(ARCHIVE_STATE);
+      const { KvStateMachine } = await load<typeof Kv>('src/core/logic/kv/kv-state-machine.ts');
+      strictEqual(archiveStateOf(new KvStateMachine(), true), 'archived');
+    },
+  },
+  {
+    id: 259,
+    title: 'a node retires for a cluster that only happens to answer at the address of a member',
+    takenFrom: 'rule N34',
+    edits: [{ file: SUCCESSION, find: ' || claim.address !== address', replace: '' }],
+    unseenBySimulator,
+    kill: async (load) => strictEqual(await servesBeside(load, { address: 'other:1' }, {}), true),
+  },
+  {
+    id: 260,
+    title: 'a certificate of another authority can retire a node',
+    takenFrom: 'rule N34',
+    edits: [{ file: TLS, find: '!socket.authorized || ', replace: '' }],
+    unseenBySimulator,
+    async kill(load) {
+      const { nodeOfAuthority } = await load<typeof Tls>(TLS);
+      const subjectaltname = `URI:omnikv://${'b'.repeat(32)}/node/1`;
+      const getPeerCertificate = () => ({ subjectaltname, serialNumber: '01' });
+      const pids = [true, false].map((authorized) => {
+        return nodeOfAuthority({ authorized, getPeerCertificate } as unknown as TLSSocket)?.pid;
+      });
+      deepStrictEqual(pids, [1, undefined]);
+    },
+  },
+  {
+    id: 261,
+    title: 'the restore of a host that was only cut off stops the working cluster',
+    takenFrom: 'rule N35',
+    edits: [{ file: SUCCESSION, find: 'steadyForMs() > ageMs', replace: 'false' }],
+    unseenBySimulator,
+    async kill(load) {
+      strictEqual(await servesBeside(load, {}, { steadyForMs: () => 3_600_000 }), true);
+    },
+  },
+  {
+    id: 262,
+    title: 'the hosts of a dark site serve before they have looked for a successor',
+    takenFrom: 'rule N36',
+    edits: [
+      { file: SUCCESSION, find: 'await Promise.all(remote.', replace: 'void Promise.all(remote.' },
+    ],
+    unseenBySimulator,
+    kill: async (load) => strictEqual(await servesBeside(load, {}, {}), false),
+  },
+  {
+    id: 263,
+    title: 'a trial restore inherits the predecessors of its source',
+    takenFrom: 'rule D47',
+    edits: [{ file: RESTORED, find: '? withoutPredecessors(part) :', replace: '? part :' }],
+    unseenBySimulator,
+    async kill(load) {
+      const { RestoredState } = await load<typeof Restored>(RESTORED);
+      const state = new RestoredState({ clusterId: 'c', wallMs: 0, keepsDeadlines: true });
+      const [part] = new RestoredState({
+        clusterId: 'b',
+        wallMs: 0,
+        keepsDeadlines: true,
+        predecessors: [{ clusterId: 'a'.repeat(32), replacedAtMs: 1 }],
+      }).addedParts();
+      strictEqual(state.convert(part!), undefined);
+    },
+  },
+  {
+    id: 264,
+    title: 'a retired node serves again when it restarts while its successor is unreachable',
+    takenFrom: 'rule D48',
+    edits: [{ file: RETIREMENT, find: 'throw this.errorFor(retiredFor);', replace: 'return;' }],
+    unseenBySimulator,
+    kill: staysRetired,
+  },
+];

@@ -1,0 +1,76 @@
+/** Only nodes of one authority can use the service by which a replaced cluster learns of its successor. */
+
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
+
+import { tcpEndpoint } from '../../../src/core/base/endpoint.js';
+import type { Credentials, Identity } from '../../../src/core/base/identity.js';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import { nodeClock } from '../../../src/core/io/platform/node/node-clock.js';
+import { nodeScheduler as scheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
+import { callNode } from '../../../src/core/io/transport/port/node-service.js';
+import { TlsListener } from '../../../src/core/io/transport/port/tls-listener.js';
+import { issueAll, trusting } from './tls-fixtures.js';
+
+const node = (digit: string): Identity => ({
+  clusterId: digit.repeat(32),
+  role: 'node',
+  pid: 1,
+  serial: 0,
+});
+const admin: Identity = { clusterId: 'a'.repeat(32), role: 'admin', name: 'ada', serial: 0 };
+let keys: Record<'old' | 'successor' | 'admin' | 'stranger', Credentials>;
+
+beforeAll(async () => {
+  keys = {
+    ...(await issueAll({ old: node('a'), successor: node('b'), admin })),
+    ...(await issueAll({ stranger: node('b') })),
+  };
+});
+
+/** The service responds with the first digit of the caller's cluster id. */
+async function call(from: Credentials, to: Credentials, hasService = true) {
+  const respond = ({ clusterId }: Identity) => Buffer.from(clusterId[0]!);
+  const listener = new TlsListener({
+    endpoint: tcpEndpoint('127.0.0.1', 0),
+    node: {
+      credentials: to,
+      onAuthenticated: (socket) => socket.destroy(),
+      service: hasService ? { respond } : undefined,
+    },
+    pskServices: [],
+    handshakeLimit: 8,
+    clock: nodeClock,
+    scheduler,
+    logger: silentLogger,
+  });
+  onTestFinished(() => listener.close());
+  const endpoint = await listener.listen();
+  const requestFor = () => new Uint8Array(0);
+  const answer = await callNode({
+    endpoint,
+    credentials: from,
+    requestFor,
+    scheduler,
+    timeoutMs: 30_000,
+  });
+  return answer && [answer.node.clusterId[0], Buffer.from(answer.response).toString()];
+}
+
+it('tells two nodes of different clusters who the other one is', async () => {
+  expect(await call(keys.old, keys.successor)).toEqual(['b', 'a']);
+});
+
+it('gives no answer from or to a node of another authority, even one that trusts ours', async () => {
+  const stranger = trusting(keys.stranger, keys.old);
+  expect(await call(keys.old, stranger)).toBeUndefined();
+  expect(await call(stranger, keys.old)).toBeUndefined();
+});
+
+it("gives no answer from or to a client's certificate", async () => {
+  expect(await call(keys.old, keys.admin)).toBeUndefined();
+  expect(await call(keys.admin, keys.successor)).toBeUndefined();
+});
+
+it('gives no answer from a node without the service, as an older release is', async () => {
+  expect(await call(keys.old, keys.successor, false)).toBeUndefined();
+});

@@ -1,0 +1,170 @@
+/** When a node retires for a restored cluster, and when it must not (N34 to N36, D48). */
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
+import type { Cluster } from '../../../src/core/management/cluster/index.js';
+import { ignoreSuccessor } from '../../../src/core/management/cluster/ignore-successor.js';
+import {
+  QuorumWatch,
+  type QuorumWatchOptions,
+} from '../../../src/core/runtime/server/monitor/quorum-watch.js';
+import { Retirement } from '../../../src/core/runtime/server/succession/retirement.js';
+import { Succession } from '../../../src/core/runtime/server/succession/succession.js';
+import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { NEW, OLD, RESTORE_AGE_MS, SuccessionWorld } from './succession-world.js';
+
+let world: SuccessionWorld;
+beforeEach(() => void (world = new SuccessionWorld(Succession)));
+
+const steadySince = (startMs: number) => () => world.scheduler.nowMs() - startMs;
+
+it('does not begin to serve if a successor has taken the address of a member', async () => {
+  world.successor();
+  expect(await world.oldNode(1).start()).toBe(false);
+  await world.advance(0);
+  expect(world.retired).toEqual([1]);
+});
+
+it('retires when the successor appears later, and tells a peer that cannot reach it', async () => {
+  world.cuts.add('2>db3');
+  for (const pid of [1, 2]) await world.oldNode(pid, { steadyForMs: steadySince(0) }).start();
+  await world.advance(5);
+  world.successor();
+  await world.advance(1);
+  expect(world.retired.toSorted((a, b) => a - b)).toEqual([1, 2]);
+});
+
+it.each([
+  ['has no predecessor', { predecessors: () => [] }],
+  [
+    'has other predecessors',
+    { predecessors: () => [{ clusterId: 'c'.repeat(32), replacedAtMs: 0 }] },
+  ],
+  ['advertises another address', { address: 'trial:1' }],
+])('ignores a restored cluster that %s', async (_, changes) => {
+  world.successor(changes);
+  const node = world.oldNode(1);
+  expect(await node.start()).toBe(true);
+  await world.advance(3);
+  expect([world.retiring, node.warnings]).toEqual([[], []]);
+});
+
+it('keeps serving and names both clusters if it has had a quorum since before the restore', async () => {
+  world.successor();
+  const node = world.oldNode(1, { steadyForMs: steadySince(-RESTORE_AGE_MS - 1) });
+  await node.start();
+  await world.advance(100);
+  expect(world.retiring).toEqual([]);
+  expect(node.warnings).toEqual([expect.stringMatching(`${OLD}.*${NEW} at db3:1`)]);
+  world.cuts.add('1>db3');
+  await world.advance(15);
+  expect(node.warnings).toEqual([]);
+});
+
+it.each([
+  ['has had a quorum since before the restore', { steadyForMs: () => RESTORE_AGE_MS + 1 }],
+  ['was told to ignore that successor', { ignored: [NEW] }],
+])('stays when a peer retires, if it %s', async (_, changes) => {
+  world.successor();
+  world.oldNode(2, changes);
+  await world.oldNode(1).start();
+  await world.advance(0);
+  expect(world.retiring).toEqual([1]);
+});
+
+it('accepts no report from a node that is not a member', async () => {
+  world.successor();
+  world.oldNode(2, { members: () => [] });
+  await world.oldNode(1).start();
+  expect(world.retiring).toEqual([1]);
+});
+
+describe('a retired node', () => {
+  function setUp() {
+    const directory = mkdtempSync(join(tmpdir(), 'omnikv-retired-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const path = join(directory, 'successors.json');
+    const layout = { successorsFile: () => path, nodeDataDirectory: () => directory };
+    const files = { fileSystem: nodeFileSystem, layout };
+    const start = () =>
+      new Retirement({ ...files, pid: 1, supervision: undefined, logger: silentLogger });
+    const ignore = (id: string) => ignoreSuccessor(files as unknown as Cluster, [1], id);
+    start().store({ clusterId: NEW, address: 'db3:1' });
+    return { path, start, ignore };
+  }
+
+  it('starts again only if it is told to ignore its own successor', () => {
+    const { start, ignore } = setUp();
+    expect(start).toThrow(expect.objectContaining({ code: 'OMNIKV_CLUSTER_REPLACED', exit: 78 }));
+    expect(() => ignore('bbbb')).toThrow(/32 hexadecimal digits/);
+    ignore(OLD);
+    expect(start).toThrow(/has retired/);
+    ignore(NEW);
+    expect(start().ignored).toEqual([OLD, NEW]);
+  });
+
+  it('stays stopped if its file is damaged', () => {
+    const { path, start } = setUp();
+    writeFileSync(path, '{"retiredF');
+    expect(start).toThrow(expect.objectContaining({ code: 'OMNIKV_CORRUPT_DATA' }));
+  });
+});
+
+describe('the time with and without a quorum', () => {
+  function setUp() {
+    const clock = new ManualScheduler();
+    const node = { isHappy: false, isPeerHappy: false, suspendedMs: 0 };
+    const status = () => {
+      const peers = [{ lastReply: { isHappy: node.isPeerHappy } }];
+      return { role: 'follower', election: { isHappy: node.isHappy }, peers };
+    };
+    const watch = new QuorumWatch({
+      status: status as unknown as QuorumWatchOptions['status'],
+      clock,
+      wallMs: () => clock.nowMs() + node.suspendedMs,
+      electionMs: 10_000,
+    });
+    const run = (seconds: number, changes: Partial<typeof node>): void => {
+      Object.assign(node, changes);
+      for (let second = 0; second < seconds; second++) {
+        clock.sleep(1_000);
+        watch.onTick();
+      }
+    };
+    return { watch, run };
+  }
+
+  it('is counted from the start, and then from the last leader', () => {
+    const { watch, run } = setUp();
+    run(3, {});
+    expect([watch.withoutQuorum, watch.steadyForMs]).toEqual([
+      { forMs: 3_000, isSinceStart: true },
+      0,
+    ]);
+    run(3, { isHappy: true });
+    expect(watch.withoutQuorum).toBeUndefined();
+    run(20, { isHappy: false });
+    expect([watch.withoutQuorum, watch.steadyForMs]).toEqual([
+      { forMs: 20_000, isSinceStart: false },
+      0,
+    ]);
+  });
+
+  it.each([
+    ['an election', 5, { isHappy: false }, 20_000],
+    ['a cut that a peer bridges', 30, { isHappy: false, isPeerHappy: true }, 45_000],
+    ['an outage', 30, { isHappy: false }, 5_000],
+    ['a suspended host', 0, { suspendedMs: 3_600_000 }, 5_000],
+  ])('has the right length after %s', (_, seconds, changes, steadyForMs) => {
+    const { watch, run } = setUp();
+    run(10, { isHappy: true });
+    run(seconds, changes);
+    run(6, { isHappy: true });
+    expect(watch.steadyForMs).toBe(steadyForMs);
+  });
+});
