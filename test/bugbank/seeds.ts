@@ -119,6 +119,8 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [216, 3502n],
   [219, 5501n],
   [220, 646117701n],
+  [255, 5001n],
+  [256, 5001n],
   [265, 8501n],
   [266, 8501n],
 ]);

@@ -1,13 +1,14 @@
-/** An S3 server on loopback. It is SeaweedFS, whose program `weed` must be on the PATH. */
+/** An S3 server on loopback or on a test host. It is SeaweedFS, whose program `weed` must be on the PATH. */
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { execa, type ResultPromise } from 'execa';
-import { vi } from 'vitest';
+import { onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import type { Host } from './hosts.js';
 import { until } from './until.js';
 
 export const S3_KEYS = { accessKey: 'test-access-key', secretKey: 'test-secret-key' };
@@ -35,6 +36,50 @@ export function useS3Endpoint(endpoint: string): void {
   for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
 }
 
+function writeIdentities(directory: string): void {
+  const identities = [{ name: 'test', credentials: [S3_KEYS], actions: ['Admin'] }];
+  writeFileSync(join(directory, 's3.json'), JSON.stringify({ identities }));
+}
+
+function weedArguments(host: string, ports: readonly number[], directory: string): string[] {
+  return [
+    '-logtostderr',
+    'server',
+    ...PORT_FLAGS.map((flag, at) => `${flag}=${ports[at]}`),
+    `-ip=${host}`,
+    `-ip.bind=${host}`,
+    `-dir=${directory}`,
+    '-master.telemetry=false',
+    '-master.peers=none',
+    '-master.volumeSizeLimitMB=256',
+    '-volume.max=32',
+    '-filer.localSocket=filer.sock',
+    '-s3',
+    '-s3.config=s3.json',
+    '-s3.localSocket=s3.sock',
+    '-s3.port.iceberg=0',
+  ];
+}
+
+const CREATE_BUCKET = `
+const s3 = require('node:module').createRequire(process.argv[1])('@aws-sdk/client-s3');
+const client = new s3.S3Client({ endpoint: process.env.AWS_ENDPOINT_URL, forcePathStyle: true });
+const Bucket = '${BUCKET}';
+client.send(new s3.CreateBucketCommand({ Bucket })).catch(() => undefined)
+  .then(() => client.send(new s3.PutObjectCommand({ Bucket, Key: 'ready', Body: 'yes' })));`;
+
+/** Starts a server on a test host. Until the test ends, the programs of all hosts use it. */
+export async function startS3OnHost(host: Host): Promise<void> {
+  const ports = PORT_FLAGS.map((_, at) => 8_333 + at);
+  useS3Endpoint(`http://${host.address}:${ports[0]}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  writeIdentities(host.disk);
+  const { child } = host.spawn(['weed', ...weedArguments(host.address, ports, host.directory)]);
+  for (const stream of [child.stdout, child.stderr]) stream?.resume();
+  const command = [process.execPath, '-e', CREATE_BUCKET, import.meta.filename];
+  await until(async () => (await host.exec(command)).status === 0, 'SeaweedFS to start', 180_000);
+}
+
 export class S3Server {
   readonly endpoint: string;
   readonly client: S3Client;
@@ -48,8 +93,7 @@ export class S3Server {
     useS3Endpoint(this.endpoint);
     vi.stubEnv('AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED', 'true');
     this.client = new S3Client({ endpoint: this.endpoint, forcePathStyle: true });
-    const identities = [{ name: 'test', credentials: [S3_KEYS], actions: ['Admin'] }];
-    writeFileSync(join(this.#directory, 's3.json'), JSON.stringify({ identities }));
+    writeIdentities(this.#directory);
   }
 
   static async create(): Promise<S3Server> {
@@ -59,23 +103,8 @@ export class S3Server {
 
   /** Resolves when `BUCKET` accepts objects. The data of an earlier run stays. */
   async start(): Promise<void> {
-    const flags = [
-      ...PORT_FLAGS.map((flag, at) => `${flag}=${this.#ports[at]}`),
-      `-ip=${HOST}`,
-      `-ip.bind=${HOST}`,
-      `-dir=${this.#directory}`,
-      '-master.telemetry=false',
-      '-master.peers=none',
-      '-master.volumeSizeLimitMB=256',
-      '-volume.max=32',
-      '-filer.localSocket=filer.sock',
-      '-s3',
-      '-s3.config=s3.json',
-      '-s3.localSocket=s3.sock',
-      '-s3.port.iceberg=0',
-    ];
     const options = { cwd: this.#directory, reject: false, stdio: 'ignore' } as const;
-    this.#process = execa('weed', ['-logtostderr', 'server', ...flags], options);
+    this.#process = execa('weed', weedArguments(HOST, this.#ports, this.#directory), options);
     await until(async () => {
       await this.client.send(new CreateBucketCommand({ Bucket: BUCKET })).catch(() => undefined);
       const put = new PutObjectCommand({ Bucket: BUCKET, Key: 'ready', Body: 'yes' });

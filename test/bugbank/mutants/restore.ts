@@ -16,6 +16,7 @@ import type * as Retired from '../../../src/core/runtime/server/succession/retir
 import type * as Successions from '../../../src/core/runtime/server/succession/succession.js';
 import type * as Compare from '../../../src/core/tools/archive/model/compare-survivor.js';
 import type * as Restored from '../../../src/core/tools/backup/restored-state.js';
+import { FIRST_ARCHIVER_SEED } from '../../../src/core/tools/simulator/base/plan.js';
 import type * as Worlds from '../../runtime/server/succession-world.js';
 import type * as Lab from '../../support/lab-status.js';
 import type { Load, Mutant } from '../mutant.js';
@@ -27,7 +28,8 @@ const SUCCESSION = 'src/core/runtime/server/succession/succession.ts';
 const RETIREMENT = 'src/core/runtime/server/succession/retirement.ts';
 const TLS = 'src/core/io/transport/tls/tls-context.ts';
 const RESTORED = 'src/core/tools/backup/restored-state.ts';
-const unseenBySimulator = 'the simulator runs one cluster, without restores, TLS or status reports';
+const unseenBySimulator =
+  'the simulator runs one cluster, without successors, TLS or status reports';
 
 /** The archive has the entries 1, 2 and 3, and the survivor knows only the first to be decided. */
 async function expectArchiveToWin(load: Load, checksums: readonly number[]): Promise<void> {
@@ -79,7 +81,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     edits: [
       { file: COMPARE, find: "hasLastEntry ? 'survivor' : 'archive'", replace: "'survivor'" },
     ],
-    unseenBySimulator,
+    firstSeed: FIRST_ARCHIVER_SEED,
     kill: (load) => expectArchiveToWin(load, [1, 2]),
   },
   {
@@ -87,7 +89,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     title: "a deposed leader's longer log wins, although its end was never chosen",
     takenFrom: 'rule Y17',
     edits: [{ file: COMPARE, find: 'if (at >= 0) {', replace: 'if (at === 0) {' }],
-    unseenBySimulator,
+    firstSeed: FIRST_ARCHIVER_SEED,
     kill: (load) => expectArchiveToWin(load, [1, 7, 8, 9]),
   },
   {

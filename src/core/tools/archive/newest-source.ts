@@ -1,13 +1,10 @@
 /** Compares the data of surviving nodes with an archive, so that a restore takes the newest (Y17). */
 
-import { crc32 } from '../../base/codec/checksum.js';
 import { OmnikvError } from '../../base/errors.js';
 import { newestOf, readLogEnd, type StoppedNode } from '../backup/node-source.js';
-import { compareSurvivor, type LogEnd } from './model/compare-survivor.js';
-import type { Range } from './model/contents.js';
 import { latestPlace } from './model/plan-restore.js';
 import type { Catalog } from './read/catalog.js';
-import { readEntries } from './read/read-entries.js';
+import { compareLog } from './read/compare-log.js';
 import { runTask } from './real-store.js';
 
 /** Where the log of one source ends. */
@@ -36,9 +33,8 @@ export async function findNewestSource(
   nodes: readonly StoppedNode[],
 ): Promise<NewestSource> {
   const { location } = catalog.store;
-  // This throws unless the archive can restore its latest state.
-  latestPlace(catalog.contents);
-  const range = catalog.contents.ranges.at(-1)!;
+  const { idx: endIdx } = latestPlace(catalog.contents);
+  const timeMs = catalog.contents.ranges.at(-1)!.toMs;
   const ends: SourceEnd[] = [];
   const newer: StoppedNode[] = [];
   for (const node of nodes) {
@@ -49,7 +45,7 @@ export async function findNewestSource(
       });
     }
     const log = await readLogEnd(node);
-    const result = compareSurvivor(log, await readShared(catalog, range, log), range.toIdx);
+    const result = await runTask(compareLog(catalog, log));
     if (result.kind === 'conflict') {
       const message = `${location} and ${path} have different decided entries at index ${result.idx}, so one of them comes from a copy of the cluster`;
       throw new OmnikvError('OMNIKV_USAGE', message, {
@@ -60,16 +56,6 @@ export async function findNewestSource(
     ends.push({ path, endIdx: state.acceptedIdx, timeMs: log.timeMs, isCompared });
     if (result.kind === 'survivor') newer.push(node);
   }
-  ends.push({ path: location, endIdx: range.toIdx, timeMs: range.toMs, isCompared: true });
+  ends.push({ path: location, endIdx, timeMs, isCompared: true });
   return { ends, survivor: newer.length === 0 ? undefined : newestOf(newer) };
-}
-
-/** Reads the entries of the archive's latest range at the indices that `log` has too. */
-async function readShared(catalog: Catalog, range: Range, log: LogEnd): Promise<LogEnd> {
-  const fromIdx = Math.max(range.fromIdx, log.fromIdx);
-  const toIdx = Math.min(range.toIdx, log.fromIdx + log.checksums.length);
-  const checksums: number[] = [];
-  const from = { history: range.history, idx: fromIdx };
-  await runTask(readEntries(catalog, from, toIdx, (entry) => void checksums.push(crc32(entry))));
-  return { fromIdx, checksums };
 }

@@ -5,14 +5,18 @@
  * - Invariant 47: a reported window can be restored, unless the store was damaged after its last
  *   check. Once the faults have ended, so can the latest state.
  * - Invariant 48: an archiver that returns within the nodes' bound has no gap.
+ * - Invariant 56: a restore from a survivor and the archive has every entry that either knows to be
+ *   decided.
  */
 
+import { crc32 } from '../../../base/codec/checksum.js';
 import { errorIdOf, reasonOf } from '../../../base/errors.js';
 import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
 import { numberOf } from '../../archive/model/names.js';
-import type { Moment } from '../../archive/model/plan-restore.js';
+import { latestPlace, type Moment } from '../../archive/model/plan-restore.js';
 import type { Task } from '../../archive/model/ports.js';
 import { Catalog } from '../../archive/read/catalog.js';
+import { compareLog } from '../../archive/read/compare-log.js';
 import { placeTime } from '../../archive/read/place-time.js';
 import { replayMoment, replayTo } from '../../archive/read/replay.js';
 import type { ArchiveEvent } from '../../archive/write/context.js';
@@ -92,6 +96,7 @@ export class ArchiveRun {
       // In a pause, the reports catch up with the end of the log.
       if (step % 40 < 25) cluster.write();
       if (prng.chance(0.15)) world.spawn(this.#checkRestore());
+      if (step % 10 === 9) this.#checkSurvivor(prng.split(`survivor ${step}`));
       if (faults.length > 0 && prng.chance(0.07)) this.#inject(prng.pick(faults));
     }
     const latest = requireRestore('the latest state', () => world.restore({ kind: 'latest' }));
@@ -197,6 +202,32 @@ export class ArchiveRun {
       if (!isRight) throw new InvariantViolation(46, what);
       this.#options.onMark?.('archive restored');
       if (logs.some(({ form }) => form === 'merged')) this.#options.onMark?.('archive merged');
+    } catch (error) {
+      if (errorIdOf(error) === undefined) throw error;
+    }
+  }
+
+  /** The survivor was cut off some entries ago, and may since have accepted others that were never chosen. */
+  #checkSurvivor(prng: Prng): void {
+    // After a rollback, the archive and the cluster have decided different entries.
+    if (this.#met.has('rollback')) return;
+    const { log } = this.#world.cluster;
+    const before = (idx: number): number => Math.max(0, idx - prng.int(0, prng.pick([3, 30])));
+    const chosenIdx = before(log.length);
+    const decidedIdx = before(chosenIdx);
+    const fromIdx = before(decidedIdx);
+    const checksums = [
+      ...log.slice(fromIdx, chosenIdx).map((entry) => crc32(entry)),
+      ...Array.from({ length: prng.pick([0, 2, 40]) }, () => prng.next()),
+    ];
+    try {
+      const catalog = this.#world.catalog();
+      const archivedIdx = latestPlace(catalog.contents).idx;
+      const { kind } = atOnce(compareLog(catalog, { fromIdx, decidedIdx, checksums }));
+      const restoredIdx = { survivor: chosenIdx, archive: archivedIdx, conflict: -1 }[kind];
+      const what = `a survivor with ${chosenIdx} chosen entries and an archive with ${archivedIdx}`;
+      if (restoredIdx < Math.max(decidedIdx, archivedIdx))
+        throw new InvariantViolation(56, `the comparison of ${what} results in "${kind}"`);
     } catch (error) {
       if (errorIdOf(error) === undefined) throw error;
     }

@@ -65,6 +65,10 @@ export class PlayedCluster {
     return 2 * FIRST_WALL_MS + Math.floor(this.#queue.nowUs / 1_000);
   }
 
+  get log(): readonly Uint8Array[] {
+    return this.#log;
+  }
+
   /** Decides an entry with the time, and the writes that follow it. */
   write(): void {
     const { appliedIdx: idx } = this.stateMachine;

@@ -59,6 +59,7 @@ export const INVARIANTS = {
   53: 'a transaction or function takes effect whole, in order, and as its reply says',
   54: 'a gateway answers every command, and nothing fails in it without a cause',
   55: 'a read waits for only some of the peers for at most one tick',
+  56: 'a restore from a survivor and an archive has every entry that either knows to be decided',
   57: 'a preferred node takes over no more often than its doubling wait allows',
   59: 'no assertion fails, not even one whose failure is contained',
 } as const;

@@ -1,0 +1,20 @@
+/** Compares the log of a surviving node with the latest range of an archive (Y17). */
+
+import { crc32 } from '../../../base/codec/checksum.js';
+import { compareSurvivor, type Comparison, type SurvivorLog } from '../model/compare-survivor.js';
+import { latestPlace } from '../model/plan-restore.js';
+import type { Task } from '../model/ports.js';
+import type { Catalog } from './catalog.js';
+import { readEntries } from './read-entries.js';
+
+/** Reads only the entries that the node has too. Throws unless the latest state can be restored. */
+export function* compareLog(catalog: Catalog, log: SurvivorLog): Task<Comparison> {
+  const { history, idx: archivedIdx } = latestPlace(catalog.contents);
+  const fromIdx = Math.max(catalog.contents.ranges.at(-1)!.fromIdx, log.fromIdx);
+  const toIdx = Math.min(archivedIdx, log.fromIdx + log.checksums.length);
+  const checksums: number[] = [];
+  yield* readEntries(catalog, { history, idx: fromIdx }, toIdx, (entry) => {
+    checksums.push(crc32(entry));
+  });
+  return compareSurvivor(log, { fromIdx, checksums }, archivedIdx);
+}
