@@ -91,6 +91,7 @@ async function compare(...survivors: Survivor[]) {
 it.each<[string, string, Survivor, boolean]>([
   ['the archive', 'was cut off', { decided: 15 }, true],
   ['the archive', 'lacks only the last entry', { decided: 19 }, true],
+  ['the archive', 'has never held any data', { decided: 0 }, false],
   ['the survivor', 'has the same log', { decided: 20 }, true],
   ['the survivor', 'has later entries', { decided: 30, compacted: 12 }, true],
   ['the survivor', 'has the last entry as undecided', { decided: 15, accepted: 25 }, true],
