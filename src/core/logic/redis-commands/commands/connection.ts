@@ -8,10 +8,10 @@ import type { Reply } from '../model/reply.js';
 const PONG: Reply = { kind: 'status', text: 'PONG' };
 
 export const CONNECTION_COMMANDS: readonly Command[] = [
-  readCommand('ping', -1, ping, { keys: NO_KEYS }),
+  readCommand('ping', -1, ping, { keys: NO_KEYS, hints: ['fast'] }),
   // ECHO message
-  readCommand('echo', 2, (args) => args.next(), { keys: NO_KEYS }),
-  readCommand('time', 1, time, { keys: NO_KEYS }),
+  readCommand('echo', 2, (args) => args.next(), { keys: NO_KEYS, hints: ['fast'] }),
+  readCommand('time', 1, time, { keys: NO_KEYS, hints: ['fast'] }),
 ];
 
 /** PING [message] */

@@ -52,6 +52,7 @@ export const HASH_EXPIRY_COMMANDS: readonly Command[] = [
     -5,
     (args, context) =>
       changeTtls(context, hashKeyOf(args, context), lastFieldsOf(args), undefined).codes,
+    { hints: ['fast', 'RW update'] },
   ),
   ttlCommand('httl', SECONDS),
   ttlCommand('hpttl', MILLISECONDS),
@@ -63,44 +64,55 @@ export const HASH_EXPIRY_COMMANDS: readonly Command[] = [
     -5,
     (args, context) =>
       changeTtls(context, hashKeyOf(args, context), lastFieldsOf(args), PASSED).values,
+    { hints: ['fast', 'RW access delete'] },
   ),
-  writeCommand('hgetex', -5, getAndExpire),
-  writeCommand('hsetex', -6, setAndExpire),
+  writeCommand('hgetex', -5, getAndExpire, { hints: ['fast'] }),
+  writeCommand('hsetex', -6, setAndExpire, { hints: ['fast', 'denyoom', 'RW update'] }),
 ];
 
 /** HEXPIRE key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...], and its relatives */
 function expireCommand(name: string, format: TimeFormat): Command {
-  return writeCommand(name, -6, (args, context) => {
-    const key = hashKeyOf(args, context);
-    const ttl = fieldTtlOf(args.next(), format, context.wallMs, name);
-    const conditions = new Set<string>();
-    const fields = fieldsAmongOptions(args, {
-      readCount() {
-        if (args.left < 2)
-          throw invalid('FIELDS requires at least numfields and one field argument');
-        return integerFrom(1, args.next(), 'ERR Parameter `numFields` should be greater than 0');
-      },
-      readOption(option) {
-        conditions.add(option);
-        return CONDITIONS.includes(option);
-      },
-    });
-    if (conditions.size > 1) throw invalid('Multiple condition flags specified');
-    return changeTtls(context, key, fields, ttl, conditions.size > 0 ? conditions : undefined)
-      .codes;
-  });
+  return writeCommand(
+    name,
+    -6,
+    (args, context) => {
+      const key = hashKeyOf(args, context);
+      const ttl = fieldTtlOf(args.next(), format, context.wallMs, name);
+      const conditions = new Set<string>();
+      const fields = fieldsAmongOptions(args, {
+        readCount() {
+          if (args.left < 2)
+            throw invalid('FIELDS requires at least numfields and one field argument');
+          return integerFrom(1, args.next(), 'ERR Parameter `numFields` should be greater than 0');
+        },
+        readOption(option) {
+          conditions.add(option);
+          return CONDITIONS.includes(option);
+        },
+      });
+      if (conditions.size > 1) throw invalid('Multiple condition flags specified');
+      return changeTtls(context, key, fields, ttl, conditions.size > 0 ? conditions : undefined)
+        .codes;
+    },
+    { hints: ['fast', 'RW update'] },
+  );
 }
 
 /** HTTL key FIELDS numfields field [field ...], and its relatives */
 function ttlCommand(name: string, format: TimeFormat): Command {
-  return readCommand(name, -5, (args, context) => {
-    const key = hashKeyOf(args, context);
-    return lastFieldsOf(args).map((field) => {
-      if (valueOf(context, key, field) === undefined) return NO_FIELD;
-      const ttl = context.db.ttl(key, field);
-      return ttl === undefined ? NO_TTL : Math.ceil(timeOf(ttl, format, context.wallMs));
-    });
-  });
+  return readCommand(
+    name,
+    -5,
+    (args, context) => {
+      const key = hashKeyOf(args, context);
+      return lastFieldsOf(args).map((field) => {
+        if (valueOf(context, key, field) === undefined) return NO_FIELD;
+        const ttl = context.db.ttl(key, field);
+        return ttl === undefined ? NO_TTL : Math.ceil(timeOf(ttl, format, context.wallMs));
+      });
+    },
+    { hints: ['fast'] },
+  );
 }
 
 /** HGETEX key [EX s | PX ms | EXAT s | PXAT ms | PERSIST] FIELDS numfields field [field ...] */

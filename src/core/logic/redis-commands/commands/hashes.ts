@@ -28,31 +28,46 @@ const PACKED_FIELD_WORK = 50;
 
 export const HASH_COMMANDS: readonly Command[] = [
   // HSET key field value [field value ...]
-  writeCommand('hset', -4, (args, context) => putAll(args, context, 'hset')),
-  // HMSET key field value [field value ...]
-  writeCommand('hmset', -4, (args, context) => {
-    putAll(args, context, 'hmset');
-    return OK;
+  writeCommand('hset', -4, (args, context) => putAll(args, context, 'hset'), {
+    hints: ['fast', 'denyoom', 'RW update'],
   }),
-  writeCommand('hsetnx', 4, putIfAbsent),
-  writeCommand('hdel', -3, remove),
-  writeCommand('hincrby', 4, increment),
-  writeCommand('hincrbyfloat', 4, incrementByFloat),
+  // HMSET key field value [field value ...]
+  writeCommand(
+    'hmset',
+    -4,
+    (args, context) => {
+      putAll(args, context, 'hmset');
+      return OK;
+    },
+    { hints: ['fast', 'denyoom', 'RW update'] },
+  ),
+  writeCommand('hsetnx', 4, putIfAbsent, { hints: ['fast', 'denyoom', 'RW insert'] }),
+  writeCommand('hdel', -3, remove, { hints: ['fast', 'RW delete'] }),
+  writeCommand('hincrby', 4, increment, { hints: ['fast', 'denyoom'] }),
+  writeCommand('hincrbyfloat', 4, incrementByFloat, { hints: ['fast', 'denyoom'] }),
   // HGET key field
-  readCommand('hget', 3, (args, context) => valueOf(context, args.next(), args.next()) ?? null),
+  readCommand('hget', 3, (args, context) => valueOf(context, args.next(), args.next()) ?? null, {
+    hints: ['fast'],
+  }),
   // HEXISTS key field
-  readCommand('hexists', 3, (args, context) =>
-    Number(valueOf(context, args.next(), args.next()) !== undefined),
+  readCommand(
+    'hexists',
+    3,
+    (args, context) => Number(valueOf(context, args.next(), args.next()) !== undefined),
+    { hints: ['fast', 'RO'] },
   ),
   // HSTRLEN key field
   readCommand(
     'hstrlen',
     3,
     (args, context) => valueOf(context, args.next(), args.next())?.length ?? 0,
+    { hints: ['fast', 'RO'] },
   ),
-  readCommand('hmget', -3, getMany),
+  readCommand('hmget', -3, getMany, { hints: ['fast'] }),
   // HLEN key
-  readCommand('hlen', 2, (args, { db }) => db.collection(args.next(), 'hash')?.size ?? 0),
+  readCommand('hlen', 2, (args, { db }) => db.collection(args.next(), 'hash')?.size ?? 0, {
+    hints: ['fast', 'RO'],
+  }),
   readCommand('hgetall', 2, getAll),
   // HKEYS key
   readCommand('hkeys', 2, (args, context) => column(context, args.next(), 0)),

@@ -205,8 +205,11 @@ function recordSubscribers(args: ArgumentCursor, context: Context): Reply {
 }
 
 export const PUBSUB_COMMANDS: readonly Command[] = [
-  writeCommand('publish', 3, publish, { keys: NO_KEYS, countsSubscribers: true }),
-  writeCommand('spublish', 3, publishToShard, { countsSubscribers: true }),
+  writeCommand('publish', 3, publish, { keys: NO_KEYS, countsSubscribers: true, hints: ['fast'] }),
+  writeCommand('spublish', 3, publishToShard, {
+    countsSubscribers: true,
+    hints: ['fast', 'not_key'],
+  }),
   readCommand('pubsub', -2, describe, {
     keys: NO_KEYS,
     countsSubscribers: true,

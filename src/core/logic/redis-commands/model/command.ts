@@ -18,6 +18,19 @@ import type { StringValue } from '../../kv/model/paged-string.js';
 /** A command's name, followed by its arguments. */
 export type Arguments = readonly ByteString[];
 
+/**
+ * What COMMAND INFO says about a command, although omnikv itself does not use it: flags, categories
+ * besides those of its group, and the flags of its keys. If the other keys differ from the first, their
+ * flags follow. A command without hints gets cautious defaults, and a test compares all with Redis.
+ */
+export type Hint =
+  | 'fast'
+  | 'denyoom'
+  | `@${'admin' | 'dangerous' | 'connection' | 'set' | 'sortedset' | 'list'}`
+  | `${'RO' | 'RW' | 'OW' | 'RM'}${'' | ' access'}${'' | ' insert' | ' update' | ' delete'}`
+  | 'RW access update variable_flags'
+  | 'not_key';
+
 export interface CommandSignature {
   /** The name in lower case. */
   readonly name: string;
@@ -27,6 +40,9 @@ export interface CommandSignature {
   readonly subcommands?: Readonly<Record<string, number>>;
   /** The feature of Redis that the other subcommands belong to, for their error. */
   readonly lacks?: string;
+  /** The hints of the command, or of its subcommands unless they have their own. */
+  readonly hints?: readonly Hint[];
+  readonly subcommandHints?: Readonly<Record<string, readonly Hint[] | undefined>>;
 }
 
 /** Where COMMAND INFO says that the keys are. A negative `last` counts from the end. */

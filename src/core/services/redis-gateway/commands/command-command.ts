@@ -8,8 +8,7 @@ import { Glob } from '../../../logic/redis-commands/model/glob.js';
 import { errorReply, type Reply } from '../../../logic/redis-commands/model/reply.js';
 import { MAX_GATEWAY_REPLY_BYTES, MAX_REDIS_REPLY_BYTES } from '../../../base/limits.js';
 import { describe, replyOf, statusSet, type Description } from '../description/description.js';
-import { keyFlagsOf, type KeyFlags } from '../description/hints.js';
-import { keysOf } from '../description/key-specs.js';
+import { keyFlagsOf, keysOf, type KeyFlags } from '../description/key-specs.js';
 import { Encoded, type Answer } from '../model/connection.js';
 import { encodeReply } from '../model/encode-reply.js';
 import { MatchMeter } from '../model/match-meter.js';
@@ -89,7 +88,7 @@ function findKeys(
   }
   if (command === undefined) throw new CommandError('ERR Invalid command specified');
   const { arity, keys: positions, movableKeys, flags } = command;
-  const hasChannels = keyFlagsOf(command.name, command.isRead).first.includes('not_key');
+  const hasChannels = keyFlagsOf(command).first.includes('not_key');
   if ((positions[0] === 0 && movableKeys === undefined) || hasChannels) {
     throw new CommandError('ERR The command has no key arguments');
   }
@@ -108,14 +107,14 @@ function getKeys(args: Arguments, client: ClientState): Reply {
 /** The flags are those of the key specifications, whatever options the command has. */
 function getKeysAndFlags(args: Arguments, client: ClientState): Reply {
   const { command, keys } = findKeys(args, client);
-  const { first, others = first } = keyFlagsOf(command.name, command.isRead);
+  const { first, others = first } = keyFlagsOf(command);
   const setOf = (flags: KeyFlags): Reply =>
     statusSet(flags.filter((flag) => flag !== 'variable_flags'));
   const [ofFirst, ofOthers] = [setOf(first), setOf(others)];
   return keys.map((key, at) => [key, at === 0 ? ofFirst : ofOthers]);
 }
 
-export const COMMAND_COMMAND: GatewayCommand = withSubcommands(
+const SUBCOMMANDS = withSubcommands(
   'command',
   {
     count: { arity: 2, run: (_args, { gateway }) => gateway.commands.length },
@@ -127,3 +126,5 @@ export const COMMAND_COMMAND: GatewayCommand = withSubcommands(
   },
   describeCommands,
 );
+
+export const COMMAND_COMMAND: GatewayCommand = { ...SUBCOMMANDS, hints: ['@connection'] };

@@ -129,7 +129,7 @@ function failure(name: string, reason: string): Reply {
 }
 
 export const CONFIG_COMMAND: GatewayCommand = withSubcommands('config', {
-  get: { arity: -3, usage: '<pattern> ...', run: get },
-  set: { arity: -4, usage: '<name> <value> ...', run: set },
-  resetstat: { arity: 2, run: resetTotals },
+  get: { arity: -3, usage: '<pattern> ...', hints: ['@admin'], run: get },
+  set: { arity: -4, usage: '<name> <value> ...', hints: ['@admin'], run: set },
+  resetstat: { arity: 2, hints: ['@admin'], run: resetTotals },
 });

@@ -25,20 +25,44 @@ const kind = 'connection';
 
 /** Redis rejects these inside MULTI, whatever they would do. */
 function missing(name: string, feature: string): GatewayCommand {
-  return { kind, name, arity: -1, inMulti: 'rejected', run: () => unsupported(feature) };
+  return {
+    kind,
+    name,
+    arity: -1,
+    inMulti: 'rejected',
+    hints: ['@admin'],
+    run: () => unsupported(feature),
+  };
 }
 
 export const SERVER_COMMANDS: readonly GatewayCommand[] = [
-  { kind, name: 'info', arity: -1, run: info },
+  { kind, name: 'info', arity: -1, hints: ['@dangerous'], run: info },
   { kind, name: 'time', arity: 1, inMulti: 'atLeader', run: time },
-  { kind, name: 'monitor', arity: 1, inMulti: 'rejected', redact: () => undefined, run: monitor },
-  { kind, name: 'role', arity: 1, run: () => ['master', 0, []] },
+  {
+    kind,
+    name: 'monitor',
+    arity: 1,
+    hints: ['@admin'],
+    inMulti: 'rejected',
+    redact: () => undefined,
+    run: monitor,
+  },
+  { kind, name: 'role', arity: 1, hints: ['fast', '@admin'], run: () => ['master', 0, []] },
   // Every acknowledged write is in the log, so the data is always saved.
-  { kind, name: 'lastsave', arity: 1, run: () => Math.floor(epochMs() / 1_000) },
-  { ...withSubcommands('module', { list: { arity: 2, run: () => [] } }), lacks: 'modules' },
+  {
+    kind,
+    name: 'lastsave',
+    arity: 1,
+    hints: ['fast', '@admin'],
+    run: () => Math.floor(epochMs() / 1_000),
+  },
+  {
+    ...withSubcommands('module', { list: { arity: 2, hints: ['@admin'], run: () => [] } }),
+    lacks: 'modules',
+  },
   {
     // Redis gives this reply while its latency monitor is off, as it is by default.
-    ...withSubcommands('latency', { latest: { arity: 2, run: () => [] } }),
+    ...withSubcommands('latency', { latest: { arity: 2, hints: ['@admin'], run: () => [] } }),
     lacks: 'the latency monitor; use SLOWLOG and omnikv metrics',
   },
   ...WAIT_COMMANDS,

@@ -1,3 +1,4 @@
+import type { Hint } from '../../../logic/redis-commands/model/command.js';
 import { errorReply, type Reply } from '../../../logic/redis-commands/model/reply.js';
 import type { GatewayCommand } from './client-state.js';
 
@@ -6,6 +7,7 @@ interface Subcommand {
   readonly arity: number;
   /** The arguments, as HELP shows them. */
   readonly usage?: string;
+  readonly hints?: readonly Hint[];
   readonly run: GatewayCommand['run'];
 }
 
@@ -32,6 +34,9 @@ export function withSubcommands(
     name,
     arity: bare === undefined ? -2 : -1,
     subcommands: Object.fromEntries(Object.entries(all).map(([word, { arity }]) => [word, arity])),
+    subcommandHints: Object.fromEntries(
+      Object.entries(all).map(([word, { hints }]) => [word, hints]),
+    ),
     run(args, client) {
       const [, word] = args;
       return word === undefined ? bare!(args, client) : all[word.toLowerCase()]!.run(args, client);

@@ -70,6 +70,7 @@ function commandsOf(kind: TopicKind, prefix: string): GatewayCommand[] {
     isAllowedWhileSubscribed: true,
     inMulti: 'rejected',
     keys: kind === 'shard' ? ALL_KEYS : NO_KEYS,
+    hints: ['not_key'],
   } as const;
   return [
     {

@@ -12,8 +12,8 @@ import type { NodeStatus } from '../../../logic/wire/node-status.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
 
 export const WAIT_COMMANDS: readonly GatewayCommand[] = [
-  { kind: 'connection', name: 'wait', arity: 3, run: wait },
-  { kind: 'connection', name: 'waitaof', arity: 4, run: waitForDisks },
+  { kind: 'connection', name: 'wait', arity: 3, hints: ['@connection'], run: wait },
+  { kind: 'connection', name: 'waitaof', arity: 4, hints: ['@connection'], run: waitForDisks },
 ];
 
 /** WAIT numreplicas timeout */

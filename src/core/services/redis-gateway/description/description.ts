@@ -5,10 +5,9 @@ import {
   COMMAND_GROUPS,
   type Grouped,
 } from '../../../logic/redis-commands/model/command-groups.js';
-import { NO_KEYS } from '../../../logic/redis-commands/model/command.js';
+import { NO_KEYS, type Hint } from '../../../logic/redis-commands/model/command.js';
 import { mapOf, type Reply } from '../../../logic/redis-commands/model/reply.js';
 import type { Command } from '../pipeline/command-table.js';
-import { extraCategoriesOf, FAST, NEEDS_MEMORY } from './hints.js';
 import { keySpecsOf, type KeyLayout, type KeySpec, type Search } from './key-specs.js';
 
 export interface Description extends KeyLayout {
@@ -37,12 +36,13 @@ export function describe(row: Row): Description {
 }
 
 function describeEmpty(name: string, arity: number): Description {
-  const layout = { isRead: true, keys: NO_KEYS, movableKeys: undefined };
+  const layout = { isRead: true, keys: NO_KEYS, movableKeys: undefined, hints: [] };
   return { name, arity, ...layout, flags: [], categories: ['slow'], subcommands: [] };
 }
 
 function describeLeaf(row: Row, name: string, arity: number): Description {
-  const flags = flagsOf(row, name);
+  const hints = hintsOf(row, name);
+  const flags = flagsOf(row, name, hints);
   const has = (flag: string): boolean => flags.includes(flag);
   const { category } = COMMAND_GROUPS[row.group];
   const categories = namesOfTrue({
@@ -59,13 +59,26 @@ function describeLeaf(row: Row, name: string, arity: number): Description {
     isRead: row.kind !== 'data' || row.access === 'read',
     keys: row.keys ?? NO_KEYS,
     movableKeys: row.kind === 'data' ? row.movableKeys : undefined,
+    hints,
     flags,
-    categories: [...categories, ...extraCategoriesOf(name)],
+    categories: [...categories, ...extraCategoriesOf(hints)],
     subcommands: [],
   };
 }
 
-function flagsOf(row: Row, name: string): string[] {
+/** A gateway's command that replaces one of the leader has the same hints. */
+function hintsOf(row: Row, name: string): readonly Hint[] {
+  const [, word = ''] = name.split('|');
+  return row.subcommandHints?.[word] ?? row.hints ?? findCommand(row.name)?.hints ?? [];
+}
+
+/** Redis calls every administrative command dangerous. */
+function extraCategoriesOf(hints: readonly Hint[]): string[] {
+  const categories = hints.filter((hint) => hint.startsWith('@')).map((hint) => hint.slice(1));
+  return hints.includes('@admin') ? [...categories, 'dangerous'] : categories;
+}
+
+function flagsOf(row: Row, name: string, hints: readonly Hint[]): string[] {
   const data = row.kind === 'data' ? row : undefined;
   const local = row.kind === 'connection' ? row : undefined;
   const atLeader = findCommand(row.name);
@@ -74,11 +87,11 @@ function flagsOf(row: Row, name: string): string[] {
   return namesOfTrue({
     write: access === 'write' || data?.readingSubcommands?.includes(name.split('|')[1]!) === false,
     readonly: access === 'read',
-    denyoom: NEEDS_MEMORY.has(name),
+    denyoom: hints.includes('denyoom'),
     pubsub: row.group === 'pubSub',
     noscript: atLeader === undefined || atLeader.isBannedInScripts === true,
     blocking: data?.mayBlock === true,
-    fast: FAST.has(name),
+    fast: hints.includes('fast'),
     no_auth: local?.isAllowedBeforeAuth === true,
     no_mandatory_keys: data?.runsLua === true,
     no_multi: local?.inMulti === 'rejected',

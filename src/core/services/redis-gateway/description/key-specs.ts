@@ -3,10 +3,12 @@
 import { optionOf, parseSmallInteger } from '../../../logic/redis-commands/model/arguments.js';
 import type {
   Arguments,
+  Hint,
   KeyPositions,
   MovableKeys,
 } from '../../../logic/redis-commands/model/command.js';
-import { keyFlagsOf, type KeyFlags } from './hints.js';
+
+export type KeyFlags = readonly string[];
 
 interface KeyLocations {
   readonly keys: KeyPositions;
@@ -17,6 +19,7 @@ export interface KeyLayout extends KeyLocations {
   /** Such as `get` or `xinfo|stream`. */
   readonly name: string;
   readonly isRead: boolean;
+  readonly hints: readonly Hint[];
 }
 
 /** A step of a search, with the names that Redis gives to its type and its fields. */
@@ -52,9 +55,19 @@ function range(lastkey: number, keystep = 1, limit = 0): Search {
   return { type: 'range', spec: { lastkey, keystep, limit } };
 }
 
+/** `others` is undefined if all keys have the flags of the first. */
+export function keyFlagsOf({ hints, isRead }: KeyLayout): {
+  first: KeyFlags;
+  others: KeyFlags | undefined;
+} {
+  const declared = hints.filter((hint) => /^(?:RO|RW|OW|RM|not_key)/.test(hint));
+  const [first = isRead ? 'RO access' : 'RW access update', others] = declared;
+  return { first: first.split(' '), others: others?.split(' ') };
+}
+
 export function keySpecsOf(layout: KeyLayout): KeySpec[] {
   const [first, last, step] = layout.keys;
-  const { first: flags, others } = keyFlagsOf(layout.name, layout.isRead);
+  const { first: flags, others } = keyFlagsOf(layout);
   const from = (index: number, ofKeys: KeyFlags): KeySpec => {
     return {
       flags: ofKeys,

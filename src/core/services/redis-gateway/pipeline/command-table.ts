@@ -32,11 +32,18 @@ export interface DataCommand extends LeaderCommand {
 export type Command<C> = DataCommand | TransactionCommand | ConnectionCommand<C>;
 
 const TRANSACTION_COMMANDS: readonly TransactionCommand[] = [
-  { kind: 'transaction', name: 'multi', arity: 1, keys: NO_KEYS },
+  { kind: 'transaction', name: 'multi', arity: 1, hints: ['fast'], keys: NO_KEYS },
   { kind: 'transaction', name: 'exec', arity: 1, keys: NO_KEYS, failureAborts: true },
-  { kind: 'transaction', name: 'discard', arity: 1, keys: NO_KEYS },
-  { kind: 'transaction', name: 'watch', arity: -2, keys: ALL_KEYS },
-  { kind: 'transaction', name: 'unwatch', arity: 1, keys: NO_KEYS, isQueued: true },
+  { kind: 'transaction', name: 'discard', arity: 1, hints: ['fast'], keys: NO_KEYS },
+  { kind: 'transaction', name: 'watch', arity: -2, hints: ['fast', 'RO'], keys: ALL_KEYS },
+  {
+    kind: 'transaction',
+    name: 'unwatch',
+    arity: 1,
+    hints: ['fast'],
+    keys: NO_KEYS,
+    isQueued: true,
+  },
 ];
 
 /** The features of Redis that omnikv lacks, and the names of their commands. */

@@ -65,6 +65,7 @@ export const FUNCTION_COMMANDS: readonly Command[] = [
       kill: 2,
       help: 2,
     },
+    subcommandHints: { load: ['denyoom'], restore: ['denyoom'] },
     readingSubcommands: ['dump', 'list', 'stats', 'kill', 'help'],
     access: 'script',
     keys: NO_KEYS,

@@ -21,7 +21,7 @@ import { distanceBetween } from './sphere.js';
 const HASH_WORK = 10;
 
 export const GEO_MEMBER_COMMANDS: readonly Command[] = [
-  writeCommand('geoadd', -5, add),
+  writeCommand('geoadd', -5, add, { hints: ['denyoom', 'RW update'] }),
   // GEOPOS key [member ...]
   readCommand('geopos', -2, (args, context) => describe(args, context, pointReply, NULL_ARRAY)),
   // GEOHASH key [member ...]

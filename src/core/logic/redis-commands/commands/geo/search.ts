@@ -30,12 +30,21 @@ interface Match extends ScoredMember {
 
 export const GEO_SEARCH_COMMANDS: readonly Command[] = [
   readCommand('geosearch', -7, search),
-  writeCommand('geosearchstore', -8, searchAndStore, { keys: TWO_KEYS }),
+  writeCommand('geosearchstore', -8, searchAndStore, {
+    keys: TWO_KEYS,
+    hints: ['denyoom', 'OW update', 'RO access'],
+  }),
   // GEORADIUS key longitude latitude radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH]
   //   [COUNT count [ANY]] [ASC|DESC] [STORE key|STOREDIST key]
-  writeCommand('georadius', -6, radiusSearch('point', true), storesFrom(6)),
+  writeCommand('georadius', -6, radiusSearch('point', true), {
+    ...storesFrom(6),
+    hints: ['denyoom', 'RO access', 'OW update'],
+  }),
   // GEORADIUSBYMEMBER key member radius M|KM|FT|MI, with the options of GEORADIUS
-  writeCommand('georadiusbymember', -5, radiusSearch('member', true), storesFrom(5)),
+  writeCommand('georadiusbymember', -5, radiusSearch('member', true), {
+    ...storesFrom(5),
+    hints: ['denyoom', 'RO access', 'OW update'],
+  }),
   // These two have neither STORE nor STOREDIST.
   readCommand('georadius_ro', -6, radiusSearch('point', false)),
   readCommand('georadiusbymember_ro', -5, radiusSearch('member', false)),

@@ -17,9 +17,12 @@ const HASH_WORK = 10;
 const MAX_COUNT = 2n ** 63n - 1n;
 
 export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
-  writeCommand('pfadd', -2, add),
-  readCommand('pfcount', -2, count, { keys: ALL_KEYS }),
-  writeCommand('pfmerge', -2, merge, { keys: ALL_KEYS }),
+  writeCommand('pfadd', -2, add, { hints: ['fast', 'denyoom', 'RW insert'] }),
+  readCommand('pfcount', -2, count, { keys: ALL_KEYS, hints: ['RW access'] }),
+  writeCommand('pfmerge', -2, merge, {
+    keys: ALL_KEYS,
+    hints: ['denyoom', 'RW access insert', 'RO access'],
+  }),
 ];
 
 /** PFADD key [element ...] */

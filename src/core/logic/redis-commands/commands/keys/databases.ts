@@ -18,12 +18,12 @@ import { OK, type Reply } from '../../model/reply.js';
 const NOT_AN_INT32 = 'ERR value is out of range, value must between -2147483648 and 2147483647';
 
 export const DATABASE_COMMANDS: readonly Command[] = [
-  readCommand('select', 2, select, { keys: NO_KEYS }),
+  readCommand('select', 2, select, { keys: NO_KEYS, hints: ['fast'] }),
   // DBSIZE
-  readCommand('dbsize', 1, (_, { db }) => db.counts().keyCount, { keys: NO_KEYS }),
-  writeCommand('swapdb', 3, swap, { keys: NO_KEYS }),
-  writeCommand('flushdb', -1, flushOne, { keys: NO_KEYS, isFlush: true }),
-  writeCommand('flushall', -1, flushAll, { keys: NO_KEYS, isFlush: true }),
+  readCommand('dbsize', 1, (_, { db }) => db.counts().keyCount, { keys: NO_KEYS, hints: ['fast'] }),
+  writeCommand('swapdb', 3, swap, { keys: NO_KEYS, hints: ['fast', '@dangerous'] }),
+  writeCommand('flushdb', -1, flushOne, { keys: NO_KEYS, isFlush: true, hints: ['@dangerous'] }),
+  writeCommand('flushall', -1, flushAll, { keys: NO_KEYS, isFlush: true, hints: ['@dangerous'] }),
 ];
 
 export function databaseIndexOf(bytes: ByteString): number {

@@ -29,7 +29,7 @@ const MAX_PAYLOAD_BYTES = MAX_REDIS_COMMAND_BYTES - 128 * 1_024;
 
 export const DUMP_COMMANDS: readonly Command[] = [
   readCommand('dump', 2, dump),
-  writeCommand('restore', -4, restore),
+  writeCommand('restore', -4, restore, { hints: ['denyoom', 'OW update', '@dangerous'] }),
 ];
 
 /** `DUMP key` */

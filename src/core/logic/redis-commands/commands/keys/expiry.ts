@@ -35,7 +35,9 @@ export const EXPIRY_COMMANDS: readonly Command[] = [
   expireCommand('expireat', UNIX_SECONDS),
   expireCommand('pexpireat', UNIX_MILLISECONDS),
   // PERSIST key
-  writeCommand('persist', 2, (args, context) => Number(persistKey(context, args.next()))),
+  writeCommand('persist', 2, (args, context) => Number(persistKey(context, args.next())), {
+    hints: ['fast', 'RW update'],
+  }),
   ttlCommand('ttl', SECONDS),
   ttlCommand('pttl', MILLISECONDS),
   ttlCommand('expiretime', UNIX_SECONDS),
@@ -62,17 +64,22 @@ export function persistKey(context: Context, key: ByteString): boolean {
 
 /** EXPIRE key seconds [NX | XX | GT | LT], and likewise PEXPIRE, EXPIREAT and PEXPIREAT */
 function expireCommand(name: string, format: TimeFormat): Command {
-  return writeCommand(name, -3, (args, context) => {
-    const { db, wallMs } = context;
-    const key = args.next();
-    const time = args.next();
-    const conditions = args.hasNext() ? conditionsOf(args) : undefined;
-    const ttl = ttlOf(time, format, wallMs, name);
-    if (!db.has(key)) return 0;
-    if (conditions !== undefined && !areMet(conditions, db.ttl(key), ttl)) return 0;
-    expireKey(context, key, ttl);
-    return 1;
-  });
+  return writeCommand(
+    name,
+    -3,
+    (args, context) => {
+      const { db, wallMs } = context;
+      const key = args.next();
+      const time = args.next();
+      const conditions = args.hasNext() ? conditionsOf(args) : undefined;
+      const ttl = ttlOf(time, format, wallMs, name);
+      if (!db.has(key)) return 0;
+      if (conditions !== undefined && !areMet(conditions, db.ttl(key), ttl)) return 0;
+      expireKey(context, key, ttl);
+      return 1;
+    },
+    { hints: ['fast', 'RW update'] },
+  );
 }
 
 export function areMet(conditions: ReadonlySet<string>, old: Ttl | undefined, ttl: Ttl): boolean {
@@ -116,10 +123,15 @@ function sweep(args: ArgumentCursor, context: Context): Reply {
 
 /** TTL key, and likewise PTTL, EXPIRETIME and PEXPIRETIME */
 function ttlCommand(name: string, format: TimeFormat): Command {
-  return readCommand(name, 2, (args, { db, wallMs }) => {
-    const key = args.next();
-    const ttl = db.ttl(key);
-    if (ttl === undefined) return db.has(key) ? -1 : -2;
-    return Math.round(timeOf(ttl, format, wallMs));
-  });
+  return readCommand(
+    name,
+    2,
+    (args, { db, wallMs }) => {
+      const key = args.next();
+      const ttl = db.ttl(key);
+      if (ttl === undefined) return db.has(key) ? -1 : -2;
+      return Math.round(timeOf(ttl, format, wallMs));
+    },
+    { hints: ['fast'] },
+  );
 }

@@ -29,8 +29,13 @@ export const INTROSPECTION_COMMANDS: readonly Command[] = [
   readCommand('object', -2, object, {
     keys: [2, 2, 1],
     subcommands: { encoding: 3, refcount: 3, idletime: 3, freq: 3, help: 2 },
+    hints: ['RO'],
   }),
-  readCommand('memory', -2, memory, { keys: [2, 2, 1], subcommands: { usage: -3, help: 2 } }),
+  readCommand('memory', -2, memory, {
+    keys: [2, 2, 1],
+    subcommands: { usage: -3, help: 2 },
+    hints: ['RO'],
+  }),
   hiddenCommand(HIDDEN.measureKeys, measure, { keys: ALL_KEYS }),
 ];
 

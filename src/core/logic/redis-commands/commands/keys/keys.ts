@@ -20,16 +20,24 @@ import { databaseIndexOf } from './databases.js';
 const SAME_OBJECT = 'ERR source and destination objects are the same';
 
 export const KEY_COMMANDS: readonly Command[] = [
-  writeCommand('del', -2, del, { keys: ALL_KEYS }),
-  writeCommand('unlink', -2, del, { keys: ALL_KEYS }),
-  readCommand('exists', -2, exists, { keys: ALL_KEYS }),
-  readCommand('touch', -2, touch, { keys: ALL_KEYS }),
+  writeCommand('del', -2, del, { keys: ALL_KEYS, hints: ['RM delete'] }),
+  writeCommand('unlink', -2, del, { keys: ALL_KEYS, hints: ['fast', 'RM delete'] }),
+  readCommand('exists', -2, exists, { keys: ALL_KEYS, hints: ['fast', 'RO'] }),
+  readCommand('touch', -2, touch, { keys: ALL_KEYS, hints: ['fast', 'RO'] }),
   // TYPE key
-  readCommand('type', 2, (args, { db }) => ({ kind: 'status', text: typeOf(db.get(args.next())) })),
-  writeCommand('rename', 3, rename, { keys: TWO_KEYS }),
-  writeCommand('renamenx', 3, renameIfAbsent, { keys: TWO_KEYS }),
-  writeCommand('copy', -3, copy, { keys: TWO_KEYS }),
-  writeCommand('move', 3, move),
+  readCommand(
+    'type',
+    2,
+    (args, { db }) => ({ kind: 'status', text: typeOf(db.get(args.next())) }),
+    { hints: ['fast', 'RO'] },
+  ),
+  writeCommand('rename', 3, rename, { keys: TWO_KEYS, hints: ['RW access delete', 'OW update'] }),
+  writeCommand('renamenx', 3, renameIfAbsent, {
+    keys: TWO_KEYS,
+    hints: ['fast', 'RW access delete', 'OW insert'],
+  }),
+  writeCommand('copy', -3, copy, { keys: TWO_KEYS, hints: ['denyoom', 'RO access', 'OW update'] }),
+  writeCommand('move', 3, move, { hints: ['fast'] }),
 ];
 
 export function typeOf(value: RedisValue | undefined): string {

@@ -32,6 +32,7 @@ export const LISTING_COMMANDS: readonly Command[] = [
   readCommand('keys', 2, (args, context) => listKeys(args, context, Infinity), {
     keys: NO_KEYS,
     listsKeys: true,
+    hints: ['@dangerous'],
   }),
   hiddenCommand(HIDDEN.fewKeys, (args, context) => listKeys(args, context, MAX_FEW_PAGES), {
     standsFor: 'keys',

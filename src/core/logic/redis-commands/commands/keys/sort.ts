@@ -31,18 +31,16 @@ const PATTERNS: Partial<Command> = { movableKeys: { kind: 'sort' } };
 
 export const SORT_COMMANDS: readonly Command[] = [
   // SORT key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA] [STORE destination]
-  writeCommand(
-    'sort',
-    -2,
-    (args, context) => sort(args.next(), optionsOf(args, true), context),
-    PATTERNS,
-  ),
+  writeCommand('sort', -2, (args, context) => sort(args.next(), optionsOf(args, true), context), {
+    ...PATTERNS,
+    hints: ['denyoom', 'RO access', 'OW update', '@set', '@sortedset', '@list', '@dangerous'],
+  }),
   // SORT_RO is SORT without STORE.
   readCommand(
     'sort_ro',
     -2,
     (args, context) => sort(args.next(), optionsOf(args, false), context),
-    PATTERNS,
+    { ...PATTERNS, hints: ['@set', '@sortedset', '@list', '@dangerous'] },
   ),
 ];
 

@@ -33,15 +33,17 @@ export const LIST_ELEMENT_COMMANDS: readonly Command[] = [
   { ...pushCommand('rpush', { isAtHead: false, creates: true }), isProducer: true },
   pushCommand('lpushx', { isAtHead: true, creates: false }),
   pushCommand('rpushx', { isAtHead: false, creates: false }),
-  writeCommand('linsert', 5, insert),
+  writeCommand('linsert', 5, insert, { hints: ['denyoom', 'RW insert'] }),
   // LLEN key
-  readCommand('llen', 2, (args, { db }) => db.collection(args.next(), 'list')?.size ?? 0),
+  readCommand('llen', 2, (args, { db }) => db.collection(args.next(), 'list')?.size ?? 0, {
+    hints: ['fast', 'RO'],
+  }),
   readCommand('lindex', 3, elementAt),
   readCommand('lrange', 4, range),
   readCommand('lpos', -3, findPositions),
-  writeCommand('lset', 4, replace),
-  writeCommand('lrem', 4, remove),
-  writeCommand('ltrim', 4, trim),
+  writeCommand('lset', 4, replace, { hints: ['denyoom', 'RW update'] }),
+  writeCommand('lrem', 4, remove, { hints: ['RW delete'] }),
+  writeCommand('ltrim', 4, trim, { hints: ['RW delete'] }),
 ];
 
 /** LPUSH key element [element ...], and likewise RPUSH, LPUSHX and RPUSHX */
@@ -60,7 +62,7 @@ function pushCommand(
     context.notify('list', isAtHead ? 'lpush' : 'rpush', key);
     return size;
   };
-  return writeCommand(name, -3, run, { isPush: true });
+  return writeCommand(name, -3, run, { isPush: true, hints: ['fast', 'denyoom', 'RW insert'] });
 }
 
 /** LINSERT key (BEFORE | AFTER) pivot element */

@@ -45,32 +45,35 @@ export const LIST_POP_COMMANDS: readonly Command[] = [
   popCommand('rpop', 'right'),
   blockingPopCommand('blpop', 'left'),
   blockingPopCommand('brpop', 'right'),
-  writeCommand('lmpop', -4, multiPop, countedKeys(1)),
+  writeCommand('lmpop', -4, multiPop, { ...countedKeys(1), hints: ['RW access delete'] }),
   writeCommand('blmpop', -5, blockingMultiPop, {
     ...countedKeys(2),
     mayBlock: true,
     waitsFor: 'element',
+    hints: ['RW access delete'],
   }),
   // RPOPLPUSH source destination
   writeCommand('rpoplpush', 3, (args, context) => move(context, rotationOf(args)), {
     keys: TWO_KEYS,
+    hints: ['denyoom', 'RW access delete', 'RW insert'],
   }),
   // LMOVE source destination (LEFT | RIGHT) (LEFT | RIGHT)
-  writeCommand('lmove', 5, (args, context) => move(context, moveOf(args)), { keys: TWO_KEYS }),
+  writeCommand('lmove', 5, (args, context) => move(context, moveOf(args)), {
+    keys: TWO_KEYS,
+    hints: ['denyoom', 'RW access delete', 'RW insert'],
+  }),
   // BRPOPLPUSH source destination timeout
   writeCommand(
     'brpoplpush',
     4,
     (args, context) => blockingMove(context, rotationOf(args), args.next()),
-    BLOCKING_MOVE,
+    { ...BLOCKING_MOVE, hints: ['denyoom', 'RW access delete', 'RW insert'] },
   ),
   // BLMOVE source destination (LEFT | RIGHT) (LEFT | RIGHT) timeout
-  writeCommand(
-    'blmove',
-    6,
-    (args, context) => blockingMove(context, moveOf(args), args.next()),
-    BLOCKING_MOVE,
-  ),
+  writeCommand('blmove', 6, (args, context) => blockingMove(context, moveOf(args), args.next()), {
+    ...BLOCKING_MOVE,
+    hints: ['denyoom', 'RW access delete', 'RW insert'],
+  }),
 ];
 
 function popOne(context: Context, key: ByteString, list: List, end: End): ByteString {
@@ -97,14 +100,19 @@ function remove(context: Context, key: ByteString, end: End, at: number, count: 
 
 /** LPOP key [count], and likewise RPOP */
 function popCommand(name: string, end: End): Command {
-  return writeCommand(name, -2, (args, context) => {
-    if (args.left > 2) throw new CommandError(`ERR ${wrongArity(name)}`);
-    const key = args.next();
-    const count = args.hasNext() ? countOf(args.next()) : undefined;
-    const list = context.db.collection(key, 'list');
-    if (count === undefined) return list === undefined ? null : popOne(context, key, list, end);
-    return list === undefined ? NULL_ARRAY : popMany(context, key, list, end, count);
-  });
+  return writeCommand(
+    name,
+    -2,
+    (args, context) => {
+      if (args.left > 2) throw new CommandError(`ERR ${wrongArity(name)}`);
+      const key = args.next();
+      const count = args.hasNext() ? countOf(args.next()) : undefined;
+      const list = context.db.collection(key, 'list');
+      if (count === undefined) return list === undefined ? null : popOne(context, key, list, end);
+      return list === undefined ? NULL_ARRAY : popMany(context, key, list, end, count);
+    },
+    { hints: ['fast', 'RW access delete'] },
+  );
 }
 
 /** BLPOP key [key ...] timeout, and likewise BRPOP */
@@ -116,7 +124,11 @@ function blockingPopCommand(name: string, end: End): Command {
     if (ready === undefined) return context.block({ keys, timeoutMs }, NULL_ARRAY);
     return [ready.key, popOne(context, ready.key, ready.collection, end)];
   };
-  return writeCommand(name, -3, run, { ...BLOCKS_ON_KEYS, waitsFor: 'element' });
+  return writeCommand(name, -3, run, {
+    ...BLOCKS_ON_KEYS,
+    waitsFor: 'element',
+    hints: ['RW access delete'],
+  });
 }
 
 /** LMPOP numkeys key [key ...] (LEFT | RIGHT) [COUNT count] */

@@ -51,7 +51,10 @@ function commandsOf(name: string, operation: Operation): Command[] {
   };
   return [
     readCommand(name, -2, read, { keys: ALL_KEYS }),
-    writeCommand(storeName, -3, store, { keys: ALL_KEYS }),
+    writeCommand(storeName, -3, store, {
+      keys: ALL_KEYS,
+      hints: ['denyoom', name === 'sinter' ? 'RW update' : 'OW update', 'RO access'],
+    }),
   ];
 }
 

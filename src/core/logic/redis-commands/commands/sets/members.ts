@@ -24,22 +24,40 @@ const EMPTY_SET: Reply = { kind: 'set', items: [] };
 
 export const SET_MEMBER_COMMANDS: readonly Command[] = [
   // SADD key member [member ...]
-  writeCommand('sadd', -3, (args, context) => editAll(args, context, 'setAdd')),
+  writeCommand('sadd', -3, (args, context) => editAll(args, context, 'setAdd'), {
+    hints: ['fast', 'denyoom', 'RW insert'],
+  }),
   // SREM key member [member ...]
-  writeCommand('srem', -3, (args, context) => editAll(args, context, 'setRemove')),
-  writeCommand('smove', 4, move, { keys: TWO_KEYS }),
-  writeCommand('spop', -2, pop),
+  writeCommand('srem', -3, (args, context) => editAll(args, context, 'setRemove'), {
+    hints: ['fast', 'RW delete'],
+  }),
+  writeCommand('smove', 4, move, {
+    keys: TWO_KEYS,
+    hints: ['fast', 'RW access delete', 'RW insert'],
+  }),
+  writeCommand('spop', -2, pop, { hints: ['fast', 'RW access delete'] }),
   // SCARD key
-  readCommand('scard', 2, (args, { db }) => db.collection(args.next(), 'set')?.size ?? 0),
+  readCommand('scard', 2, (args, { db }) => db.collection(args.next(), 'set')?.size ?? 0, {
+    hints: ['fast', 'RO'],
+  }),
   // SISMEMBER key member
-  readCommand('sismember', 3, (args, context) =>
-    Number(contains(context, context.db.collection(args.next(), 'set'), args.next())),
+  readCommand(
+    'sismember',
+    3,
+    (args, context) =>
+      Number(contains(context, context.db.collection(args.next(), 'set'), args.next())),
+    { hints: ['fast', 'RO'] },
   ),
   // SMISMEMBER key member [member ...]
-  readCommand('smismember', -3, (args, context) => {
-    const set = context.db.collection(args.next(), 'set');
-    return args.rest().map((member) => Number(contains(context, set, member)));
-  }),
+  readCommand(
+    'smismember',
+    -3,
+    (args, context) => {
+      const set = context.db.collection(args.next(), 'set');
+      return args.rest().map((member) => Number(contains(context, set, member)));
+    },
+    { hints: ['fast'] },
+  ),
   // SMEMBERS key
   readCommand('smembers', 2, (args, context) => {
     const set = context.db.collection(args.next(), 'set');

@@ -87,7 +87,10 @@ function commandsOf(name: string, operation: Operation, options: readonly string
   };
   return [
     readCommand(name, -3, read, countedKeys(1)),
-    writeCommand(storeName, -4, store, countedKeys(2, ONE_KEY)),
+    writeCommand(storeName, -4, store, {
+      ...countedKeys(2, ONE_KEY),
+      hints: ['denyoom', 'OW update', 'RO access'],
+    }),
   ];
 }
 

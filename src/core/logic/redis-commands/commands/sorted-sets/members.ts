@@ -31,21 +31,35 @@ const FLAGS = new Map(Object.entries({ nx: NX, xx: XX, gt: GT, lt: LT, ch: CH, i
 
 export const SORTED_SET_MEMBER_COMMANDS: readonly Command[] = [
   // ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]
-  writeCommand('zadd', -4, (args, context) => add(args, context, 0)),
+  writeCommand('zadd', -4, (args, context) => add(args, context, 0), {
+    hints: ['fast', 'denyoom', 'RW update'],
+  }),
   // ZINCRBY key increment member
-  writeCommand('zincrby', 4, (args, context) => add(args, context, INCR)),
-  writeCommand('zrem', -3, remove),
+  writeCommand('zincrby', 4, (args, context) => add(args, context, INCR), {
+    hints: ['fast', 'denyoom'],
+  }),
+  writeCommand('zrem', -3, remove, { hints: ['fast', 'RW delete'] }),
   // ZCARD key
-  readCommand('zcard', 2, (args, { db }) => db.collection(args.next(), 'zset')?.size ?? 0),
+  readCommand('zcard', 2, (args, { db }) => db.collection(args.next(), 'zset')?.size ?? 0, {
+    hints: ['fast', 'RO'],
+  }),
   // ZSCORE key member
-  readCommand('zscore', 3, (args, context) =>
-    scoreReply(context, context.db.collection(args.next(), 'zset'), args.next()),
+  readCommand(
+    'zscore',
+    3,
+    (args, context) => scoreReply(context, context.db.collection(args.next(), 'zset'), args.next()),
+    { hints: ['fast'] },
   ),
   // ZMSCORE key member [member ...]
-  readCommand('zmscore', -3, (args, context) => {
-    const zset = context.db.collection(args.next(), 'zset');
-    return args.rest().map((member) => scoreReply(context, zset, member));
-  }),
+  readCommand(
+    'zmscore',
+    -3,
+    (args, context) => {
+      const zset = context.db.collection(args.next(), 'zset');
+      return args.rest().map((member) => scoreReply(context, zset, member));
+    },
+    { hints: ['fast'] },
+  ),
   rankCommand('zrank', { isReversed: false }),
   rankCommand('zrevrank', { isReversed: true }),
   readCommand('zrandmember', -2, randomMembers),
@@ -145,19 +159,24 @@ function remove(args: ArgumentCursor, context: Context): Reply {
 
 /** ZRANK key member [WITHSCORE], and likewise ZREVRANK */
 function rankCommand(name: string, { isReversed }: { readonly isReversed: boolean }): Command {
-  return readCommand(name, -3, (args, context) => {
-    if (args.left > 3) throw new CommandError(`ERR ${wrongArity(name)}`);
-    const key = args.next();
-    const member = args.next();
-    const hasScore = args.accept('withscore');
-    args.end();
-    const zset = context.db.collection(key, 'zset');
-    if (zset !== undefined) context.charge(2 * lookupWork(member, zset.size));
-    const ascending = zset?.rankOf(member);
-    if (zset === undefined || ascending === undefined) return hasScore ? NULL_ARRAY : null;
-    const rank = isReversed ? zset.size - 1 - ascending : ascending;
-    return hasScore ? [rank, scoreReply(context, zset, member)] : rank;
-  });
+  return readCommand(
+    name,
+    -3,
+    (args, context) => {
+      if (args.left > 3) throw new CommandError(`ERR ${wrongArity(name)}`);
+      const key = args.next();
+      const member = args.next();
+      const hasScore = args.accept('withscore');
+      args.end();
+      const zset = context.db.collection(key, 'zset');
+      if (zset !== undefined) context.charge(2 * lookupWork(member, zset.size));
+      const ascending = zset?.rankOf(member);
+      if (zset === undefined || ascending === undefined) return hasScore ? NULL_ARRAY : null;
+      const rank = isReversed ? zset.size - 1 - ascending : ascending;
+      return hasScore ? [rank, scoreReply(context, zset, member)] : rank;
+    },
+    { hints: ['fast'] },
+  );
 }
 
 /** ZRANDMEMBER key [count [WITHSCORES]] */

@@ -26,11 +26,12 @@ export const SORTED_SET_POP_COMMANDS: readonly Command[] = [
   popCommand('zpopmax', 'max'),
   blockingPopCommand('bzpopmin', 'min'),
   blockingPopCommand('bzpopmax', 'max'),
-  writeCommand('zmpop', -4, multiPop, countedKeys(1)),
+  writeCommand('zmpop', -4, multiPop, { ...countedKeys(1), hints: ['RW access delete'] }),
   writeCommand('bzmpop', -5, blockingMultiPop, {
     ...countedKeys(2),
     mayBlock: true,
     waitsFor: 'member',
+    hints: ['RW access delete'],
   }),
 ];
 
@@ -58,16 +59,21 @@ function pop(
 
 /** ZPOPMIN key [count], and likewise ZPOPMAX */
 function popCommand(name: string, end: End): Command {
-  return writeCommand(name, -2, (args, context) => {
-    if (args.left > 2) throw syntaxError();
-    const key = args.next();
-    const hasCount = args.hasNext();
-    const count = hasCount ? countOf(args.next()) : 1;
-    const zset = context.db.collection(key, 'zset');
-    if (zset === undefined || count === 0) return [];
-    const pairs = pop(context, key, zset, end, count);
-    return hasCount ? pairsReply(context, pairs.length, pairs) : pairs[0]!;
-  });
+  return writeCommand(
+    name,
+    -2,
+    (args, context) => {
+      if (args.left > 2) throw syntaxError();
+      const key = args.next();
+      const hasCount = args.hasNext();
+      const count = hasCount ? countOf(args.next()) : 1;
+      const zset = context.db.collection(key, 'zset');
+      if (zset === undefined || count === 0) return [];
+      const pairs = pop(context, key, zset, end, count);
+      return hasCount ? pairsReply(context, pairs.length, pairs) : pairs[0]!;
+    },
+    { hints: ['fast', 'RW access delete'] },
+  );
 }
 
 /** BZPOPMIN key [key ...] timeout, and likewise BZPOPMAX */
@@ -79,7 +85,11 @@ function blockingPopCommand(name: string, end: End): Command {
     if (ready === undefined) return context.block({ keys, timeoutMs }, NULL_ARRAY);
     return [ready.key, ...pop(context, ready.key, ready.collection, end, 1)[0]!];
   };
-  return writeCommand(name, -3, run, { ...BLOCKS_ON_KEYS, waitsFor: 'member' });
+  return writeCommand(name, -3, run, {
+    ...BLOCKS_ON_KEYS,
+    waitsFor: 'member',
+    hints: ['fast', 'RW access delete'],
+  });
 }
 
 /** ZMPOP numkeys key [key ...] (MIN | MAX) [COUNT count] */

@@ -55,7 +55,10 @@ export const SORTED_SET_RANGE_COMMANDS: readonly Command[] = [
   rangeCommand('zrangebylex', 'lex', false),
   // ZREVRANGEBYLEX key max min [LIMIT offset count]
   rangeCommand('zrevrangebylex', 'lex', true),
-  writeCommand('zrangestore', -5, storeRange, { keys: TWO_KEYS }),
+  writeCommand('zrangestore', -5, storeRange, {
+    keys: TWO_KEYS,
+    hints: ['denyoom', 'OW update', 'RO access'],
+  }),
   countCommand('zcount', 'score'),
   countCommand('zlexcount', 'lex'),
   removeCommand('zremrangebyrank', 'rank'),
@@ -82,28 +85,38 @@ function storeRange(args: ArgumentCursor, context: Context): Reply {
 
 /** ZCOUNT key min max, and likewise ZLEXCOUNT */
 function countCommand(name: string, order: Order): Command {
-  return readCommand(name, 4, (args, context) => {
-    const key = args.next();
-    const interval = intervalOf(context, order, args.next(), args.next());
-    const zset = context.db.collection(key, 'zset');
-    if (zset === undefined) return 0;
-    const { from, to } = interval(zset);
-    return to - from;
-  });
+  return readCommand(
+    name,
+    4,
+    (args, context) => {
+      const key = args.next();
+      const interval = intervalOf(context, order, args.next(), args.next());
+      const zset = context.db.collection(key, 'zset');
+      if (zset === undefined) return 0;
+      const { from, to } = interval(zset);
+      return to - from;
+    },
+    { hints: ['fast'] },
+  );
 }
 
 /** ZREMRANGEBYSCORE key min max, and likewise ZREMRANGEBYLEX and ZREMRANGEBYRANK */
 function removeCommand(name: string, order: Order): Command {
-  return writeCommand(name, 4, (args, context) => {
-    const key = args.next();
-    const interval = intervalOf(context, order, args.next(), args.next());
-    const zset = context.db.collection(key, 'zset');
-    if (zset === undefined) return 0;
-    const ranks = interval(zset);
-    // The reply lists no members, so emptying a large key must not take work for each.
-    removeRanks(context, name, key, zset, ranks, 1);
-    return ranks.to - ranks.from;
-  });
+  return writeCommand(
+    name,
+    4,
+    (args, context) => {
+      const key = args.next();
+      const interval = intervalOf(context, order, args.next(), args.next());
+      const zset = context.db.collection(key, 'zset');
+      if (zset === undefined) return 0;
+      const ranks = interval(zset);
+      // The reply lists no members, so emptying a large key must not take work for each.
+      removeRanks(context, name, key, zset, ranks, 1);
+      return ranks.to - ranks.from;
+    },
+    { hints: ['RW delete'] },
+  );
 }
 
 /** Reads the key, the two ends of the range, and the options. */

@@ -191,12 +191,14 @@ function tooSmall(what: string, bound: string): CommandError {
 }
 
 export const ENTRY_COMMANDS: readonly Command[] = [
-  writeCommand('xadd', -5, xadd),
-  writeCommand('xtrim', -4, xtrim),
-  writeCommand('xdel', -3, xdel),
-  writeCommand('xsetid', -3, xsetid),
+  writeCommand('xadd', -5, xadd, { hints: ['fast', 'denyoom', 'RW update'] }),
+  writeCommand('xtrim', -4, xtrim, { hints: ['RW delete'] }),
+  writeCommand('xdel', -3, xdel, { hints: ['fast', 'RW delete'] }),
+  writeCommand('xsetid', -3, xsetid, { hints: ['fast', 'denyoom', 'RW update'] }),
   // XLEN key
-  readCommand('xlen', 2, (args, { db }) => db.collection(args.next(), 'stream')?.size ?? 0),
+  readCommand('xlen', 2, (args, { db }) => db.collection(args.next(), 'stream')?.size ?? 0, {
+    hints: ['fast', 'RO'],
+  }),
   readCommand('xrange', -4, (args, context) => xrange(args, context, false)),
   readCommand('xrevrange', -4, (args, context) => xrange(args, context, true)),
 ];

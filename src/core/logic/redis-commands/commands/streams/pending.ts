@@ -182,8 +182,8 @@ function autoclaimCountOf(text: ByteString): number {
 }
 
 export const PENDING_COMMANDS: readonly Command[] = [
-  writeCommand('xack', -4, xack),
+  writeCommand('xack', -4, xack, { hints: ['fast', 'RW update'] }),
   readCommand('xpending', -3, xpending),
-  writeCommand('xclaim', -6, xclaim),
-  writeCommand('xautoclaim', -6, xautoclaim),
+  writeCommand('xclaim', -6, xclaim, { hints: ['fast', 'RW update'] }),
+  writeCommand('xautoclaim', -6, xautoclaim, { hints: ['fast', 'RW delete'] }),
 ];

@@ -236,5 +236,6 @@ export const READ_COMMANDS: readonly Command[] = [
   writeCommand('xreadgroup', -7, xreadgroup, {
     ...BLOCKS,
     movableKeys: { kind: 'streams', from: 4 },
+    hints: ['RO access'],
   }),
 ];

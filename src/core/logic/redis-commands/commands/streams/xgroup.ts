@@ -134,5 +134,12 @@ export const XGROUP: Command = writeCommand(
   {
     keys: [2, 2, 1],
     subcommands: { create: -5, setid: -5, destroy: 4, createconsumer: 5, delconsumer: 5, help: 2 },
+    subcommandHints: {
+      create: ['denyoom', 'RW insert'],
+      createconsumer: ['denyoom', 'RW insert'],
+      setid: ['RW update'],
+      destroy: ['RW delete'],
+      delconsumer: ['RW delete'],
+    },
   },
 );

@@ -27,8 +27,8 @@ interface Operation {
 }
 
 export const BITFIELD_COMMANDS: readonly Command[] = [
-  writeCommand('bitfield', -2, bitfield),
-  readCommand('bitfield_ro', -2, readFields),
+  writeCommand('bitfield', -2, bitfield, { hints: ['denyoom', 'RW access update variable_flags'] }),
+  readCommand('bitfield_ro', -2, readFields, { hints: ['fast'] }),
 ];
 
 /**

@@ -22,11 +22,14 @@ const ONES_IN_BYTE = Uint8Array.from(
 );
 
 export const BIT_COMMANDS: readonly Command[] = [
-  readCommand('getbit', 3, getBit),
-  writeCommand('setbit', 4, setBit),
+  readCommand('getbit', 3, getBit, { hints: ['fast'] }),
+  writeCommand('setbit', 4, setBit, { hints: ['denyoom'] }),
   readCommand('bitcount', -2, countBits),
   readCommand('bitpos', -3, findBit),
-  writeCommand('bitop', -4, combine, { keys: [2, -1, 1] }),
+  writeCommand('bitop', -4, combine, {
+    keys: [2, -1, 1],
+    hints: ['denyoom', 'OW update', 'RO access'],
+  }),
 ];
 
 /** Parses an offset in units of `width` bits, and returns it in bits. */

@@ -16,12 +16,16 @@ import {
 
 export const COUNTER_COMMANDS: readonly Command[] = [
   // INCR key
-  writeCommand('incr', 2, (args, context) => increment(context, args.next(), 1)),
+  writeCommand('incr', 2, (args, context) => increment(context, args.next(), 1), {
+    hints: ['fast', 'denyoom'],
+  }),
   // DECR key
-  writeCommand('decr', 2, (args, context) => increment(context, args.next(), -1)),
-  writeCommand('incrby', 3, incrementBy),
-  writeCommand('decrby', 3, decrementBy),
-  writeCommand('incrbyfloat', 3, incrementByFloat),
+  writeCommand('decr', 2, (args, context) => increment(context, args.next(), -1), {
+    hints: ['fast', 'denyoom'],
+  }),
+  writeCommand('incrby', 3, incrementBy, { hints: ['fast', 'denyoom'] }),
+  writeCommand('decrby', 3, decrementBy, { hints: ['fast', 'denyoom'] }),
+  writeCommand('incrbyfloat', 3, incrementByFloat, { hints: ['fast', 'denyoom'] }),
 ];
 
 /** INCRBY key increment */

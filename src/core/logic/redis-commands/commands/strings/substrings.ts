@@ -13,11 +13,13 @@ export const MAX_REDIS_STRING_BYTES = 512 * 1_024 * 1_024;
 
 export const SUBSTRING_COMMANDS: readonly Command[] = [
   // STRLEN key
-  readCommand('strlen', 2, (args, { db }) => db.stringView(args.next())?.length ?? 0),
+  readCommand('strlen', 2, (args, { db }) => db.stringView(args.next())?.length ?? 0, {
+    hints: ['fast', 'RO'],
+  }),
   readCommand('getrange', 4, getRange),
   readCommand('substr', 4, getRange),
-  writeCommand('append', 3, append),
-  writeCommand('setrange', 4, setRange),
+  writeCommand('append', 3, append, { hints: ['fast', 'denyoom', 'RW insert'] }),
+  writeCommand('setrange', 4, setRange, { hints: ['denyoom', 'RW update'] }),
 ];
 
 /** Unlike in a list, an end before the start of a string stands for the first position. */

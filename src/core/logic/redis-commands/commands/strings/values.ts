@@ -49,17 +49,17 @@ interface Options {
 
 export const VALUE_COMMANDS: readonly Command[] = [
   // GET key
-  readCommand('get', 2, (args, { db }) => db.string(args.next()) ?? null),
-  readCommand('mget', -2, mget, { keys: ALL_KEYS }),
-  writeCommand('set', -3, set),
-  writeCommand('setnx', 3, setIfAllAbsent),
+  readCommand('get', 2, (args, { db }) => db.string(args.next()) ?? null, { hints: ['fast'] }),
+  readCommand('mget', -2, mget, { keys: ALL_KEYS, hints: ['fast'] }),
+  writeCommand('set', -3, set, { hints: ['denyoom', 'RW access update variable_flags'] }),
+  writeCommand('setnx', 3, setIfAllAbsent, { hints: ['fast', 'denyoom', 'OW insert'] }),
   setWithTtlCommand('setex', SECONDS),
   setWithTtlCommand('psetex', MILLISECONDS),
-  writeCommand('mset', -3, mset, { keys: PAIRS }),
-  writeCommand('msetnx', -3, setIfAllAbsent, { keys: PAIRS }),
-  writeCommand('getset', 3, getset),
-  writeCommand('getdel', 2, getdel),
-  writeCommand('getex', -2, getex),
+  writeCommand('mset', -3, mset, { keys: PAIRS, hints: ['denyoom', 'OW update'] }),
+  writeCommand('msetnx', -3, setIfAllAbsent, { keys: PAIRS, hints: ['denyoom', 'OW insert'] }),
+  writeCommand('getset', 3, getset, { hints: ['fast', 'denyoom'] }),
+  writeCommand('getdel', 2, getdel, { hints: ['fast', 'RW access delete'] }),
+  writeCommand('getex', -2, getex, { hints: ['fast'] }),
 ];
 
 /** MGET key [key ...] */
@@ -115,12 +115,17 @@ function storeExpired(context: Context, key: ByteString): void {
  * PSETEX key ms value
  */
 function setWithTtlCommand(name: string, format: TimeFormat): Command {
-  return writeCommand(name, 4, (args, context) => {
-    const key = args.next();
-    const ttl = positiveTtlOf(args.next(), format, context.wallMs, name);
-    store(context, key, args.next(), ttl);
-    return OK;
-  });
+  return writeCommand(
+    name,
+    4,
+    (args, context) => {
+      const key = args.next();
+      const ttl = positiveTtlOf(args.next(), format, context.wallMs, name);
+      store(context, key, args.next(), ttl);
+      return OK;
+    },
+    { hints: ['denyoom', 'OW update'] },
+  );
 }
 
 /** MSET key value [key value ...] */
