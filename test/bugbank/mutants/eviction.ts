@@ -1,7 +1,8 @@
-/** Mutants of eviction (G36, G37). */
+/** Mutants of eviction (G36, G37, G73). */
 
 import assert from 'node:assert/strict';
 
+import type * as SnapshotsModule from '../../../src/core/runtime/replica/snapshot/snapshots.js';
 import type * as CacheWorldModule from '../../runtime/replica/cache-world.js';
 import type { Load, Mutant } from '../mutant.js';
 
@@ -51,6 +52,35 @@ export const EVICTION_MUTANTS: readonly Mutant[] = [
       const world = await fullCacheOf(load);
       world.run(1, `APPEND a ${PAGE}${PAGE}`);
       assert.deepEqual(world.run(1, 'EXISTS b'), [':1']);
+    },
+  },
+  {
+    id: 245,
+    title: 'a cache rejects a write while a snapshot holds its memory',
+    takenFrom: 'rule G73',
+    edits: [
+      {
+        file: 'src/core/logic/redis-commands/execution/space-check.ts',
+        find: "if (freeSpace.awaitsSnapshot === true) throw new Postponed('needsMemory');",
+        replace: '',
+      },
+    ],
+    unseenBySimulator: 'its snapshots keep too little to strain a node',
+    async kill(load) {
+      const { Snapshots } = await load<typeof SnapshotsModule>(
+        'src/core/runtime/replica/snapshot/snapshots.ts',
+      );
+      const world = await fullCacheOf(load);
+      const session = world.newSession();
+      world.limitMemory({ heapBytes: Infinity, totalBytes: 1e9, spareBytes: 0 });
+      const real = Object.getOwnPropertyDescriptor(Snapshots.prototype, 'keptBytes')!;
+      Object.defineProperty(Snapshots.prototype, 'keptBytes', { ...real, get: () => 1e8 });
+      try {
+        const id = world.send(world.leader, session, 1, `SET c ${PAGE}`);
+        assert.equal(world.outcomeOf(id), 'OMNIKV_OVERLOADED');
+      } finally {
+        Object.defineProperty(Snapshots.prototype, 'keptBytes', real);
+      }
     },
   },
 ];

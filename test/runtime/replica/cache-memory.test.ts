@@ -1,11 +1,12 @@
 /** A cache evicts for a write, or lets it wait, whenever either can make it fit (G73). */
 
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { uploadReference } from '../../../src/core/logic/redis-commands/batch/batch.js';
 import { MAX_REDIS_ENTRY_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
 import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
 import { Snapshots } from '../../../src/core/runtime/replica/snapshot/snapshots.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.js';
 import { CacheWorld, inDb, range } from './cache-world.js';
 import { batchOf, repliesOf } from './redis-world.js';
 
@@ -137,6 +138,47 @@ it.each([6.5, 8])(
     expect(world.usedBytes).toBeGreaterThan(BUDGET_BYTES / 3);
   },
 );
+
+it('a full cache gives up most of its keys for a command that needs nearly all memory', () => {
+  expect(setLarge(fullCache(1), 12 * MiB)).toBe('+OK');
+});
+
+describe.each(['quota', 'memory'] as const)('a cache at its %s', (limit) => {
+  function smallCache(): CacheWorld {
+    const world = new CacheWorld({}, 1);
+    world.setPolicy('allkeys-lru', 1, limit === 'quota' ? 300_000 : undefined);
+    if (limit === 'memory') world.limitMemory({ heapBytes: Infinity, totalBytes: 300_000 });
+    world.run(1, ...range(3_000).map((at) => `SET small${at} ${'x'.repeat(100)}`));
+    expect(world.evictedCount).toBeGreaterThan(0);
+    return world;
+  }
+
+  it('evicts for the writes of scripts', () => {
+    const script =
+      "redis.call('HSET',KEYS[1],'f',ARGV[1]);return(redis.call('PEXPIRE',KEYS[1],9000))";
+    const replies = smallCache().run(
+      1,
+      ...range(40).map((at) => `EVAL ${script} 1 h${at} ${VALUE}`),
+    );
+    expect(new Set(replies)).toEqual(new Set([':1']));
+  });
+
+  it('executes a transaction that reads, deletes and writes', () => {
+    const commands = [
+      ['GET', 'none'],
+      ['DEL', 'none'],
+      ['SET', 'new', VALUE],
+    ];
+    const results = smallCache().write(unitOf(commands, { db: 1, isTransaction: true }));
+    expect(repliesOf(results)).toEqual(['$-1\r\n:0\r\n+OK']);
+  });
+
+  it('accepts a burst of writes whose sizes grow and shrink', () => {
+    const sizes = [10, 2_000, 40_000, 50, 20_000];
+    const lines = range(100).map((at) => `SET k${at} ${'x'.repeat(sizes[Math.floor(at / 20)]!)}`);
+    expect(new Set(smallCache().run(1, ...lines))).toEqual(new Set(['+OK']));
+  });
+});
 
 it.each([
   ['is too large even for an empty cache', 1, 17 * MiB],

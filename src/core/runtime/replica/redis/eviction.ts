@@ -64,8 +64,11 @@ type Clearance = 'admitted' | 'funded' | Refusal;
 
 /** A write that waits here delays all later ones, even renewals of locks, so its client soon takes over. */
 const MAX_SHRINK_WAIT_MS = 1_000;
-/** The effects of a command, which include its evictions, can be larger than its batch. */
-const COMMAND_MARGIN = 5 / 4;
+/**
+ * The effects of a command, which include its evictions, can be larger than its batch. The second
+ * margin is for a cache that cannot free enough for the first.
+ */
+const COMMAND_MARGINS = [5 / 4, 65 / 64] as const;
 /** Memory is kept free for this long after a large command last lacked it. */
 const WANTED_MS = 2_000;
 
@@ -128,11 +131,13 @@ export class Eviction {
    */
   prepareFor(batchBytes: number): Refusal | undefined {
     const { memoryGuard, clock } = this.#options;
-    const commandBytes = COMMAND_MARGIN * batchBytes;
-    if (commandBytes <= MAX_REDIS_UNIT_BYTES || this.#policies.size === 0) return undefined;
+    const ampleBytes = COMMAND_MARGINS[0] * batchBytes;
+    if (ampleBytes <= MAX_REDIS_UNIT_BYTES || this.#policies.size === 0) return undefined;
     if (memoryGuard?.isSqueezed === true)
-      return commandBytes > memoryGuard.headroom.commandBytes ? AWAITS_SNAPSHOT : undefined;
-    if (this.#freeBytesBeside(commandBytes) >= 0) return undefined;
+      return ampleBytes > memoryGuard.headroom.commandBytes ? AWAITS_SNAPSHOT : undefined;
+    const sizes = COMMAND_MARGINS.map((margin) => margin * batchBytes);
+    const commandBytes = sizes.find((each) => this.#freeBytesBeside(each) < Infinity);
+    if (commandBytes === undefined || this.#freeBytesBeside(commandBytes) >= 0) return undefined;
     if (commandBytes >= this.#wantedBytes())
       this.#wanted = { commandBytes, untilMs: clock.nowMs() + WANTED_MS };
     return this.#canShrink() ? AWAITS_EVICTION : undefined;
