@@ -1,0 +1,60 @@
+/** The table of hidden commands agrees with the leader, and tells an older leader from a rejection. */
+
+import { expect, it } from 'vitest';
+
+import {
+  lastAnswerOf,
+  RejectionError,
+} from '../../../src/core/logic/redis-commands/batch/answers.js';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
+import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
+import { unknownCommand } from '../../../src/core/logic/redis-commands/model/signature.js';
+import { LocalRedis } from './local-redis.js';
+
+function answer(reply: string) {
+  return lastAnswerOf({ kind: 'reply', reply });
+}
+
+it('the leader implements every row, and hides it from clients', () => {
+  const missing = Object.values(HIDDEN).filter(
+    ({ name }) => findCommand(name)?.isInternal !== true,
+  );
+  expect(missing).toEqual([]);
+});
+
+it('decodes what the leader replies', () => {
+  const redis = new LocalRedis();
+  redis.run('RPUSH', 'jobs', 'a', 'b');
+  const measured = answer(redis.run(...HIDDEN.measureKeys.encode(['jobs', 'none'])));
+  expect(HIDDEN.measureKeys.decode(measured)).toMatchObject([{ type: 'list', length: 2 }, null]);
+  const keys = answer(redis.run(...HIDDEN.fewKeys.encode(['*'])));
+  expect(HIDDEN.fewKeys.decode(keys)).toEqual(['jobs']);
+});
+
+it('names the release that an older leader lacks', () => {
+  const unknown = answer(`-ERR ${unknownCommand(HIDDEN.measureKeys.encode(['a']))}\r\n`);
+  expect(() => HIDDEN.measureKeys.decode(unknown, 'this')).toThrow(
+    expect.objectContaining({
+      code: 'OMNIKV_UPGRADE_PENDING',
+      message: 'this needs omnikv 0.5.0 or later on every node',
+    }),
+  );
+  expect(HIDDEN.measureKeys.decodeIfKnown(unknown)).toBeUndefined();
+});
+
+it('does not take another error for an older leader', () => {
+  const rejected = answer('-ERR syntax error\r\n');
+  expect(() => HIDDEN.setSetting.decode(rejected)).toThrow(RejectionError);
+  expect(() => HIDDEN.setSetting.decodeIfKnown(rejected)).toThrow(RejectionError);
+  expect(HIDDEN.setSetting.tryDecode(rejected)).toBeUndefined();
+});
+
+it('does not take the OK of a leader of 0.3.0 for a prefix', () => {
+  expect(HIDDEN.checkTopics.decode(answer('+OK\r\n'))).toBeNull();
+  expect(HIDDEN.checkTopics.decode(answer('$2\r\nOK\r\n'))).toBe('OK');
+});
+
+it('reads the null of RESP3, and rejects a reply of another shape', () => {
+  expect(HIDDEN.logSlow.decode(answer('_\r\n'))).toBeNull();
+  expect(() => HIDDEN.usage.decode(answer('*1\r\n:5\r\n'))).toThrow(/malformed/);
+});
