@@ -67,6 +67,20 @@ groups:
         annotations:
           summary: The loss of zone {{ $labels.lost_zone }} can lose acknowledged writes of {{ $labels.job }}. Move nodes to other zones.
 
+      - alert: OmnikvAssertionFailed
+        # increase() would miss a failure that precedes the first scrape of its process.
+        expr: >-
+          (omnikv_assertion_failures_total > 0
+          unless omnikv_assertion_failures_total == omnikv_assertion_failures_total offset 1h)
+          or (omnikv_redis_assertion_failures_total > 0
+          unless omnikv_redis_assertion_failures_total == omnikv_redis_assertion_failures_total offset 1h)
+          or (omnikv_archive_assertion_failures_total > 0
+          unless omnikv_archive_assertion_failures_total == omnikv_archive_assertion_failures_total offset 1h)
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ or $labels.gateway $labels.instance }} reports a failed internal check, which is a bug in omnikv. Run omnikv status.'
+
       - alert: OmnikvSlowDisk
         # This is half of the default election timeout.
         expr: histogram_quantile(0.99, rate(omnikv_log_sync_duration_seconds_bucket[5m])) > 0.15

@@ -8,6 +8,7 @@ import type { Mutant, NotApplicable } from './mutant.js';
 import { ACCESS_MUTANTS } from './mutants/access.js';
 import { ARCHIVE_MUTANTS } from './mutants/archive.js';
 import { ARRIVAL_ORDER_MUTANTS } from './mutants/arrival-order.js';
+import { ASSERTION_MUTANTS } from './mutants/assertions.js';
 import { CHOSEN_PASSWORD_MUTANTS } from './mutants/chosen-passwords.js';
 import { CLIENT_MUTANTS } from './mutants/client.js';
 import { COORDINATION_MUTANTS } from './mutants/coordination.js';
@@ -59,6 +60,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ACCESS_MUTANTS,
   ...CHOSEN_PASSWORD_MUTANTS,
   ...ARCHIVE_MUTANTS,
+  ...ASSERTION_MUTANTS,
   ...OBJECT_STORE_MUTANTS,
   ...IMPORT_MUTANTS,
   ...USER_MACHINE_MUTANTS,

@@ -26,6 +26,8 @@ import {
 } from 'vitest';
 
 import { freePorts } from '../../bench/processes.js';
+import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.js';
+import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.js';
 import { ALERT_NAMES, AlertRules, type Course } from '../support/alert-rules.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
 import { OMNIKV, RunProcess } from '../support/run-process.js';
@@ -292,6 +294,11 @@ describe('with a gateway beside an application', () => {
     };
   });
 
+  // No input makes an assertion fail, so the test reports one as an archiver would.
+  itFires('AssertionFailed', 'an archiver reports a failed assertion', async () => {
+    const client = await connectToCluster(locateCluster({ directory: cluster.directory }));
+    await client.send({ kind: 'archiveAssertion' }, { node: 1 }).finally(() => client.close());
+  });
   itFires('ClientLockedOut', 'its access is revoked', commands('access revoke shop'));
 });
 

@@ -93,6 +93,11 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
     kind: kind('gatewayReport'),
     notice: fc.record({ host: name, place: fc.constant('1'), report: fc.constant(undefined) }),
   }),
+  fc.record({
+    kind: kind('gatewayAssertions'),
+    notice: fc.record({ host: name, place: fc.constant('1'), failureCount: uint }),
+  }),
+  fc.record({ kind: kind('archiveAssertion') }),
   fc.record({ kind: kind('forgetArchive') }),
   fc.record({ kind: kind('finishUpgrade'), level: fc.nat(100) }),
   fc.record({ kind: kind('backupStored'), backup: fc.constantFrom(...BACKUP_KINDS) }),

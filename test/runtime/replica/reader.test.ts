@@ -191,7 +191,10 @@ describe('R1: confirmed reads that wait for their index', () => {
     const stateMachine = new KvStateMachine();
     let groupId = 0;
     const reader = new Reader({
-      consensus: { requestRead: (id: number) => void (groupId = id) } as Consensus,
+      consensus: {
+        requestRead: (id: number) => void (groupId = id),
+        getDecidedIdx: () => 0,
+      } as Consensus,
       stateMachine,
       clock: { nowMs: () => 0 },
       logClock: { isCatchingUp: false, isOverdue: () => false, timeLeftMs: () => undefined },

@@ -30,7 +30,7 @@ function setUp(stampMs = 1_000, level = 6) {
 function samplesOf(watch: BackupWatch, isWithoutQuorum = false): string[] {
   const out = new Exposition();
   watch.writeMetrics(out, isWithoutQuorum);
-  return out.toString().match(/(?<=^omnikv_)(?!archive_kept).*/gm) ?? [];
+  return out.toString().match(/(?<=^omnikv_)(?!archive_kept|archive_assertion).*/gm) ?? [];
 }
 
 it('shows what was reported of backups and the archive, also after a restart', async () => {
@@ -130,4 +130,14 @@ it('warns of an archiver that cannot read the snapshots of the feature level', a
   const { watch } = setUp(1_000, 7);
   await watch.recordArchive(HEALTHY, { version: 12, isClosed: false });
   expect(watch.archive?.error).toContain('its archiver runs an older omnikv');
+});
+
+it("counts an archiver's failed assertion beyond the next healthy report", async () => {
+  const { watch } = setUp();
+  watch.recordAssertion();
+  await watch.recordArchive(HEALTHY);
+  const out = new Exposition();
+  watch.writeMetrics(out, false);
+  expect(out.toString()).toContain('\nomnikv_archive_assertion_failures_total 1\n');
+  expect(watch.archive).toMatchObject({ assertionFailureCount: 1, error: null });
 });

@@ -222,6 +222,12 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
     () => [{ kind: 'gatewayReport', notice: { host: 'app', place: '1', report: undefined } }],
   ],
   finishUpgrade: ['admin', 'data', () => [{ kind: 'finishUpgrade', level: 7 }]],
+  gatewayAssertions: [
+    'reader',
+    'no data',
+    () => [{ kind: 'gatewayAssertions', notice: { host: 'app', place: '1', failureCount: 1 } }],
+  ],
+  archiveAssertion: ['admin', 'data', () => [{ kind: 'archiveAssertion' }]],
   forgetArchive: ['admin', 'data', () => [{ kind: 'forgetArchive' }]],
   backupStored: ['admin', 'data', () => [{ kind: 'backupStored', backup: 'file' }]],
   events: ['reader', 'no data', () => [{ kind: 'events' }]],

@@ -6,7 +6,7 @@
  * request.
  */
 
-import type { ArchiveLocation, GatewayNotice } from './node-status.js';
+import type { ArchiveLocation, AssertionNotice, GatewayNotice } from './node-status.js';
 import type { ErrorId } from '../../base/errors.js';
 import type { ClientCommand, CommandReply } from '../kv/operations/command.js';
 import type { VersionedValue } from '../kv/model/value.js';
@@ -88,6 +88,10 @@ export type ClientRequestBody =
   | { readonly kind: 'archiveLocation'; readonly location: ArchiveLocation }
   /** Tells the node about a Redis gateway, for its status and metrics. */
   | { readonly kind: 'gatewayReport'; readonly notice: GatewayNotice }
+  /** Follows a `gatewayReport`, with the number of assertions that have failed in that gateway. */
+  | { readonly kind: 'gatewayAssertions'; readonly notice: AssertionNotice }
+  /** Tells the node that an archiver is stopping because an assertion has failed (Y15). */
+  | { readonly kind: 'archiveAssertion' }
   /** Records that the cluster has no archive, until an archiver reads the log again (Y11). */
   | { readonly kind: 'forgetArchive' }
   /** Raises the cluster to a feature level, which ends the chance of a rollback (O8). */

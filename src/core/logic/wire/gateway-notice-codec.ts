@@ -1,9 +1,9 @@
-/** The bytes of a `gatewayReport` request. */
+/** The bytes of the requests `gatewayReport` and `gatewayAssertions`. */
 
 import { oneOf, optional, record, text, uint } from '../../base/codec/fields.js';
-import type { GatewayNotice, GatewayReport } from './node-status.js';
+import type { AssertionNotice, GatewayNotice, GatewayReport } from './node-status.js';
 
-const report = record<GatewayReport>({
+const report = record<Omit<GatewayReport, 'assertionFailureCount'>>({
   state: oneOf({ ready: 1, noQuorum: 2, waiting: 3 }, 'state of a gateway'),
   version: optional(text(64, 'version')),
   osPid: uint,
@@ -22,8 +22,9 @@ const report = record<GatewayReport>({
   certificateExpiresAtEpochMs: optional(uint),
 });
 
-export const gatewayNotice = record<GatewayNotice>({
-  host: text(255, 'host'),
-  place: text(16, 'place'),
-  report: optional(report),
-});
+const host = text(255, 'host');
+const place = text(16, 'place');
+
+export const gatewayNotice = record<GatewayNotice>({ host, place, report: optional(report) });
+
+export const assertionNotice = record<AssertionNotice>({ host, place, failureCount: uint });

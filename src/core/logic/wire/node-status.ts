@@ -84,6 +84,8 @@ export interface NodeStatus {
   readonly redis?: GatewayStatus | undefined;
   /** Absent before protocol 12, and for a credential with a prefix. */
   readonly reportedGateways?: readonly ReportedGateway[] | undefined;
+  /** The assertions that have failed since the node started (G76). Older nodes omit this field. */
+  readonly assertionFailureCount?: number;
   /** Conditions that an operator should know about, as sentences. Absent in earlier versions. */
   readonly warnings?: readonly string[];
   /**
@@ -249,6 +251,8 @@ export interface GatewayReport {
   /** The rate since the previous report. Older gateways omit this field. */
   readonly commandsPerSecond?: number | undefined;
   readonly errorCount: number;
+  /** Older gateways omit this field. Over the network it travels in an `AssertionNotice`. */
+  readonly assertionFailureCount?: number | undefined;
   readonly failedLoginCount: number;
   readonly rejectedConnectionCount: number;
   readonly failedHandshakeCount: number;
@@ -276,6 +280,11 @@ export interface GatewayNotice {
   readonly report: GatewayReport | undefined;
 }
 
+/** Completes the `GatewayNotice` of the same host and place, whose fields protocol 12 has fixed. */
+export interface AssertionNotice extends Pick<GatewayNotice, 'host' | 'place'> {
+  readonly failureCount: number;
+}
+
 /** The last `GatewayNotice` that a node has received from a gateway. Its id is equal on all nodes. */
 export interface ReportedGateway extends GatewayStatus {
   readonly credential: string;
@@ -295,6 +304,8 @@ export interface ArchiveStatus {
   readonly error: string | null;
   /** Whether an archiver of a release before the node's own reports. Absent before protocol 13. */
   readonly isArchiverOlder?: boolean | undefined;
+  /** The archivers that have stopped at a failed assertion since the node started. Older nodes omit it. */
+  readonly assertionFailureCount?: number;
   /** The compacted log that the node keeps for the archive. */
   readonly keptBytes: number;
   /** Set by a command, if the reports come only from nodes without a quorum and may be old (Y18). */

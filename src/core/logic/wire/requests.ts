@@ -45,7 +45,7 @@ import type {
   Reconfiguration,
   ScanRange,
 } from './client-messages.js';
-import { gatewayNotice } from './gateway-notice-codec.js';
+import { assertionNotice, gatewayNotice } from './gateway-notice-codec.js';
 import {
   COORDINATION_VERSION,
   DIGEST_VERSION,
@@ -513,6 +513,30 @@ export const REQUESTS = {
     reachOf: () => NO_DATA,
     write: (writer, body) => gatewayNotice.write(writer, body.notice),
     read: (reader) => ({ kind: 'gatewayReport', notice: gatewayNotice.read(reader) }),
+  },
+  gatewayAssertions: {
+    code: 54,
+    sinceVersion: OPERATOR_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'clientService',
+    reply: 'pong',
+    role: 'reader',
+    reachOf: () => NO_DATA,
+    write: (writer, body) => assertionNotice.write(writer, body.notice),
+    read: (reader) => ({ kind: 'gatewayAssertions', notice: assertionNotice.read(reader) }),
+  },
+  archiveAssertion: {
+    code: 55,
+    sinceVersion: OPERATOR_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'clientService',
+    reply: 'pong',
+    role: 'admin',
+    reachOf: () => ALL_DATA,
+    write: noFields,
+    read: () => ({ kind: 'archiveAssertion' }),
   },
   forgetArchive: {
     code: 44,

@@ -58,6 +58,7 @@ export async function reportArchive(
   client: Pick<Client, 'send'>,
   health: ArchiveReport,
   location: ArchiveLocation,
+  hasFailedAssertion = false,
 ): Promise<void> {
   const report = {
     ...health,
@@ -79,7 +80,11 @@ export async function reportArchive(
   // A node before protocol 13 cannot be told the location.
   const locate = (node: number) =>
     client.send({ kind: 'archiveLocation', location }, { deadlineMs, node });
-  await Promise.allSettled((known?.members ?? []).flatMap(({ pid }) => [locate(pid), tell(pid)]));
+  const count = async (node: number): Promise<void> => {
+    if (hasFailedAssertion) await client.send({ kind: 'archiveAssertion' }, { deadlineMs, node });
+  };
+  const pids = (known?.members ?? []).map(({ pid }) => pid);
+  await Promise.allSettled(pids.flatMap((pid) => [locate(pid), tell(pid), count(pid)]));
 }
 
 function wholeMs(ms: number | undefined): number | undefined {

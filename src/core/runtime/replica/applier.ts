@@ -6,6 +6,7 @@
  * make the state diverge from that of nodes which applied it (D4).
  */
 
+import { assertRule } from '../../base/assert.js';
 import { hasEqualBytes } from '../../base/bytes.js';
 import { SLICE_MS } from '../../base/limits.js';
 import type {
@@ -78,6 +79,8 @@ export class Applier {
     for (let count = this.#applicableCount(); count > 0; count = this.#applicableCount()) {
       const decided = consensus.readDecided(stateMachine.appliedIdx, READ_BYTES);
       const entries = decided.length > count ? decided.slice(0, count) : decided;
+      const isDecided = stateMachine.appliedIdx + entries.length <= consensus.getDecidedIdx();
+      assertRule(isDecided, 'P8', 'an entry is applied before it is decided');
       for (let from = 0; from < entries.length;) {
         const to = endOfGroup(entries, from);
         this.#applyGroup(entries, from, to);

@@ -4,10 +4,11 @@
  * This class receives the node's inputs (requests, messages, ticks and changes of links), passes each
  * to a component (`replica-parts.ts`), and schedules a turn (`turn.ts`), which handles them together.
  *
- * The first failed assertion or flush stops the replica. It calls `onFatal` once, and from then on
- * accepts no input and sends nothing (D17).
+ * The first failed flush stops the replica, and so does a failed assertion outside a Redis command. It
+ * calls `onFatal` once, and from then on accepts no input and sends nothing (D17).
  */
 
+import { AssertionCounter } from '../../base/assert.js';
 import { OmnikvError } from '../../base/errors.js';
 import { encodeCommand } from '../../logic/kv/operations/command-codec.js';
 import {
@@ -52,6 +53,8 @@ import type { Snapshots } from './snapshot/snapshots.js';
 import { Turn } from './turn.js';
 
 export class Replica {
+  /** A replica that still runs has contained each of these failures to a Redis command (G13). */
+  readonly assertions = new AssertionCounter();
   readonly #options: ReplicaOptions;
   readonly #parts: ReplicaParts;
   readonly #turn: Turn;
@@ -118,7 +121,11 @@ export class Replica {
 
   /** Conditions that an operator should know about, each with its remedy. */
   get warnings(): readonly string[] {
-    const warnings = [this.#parts.memoryGuard?.warning, this.#snapshots?.warning];
+    const warnings = [
+      this.#parts.memoryGuard?.warning,
+      this.#snapshots?.warning,
+      assertionWarning(this.assertions),
+    ];
     return warnings.filter((warning) => warning !== undefined);
   }
 
@@ -510,6 +517,15 @@ export class Replica {
     this.#state = 'stopped';
     this.#options.handlers.onFatal(rootCause(error, this.#options.storage.failure));
   }
+}
+
+/** The message is left to the log, because every credential may read the warnings. */
+function assertionWarning({ count, last }: AssertionCounter): string | undefined {
+  if (last === undefined) return undefined;
+  const what =
+    count === 1 ? 'an internal check has failed' : `${count} internal checks have failed`;
+  const rule = last.rule === undefined ? '' : ` (${last.rule})`;
+  return `${what}${rule}, which is a bug in omnikv. Report the assertion-failed lines of its log`;
 }
 
 /** Prefers the disk error, if there is one, to the failure that it caused. */

@@ -60,7 +60,7 @@ export interface ClientServiceOptions {
   readonly describeEvents: () => string;
   readonly newDownload: () => SnapshotDownload;
   readonly reloadFaults: () => void;
-  readonly backups?: Pick<BackupWatch, 'receive'> | undefined;
+  readonly backups?: Pick<BackupWatch, 'receive' | 'recordAssertion'> | undefined;
   readonly gateways?: ReportedGateways | undefined;
   readonly requestDigest: (atIdx: number) => void;
   /** Proposes new members. Returns why not, or undefined if they were proposed. */
@@ -81,6 +81,15 @@ const ANSWERS_WAIT: ServerReplyBody = {
   message: 'too many responses are waiting to be read',
   leader: 0,
 };
+
+/** What backups, archivers and gateways tell a node, for its status and metrics. */
+type ReportKind =
+  | 'backupStored'
+  | 'archiveReport'
+  | 'archiveLocation'
+  | 'archiveAssertion'
+  | 'gatewayReport'
+  | 'gatewayAssertions';
 
 export class ClientService {
   readonly busyNotices = new BusyNotices(nodeClock);
@@ -214,14 +223,6 @@ export class ClientService {
         options.reloadFaults();
         reply({ kind: 'faultsReloaded' });
         return;
-      case 'backupStored':
-      case 'archiveReport':
-      case 'archiveLocation':
-        void options.backups?.receive(body, connection);
-        break;
-      case 'gatewayReport':
-        options.gateways?.record(holderOf(connection.caller), body.notice);
-        break;
       case 'digest':
         options.requestDigest(body.atIdx);
         break;
@@ -233,10 +234,27 @@ export class ClientService {
         reply(refusal === undefined ? { kind: 'reconfiguring' } : { kind: 'refused', ...refusal });
         return;
       }
+      case 'backupStored':
+      case 'archiveReport':
+      case 'archiveLocation':
+      case 'archiveAssertion':
+      case 'gatewayReport':
+      case 'gatewayAssertions':
+        this.#noteReport(connection, body);
+        break;
       default:
         unreachable(body);
     }
     reply({ kind: 'pong' });
+  }
+
+  #noteReport(connection: AcceptedClient, body: RequestOf<ReportKind>): void {
+    const { backups, gateways } = this.#options;
+    if (body.kind === 'gatewayReport') gateways?.record(holderOf(connection.caller), body.notice);
+    else if (body.kind === 'gatewayAssertions')
+      gateways?.recordAssertions(holderOf(connection.caller), body.notice);
+    else if (body.kind === 'archiveAssertion') backups?.recordAssertion();
+    else void backups?.receive(body, connection);
   }
 
   #handOver(

@@ -602,6 +602,7 @@ export class ServerNode {
       whyNotListening,
       redis: this.gateway.status(),
       reportedGateways: seesAll ? this.#reportedGateways.list() : undefined,
+      assertionFailureCount: this.#replica.assertions.count,
       warnings: [
         ...(whyNotListening === undefined ? [] : [whyNotListening]),
         ...(this.#succession?.warnings ?? []),

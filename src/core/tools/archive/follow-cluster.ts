@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { AssertionCounter } from '../../base/assert.js';
 import { OmnikvError } from '../../base/errors.js';
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { openStore, withKey, type EncryptionKey } from '../object-store/index.js';
@@ -73,7 +74,14 @@ export async function runArchiver(
   };
   const lease = store.kind === 'bucket' ? new BucketLease(context) : directoryLock(store.location);
   const archiver = new Archiver(context, lease);
-  const fail = (error: unknown): void => failed.abort(error);
+  const assertions = new AssertionCounter();
+  let lastReport: Promise<void> | undefined;
+  const fail = (error: unknown): void => {
+    failed.abort(error);
+    // The report cannot wait for the other loops, because the calls to the cluster end soon.
+    if (assertions.last !== undefined)
+      lastReport ??= runTask(archiver.reportAssertion(assertions.last));
+  };
   await runTask(archiver.open()).catch(fail);
   const others = archiver.otherLoops().map((loop) => runTask(loop).catch(fail));
   await runTask(archiver.followLog()).catch(fail);
@@ -81,8 +89,10 @@ export async function runArchiver(
   const isLate = storeCalls.signal.aborted;
   // A lease that cannot be released only makes the next writer wait.
   await runTask(lease.release()).catch(() => undefined);
+  await lastReport;
   for (const calls of [clusterCalls, storeCalls]) calls.abort();
   await Promise.all(others);
+  if (assertions.last !== undefined) throw assertions.last;
   if (isLate && options.signal.aborted && failed.signal.aborted) {
     throw new OmnikvError(
       'OMNIKV_IO',

@@ -95,11 +95,11 @@ export class RealCluster implements ArchivedCluster {
     }
   }
 
-  *report(report: ArchiveReport): Task {
+  *report(report: ArchiveReport, hasFailedAssertion = false): Task {
     this.#reporter ??= connectToCluster(this.#location, { signal: this.#signal });
     yield* awaited(
       this.#reporter.then(
-        (client) => reportArchive(client, report, this.#archive),
+        (client) => reportArchive(client, report, this.#archive, hasFailedAssertion),
         () => undefined,
       ),
     );

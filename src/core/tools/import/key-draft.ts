@@ -6,6 +6,7 @@
  * complete: if it is flushed, evicted or expires, the next part creates a key without one.
  */
 
+import { assertRule } from '../../base/assert.js';
 import type { ByteString } from '../../base/codec/byte-string.js';
 import { errorIdOf, OmnikvError } from '../../base/errors.js';
 import { MAX_REDIS_COMMAND_BYTES } from '../../base/limits.js';
@@ -42,6 +43,7 @@ return 1`;
 export class KeyDraft {
   readonly #options: DraftOptions;
   #exists = false;
+  #pieceCount = 0;
   /**
    * If the store has no space for both versions, the remaining parts wait for the transaction that
    * renames the draft, because only its result must fit.
@@ -54,6 +56,8 @@ export class KeyDraft {
 
   async add(piece: KeyPiece): Promise<void> {
     const { name, place, keepsExisting, isPacked, run } = this.#options;
+    const isNext = piece.key === place.key && piece.part === this.#pieceCount;
+    assertRule(isNext, 'G52', 'a draft gets a piece out of order');
     for (const commands of draftTransactionsOf(piece, name, isPacked)) {
       try {
         if (this.#rest === undefined) await this.#append(commands);
@@ -67,11 +71,14 @@ export class KeyDraft {
       this.#rest.sizeBytes += bytesIn(commands);
       if (this.#rest.sizeBytes > MAX_REDIS_COMMAND_BYTES) throw this.#rest.cause;
     }
+    this.#pieceCount += 1;
   }
 
   /** Gives the draft its name, and the expiry of its last piece. Returns null if the key was kept. */
   async publish(last: KeyPiece): Promise<Answer> {
     const { name, keepsExisting, run } = this.#options;
+    const isWhole = last.isLast && this.#pieceCount === last.part + 1;
+    assertRule(isWhole, 'G52', 'a draft is published before its last piece');
     const rest = this.#rest?.parts.flat() ?? [];
     const renewal = await this.#prepare(rest);
     const answer = await run([...rest, renewal, publication(name, last, keepsExisting)]).catch(

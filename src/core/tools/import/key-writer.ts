@@ -6,9 +6,10 @@
 import { randomBytes } from 'node:crypto';
 
 import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
+import { assertRule } from '../../base/assert.js';
 import type { Client, SendOptions } from '../../runtime/client/index.js';
 import type { ByteString } from '../../base/codec/byte-string.js';
-import { UnknownOutcomeError } from '../../base/errors.js';
+import { OmnikvError, UnknownOutcomeError } from '../../base/errors.js';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../base/limits.js';
 import { MAX_GRANT_PREFIX_BYTES } from '../../logic/kv/model/format-constants.js';
 import { unitBytes, type Unit } from '../../logic/redis-commands/batch/batch.js';
@@ -41,6 +42,8 @@ export interface WriterOptions extends Pick<SendOptions, 'deadlineMs'> {
   readonly stage?: (db: number, commands: readonly Arguments[]) => Unit;
 }
 
+type PiecePlace = Pick<KeyPiece, 'db' | 'key' | 'part'>;
+
 interface Write {
   readonly unit: Unit;
   readonly place: KeyPlace;
@@ -71,6 +74,8 @@ export class KeyWriter {
   #isRestricted: boolean | undefined;
   /** The first pieces of the current key, while it may turn out to be small. */
   #held: KeyPiece[] = [];
+  /** The last piece, if its key has more. */
+  #previous: PiecePlace | undefined;
   #keyBytes = 0;
   #draft: KeyDraft | 'kept' | undefined;
   #writes: Write[] = [];
@@ -86,6 +91,8 @@ export class KeyWriter {
 
   async write(piece: KeyPiece): Promise<void> {
     const mode = (this.#mode ??= await this.#askForMode());
+    checkSequence(this.#previous, piece);
+    this.#previous = piece.isLast ? undefined : { db: piece.db, key: piece.key, part: piece.part };
     if (piece.part === 0) {
       this.#held = [];
       this.#keyBytes = 0;
@@ -97,6 +104,7 @@ export class KeyWriter {
     if (this.#keyBytes > SMALL_KEY_BYTES) {
       for (const each of held.splice(0)) await this.#writeLarge(each, mode);
     } else if (piece.isLast) {
+      assertRule(held.length === piece.part + 1, 'G52', 'a transaction lacks a part of its key');
       const commands =
         mode.keepsExisting && !isString
           ? additionOf(held, await this.#nameOfDraft(piece), mode.isPacked)
@@ -235,6 +243,17 @@ export class KeyWriter {
     if (this.#failure === undefined || error instanceof UnknownOutcomeError)
       this.#failure = error as Error;
   }
+}
+
+/** A source that is read a second time may have changed, so this is no assertion. */
+function checkSequence(previous: PiecePlace | undefined, piece: PiecePlace): void {
+  const { db, key, part } = piece;
+  if (part === 0 || (previous?.db === db && previous.key === key && previous.part === part - 1))
+    return;
+  const message = `cannot store ${describeKey(piece)}: the source lacks its part ${part - 1}`;
+  throw new OmnikvError('OMNIKV_INVALID_VALUE', message, {
+    suggestions: ['Check that the source is intact and does not change, then import it again.'],
+  });
 }
 
 /** The first rejection among the answers of a transaction, or else its last answer. */

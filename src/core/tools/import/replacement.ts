@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import * as z from 'zod/mini';
+import { assertRule } from '../../base/assert.js';
 import {
   DEFAULT_SNAPSHOT_TIMEOUT_MS,
   STAGING_RENEWAL_MS,
@@ -23,7 +24,7 @@ import {
   type KeyPlace,
   type NativeKey,
 } from '../redis-transfer/index.js';
-import { placeOf, type ImportData } from './import-data.js';
+import { placeOf, type ImportData, type ImportItem, type ImportScope } from './import-data.js';
 import { KeyWriter } from './key-writer.js';
 import { storeLibraries } from './libraries.js';
 
@@ -64,6 +65,8 @@ export class ReplacementClient {
   readonly #client: Client;
   readonly #deadlineMs: number;
   #renewals: NodeJS.Timeout | undefined;
+  /** The replacement whose keys are all stored in the staging area. */
+  #stagedId: string | undefined;
 
   constructor(client: Client, deadlineMs: number) {
     this.#client = client;
@@ -119,11 +122,13 @@ export class ReplacementClient {
     for await (const run of data.read()) {
       signal.throwIfAborted();
       for (const item of run) {
+        assertRule(isInScope(item, data.scope), 'G48', 'a staged key is outside the selection');
         await ('content' in item ? writer.write(item) : writeNative(item));
         if (!('content' in item) || item.isLast) this.stagedCount += 1;
       }
     }
     await writer.flush();
+    this.#stagedId = id;
   }
 
   /** The reply comes when the leader has moved every key, which takes about as long as a snapshot. */
@@ -131,6 +136,7 @@ export class ReplacementClient {
     id: string,
     { databases, prefix, isNativeOnly }: Plan['selection'],
   ): Promise<void> {
+    assertRule(this.#stagedId === id, 'G48', 'keys are exchanged before all of them are staged');
     const keys = isNativeOnly ? 'native' : 'all';
     const deadlineMs = Math.max(this.#deadlineMs, DEFAULT_SNAPSHOT_TIMEOUT_MS);
     clearInterval(this.#renewals);
@@ -153,6 +159,11 @@ export class ReplacementClient {
     });
     return accepted(command, answer, FEATURE);
   }
+}
+
+function isInScope(item: ImportItem, { databases, prefix }: ImportScope): boolean {
+  const { db, key } = placeOf(item);
+  return databases.includes(db) && key.startsWith(prefix);
 }
 
 function replacementOf(

@@ -110,8 +110,8 @@ export class World {
   /** When a leader last became ready, which means that an accept quorum had accepted its log. */
   leaderReadyUs = 0;
   violation: Violation | undefined;
-  /** A test that makes an assertion fail on purpose replaces this by a new counter. */
-  assertions = new AssertionCounter();
+  /** A test that makes an assertion fail on purpose replaces this. */
+  assertions: Pick<AssertionCounter, 'last'> = new AssertionCounter();
   /** Undefined unless some nodes run older code of a user's machine. */
   readonly #deployments: Deployments | undefined;
   readonly #holders = new Holders();

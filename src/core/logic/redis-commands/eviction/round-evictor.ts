@@ -6,9 +6,10 @@
  * only when the entries are applied, and the process's real memory much later.
  */
 
+import { assertRule } from '../../../base/assert.js';
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { SpaceUse } from '../../kv/model/eviction.js';
-import { isDue } from '../../kv/model/expiry.js';
+import { isVolatile, type SpaceUse } from '../../kv/model/eviction.js';
+import { isDue, NO_EXPIRY } from '../../kv/model/expiry.js';
 import type { Policies } from '../../kv/redis/eviction.js';
 import { countOf } from '../execution/overdue-keys.js';
 import type { RedisOverlay } from '../execution/redis-overlay.js';
@@ -94,6 +95,7 @@ export class RoundEvictor implements Evictor {
     while (LIMITS.some((limit) => missing[limit] > 0)) {
       const victim = candidates.next(missing.heapBytes > 0);
       if (victim === undefined) return false;
+      assertRule(!keptKeys.has(victim.key), 'G37', 'a write evicts its own key');
       victims.push(victim);
       for (const limit of LIMITS) missing[limit] -= victim[limit];
     }
@@ -160,6 +162,9 @@ export class RoundEvictor implements Evictor {
   /** The leader evicts, so the rights of the user whose write needs the space do not apply. */
   #evict(context: UnitContext, victims: readonly Victim[]): void {
     for (const { db, key, expiry } of victims) {
+      const policy = this.#policies.get(db);
+      const isAllowed = policy !== undefined && (expiry !== NO_EXPIRY || !isVolatile(policy));
+      assertRule(isAllowed, 'G36', 'no policy allows the eviction of a key');
       if (isDue(expiry, context.logMs)) context.removeOverdue(db, key, expiry);
       else {
         context.emit({ kind: 'drop', db, key, isExpired: false, isEvicted: true });

@@ -6,8 +6,10 @@
  * of a command or of the interpreter is a reply too, so no command can stop a node (G13).
  */
 
+import { AssertionError, assertRule } from '../../../base/assert.js';
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import { reasonOf } from '../../../base/errors.js';
 import {
   MAX_REDIS_UNIT_BYTES,
@@ -161,6 +163,7 @@ export class BatchExecutor {
     const { draft, onBug } = this.#options;
     const mark = draft.mark();
     try {
+      assertRule(!draft.overlay.hasExchange, 'G49', 'the leader evicts after an exchange');
       const budget = new Budget({ maxWork: Infinity, memoryBytes: Infinity });
       const result = work(new UnitContext(this.#options, OWN_UNIT, ALL_RIGHTS, budget));
       if (draft.sizeBytes - entryMark.sizeBytes <= MAX_REDIS_UNIT_BYTES) return result;
@@ -178,7 +181,7 @@ export class BatchExecutor {
     try {
       return draft.encodedSince(mark, level >= RECOVERY_LEVEL);
     } catch (error) {
-      onBug(error);
+      onBug(asBug(error));
       return undefined;
     }
   }
@@ -248,10 +251,13 @@ export class BatchExecutor {
     const budget = new Budget(limits);
     let isDiscarded = false;
     try {
+      assertRule(!draft.overlay.hasExchange, 'G49', 'a command follows an exchange in its round');
       const context = new UnitContext(this.#options, unit, rights, budget);
       context.scriptReads = reads;
       context.followsEffects = mark.sizeBytes > entryMark.sizeBytes;
       const result = this.#execute(unit, context);
+      const hasEffects = draft.sizeBytes > mark.sizeBytes;
+      assertRule(!hasEffects || this.#options.mode === 'round', 'G11', 'a read has effects');
       checkSpace(this.#options, mark, result, context);
       if (this.#checksEachUnit) draft.encodedSince(mark);
       recorder?.finish(result, rights);
@@ -337,6 +343,12 @@ export class BatchExecutor {
     writer.flush();
     return encoded;
   }
+}
+
+/** The leader has encoded the effects itself, so a failure to decode them is not the client's. */
+function asBug(error: unknown): unknown {
+  if (!(error instanceof DecodeFailure)) return error;
+  return new AssertionError(`the effects of a batch cannot be decoded: ${error.message}`, 'G11');
 }
 
 function call(args: Arguments, context: UnitContext): Reply {

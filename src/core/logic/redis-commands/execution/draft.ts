@@ -1,5 +1,6 @@
 /** The effects of one round: their encoding for the log, and the overlay that shows them. */
 
+import { assertRule } from '../../../base/assert.js';
 import { ByteReader } from '../../../base/codec/byte-reader.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.js';
@@ -103,6 +104,12 @@ export class Draft {
     const from = this.#writer.sizeBytes;
     for (const effect of effects) writeEffect(this.#writer, effect);
     const bytes = this.#writer.view(from);
+    // The limits on an entry were checked against the size of the single effects.
+    assertRule(
+      effects === singles || bytes.length <= this.#sizeBytes - mark.sizeBytes,
+      'G53',
+      'net results are larger than the effects that they replace',
+    );
     if (singles.some(({ kind }) => kind === 'edit')) {
       const reader = new ByteReader(bytes);
       while (reader.remainingBytes > 0) readEffect(reader);
@@ -115,6 +122,7 @@ export class Draft {
    * Undoing is rare, so commands do not pay for an undo log.
    */
   rewind(mark: DraftMark): number {
+    assertRule(mark.loggedCount <= this.#logged.length, 'G13', 'a draft returns to a later mark');
     this.#logged.length = mark.loggedCount;
     this.#sizeBytes = mark.sizeBytes;
     if (this.#effects.length === mark.effectCount) return 0;

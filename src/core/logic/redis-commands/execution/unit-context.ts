@@ -1,8 +1,9 @@
 /** The `Context` of one unit: a command, a script or an EXEC, which takes effect atomically. */
 
+import { assertRule } from '../../../base/assert.js';
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { WOULD_WRITE } from '../../../base/error-texts.js';
-import type { Expiry } from '../../kv/model/expiry.js';
+import { isDue, type Expiry } from '../../kv/model/expiry.js';
 import {
   LARGE_DATA_LEVEL,
   MAX_EVENT_NAME_BYTES,
@@ -14,6 +15,7 @@ import type { Collection, Effect } from '../../kv/redis/model/effect.js';
 import { belongsToReplacement, type Selection } from '../../kv/redis/replacement.js';
 import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.js';
 import type { Unit } from '../batch/batch.js';
+import { isSentinelChannel } from '../commands/sentinel-channels.js';
 import { findCommand } from '../commands/table.js';
 import { ArgumentCursor } from '../model/argument-cursor.js';
 import type { Arguments, Command, Context, Database, Login, Wait } from '../model/command.js';
@@ -24,6 +26,7 @@ import { shortenCommand } from '../statistics/slow-log.js';
 import type { Budget } from './budget.js';
 import { DatabaseView, keyTooLong, type ViewOwner } from './database-view.js';
 import type { Draft } from './draft.js';
+import { assertEffect } from './effect-rules.js';
 import { emitExchange } from './exchange.js';
 import type { OverdueKeys } from './overdue-keys.js';
 import type { RedisOverlay, State } from './redis-overlay.js';
@@ -240,6 +243,7 @@ export class UnitContext implements Context, ViewOwner {
     this.checkRights(channel);
     if (channel.length > MAX_REDIS_KEY_BYTES) throw keyTooLong(channel);
     checkValueSize(message.length, this);
+    assertRule(!isSentinelChannel(channel), 'G41', "a command publishes on Sentinel's channel");
     this.emit({ kind: 'publish', channel, message });
   }
 
@@ -330,6 +334,13 @@ export class UnitContext implements Context, ViewOwner {
   emit(effect: Effect): Collection | undefined {
     const { draft, mode } = this.#scope;
     if (mode !== 'round') throw new DiscardError(WOULD_WRITE);
+    assertEffect(effect, this.#rights, this.#scope.level);
+    const isFlush = effect.kind === 'clear' && effect.db < REDIS_DATABASES;
+    assertRule(
+      !isFlush || !this.followsEffects,
+      'Y12',
+      'a flush follows other effects of its entry',
+    );
     if ((draft.overlay.eventFlags & EVENT_CLASSES.new) !== 0) this.#reportIfNew(effect);
     const before = draft.sizeBytes;
     const { overlay } = draft;
@@ -357,6 +368,7 @@ export class UnitContext implements Context, ViewOwner {
 
   removeOverdue(db: number, key: ByteString, expiry: Expiry): boolean {
     const { mode, overdueKeys } = this.#scope;
+    assertRule(isDue(expiry, this.logMs), 'V5', 'a key is removed before its deadline');
     if (mode === 'round') this.emit({ kind: 'drop', db, key, isExpired: true });
     else if (overdueKeys?.isFull === true) throw new Postponed('overdue');
     return mode === 'round' || overdueKeys?.add(db, key, expiry) === true;
@@ -368,6 +380,7 @@ export class UnitContext implements Context, ViewOwner {
       this.removeOverdue(db.index, key, expiry);
       return;
     }
+    assertRule(isDue(expiry, this.logMs), 'V19', 'fields are ended before their deadline');
     const edit = { kind: 'hashEnd', beforeMs: this.logMs } as const;
     const { size } = this.emit({ kind: 'edit', db: db.index, key, edit })!;
     this.#lastEffect = undefined;
@@ -388,8 +401,9 @@ export class UnitContext implements Context, ViewOwner {
   #addEvent(event: string, db: number, key: ByteString): void {
     const { draft, mode } = this.#scope;
     if (mode !== 'round' || db >= REDIS_DATABASES) return;
-    // The decoder of every node would reject a longer name (G11).
-    if (event.length > MAX_EVENT_NAME_BYTES) throw new RangeError(`event name too long: ${event}`);
+    // The decoder of every node would reject a longer name.
+    assertRule(event.length <= MAX_EVENT_NAME_BYTES, 'G11', 'the name of an event is too long');
+    assertRule(this.level >= LARGE_DATA_LEVEL, 'O4', 'an event needs a higher feature level');
     if (key.length > MAX_REDIS_KEY_BYTES) throw keyTooLong(key);
     draft.addEvent({ kind: 'notify', db, key, event });
     this.#checkEntrySize();

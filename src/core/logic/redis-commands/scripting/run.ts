@@ -1,5 +1,6 @@
 /** Runs the Lua code of a script or a function for a command. */
 
+import { assertRule } from '../../../base/assert.js';
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { RECOVERY_LEVEL } from '../../kv/model/format-constants.js';
 import { Sandbox, withMeter, type LuaFunction, type Value } from '../../lua/index.js';
@@ -39,11 +40,13 @@ export function runLua(
   current: Invocation,
 ): Reply {
   const { context } = current;
+  // All scripts share the sandbox, so an inner one would see the state of the outer one.
+  assertRule(invocation === undefined, 'G63', 'a script runs inside another');
   // SELECT and `redis.setresp` in a script do not affect its caller.
   const { db, protocol } = context;
+  for (const argument of args) context.noteValue(argument.length);
   context.protocol = 2;
   invocation = current;
-  for (const argument of args) context.noteValue(argument.length);
   try {
     return withMeter(context, () => {
       const outcome = sharedSandbox(context.allowsLevel(RECOVERY_LEVEL) ? 4 : 2).run(code, {

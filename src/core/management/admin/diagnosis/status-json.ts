@@ -125,6 +125,7 @@ function nodeToJson(node: NodeView, cluster: ClusterStatus): Json {
     problem: node.problem ?? null,
     failure: node.failure ?? null,
     warnings: status?.warnings ?? [],
+    assertionFailureCount: status?.assertionFailureCount ?? null,
   };
 }
 

@@ -45,11 +45,14 @@ export function archiveLines(status: Pick<ClusterStatus, 'nodes'>): string[] {
   if (archive === undefined) return [];
   if (archive.isStale && !archive.isInherited) return [`archive: ${describeStale(archive)}`];
   const { ageMs, reportAgeMs, windowStartMs, gapCount, error, keptBytes } = archive;
+  const failureCount = archive.assertionFailureCount ?? 0;
   const start = windowStartMs === null ? null : new Date(windowStartMs).toJSON();
   const facts = [
     ageMs !== null && `had every write ${formatDuration(ageMs)} ago`,
     start !== null && `restores from ${start}`,
     gapCount !== null && `${gapCount || 'no'} ${gapCount === 1 ? 'gap' : 'gaps'}`,
+    failureCount > 0 &&
+      `stopped ${failureCount === 1 ? 'once' : `${failureCount} times`} by a failed internal check`,
     keptBytes > 0 && `${formatBytes(keptBytes)} of log kept for it`,
   ];
   const isSilent = (reportAgeMs ?? Infinity) >= ARCHIVE_WARNING_MS;

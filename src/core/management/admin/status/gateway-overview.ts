@@ -25,6 +25,7 @@ export interface GatewayOverview {
   readonly commandCount: number | undefined;
   readonly commandsPerSecond?: number | undefined;
   readonly errorCount?: number | undefined;
+  readonly assertionFailureCount?: number | undefined;
   /** Undefined unless `omnikv run` supervises the gateway. */
   readonly restartCount: number | undefined;
   /** Set if the certificate that the operator has supplied has expired, or will soon. */
@@ -98,6 +99,7 @@ function figuresOf(status: GatewayStatus): Omit<GatewayOverview, 'pids' | 'name'
     commandCount: report?.commandCount,
     commandsPerSecond: report?.commandsPerSecond,
     errorCount: report?.errorCount,
+    assertionFailureCount: report?.assertionFailureCount,
     restartCount,
     certificateProblem: certificateProblemOf(report),
     summary: summaryOf(status),
@@ -117,7 +119,12 @@ export function gatewayWarning(gateways: readonly GatewayOverview[] = []): strin
       ? []
       : `the Redis certificate of ${name} ${certificateProblem}`,
   );
-  return [notReady ?? [], certificates].flat().join('; ') || undefined;
+  const bugs = gateways.flatMap(({ name, assertionFailureCount = 0 }) =>
+    assertionFailureCount === 0
+      ? []
+      : `an internal check has failed in the Redis gateway of ${name}`,
+  );
+  return [notReady ?? [], certificates, bugs].flat().join('; ') || undefined;
 }
 
 /** The gateway's own clock decides, so that this module needs none. */
@@ -135,6 +142,8 @@ function summaryOf({ report, restartCount = 0 }: GatewayStatus): string {
   if (restartCount > 0) parts.push(counted(restartCount, 'restart'));
   const problem = certificateProblemOf(report);
   if (problem !== undefined) parts.push(`its certificate ${problem}`);
+  const failureCount = report?.assertionFailureCount ?? 0;
+  if (failureCount > 0) parts.push(counted(failureCount, 'failed internal check'));
   return parts.join(', ');
 }
 
@@ -159,5 +168,6 @@ export function gatewayToJson(gateway: GatewayOverview): Readonly<Record<string,
     commandsPerSecond: gateway.commandsPerSecond ?? null,
     errorCount: gateway.errorCount ?? null,
     certificateProblem: gateway.certificateProblem ?? null,
+    assertionFailureCount: gateway.assertionFailureCount ?? null,
   };
 }

@@ -8,6 +8,7 @@
  * attempts that are thrown away therefore cost at most about one fixed budget.
  */
 
+import { AssertionError } from '../../../base/assert.js';
 import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
 import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import { reasonOf } from '../../../base/errors.js';
@@ -109,6 +110,7 @@ export class BatchRunner {
   readonly #recorder: Recorder;
   /** Flushes have an allowance of their own, so that a flood of discarded commands hides none. */
   readonly #flushLog: DiscardLog;
+  readonly #assertionLog: DiscardLog;
   /** The user whose long command is the first in each queue. */
   readonly #claims = new Map<Queue, { readonly account: Account; readonly atMs: number }>();
   /** The batch that the last call of `arrange` has allowed a long attempt. */
@@ -128,6 +130,7 @@ export class BatchRunner {
     this.#users = new UserIndex(options.stateMachine, options.passwords);
     this.#queue = new UserQueue(() => options.clock.nowMs());
     this.#flushLog = new DiscardLog(options.logger, options.clock);
+    this.#assertionLog = new DiscardLog(options.logger, options.clock);
     const discards = new DiscardLog(options.logger, options.clock);
     this.#recorder = new Recorder({
       node: this,
@@ -195,7 +198,7 @@ export class BatchRunner {
     freeSpace?: FreeSpace,
     earlier?: EarlierEffects,
   ): { executor: BatchExecutor; draft: Draft } {
-    const { stateMachine, logClock, changeLog, wallMs, logger } = this.#options;
+    const { stateMachine, logClock, changeLog, wallMs } = this.#options;
     this.#spareBytesOfExecutor = this.spareBytes;
     this.#heapSetting ??= this.#options.memoryGuard?.heapSetting;
     this.#configureRecorder();
@@ -222,7 +225,7 @@ export class BatchRunner {
       overdueKeys: this.#options.overdueKeys,
       noteUse: this.#options.noteUse,
       freeSpace,
-      onBug: (error) => logger.error('redisCommandFailed', { reason: reasonOf(error) }),
+      onBug: this.#onBug,
     });
     return { executor, draft };
   }
@@ -349,6 +352,14 @@ export class BatchRunner {
       return { kind: 'malformed', refusal: { code: 'OMNIKV_USAGE', message, leader: 0 } };
     }
   }
+
+  /** The executor has discarded the command, so the node's state is intact (G13). */
+  readonly #onBug = (error: unknown): void => {
+    const reason = reasonOf(error);
+    if (error instanceof AssertionError)
+      this.#assertionLog.warn('assertion-failed', { rule: error.rule, reason });
+    else this.#options.logger.error('redisCommandFailed', { reason });
+  };
 
   readonly #obstacleTo = (level: number): ByteString | undefined => {
     const refusal = this.#options.levels.obstacleTo(level);

@@ -7,6 +7,7 @@
  * may have changed. One that has missed messages gets an error, and disconnects its subscribers.
  */
 
+import { assertRule } from '../../../base/assert.js';
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import {
@@ -182,6 +183,8 @@ export class EventFeed {
    */
   answer(nowMs: number, snapshotIdx: number): void {
     if (this.#polls.length === 0) return;
+    const { isReadable } = this.#options.stateMachine;
+    assertRule(isReadable, 'G21', 'a gateway gets the events of an entry that is partly applied');
     this.#polls = this.#polls.filter((poll) => {
       const isStale = poll.body.kind === 'redisEvents' && poll.body.since < snapshotIdx;
       return !this.#answer(poll, hasWaitEnded(poll, nowMs) || isStale);
@@ -261,6 +264,12 @@ export class EventFeed {
     const writer = new ByteWriter(new Uint8Array(64));
     const { since } = body;
     let next = Math.max(since, appliedIdx);
+    const firstIdx = body.isExtended ? this.#messages.firstIdx : this.#messages.firstMessageIdx;
+    assertRule(
+      !body.wantsMessages || since >= firstIdx,
+      'G16',
+      'a response has a gap in its messages',
+    );
     let lastIdx = since;
     let number = 0;
     let more: MoreMessages | undefined;

@@ -6,6 +6,7 @@
  * parts then change nothing, and the gateway sends the batch again.
  */
 
+import { assertRule } from '../../../base/assert.js';
 import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { REPLY_PIECE_BYTES } from '../../../logic/redis-commands/batch/held-reply.js';
@@ -98,8 +99,11 @@ export class LargeWrite {
     const [index, offset] = [this.#index, this.#offset];
     if (bytes !== undefined) {
       const maxTotalBytes = this.#maxTotalBytes;
+      // Every node reserves this much at the first part.
+      assertRule(offset + bytes.length <= maxTotalBytes, 'G20', 'parts exceed their stated size');
       return encodeCommand({ kind: 'part', index, maxTotalBytes, offset, bytes });
     }
+    assertRule(offset >= this.#options.effects.length, 'G20', 'a commit precedes its last part');
     // A gateway takes the index in the results for that of the entry which made the changes (G18).
     const results =
       replyName === undefined

@@ -8,6 +8,7 @@
  * further large reads wait (G29).
  */
 
+import { assertRule } from '../../../base/assert.js';
 import { arrayOfBytes } from '../../../base/codec/byte-string.js';
 import type { Executed } from '../../../logic/redis-commands/execution/batch-executor.js';
 import { heldBytesOf, piecesOf } from '../../../logic/redis-commands/model/reply-pieces.js';
@@ -114,6 +115,7 @@ export class Reads {
     this.#hasWork = false;
     if (this.#waiting.length === 0) return;
     const { runner, stateMachine, sweeper, passwords } = this.#options;
+    assertRule(stateMachine.isReadable, 'G21', 'a Redis read sees an entry that is partly applied');
     const { executor } = runner.begin('read');
     const all = this.#takeWaiting();
     const isFull = all.some(({ needsMemory }) => needsMemory) && this.#isFull();

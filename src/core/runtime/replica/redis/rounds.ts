@@ -11,6 +11,7 @@
  * A batch with large effects or results ends its round. Its entries follow in later turns (G20).
  */
 
+import { assertRule } from '../../../base/assert.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { setsFieldTtl } from '../../../logic/kv/redis/model/values.js';
 import { takesHeldReply } from '../../../logic/redis-commands/batch/batch.js';
@@ -253,6 +254,8 @@ export class Rounds {
     const batch = this.#pending.get(index);
     if (batch?.command.sessionId !== sessionId || batch.command.sequence !== sequence) return;
     this.#pending.delete(index);
+    const isApplied = reply.kind === 'configured' || index < this.#options.stateMachine.appliedIdx;
+    assertRule(isApplied, 'G10', 'a batch is answered before its entry is applied');
     // The entry was applied at another index, where it changed nothing (G7).
     if (reply.kind === 'configured') answerUnknown(batch, 'the commands must be executed again');
     else batch.sink.reply(batch.requestId, { kind: 'executed', reply });
@@ -317,7 +320,7 @@ export class Rounds {
   #appendPart({ batch, write }: AppendingParts): LogAccess {
     const progress = this.#options.diskRoom() === 'none' ? 'abandoned' : write.appendNext();
     if (progress === 'unfinished') return 'reserved';
-    if (progress === 'committed') this.#pending.set(write.index, batch);
+    if (progress === 'committed') this.#awaitApply(write.index, batch);
     else this.#abandon('the commands must be executed again');
     this.#awaitNextRound();
     return 'open';
@@ -370,7 +373,7 @@ export class Rounds {
     this.#overlap.clear();
     const freeSpace = space.freeSpace(eviction.beginRound(earlier?.evicted));
     const { executor, draft } = runner.begin('round', freeSpace, earlier);
-    const startIdx = earlier?.nextIdx ?? stateMachine.appliedIdx;
+    const startIdx = this.#startOfRound(earlier);
     const round: Batch[] = [];
     const entries = this.#options.stamps.prepare();
     const firstIdx = startIdx + entries.length;
@@ -417,18 +420,34 @@ export class Rounds {
       for (const batch of large === undefined ? round : [...round, large.batch]) this.#keep(batch);
       return 0;
     }
-    this.#onAppended(round, firstIdx, draft);
     const endIdx = startIdx + entries.length;
+    this.#onAppended(round, firstIdx, endIdx, draft);
     if (large !== undefined) this.#beginLarge(large.batch, large.outcome, endIdx);
     else this.#overlap.onAppended({ firstIdx, endIdx, sessions, replyBytes, draft, freeSpace });
     return executor.neededLevel;
   }
 
-  #onAppended(round: readonly Batch[], firstIdx: number, draft: Draft): void {
+  /** Returns the index of the round's first entry. */
+  #startOfRound(earlier: EarlierRound | undefined): number {
+    const { consensus, stateMachine } = this.#options;
+    const startIdx = earlier?.nextIdx ?? stateMachine.appliedIdx;
+    assertRule(stateMachine.isReadable, 'G21', 'a round sees an entry that is partly applied');
+    assertRule(startIdx === consensus.getAcceptedIdx(), 'G9', 'a round misses a part of the log');
+    assertRule(this.#state.kind !== 'appendingParts', 'G20', 'a round comes between parts');
+    return startIdx;
+  }
+
+  #awaitApply(index: number, batch: Batch): void {
+    assertRule(!this.#pending.has(index), 'G10', 'two batches wait for the same entry');
+    this.#pending.set(index, batch);
+  }
+
+  #onAppended(round: readonly Batch[], firstIdx: number, endIdx: number, draft: Draft): void {
     const { consensus, stamps } = this.#options;
+    assertRule(consensus.getAcceptedIdx() === endIdx, 'G7', 'effects are not at their own index');
     stamps.appended();
     this.#ballot = consensus.getCurrentLeader()?.ballot;
-    round.forEach((batch, at) => this.#pending.set(firstIdx + at, batch));
+    round.forEach((batch, at) => this.#awaitApply(firstIdx + at, batch));
     for (const effect of draft.ownEffects)
       if (effect.kind === 'expire' || setsFieldTtl(effect)) this.#ttlCount += 1;
   }

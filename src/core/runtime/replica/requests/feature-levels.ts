@@ -8,6 +8,7 @@
  * finishes the upgrade, so that no application can end the chance of a rollback (O8).
  */
 
+import { assertRule } from '../../../base/assert.js';
 import {
   HIGHEST_AUTOMATIC_LEVEL,
   HIGHEST_LEVEL,
@@ -164,6 +165,7 @@ export class FeatureLevels {
   #raise(level: number): boolean {
     const { consensus } = this.#options;
     if (this.#isRaising(level)) return false;
+    assertRule(this.#olderPeer(level) === undefined, 'O4', 'a peer is too old for the new level');
     if (!consensus.appendNow([encodeCommand({ kind: 'level', level })])) return false;
     this.#raised = { level, ballot: consensus.getCurrentLeader()?.ballot };
     return true;

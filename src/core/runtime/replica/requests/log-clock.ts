@@ -12,6 +12,7 @@
  * Otherwise it starts from the applied log time, and runs only while the leader accepts renewals.
  */
 
+import { assertRule } from '../../../base/assert.js';
 import { isDue, timeLeftMs } from '../../../logic/kv/model/expiry.js';
 import { MAX_EXPIRED_PER_ENTRY } from '../../../logic/kv/model/format-constants.js';
 import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
@@ -287,9 +288,11 @@ export class LogClock {
     }
     const nowMs = clock.nowMs();
     const maxStepMs = downtime === undefined ? this.#maxStepMs : Infinity;
-    const stepMs = Math.min(nowMs - (this.#readAtMs ?? nowMs), maxStepMs);
+    // Even a monotonic clock can step back on a faulty host.
+    const stepMs = Math.min(Math.max(0, nowMs - (this.#readAtMs ?? nowMs)), maxStepMs);
     this.#readAtMs = nowMs;
     this.#logMs = Math.max(this.#logMs + stepMs, stateMachine.nowMs);
+    assertRule(this.#logMs >= this.#appendedMs, 'V4', 'log time falls within a ballot');
     return Math.floor(this.#logMs);
   }
 
@@ -319,7 +322,9 @@ export class LogClock {
   }
 
   #append(logMs: number, count: number): void {
-    const { consensus } = this.#options;
+    const { consensus, stateMachine } = this.#options;
+    const reachedMs = Math.max(this.#logMs, stateMachine.nowMs);
+    assertRule(logMs <= reachedMs, 'V4', "a clock entry is ahead of the leader's clock");
     const wallMs = Math.max(0, Math.floor(this.#options.wallMs()));
     const entry = encodeCommand({ kind: 'clock', logMs, wallMs });
     if (!consensus.appendNow(new Array<Uint8Array>(count).fill(entry))) {

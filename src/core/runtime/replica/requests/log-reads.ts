@@ -3,6 +3,7 @@
  * an archive. Compacted entries come from the kept segments, so a slow archiver delays no snapshot (Y2).
  */
 
+import { assertRule } from '../../../base/assert.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { LOG_PAGE_BYTES } from '../../../base/limits.js';
 import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
@@ -100,10 +101,10 @@ export class LogReads {
       });
     };
     if (fromIdx >= liveIdx) {
-      send(
-        liveIdx,
-        consensus.readDecided(fromIdx, LOG_PAGE_BYTES).slice(0, Math.max(0, toIdx - fromIdx)),
-      );
+      const page = consensus.readDecided(fromIdx, LOG_PAGE_BYTES);
+      const isDecided = page.length === 0 || fromIdx + page.length <= decidedIdx;
+      assertRule(isDecided, 'Y6', 'an archive gets an entry that is not decided');
+      send(liveIdx, page.slice(0, Math.max(0, toIdx - fromIdx)));
     } else if (keptLog === undefined) send(liveIdx, []);
     else {
       const range = { fromIdx, toIdx: Math.min(toIdx, liveIdx), maxBytes: LOG_PAGE_BYTES };

@@ -8,6 +8,7 @@
  * proposal.
  */
 
+import { assertRule } from '../../../base/assert.js';
 import type { Command } from '../../../logic/kv/operations/command.js';
 import { nonceKey } from '../../../logic/kv/model/nonce.js';
 import { hasEqualBytes } from '../../../base/bytes.js';
@@ -103,6 +104,7 @@ export class PendingProposals {
   }
 
   settle(proposal: Proposal): void {
+    assertRule(!proposal.isSettled, 'C4', 'a write gets a second outcome');
     proposal.isSettled = true;
     this.#count -= 1;
     if (proposal.duplicates !== undefined) this.#retryCount -= proposal.duplicates.length;

@@ -8,6 +8,7 @@
  * batches that fit a frame and do not saturate a link (R10); the rest wait here.
  */
 
+import { assertRule } from '../../../base/assert.js';
 import type { ErrorId } from '../../../base/errors.js';
 import {
   DEFAULT_ONE_SHOT_LIMIT,
@@ -125,6 +126,8 @@ export class Proposer {
   }
 
   submit(waiter: Waiter, command: ClientCommand, entry: Uint8Array): void {
+    const isRedis = command.kind !== 'register' && command.operation.kind === 'redis';
+    assertRule(!isRedis, 'G8', 'Redis commands are proposed without a round');
     const sizeBytes = this.#options.sizeOf(entry);
     const proposal: Proposal = {
       sink: waiter.sink,

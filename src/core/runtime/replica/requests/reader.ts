@@ -11,7 +11,7 @@
  * answers scans up to a limit of items. A scan that has waited sees the state at a later index.
  */
 
-import { unreachable } from '../../../base/assert.js';
+import { assertRule, unreachable } from '../../../base/assert.js';
 import {
   KEY_SORT_SLICE,
   MAX_WAITING_REQUEST_BYTES,
@@ -51,6 +51,8 @@ export interface ReaderOptions {
 
 interface AskedGroup {
   readonly id: number;
+  /** The decided length when the round began. */
+  readonly decidedIdx: number;
   readonly reads: readonly Read[];
 }
 
@@ -142,7 +144,8 @@ export class Reader {
     }
     if (asking.length === 0) return;
     this.#lastGroup += 1;
-    this.#asked.push({ id: this.#lastGroup, reads: asking });
+    const decidedIdx = this.#options.consensus.getDecidedIdx();
+    this.#asked.push({ id: this.#lastGroup, decidedIdx, reads: asking });
     this.#options.consensus.requestRead(this.#lastGroup);
   }
 
@@ -151,6 +154,8 @@ export class Reader {
     const [asked] = at < 0 ? [] : this.#asked.splice(at, 1);
     const reads = asked?.reads ?? [];
     if (outcome.kind === 'ready') {
+      const isCurrent = outcome.readIdx >= (asked?.decidedIdx ?? 0);
+      assertRule(isCurrent, 'Q1', 'a read may miss an entry that was decided before it began');
       this.#confirmed.push({ readIdx: outcome.readIdx, reads });
       return;
     }
@@ -215,8 +220,9 @@ export class Reader {
    * Rejects the reads whose deadline has passed, except those in `#arrived`, which `admit` checks.
    */
   expire(nowMs: number): void {
-    this.#asked = this.#asked.map(({ id, reads }) => ({
+    this.#asked = this.#asked.map(({ id, decidedIdx, reads }) => ({
       id,
+      decidedIdx,
       reads: this.#refuseExpired(reads, nowMs),
     }));
     this.#confirmed = this.#confirmed
@@ -291,6 +297,7 @@ export class Reader {
     const { requestId, sink, body } = read;
     const { stateMachine } = this.#options;
     const { appliedIdx } = stateMachine;
+    assertRule(stateMachine.isReadable, 'G21', 'a read sees an entry that is partly applied');
     switch (body.kind) {
       case 'get':
         sink.reply(requestId, readOne(stateMachine, body.key));

@@ -5,6 +5,7 @@
  * newest snapshot. While `isLoading` is true, the state must not be read.
  */
 
+import { assertRule } from '../../../base/assert.js';
 import { errorIdOf } from '../../../base/errors.js';
 import { LOG_PROGRESS_TIMEOUT_MS } from '../../../base/limits.js';
 import type { SnapshotInfo, SnapshotOffer } from '../../../logic/omnipaxos/model/messages.js';
@@ -372,6 +373,8 @@ export class Snapshots {
 
   #publish(snapshot: FinishedSnapshot, keptFromIdx: number): void {
     const { consensus, settings } = this.#options;
+    const isOwn = snapshot.info.snapshotIdx <= this.#options.stateMachine.appliedIdx;
+    assertRule(isOwn, 'P9', 'a snapshot replaces entries that are not applied');
     // Refer to the snapshot only now that it is durable, so a crash cannot lose it (D25, D34).
     consensus.compact(snapshot.info, keptFromIdx);
     this.#source.offer(snapshot);
@@ -381,6 +384,7 @@ export class Snapshots {
 
   #load(snapshotIdx: number, keptFromIdx: number, done?: () => void): void {
     const { settings, stateMachine, ports, onFailure } = this.#options;
+    assertRule(!this.isLoading, 'P7', 'two snapshots load into one state');
     this.#loadingIdx = snapshotIdx;
     this.#loader = new SnapshotLoader({
       store: settings.store,

@@ -16,6 +16,7 @@
  *             index | 255 | key | page of the string | position among its strings | size
  */
 
+import { assertRule } from '../../../base/assert.js';
 import { ByteReader } from '../../../base/codec/byte-reader.js';
 import { ByteWriter } from '../../../base/codec/byte-writer.js';
 import { CHANGE_CODE } from '../../../logic/kv/model/change.js';
@@ -139,6 +140,7 @@ export class ChangeHistory {
    * selection fills a response, but never within an entry (W2). `since` must be at least `firstIdx`.
    */
   select(selections: SelectorIndex<Selection>, since: number, appliedIdx: number): number {
+    assertRule(since >= this.#firstIdx, 'W1', 'a watch reads changes that were dropped');
     let budgetBytes = SLICE_RESPONSES * this.#responseBytes;
     let lastIdx = since;
     let index = 0;

@@ -55,6 +55,7 @@ export class BackupWatch {
   #saving = Promise.resolve();
   /** An older archiver counts while it is connected, even if a newer one has reported since. */
   #olderReporter: Reporter | undefined;
+  #assertionFailureCount = 0;
 
   constructor(options: BackupWatchOptions) {
     this.#options = options;
@@ -106,6 +107,11 @@ export class BackupWatch {
     return isNews && isValid ? this.#update({ location }, true) : this.#saving;
   }
 
+  /** The count stays when a restarted archiver reports that all is well again. */
+  recordAssertion(): void {
+    this.#assertionFailureCount += 1;
+  }
+
   /** Null if the cluster has no archive. */
   get archive(): ArchiveStatus | null {
     const { stateMachine, kept } = this.#options;
@@ -122,6 +128,7 @@ export class BackupWatch {
       error: error ?? null,
       isArchiverOlder:
         protocol < PROTOCOL_VERSIONS.highest || this.#olderReporter?.isClosed === false,
+      assertionFailureCount: this.#assertionFailureCount,
       keptBytes: kept.sizeBytes,
       location: this.#reports.location,
     };
@@ -151,6 +158,11 @@ export class BackupWatch {
       secondsOf(current?.windowStartMs),
     );
     out.gauge('omnikv_archive_gaps', 'The gaps in the archive.', current?.gapCount ?? undefined);
+    out.counter(
+      'omnikv_archive_assertion_failures_total',
+      'How often an archiver has stopped because an internal check failed.',
+      this.#assertionFailureCount,
+    );
     // A node that the archiver no longer reaches must not go on showing an error that was resolved.
     const message = (archive?.reportAgeMs ?? Infinity) < ARCHIVE_WARNING_MS ? archive?.error : null;
     out.gauge(

@@ -15,6 +15,13 @@ const WHY_NOT_READY = {
   down: 'the Redis gateway is down',
 } as const;
 
+const COUNTERS = [
+  ['omnikv_redis_commands_total', 'commandCount', 'Commands that were answered.'],
+  ['omnikv_redis_errors_total', 'errorCount', 'Commands that got an error.'],
+  ['omnikv_redis_assertion_failures_total', 'assertionFailureCount', 'Failed internal checks.'],
+  ['omnikv_redis_logins_failed_total', 'failedLoginCount', 'Wrong names or passwords.'],
+] as const;
+
 export function whyGatewayNotReady(report: GatewayReport | undefined): string | undefined {
   return WHY_NOT_READY[report?.state ?? 'down'];
 }
@@ -51,17 +58,7 @@ export function writeGatewayMetrics(out: Exposition, gateways: readonly Measured
     'Clients in a blocking command.',
     figure('blockedCount'),
   );
-  out.counter(
-    'omnikv_redis_commands_total',
-    'Commands that were answered.',
-    figure('commandCount'),
-  );
-  out.counter('omnikv_redis_errors_total', 'Commands that got an error.', figure('errorCount'));
-  out.counter(
-    'omnikv_redis_logins_failed_total',
-    'Wrong names or passwords.',
-    figure('failedLoginCount'),
-  );
+  for (const [name, field, help] of COUNTERS) out.counter(name, help, figure(field));
   out.counter(
     'omnikv_redis_connections_rejected_total',
     'Connections that the gateway turned away.',

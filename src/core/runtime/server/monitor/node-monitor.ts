@@ -143,6 +143,11 @@ export class NodeMonitor implements HealthSource {
     out.gauge('omnikv_is_ready', 'Whether /readyz succeeds.', this.whyNotReady() === undefined);
     out.gauge('omnikv_memory_bytes', 'Resident memory of the process.', residentBytes());
     out.counter('omnikv_cpu_seconds_total', 'CPU time of the process.', (user + system) / 1e6);
+    out.counter(
+      'omnikv_assertion_failures_total',
+      'Internal checks that have failed, each of which has discarded a Redis command.',
+      this.#node.replica.assertions.count,
+    );
     out.histogram('omnikv_event_loop_delay_seconds', 'How late the ticks ran.', this.loopDelays);
   }
 

@@ -4,7 +4,11 @@
  */
 
 import type { Clock } from '../../../io/platform/ports/index.js';
-import type { GatewayNotice, ReportedGateway } from '../../../logic/wire/node-status.js';
+import type {
+  AssertionNotice,
+  GatewayNotice,
+  ReportedGateway,
+} from '../../../logic/wire/node-status.js';
 import { MAX_REPORT_AGE_MS } from './gateway-health.js';
 
 const KEPT_MS = 3_600_000;
@@ -14,6 +18,11 @@ const MAX_PER_CREDENTIAL = 128;
 interface Entry extends GatewayNotice {
   readonly credential: string;
   readonly atMs: number;
+  assertionFailureCount: number | undefined;
+}
+
+function idOf(credential: string, { host, place }: Pick<GatewayNotice, 'host' | 'place'>): string {
+  return `${credential}@${host}/${place}`;
 }
 
 export class ReportedGateways {
@@ -27,19 +36,34 @@ export class ReportedGateways {
 
   /** `credential` is the sender's authenticated name, so a sender can replace only its own reports. */
   record(credential: string, notice: GatewayNotice): void {
-    const id = `${credential}@${notice.host}/${notice.place}`;
+    const id = idOf(credential, notice);
+    const assertionFailureCount = this.#entries.get(id)?.assertionFailureCount;
     if (this.#entries.delete(id) || this.#findCapacity(credential))
-      this.#entries.set(id, { ...notice, credential, atMs: this.#clock.nowMs() });
+      this.#entries.set(id, {
+        ...notice,
+        credential,
+        atMs: this.#clock.nowMs(),
+        assertionFailureCount,
+      });
+  }
+
+  recordAssertions(credential: string, notice: AssertionNotice): void {
+    const entry = this.#entries.get(idOf(credential, notice));
+    if (entry !== undefined) entry.assertionFailureCount = notice.failureCount;
   }
 
   /** Stopped gateways are listed too, to overrule a node that has missed their last notice. */
   list(): ReportedGateway[] {
     this.#expire();
-    return Array.from(this.#entries, ([id, { credential, host, report, atMs }]) => {
-      const ageMs = Math.round(this.#clock.nowMs() - atMs);
-      const fresh = ageMs < MAX_REPORT_AGE_MS ? report : undefined;
-      return { id, credential, host, ageMs, isStopped: report === undefined, report: fresh };
-    });
+    return Array.from(
+      this.#entries,
+      ([id, { credential, host, report, atMs, assertionFailureCount }]) => {
+        const ageMs = Math.round(this.#clock.nowMs() - atMs);
+        const fresh =
+          ageMs < MAX_REPORT_AGE_MS ? report && { ...report, assertionFailureCount } : undefined;
+        return { id, credential, host, ageMs, isStopped: report === undefined, report: fresh };
+      },
+    );
   }
 
   /** At a limit, a new gateway replaces a stopped one, or a silent one of the same credential. */

@@ -11,6 +11,7 @@
 
 import type { Duplex } from 'node:stream';
 
+import { assertRule } from '../../../base/assert.js';
 import { REDIS_SUBSCRIBER_BACKLOG_BYTES } from '../../../base/limits.js';
 import type { Scheduler } from '../../../io/platform/ports/index.js';
 import type { ByteString } from '../../../base/codec/byte-string.js';
@@ -211,8 +212,11 @@ export class GatewayConnection implements Connection, ClientState, MemoryUser, T
 
   reply(bytes: ByteString): void {
     if (this.isClosing) return;
+    const sizeBytes = this.#commandSizes[this.#answeredCount++];
+    // The client would take this reply for that of its next command.
+    assertRule(sizeBytes !== undefined, 'G3', 'a reply belongs to no command');
     this.gateway.totals.countReply(bytes);
-    this.#unansweredBytes -= this.#commandSizes[this.#answeredCount++] ?? 0;
+    this.#unansweredBytes -= sizeBytes;
     if (this.settings.takesReply()) this.#write(bytes);
     this.tracker?.afterReply();
     if (this.#isQuitting) this.#stopExecuting();

@@ -7,6 +7,7 @@
  * for all of it.
  */
 
+import { assertRule } from '../../../base/assert.js';
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { OmnikvError } from '../../../base/errors.js';
 import { unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.js';
@@ -78,6 +79,7 @@ const IN_TASK: State = { kind: 'inTask', actsOnArrival: false };
 const IN_SUBSCRIPTION: State = { kind: 'inTask', actsOnArrival: true };
 
 const MAX_RUN_PLANS = 1_024;
+const BLOCKED_WITHIN_RUN = 'the leader has blocked a command that cannot block';
 const UNIT_TOO_LARGE =
   `ERR omnikv allows at most ${MAX_UNIT_BYTES} bytes in a command or transaction, with its ` +
   'scripts and the lengths of its arguments';
@@ -255,11 +257,30 @@ export class Pipeline<C extends Connection> implements Run {
     this.#context.latePops.wait(() => this.#deliver(answer, isAlone));
   }
 
-  #deliver({ results, stop, sinceIdx }: BatchResult, isAlone: boolean): void {
+  #deliver(answer: BatchResult, isAlone: boolean): void {
+    this.#advance(() => this.#reply(answer, isAlone));
+  }
+
+  /**
+   * Handles the end of what was in progress, and starts the next commands. A bug closes only this
+   * connection, because the caller may still have the replies of others to deliver (G76).
+   */
+  #advance(handle: () => void): void {
+    try {
+      handle();
+    } catch (error) {
+      this.#abort(String(error));
+    }
+    this.run();
+  }
+
+  #reply({ results, stop, sinceIdx }: BatchResult, isAlone: boolean): void {
+    assertRule(results.length <= this.units.length, 'G3', 'a run gets the results of another');
     const hasOwnEntry = isAlone && !this.isRead;
     const plans = this.#endRun();
     let next = 0;
     for (let at = 0; at < plans.length && !this.#isClosed; at++) {
+      assertRule(this.#isReady, 'G3', 'a reply overtakes a command that is in progress');
       const plan = plans[at]!;
       if (typeof plan === 'string') this.#connection.reply(plan);
       else if (next < results.length) {
@@ -273,10 +294,13 @@ export class Pipeline<C extends Connection> implements Run {
         break;
       }
     }
-    this.run();
   }
 
   failed(error: OmnikvError): void {
+    this.#advance(() => this.#fail(error));
+  }
+
+  #fail(error: OmnikvError): void {
     if (isUnavailable(error) && !this.#isClosed && this.units.some(waitsForQuorum)) {
       this.#awaitQuorum();
       return;
@@ -297,7 +321,6 @@ export class Pipeline<C extends Connection> implements Run {
       this.#planned.push(isKept ? plan : encodeFailure(error, plan));
     }
     if (mayRead) this.#state = READY_FOR_READS;
-    this.run();
   }
 
   /** The run had no effect, so a connection that is ending can close instead of waiting (G31). */
@@ -335,6 +358,7 @@ export class Pipeline<C extends Connection> implements Run {
       this.#settle(first.run(), first.actsOnArrival === true ? IN_SUBSCRIPTION : IN_TASK);
       return;
     }
+    assertRule(this.#running.length === 0, 'G3', 'a connection has two runs in progress');
     this.#collectRun(first);
     if (this.units.length === 0) {
       for (const reply of this.#running.splice(0)) this.#connection.reply(reply as ByteString);
@@ -364,6 +388,9 @@ export class Pipeline<C extends Connection> implements Run {
       else if (plan.kind === 'unit' && plan.sizeBytes > MAX_UNIT_BYTES) {
         this.#running.push(encodeDiscarded(plan.unit, UNIT_TOO_LARGE));
       } else if (plan.kind === 'unit' && this.#fits(plan, isReadOnly, waker)) {
+        const { user, isAuthenticated } = this.#connection;
+        const isOwn = isAuthenticated && plan.unit.user === user;
+        assertRule(isOwn, 'G19', "a command would run with another user's rights");
         this.#running.push(plan);
         const { wantsScriptCalls = false } = this.#connection;
         this.units.push(wantsScriptCalls ? { ...plan.unit, wantsScriptCalls } : plan.unit);
@@ -393,6 +420,8 @@ export class Pipeline<C extends Connection> implements Run {
   }
 
   #endRun(): readonly (ByteString | UnitPlan)[] {
+    const { kind } = this.#state;
+    assertRule(kind === 'running' || kind === 'awaitingQuorum', 'G3', 'a run ends a second time');
     const plans = this.#running;
     this.#running = [];
     this.units = [];
@@ -429,7 +458,9 @@ export class Pipeline<C extends Connection> implements Run {
     if (plan.bodies !== undefined) {
       sharedScripts.noteRun(plan.unit.user, plan.bodies, !hasSucceeded(result, plan.unit));
     }
-    if (result.kind === 'blocked') this.#block(plan, result, sinceIdx);
+    // The leader supplies the result, so a wrong one is no failed assertion.
+    if (result.kind === 'blocked' && !plan.isLast) this.#abort(BLOCKED_WITHIN_RUN);
+    else if (result.kind === 'blocked') this.#block(plan, result, sinceIdx);
     else if (result.kind === 'discarded') this.#onDiscarded(plan, result);
     else if (isNoOp(result)) this.#abort();
     else {
@@ -454,7 +485,7 @@ export class Pipeline<C extends Connection> implements Run {
       () => this.#resume(plan),
       (failure: unknown) => {
         if (isUnknownOutcome(failure)) this.#abort(failure.message);
-        else this.#resume(encodeFailure(failure, plan));
+        else this.#advance(() => this.#endTask(encodeFailure(failure, plan)));
       },
     );
   }
@@ -470,15 +501,20 @@ export class Pipeline<C extends Connection> implements Run {
       return;
     }
     const onEnd = (reply: ByteString | undefined, reason?: string): void => {
-      this.#state = READY;
       this.#forecast.note(reply === timeoutReply ? 'timedOut' : 'servedLater');
-      if (reply === undefined) this.#abort(reason);
-      else this.#resume(reply);
+      this.#advance(() => this.#unblock(reply, reason));
     };
     const { unit, isRead } = plan;
     const ticket = this.#ticket;
     const waiter = this.#context.waiters.add({ unit, isRead, result, sinceIdx, ticket, onEnd });
     this.#state = { kind: 'blocked', waiter };
+  }
+
+  #unblock(reply: ByteString | undefined, reason: string | undefined): void {
+    assertRule(this.#state.kind === 'blocked', 'G17', 'a blocked command ends a second time');
+    this.#state = READY;
+    if (reply === undefined) this.#abort(reason);
+    else if (!this.#isClosed) this.#connection.reply(reply);
   }
 
   /** Whether a blocking command has used up its timeout while it waited for its first attempt. */
@@ -501,11 +537,15 @@ export class Pipeline<C extends Connection> implements Run {
   }
 
   #resume(next: ByteString | UnitPlan): void {
+    this.#advance(() => this.#endTask(next));
+  }
+
+  #endTask(next: ByteString | UnitPlan): void {
+    assertRule(this.#state.kind === 'inTask', 'G3', 'a task ends while another command runs');
     this.#state = READY;
     if (this.#isClosed) return;
     if (typeof next === 'string') this.#connection.reply(next);
     else this.#planned.push(next);
-    this.run();
   }
 
   #abort(reason?: string): void {

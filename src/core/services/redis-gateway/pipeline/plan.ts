@@ -1,5 +1,6 @@
 /** What a command becomes before it is executed. */
 
+import { assertRule } from '../../../base/assert.js';
 import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
 import { unknownFunctionIn } from '../../../base/error-texts.js';
 import { OmnikvError } from '../../../base/errors.js';
@@ -14,7 +15,7 @@ import {
   type ConnectionCommand,
 } from '../model/connection.js';
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { replyOfFailure } from '../requests/failures.js';
+import { isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
 import type { Bodies } from './script-bodies.js';
 
 /** The RESP bytes of a reply, now or later. */
@@ -88,6 +89,7 @@ export function encodeFailedRead(error: unknown): ByteString {
 
 /** The reply to a unit whose last request certainly had no effect. */
 export function encodeFailure(error: unknown, plan: UnitPlan): ByteString {
+  assertRule(plan.isRead || !isUnknownOutcome(error), 'G5', 'an unknown outcome becomes an error');
   if (plan.deletedCount === 0 || !(error instanceof OmnikvError)) {
     return encodeError(replyOfFailure(error, plan).text);
   }

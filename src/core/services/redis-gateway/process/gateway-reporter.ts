@@ -1,5 +1,6 @@
 /** Finds out whether a gateway reaches a quorum, and tells the nodes and its own health checks. */
 
+import { AssertionCounter } from '../../../base/assert.js';
 import type { Client } from '../../../runtime/client/index.js';
 import { residentBytes } from '../../../io/platform/node/resident-bytes.js';
 import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
@@ -46,6 +47,7 @@ export interface ReporterOptions {
 
 export class GatewayReporter implements HealthSource {
   readonly #options: ReporterOptions;
+  readonly #assertions = new AssertionCounter();
   #last: GatewayReport | undefined;
   #lastAtMs = -Infinity;
   /** Why the nodes reject the gateway's credential. Only a successful probe clears it. */
@@ -87,14 +89,27 @@ export class GatewayReporter implements HealthSource {
     const count = Math.max(0, figures.commandCount - (this.#last?.commandCount ?? 0));
     const elapsedMs = Math.max(realClock.nowMs() - this.#lastAtMs, INTERVAL_MS);
     this.#lastAtMs = realClock.nowMs();
+    this.#logAssertions();
     this.#last = {
       ...figures,
+      assertionFailureCount: this.#assertions.count,
       commandsPerSecond: Math.round((1_000 * count) / elapsedMs),
       osPid: process.pid,
       atEpochMs: Math.round(epochMs()),
       memoryBytes: residentBytes(),
     };
     return this.#last;
+  }
+
+  /** One line for each report is enough, however many connections meet the same bug. */
+  #logAssertions(): void {
+    const { count, last } = this.#assertions;
+    if (last === undefined || count === this.#last?.assertionFailureCount) return;
+    this.#options.logger.error('assertion-failed', {
+      rule: last.rule,
+      reason: last.message,
+      count,
+    });
   }
 
   async #reachesQuorum(signal: AbortSignal): Promise<boolean> {

@@ -46,6 +46,12 @@ export function clusterSink(client: Client, socket: string, stopping: AbortSigna
       pids = known?.members.map(({ pid }) => pid) ?? pids;
     }
     const request = { kind: 'gatewayReport', notice: { host, place, report } } as const;
-    await Promise.allSettled(pids.map((node) => client.send(request, { ...options, node })));
+    const tell = async (node: number): Promise<void> => {
+      await client.send(request, { ...options, node });
+      if (report?.assertionFailureCount === undefined) return;
+      const notice = { host, place, failureCount: report.assertionFailureCount };
+      await client.send({ kind: 'gatewayAssertions', notice }, { ...options, node });
+    };
+    await Promise.allSettled(pids.map(tell));
   };
 }

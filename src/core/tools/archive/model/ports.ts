@@ -46,7 +46,7 @@ export interface ArchivedCluster {
   /** Opens a new snapshot with every acknowledged write. */
   openSnapshot(): Task<Source & { readonly snapshotIdx: number }>;
   /** Never throws. */
-  report(report: ArchiveReport): Task;
+  report(report: ArchiveReport, hasFailedAssertion?: boolean): Task;
 }
 
 export interface Host {

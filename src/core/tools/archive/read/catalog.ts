@@ -1,5 +1,6 @@
 /** Knows what a store holds: from its last listing, and from the reads, puts and deletions since. */
 
+import { AssertionCounter } from '../../../base/assert.js';
 import { errorIdOf, reasonOf } from '../../../base/errors.js';
 import { SnapshotDecoder } from '../../../logic/wire/snapshot-codec.js';
 import type { StoredObject } from '../../object-store/store.js';
@@ -25,6 +26,7 @@ export class Catalog implements Origin {
   readonly #problems = new Map<string, string>();
   /** For each listing in progress, the names that it may show either way. */
   readonly #changes = new Set<Set<string>>();
+  readonly #assertions = new AssertionCounter();
   #deleting: string | undefined;
   #format1 = new Format1Files(this, []);
   #contents: Contents | undefined;
@@ -126,8 +128,15 @@ export class Catalog implements Origin {
     return [...new Set([...this.#format1.problems.values(), ...lossesOf(this.contents)])];
   }
 
+  /** Throws once an assertion has failed, also in another loop than the caller's (Y15). */
+  checkWritable(): void {
+    const { last } = this.#assertions;
+    if (last !== undefined) throw last;
+  }
+
   /** A name determines what its object means, so a put whose outcome is unknown can be repeated. */
   *put(name: string, produce: (write: Sink) => Task): Task<ArchiveObject> {
+    this.checkWritable();
     const object = parseObject({ name, sizeBytes: yield* this.store.put(name, produce) })!;
     this.#forget(name);
     this.#objects.set(name, object);
@@ -136,6 +145,7 @@ export class Catalog implements Origin {
 
   /** Only one deletion may be in progress. */
   *delete({ name }: ArchiveObject): Task {
+    this.checkWritable();
     this.#forget(name);
     this.#deleting = name;
     try {

@@ -85,6 +85,7 @@ export class ObjectReader {
     this.checkCluster(head.clusterId);
     const start = 'start' in head ? head.start : positionAt(head.firstIdx, log.fromMs);
     if (start.idx !== log.firstIdx || start.timeMs !== log.fromMs) throw this.damage();
+    if (start.anchorIdx > start.idx) throw this.damage();
     this.#reached = { idx: start.idx, timeMs: start.timeMs };
     return start;
   }

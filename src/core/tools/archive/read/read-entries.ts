@@ -1,5 +1,6 @@
 /** Reads the entries of a history across its objects. */
 
+import { assertRule } from '../../../base/assert.js';
 import { isFormat1, type LogObject } from '../model/names.js';
 import { damaged, logFor, outside, type Place } from '../model/plan-restore.js';
 import type { Task } from '../model/ports.js';
@@ -57,6 +58,7 @@ export function* readEntries(
         previous?.idx === idx && previous.anchorIdx > 0 && position.anchorIdx > 0;
       if (isComparable && !isSameLog(previous, position))
         throw damaged(`${catalog.store.location}/${log.name} continues another log`);
+      assertRule(position.idx === idx, 'Y4', 'a restore skips an entry');
       onEntry(entry, position);
       idx += 1;
       return false;

@@ -1,5 +1,6 @@
 /** Rebuilds a state from a snapshot of an archive and the entries after it. */
 
+import { assertRule } from '../../../base/assert.js';
 import { unsupportedFormat } from '../../../io/storage/format/storage-errors.js';
 import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
 import type { Command } from '../../../logic/kv/operations/command.js';
@@ -39,6 +40,11 @@ export function* replayTo(catalog: Catalog, place: Place): Task<Replay> {
     const replay = new Replay(catalog, place.history);
     if (yield* catalog.read(snapshot, (reader) => replay.load(snapshot, reader))) {
       yield* replay.run(place.idx);
+      assertRule(
+        replay.stateMachine.appliedIdx === place.idx,
+        'Y4',
+        'a restore ends at another index',
+      );
       return replay;
     }
     yield* catalog.refresh();

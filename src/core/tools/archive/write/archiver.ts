@@ -5,6 +5,7 @@
  * for another. A new history is therefore followed first, and its snapshot arrives later.
  */
 
+import { assertRule, type AssertionError } from '../../../base/assert.js';
 import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../../base/errors.js';
 import { LOG_PAGE_BYTES } from '../../../base/limits.js';
 import { formatBytes, formatDuration } from '../../../base/text.js';
@@ -63,6 +64,7 @@ export class Archiver {
   readonly #follower: Follower;
   readonly #upkeep: Upkeep;
   readonly #problems = new Map<Topic, Problem>();
+  #reported: ArchiveReport | undefined;
   #isOpen = false;
   #isCurrent = false;
   /** Whether the store has the `VERSION_MARK`, or needs none. */
@@ -128,6 +130,19 @@ export class Archiver {
     yield* this.#follower.store();
   }
 
+  /** Tells the nodes why the archiver stops. Its state is in doubt, so the report promises nothing. */
+  *reportAssertion({ message }: AssertionError): Task {
+    const { cluster } = this.#context;
+    const report = {
+      keepFromIdx: undefined,
+      ageMs: undefined,
+      windowStartMs: this.#reported?.windowStartMs,
+      gapCount: this.#reported?.gapCount ?? 0,
+      error: `the archiver has stopped, because an internal check failed: ${message}`,
+    };
+    yield* cluster.report(report, true);
+  }
+
   *#claim(): Task {
     const { catalog, cluster, host } = this.#context;
     yield* this.#checkPlace();
@@ -185,6 +200,7 @@ export class Archiver {
     const first = this.#isMarked ? undefined : catalog.listing.find(({ name }) => isFormat1(name));
     if (first !== undefined && first.name !== VERSION_MARK.name) {
       const mark = encodeFirst(VERSION_MARK, cluster.clusterId);
+      catalog.checkWritable();
       yield* catalog.store.put(VERSION_MARK.name, (write) => write(mark));
     }
     this.#isMarked = true;
@@ -289,7 +305,7 @@ export class Archiver {
     this.#checkLimits();
     if (!isVerified && this.#problems.size === 0) return;
     this.#reportedAtMs = host.nowMs();
-    yield* cluster.report(this.#health());
+    yield* cluster.report((this.#reported = this.#health()));
     if (isCurrent && hasChanged) onEvent({ kind: 'current', idx: history!.stored!.idx });
   }
 
@@ -304,6 +320,8 @@ export class Archiver {
     const knownAtMs = Math.min(completeAtMs ?? 0, this.#listedAtMs + pace.listMs);
     const topic = (Object.keys(TOPICS) as Topic[]).find((each) => this.#problems.has(each));
     const anchorIdx = history?.stored?.beforeHeld?.anchorIdx ?? history?.stored?.anchorIdx;
+    const isStored = (anchorIdx ?? 0) <= (history?.stored?.idx ?? 0);
+    assertRule(isStored, 'Y10', 'the nodes would release entries that are not stored');
     return {
       keepFromIdx: anchorIdx === 0 ? undefined : anchorIdx,
       ageMs:
@@ -359,6 +377,8 @@ export class Archiver {
       this.#problems.delete(topic);
       return true;
     } catch (error) {
+      // A store may have wrapped a failed assertion in an error of its own, which would be retried.
+      this.#context.catalog.checkWritable();
       if (this.#context.host.isStopping()) return false;
       const id = errorIdOf(error);
       const isMisconfigured = failureOf(error) === 'rejected' || id === 'OMNIKV_UNSUPPORTED_FORMAT';

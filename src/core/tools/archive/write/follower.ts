@@ -3,6 +3,7 @@
  * cluster's log continues the archived one (Y6).
  */
 
+import { assertRule } from '../../../base/assert.js';
 import { byEnd, endOf, historiesOf } from '../model/contents.js';
 import { FORMAT_1_HISTORY, historyAfter, nameOf, numberOf } from '../model/names.js';
 import { logFor } from '../model/plan-restore.js';
@@ -108,7 +109,8 @@ export class Follower {
       return false;
     }
     const askedAtMs = this.#context.host.nowMs();
-    const page = yield* this.#read(buffer.end.idx);
+    const fromIdx = buffer.end.idx;
+    const page = yield* this.#read(fromIdx);
     if (page.connectionCount !== this.#provenCount || page.decidedIdx < buffer.end.idx) {
       history.interruptedIdx ??= buffer.end.idx;
       this.#end(history, yield* this.#compare(history, page));
@@ -118,6 +120,8 @@ export class Follower {
       this.#end(history, 'compacted');
       return true;
     }
+    const isNext = this.history === history && buffer.end.idx === fromIdx;
+    assertRule(isNext, 'Y6', 'the history has changed while its next entries were fetched');
     buffer.add(page.entries);
     for (const entry of page.entries) this.fetchedBytes += entry.length;
     if (buffer.end.idx === page.decidedIdx) buffer.caughtUp(page.wallMs);
@@ -139,6 +143,8 @@ export class Follower {
     const { closed } = history.buffer;
     while (closed.length > 0) {
       const { start, end, blocks } = closed[0]!;
+      const isNext = start.idx === (history.stored ?? start).idx;
+      assertRule(isNext, 'Y6', 'a log object does not continue the stored ones');
       const name = nameOf({
         kind: 'log',
         history: history.id,

@@ -1,5 +1,6 @@
 /** Collects the entries of one history into log objects. */
 
+import { assertRule } from '../../../base/assert.js';
 import { LOG_PAGE_BYTES } from '../../../base/limits.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../../logic/kv/model/format-constants.js';
 import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
@@ -28,11 +29,14 @@ export class LogBuffer {
   #blocks: Uint8Array[] = [];
   /** The entries that are in no block yet. */
   #entries: Uint8Array[] = [];
+  /** The index after the entries of the last block. */
+  #packedIdx: number;
   #recordedMs: number;
 
   constructor(start: Position) {
     this.#start = { ...start };
     this.end = { ...start };
+    this.#packedIdx = start.idx;
     this.#recordedMs = start.timeMs;
   }
 
@@ -68,6 +72,11 @@ export class LogBuffer {
 
   close(): void {
     this.#endBlock();
+    assertRule(
+      this.#packedIdx === this.end.idx,
+      'Y3',
+      'an object lacks entries that its name states',
+    );
     this.closed.push({ start: this.#start, end: { ...this.end }, blocks: this.#blocks });
     this.#start = { ...this.end };
     this.#blocks = [];
@@ -86,6 +95,8 @@ export class LogBuffer {
     const { idx, timeMs: untilMs } = this.end;
     if (this.#entries.length === 0 && untilMs === this.#recordedMs) return;
     const firstIdx = idx - this.#entries.length;
+    assertRule(firstIdx === this.#packedIdx, 'Y4', 'a block does not continue the previous one');
+    this.#packedIdx = idx;
     const block = encodeBlock({ firstIdx, untilMs, entries: packEntries(this.#entries) });
     this.#blocks.push(block);
     this.sizeBytes += block.length;

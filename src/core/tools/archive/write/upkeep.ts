@@ -1,7 +1,8 @@
 /** The archiver's slow work: it adds snapshots, merges and deletes objects, and reads them back. */
 
+import { assertRule } from '../../../base/assert.js';
 import { endOf, objectsOf, sizeOf, type Contents } from '../model/contents.js';
-import { nameOf, type ArchiveObject, type LogObject } from '../model/names.js';
+import { nameOf, type ArchiveObject, type LogObject, type SnapshotObject } from '../model/names.js';
 import { damaged } from '../model/plan-restore.js';
 import {
   findReplaced,
@@ -69,6 +70,8 @@ export class Upkeep {
         while (isFollowing() && isClosing(history)) yield* host.sleep(pace.pollMs / 4);
         if (!isFollowing() || wasInterruptedBelow(history, idx)) return;
       } while (history.stored!.idx < idx);
+      const isReached = history.stored!.idx >= idx && !wasInterruptedBelow(history, idx);
+      assertRule(isReached, 'Y6', 'a snapshot may belong to another log than its history');
       const name = nameOf({
         kind: 'snapshot',
         history: history.id,
@@ -91,6 +94,7 @@ export class Upkeep {
       sizeBytes: Math.min(MAX_MERGED_BYTES, maxBytes / 16),
     });
     if (parts === undefined || (yield* catalog.store.freeBytes()) < 2 * sizeOf(parts)) return;
+    assertRule(parts.every(continuesPrevious), 'Y3', 'the parts of a merged object have a gap');
     const { endIdx, toMs } = parts.at(-1)!;
     const name = nameOf({ ...parts[0]!, endIdx, toMs, form: 'merged' });
     yield* catalog.put(name, (write) => this.#join(parts, write));
@@ -112,6 +116,8 @@ export class Upkeep {
     );
     for (const [merged, parts] of replaced) {
       if (!isShort && host.nowMs() - this.#mergedAtMs.get(merged.name)! < pace.mergeMs) continue;
+      const isReplaced = parts.every((part) => contains(merged, part));
+      assertRule(isReplaced, 'Y3', 'an object would be deleted that no merged one contains');
       yield* this.#readBack(merged);
       for (const part of parts) yield* catalog.delete(part);
     }
@@ -126,6 +132,8 @@ export class Upkeep {
     const fullBytes = isFull && maxBytes < Infinity ? sizeOf(objectsOf(contents)) : Infinity;
     const pruning = planPrune(contents, { keepMs, maxBytes: Math.min(maxBytes, fullBytes), nowMs });
     if (pruning === undefined || !(yield* catalog.verify(pruning.base))) return undefined;
+    const isCovered = pruning.objects.every((object) => covers(pruning.base, object));
+    assertRule(isCovered, 'Y5', 'an object would be deleted that no verified snapshot covers');
     for (const object of pruning.objects) yield* catalog.delete(object);
     return pruning;
   }
@@ -184,6 +192,23 @@ export class Upkeep {
 export function reachesEnd({ ranges }: Contents, { id, stored }: History): boolean {
   const range = ranges.at(-1);
   return range?.history === id && range.toIdx >= stored!.idx;
+}
+
+function continuesPrevious(log: LogObject, at: number, logs: readonly LogObject[]): boolean {
+  const previous = logs[at - 1];
+  return (
+    previous === undefined || (previous.history === log.history && previous.endIdx === log.firstIdx)
+  );
+}
+
+function contains({ history, firstIdx, endIdx }: LogObject, part: LogObject): boolean {
+  return part.history === history && part.firstIdx >= firstIdx && part.endIdx <= endIdx;
+}
+
+/** Whether the snapshot and everything after it can be restored without the object. */
+function covers(snapshot: SnapshotObject, object: ArchiveObject): boolean {
+  if (object.history !== snapshot.history) return object.history < snapshot.history;
+  return object.name !== snapshot.name && endOf(object) <= snapshot.idx;
 }
 
 function isClosing({ isCloseWanted, buffer }: History): boolean {

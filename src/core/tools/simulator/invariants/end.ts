@@ -40,7 +40,7 @@ function bugIn(error: unknown): string | undefined {
 }
 
 /** A failed assertion is a bug even if it has only discarded a command or closed a connection (59). */
-export function checkAssertions({ last }: AssertionCounter): void {
+export function checkAssertions({ last }: Pick<AssertionCounter, 'last'>): void {
   if (last === undefined) return;
   throw new InvariantViolation(59, `assertion failed: ${last.message}`, { cause: last });
 }
