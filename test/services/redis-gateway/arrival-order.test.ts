@@ -132,6 +132,26 @@ test('G66: a SUBSCRIBE behind a write or a blocked command starts only in its tu
   expect(await received()).toEqual([]);
 });
 
+test('G66: a SUBSCRIBE neither delays nor hears the PUBLISH before it in its pipeline', async () => {
+  const { tookMs } = await timed(subscriber, 'HELLO 3', 'PUBLISH a own', 'SUBSCRIBE a');
+  expect(await received()).toEqual([]);
+  expect(tookMs).toBeLessThan(200);
+});
+
+test('G66: a SUBSCRIBE starts although its client has not read the replies before it', async () => {
+  const small = cluster.startGateway({ unreadBytes: 100_000 });
+  const [slow, publisher] = [small.connect(), small.connect()];
+  await publisher.run(['SET', 'large', 'x'.repeat(500_000)]);
+  slow.socket.stopReading();
+  const { replies } = await sendOnly(slow, 'GET large', 'SUBSCRIBE a', 'SUBSCRIBE b');
+  await cluster.pass(200);
+  await publisher.run(publishInScript('a', '1'), publishInScript('b', '2'));
+  slow.socket.resumeReading();
+  await cluster.until(replies);
+  expect(await received(slow)).toEqual(['a 1', 'b 2']);
+  await cluster.until(small.gateway.close(100));
+});
+
 test('G66: a rejected SUBSCRIBE gets no message, and holds back no other', async () => {
   const shop = await gateway.logIn(await gateway.addUser('shop', { prefix: 'shop:' }));
   await shop.run('SUBSCRIBE shop:a');

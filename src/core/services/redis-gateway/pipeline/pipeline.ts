@@ -160,13 +160,6 @@ export class Pipeline<C extends Connection> implements Run {
     return this.#phase === 'closed';
   }
 
-  /** Whether only subscription commands, or unread replies, keep the inbox waiting (G66). */
-  get #mayLookAhead(): boolean {
-    const state = this.#state;
-    const isFirst = state.kind === 'inTask' ? state.actsOnArrival : state.kind === 'ready';
-    return isFirst && this.#planned.length === 0;
-  }
-
   /** If a blocking command waits for its first result, resolves once it has a reply or a waiter. */
   awaitFirstAttempt(): Promise<void> | undefined {
     const last = this.#running.at(-1);
@@ -190,8 +183,7 @@ export class Pipeline<C extends Connection> implements Run {
     this.#isStarting = true;
     try {
       while (this.#isReady && !this.isIdle && !this.#connection.isCongested) this.#startNext();
-      if (!this.#inbox.isEmpty && this.#mayLookAhead)
-        this.#inbox.lookAhead(this.#planner.noteArrival);
+      if (!this.#inbox.isEmpty || this.#planned.length > 0) this.#lookAhead();
     } catch (error) {
       // The caller may be delivering a batch, which also has the replies of other connections.
       this.#abort(String(error));
@@ -339,6 +331,18 @@ export class Pipeline<C extends Connection> implements Run {
     heldRuns.submit(isProbe ? asRead(batcher, this) : this, subscriptions, lines);
   }
 
+  /** Starts the subscriptions that wait only for other subscription commands, or for unread replies (G66). */
+  #lookAhead(): void {
+    const state = this.#state;
+    if (state.kind !== 'ready' && !(state.kind === 'inTask' && state.actsOnArrival)) return;
+    for (let at = this.#planned.length - 1; at >= 0; at--) {
+      const plan = this.#planned[at]!;
+      if (typeof plan === 'string' || plan.kind !== 'task' || plan.onArrival === undefined) return;
+      plan.onArrival();
+    }
+    this.#inbox.lookAhead(this.#planner.noteArrival);
+  }
+
   #take(): Plan | undefined {
     if (this.#planned.length > 0) return this.#planned.pop();
     const item = this.#inbox.shift();
@@ -355,7 +359,8 @@ export class Pipeline<C extends Connection> implements Run {
     if (this.#planned.length === 0) this.#planner.executingBytes = 0;
     const first = this.#take()!;
     if (typeof first === 'object' && first.kind === 'task') {
-      this.#settle(first.run(), first.actsOnArrival === true ? IN_SUBSCRIPTION : IN_TASK);
+      first.onArrival?.();
+      this.#settle(first.run(), first.onArrival === undefined ? IN_TASK : IN_SUBSCRIPTION);
       return;
     }
     assertRule(this.#running.length === 0, 'G3', 'a connection has two runs in progress');

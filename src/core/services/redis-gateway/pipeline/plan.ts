@@ -49,8 +49,8 @@ export class UnitPlan {
 /** Runs in the gateway, while no other command of its connection runs. */
 export interface Task {
   readonly kind: 'task';
-  /** Whether the command has `onArrival`, so that those behind it may have theirs called. */
-  readonly actsOnArrival?: boolean;
+  /** See `ConnectionCommand.onArrival`. A task may be planned before the commands ahead of it have run. */
+  readonly onArrival?: () => void;
   /** A task may prepare a unit, which then runs in its place. */
   run(): ByteString | Promise<ByteString | UnitPlan>;
 }

@@ -115,9 +115,9 @@ export class Planner<C extends Connection> {
     }
     if (command.kind === 'data') return this.#planData(command, args);
     if (command.kind === 'transaction') return this.#control(command, args);
-    command.onArrival?.(args, connection);
-    const actsOnArrival = command.onArrival !== undefined;
-    return { kind: 'task', actsOnArrival, run: () => this.#runLocally(command, args) };
+    const run = (): Outcome => this.#runLocally(command, args);
+    if (command.onArrival === undefined) return { kind: 'task', run };
+    return { kind: 'task', run, onArrival: () => command.onArrival!(args, connection) };
   }
 
   /** Calls `onArrival` of a command that is not planned yet. Returns false if it has none, or would fail. */
