@@ -226,10 +226,12 @@ export class Invariants<T> {
   }
 
   #mustBeAccepted(node: ObservedNode<T>, n: Ballot, acceptedIdx: number): void {
-    const { acceptedRound, log } = node.disk.durable;
+    const { acceptedRound, decidedRound, log } = node.disk.durable;
+    // Decided entries of a later round may have replaced a suffix that was never chosen (P13).
+    const isHeld = log.length >= acceptedIdx || compareBallots(decidedRound, n) > 0;
+    const order = compareBallots(acceptedRound, n);
     check(
-      compareBallots(acceptedRound, n) >= 0 &&
-        (compareBallots(acceptedRound, n) > 0 || log.length >= acceptedIdx),
+      order > 0 || (order === 0 && isHeld),
       `P3: node ${node.pid} says accepted(${formatBallot(n)}, ${acceptedIdx}), its disk ` +
         `(${formatBallot(acceptedRound)}, ${log.length})`,
     );

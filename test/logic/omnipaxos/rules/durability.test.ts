@@ -7,10 +7,12 @@
 import { describe, expect, test } from 'vitest';
 import { ZERO_BALLOT } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
 import { Disk } from '../../../support/controlled-storage.js';
+import { Invariants } from '../../../support/invariants.js';
 import {
   acceptDecide,
   acceptSync,
   ballot,
+  decidedEntries,
   ELECTION_TICKS,
   heartbeatReply,
   prepare,
@@ -156,6 +158,55 @@ describe('P3: Accepted', () => {
     node.completeFlush();
     expect(node.sentOf('accepted')).toMatchObject([{ ballot: n1, acceptedIdx: 0 }]);
     expect(node.disk.durable.acceptedRound).toEqual(n1);
+  });
+});
+
+describe('P13: an Accepted that waits while decided entries cut the log', () => {
+  /** Node 2 accepts x, y and z in n1. Before that is durable, it learns that b was decided in n2. */
+  function overtaken() {
+    const node = followerOf(n1, ['a']);
+    node.receive(1, acceptDecide(n1, 1, ['x', 'y', 'z']));
+    return node.receive(3, decidedEntries(n2, 0, ['a', 'b']));
+  }
+
+  test('leaves after the flush, and the check of P3 accepts it only because of the later round', () => {
+    const node = overtaken();
+    expect(node.sentOf('accepted')).toEqual([]);
+    const accepted = node
+      .flush()
+      .sentMessages()
+      .find(({ body }) => body.kind === 'accepted')!;
+    expect(accepted.body).toEqual({ kind: 'accepted', ballot: n1, acceptedIdx: 4 });
+    expect(node.disk.durable).toMatchObject({ log: ['a', 'b'], acceptedRound: n1, promise: n2 });
+    const quorumAt = () => ({ isMember: () => true, acceptQuorumSize: 2, endIdx: Infinity });
+    const { pid, disk, storage, omniPaxos } = node;
+    const observed = { pid, disk, storage, omniPaxos, incarnation: 1 };
+    const check = () =>
+      new Invariants<string>({ quorumAt, nodes: () => [] }).onSend(observed, accepted);
+    expect(check).not.toThrow();
+    disk.durable.decidedRound = n1;
+    expect(check).toThrow('P3');
+  });
+
+  test('claims no more than one that had left before the cut', () => {
+    const node = followerOf(n1, ['a']);
+    const early = node
+      .receive(1, acceptDecide(n1, 1, ['x', 'y', 'z']))
+      .flush()
+      .sentOf('accepted');
+    node.receive(3, decidedEntries(n2, 0, ['a', 'b'])).flush();
+    const late = overtaken().flush();
+    expect(late.sentOf('accepted')).toEqual(early);
+    expect(late.storage.state()).toEqual(node.storage.state());
+  });
+
+  test.each([
+    [0, ['a'], n1],
+    [1, ['a', 'x', 'y', 'z'], n1],
+    [2, ['a', 'b'], n2],
+  ])('a crash that keeps %i batches never cuts without the promise', (keepCount, log, promised) => {
+    const node = overtaken().restart({ keepCount });
+    expect([node.log, node.omniPaxos.getPromise()]).toEqual([log, promised]);
   });
 });
 

@@ -107,7 +107,7 @@ function mustHoldShownLog(shadow: NodeShadow, body: PromiseMessage<Uint8Array>):
 
 /**
  * Whether decided entries of a later round may have replaced this round's undecided suffix. That
- * suffix was never chosen, so it is harmless if a message still refers to it.
+ * suffix was never chosen, so it is harmless if a message still refers to it (P13).
  */
 function wasOverwritten({ durable }: NodeShadow, round: Ballot): boolean {
   return compareBallots(durable.decidedRound, round) > 0;
