@@ -4,6 +4,7 @@ import { boolean } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.js';
 import { AGO_INDENT, renderPast } from '../cli/views/event-lines.js';
 import { timeoutFlag } from '../cli/base/flags.js';
+import { stepsInsteadOfRestore } from '../cli/views/lost-half.js';
 import {
   stepsForLostHosts,
   type KnownArchive,
@@ -51,7 +52,7 @@ export default class Why extends ClusterCommand {
     'For a leader: who answers and follows it, and what keeps the others from taking over. For a ' +
     'cluster that is stuck: the missing nodes and links, the addresses that were dialled, and the smallest remedies, as commands. ' +
     'Then what the nodes have logged lately: crashes, pauses, cuts, new leaders, and how long no client could ' +
-    'write. For hosts that may be lost: the commands that replace them or restore the cluster. ' +
+    'write. For hosts that may be lost: the commands that replace or abandon them, or restore the cluster. ' +
     'Exit status: 0 a leader serves, 3 full or stalled disks block writes, 69 no node leads with a quorum.';
   static override examples = ['<%= config.bin %> why', '<%= config.bin %> why --json'];
   static override flags = {
@@ -84,13 +85,16 @@ export default class Why extends ClusterCommand {
     if (why.deadNodes?.some(({ failure }) => failure?.code === 'OMNIKV_CLUSTER_REPLACED'))
       return [];
     const local = isRemote(cluster) ? undefined : cluster;
-    const steps = stepsForLostHosts(why, {
-      directory: local?.layout.directory,
-      listenOf: (pid, address) => (local && listenOf(local, pid)) ?? defaultListen(address),
-      supervision: output.findSupervision(),
-      advise: (command) => output.advise(command),
-      archive: local && findArchive(why, local),
-    });
+    const advise = (command: string): string => output.advise(command);
+    const steps =
+      stepsInsteadOfRestore(why, advise) ??
+      stepsForLostHosts(why, {
+        directory: local?.layout.directory,
+        listenOf: (pid, address) => (local && listenOf(local, pid)) ?? defaultListen(address),
+        supervision: output.findSupervision(),
+        advise,
+        archive: local && findArchive(why, local),
+      });
     for (const { text, commands = [] } of steps) {
       output.line('');
       output.prose(printable(text));
@@ -127,7 +131,7 @@ function listenOf({ fileSystem, layout }: Cluster, pid: number): TcpEndpoint | u
 }
 
 function errorOf(
-  { stuck, deadNodes = [], sickNodes = [], connections }: ClusterExplanation,
+  { stuck, deadNodes = [], sickNodes = [], connections, lostHalf }: ClusterExplanation,
   dataDirectory: string | undefined,
 ): OmnikvError | undefined {
   switch (stuck.kind) {
@@ -146,7 +150,7 @@ function errorOf(
       const { needed, nodeCount, withoutData, unreachable } = stuck;
       const isLost = smallest === undefined && nodeCount - withoutData.length < needed;
       if (isLost && dataDirectory !== undefined) {
-        return lostMajority({ lost: withoutData.length, of: nodeCount }, dataDirectory);
+        return lostMajority({ lost: withoutData.length, of: nodeCount }, dataDirectory, lostHalf);
       }
       const check = unreachable.length > 0 ? checkHosts(unreachable) : 'omnikv logs';
       const commands = smallest === undefined ? [check] : commandsOf(smallest.remedies);

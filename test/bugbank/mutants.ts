@@ -31,6 +31,7 @@ import { MEMBER_MUTANTS } from './mutants/members.js';
 import { LONG_COMMAND_MUTANTS } from './mutants/long-commands.js';
 import { REDIS_MUTANTS } from './mutants/redis.js';
 import { OBJECT_STORE_MUTANTS } from './mutants/object-store.js';
+import { NARROWING_MUTANTS } from './mutants/narrowing.js';
 import { NET_EFFECT_MUTANTS } from './mutants/net-effects.js';
 import { OUTCOME_MUTANTS } from './mutants/outcomes.js';
 import { OVERLAP_MUTANTS } from './mutants/overlap.js';
@@ -83,6 +84,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RESTORE_MUTANTS,
   ...LARGE_COMMAND_MUTANTS,
   ...DOWNTIME_MUTANTS,
+  ...NARROWING_MUTANTS,
   ...OVERLAP_MUTANTS,
   ...NET_EFFECT_MUTANTS,
 ].sort((a, b) => a.id - b.id);

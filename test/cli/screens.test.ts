@@ -107,8 +107,12 @@ describe.each(SIZES)('on a terminal of $columns × $rows', (size) => {
   it('omnikv help fits the screen, and names every command', async () => {
     const lines = drawCommandList(await summaries(), drawing);
     expect(lines.length).toBeLessThan(size.rows);
+    // `member list|add` names two commands.
+    const text = lines.join('\n').replace(/(\w+) \w+(\|\w+)+$/gm, (names, topic: string) => {
+      return names.replaceAll('|', `, ${topic} `);
+    });
     for (const name of COMMAND_GROUPS.flatMap((group) => group.commands)) {
-      expect(lines.join('\n')).toMatch(new RegExp(` ${name}(,|  |$)`, 'm'));
+      expect(text).toMatch(new RegExp(` ${name}(,|  |$)`, 'm'));
     }
     expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(size.columns);
     await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot(fileOf('omnikv', 'help', size));

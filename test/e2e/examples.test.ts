@@ -36,6 +36,9 @@ const SPECIAL: Readonly<Record<string, { before?: readonly string[][]; status?: 
   'omnikv decr counter 10': { before: [['put', 'counter', '10']] },
   "omnikv transaction 'check a 5; incr a; put b 6'": { before: [['put', 'a', '5']] },
   'omnikv wait --for node=2:down': { before: [['crash', '2']] },
+  // The cluster has a leader. test/long/abandon-hosts.test.ts abandons members that are lost.
+  'omnikv member abandon 1 2': { status: 69 },
+  'omnikv member abandon 2 --yes': { status: 69 },
   'omnikv recover 2': { before: [['crash', '2']] },
   'omnikv recover': { before: [['crash', '2']] },
   'omnikv start': { before: [['stop']] },

@@ -105,7 +105,7 @@ const FROM_INPUT = [
   ['shell', 'put b 1\nget b\n'],
   ['import', '{"b":"1"}'],
 ] as const;
-const TESTED_BELOW = ['backup', 'dashboard', 'member remove', 'redis'];
+const TESTED_BELOW = ['backup', 'dashboard', 'member abandon', 'member remove', 'redis'];
 
 it('every command that claims to work from any host is tried', () => {
   const tried = [...RUNS, ...FROM_INPUT].map(([name]) => name);
@@ -301,6 +301,10 @@ describe('after members are removed', () => {
       await kv.put('seed', 'alive', { deadlineMs: 60_000 });
       const removed = await guest.json('member', 'remove', '1');
       expect(removed).toMatchObject({ members: [2, 3], removed: [{ pid: 1, movedTo: null }] });
+      expect(await guest.json('member', 'abandon', '1')).toMatchObject({
+        members: [2, 3],
+        removed: [],
+      });
       await until(() => one.livingProcesses().length === 0, 'node 1 to exit');
       await kv.put('seed', 'gone', { deadlineMs: 60_000 });
       expect(await guest.ok('get', 'seed', ...PATIENT)).toBe('gone');

@@ -50,7 +50,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Members',
     about: 'Add, remove and replace nodes while clients work; `member replace` after a lost disk.',
-    commands: ['member list', 'member add', 'member remove', 'member replace'],
+    commands: ['member list', 'member add', 'member remove', 'member replace', 'member abandon'],
   },
   {
     title: 'Other hosts',

@@ -70,7 +70,14 @@ export function drawCommandList(
 }
 
 function drawNames(groups: readonly CommandGroup[]): string[] {
-  return indented(renderTable(groups.map(({ title, commands }) => [title, commands.join(', ')])));
+  return indented(renderTable(groups.map(({ title, commands }) => [title, namesOf(commands)])));
+}
+
+/** The commands of a single topic are listed as `member list|add`, so that they fit one line. */
+function namesOf(commands: readonly string[]): string {
+  const [topic] = commands[0]!.split(' ');
+  if (!commands.every((name) => name.startsWith(`${topic} `))) return commands.join(', ');
+  return `${topic} ${commands.map((name) => name.split(' ')[1]).join('|')}`;
 }
 
 function indented(lines: readonly string[]): string[] {

@@ -9,6 +9,7 @@ import {
   overviewOf,
   sickNodesOf,
 } from '../../core/management/admin/status/cluster-overview.js';
+import { lostHalfOf, type LostHalf } from '../../core/management/admin/diagnosis/lost-half.js';
 import type { ClusterStatus, NodeState } from '../../core/management/admin/index.js';
 import { lacksDiskSpace } from '../../core/management/admin/status/cluster-status.js';
 import { describeDifference } from '../../core/management/admin/status/compare-states.js';
@@ -164,13 +165,14 @@ function nonMemberNote({ pid, standing, isRemote }: ClusterStatus['nodes'][numbe
 export function lostMajority(
   { lost, of }: { readonly lost: number; readonly of: number },
   dataDirectory: string,
+  half?: LostHalf,
 ): OmnikvError {
   const data = shellQuote(dataDirectory);
+  const restore = `omnikv restore ${lost === of ? 'BACKUP' : `--from ${data}`} --dir rescued`;
   return new OmnikvError('OMNIKV_NO_QUORUM', `the data of ${lost} of ${of} nodes is gone`, {
     suggestions: [
       `bring back ${data}, if that is only a disk that is not mounted`,
-      'omnikv stop',
-      `omnikv restore ${lost === of ? 'BACKUP' : `--from ${data}`} --dir rescued`,
+      ...(half ? [`omnikv member abandon ${half.lost.join(' ')}`] : ['omnikv stop', restore]),
     ],
   });
 }
@@ -218,13 +220,11 @@ function whatIsMissing(status: ClusterStatus, dataDirectory: string | undefined)
     ...(cut.length > 0 ? ['omnikv heal'] : []),
     ...adviceOnFullDisks(status, full),
   ];
-  if (
-    status.health === 'noQuorum' &&
-    2 * lost.length >= members.length &&
-    dataDirectory !== undefined
-  ) {
+  const isHalfLost = 2 * lost.length >= members.length;
+  if (status.health === 'noQuorum' && isHalfLost && dataDirectory !== undefined) {
     // The lost nodes cannot be recovered, and the rest have no quorum to add replacements.
-    return lostMajority({ lost: lost.length, of: members.length }, dataDirectory);
+    const counts = { lost: lost.length, of: members.length };
+    return lostMajority(counts, dataDirectory, lostHalfOf(status));
   }
   if (status.health === 'noQuorum') {
     const isStopped = down.length === members.length;

@@ -296,6 +296,12 @@ const registry = {
     meaning: 'The id of a new member was used before, and other nodes may still remember it.',
     next: 'Give each new member an id higher than any used before.',
   },
+  OMNIKV_NOT_ABANDONED: {
+    exit: EXIT.unavailable,
+    meaning:
+      'Abandoning these members would be unsafe or is not needed, or a survivor cannot take part yet.',
+    next: 'The message names the cause, and omnikv why prints the command that applies.',
+  },
   OMNIKV_MEMBERS_BEHIND: {
     exit: EXIT.unavailable,
     meaning:

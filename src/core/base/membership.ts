@@ -54,6 +54,17 @@ export function membershipOf(options: MembershipOptions): Membership {
   return { configurationId, members, readQuorumSize, writeQuorumSize };
 }
 
+/**
+ * Whether any `count` of the members include one server of every read quorum and of every write
+ * quorum. Together they then hold every decided entry, and nothing is decided without them (M18).
+ */
+export function meetsEveryQuorum(
+  count: number,
+  { members, readQuorumSize, writeQuorumSize }: Omit<Membership, 'configurationId'>,
+): boolean {
+  return count + Math.min(readQuorumSize, writeQuorumSize) > members.length;
+}
+
 /** The first setting in which two memberships differ, with both values. */
 export interface MembershipDifference {
   readonly key: 'configuration_id' | 'members' | 'flexible_quorum';

@@ -76,6 +76,22 @@ afterEach(async () => {
   await world.close();
 });
 
+it('a peer on a Unix socket is absent from the moment its connection closes (M21)', async () => {
+  link = makeLink(1);
+  nowMs = 5_000;
+  expect(link.absentForMs).toBe(5_000);
+  const peer = world.node(2, [1]);
+  await peer.server.listen();
+  link.connect();
+  await until(() => link.isUp, 'the link is up');
+  nowMs = 90_000;
+  expect(link.absentForMs).toBe(0);
+  await peer.server.close();
+  await until(() => !link.isUp, 'the link is down');
+  nowMs = 97_000;
+  expect(link.absentForMs).toBe(7_000);
+});
+
 describe('the back-off', () => {
   it('doubles up to its cap', async () => {
     link = makeLink(1);

@@ -447,6 +447,26 @@ describe('peers over TLS', () => {
     expect(await until(() => first.links.rttMs(2), 'a probe is answered')).toBeGreaterThan(0);
   });
 
+  it.each(['forged', 'stranger'] as const)(
+    'count a %s certificate as an answer (M21)',
+    async (name) => {
+      const { endpoint } = await world.node(1, keys[name], { scheduler });
+      const options = {
+        scheduler,
+        peers: [1, 3],
+        endpointOf: (pid: number) => (pid === 1 ? endpoint : mute),
+      };
+      const mute = await world.server((socket) => socket.destroy());
+      const { links } = await world.node(2, keys.node2, options);
+      await until(() => links.failedDial(1)?.isAnswered, 'the certificate is seen');
+      await until(() => links.failedDial(3)?.problem !== 'no answer yet', 'the other dial fails');
+      expect(links.failedDial(3)?.isAnswered).toBeUndefined();
+      const silentMs = links.absentForMs(3);
+      await until(() => links.absentForMs(1) < silentMs, 'a new answer ends the absence');
+      expect(links.absentForMs(3)).toBeGreaterThanOrEqual(silentMs);
+    },
+  );
+
   it('replace a connection that has died silently, and report the loss', async () => {
     const {
       nodes: [first, second],

@@ -99,6 +99,12 @@ export const accessRequest: fc.Arbitrary<ClientRequestBody> = fc.oneof(
   }),
   fc.record({ kind: kind('archiveAssertion') }),
   fc.record({ kind: kind('forgetArchive') }),
+  fc.record({
+    kind: kind('abandon'),
+    ends: fc.nat(),
+    survivors: fc.array(fc.integer({ min: 1, max: 1_000 })),
+    isCheck: fc.boolean(),
+  }),
   fc.record({ kind: kind('finishUpgrade'), level: fc.nat(100) }),
   fc.record({ kind: kind('backupStored'), backup: fc.constantFrom(...BACKUP_KINDS) }),
   fc.record({ kind: kind('snapshotBytes'), snapshotIdx: uint, position: uint }),

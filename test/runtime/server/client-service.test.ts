@@ -76,6 +76,7 @@ function setUp() {
     reloadFaults: () => reloads.push('reload'),
     requestDigest: () => undefined,
     reconfigure: () => undefined,
+    abandon: () => undefined,
   });
   const connection = new FakeConnection();
   service.accept(connection as unknown as AcceptedClient);

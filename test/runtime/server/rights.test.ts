@@ -113,6 +113,7 @@ function serviceOf({ replica }: ReplicaNode): ClientService {
     reloadFaults: () => undefined,
     requestDigest: () => undefined,
     reconfigure: () => undefined,
+    abandon: () => undefined,
   });
 }
 
@@ -221,6 +222,7 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
     'no data',
     () => [{ kind: 'gatewayReport', notice: { host: 'app', place: '1', report: undefined } }],
   ],
+  abandon: ['admin', 'data', () => [{ kind: 'abandon', ends: 1, survivors: [1], isCheck: true }]],
   finishUpgrade: ['admin', 'data', () => [{ kind: 'finishUpgrade', level: 7 }]],
   gatewayAssertions: [
     'reader',

@@ -12,6 +12,7 @@ import {
   ARCHIVER_MARKS,
   BACKLOG_MARKS,
   GATEWAY_MARKS,
+  NARROWING_MARKS,
   OUTAGE_MARKS,
   PART_MARKS,
   PREFERENCE_MARKS,
@@ -24,6 +25,7 @@ import {
   FIRST_ARCHIVER_SEED,
   FIRST_CACHE_SEED,
   FIRST_GATEWAY_SEED,
+  FIRST_NARROWING_SEED,
   FIRST_OUTAGE_SEED,
   FIRST_PARTS_SEED,
   FIRST_REDIS_SEED,
@@ -59,6 +61,7 @@ const RARE: ReadonlySet<string> = new Set([
 function marksFrom(first: number): readonly string[] {
   if (first >= FIRST_GATEWAY_SEED) return GATEWAY_MARKS;
   if (prefersLeader(BigInt(first))) return PREFERENCE_MARKS;
+  if (first === Number(FIRST_NARROWING_SEED)) return NARROWING_MARKS;
   if (first >= FIRST_CACHE_SEED) return REDIS_MARKS.filter((mark) => mark.includes('evicted'));
   if (first >= FIRST_ARCHIVER_SEED) return ARCHIVER_MARKS;
   if (first >= FIRST_SLOW_LINK_SEED) return BACKLOG_MARKS;
@@ -79,6 +82,7 @@ function marksFrom(first: number): readonly string[] {
     ...ARCHIVE_MARKS,
     ...ARCHIVER_MARKS,
     ...GATEWAY_MARKS,
+    ...NARROWING_MARKS,
   ]);
   return MARKS.filter((mark) => !later.has(mark));
 }

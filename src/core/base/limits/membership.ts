@@ -36,3 +36,10 @@ export const ROSTER_POLL_MS = 50;
 export const ANNOUNCE_EVERY_MS = 100;
 /** The leader stops waiting for a joining node that has announced nothing for this long. */
 export const CANDIDATE_SILENCE_MS = 2_000;
+
+/** A member can be abandoned once nothing has answered at its address for this long (M21). */
+export const ABANDON_SILENCE_MS = 30_000;
+/** The survivors of `member abandon` return to their ordinary quorums after this long (M19). */
+export const NARROWING_MS = 60_000;
+/** How long `member abandon` waits by default until the survivors serve. */
+export const ABANDON_TIMEOUT_MS = 30_000;

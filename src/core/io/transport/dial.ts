@@ -49,6 +49,8 @@ export interface DialOptions {
   /** Default: the system's resolver. */
   readonly resolver?: HostResolver | undefined;
   readonly onAddress?: TcpConnectOptions['onAddress'];
+  /** Called if the other end presents an omnikv certificate, whether or not it is accepted. */
+  readonly onCertificate?: (() => void) | undefined;
   /** Whether any node may answer at the TCP endpoint, and is to forward the connection (N30). */
   readonly isForwarded?: boolean | undefined;
   readonly hello: Hello;
@@ -175,6 +177,8 @@ function connectToNode(
   ): TlsConnectHandlers => ({
     onSecure(socket) {
       const found = authenticate(socket, hexOf(hello.clusterId));
+      const isOmnikv = !('problem' in found) || !['missing', 'unnamed'].includes(found.problem);
+      if (isOmnikv) options.onCertificate?.();
       if (!('problem' in found) && found.role === 'node' && [0, found.pid].includes(pid)) {
         next(socket, found.pid);
         return;

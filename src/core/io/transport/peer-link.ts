@@ -119,11 +119,14 @@ export class PeerLink {
   #failureCount = 0;
   /** The last dial over TCP. Undefined once the peer has answered. */
   #failedDial: FailedDial | undefined;
+  /** The last sign of an omnikv node at the other end, or else the creation of this link. */
+  #presentAtMs: number;
 
   constructor(options: PeerLinkOptions) {
     this.#options = options;
     this.#pid = options.hello.to;
     this.#probeIntervalMs = options.probeIntervalMs ?? DEFAULT_ELECTION_TICK_TIMEOUT * TICK_MS;
+    this.#presentAtMs = options.clock.nowMs();
   }
 
   get isUp(): boolean {
@@ -141,6 +144,15 @@ export class PeerLink {
 
   get failedDial(): FailedDial | undefined {
     return this.#failedDial;
+  }
+
+  /**
+   * How long neither the peer nor any other holder of an omnikv certificate has answered at the
+   * peer's address (M21). An open TCP connection proves nothing, but an open Unix socket does.
+   */
+  get absentForMs(): number {
+    if (this.#outbound.kind === 'open' && this.#outbound.probe === undefined) return 0;
+    return this.#options.clock.nowMs() - this.#presentAtMs;
   }
 
   send(frame: Uint8Array): boolean {
@@ -208,6 +220,7 @@ export class PeerLink {
       socket.close({ kind: 'closedHere' });
       return;
     }
+    this.#notePresence();
     const older = this.#inbound;
     this.#inbound = socket;
     if (older !== undefined) {
@@ -225,6 +238,7 @@ export class PeerLink {
         }
         responder ??= new ProbeResponder(socket, this.#probeIntervalMs, this.#options.clock);
         responder.probed(body);
+        this.#notePresence();
       },
       onBytes: (sizeBytes, openBytes) => {
         responder?.received();
@@ -296,12 +310,14 @@ export class PeerLink {
     const credentials = this.#options.credentials?.();
     const address = formatEndpoint(endpoint);
     let resolved: string | undefined;
+    let isAnswered: true | undefined;
     const note = (problem: string, failure?: DialFailure): void => {
       if (endpoint.kind !== 'tcp') return;
       const isWrongNode = failure?.kind === 'wrongNode';
       const isUntrusted = failure?.kind === 'certificate';
       const isFrozen = failure?.kind === 'unreachable' && failure.isFrozen === true;
-      this.#failedDial = { address, resolved, problem, isWrongNode, isUntrusted, isFrozen };
+      const causes = { isAnswered, isWrongNode, isUntrusted, isFrozen };
+      this.#failedDial = { address, resolved, problem, ...causes };
     };
     const isFirst = this.#failedDial?.address !== address;
     if (isFirst) note('no answer yet');
@@ -309,11 +325,16 @@ export class PeerLink {
       if (endpoint.kind === 'tcp' && ip !== endpoint.host) resolved = ip;
       if (isFirst) note('no answer yet');
     };
+    const onCertificate = (): void => {
+      isAnswered = true;
+      this.#notePresence();
+    };
     return dial(
-      { endpoint, credentials, hello, membership, scheduler, onAddress },
+      { endpoint, credentials, hello, membership, scheduler, onAddress, onCertificate },
       {
         onOpen: (socket, { version }) => this.#opened(socket, version, endpoint),
         onFailed: (failure) => {
+          if (endpoint.kind === 'unix' && failure.kind !== 'unreachable') this.#notePresence();
           note(failure.detail, failure);
           this.#dialFailed(failure, endpoint);
         },
@@ -364,6 +385,7 @@ export class PeerLink {
       clock,
       scheduler,
       onHeard: () => {
+        this.#notePresence();
         this.#failedDial = undefined;
         this.#stopReplacing();
       },
@@ -375,6 +397,10 @@ export class PeerLink {
     });
   }
 
+  #notePresence(): void {
+    this.#presentAtMs = this.#options.clock.nowMs();
+  }
+
   #stopReplacing(): void {
     this.#cancelReplacement?.();
     this.#cancelReplacement = undefined;
@@ -383,6 +409,7 @@ export class PeerLink {
   #outboundClosed(socket: FrameSocket, reason: CloseReason): void {
     if (this.#isClosed || this.#outbound.kind !== 'open' || this.#outbound.socket !== socket)
       return;
+    if (this.#outbound.probe === undefined) this.#notePresence();
     this.#outbound.probe?.stop();
     const openMs = this.#options.clock.nowMs() - this.#outbound.sinceMs;
     this.#failureCount = openMs >= STABLE_LINK_MS ? 0 : this.#failureCount + 1;

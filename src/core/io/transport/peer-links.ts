@@ -186,6 +186,11 @@ export class PeerLinks {
     return this.#links.get(pid)?.failedDial;
   }
 
+  /** How long no omnikv node has answered at this peer's address. 0 if it was never dialled. */
+  absentForMs(pid: Pid): number {
+    return this.#links.get(pid)?.absentForMs ?? 0;
+  }
+
   /** The nodes of `keepWith()` that do not answer at their TCP address, or have no known address. */
   missingPeers(): readonly Pid[] {
     return [...this.#kept].filter((pid) => {

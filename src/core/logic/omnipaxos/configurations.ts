@@ -5,7 +5,8 @@
  * each configuration the server therefore creates a new `Part` on the same log: a `Participant` if
  * it is a member, or a `Learner` if it is not. A configuration ends when this server decides its
  * stop sign. All writes of the next configuration are queued after that decision, so none of them
- * can be durable without it (M1, M4).
+ * can be durable without it (M1, M4). The server also creates a new `Part` when it narrows a
+ * configuration to its survivors, and when that narrowing ends (narrowing.ts).
  */
 
 import { assert } from '../../base/assert.js';
@@ -27,6 +28,7 @@ import {
 import { LeaderElection } from './roles/leader-election.js';
 import { Members } from './model/members.js';
 import type { Message, SnapshotInfo, SnapshotOffer } from './model/messages.js';
+import { Narrowing } from './narrowing.js';
 import type { OmniPaxosOptions } from './model/options.js';
 import type { Outbox } from './roles/outbox.js';
 import { Learner, type Part } from './roles/learner.js';
@@ -55,12 +57,20 @@ interface LearnerProgress {
   readonly atTick: number;
 }
 
+/** These events tell the application that a leader serves, which a narrowed one never does (M20). */
+const SERVICE_EVENTS: ReadonlySet<ProtocolEvent['kind']> = new Set([
+  'leaderKnown',
+  'ready',
+  'quorumBack',
+]);
+
 export class Configurations<T> {
   readonly #options: ConfigurationsOptions<T>;
   readonly #log: ReplicatedLog<T>;
   readonly #electionTickTimeout: number;
   /** The distances to the peers outlast a configuration. */
   readonly #roundTrips: RoundTrips;
+  readonly #narrowing = new Narrowing();
   #context: ProtocolContext<T>;
   #part: Part<T>;
   /** Set if this server is a member. */
@@ -97,6 +107,10 @@ export class Configurations<T> {
     return this.#context.members;
   }
 
+  get quietTicks(): number {
+    return Math.min(this.#part.quietTicks, this.#narrowing.quietTicks);
+  }
+
   takeReadOutcomes(): ReadOutcome[] {
     const ended = this.#readOutcomes;
     if (ended.length === 0) return this.#part.takeReadOutcomes();
@@ -122,6 +136,32 @@ export class Configurations<T> {
       this.#decidedIdxs = [...this.#decidedIdxs.slice(1), this.#log.decidedIdx];
     }
     this.#part.tick();
+    if (this.#narrowing.tick() && this.members.isNarrowed) this.#restartPart();
+  }
+
+  narrowingObstacle(survivors: readonly Pid[]): string | undefined {
+    return this.#narrowing.obstacle(this.#context.pid, this.#log.configuration, survivors);
+  }
+
+  /** The caller must have checked `narrowingObstacle`. A repeated call only sets the time anew. */
+  narrow(survivors: readonly Pid[], forTicks: number): void {
+    this.#narrowing.begin(this.members.configurationId, survivors, forTicks);
+    if (!this.members.isNarrowed) this.#restartPart();
+  }
+
+  /**
+   * Starts this server's role again with other quorums, as after a restart of the process. A leader
+   * steps down, so the votes of one ballot are never counted under two rules (M19).
+   */
+  #restartPart(): void {
+    // Entering the next configuration starts a new role anyway, and needs the old one's outcome.
+    if (this.#isOver()) return;
+    this.#part.end();
+    this.#readOutcomes.push(...this.#part.takeReadOutcomes());
+    // Replies to earlier heartbeats may still arrive, so their round numbers are not used again.
+    this.#context = this.#newContext({ isHurried: true, round: this.#context.election.round });
+    this.#part = this.#newPart();
+    this.#participant?.start();
   }
 
   handle(message: Message<T>): void {
@@ -173,9 +213,10 @@ export class Configurations<T> {
   stopSignFor(next: NextMembers): MeasuredEntries<T> {
     const { log, election } = this.#context;
     const { configuration } = log;
-    const { isServing, role } = this.#part.status;
+    const { role } = this.#part.status;
     const state = {
-      isServing,
+      isServing: this.#participant?.mayEndConfiguration === true,
+      survivors: this.members.survivors,
       // Only a leader reports this. A follower cannot tell whether its stop sign is still pending.
       isEnding: log.stopSign !== undefined && role === 'leader',
       acceptedIdx: log.acceptedIdx,
@@ -284,7 +325,7 @@ export class Configurations<T> {
     else requestDecided(this.#context, from);
   }
 
-  #newContext({ isHurried }: { readonly isHurried: boolean }): ProtocolContext<T> {
+  #newContext(start: { readonly isHurried: boolean; readonly round?: number }): ProtocolContext<T> {
     const { protocol, log, outbox, emit } = this.#options;
     const { pid, peers, leaderPriority } = protocol;
     // A joining server knows no configuration yet, only the peers that it can fetch the log from.
@@ -294,7 +335,9 @@ export class Configurations<T> {
       readQuorumSize: 0,
       writeQuorumSize: 0,
     };
-    const members = new Members(pid, log.configuration ?? unknown);
+    const membership = log.configuration ?? unknown;
+    const survivors = this.#narrowing.survivorsOf(membership.configurationId);
+    const members = new Members(pid, membership, survivors);
     const electionTickTimeout = this.#electionTickTimeout;
     const roundTrips = this.#roundTrips;
     const resendTicks = protocol.resendMessageTickTimeout ?? DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT;
@@ -307,7 +350,7 @@ export class Configurations<T> {
       electionTickTimeout,
       roundTrips,
       promise: log.promise,
-      isHurried,
+      ...start,
     });
     return {
       pid,
@@ -320,7 +363,9 @@ export class Configurations<T> {
       transferPace: new TransferPace(electionTickTimeout),
       electionTickTimeout,
       resendTimeoutTicks: () => resendTicks + election.roundTripTicks,
-      emit,
+      emit: (event) => {
+        if (!members.isNarrowed || !SERVICE_EVENTS.has(event.kind)) emit(event);
+      },
     };
   }
 

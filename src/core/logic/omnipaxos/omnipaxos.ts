@@ -188,7 +188,7 @@ export class OmniPaxos<T> {
    * before any other input.
    */
   get quietTicks(): number {
-    return this.#configurations.part.quietTicks;
+    return this.#configurations.quietTicks;
   }
 
   /**
@@ -264,6 +264,30 @@ export class OmniPaxos<T> {
     this.#assertAlive();
     const stopSign = this.#configurations.stopSignFor(next);
     this.#input(() => this.#configurations.propose(stopSign));
+  }
+
+  /**
+   * Lets the `survivors` elect a leader without the other members, for the next `forTicks` ticks.
+   * That leader serves nothing, and accepts only `reconfigure` with exactly these members. If the
+   * other members do the same, the log splits in two. Throws OMNIKV_INVALID_INPUT, and changes
+   * nothing, if `narrowingObstacle` returns a reason.
+   *
+   * @internal
+   */
+  narrow(survivors: readonly Pid[], forTicks: number): void {
+    this.#assertAlive();
+    const obstacle = this.narrowingObstacle(survivors);
+    if (obstacle !== undefined) throw invalidInput(`this server cannot narrow: ${obstacle}`);
+    this.#input(() => this.#configurations.narrow(survivors, Math.max(1, Math.ceil(forTicks))));
+  }
+
+  /**
+   * Returns why this server must not narrow its configuration to `survivors`, or undefined.
+   *
+   * @internal
+   */
+  narrowingObstacle(survivors: readonly Pid[]): string | undefined {
+    return this.#configurations.narrowingObstacle(survivors);
   }
 
   /**

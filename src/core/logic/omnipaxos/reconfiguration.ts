@@ -10,6 +10,7 @@ import { OmnikvError, type ErrorId } from '../../base/errors.js';
 import { MAX_PID } from '../../base/limits.js';
 import { membershipOf, type Configuration, type FlexibleQuorum } from '../../base/membership.js';
 import type { LogIndex, Pid } from './model/ballot.js';
+import { isSameSet } from './narrowing.js';
 import type { StopSign } from './model/stop-sign.js';
 
 /** The argument of `reconfigure`. */
@@ -24,7 +25,10 @@ export interface NextMembers {
 
 /** The state of the server that is asked to propose the change. */
 export interface ProposerState {
+  /** True if this server is a ready leader with a quorum, which may be that of the survivors. */
   readonly isServing: boolean;
+  /** Set while this server has narrowed its configuration. */
+  readonly survivors?: readonly Pid[] | undefined;
   /** True if this server leads and its log already ends in a stop sign. */
   readonly isEnding: boolean;
   readonly acceptedIdx: LogIndex;
@@ -46,6 +50,10 @@ export function checkNextMembers(
   // Entry 0 is reserved for the application, so a stop sign must not be the first entry (C3).
   if (state.acceptedIdx === 0) throw refusal('OMNIKV_INVALID_INPUT', 'the log is empty');
   checkForm(next);
+  if (state.survivors !== undefined && !isSameSet(state.survivors, next.members)) {
+    const message = `all members but ${state.survivors.join(', ')} are being abandoned`;
+    throw refusal('OMNIKV_RECONFIGURING', message);
+  }
   const reused = next.members.filter(
     (pid) => !current.members.includes(pid) && pid <= current.lastPid,
   );

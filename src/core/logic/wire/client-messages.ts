@@ -149,6 +149,16 @@ export type ClientRequestBody =
       readonly offset: number;
       readonly bytes: Uint8Array;
     }
+  /**
+   * Narrows the configuration `ends` to the survivors, which can then elect a leader and remove the
+   * other members (M18). With `isCheck`, the node only says whether it would.
+   */
+  | {
+      readonly kind: 'abandon';
+      readonly ends: number;
+      readonly survivors: readonly number[];
+      readonly isCheck: boolean;
+    }
   /** Proposes a membership change (M6). */
   | ({ readonly kind: 'reconfigure' } & Reconfiguration);
 

@@ -21,6 +21,8 @@ export interface NodeStatus {
    * True if this node is a leader that is ready, has an accept quorum and has no stop sign pending.
    */
   readonly isServing: boolean;
+  /** Present while `member abandon` has narrowed the node's configuration to these members. */
+  readonly survivors?: readonly number[] | undefined;
   /** The highest ballot that the node has promised to follow. */
   readonly ballot: string;
   readonly promise: string;
@@ -176,6 +178,11 @@ export interface LinkStatus {
   readonly silentForMs?: number;
   /** The same for a follower that answers heartbeats, but acknowledges no entry of this leader. */
   readonly unacknowledgedForMs?: number;
+  /**
+   * How long no omnikv node, trusted or not, has answered at the peer's address. It is at most the
+   * node's uptime. Absent before protocol 13.
+   */
+  readonly absentForMs?: number;
   /** The peer's reply in the last complete heartbeat round. Absent if it sent none. */
   readonly heartbeat?: HeartbeatStatus;
   /** The fault that is injected into the frames that this node sends to the peer. */
@@ -195,6 +202,8 @@ export interface DialStatus {
   readonly resolved?: string | undefined;
   /** What happened, such as "connect ECONNREFUSED 10.0.0.2:16664". */
   readonly problem: string;
+  /** Set if the other end presented an omnikv certificate, trusted or not. */
+  readonly isAnswered?: true | undefined;
 }
 
 /** One node's leader election state (E3). */

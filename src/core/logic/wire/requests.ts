@@ -165,6 +165,12 @@ const reconfiguration = record<Reconfiguration>({
   flexibleQuorum: optional(record<FlexibleQuorum>({ readQuorumSize: uint, writeQuorumSize: uint })),
 });
 
+const abandonment = record<Omit<RequestOf<'abandon'>, 'kind'>>({
+  ends: uint,
+  survivors: members,
+  isCheck: bool,
+});
+
 const invitation = record<NewInvitation>({
   id: invitationIdField,
   offer: offerField,
@@ -327,6 +333,18 @@ export const REQUESTS = {
     reachOf: () => ALL_DATA,
     write: noFields,
     read: () => ({ kind: 'snapshot' }),
+  },
+  abandon: {
+    code: 52,
+    sinceVersion: OPERATOR_VERSION,
+    route: 'anyNode',
+    isRelayable: false,
+    handler: 'clientService',
+    reply: 'pong',
+    role: 'admin',
+    reachOf: () => NO_DATA,
+    write: (writer, body) => abandonment.write(writer, body),
+    read: (reader) => ({ kind: 'abandon', ...abandonment.read(reader) }),
   },
   reconfigure: {
     code: 13,

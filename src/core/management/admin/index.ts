@@ -43,6 +43,8 @@ export {
 } from './faults/link-faults.js';
 export { resolveLinks } from './faults/resolve-links.js';
 export { runScenario, type ScenarioReport } from './faults/scenario.js';
+export { abandonMembers, checkAbandonment } from './members/abandon-members.js';
+export type { Abandonment } from './members/abandon-plan.js';
 export { changeMembers, type MemberChange, type MemberReport } from './members/change-members.js';
 export { checkFinish, finishUpgrade, type FinishPlan } from './members/finish-upgrade.js';
 export { noLeaderError } from './nodes/find-leader.js';

@@ -328,7 +328,7 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
     });
   }
 
-  #services(): Omit<ClientServiceOptions, 'replica' | 'requestDigest' | 'reconfigure'> {
+  #services(): Omit<ClientServiceOptions, 'replica' | 'requestDigest' | 'reconfigure' | 'abandon'> {
     return {
       meter: new RequestMeter(nodeClock),
       describeStatus: () => JSON.stringify(this.#status()),

@@ -431,6 +431,22 @@ export class Replica {
     return refusal;
   }
 
+  /** Returns why this node must not go on with only these members, or undefined if it may. */
+  narrowingObstacle(survivors: readonly number[]): string | undefined {
+    return this.isStopping ? 'it is stopping' : this.#consensus.narrowingObstacle(survivors);
+  }
+
+  /**
+   * Lets the survivors elect a leader that can only remove the other members (M18, M20). The caller
+   * must have checked `narrowingObstacle`.
+   */
+  narrow(survivors: readonly number[], forTicks: number): void {
+    this.#input(() => {
+      this.#consensus.narrow(survivors, forTicks);
+      this.#parts.endPending('members were being abandoned before the request was decided');
+    });
+  }
+
   /**
    * Starts a shutdown: a leader tries to hand over while it still serves, then calls `done` (S1).
    */

@@ -65,6 +65,8 @@ export interface ClientServiceOptions {
   readonly requestDigest: (atIdx: number) => void;
   /** Proposes new members. Returns why not, or undefined if they were proposed. */
   readonly reconfigure: (change: Reconfiguration) => Refusal | undefined;
+  /** Checks or begins the abandonment of members. Returns why not, or undefined. */
+  readonly abandon: (request: RequestOf<'abandon'>) => Refusal | undefined;
 }
 
 type AnswerOfRead = Extract<
@@ -229,11 +231,12 @@ export class ClientService {
       case 'handOver':
         this.#handOver(sink, { id, body, deadlineMs });
         return;
-      case 'reconfigure': {
-        const refusal = options.reconfigure(body);
-        reply(refusal === undefined ? { kind: 'reconfiguring' } : { kind: 'refused', ...refusal });
+      case 'reconfigure':
+        reply(unlessRefused(options.reconfigure(body), { kind: 'reconfiguring' }));
         return;
-      }
+      case 'abandon':
+        reply(unlessRefused(options.abandon(body), { kind: 'pong' }));
+        return;
       case 'backupStored':
       case 'archiveReport':
       case 'archiveLocation':
@@ -299,6 +302,10 @@ export class ClientService {
     // Consecutive responses usually go to the same connection, so this avoids most duplicates.
     if (this.#answered.at(-1) !== connection) this.#answered.push(connection);
   }
+}
+
+function unlessRefused(refusal: Refusal | undefined, answer: ServerReplyBody): ServerReplyBody {
+  return refusal === undefined ? answer : { kind: 'refused', ...refusal };
 }
 
 function withSerial(request: ReceivedRequest, serial: number): ReceivedRequest {

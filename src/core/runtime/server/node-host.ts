@@ -37,6 +37,7 @@ import { SocketServer } from '../../io/transport/socket-server.js';
 import type { Reconfiguration } from '../../logic/wire/client-messages.js';
 import { versionOfLevel } from '../../logic/wire/handshake-codec.js';
 import { commandStopSigns, MEMBERS_VERSION, PROTOCOL_VERSIONS } from '../../logic/wire/index.js';
+import { abandon } from './abandonment.js';
 import { ClientService, type ClientServiceOptions } from './client-service.js';
 import {
   canRelayTo,
@@ -85,7 +86,10 @@ export interface NodeHostOptions {
   readonly credentials: () => Credentials | undefined;
   readonly gate: AccessGate;
   /** The answers to the requests that depend on the owner. */
-  readonly services: Omit<ClientServiceOptions, 'replica' | 'requestDigest' | 'reconfigure'>;
+  readonly services: Omit<
+    ClientServiceOptions,
+    'replica' | 'requestDigest' | 'reconfigure' | 'abandon'
+  >;
   /** May reject a membership change before it is proposed. */
   readonly checkNextMembers?: (members: readonly number[]) => Refusal | undefined;
   readonly handlers: NodeHostHandlers;
@@ -101,6 +105,7 @@ export class NodeHost {
   readonly #ticks: TickDriver;
   /** The feature level (the version of the log's format) for which the links were last checked. */
   #level: number;
+  readonly #startedAtMs = nodeClock.nowMs();
   #hasFailed = false;
   /** Ends the wait for the hand-over in `stop`, which a failed replica would never finish. */
   #endLeaving: (() => void) | undefined;
@@ -115,6 +120,15 @@ export class NodeHost {
       replica: this.replica,
       requestDigest: (atIdx) => this.replica.snapshots?.digests.request(atIdx),
       reconfigure: (change) => this.#reconfigure(change),
+      abandon: (request) => {
+        const { replica, links } = this;
+        const { protocol, tickMs } = options;
+        const uptimeMs = nodeClock.nowMs() - this.#startedAtMs;
+        const refusal = abandon({ pid: protocol.pid, tickMs, uptimeMs, replica, links }, request);
+        if (refusal === undefined && !request.isCheck)
+          options.logger.warn('configuration-narrowed', { survivors: request.survivors.join() });
+        return refusal;
+      },
     });
     this.socketServer = this.#buildSocketServer();
     this.#ticks = new TickDriver({

@@ -8,7 +8,7 @@ import { roundTripMsTo, type PeerWatch } from './monitor/peer-watch.js';
 import type { ZoneWatch } from './monitor/zone-watch.js';
 
 interface LinkSources {
-  readonly links: Pick<PeerLinks, 'isUp' | 'faultTo' | 'failedDial' | 'rttMs'>;
+  readonly links: Pick<PeerLinks, 'isUp' | 'faultTo' | 'failedDial' | 'rttMs' | 'absentForMs'>;
   readonly watch: PeerWatch;
   readonly zones: Pick<ZoneWatch, 'zoneOf'>;
   readonly tickMs: number;
@@ -23,6 +23,7 @@ export function describeProtocol(protocol: OmniPaxosStatus, sources: LinkSources
     phase: protocol.phase,
     leader: protocol.leaderPid ?? null,
     isServing: protocol.isServing,
+    survivors: protocol.survivors,
     ballot: formatBallot(protocol.promise),
     promise: formatBallot(protocol.promise),
     acceptedRound: formatBallot(protocol.acceptedRound),
@@ -48,6 +49,7 @@ function describeLinks(
         state: links.isUp(pid) ? 'connected' : 'down',
         isHeard: lastReply !== undefined,
         ...watch.timesOf(pid),
+        absentForMs: Math.round(links.absentForMs(pid)),
         acceptedIdx,
         heartbeat: lastReply && heartbeatOf(lastReply),
         fault: links.faultTo(pid),
@@ -61,7 +63,9 @@ function describeLinks(
 }
 
 function dialOf(dial: DialStatus | undefined): DialStatus | undefined {
-  return dial && { address: dial.address, resolved: dial.resolved, problem: dial.problem };
+  if (dial === undefined) return undefined;
+  const { address, resolved, problem, isAnswered } = dial;
+  return { address, resolved, problem, isAnswered };
 }
 
 function heartbeatOf({ ballot, followed, isHappy }: ElectionStatus): HeartbeatStatus {

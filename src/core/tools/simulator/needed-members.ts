@@ -35,6 +35,11 @@ export class NeededMembers {
     return this.#readyId === this.#history.inForce.configurationId;
   }
 
+  /** Whether the newest configuration is settled, and has enough members left for both quorums. */
+  get canServe(): boolean {
+    return this.isSettled && this.#canGoOn(this.#history.inForce);
+  }
+
   leaderReady(configurationId: number): void {
     this.#readyId = Math.max(this.#readyId, configurationId);
   }

@@ -89,6 +89,14 @@ export class Nemesis {
     this.#repeat('members', plan.changeEveryMs, (prng) => changes.strike(prng));
   }
 
+  /** Adds a class of faults. If `strike` returns a node, another fault may then hit that node. */
+  add(name: string, meanMs: number, strike: (prng: Prng) => number | undefined): void {
+    this.#repeat(name, meanMs, (prng) => {
+      const pid = strike(prng);
+      if (pid !== undefined) this.#disturb(prng, pid);
+    });
+  }
+
   /**
    * In half of the runs that edit quorum sizes, gives one node random sizes from the start, when it
    * has no data to contradict them (M12).

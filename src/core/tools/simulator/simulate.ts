@@ -20,6 +20,7 @@ import {
   FIRST_REDIS_SEED,
   FIRST_SLOW_DISK_SEED,
   FIRST_SLOW_LINK_SEED,
+  narrowsMembers,
   prefersLeader,
   replacesKeys,
   runsGateways,
@@ -36,6 +37,7 @@ import {
   requireSettledMembers,
 } from './liveness.js';
 import { followLog } from './log-follower.js';
+import { Narrowings } from './narrowing.js';
 import { Nemesis } from './nemesis.js';
 import { Outages } from './outages.js';
 import { PreferredLeaderPhase } from './preferred-leader.js';
@@ -56,6 +58,8 @@ export interface SimulationOptions {
   /** Default: the key-value store. */
   readonly workload?: Workload | undefined;
   readonly onTrace?: ((line: string) => void) | undefined;
+  /** In a run with narrowing, lets the other half narrow too, which no protocol can survive. */
+  readonly narrowsBothHalves?: boolean | undefined;
 }
 
 export interface SimulationReport {
@@ -110,8 +114,14 @@ export function simulate(options: SimulationOptions): SimulationReport {
 }
 
 /** Whether the run has the features that the range of seeds from `first` on adds. */
-function hasFeaturesFrom({ seed, workload }: SimulationOptions, first: bigint): boolean {
-  return workload === undefined && seed >= first && !runsGateways(seed);
+function hasFeaturesFrom(options: SimulationOptions, first: bigint): boolean {
+  const { seed, workload } = options;
+  return workload === undefined && seed >= first && !runsGateways(seed) && !isPlain(options);
+}
+
+/** Most runs with narrowing leave out the costly features, so that more of them fit in a search. */
+function isPlain(options: SimulationOptions): boolean {
+  return narrowingOf(options) !== undefined && options.seed % 10n !== 0n;
 }
 
 function planOf(options: SimulationOptions, prng: Prng): RunPlan {
@@ -119,7 +129,8 @@ function planOf(options: SimulationOptions, prng: Prng): RunPlan {
   if (workload === undefined && runsGateways(options.seed))
     return drawGatewayPlan(prng.split('plan'), nodeCount, safetyMs);
   const isFrom = (seed: bigint): boolean => hasFeaturesFrom(options, seed);
-  const hasReplacements = replacesKeys(options.seed);
+  const narrows = narrowingOf(options);
+  const hasReplacements = replacesKeys(options.seed) && !isPlain(options);
   const hasFullCaches = isFrom(FIRST_CACHE_SEED) && fillsCaches(options.seed);
   const needsOverlap = hasFullCaches || (hasReplacements && options.seed % 2n === 0n);
   return drawPlan(prng.split('plan'), {
@@ -127,11 +138,12 @@ function planOf(options: SimulationOptions, prng: Prng): RunPlan {
     safetyMs,
     mayUseRedis: isFrom(FIRST_REDIS_SEED),
     mayHaveSlowDisks: isFrom(FIRST_SLOW_DISK_SEED),
-    countsDowntime: isFrom(FIRST_OUTAGE_SEED),
+    countsDowntime: isFrom(FIRST_OUTAGE_SEED) || narrows !== undefined,
     hasBacklogs: isFrom(FIRST_SLOW_LINK_SEED),
     hasReplacements,
     hasFullCaches,
     hasPreference: workload === undefined && prefersLeader(options.seed),
+    narrows,
     // Rounds overlap only if their effects fit one entry.
     hasSmallParts: isFrom(FIRST_PARTS_SEED) && !needsOverlap,
   });
@@ -177,6 +189,8 @@ function finishRun(
   const { onTrace, workload } = options;
   const { safetyMs } = plan;
   const isFrom = (seed: bigint): boolean => hasFeaturesFrom(options, seed);
+  const narrowings = plan.narrowing && new Narrowings(world, plan.narrowing, prng.split('halves'));
+  narrowings?.start(nemesis);
   startRedisClients(world, plan);
   if (isFrom(FIRST_ARCHIVE_SEED)) followLog(world, prng.split('archive'), safetyMs * 1_000);
   const { coordination } = plan;
@@ -186,6 +200,7 @@ function finishRun(
   }
   world.run(safetyMs * 1_000);
   nemesis.end();
+  if (narrowings?.finish() === false) return report(options, world, plan.faults);
   runLivenessPhase(world, plan, prng);
   for (const runPhase of longPhasesOf(world, plan, prng)) {
     // A node with corrupted data would otherwise restart every few milliseconds of a long phase.
@@ -199,11 +214,19 @@ function finishRun(
   return report(options, world, plan.faults);
 }
 
+function narrowingOf({ seed, workload, narrowsBothHalves }: SimulationOptions) {
+  if (workload !== undefined || !narrowsMembers(seed)) return undefined;
+  return narrowsBothHalves === true ? 'bothHalves' : 'oneHalf';
+}
+
 function runLivenessPhase(world: World, plan: RunPlan, prng: Prng): void {
   if (world.violation === undefined) repairMachines(world);
   if (world.violation === undefined) requireSettledMembers(world);
   if (world.violation === undefined) requireProgress(world, plan, prng.split('core'));
-  const isChanging = plan.nemesis.changeEveryMs < Infinity;
+  // A lone survivor replaces its tiny snapshots faster than a distant node can ask for one.
+  const isChanging =
+    plan.faults.includes('changes of the members') &&
+    (plan.narrowing === undefined || plan.network.distanceUs === 0);
   if (world.violation === undefined && isChanging) requireNewMember(world);
   if (world.violation === undefined) requireConvergence(world);
   if (world.violation === undefined) requireExpiry(world, plan);
@@ -214,6 +237,8 @@ function longPhasesOf(world: World, plan: RunPlan, prng: Prng): readonly (() => 
   const { slowDisks, outages, preference } = plan;
   // The other phases require that a working leader stays.
   if (preference) return [() => new PreferredLeaderPhase(world, plan, preference).run()];
+  // These phases cost more than the rest of a run, and nothing narrows in them.
+  if (plan.narrowing !== undefined) return [];
   return [
     slowDisks && (() => requireSlowProgress(world, plan, slowDisks)),
     outages && (() => new Outages(world, outages, prng.split('outages')).run()),

@@ -2,7 +2,8 @@
  * The members and quorum sizes of one configuration, shared by all roles of a server.
  *
  * Invariant: every prepare quorum intersects every accept quorum (prepareSize + acceptSize > number
- * of servers).
+ * of servers). In a narrowed configuration, the only quorum is the set of all survivors, which also
+ * intersects every ordinary quorum (M18).
  */
 
 import type { Membership } from '../../../base/membership.js';
@@ -10,16 +11,26 @@ import type { ConfigurationId, Pid } from './ballot.js';
 
 export class Members {
   readonly configurationId: ConfigurationId;
-  /** All members except this server, in ascending order. */
+  /** The other members that take part, in ascending order. */
   readonly peers: readonly Pid[];
   readonly prepareSize: number;
   readonly acceptSize: number;
+  /** The only members that take part, including this server. Undefined unless it has narrowed. */
+  readonly survivors: readonly Pid[] | undefined;
+  /** Like `peers`, but with the members that are not survivors. */
+  readonly allPeers: readonly Pid[];
 
-  constructor(pid: Pid, membership: Membership) {
+  constructor(pid: Pid, membership: Membership, survivors?: readonly Pid[]) {
     this.configurationId = membership.configurationId;
-    this.peers = membership.members.filter((member) => member !== pid);
-    this.prepareSize = membership.readQuorumSize;
-    this.acceptSize = membership.writeQuorumSize;
+    this.survivors = survivors;
+    this.allPeers = membership.members.filter((member) => member !== pid);
+    this.peers = survivors?.filter((member) => member !== pid) ?? this.allPeers;
+    this.prepareSize = survivors?.length ?? membership.readQuorumSize;
+    this.acceptSize = survivors?.length ?? membership.writeQuorumSize;
+  }
+
+  get isNarrowed(): boolean {
+    return this.survivors !== undefined;
   }
 
   isPrepareQuorum(serverCount: number): boolean {

@@ -74,6 +74,8 @@ interface LeaderElectionOptions {
    * peers have replied (E5).
    */
   readonly isHurried: boolean;
+  /** The last heartbeat round that this server has used in this configuration. Default: 0. */
+  readonly round?: number;
 }
 
 export class LeaderElection {
@@ -88,7 +90,7 @@ export class LeaderElection {
   /** The latest round that each peer has answered, including late replies. */
   readonly #answeredRounds = new Map<Pid, number>();
   readonly #connected: Set<Pid>;
-  #round = 0;
+  #round: number;
   #ticksInRound = 0;
   /** When each of the last rounds began. */
   readonly #startTicks = new Map<number, number>();
@@ -116,6 +118,7 @@ export class LeaderElection {
 
   constructor(options: LeaderElectionOptions) {
     this.#options = options;
+    this.#round = options.round ?? 0;
     this.#connected = new Set(options.members.peers);
     this.#awaited = new Set(options.members.peers);
     const { pid, members, priority, promise } = options;

@@ -106,6 +106,7 @@ export class LeaderReads<T> {
   #refusal(): ReadFailure | undefined {
     const leadership = this.#leadership();
     if (leadership === undefined) return 'OMNIKV_NOT_LEADER';
+    if (this.#context.members.isNarrowed) return 'OMNIKV_NO_QUORUM';
     const isAccepting = leadership.phase === 'accept';
     if (isAccepting && !this.#context.election.hasAcceptQuorum) return 'OMNIKV_NO_QUORUM';
     return this.#rounds.waitingCount >= MAX_WAITING_READS ? 'OMNIKV_OVERLOADED' : undefined;

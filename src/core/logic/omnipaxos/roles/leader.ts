@@ -188,10 +188,15 @@ export class Leader<T> {
   }
 
   /**
-   * Whether entries can be appended: the leader is in the Accept phase, and its log does not end in
-   * a stop sign (M9).
+   * Whether ordinary entries can be appended. The leader of a narrowed configuration appends only a
+   * stop sign (M20).
    */
   get takesEntries(): boolean {
+    return this.isLogOpen && !this.#context.members.isNarrowed;
+  }
+
+  /** Whether the leader is in the Accept phase, and its log does not end in a stop sign (M9). */
+  get isLogOpen(): boolean {
     return this.#phase === 'accept' && this.#context.log.stopSign === undefined;
   }
 
@@ -225,7 +230,7 @@ export class Leader<T> {
 
   /** Appends the entries in one storage batch. `replicate()` later sends them to the followers. */
   append(entries: MeasuredEntries<T>): void {
-    assert(this.takesEntries, 'a leader appends only in the Accept phase, before any stop sign');
+    assert(this.isLogOpen, 'a leader appends only in the Accept phase, before any stop sign');
     this.#context.log.append(entries, this.#context.log.decidedIdx);
   }
 

@@ -28,6 +28,11 @@ export interface ParticipantStatus {
    * pending.
    */
   readonly isServing: boolean;
+  /**
+   * Present while this server has narrowed its configuration to these members. Their leader serves
+   * no request, so no server is then reported as happy or as having a quorum.
+   */
+  readonly survivors?: readonly Pid[];
   readonly election: ElectionStatus & {
     /** True if this server leads and an accept quorum followed it in the last heartbeat round. */
     readonly hasQuorum: boolean;
@@ -57,18 +62,30 @@ export function statusOf<T>(
   const { leadership, follower, leaderPid } = roles;
   const { ballot, followed, isHappy, hasAcceptQuorum } = election;
   const isEnding = leadership?.phase === 'accept' && !leadership.takesEntries;
-  return {
+  const status: ParticipantStatus = {
     role: leadership === undefined ? 'follower' : 'leader',
     phase: isEnding ? 'prepare' : (leadership?.phase ?? follower.phase),
     leaderPid,
     isServing: leadership?.isReady === true && hasAcceptQuorum && !isEnding,
     election: { ballot, followed, isHappy, hasQuorum: hasAcceptQuorum },
-    peers: members.peers.map((pid) => ({
+    peers: members.allPeers.map((pid) => ({
       pid,
       isConnected: election.isConnected(pid),
       acceptedIdx: leadership?.acceptedIdxOf(pid),
       lastReply: election.lastReplyOf(pid),
       roundTripTicks: roundTrips.ticksTo(pid),
     })),
+  };
+  return members.survivors === undefined ? status : narrowed(status, members.survivors);
+}
+
+function narrowed(status: ParticipantStatus, survivors: readonly Pid[]): ParticipantStatus {
+  return {
+    ...status,
+    survivors: [...survivors],
+    election: { ...status.election, isHappy: false, hasQuorum: false },
+    peers: status.peers.map((peer) => {
+      return { ...peer, lastReply: peer.lastReply && { ...peer.lastReply, isHappy: false } };
+    }),
   };
 }

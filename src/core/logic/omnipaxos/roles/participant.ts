@@ -52,7 +52,7 @@ export class Participant<T> {
       ...batchOptions,
       destination: () => ({
         leadership: this.#leadership,
-        forwardTo: this.#leadership === undefined ? this.#follower.leaderPid : undefined,
+        forwardTo: this.#leadership === undefined ? this.currentLeader?.pid : undefined,
       }),
     });
     this.#reads = new LeaderReads(context, () => this.#leadership);
@@ -103,6 +103,13 @@ export class Participant<T> {
     return this.#leadership?.acceptedIdxOf(pid);
   }
 
+  /** Whether this server is a ready leader with a quorum, whose log has no stop sign yet. */
+  get mayEndConfiguration(): boolean {
+    const leadership = this.#leadership;
+    const isReady = leadership?.isReady === true && leadership.isLogOpen;
+    return isReady && this.#context.election.hasAcceptQuorum;
+  }
+
   /** Proposes the end of this configuration. The caller must have validated the next members. */
   appendStopSign(entry: MeasuredEntries<T>): void {
     this.#leadership?.appendStopSign(entry);
@@ -112,7 +119,9 @@ export class Participant<T> {
     if (this.#leadership === undefined) this.#follower.startRecovery();
   }
 
+  /** A narrowed configuration serves no request, so the application sees no leader in it (M20). */
   get currentLeader(): { pid: Pid; ballot: Ballot; isReady: boolean } | undefined {
+    if (this.#context.members.isNarrowed) return undefined;
     const ballot = this.#context.log.promise;
     if (this.#leadership !== undefined) {
       // After a stop sign, report "not ready" so that requests wait for the next configuration
@@ -147,7 +156,8 @@ export class Participant<T> {
    * quorum, or knows of no other leader.
    */
   get routesToLeader(): { readonly leader: Pid; readonly via: readonly Pid[] } | undefined {
-    const { election, log } = this.#context;
+    const { election, log, members } = this.#context;
+    if (members.isNarrowed) return undefined;
     // A leader without a quorum still looks for a route, because it may have been superseded.
     if (this.#leadership !== undefined && election.hasAcceptQuorum) return undefined;
     const leader = this.#follower.leaderPid;

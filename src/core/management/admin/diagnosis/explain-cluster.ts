@@ -18,6 +18,7 @@ import { explainStuck, type StuckExplanation } from './why-stuck.js';
 import type { ManagedCluster } from '../nodes/managed-cluster.js';
 import { connectionProblemsOf, type ConnectionProblems } from './connections.js';
 import type { DeadNode } from './failures.js';
+import { lostHalfOf, type LostHalf } from './lost-half.js';
 
 export interface StatusOptions {
   readonly timeoutMs?: number | undefined;
@@ -59,6 +60,8 @@ export interface ClusterExplanation {
   readonly deadNodes?: readonly DeadNode[];
   readonly sickNodes?: readonly SickNode[];
   readonly connections?: ConnectionProblems;
+  /** Set if the members that are left can go on through `member abandon`. */
+  readonly lostHalf?: LostHalf | undefined;
   readonly members?: ClusterOverview['nodes'];
   /** Undefined if no node says whether the cluster has an archive, and null if it has none. */
   readonly archive?: ClusterOverview['archive'];
@@ -78,6 +81,7 @@ export async function explainCluster(
     deadNodes,
     sickNodes: sickNodesOf(overview),
     connections,
+    lostHalf: lostHalfOf(status),
     members: overview.nodes,
     archive: overview.archive ?? (isArchiveKnown ? null : undefined),
   };

@@ -137,7 +137,7 @@ function mayHaveRoster(leader: NodeAnswer): boolean {
   return (leader.status?.store?.level ?? 0) >= NETWORK_LEVEL;
 }
 
-async function withClient<T>(
+export async function withClient<T>(
   cluster: ManagedCluster,
   work: (client: Client) => Promise<T>,
 ): Promise<T> {
@@ -220,19 +220,22 @@ function validateChange(
     const message = 'a cluster needs at least one member; omnikv destroy removes the whole cluster';
     throw new OmnikvError('OMNIKV_USAGE', message, { suggestions: ['omnikv member list'] });
   }
-  const isLastHere = cluster.pids.length > 0 && cluster.pids.every(isRemoved);
-  if (change.addedCount === 0 && isLastHere && cluster.network.remotePids.length > 0) {
-    // The command would lose its rights halfway, and could not confirm the change.
-    const message = `this host reaches the cluster with the certificate of node ${cluster.pids.join(', ')}, which the removal revokes`;
-    throw new OmnikvError('OMNIKV_NOT_HERE', message, {
-      suggestions: ["Run this command on another node's host, or with an admin's credentials."],
-    });
-  }
+  if (change.addedCount === 0) requireOwnRights(cluster, change.removed);
   const known = [...members, ...allPids(cluster)];
   const unknown = change.removed.filter((pid) => !known.includes(pid));
   if (unknown.length === 0) return;
   const message = `there is no node ${unknown.join(', ')}; the members are ${members.join(', ')}`;
   throw new OmnikvError('OMNIKV_UNKNOWN_NODE', message);
+}
+
+/** Throws if the command would lose its rights halfway, and so could not confirm the removal. */
+export function requireOwnRights(cluster: ManagedCluster, removed: readonly number[]): void {
+  const isLastHere = cluster.pids.length > 0 && cluster.pids.every((pid) => removed.includes(pid));
+  if (!isLastHere || cluster.network.remotePids.length === 0) return;
+  const message = `this host reaches the cluster with the certificate of node ${cluster.pids.join(', ')}, which the removal revokes`;
+  throw new OmnikvError('OMNIKV_NOT_HERE', message, {
+    suggestions: ["Run this command on another node's host, or with an admin's credentials."],
+  });
 }
 
 /**

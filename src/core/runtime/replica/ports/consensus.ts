@@ -15,6 +15,8 @@ export type Consensus = Pick<
   | 'compact'
   | 'installSnapshot'
   | 'reconfigure'
+  | 'narrow'
+  | 'narrowingObstacle'
   | 'refusal'
   | 'canReplicateMore'
   | 'paceBytes'

@@ -35,6 +35,14 @@ export const REPLACEMENT_MARKS = [
   'step of an ended replacement rejected',
 ] as const;
 
+/** These marks need a seed from `FIRST_NARROWING_SEED` on. */
+export const NARROWING_MARKS = [
+  'configuration narrowed',
+  'entry decided by the survivors alone',
+  'lost half abandoned',
+  'abandoning rejected',
+] as const;
+
 /** The marks of runs with the archiver and its store. */
 export const ARCHIVER_MARKS = [
   'archive restored',
@@ -180,6 +188,7 @@ export const MARKS = [
   ...ARCHIVE_MARKS,
   ...ARCHIVER_MARKS,
   ...GATEWAY_MARKS,
+  ...NARROWING_MARKS,
 ] as const;
 
 export type Mark = (typeof MARKS)[number];

@@ -24,6 +24,7 @@ export type OutagePlan = Readonly<ReturnType<typeof drawOutages>>;
 export type GatewayPlan = Readonly<ReturnType<typeof drawGateways>>;
 export type CachePlan = Readonly<ReturnType<typeof drawCache>>;
 export type PreferencePlan = Readonly<ReturnType<typeof drawPreference>>;
+export type NarrowingPlan = Readonly<ReturnType<typeof drawNarrowing>>;
 export type NemesisPlan = Readonly<ReturnType<typeof drawNemesis>>;
 
 const NODE_COUNTS = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7];
@@ -102,6 +103,28 @@ export function prefersLeader(seed: bigint): boolean {
   return seed >= FIRST_PREFERENCE_SEED && seed <= LAST_PREFERENCE_SEED;
 }
 
+export const FIRST_NARROWING_SEED = 10_001n;
+const LAST_NARROWING_SEED = 11_000n;
+
+/** In one range of seeds, half of the members narrow their configuration (narrowing.ts). */
+export function narrowsMembers(seed: bigint): boolean {
+  return seed >= FIRST_NARROWING_SEED && seed <= LAST_NARROWING_SEED;
+}
+
+/** Only an even number of members has a half that is too small for an ordinary quorum. */
+const NARROWING_NODE_COUNTS = [2, 2, 3, 4, 4, 4, 4, 4, 5, 6];
+
+function drawNarrowing(prng: Prng, narrows: DrawOptions['narrows']) {
+  return {
+    everyMs: logUniform(prng, 30, 600),
+    /** How often a narrowed leader is asked for the stop sign, which leaves fewer members. */
+    endShare: prng.pick([0, 0.05, 0.5]),
+    /** Whether the other half is lost for good when the faults end. */
+    losesHalf: prng.chance(0.6),
+    hasBothHalves: narrows === 'bothHalves',
+  };
+}
+
 export interface DrawOptions {
   readonly hasPreference?: boolean;
   readonly nodeCount: number | undefined;
@@ -113,14 +136,17 @@ export interface DrawOptions {
   readonly countsDowntime?: boolean;
   readonly hasBacklogs?: boolean;
   readonly hasSmallParts?: boolean;
+  readonly narrows?: 'oneHalf' | 'bothHalves' | undefined;
 }
 
 export function drawPlan(prng: Prng, options: DrawOptions) {
   const faults = new FaultClasses(prng.split('classes'));
-  const cluster = drawCluster(prng.split('cluster'), options);
+  const nodeCount =
+    options.nodeCount ?? (options.narrows && prng.split('halves').pick(NARROWING_NODE_COUNTS));
+  const cluster = drawCluster(prng.split('cluster'), { ...options, nodeCount });
   const disk = drawDisk(prng.split('disk'), faults);
   const network = drawNetwork(prng.split('network'), faults);
-  const nemesis = drawNemesis(prng.split('nemesis'), faults);
+  const nemesis = drawNemesis(prng.split('nemesis'), faults, options.narrows !== undefined);
   const isCoordinating = prng.split('coordinates').chance(0.4);
   const { hasReplacements = false, hasFullCaches = false } = options;
   const usesRedis =
@@ -158,6 +184,7 @@ export function drawPlan(prng: Prng, options: DrawOptions) {
     gateways: undefined as GatewayPlan | undefined,
     slowDisks,
     countsDowntime,
+    narrowing: options.narrows && drawNarrowing(prng.split('narrowing'), options.narrows),
     /** Whether nodes are told of each read from a peer (E15). */
     hasBacklogs,
     /** The bandwidth in the phase of slow-links.ts, or 0 if there is no such phase. */
@@ -493,8 +520,10 @@ function drawNetwork(prng: Prng, faults: FaultClasses) {
 /**
  * Draws how often each fault occurs and how long it lasts, as means of exponential distributions.
  */
-function drawNemesis(prng: Prng, faults: FaultClasses) {
-  const changeEveryMs = faults.draw('changes of the members', 0.35, Infinity, () => {
+function drawNemesis(prng: Prng, faults: FaultClasses, narrows: boolean) {
+  // Narrowing changes the members too, and other classes of faults need to know that.
+  const rarelyMs = narrows ? 1_000_000 : Infinity;
+  const changeEveryMs = faults.draw('changes of the members', 0.35, rarelyMs, () => {
     return logUniform(prng.split('changes of the members'), 50, 1_500);
   });
   const every = (name: string, probability: number, min: number, max: number): number => {

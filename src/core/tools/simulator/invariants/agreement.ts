@@ -1,7 +1,8 @@
 /**
  * Checks agreement: all nodes share one decided log (invariants 1 and 2), each decided entry is on
  * the disks of an accept quorum (5), and logs with equal accepted rounds agree (6). The numbers are
- * those of invariant-violation.ts.
+ * those of invariant-violation.ts. The survivors of a narrowed configuration count as an accept
+ * quorum too, but only for the entries that their leader adopted, and for their stop sign (58).
  *
  * Only what has changed since the last check is compared. A node is checked after each of its
  * events, and before its messages or applied entries are trusted.
@@ -10,10 +11,13 @@
 import {
   compareBallots,
   formatBallot,
+  ZERO_BALLOT,
   type Ballot,
 } from '../../../logic/omnipaxos/model/ballot.js';
 import type { Membership } from '../../../base/membership.js';
 import type { MessageBody } from '../../../logic/omnipaxos/model/messages.js';
+import { commandStopSigns } from '../../../logic/wire/index.js';
+import type { Mark } from '../base/marks.js';
 import { areBytesEqual, describeEntry } from './entry-bytes.js';
 import { ConfigurationHistory } from './configuration-history.js';
 import { InvariantViolation } from './invariant-violation.js';
@@ -25,12 +29,16 @@ interface Seen {
   decidedIdx: number;
   /** The encoded size of the entries below `decidedIdx`. */
   decidedBytes: number;
+  /** The node's accepted round, and the length of its log when that round was first observed. */
+  round: Ballot;
+  adoptedIdx: number;
 }
 
 export interface AgreementOptions {
   /** The initial membership. */
   readonly membership: Membership;
   readonly nodes: () => Iterable<ObservedNode>;
+  readonly mark?: ((mark: Mark) => void) | undefined;
 }
 
 export class Agreement {
@@ -41,10 +49,22 @@ export class Agreement {
   readonly #rounds: Ballot[] = [];
   readonly #options: AgreementOptions;
   readonly #seen = new Map<number, Seen>();
+  readonly #survivors = new Map<number, readonly (readonly number[])[]>();
 
   constructor(options: AgreementOptions) {
     this.#options = options;
     this.configurations = new ConfigurationHistory(this.decided, options.membership);
+  }
+
+  survivorsOf(configurationId: number): readonly (readonly number[])[] {
+    return this.#survivors.get(configurationId) ?? [];
+  }
+
+  onNarrowed(configurationId: number, survivors: readonly number[]): void {
+    const others = this.survivorsOf(configurationId).filter(
+      (set) => set.join() !== survivors.join(),
+    );
+    this.#survivors.set(configurationId, [...others, survivors]);
   }
 
   /** Checks a node, and returns whether its log has changed since the last check. */
@@ -57,6 +77,10 @@ export class Agreement {
         2,
         `node ${node.pid} cut at ${change.cutAtIdx}, decided was ${seen.decidedIdx}`,
       );
+    }
+    if (change !== undefined && compareBallots(shadow.visible.acceptedRound, seen.round) !== 0) {
+      seen.round = shadow.visible.acceptedRound;
+      seen.adoptedIdx = shadow.visible.entries.length;
     }
     const decidedIdx = node.consensus.getDecidedIdx();
     if (decidedIdx !== seen.decidedIdx) this.#checkDecided(node, seen, decidedIdx);
@@ -97,7 +121,7 @@ export class Agreement {
   #seenBy({ pid, life }: { readonly pid: number; readonly life: number }): Seen {
     let seen = this.#seen.get(pid);
     if (seen?.life !== life) {
-      seen = { life, decidedIdx: 0, decidedBytes: 0 };
+      seen = { life, decidedIdx: 0, decidedBytes: 0, round: ZERO_BALLOT, adoptedIdx: 0 };
       this.#seen.set(pid, seen);
     }
     return seen;
@@ -142,9 +166,9 @@ export class Agreement {
   #checkChosen(pid: number, fromIdx: number): void {
     const round = this.#rounds[fromIdx]!;
     const { configuration, endIdx } = this.configurations.at(fromIdx);
-    const { members, writeQuorumSize } = configuration;
+    const { configurationId, members, writeQuorumSize } = configuration;
     const toIdx = Math.min(endIdx, this.decided.length);
-    let holders = 0;
+    const holders: number[] = [];
     for (const { pid: holder, shadow } of this.#options.nodes()) {
       if (!members.includes(holder)) continue;
       const { acceptedRound, entries } = shadow.durable;
@@ -152,16 +176,32 @@ export class Agreement {
       for (let idx = fromIdx; isHeld && idx < toIdx; idx++) {
         isHeld = areBytesEqual(entries[idx], this.decided[idx]);
       }
-      if (isHeld) holders++;
+      if (isHeld) holders.push(holder);
     }
-    if (holders < writeQuorumSize) {
-      throw new InvariantViolation(
-        5,
-        `node ${pid} decided [${fromIdx}, ${toIdx}) in ${formatBallot(round)}, ` +
-          `but only ${holders} disks of members hold it`,
-      );
+    if (holders.length < writeQuorumSize) {
+      const survivors = this.survivorsOf(configurationId).find((set) => {
+        return set.every((survivor) => holders.includes(survivor));
+      });
+      if (survivors === undefined) {
+        throw new InvariantViolation(
+          5,
+          `node ${pid} decided [${fromIdx}, ${toIdx}) in ${formatBallot(round)}, ` +
+            `but only ${holders.length} disks of members hold it`,
+        );
+      }
+      this.#checkNarrowed(pid, survivors, fromIdx, toIdx);
     }
     if (toIdx < this.decided.length) this.#checkChosen(pid, toIdx);
+  }
+
+  #checkNarrowed(pid: number, survivors: readonly number[], fromIdx: number, toIdx: number): void {
+    this.#options.mark?.('entry decided by the survivors alone');
+    for (let idx = Math.max(fromIdx, this.#seen.get(pid)!.adoptedIdx); idx < toIdx; idx++) {
+      const entry = this.decided[idx]!;
+      if (commandStopSigns.of(entry)?.next.members.join() === survivors.join()) continue;
+      const what = `appended ${describeEntry(entry)} at ${idx}`;
+      throw new InvariantViolation(58, `node ${pid}, narrowed to ${survivors.join(', ')}, ${what}`);
+    }
   }
 
   #checkRounds(own: NodeShadow, changedFromIdx: number, decidedIdx: number): void {

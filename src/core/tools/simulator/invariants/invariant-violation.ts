@@ -61,6 +61,7 @@ export const INVARIANTS = {
   55: 'a read waits for only some of the peers for at most one tick',
   56: 'a restore from a survivor and an archive has every entry that either knows to be decided',
   57: 'a preferred node takes over no more often than its doubling wait allows',
+  58: 'the survivors alone decide only the log that they adopted, and the stop sign that names them',
   59: 'no assertion fails, not even one whose failure is contained',
 } as const;
 

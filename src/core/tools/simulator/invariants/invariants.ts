@@ -107,6 +107,16 @@ export class Invariants {
     return this.#application.redis;
   }
 
+  /** The sets of survivors to which a node has narrowed this configuration. */
+  survivorsOf(configurationId: number): readonly (readonly number[])[] {
+    return this.#agreement.survivorsOf(configurationId);
+  }
+
+  /** From now on, these survivors count as an accept quorum of the configuration (5, 58). */
+  onNarrowed(configurationId: number, survivors: readonly number[]): void {
+    this.#agreement.onNarrowed(configurationId, survivors);
+  }
+
   /** A client's write has reached a node. */
   onRequested(command: Command): void {
     this.#application.onRequested(command);

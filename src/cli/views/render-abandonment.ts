@@ -1,0 +1,45 @@
+/** What `member abandon` says before and after the change. */
+
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
+import type { Abandonment, MemberReport } from '../../core/management/admin/index.js';
+import type { Output } from '../terminal/output.js';
+import { renderMembers } from './render-members.js';
+
+export function describeAbandonment({ lost, zone, survivors }: Abandonment): {
+  readonly facts: string;
+  readonly warning: string;
+} {
+  const [does, stays] = lost.length === 1 ? ['does', 'stays'] : ['do', 'stay'];
+  const place = zone === undefined ? '' : ` (zone ${zone})`;
+  const has = survivors.length === 1 ? 'has' : 'together have';
+  return {
+    facts: `${capitalized(nodeList(lost))}${place} ${does} not answer. ${capitalized(nodeList(survivors))} ${has} every acknowledged write.`,
+    warning: `Make sure that ${nodeList(lost)} ${stays} off, and that nobody runs this command there.`,
+  };
+}
+
+interface Outcome {
+  readonly named: readonly number[];
+  /** Whether the nodes had already left when the command began. */
+  readonly isRepeated: boolean;
+  readonly hasNetwork: boolean;
+}
+
+export function renderAbandoned(output: Output, report: MemberReport, outcome: Outcome): void {
+  const { named, isRepeated, hasNetwork } = outcome;
+  if (isRepeated) {
+    output.note(`${nodeList(named)} had already left, so the members were not changed`);
+  } else {
+    const grow = hasNetwork ? 'omnikv invite node' : `omnikv member add --count ${named.length}`;
+    const isAlone = report.configuration.members.length === 1;
+    output.note(
+      `${isAlone ? 'one node has the only copy, so the cluster tolerates no failure; ' : ''}to grow again: ${grow}`,
+      { isCommand: true },
+    );
+  }
+  renderMembers(output, report);
+}
+
+function capitalized(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}

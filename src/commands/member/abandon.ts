@@ -1,0 +1,88 @@
+import { string } from '@oclif/core/args';
+import { boolean } from '@oclif/core/flags';
+import { byDefault, durationFlag } from '../../cli/base/flags.js';
+import { MemberCommand } from '../../cli/member-command.js';
+import { ask, canAsk } from '../../cli/terminal/ask.js';
+import { describeAbandonment, renderAbandoned } from '../../cli/views/render-abandonment.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { ABANDON_TIMEOUT_MS } from '../../core/base/limits.js';
+import {
+  abandonMembers,
+  checkAbandonment,
+  type Abandonment,
+} from '../../core/management/admin/index.js';
+import {
+  isRemote,
+  localProvisioner,
+  NO_PROVISIONER,
+  type ReachedCluster,
+} from '../../core/management/cluster/index.js';
+
+export default class MemberAbandon extends MemberCommand {
+  static override summary = 'Go on without half of the members, which are lost for good.';
+  static override description =
+    'The other half has every acknowledged write, and stays the same cluster, with its clients, locks and archive. ' +
+    'All survivors must run, and the lost nodes must have been silent for 30 s. ' +
+    'Never run this on both sides of a partition: two clusters would then accept writes. ' +
+    'If the outcome is unknown, repeat the command on the same side.';
+  static override examples = [
+    '<%= config.bin %> member abandon 1 2',
+    '<%= config.bin %> member abandon 2 --yes',
+  ];
+  static override args = {
+    nodes: string({
+      description: 'the lost nodes: 2 or 1,2',
+      required: true,
+      multiple: true,
+      ignoreStdin: true,
+    }),
+  };
+  static override flags = {
+    yes: boolean({ description: 'do not ask: the nodes are lost, and stay off' }),
+    timeout: durationFlag({
+      description: 'how long the survivors may take to serve again',
+      ...byDefault(ABANDON_TIMEOUT_MS),
+    }),
+  };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(MemberAbandon);
+    const cluster = this.reachCluster(flags);
+    const request = { named: await this.#named(cluster, args.nodes), timeoutMs: flags.timeout };
+    const found = await this.step('asking the nodes', () => checkAbandonment(cluster, request));
+    const { interruption } = this;
+    interruption.begin();
+    try {
+      if (found !== undefined) await this.#confirm(found, flags.yes);
+      const report = await this.step('abandoning the members', async (onStep) => {
+        const provisioner = isRemote(cluster) ? NO_PROVISIONER : localProvisioner(cluster, onStep);
+        const { signal } = interruption;
+        return await abandonMembers(cluster, provisioner, { ...request, onStep, signal });
+      });
+      const hasNetwork = cluster.network.isEnabled;
+      renderAbandoned(this.output, report, { ...request, isRepeated: !found, hasNetwork });
+    } finally {
+      interruption.end();
+    }
+  }
+
+  /** An id is not looked up, because a repeated command names nodes that the cluster has forgotten. */
+  async #named(cluster: ReachedCluster, typed: readonly string[]): Promise<readonly number[]> {
+    const words = typed.flatMap((argument) => argument.split(/[\s,]+/));
+    if (!words.every((word) => /^\d{1,10}$/.test(word))) return await this.select(cluster, typed);
+    return [...new Set(words.map(Number))].sort((a, b) => a - b);
+  }
+
+  async #confirm(abandonment: Abandonment, isConfirmed: boolean): Promise<void> {
+    const { facts, warning } = describeAbandonment(abandonment);
+    this.output.note(facts);
+    if (isConfirmed) return;
+    if (!canAsk(this.output)) {
+      throw new OmnikvError('OMNIKV_USAGE', `nothing was changed. ${warning} Then say --yes`, {
+        suggestions: [`omnikv member abandon ${abandonment.lost.join(' ')} --yes`],
+      });
+    }
+    if (await ask(`${warning} Continue? [y/N] `, this.interruption.signal)) return;
+    throw new OmnikvError('OMNIKV_INTERRUPTED', 'nothing was changed');
+  }
+}

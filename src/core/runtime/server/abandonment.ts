@@ -1,0 +1,58 @@
+/**
+ * A survivor's part in `omnikv member abandon`: it checks the request, and then narrows its
+ * configuration (omnipaxos/narrowing.ts).
+ *
+ * Narrowing is safe even if the other members run, unless they narrow too. A node cannot rule that
+ * out, but it rejects the request while it has any sign that one of them is alive (M21).
+ */
+
+import { ABANDON_SILENCE_MS, NARROWING_MS } from '../../base/limits.js';
+import type { PeerLinks } from '../../io/transport/peer-links.js';
+import type { RequestOf } from '../../logic/wire/requests.js';
+import type { Replica } from '../replica/replica.js';
+import type { Refusal } from '../replica/requests/request.js';
+
+export interface Survivor {
+  readonly pid: number;
+  readonly tickMs: number;
+  readonly uptimeMs: number;
+  readonly replica: Pick<Replica, 'configuration' | 'narrowingObstacle' | 'narrow'>;
+  readonly links: Pick<PeerLinks, 'isUp' | 'absentForMs' | 'failedDial'>;
+}
+
+/** Returns why the node rejects the request, in which case it has changed nothing. */
+export function abandon(node: Survivor, request: RequestOf<'abandon'>): Refusal | undefined {
+  const obstacle = obstacleTo(node, request);
+  if (obstacle !== undefined) {
+    const message = `node ${node.pid} rejects the request: ${obstacle}`;
+    return { code: 'OMNIKV_NOT_ABANDONED', message, leader: 0 };
+  }
+  if (!request.isCheck) node.replica.narrow(request.survivors, NARROWING_MS / node.tickMs);
+  return undefined;
+}
+
+function obstacleTo(node: Survivor, { ends, survivors }: RequestOf<'abandon'>): string | undefined {
+  const { replica, links, uptimeMs } = node;
+  const { configurationId = 0, members = [] } = replica.configuration ?? {};
+  if (configurationId !== ends) return `it is in configuration ${configurationId}, not ${ends}`;
+  const obstacle = replica.narrowingObstacle(survivors);
+  if (obstacle !== undefined) return obstacle;
+  if (uptimeMs < ABANDON_SILENCE_MS) return `it started ${tooRecently(uptimeMs)}`;
+  for (const pid of members.filter((member) => !survivors.includes(member))) {
+    const absentMs = links.absentForMs(pid);
+    if (absentMs >= ABANDON_SILENCE_MS) continue;
+    const dial = links.failedDial(pid);
+    if (dial?.isAnswered === true) {
+      return `an omnikv node answers at ${dial.address}, the address of node ${pid}: ${dial.problem}`;
+    }
+    if (links.isUp(pid) && absentMs < 1_000) return `it is connected to node ${pid}`;
+    return `node ${pid} answered ${tooRecently(absentMs)}`;
+  }
+  const apart = survivors.find((pid) => pid !== node.pid && !links.isUp(pid));
+  return apart === undefined ? undefined : `it has no connection to the survivor ${apart}`;
+}
+
+function tooRecently(agoMs: number): string {
+  const agoSeconds = Math.floor(agoMs / 1_000);
+  return `only ${agoSeconds} s ago; try again in ${ABANDON_SILENCE_MS / 1_000 - agoSeconds} s`;
+}

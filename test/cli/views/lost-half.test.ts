@@ -1,0 +1,75 @@
+/** When `why` advises `member abandon`, and when it advises neither that nor a restore. */
+
+import { expect, it } from 'vitest';
+
+import { stepsInsteadOfRestore } from '../../../src/cli/views/lost-half.js';
+import type { LinkStatus, NodeStatus } from '../../../src/core/logic/wire/node-status.js';
+import { connectionProblemsOf } from '../../../src/core/management/admin/diagnosis/connections.js';
+import { lostHalfOf } from '../../../src/core/management/admin/diagnosis/lost-half.js';
+import type {
+  ClusterExplanation,
+  ClusterStatus,
+} from '../../../src/core/management/admin/index.js';
+import { configurationOf } from '../../support/abandonment.js';
+
+/** What `why` adds for nodes in these states, if the running ones report `link` for all others. */
+function adviceFor(states: string, link: Partial<LinkStatus> = { absentForMs: 30_000 }) {
+  const all = states.split(' ');
+  const links = Object.fromEntries(
+    all.map((state, at) => [at + 1, state === 'running' ? {} : link]),
+  );
+  const nodes = all.map((state, at) => {
+    const status = state === 'running' ? ({ links } as NodeStatus) : undefined;
+    return { pid: at + 1, standing: 'member', state, hasData: true, status, isAnswering: !!status };
+  });
+  const configuration = configurationOf(nodes.map(({ pid }) => pid));
+  const status = { configuration, nodes } as unknown as ClusterStatus;
+  const why = {
+    stuck: { kind: 'stuck' },
+    members: nodes,
+    lostHalf: lostHalfOf(status),
+    connections: connectionProblemsOf(status.nodes),
+  } as unknown as ClusterExplanation;
+  const steps = stepsInsteadOfRestore(why, (command) => command);
+  return steps?.flatMap(({ text, commands = [] }) => [text, ...commands]).join('\n');
+}
+
+const HALF = 'unreachable unreachable running running';
+
+it.each([
+  [HALF, /accept writes\.\nomnikv member abandon 1 2$/],
+  ['running unreachable', /node 1 can go on.*\nomnikv member abandon 2$/s],
+  ['down down running running', /\nomnikv member abandon 1 2$/],
+  ['unreachable unreachable running down', /Bring back node 4 first\.\nomnikv member abandon 1 2$/],
+])('prints the command for %s', (states, advice) => {
+  expect(adviceFor(states)).toMatch(advice);
+});
+
+it.each([
+  'unreachable unreachable running',
+  'unreachable unreachable unreachable running',
+  'unreachable down running running',
+])('leaves %s to the other advice', (states) => {
+  expect(adviceFor(states)).toBeUndefined();
+});
+
+it('says what the command is waiting for', () => {
+  expect(adviceFor(HALF, { absentForMs: 10_500 })).toContain('accepted in 20 s.');
+  expect(adviceFor(HALF, {})).toContain('Restart nodes 3 and 4 with this version of omnikv first.');
+});
+
+it.each([HALF, 'unreachable unreachable running'])(
+  'prints no command for %s if a node answers there',
+  (states) => {
+    const dial = {
+      address: 'db:16664',
+      problem: 'it has another authority',
+      isAnswered: true,
+    } as const;
+    const advice = adviceFor(states, { absentForMs: 100, dial });
+    expect(advice).toContain(
+      'answers at db:16664, the address of node 2: it has another authority.',
+    );
+    expect(advice).not.toMatch(/abandon|restore/);
+  },
+);
