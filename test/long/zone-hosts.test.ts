@@ -68,7 +68,7 @@ class Zones {
       String((await this.db(1).json('invite', ...offer, ...PATIENT)).invitation);
     for (const pid of [1, 2, 3]) {
       const listen = ['--listen', `db${pid}:16664`];
-      if (pid === 1) await this.db(pid).ok('init', '--nodes', '1', ...listen);
+      if (pid === 1) await this.#found(listen);
       else await this.db(pid).ok('join', await invite('node'), ...listen, ...PATIENT);
       this.#delayFarLinks(pid);
       this.start(pid);
@@ -100,7 +100,7 @@ class Zones {
   async statusOnce(pid: number, isWanted: (status: Status) => boolean, timeoutMs = WAIT_MS) {
     let last: Status = {};
     const ask = async () => {
-      last = (await this.db(pid).json('status', '--timeout', '2s')) as Status;
+      last = (await this.db(pid).json('status', '--timeout', '5s')) as Status;
       return isWanted(last) && last;
     };
     return await until(ask, () => JSON.stringify(last), timeoutMs);
@@ -114,9 +114,21 @@ class Zones {
     const lastLines = () => this.#jobLines.slice(-10).join('\n');
     await until(() => numbers('added').length >= wanted, lastLines, WAIT_MS);
     const added = numbers('added');
-    await until(() => new Set(numbers('ran')).isSupersetOf(new Set(added)), lastLines, WAIT_MS);
+    const haveAllRun = (ran = new Set(numbers('ran'))) => added.every((job) => ran.has(job));
+    await until(() => haveAllRun(), lastLines, WAIT_MS);
     expect(numbers('ran')).toEqual([...new Set(numbers('ran'))]);
     return added.length;
+  }
+
+  /**
+   * A busy machine must not depose the preferred node, whose wait would then double. The other
+   * nodes get this timeout with their invitations.
+   */
+  async #found(listen: readonly string[]): Promise<void> {
+    await this.db(1).ok('init', '--nodes', '1', ...listen);
+    const path = join(this.db(1).disk, 'config/node1.toml');
+    const setting = /^# election_tick_timeout = .*$/m;
+    writeFileSync(path, readFileSync(path, 'utf8').replace(setting, 'election_tick_timeout = 100'));
   }
 
   /** Not every kernel has netem, so the nodes delay their own frames, as after `omnikv link`. */

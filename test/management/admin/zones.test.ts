@@ -100,6 +100,11 @@ describe('the cost of losing the worst zone', () => {
     expect(overviewOf(statusIn(letters, lab)).zones?.summary).toBe(summary);
   });
 
+  it('takes a leader that only its peers can hear for a working one', () => {
+    const status = { ...statusIn('abc', { silent: [1] }), leader: 1 };
+    expect(overviewOf(status).zones?.worstLossCost).toBe('nothing');
+  });
+
   it('is not claimed while the zone of a member is unknown', () => {
     expect(statusToJson(statusIn('---')).zones).toBeNull();
     expect(statusToJson(statusIn('aa-')).zones).toEqual({

@@ -147,7 +147,11 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   const archive = archiveOf(status);
   const leading = nodes.find(({ pid }) => pid === leader);
   const zones = zoneOverviewOf(
-    nodes.map((node) => ({ pid: node.pid, zone: node.zone, isWorking: isWorking(node, leading) })),
+    nodes.map((node) => ({
+      pid: node.pid,
+      zone: node.zone,
+      isWorking: isWorking(node, leading, nodes),
+    })),
     quorum,
   );
   const states = {
@@ -162,10 +166,16 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   return { leader, quorum, configurationId, decidedIdx, links, nodes, outsiders, ...states };
 }
 
-/** Whether the node could be part of a quorum now. The leader may hear a node that this host cannot. */
-function isWorking(node: NodeOverview, leader: NodeOverview | undefined): boolean {
+/** Whether the node could be part of a quorum now. Its peers may hear a node that this host cannot. */
+function isWorking(
+  node: NodeOverview,
+  leader: NodeOverview | undefined,
+  nodes: readonly NodeOverview[],
+): boolean {
   if (node.isDiskFull || isStalled(node.symptoms)) return false;
-  if (leader?.isAnswering !== true) return node.isAnswering;
+  if (leader?.isAnswering !== true) {
+    return nodes.some((at) => at.isAnswering && (at === node || at.reaches.includes(node.pid)));
+  }
   if (node === leader || leader.reaches.includes(node.pid)) return true;
   return node.follows === leader.pid && (node.hearsLeader || node.relaysThrough !== undefined);
 }
