@@ -15,6 +15,14 @@ describe('omnikv simulate', () => {
     expect(second).toEqual({ ...first, elapsedMs: second.elapsedMs });
   });
 
+  it('A1: a seed with gateways gives the same trace in a worker thread after another seed', async () => {
+    const args = ['simulate', '--first', '20001', '--seeds', '2', '--for', '1s', '--json'];
+    const first = envelopeOf(await runCli([...args, '--workers', '2']));
+    const second = envelopeOf(await runCli([...args, '--workers', '1']));
+    expect(first).toMatchObject({ ok: true, seeds: 2, failed: [] });
+    expect(second).toEqual({ ...first, elapsedMs: second.elapsedMs });
+  });
+
   it('replays one run with a readable trace that changes nothing', async () => {
     const args = ['simulate', '--seed', '7', '--nodes', '3', '--for', '500ms'];
     const plain = envelopeOf(await runCli([...args, '--json']));

@@ -1,13 +1,15 @@
-/** The simulator still notices every mutant that it once found within a few seeds. */
+/** The simulator still notices every mutant that it once found within a few seeds, or with gateways. */
 
 import { expect, it } from 'vitest';
 
+import { runsGateways } from '../../src/core/tools/simulator/base/plan.js';
 import { MUTANTS } from '../bugbank/mutants.js';
 import { isNoticedBySimulator } from '../bugbank/noticed-by-simulator.js';
 import { SEEDS } from '../bugbank/seeds.js';
 
 const EASY = MUTANTS.filter(
-  ({ id, firstSeed = 1n }) => (SEEDS.get(id) ?? Infinity) < firstSeed + 12n,
+  ({ id, firstSeed = 1n }) =>
+    (SEEDS.get(id) ?? Infinity) < firstSeed + 12n || runsGateways(firstSeed),
 );
 
 it.each(EASY)('the simulator notices mutant $id: $title', { timeout: 900_000 }, async ({ id }) => {

@@ -3,7 +3,7 @@
 import type * as Scenarios from '../../services/redis-gateway/arrival-scenarios.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const NO_GATEWAY = "the simulator's Redis clients send their batches without a gateway";
+const NOT_SHOWN = 'no seed with gateways has shown it';
 
 const scenariosOf = (load: Load) =>
   load<typeof Scenarios>('test/services/redis-gateway/arrival-scenarios.ts');
@@ -22,7 +22,7 @@ export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
           'await join.started; join.startIdx = countedIdx ?? join.startIdx;',
       },
     ],
-    unseenBySimulator: NO_GATEWAY,
+    firstSeed: 20_001n,
     kill: async (load) => (await scenariosOf(load)).getsWhatFollowsALaterRead(),
   },
   {
@@ -36,7 +36,7 @@ export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
         replace: 'this.#marks[0] !== undefined &&',
       },
     ],
-    unseenBySimulator: NO_GATEWAY,
+    unseenBySimulator: NOT_SHOWN,
     kill: async (load) => (await scenariosOf(load)).getsAMessageWhoseAnswerIsLate(),
   },
   {
@@ -50,7 +50,7 @@ export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
         replace: 'fromIdx !== Infinity &&',
       },
     ],
-    unseenBySimulator: NO_GATEWAY,
+    unseenBySimulator: NOT_SHOWN,
     kill: async (load) => (await scenariosOf(load)).getsNothingThatWasAcknowledgedBefore(),
   },
   {

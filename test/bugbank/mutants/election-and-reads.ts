@@ -165,7 +165,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    unseenBySimulator: 'the read is only late, because the resend timer asks all peers',
+    firstSeed: 20_001n,
     async kill(load) {
       const { StepNode } = await loadSteps(load);
       const node = new StepNode();

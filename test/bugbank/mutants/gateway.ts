@@ -7,7 +7,7 @@ import type * as EmptyPops from '../../services/redis-gateway/empty-pop-scenario
 import type * as Simulated from '../../services/redis-gateway/simulated-gateway.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const NO_GATEWAY = "the simulator's Redis clients send their batches without a gateway";
+const NOT_SHOWN = 'no seed with gateways has shown it';
 
 const emptyPopsOf = (load: Load) =>
   load<typeof EmptyPops>('test/services/redis-gateway/empty-pop-scenarios.ts');
@@ -43,7 +43,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
         replace: 'return code',
       },
     ],
-    unseenBySimulator: NO_GATEWAY,
+    unseenBySimulator: NOT_SHOWN,
     kill: async (load) => assert.equal(await replyDespite(load, 'OMNIKV_TIMEOUT', 'INCR a'), 1),
   },
   {
@@ -57,7 +57,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    unseenBySimulator: NO_GATEWAY,
+    unseenBySimulator: NOT_SHOWN,
     async kill(load) {
       assert.equal(await replyDespite(load, 'OMNIKV_NO_QUORUM', 'EVAL return(7) 0'), 7);
     },
@@ -73,7 +73,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
         replace: 'context.charge(Number.MAX_SAFE_INTEGER);',
       },
     ],
-    unseenBySimulator: NO_GATEWAY,
+    unseenBySimulator: 'the simulated gateways have no users',
     async kill(load) {
       const { gateway } = await gatewayOf(load);
       const costly = await gateway.logIn(await gateway.addUser('greedy'));
@@ -107,7 +107,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
         replace: 'of line.waiters)',
       },
     ],
-    unseenBySimulator: NO_GATEWAY,
+    firstSeed: 20_001n,
     kill: async (load) => (await emptyPopsOf(load)).keepsItsPlace(),
   },
 ];

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import type * as Simulated from '../../services/redis-gateway/simulated-gateway.js';
 import type { Load, Mutant } from '../mutant.js';
 
-const NO_GATEWAY = "the simulator's Redis clients send their batches without a gateway";
+const NOT_SIMULATED = 'no simulated client uses notifications or tracking';
 
 async function gatewayOf(load: Load) {
   const { SimulatedCluster } = await load<typeof Simulated>(
@@ -50,7 +50,7 @@ export const KEY_EVENT_MUTANTS: readonly Mutant[] = [
         replace: 'true',
       },
     ],
-    unseenBySimulator: NO_GATEWAY,
+    unseenBySimulator: NOT_SIMULATED,
     async kill(load) {
       const { cluster, gateway } = await gatewayOf(load);
       const shop = await gateway.logIn(await gateway.addUser('shop', { prefix: 'shop:' }));
@@ -72,7 +72,7 @@ export const KEY_EVENT_MUTANTS: readonly Mutant[] = [
         replace: 'if (false)',
       },
     ],
-    unseenBySimulator: NO_GATEWAY,
+    unseenBySimulator: NOT_SIMULATED,
     kill: (load) => invalidatesAfterReply(load, 'CLIENT TRACKING ON'),
   },
   {
@@ -86,7 +86,7 @@ export const KEY_EVENT_MUTANTS: readonly Mutant[] = [
         replace: 'isBroadcast',
       },
     ],
-    unseenBySimulator: NO_GATEWAY,
+    unseenBySimulator: NOT_SIMULATED,
     kill: (load) => invalidatesAfterReply(load, 'CLIENT TRACKING ON BCAST'),
   },
 ];

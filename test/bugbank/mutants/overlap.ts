@@ -112,7 +112,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
         replace: 'beginRound(undefined)',
       },
     ],
-    unseenBySimulator: 'it limits no memory, and a needless eviction breaks no invariant',
+    firstSeed: 20_001n,
     kill: async (load) => (await scenariosOf(load)).evictsAsOneRoundWould(),
   },
   {
@@ -126,7 +126,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    unseenBySimulator: 'it needs a write at the quota between two rounds, which no seed has shown',
+    firstSeed: 20_001n,
     kill: async (load) => (await scenariosOf(load)).evictsForALaterNativeWrite(),
   },
   {

@@ -7,7 +7,6 @@
  */
 
 import { reasonOf } from '../../base/errors.js';
-import type { GatewayPlan } from '../../tools/simulator/base/plan.js';
 import {
   InvariantViolation,
   violationIn,
@@ -31,11 +30,12 @@ import { startCache } from './clients/cache.js';
 import { describeCall } from './clients/connection.js';
 import { startPubSub } from './clients/pubsub.js';
 import { startQueues, startWaiterPairs } from './clients/queues.js';
+import { isErrorReply } from './clients/resp.js';
 import { EventLoop } from './process/event-loop.js';
 import { GatewayFleet } from './process/gateway-fleet.js';
 
 /** The clients go on for this long after the repair, so that every seed has some healthy traffic. */
-const HEALTHY_MS = 1_000;
+const HEALTHY_MS = 500;
 const FINISH_MS = 60_000;
 /** This is longer than a poll that waits at a node which no longer follows the log. */
 const QUIET_MS = 3_500;
@@ -43,7 +43,7 @@ const QUIET_MS = 3_500;
 /** A thread can run only one seed at a time. */
 export async function simulateSeed(options: SimulationOptions): Promise<SimulationReport> {
   const run = startRun(options);
-  const { world, plan } = run;
+  const { world, plan, prng } = run;
   if (plan.gateways === undefined) return run.finish();
   // An exception in a callback or a promise would end a real gateway's process.
   const onError = (error: unknown): void => {
@@ -51,16 +51,21 @@ export async function simulateSeed(options: SimulationOptions): Promise<Simulati
     world.violation ??= violationIn(error) ?? new InvariantViolation(54, message, { cause: error });
   };
   process.on('unhandledRejection', onError);
-  await runGateways(run, plan.gateways).catch(onError);
+  const loop = new EventLoop(world);
+  const fleet = new GatewayFleet(loop, plan.gateways, prng.split('gateways'));
+  const application = new Application(loop, fleet, plan.gateways, prng.split('Redis clients'));
+  await runClients(run, application).catch(onError);
   process.off('unhandledRejection', onError);
-  return run.finish();
+  const report = run.finish();
+  const operations = { ...report.operations };
+  for (const { reply } of application.connections.flatMap(({ calls }) => calls))
+    operations[reply === undefined ? 'unknown' : isErrorReply(reply) ? 'failed' : 'ok']++;
+  return { ...report, operations };
 }
 
-async function runGateways(run: StartedRun, plan: GatewayPlan): Promise<void> {
-  const { world, prng, nemesis } = run;
-  const loop = new EventLoop(world);
-  const fleet = new GatewayFleet(loop, plan, prng.split('gateways'));
-  const application = new Application(loop, fleet, plan, prng.split('Redis clients'));
+async function runClients(run: StartedRun, application: Application): Promise<void> {
+  const { world, nemesis } = run;
+  const { loop, fleet, plan } = application;
   const checks = startClients(application);
   await loop.run(run.plan.safetyMs);
   nemesis.end();

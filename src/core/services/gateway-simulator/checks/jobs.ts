@@ -82,16 +82,20 @@ export class JobCheck {
   /** Each pop without a reply excuses one job. The earliest end is used first, which suits most jobs. */
   #checkLosses(lost: ReadonlyMap<string, ExecutedEntry>): void {
     const abandoned = this.pops
-      .map(({ call }) => call)
-      .filter(({ reply, connection: { endedBy, process } }) => {
-        if (reply !== undefined || endedBy === undefined) return false;
-        return endedBy !== 'gateway' || process.hasLostOutcome;
+      .filter(({ call: { reply, connection } }) => {
+        if (reply !== undefined || connection.isOpen) return false;
+        return connection.endedBy !== 'gateway' || connection.process.hasLostOutcome;
       })
-      .sort((a, b) => a.connection.endedUs - b.connection.endedUs || 0);
+      .map(({ call, timeoutMs }) => {
+        // A client that has ended its input may still read, so only its blocking pops are dropped.
+        const untilUs = timeoutMs === undefined ? Infinity : call.connection.endedUs;
+        return { call, untilUs };
+      })
+      .sort((a, b) => a.untilUs - b.untilUs || 0);
     for (const [job, { index, requestId }] of lost) {
-      const at = abandoned.findIndex(({ arrivedUs, connection: { process, endedUs } }) => {
-        const sentUs = process.firstSentUs.get(requestId);
-        return sentUs !== undefined && arrivedUs < sentUs && sentUs < endedUs;
+      const at = abandoned.findIndex(({ call, untilUs }) => {
+        const sentUs = call.connection.process.firstSentUs.get(requestId);
+        return sentUs !== undefined && call.arrivedUs < sentUs && sentUs < untilUs;
       });
       if (at < 0) fail(`entry ${index} took ${job}, which reached no worker`);
       abandoned.splice(at, 1);

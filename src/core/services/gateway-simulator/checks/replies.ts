@@ -5,7 +5,7 @@ import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
 import { MAX_CLOCK_DRIFT } from '../../../tools/simulator/base/plan.js';
 import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
 import { describeCall, type Call, type Connection } from '../clients/connection.js';
-import { isErrorReply } from '../clients/resp.js';
+import { isErrorReply, isNullReply } from '../clients/resp.js';
 
 const NO_QUORUM = /^-(?:EXECABORT .*)?(?:NOREPLICAS|MASTERDOWN) /;
 const FULL_DISK = /^-(?:EXECABORT .*)?MISCONF /;
@@ -16,7 +16,7 @@ const WAITS_FOR_QUORUM = /^(?:B[LRZ]|FCALL|[PS]?SUBSCRIBE)/;
 
 export function checkErrors(connections: readonly Connection[], marks: MarkCounter): void {
   for (const call of connections.flatMap(({ calls }) => calls)) {
-    const error = [call.reply].flat().find(isErrorText);
+    const error = [call.reply].flat().find(isErrorReply);
     if (error === undefined || FULL_DISK.test(error) || PROVOKED.test(error)) continue;
     const waitedMs = (call.answeredUs - call.arrivedUs) / 1_000;
     const isLate = waitedMs * (1 + MAX_CLOCK_DRIFT) >= DEFAULT_COMMAND_TIMEOUT_MS / 2;
@@ -38,10 +38,5 @@ export function findUnanswered(connections: readonly Connection[]): Call | undef
 /** Says what a reply promises about the effect of a write. */
 export function outcomeOf({ reply }: Call): 'done' | 'rejected' | 'unknown' {
   if (reply === undefined) return 'unknown';
-  return isErrorReply(reply) || reply === null || reply === '*-1' ? 'rejected' : 'done';
-}
-
-/** A negative balance begins with a minus too. */
-function isErrorText(reply: unknown): reply is string {
-  return isErrorReply(reply) && !/^-\d/.test(reply);
+  return isErrorReply(reply) || isNullReply(reply) ? 'rejected' : 'done';
 }

@@ -15,7 +15,8 @@ import type { Connection } from './connection.js';
 const NATIVE_CLIENT_ID = 99;
 const CACHE_DB = 1;
 /** A value of either size takes at least as much memory as it counts under a quota. */
-const PAGE_BYTES = [600, 4_000];
+const [SMALL_BYTES, LARGE_BYTES] = [600, 4_000];
+const MAX_LATENCY_MS = 50;
 const NATIVE_PUT: Request = {
   kind: 'put',
   key: 'native',
@@ -36,6 +37,8 @@ class CacheUser {
   readonly #pages: string[] = [];
   #pool: Connection[] = [];
   #hasPolicy = false;
+  /** How long the first write of the previous burst took. */
+  #latencyMs = 1;
 
   constructor(application: Application, plan: CachePlan) {
     const { world, life, prng } = application;
@@ -52,7 +55,7 @@ class CacheUser {
   }
 
   async step(client: RedisClient): Promise<void> {
-    const { limit, limitBytes, gapMs } = this.#plan;
+    const { limit, limitBytes } = this.#plan;
     if (!this.#hasPolicy) {
       const quotaBytes = limit === 'quota' ? limitBytes : undefined;
       const eviction = { policy: 'allkeys-random', db: CACHE_DB, keepsQuota: false } as const;
@@ -63,26 +66,38 @@ class CacheUser {
     if (this.#pool.length === 0 || !this.#pool.every(({ isOpen }) => isOpen)) {
       for (const connection of this.#pool) connection.close();
       const { process } = await client.connect();
-      this.#pool = [0, 1, 2].map(() => client.open(process));
+      this.#pool = [0, 1].map(() => client.open(process));
       for (const connection of this.#pool) connection.send(`SELECT ${CACHE_DB}`);
     }
-    const writes: Promise<unknown>[] = [];
-    for (const connection of this.#pool) {
-      const lines = Array.from({ length: client.prng.int(1, 2) }, () => this.#drawWrite(client));
-      writes.push(connection.send(...lines).at(-1)!.ended);
-      await client.sleep(client.prng.exponential(gapMs));
-    }
-    if (limit === 'quota') writes.push(this.#writeNative());
-    await Promise.all(writes);
+    await (this.#pages.length < limitBytes / LARGE_BYTES ? this.#fill() : this.#burst(client));
+  }
+
+  async #fill(): Promise<void> {
+    const lines = Array.from({ length: 8 }, () => this.#newPage(LARGE_BYTES));
+    await this.#pool[0]!.send(...lines).at(-1)!.ended;
+  }
+
+  /** The second write leaves while the first is replicated, and the native one while the second is. */
+  async #burst(client: RedisClient): Promise<void> {
+    const { prng } = client;
+    const { life } = this.#application;
+    const isQuota = this.#plan.limit === 'quota';
+    const drawPage = (): string => this.#newPage(prng.pick([SMALL_BYTES, LARGE_BYTES]));
+    const [startedMs, latencyMs] = [life.nowMs(), this.#latencyMs];
+    const line = isQuota && prng.chance(0.7) ? `DEL ${this.#pages.pop()}` : drawPage();
+    const first = this.#pool[0]!.send(line)[0]!.ended.then(() => {
+      this.#latencyMs = Math.min(life.nowMs() - startedMs, MAX_LATENCY_MS);
+    });
+    await client.sleep(prng.fraction() * latencyMs);
+    const second = this.#pool[1]!.send(drawPage())[0]!.ended;
+    await client.sleep(prng.fraction() * latencyMs);
+    await Promise.all([first, second, isQuota && this.#writeNative()]);
   }
 
   /** SETRANGE creates a large value with a small entry, which keeps the run cheap. */
-  #drawWrite({ prng }: RedisClient): string {
-    const pages = this.#pages;
-    if (this.#plan.limit === 'quota' && pages.length > 0 && prng.chance(0.3))
-      return `DEL ${pages.pop()}`;
-    pages.push(`page${this.#application.nextId()}`);
-    return `SETRANGE ${pages.at(-1)} ${prng.pick(PAGE_BYTES)} x`;
+  #newPage(sizeBytes: number): string {
+    this.#pages.push(`page${this.#application.nextId()}`);
+    return `SETRANGE ${this.#pages.at(-1)} ${sizeBytes} x`;
   }
 
   /** The key is deleted afterwards, because it cannot be evicted. */

@@ -34,7 +34,7 @@ async function work(application: Application, number: number, check: JobCheck): 
   const client = new RedisClient(`worker${number}`, application);
   const { prng } = client;
   // A timeout ends a wait whose wake-up was missed, so some workers never use one.
-  const timeouts = prng.pick([[0], [0, 0.02, 0.5]]);
+  const timeouts = prng.pick([[0], [0, 0.05, 0.5]]);
   for (;;) {
     const timeout = application.isStopping ? 0 : prng.pick(timeouts);
     const [list, lists] = [prng.pick(QUEUES), prng.shuffle(QUEUES).join(' ')];

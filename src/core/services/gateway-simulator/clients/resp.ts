@@ -13,8 +13,9 @@ export function encodeArguments(args: Arguments): string {
   return `*${args.length}\r\n${args.map((bytes) => `$${bytes.length}\r\n${bytes}\r\n`).join('')}`;
 }
 
+/** An error begins with its code, unlike a negative number in a string. */
 export function isErrorReply(reply: unknown): reply is string {
-  return typeof reply === 'string' && reply.startsWith('-');
+  return typeof reply === 'string' && /^-[A-Z]/.test(reply);
 }
 
 export function isNullReply(reply: unknown): boolean {

@@ -254,7 +254,7 @@ function drawGateways(prng: Prng, faults: FaultClasses) {
     outageMs: faults.draw('outage under gateways', 0.2, 0, () => prng.int(4_000, 14_000)),
     /** The share of calls after which a client closes its connection, with or without the reply. */
     leaveShare: faults.draw('Redis clients that leave', 0.5, 0, () => prng.pick([0.02, 0.1])),
-    thinkMs: prng.pick([50, 200, 300]),
+    thinkMs: prng.pick([100, 200, 400]),
     /** If this is set, the clients use the cluster only as a cache. */
     cache: prng.chance(0.15) ? drawCache(prng.split('cache')) : undefined,
   };
@@ -264,8 +264,6 @@ function drawCache(prng: Prng) {
   return {
     limit: prng.pick(['quota', 'memory'] as const),
     limitBytes: prng.int(50_000, 70_000),
-    /** The mean time between the writes of a burst. */
-    gapMs: prng.pick([0.3, 1, 3]),
   };
 }
 
