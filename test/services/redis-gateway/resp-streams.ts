@@ -6,7 +6,7 @@ import {
   type RequestError,
 } from '../../../src/core/services/redis-gateway/resp/request-parser.js';
 import { mutate } from '../../logic/wire/mutation.js';
-import { encodeArguments } from '../../../src/core/services/gateway-simulator/clients/resp.js';
+import { encodeArguments } from '../../../src/core/services/gateway-simulator/process/resp.js';
 
 export { encodeArguments };
 

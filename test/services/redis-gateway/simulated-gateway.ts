@@ -15,7 +15,7 @@ import {
   encodeArguments,
   ReplyParser,
   type CommandLine,
-} from '../../../src/core/services/gateway-simulator/clients/resp.js';
+} from '../../../src/core/services/gateway-simulator/process/resp.js';
 import { EventLoop } from '../../../src/core/services/gateway-simulator/process/event-loop.js';
 import {
   readyLeaderOf,

@@ -27,10 +27,10 @@ import { ACCOUNTS, TransferCheck } from './checks/transfers.js';
 import { Application } from './clients/application.js';
 import { startBank } from './clients/bank.js';
 import { startCache } from './clients/cache.js';
-import { describeCall } from './clients/connection.js';
+import { describeCall } from './process/connection.js';
 import { startPubSub } from './clients/pubsub.js';
 import { startQueues, startWaiterPairs } from './clients/queues.js';
-import { isErrorReply } from './clients/resp.js';
+import { isErrorReply } from './process/resp.js';
 import { EventLoop } from './process/event-loop.js';
 import { GatewayFleet } from './process/gateway-fleet.js';
 

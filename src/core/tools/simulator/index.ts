@@ -3,7 +3,6 @@
 export { LEGEND } from './base/event-trace.js';
 export { MARKS, type Mark } from './base/marks.js';
 export { Prng } from './base/prng.js';
-export { formatSeed, parseSeed } from './base/seed.js';
 export {
   simulate,
   type SimulationOptions,

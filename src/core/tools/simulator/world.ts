@@ -40,7 +40,7 @@ import {
 import { checkAssertions } from './invariants/end.js';
 import { Invariants } from './invariants/invariants.js';
 import { observeAnswer } from './invariants/observe-answers.js';
-import { ReadRoundCheck } from './invariants/read-rounds.js';
+import { ReadRoundCheck } from './read-rounds.js';
 import { MarkCounter } from './base/marks.js';
 import {
   markAnswer,

@@ -8,8 +8,8 @@
 import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
 import { MAX_CLOCK_DRIFT } from '../../../tools/simulator/base/plan.js';
 import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
-import { describeCall, type Call } from '../clients/connection.js';
-import { isNullReply } from '../clients/resp.js';
+import { describeCall, type Call } from '../process/connection.js';
+import { isNullReply } from '../process/resp.js';
 import type { DecidedLog, ExecutedEntry } from './decided-log.js';
 import { outcomeOf } from './replies.js';
 

@@ -4,8 +4,8 @@ import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
 import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
 import { MAX_CLOCK_DRIFT } from '../../../tools/simulator/base/plan.js';
 import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
-import { describeCall, type Call, type Connection } from '../clients/connection.js';
-import { isErrorReply, isNullReply } from '../clients/resp.js';
+import { describeCall, type Call, type Connection } from '../process/connection.js';
+import { isErrorReply, isNullReply } from '../process/resp.js';
 
 const NO_QUORUM = /^-(?:EXECABORT .*)?(?:NOREPLICAS|MASTERDOWN) /;
 const FULL_DISK = /^-(?:EXECABORT .*)?MISCONF /;

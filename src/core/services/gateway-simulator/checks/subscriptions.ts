@@ -9,7 +9,7 @@
 
 import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
 import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
-import { describeCall, type Call } from '../clients/connection.js';
+import { describeCall, type Call } from '../process/connection.js';
 import type { DecidedLog } from './decided-log.js';
 import { outcomeOf } from './replies.js';
 

@@ -7,8 +7,8 @@
 
 import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
 import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
-import { describeCall, type Call, type Connection } from '../clients/connection.js';
-import { isNullReply } from '../clients/resp.js';
+import { describeCall, type Call, type Connection } from '../process/connection.js';
+import { isNullReply } from '../process/resp.js';
 import type { DecidedLog } from './decided-log.js';
 import { outcomeOf } from './replies.js';
 

@@ -7,8 +7,8 @@ import type { World } from '../../../tools/simulator/world.js';
 import type { EventLoop } from '../process/event-loop.js';
 import type { GatewayFleet } from '../process/gateway-fleet.js';
 import type { ObservedGateway } from '../process/observed-gateway.js';
-import { Connection, type Call } from './connection.js';
-import type { CommandLine } from './resp.js';
+import { Connection, type Call } from '../process/connection.js';
+import type { CommandLine } from '../process/resp.js';
 
 const RECONNECT_MS = 20;
 

@@ -2,8 +2,8 @@
 
 import { ACCOUNTS, RECEIPTS, type Transfer, type TransferCheck } from '../checks/transfers.js';
 import type { Application, RedisClient } from './application.js';
-import type { Call } from './connection.js';
-import type { CommandLine } from './resp.js';
+import type { Call } from '../process/connection.js';
+import type { CommandLine } from '../process/resp.js';
 
 const LIBRARY = `#!lua name=bank
 redis.register_function('transfer', function(keys, args)

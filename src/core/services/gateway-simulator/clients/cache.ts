@@ -10,7 +10,7 @@ import type { CachePlan } from '../../../tools/simulator/base/plan.js';
 import { seededRandom } from '../../../tools/simulator/base/prng.js';
 import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
 import type { Application, RedisClient } from './application.js';
-import type { Connection } from './connection.js';
+import type { Connection } from '../process/connection.js';
 
 const NATIVE_CLIENT_ID = 99;
 const CACHE_DB = 1;

@@ -2,8 +2,8 @@
 
 import { CHANNELS, VERSION_KEY, type SubscriptionCheck } from '../checks/subscriptions.js';
 import type { Application, RedisClient } from './application.js';
-import type { Connection } from './connection.js';
-import { isErrorReply } from './resp.js';
+import type { Connection } from '../process/connection.js';
+import { isErrorReply } from '../process/resp.js';
 
 const SHARD_CHANNEL = 'shard';
 

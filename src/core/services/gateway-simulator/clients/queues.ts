@@ -2,8 +2,8 @@
 
 import { QUEUES, ZSET_QUEUE, type JobCheck } from '../checks/jobs.js';
 import { RedisClient, type Application } from './application.js';
-import type { Call, Connection } from './connection.js';
-import { isErrorReply } from './resp.js';
+import type { Call, Connection } from '../process/connection.js';
+import { isErrorReply } from '../process/resp.js';
 
 const POLL_MS = 10;
 

@@ -7,8 +7,8 @@ import { Duplex } from 'node:stream';
 
 import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
-import type { EventLoop } from '../process/event-loop.js';
-import type { ObservedGateway } from '../process/observed-gateway.js';
+import type { EventLoop } from './event-loop.js';
+import type { ObservedGateway } from './observed-gateway.js';
 import { argumentsOf, encodeArguments, ReplyParser, type CommandLine } from './resp.js';
 
 /** One command. A time is Infinity while its event has not happened. */
