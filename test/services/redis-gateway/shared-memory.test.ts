@@ -80,12 +80,12 @@ it('serves large commands in turn that would not fit its memory together (G74)',
 });
 
 it('lets a large command pass those whose clients have stopped sending (G74)', async () => {
-  const harness = withLimits({ incompleteBytes: 3_500 * KiB });
+  const harness = withLimits({ incompleteBytes: 4_800 * KiB });
   const [stalled, eager] = [[harness.connect(), harness.connect()], harness.connect()];
   await sendTogether(harness, stalled, LARGE_ECHO.slice(0, 850 * KiB));
   await sendTogether(harness, [eager], LARGE_ECHO);
   expect(eager.received).toBe('');
-  harness.scheduler.advance(500);
+  harness.scheduler.advance(2_000);
   await harness.settle();
   expect(isEchoed(eager)).toBe(true);
   await sendTogether(harness, stalled, LARGE_ECHO.slice(850 * KiB));

@@ -10,10 +10,10 @@ import type { MemoryLimits } from '../model/memory-limits.js';
 /** A user that holds less than this part of a budget does not wait when others have used it up. */
 const MODEST_SHARE = 1 / 8;
 /** Above this part of their limit, incomplete commands take turns. The rest holds one of any size. */
-const CROWDED_SHARE = 1 / 2;
+const CROWDED_SHARE = 1 / 3;
 /** A connection loses its turn if it sends less than this within `TURN_MS`. */
 const MIN_PROGRESS_BYTES = 64 * 1_024;
-const TURN_MS = 250;
+const TURN_MS = 1_000;
 
 export interface MemoryUser {
   /** The serial number of the connection's user. */
@@ -182,11 +182,16 @@ export class MemoryBudget {
     const { totalBytes, holders } = this.#incomplete;
     if (totalBytes <= CROWDED_SHARE * this.#limits.incompleteBytes || !holders.has(connection))
       return false;
-    for (const [holder, { user }] of holders) {
+    for (const [holder, { user, bytes }] of holders) {
       if (holder === connection) break;
-      if (user === connection.user && this.#progress.get(holder)?.isStalled !== true) return true;
+      if (user === connection.user && !this.#isStalled(holder, bytes)) return true;
     }
     return false;
+  }
+
+  #isStalled(holder: MemoryUser, bytes: number): boolean {
+    const last = this.#progress.get(holder);
+    return last?.isStalled === true && bytes < last.bytes + MIN_PROGRESS_BYTES;
   }
 
   /** A client that sends slowly, or leaves its transaction open, must not hold up the others. */
@@ -207,6 +212,8 @@ export class MemoryBudget {
     for (const connection of this.#queued) {
       if (this.#isBehindAnother(connection)) continue;
       this.#queued.delete(connection);
+      // Its progress counts from the next check, so that it has a whole turn.
+      this.#progress.delete(connection);
       connection.wake();
     }
     if (this.#queued.size > 0) return;
