@@ -270,8 +270,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/runtime/replica/requests/feature-levels.ts',
-        find: 'if (level <= this.#options.stateMachine.level)',
-        replace: 'if (level <= HIGHEST_LEVEL)',
+        find: "level <= this.#options.stateMachine.level) return 'admitted'",
+        replace: "level <= HIGHEST_LEVEL) return 'admitted'",
       },
     ],
     async kill(load) {

@@ -32,7 +32,8 @@ export const EVICTION_MUTANTS: readonly Mutant[] = [
     firstSeed: 1001n,
     async kill(load) {
       const world = await fullCacheOf(load);
-      world.run(1, 'PERSIST a', 'PERSIST b', `SET c ${PAGE}`);
+      const replies = world.run(1, 'PERSIST a', 'PERSIST b', `SET c ${PAGE}`);
+      assert.match(replies[2]!, /OOM/);
       assert.deepEqual(world.run(1, 'EXISTS a b'), [':2']);
     },
   },

@@ -75,6 +75,10 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
       world.send(world.followers(world.leader)[0]!, session, 1, 'INCR n');
       world.ticks(3);
       assert.ok(world.posted.every(({ body }) => body.kind !== 'proposalForward'));
+      assert.deepEqual(
+        world.nodes.flatMap(({ fatal }) => fatal),
+        [],
+      );
     },
   },
   {
