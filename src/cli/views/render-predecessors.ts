@@ -6,12 +6,17 @@ import type { Output } from '../terminal/output.js';
 
 export function notePredecessors(
   output: Output,
-  { predecessors: [replaced], sourceLevel }: RestoreReport,
+  { predecessors: [replaced], isOutOfReach, sourceLevel }: RestoreReport,
 ): void {
   if (replaced === undefined) return;
   output.note(
     `it replaces cluster ${replaced.clusterId}, whose nodes will stop when they reach it at a member's address; keep the old hosts off all the same`,
   );
+  if (isOutOfReach) {
+    output.warn(
+      "the old cluster cannot find the new one, which advertises none of its members' addresses; let a new node join at one of them",
+    );
+  }
   if (sourceLevel >= OPERATOR_LEVEL) return;
   output.warn(
     `the old cluster was at feature level ${sourceLevel}: its nodes stop only if they run omnikv 0.6.0 or later. The new cluster starts at level ${OPERATOR_LEVEL}, which older releases cannot run`,

@@ -9,7 +9,8 @@
 
 import type { Cluster } from '../../management/cluster/directory/find-cluster.js';
 import { initCluster, type InitReport } from '../../management/cluster/init-cluster.js';
-import type { NetworkConfig } from '../../io/config/network-config.js';
+import { formatEndpoint } from '../../base/endpoint.js';
+import { withPortOffset, type NetworkConfig } from '../../io/config/network-config.js';
 import type { StoredUser } from '../../logic/kv/model/access.js';
 import { BASE_LEVEL, REDIS_LEVEL } from '../../logic/kv/model/format-constants.js';
 import type { Predecessor } from '../../logic/kv/predecessors.js';
@@ -69,6 +70,8 @@ export interface RestoreReport extends InitReport {
   readonly lacksGateway: boolean;
   /** The clusters whose nodes retire when they meet the new one. */
   readonly predecessors: readonly Predecessor[];
+  /** The old members had addresses, and the new nodes advertise none of them, so the two never meet. */
+  readonly isOutOfReach: boolean;
   /** The feature level of the source. */
   readonly sourceLevel: number;
   readonly state: Readonly<Omit<RestoredState, 'convert' | 'addedParts'>>;
@@ -112,7 +115,23 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
       }
     },
   });
-  return { ...report, hasUniqueVersions, lacksGateway, predecessors, sourceLevel: level, state };
+  const succession = {
+    predecessors,
+    isOutOfReach: isOutOfReach(state, options),
+    sourceLevel: level,
+  };
+  return { ...report, hasUniqueVersions, lacksGateway, ...succession, state };
+}
+
+function isOutOfReach(
+  { oldAccess }: RestoredState,
+  { network, nodeCount }: RestoreOptions,
+): boolean {
+  const old = oldAccess.nodes.flatMap(({ address }) => address ?? []);
+  const own = Array.from({ length: nodeCount }, (_, offset) => {
+    return network && formatEndpoint(withPortOffset(network, offset).advertise);
+  });
+  return old.length > 0 && !old.some((address) => own.includes(address));
 }
 
 async function fillNode(

@@ -1,0 +1,104 @@
+/**
+ * An operator restores one of three hosts, and the other two return before they can reach it. Each
+ * "host" is a directory with a port on loopback. The tests build on each other.
+ */
+
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+
+import { freePorts } from '../../bench/processes.js';
+import { isArchiveReported, readBackupsFile } from '../../src/core/io/config/backups-file.js';
+import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
+import { ROOT } from '../style/sources.js';
+import { ArchiverProcess } from '../support/archiver-process.js';
+import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
+
+/** No other test uses this loopback address, so none can take a port between two steps. */
+const HOST = '127.0.0.85';
+const PATIENT = ['--timeout', '60s'];
+
+const addresses = (await freePorts(4)).map((port) => `${HOST}:${port}`);
+const [db1, db2, db3] = [new TempCluster(), new TempCluster(), new TempCluster()];
+const archive = db1.path('archive');
+const REPLACE = ['--nodes', '1', '--keep-authority', 'tls', '--replace-cluster'];
+let successorId: string;
+
+beforeAll(async () => {
+  await db1.ok('init', '--nodes', '1', '--listen', addresses[0]!);
+  await db1.ok('start', ...PATIENT);
+  for (const [at, host] of [db2, db3].entries()) {
+    const { invitation } = await db1.json('invite', 'node', ...PATIENT);
+    await host.ok('join', String(invitation), '--listen', addresses[at + 1]!, ...PATIENT);
+    await host.ok('start', ...PATIENT);
+  }
+  const archiver = new ArchiverProcess(archive, ['--dir', db1.directory]);
+  try {
+    await archiver.upToDate();
+    const path = db3.path('data', 'node3', 'backups.json');
+    const isKnown = () => isArchiveReported(readBackupsFile(nodeFileSystem, path));
+    await until(isKnown, 'node 3 to know of the archive');
+    await db3.ok('stop');
+    await db1.ok('put', 'archived', '1', ...PATIENT);
+    await until(async () => (await db1.ok('export', archive)).includes('archived'), 'the write');
+  } finally {
+    await archiver.stop();
+  }
+  for (const host of [db1, db2]) await host.ok('crash', 'all');
+}, 180_000);
+
+afterAll(() => Promise.all([db1, db2, db3].map((host) => host.dispose())));
+
+it('why names the archive on the host of a stopped node', async () => {
+  expect((await db3.run(['why'])).stdout).toContain(`omnikv restore ${archive} --from `);
+});
+
+it.each([
+  ['needs --keep-authority', ['--from', 'data', '--replace-cluster']],
+  ['excludes --before', [archive, '--from', 'data', '--before', '5']],
+  ['only with an archive', ['config/cluster.toml', '--from', 'data']],
+])('a wrong restore is rejected with "%s"', async (message, words) => {
+  const { status, error } = await db3.json('restore', ...words, '--dir', 'rejected');
+  expect([status, error?.message]).toEqual([64, expect.stringContaining(message)]);
+});
+
+it('a restore warns if it omits the archive, or takes no address of a member', async () => {
+  const words = ['--from', 'data', ...REPLACE, '--listen', addresses[3]!, '--dir', 'elsewhere'];
+  const { stderr } = await db3.run(['restore', ...words]);
+  expect(stderr).toContain(`an archive in ${archive}`);
+  expect(stderr).toContain("none of its members' addresses");
+});
+
+it('a backup of an old release can replace its cluster, at the current level', async () => {
+  const backup = join(ROOT, 'test/compat/releases/220eb36/state.backup');
+  const { stderr } = await db3.run(['restore', backup, ...REPLACE, '--dir', 'old']);
+  expect(stderr).toMatch(/was at feature level 1.*starts at level 7/s);
+  expect(await db3.ok('export', '--from', 'old/data')).toBe(await db3.ok('export', backup));
+});
+
+it('nodes that serve retire when the successor appears, and keep the writes that only they have', async () => {
+  const words = [archive, '--from', 'data', ...REPLACE, '--listen', addresses[2]!, '--force'];
+  const restored = await db3.json('restore', ...words);
+  expect(restored).toMatchObject({ sources: [{}, { path: archive }] });
+  successorId = String(restored.clusterId);
+  await Promise.all([db1, db2].map((host) => host.ok('start', ...PATIENT)));
+  await db1.ok('put', 'late', '1', ...PATIENT);
+  await db3.ok('start', ...PATIENT);
+  expect(await db3.ok('scan', '--keys', ...PATIENT)).toBe('archived');
+  for (const host of [db1, db2]) {
+    const hasRetired = async () => (await host.run(['status'])).stderr.includes('has retired');
+    await until(hasRetired, 'the node to retire');
+    expect(await host.ok('export', '--from', 'data')).toContain('"late"');
+  }
+}, 180_000);
+
+it('they stay retired without the successor, until they are told to ignore it', async () => {
+  await db3.ok('stop');
+  expect((await db1.json('start', ...PATIENT)).status).toBe(78);
+  await db3.ok('start', ...PATIENT);
+  const start = ['start', '--ignore-successor', successorId, ...PATIENT];
+  await Promise.all([db1, db2].map((host) => host.ok(...start)));
+  expect(await db1.ok('get', 'late', ...PATIENT)).toBe('1');
+  const warns = async () => (await db1.run(['status'])).stderr.includes('two clusters');
+  await until(warns, 'a warning of two clusters');
+}, 180_000);
