@@ -90,6 +90,7 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [121, 2026n],
   [122, 2069n],
   [124, 2002n],
+  [133, 20012n],
   [137, 1008n],
   [142, 1001n],
   [143, 1006n],

@@ -57,7 +57,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
         replace: '',
       },
     ],
-    unseenBySimulator: NOT_SHOWN,
+    firstSeed: 20_001n,
     async kill(load) {
       assert.equal(await replyDespite(load, 'OMNIKV_NO_QUORUM', 'EVAL return(7) 0'), 7);
     },

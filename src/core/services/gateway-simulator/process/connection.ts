@@ -26,7 +26,7 @@ export interface Call {
 
 export class Connection {
   readonly calls: Call[] = [];
-  /** Who ended the connection. */
+  /** The side that ended the connection, or the death of the gateway. */
   endedBy: 'client' | 'gateway' | 'death' | undefined;
   /** When the gateway learned of the end, or died. */
   endedUs = Infinity;
