@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
+import { decodeCommand, encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
 import { MAX_RECORDED_FAILURES } from '../../../src/core/logic/kv/operations/machine.js';
 import { RECOVERY_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
 import type { ReplicaNode } from '../../support/replica-world.js';
@@ -94,4 +94,16 @@ it('a machine below level 7 writes no record, and runs each command once', () =>
   expect(order('lamp')).toBe(1);
   expect(runs.toSorted((a, b) => a - b)).toEqual([1, 2, 3]);
   expect(new Set(kindsIn(leader))).toEqual(new Set(['configure', 'clock', 'oneShot']));
+});
+
+it('a record has the bytes that the formats page gives, and a bounded count of failures', () => {
+  const failure = { index: 7, message: 'é' };
+  const record = { kind: 'outcomes', untilIdx: 9, failures: [failure] } as const;
+  const bytes = Uint8Array.of(21, 9, 1, 7, 2, 0xc3, 0xa9);
+  expect(encodeCommand(record)).toEqual(bytes);
+  expect(decodeCommand(bytes)).toEqual({ ok: true, value: record });
+  for (let length = 0; length < bytes.length; length++)
+    expect(decodeCommand(bytes.subarray(0, length)).ok).toBe(false);
+  const failures = new Array<typeof failure>(MAX_RECORDED_FAILURES + 1).fill(failure);
+  expect(decodeCommand(encodeCommand({ ...record, failures })).ok).toBe(false);
 });
