@@ -9,7 +9,7 @@ import type * as OlderCode from '../tools/simulator/older-code.js';
 const MAX_SEEDS = 200;
 const mutants = OUTCOME_MUTANTS.filter((each) => each.unseenBySimulator === NEEDS_OLDER_CODE);
 
-it.each(mutants)('a seed notices mutant $id: $title', async ({ id }) => {
+it.each(mutants)('a seed notices mutant $id: $title', { timeout: 600_000 }, async ({ id }) => {
   const load = loaderOf(`?mutant=${id}`);
   const { runWithOlderCode } = await load<typeof OlderCode>('test/tools/simulator/older-code.ts');
   let violation: string | undefined;

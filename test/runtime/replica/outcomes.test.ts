@@ -2,7 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { decodeCommand, encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
+import {
+  decodeCommand,
+  encodeCommand,
+} from '../../../src/core/logic/kv/operations/command-codec.js';
 import { MAX_RECORDED_FAILURES } from '../../../src/core/logic/kv/operations/machine.js';
 import { RECOVERY_VERSION } from '../../../src/core/logic/wire/handshake-codec.js';
 import type { ReplicaNode } from '../../support/replica-world.js';

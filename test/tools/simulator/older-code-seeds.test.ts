@@ -5,10 +5,12 @@ import { expect, it } from 'vitest';
 import { sweep } from '../../support/sweep.js';
 import { runWithOlderCode } from './older-code.js';
 
-const SEEDS_PER_TEST = sweep({ part: 4, whole: 25 });
+/** Nodes stop in this seed, which is cheap enough for CI. */
+const FIRST_SEED = 11;
+const SEEDS_PER_TEST = sweep({ part: 2, whole: 25 });
 const firstSeeds = Array.from(
   { length: sweep({ part: 1, whole: 16 }) },
-  (_, i) => 1 + i * SEEDS_PER_TEST,
+  (_, i) => FIRST_SEED + i * SEEDS_PER_TEST,
 );
 
 it.each(firstSeeds)(

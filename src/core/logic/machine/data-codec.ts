@@ -40,6 +40,9 @@ import { NotData, stepOf } from './not-data.js';
  */
 export type Purpose = 'logged' | 'copy' | 'initial' | 'state';
 
+const DIGIT_0 = 0x30;
+const DIGIT_9 = 0x39;
+
 interface Encoding {
   readonly purpose: Purpose;
   /** The number of each object that has been written. */
@@ -58,6 +61,9 @@ export function encodeData(value: unknown, purpose: Purpose = 'logged'): string 
 }
 
 export function decodeData(text: string): unknown {
+  // Many commands and results are only a number, for which starting the parser is the main cost.
+  const first = text.charCodeAt(0);
+  if (first >= DIGIT_0 && first <= DIGIT_9) return Number(text);
   const parsed: unknown = JSON.parse(text);
   // Quotes are escaped inside strings, so this matches tags and nothing else.
   return text.includes('{"$":') ? revive(parsed, []) : parsed;
