@@ -243,7 +243,7 @@ describe.skipIf(lacksHosts())('a lost site', { timeout: 1_200_000 }, () => {
       return (await app.run(['export', 'archive', '--native-only'])).stdout.includes('archived');
     };
     await until(isArchived, () => archiver.join('\n'), WAIT_MS);
-    expect((await here.json('status')).archive).toMatchObject({ gapCount: 0 });
+    expect((await here.json('status', ...PATIENT)).archive).toMatchObject({ gapCount: 0 });
     expect(holder.child.exitCode).toBeNull();
   });
 

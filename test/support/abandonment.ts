@@ -25,13 +25,12 @@ export interface SurvivorFacts {
 
 /** Node 3, and the arguments with which it has narrowed. */
 export function fakeSurvivor(facts: SurvivorFacts = {}) {
-  const { uptimeMs = 30_000, absentMs = 30_000, connected = [4], problem } = facts;
+  const { uptimeMs = 30_000, absentMs = uptimeMs, connected = [4], problem } = facts;
   const narrowed: unknown[] = [];
   const dial = { address: 'db2:16664', isWrongNode: false, isUntrusted: false, isFrozen: false };
   const node: Survivor = {
     pid: 3,
     tickMs: 10,
-    uptimeMs,
     replica: {
       configuration: configurationOf([1, 2, 3, 4], facts.configurationId),
       narrowingObstacle: () => facts.obstacle,

@@ -300,7 +300,7 @@ const registry = {
     exit: EXIT.unavailable,
     meaning:
       'Abandoning these members would be unsafe or is not needed, or a survivor cannot take part yet.',
-    next: 'The message names the cause, and omnikv why prints the command that applies.',
+    next: 'omnikv why prints the command that applies.',
   },
   OMNIKV_MEMBERS_BEHIND: {
     exit: EXIT.unavailable,

@@ -14,8 +14,8 @@ it('narrows for 60 s, and changes nothing when it is only asked to check', () =>
 it.each<[SurvivorFacts, string]>([
   [{ configurationId: 2 }, 'it is in configuration 2, not 1'],
   [{ obstacle: 'it is stopping' }, 'it is stopping'],
-  [{ uptimeMs: 29_999 }, 'it started only 29 s ago; try again in 1 s'],
-  [{ absentMs: 12_500 }, 'node 2 answered only 12 s ago; try again in 18 s'],
+  [{ uptimeMs: 29_999 }, 'it has missed node 1 for only 29 s; try again in 1 s'],
+  [{ uptimeMs: 20_000, absentMs: 12_500 }, 'it has missed node 2 for only 12 s; try again in 18 s'],
   [{ absentMs: 200, connected: [2, 4] }, 'it is connected to node 2'],
   [
     { absentMs: 700, problem: 'its certificate is not trusted' },

@@ -15,7 +15,6 @@ import type { Refusal } from '../replica/requests/request.js';
 export interface Survivor {
   readonly pid: number;
   readonly tickMs: number;
-  readonly uptimeMs: number;
   readonly replica: Pick<Replica, 'configuration' | 'narrowingObstacle' | 'narrow'>;
   readonly links: Pick<PeerLinks, 'isUp' | 'absentForMs' | 'failedDial'>;
 }
@@ -32,13 +31,14 @@ export function abandon(node: Survivor, request: RequestOf<'abandon'>): Refusal 
 }
 
 function obstacleTo(node: Survivor, { ends, survivors }: RequestOf<'abandon'>): string | undefined {
-  const { replica, links, uptimeMs } = node;
+  const { replica, links } = node;
   const { configurationId = 0, members = [] } = replica.configuration ?? {};
   if (configurationId !== ends) return `it is in configuration ${configurationId}, not ${ends}`;
   const obstacle = replica.narrowingObstacle(survivors);
   if (obstacle !== undefined) return obstacle;
-  if (uptimeMs < ABANDON_SILENCE_MS) return `it started ${tooRecently(uptimeMs)}`;
-  for (const pid of members.filter((member) => !survivors.includes(member))) {
+  // A silence counts from this node's start at the earliest. The shortest one decides the wait.
+  const named = members.filter((member) => !survivors.includes(member));
+  for (const pid of named.sort((a, b) => links.absentForMs(a) - links.absentForMs(b))) {
     const absentMs = links.absentForMs(pid);
     if (absentMs >= ABANDON_SILENCE_MS) continue;
     const dial = links.failedDial(pid);
@@ -46,13 +46,9 @@ function obstacleTo(node: Survivor, { ends, survivors }: RequestOf<'abandon'>): 
       return `an omnikv node answers at ${dial.address}, the address of node ${pid}: ${dial.problem}`;
     }
     if (links.isUp(pid) && absentMs < 1_000) return `it is connected to node ${pid}`;
-    return `node ${pid} answered ${tooRecently(absentMs)}`;
+    const seconds = Math.floor(absentMs / 1_000);
+    return `it has missed node ${pid} for only ${seconds} s; try again in ${ABANDON_SILENCE_MS / 1_000 - seconds} s`;
   }
   const apart = survivors.find((pid) => pid !== node.pid && !links.isUp(pid));
   return apart === undefined ? undefined : `it has no connection to the survivor ${apart}`;
-}
-
-function tooRecently(agoMs: number): string {
-  const agoSeconds = Math.floor(agoMs / 1_000);
-  return `only ${agoSeconds} s ago; try again in ${ABANDON_SILENCE_MS / 1_000 - agoSeconds} s`;
 }

@@ -105,7 +105,6 @@ export class NodeHost {
   readonly #ticks: TickDriver;
   /** The feature level (the version of the log's format) for which the links were last checked. */
   #level: number;
-  readonly #startedAtMs = nodeClock.nowMs();
   #hasFailed = false;
   /** Ends the wait for the hand-over in `stop`, which a failed replica would never finish. */
   #endLeaving: (() => void) | undefined;
@@ -123,8 +122,7 @@ export class NodeHost {
       abandon: (request) => {
         const { replica, links } = this;
         const { protocol, tickMs } = options;
-        const uptimeMs = nodeClock.nowMs() - this.#startedAtMs;
-        const refusal = abandon({ pid: protocol.pid, tickMs, uptimeMs, replica, links }, request);
+        const refusal = abandon({ pid: protocol.pid, tickMs, replica, links }, request);
         if (refusal === undefined && !request.isCheck)
           options.logger.warn('configuration-narrowed', { survivors: request.survivors.join() });
         return refusal;
