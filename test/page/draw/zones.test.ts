@@ -1,0 +1,35 @@
+import { h } from 'preact';
+import { expect, it } from 'vitest';
+
+import { zoneOverviewOf } from '../../../src/core/management/admin/status/zone-overview.js';
+import { healthOf } from '../../../src/page/draw/health.js';
+import { NodesCard } from '../../../src/page/draw/nodes-card.js';
+import { ZonesCard } from '../../../src/page/overview/status-cards.js';
+import { sceneOf } from '../../support/made-up-scenes.js';
+import { textOf } from '../../support/markup.js';
+
+function sceneIn(...names: string[]) {
+  const scene = sceneOf({ nodes: 3, leader: 1 });
+  const members = names.map((zone, at) => ({ pid: at + 1, zone, isWorking: true }));
+  const zones = zoneOverviewOf(members, scene.picture.quorum)!;
+  return { ...scene, picture: { ...scene.picture, zones } };
+}
+
+it('both views say what the loss of a zone would cost, and a risk to writes changes the badge', () => {
+  const scene = sceneIn('a', 'a', 'b');
+  const sentence = 'The loss of zone a would stop the cluster, and can lose acknowledged writes.';
+  expect(textOf(h(ZonesCard, scene))).toEqual([
+    'Zones',
+    'a',
+    'nodes 1, 2',
+    'b',
+    'node 3',
+    sentence,
+  ]);
+  expect(textOf(h(NodesCard, { overview: scene.picture }))).toContain(sentence);
+  expect([healthOf(scene), healthOf(sceneIn('a', 'b', 'c'))]).toEqual(['degraded', 'serving']);
+});
+
+it('a cluster without zones has no card for them', () => {
+  expect(textOf(h(ZonesCard, sceneOf({ nodes: 3, leader: 1 })))).toEqual([]);
+});
