@@ -11,13 +11,14 @@ import {
   discardCluster,
   findCluster,
   initCluster,
+  placementToWrite,
   startGateway,
   startNodes,
   type Cluster,
+  type Placement,
 } from '../../management/cluster/index.js';
 import { MAX_INIT_NODES } from '../../base/limits.js';
 import { ALLOWED_ZONE, isZoneName } from '../../base/zones.js';
-import { placementToWrite, type Placement } from '../../io/config/placement.js';
 import { withTestSuggestions, refuse } from './advice.js';
 import { RunningTestCluster } from './running-test-cluster.js';
 import { spawnReaper, type Reaper } from './spawn-reaper.js';

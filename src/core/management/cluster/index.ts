@@ -55,3 +55,4 @@ export {
 export { dataDirectoryOf, knownAddresses, reach, type ReachedCluster } from './reach-cluster.js';
 export { runningClusters, type RunningCluster } from './running-clusters.js';
 export { raiseRedisLevel, requireRedisLevel, type LevelOutcome } from './redis/redis-level.js';
+export { placementToWrite, type Placement } from '../../io/config/placement.js';

@@ -1,7 +1,7 @@
 /**
  * How long a peer with a higher priority must be in step before it gets the leadership (E17).
  *
- * A preferred node with a slow disk gives way under load (E11), and looks healthy again as soon as
+ * A preferred node with a slow disk is replaced under load (E11), and looks healthy again as soon as
  * it only follows. A fixed wait would move the leadership back and forth forever. Every node keeps
  * this record for its peers, also while it follows, because any of them may be the next leader.
  */

@@ -14,6 +14,7 @@ import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../../base
 import type { Caller, Identity } from '../../../base/identity.js';
 import { isRemoved, NO_ACCESS, type AccessState } from '../../../logic/kv/model/access.js';
 import { ROSTER_POLL_MS } from '../../../base/limits.js';
+import { CacheWriter } from '../../../io/platform/cache-writer.js';
 import { nodeAsyncFiles } from '../../../io/platform/node/node-async-files.js';
 import { nodeClock } from '../../../io/platform/node/node-clock.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
@@ -29,7 +30,6 @@ import { decodeAnnouncement, encodeAnnouncement } from '../../../logic/wire/anno
 import type { MemberAddress } from '../../../logic/wire/client-messages.js';
 import { NETWORK_VERSION } from '../../../logic/wire/handshake-codec.js';
 import type { AnswerTo } from '../../../logic/wire/requests.js';
-import { CacheWriter } from '../cache-writer.js';
 import { AddressBook } from './address-book.js';
 import { Invitations } from './invitations.js';
 import { OwnRequests } from './own-requests.js';

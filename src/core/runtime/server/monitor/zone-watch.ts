@@ -6,13 +6,13 @@
  */
 
 import { isZoneName, ZONE_LOSS_COSTS, zonesOf } from '../../../base/zones.js';
+import { CacheWriter } from '../../../io/platform/cache-writer.js';
 import type { AsyncFiles } from '../../../io/platform/ports/async-files.js';
 import type { FileSystem, Logger } from '../../../io/platform/ports/index.js';
 import type { PeerLinks } from '../../../io/transport/peer-links.js';
 import { OPERATOR_VERSION } from '../../../logic/wire/handshake-codec.js';
 import { decodeZoneNotice, encodeZoneNotice } from '../../../logic/wire/zone-codec.js';
 import type { Replica } from '../../replica/replica.js';
-import { CacheWriter } from '../cache-writer.js';
 import type { Exposition } from './exposition.js';
 
 export interface ZoneWatchOptions {

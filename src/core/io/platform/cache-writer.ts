@@ -6,8 +6,8 @@
  */
 
 import { reasonOf } from '../../base/errors.js';
-import type { AsyncFiles } from '../../io/platform/ports/async-files.js';
-import type { Logger } from '../../io/platform/ports/index.js';
+import type { AsyncFiles } from './ports/async-files.js';
+import type { Logger } from './ports/index.js';
 
 export interface CacheWriterOptions {
   readonly files: Pick<AsyncFiles, 'replace'>;

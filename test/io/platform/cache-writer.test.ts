@@ -10,7 +10,7 @@ import {
 import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
 import { nodeAsyncFiles } from '../../../src/core/io/platform/node/node-async-files.js';
 import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { CacheWriter } from '../../../src/core/runtime/server/cache-writer.js';
+import { CacheWriter } from '../../../src/core/io/platform/cache-writer.js';
 
 const rosterAt = (idx: number) => ({ idx, lastPid: 3, nodes: [] });
 const failureEvent = 'addresses-not-saved';
