@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { packagePath } from '../../src/core/base/package-path.js';
@@ -59,7 +60,8 @@ class Sites {
     const invitation = await sites.invite(1, 'writer', 'shop');
     await app.ok('join', invitation, '--redis', '6379', '--dir', 'gateway', ...PATIENT);
     for (let pid = 2; pid <= nodeCount; pid++) await sites.add(pid, 1);
-    await first.ok('leader', 'move', '1', ...PATIENT);
+    // The admin's directory learns the other addresses through this command.
+    await app.ok('leader', 'move', '1', ...PATIENT);
     const password = readFileSync(join(app.disk, 'gateway/config/gateway.password'), 'utf8');
     sites.#jobLines = linesOf(app.spawn([process.execPath, '--eval', JOBS, password.trim()]));
     await sites.expectJobsToRunOnce();
@@ -104,7 +106,7 @@ class Sites {
 
   /** Begins to abandon the nodes 1 and 2, and holds the command at the step. */
   async abandonUntil(step: string) {
-    const script = packagePath('test/support/stepwise-abandon.js');
+    const script = fileURLToPath(new URL('../support/stepwise-abandon.js', import.meta.url));
     const run = this.app.spawn([process.execPath, script, step, '1', '2'], { input: '' });
     const [lines, closed] = [linesOf(run), once(run.child, 'close')];
     await until(() => lines.length > 0, `the step ${step}`, WAIT_MS);
