@@ -108,3 +108,14 @@ test('subscribers whose record has expired count for the first message of their 
   await cluster.pass(100);
   expect(subscriber.messages.map((message) => message.at(-1))).toEqual(['1', '2']);
 });
+
+test('G67: a PUBLISH keeps its own deadline if an earlier write of the counts fails', async () => {
+  const own = cluster.startGateway();
+  await own.connect().run('SUBSCRIBE late');
+  own.intercept = ({ kind }) => (kind === 'redisEvents' ? undefined : noQuorum());
+  await cluster.pass(REDIS_SUBSCRIBERS_TTL_MS + 1_000);
+  const replies = own.connect().send('PUBLISH late 1');
+  await cluster.pass(2_000);
+  own.intercept = () => undefined;
+  expect(await cluster.until(replies)).toEqual([1]);
+});

@@ -14,7 +14,7 @@ import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
 import type { Timer } from '../../../io/platform/ports/index.js';
 import { countedSubjects, Precedence, writtenSubjects } from '../events/precedence.js';
 import type { LinesAhead } from '../events/waiters.js';
-import type { Batcher, Run } from '../requests/batcher.js';
+import { RESUBMIT_MS, type Batcher, type Run } from '../requests/batcher.js';
 import type { ClusterPorts } from '../requests/cluster.js';
 import type { Quorum } from '../requests/quorum.js';
 
@@ -85,11 +85,19 @@ export class HeldRuns {
     this.#holds.add(hold);
     this.#after(hold, COUNT_WAIT_MS, () => this.#onLongWait(hold));
     if (lines !== undefined) lines.onServed = () => this.#checkSoon();
-    if (!hold.isRecounting) return;
+    if (hold.isRecounting) this.#recount(hold, recounter);
+  }
+
+  /** The write that fails may have begun long before the run, which keeps its own deadline (G67). */
+  #recount(hold: Hold, recounter: Recounter): void {
+    if (!this.#holds.has(hold)) return;
     recounter.recount((error) => {
-      hold.isRecounting = false;
-      if (error === undefined) this.#releaseIfFree(hold);
-      else if (this.#end(hold)) run.failed(error);
+      if (error === undefined) {
+        hold.isRecounting = false;
+        this.#releaseIfFree(hold);
+      } else if (this.#ageOf(hold) < DEFAULT_COMMAND_TIMEOUT_MS) {
+        this.#ports.scheduler.after(RESUBMIT_MS, () => this.#recount(hold, recounter));
+      } else if (this.#end(hold)) hold.run.failed(error);
     });
   }
 
