@@ -91,6 +91,8 @@ const RUNS: readonly (readonly [name: string, args: readonly string[], output: R
   ['verify', PATIENT, /^3 nodes have applied/],
   ['leader', [], /^node 1 leads$/],
   ['leader move', ['1'], /^$/],
+  ['upgrade', PATIENT, /the upgrade is finished/],
+  ['upgrade finish', PATIENT, /^$/],
   ['member list', [], /^3 +member .*127\.0\.0\.45:\d+$/m],
   ['member replace', ['1'], /^omnikv join /],
   ['metrics', ['1'], /^omnikv_is_leader 1$/m],
