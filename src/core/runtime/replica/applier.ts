@@ -18,7 +18,7 @@ import type {
 import type { Clock } from '../../io/platform/ports/index.js';
 import { isClockEntry, isEffectsEntry } from '../../logic/kv/operations/command-codec.js';
 import { wrongTypeIn } from '../../logic/kv/operations/replies.js';
-import { decodeEntry } from './decode-entry.js';
+import { decodeEntry } from './outcomes/decode-entry.js';
 import type { RecordedOutcomes } from './outcomes/recorded-outcomes.js';
 import type { Consensus } from './ports/consensus.js';
 import type { Proposal } from './requests/request.js';

@@ -25,7 +25,7 @@ import {
 } from '../../../logic/kv/operations/machine.js';
 import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
 import type { Storage } from '../../../logic/omnipaxos/model/storage-port.js';
-import { decodeEntry } from '../decode-entry.js';
+import { decodeEntry } from './decode-entry.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import type { BusyPeriods } from '../time/busy-periods.js';

@@ -21,7 +21,7 @@ import type {
   RecordedFailure,
   RecordedOutcome,
 } from '../../../logic/kv/operations/machine.js';
-import { decodeEntry } from '../decode-entry.js';
+import { decodeEntry } from './decode-entry.js';
 import type { Consensus } from '../ports/consensus.js';
 import type { StateMachine } from '../ports/state-machine.js';
 

@@ -1,6 +1,6 @@
-import { AssertionError } from '../../base/assert.js';
-import { decodeCommand } from '../../logic/kv/operations/command-codec.js';
-import type { Command } from '../../logic/kv/operations/command.js';
+import { AssertionError } from '../../../base/assert.js';
+import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
+import type { Command } from '../../../logic/kv/operations/command.js';
 
 /** Throws if the entry cannot be decoded, because skipping it would make the state diverge (D4). */
 export function decodeEntry(entry: Uint8Array, idx: number): Command {
