@@ -50,7 +50,7 @@ const SAME_THING: readonly (readonly [line: string, words: string])[] = [
   ['omnikv member add', 'expand grow scale'],
   ['omnikv member replace NODE', 'rebuild replace'],
   ['omnikv leader move', 'elect failover move-leader promote stepdown transfer'],
-  ['omnikv restart --rolling', 'reload upgrade'],
+  ['omnikv restart --rolling', 'reload'],
   ['omnikv logs', 'journal log tail'],
 ];
 

@@ -12,6 +12,7 @@ describe('the arguments of a node', () => {
       isRecovery: false,
       hasParentChannel: false,
       isSupervised: false,
+      placement: {},
     });
     expect(parseServerArguments(['--node=7', '--dir=y', '--recover', '--ipc'])).toMatchObject({
       pid: 7,
