@@ -50,7 +50,8 @@ export async function recordRedis(path) {
     record('CLIENT TRACKING', await redis.send(`CLIENT TRACKING ON REDIRECT ${id}`));
     for (const command of ['GET cached', 'SET cached 1']) await redis.send(command);
     record('invalidation', await listener.reply());
-    answers['INFO'] = (await redis.call('INFO')).match(/^\w+(?=:)/gm);
+    // Only a busy node has answered a login with LOADING.
+    answers['INFO'] = (await redis.call('INFO')).match(/^(?!errorstat_LOADING)\w+(?=:)/gm);
     redis.close();
     listener.close();
   }
