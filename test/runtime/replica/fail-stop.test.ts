@@ -88,7 +88,12 @@ describe('the applier', () => {
       onEffects: () => undefined,
       snapshots: undefined,
     });
-    expect(() => applier.applySlice()).toThrow(/cannot decode decided entry 1/);
+    expect(() => applier.applySlice()).toThrow(
+      expect.objectContaining({
+        code: 'OMNIKV_UNSUPPORTED_FORMAT',
+        message: expect.stringContaining('cannot decode decided entry 1') as string,
+      }),
+    );
   });
 
   it('yields to the event loop while it catches up, however much it has read (R8)', () => {

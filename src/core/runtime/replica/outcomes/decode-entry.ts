@@ -1,10 +1,14 @@
-import { AssertionError } from '../../../base/assert.js';
+import { OmnikvError } from '../../../base/errors.js';
 import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import type { Command } from '../../../logic/kv/operations/command.js';
 
-/** Throws if the entry cannot be decoded, because skipping it would make the state diverge (D4). */
+/**
+ * Throws if the entry cannot be decoded, because skipping it would make the state diverge (D4). Its
+ * checksum was right, so the cause is a format that this version does not know, and not damage.
+ */
 export function decodeEntry(entry: Uint8Array, idx: number): Command {
   const decoded = decodeCommand(entry);
   if (decoded.ok) return decoded.value;
-  throw new AssertionError(`cannot decode decided entry ${idx}: ${decoded.error.reason}`);
+  const message = `cannot decode decided entry ${idx}: ${decoded.error.reason}`;
+  throw new OmnikvError('OMNIKV_UNSUPPORTED_FORMAT', message);
 }
