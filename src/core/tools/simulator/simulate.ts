@@ -223,10 +223,10 @@ function runLivenessPhase(world: World, plan: RunPlan, prng: Prng): void {
   if (world.violation === undefined) repairMachines(world);
   if (world.violation === undefined) requireSettledMembers(world);
   if (world.violation === undefined) requireProgress(world, plan, prng.split('core'));
-  // A lone survivor replaces its tiny snapshots faster than a distant node can ask for one.
+  // A lone member replaces its tiny snapshots faster than a distant node can ask for one.
+  const isLone = plan.narrowing !== undefined || world.inForce.members.length === 1;
   const isChanging =
-    plan.faults.includes('changes of the members') &&
-    (plan.narrowing === undefined || plan.network.distanceUs === 0);
+    plan.faults.includes('changes of the members') && !(isLone && plan.network.distanceUs > 0);
   if (world.violation === undefined && isChanging) requireNewMember(world);
   if (world.violation === undefined) requireConvergence(world);
   if (world.violation === undefined) requireExpiry(world, plan);

@@ -20,12 +20,19 @@ export function checkErrors(connections: readonly Connection[], marks: MarkCount
     if (error === undefined || FULL_DISK.test(error) || PROVOKED.test(error)) continue;
     const waitedMs = (call.answeredUs - call.arrivedUs) / 1_000;
     const isLate = waitedMs * (1 + MAX_CLOCK_DRIFT) >= DEFAULT_COMMAND_TIMEOUT_MS / 2;
-    if (!NO_QUORUM.test(error) || WAITS_FOR_QUORUM.test(call.args[0]!) || !isLate) {
+    if (!NO_QUORUM.test(error) || mustWait(call) || !isLate) {
       const what = `was answered after ${Math.round(waitedMs)} ms with ${error}`;
       throw new InvariantViolation(54, `${describeCall(call)} ${what}`);
     }
     marks.hit('command failed for lack of a quorum');
   }
+}
+
+/** A subscription waits only until its connection ends, so a shutdown rejects it and then closes. */
+function mustWait({ args: [name = ''], connection, answeredUs }: Call): boolean {
+  const { process, endedBy, endedUs } = connection;
+  const isLast = process.isShuttingDown && endedBy === 'gateway' && endedUs - answeredUs < 1;
+  return WAITS_FOR_QUORUM.test(name) && !(isLast && name.endsWith('SUBSCRIBE'));
 }
 
 /** Returns the first command on an open connection that has no reply and is no blocking pop. */
