@@ -44,13 +44,19 @@ function refusals(): RegExp[] {
     ({ path }) => !/snapshot|sparse-rows/.test(path),
   );
   const literals = files.flatMap(({ text }) => {
-    const thrown = text.matchAll(/new DecodeFailure\(\s*(['`])([^]*?)\1,?\s*\)/g);
+    const thrown = text.matchAll(
+      /new DecodeFailure\(\s*(['`])([^]*?)\1[,\s]*(?:'unsupported')?\)/g,
+    );
     const failed = text.matchAll(/(?:this\.fail\(|return )(['`])([a-z][^'`]*)\1/g);
-    return [...thrown, ...(text.includes('class FrameReader') ? failed : [])];
+    const unknown = text.matchAll(/throw notKnown\(\s*(['`])([^]*?)\1,?\s*\)/g);
+    const whole = [...thrown, ...(text.includes('class FrameReader') ? failed : [])];
+    return [
+      ...whole.map(([, , message]) => message ?? ''),
+      ...Array.from(unknown, ([, , what]) => `${what} is not known`),
+    ];
   });
   return literals
-    .map(([, , text]) => text ?? '')
-    .filter((text) => !OUT_OF_REACH.includes(text))
+    .filter((text) => !OUT_OF_REACH.includes(text) && text !== '${what} is not known')
     .map((text) => {
       const parts = text
         .split(/\$\{[^}]*\}/)
