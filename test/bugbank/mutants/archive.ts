@@ -35,7 +35,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'omnikv 0.4.0, rule Y6',
     edits: [
       {
-        file: 'src/core/tools/archive/write/follower.ts',
+        file: 'src/core/tools/archive/write/log-copier.ts',
         find: "if (!isSameLog(theirs, ours)) return 'differs';",
         replace: '',
       },
@@ -133,7 +133,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y6',
     edits: [
       {
-        file: 'src/core/tools/archive/write/follower.ts',
+        file: 'src/core/tools/archive/write/log-copier.ts',
         find: '[end.beforeHeld, end]',
         replace: '[end]',
       },

@@ -16,7 +16,7 @@ import { isArchiveName, isFormat1 } from '../model/names.js';
 import type { Lease, Task } from '../model/ports.js';
 import { encodeFirst, VERSION_MARK } from '../model/records.js';
 import type { Context } from './context.js';
-import { Follower } from './follower.js';
+import { LogCopier } from './log-copier.js';
 import { reachesEnd, Upkeep } from './upkeep.js';
 
 /** How the message about each kind of problem begins. A report names the first that is unresolved. */
@@ -61,7 +61,7 @@ const FATAL: ReadonlySet<ErrorId | undefined> = new Set([
 export class Archiver {
   readonly #context: Context;
   readonly #lease: Lease;
-  readonly #follower: Follower;
+  readonly #copier: LogCopier;
   readonly #upkeep: Upkeep;
   readonly #problems = new Map<Topic, Problem>();
   #reported: ArchiveReport | undefined;
@@ -82,7 +82,7 @@ export class Archiver {
   constructor(context: Context, lease: Lease) {
     this.#context = context;
     this.#lease = lease;
-    this.#follower = new Follower(context);
+    this.#copier = new LogCopier(context);
     this.#upkeep = new Upkeep(context);
   }
 
@@ -102,10 +102,10 @@ export class Archiver {
     const { host, pace, intervalMs } = this.#context;
     const pollMs = Math.min(pace.pollMs, intervalMs);
     while (!host.isStopping()) {
-      const earlierBytes = this.#follower.fetchedBytes;
+      const earlierBytes = this.#copier.fetchedBytes;
       while (!host.isStopping() && (yield* this.#copy()));
       // A node of 0.4.0 keeps only a few MiB of old entries, so a busy one is asked more often.
-      const isBusy = this.#follower.fetchedBytes - earlierBytes > LOG_PAGE_BYTES;
+      const isBusy = this.#copier.fetchedBytes - earlierBytes > LOG_PAGE_BYTES;
       if (this.#problems.has('store')) yield* host.sleep(5 * pace.pollMs);
       else yield* host.sleep(isBusy ? pollMs / 10 : pollMs);
     }
@@ -126,8 +126,8 @@ export class Archiver {
   *finish(): Task {
     if (!this.#isOpen) return;
     while (this.#isFollowing() && (yield* this.#copy()));
-    this.#follower.close();
-    yield* this.#follower.store();
+    this.#copier.close();
+    yield* this.#copier.store();
   }
 
   /** Tells the nodes why the archiver stops. Its state is in doubt, so the report promises nothing. */
@@ -156,7 +156,7 @@ export class Archiver {
     catalog.clusterId = cluster.clusterId;
     catalog.onLoss = (problem) => this.#note('loss', problem);
     for (const problem of lossesOf(catalog.contents)) this.#note('loss', problem);
-    yield* this.#follower.resume();
+    yield* this.#copier.resume();
   }
 
   *#list(): Task {
@@ -184,14 +184,14 @@ export class Archiver {
 
   /** Returns true if more can be copied at once. */
   *#copy(): Task<boolean> {
-    const follower = this.#follower;
+    const copier = this.#copier;
     this.#endBrokenHistory();
     let hasMore = false;
     const fetch = function* (): Task {
-      hasMore = yield* follower.fetch();
+      hasMore = yield* copier.fetch();
     };
     // The last writes of a cluster that is lost must not stay in memory.
-    if (!(yield* this.#attempt('cluster', fetch()))) follower.close();
+    if (!(yield* this.#attempt('cluster', fetch()))) copier.close();
     return (yield* this.#attempt('store', this.#store())) && hasMore;
   }
 
@@ -204,11 +204,11 @@ export class Archiver {
       yield* catalog.store.put(VERSION_MARK.name, (write) => write(mark));
     }
     this.#isMarked = true;
-    yield* this.#follower.store();
+    yield* this.#copier.store();
   }
 
   #endBrokenHistory(): void {
-    const { history } = this.#follower;
+    const { history } = this.#copier;
     if (history?.stored === undefined || this.#isRestorable()) return;
     const isLast = historiesOf(this.#context.catalog.contents).every((id) => id <= history.id);
     if (history.hasHadSnapshot || !isLast) history.endCause ??= 'damaged';
@@ -216,13 +216,13 @@ export class Archiver {
 
   /** Whether the store can restore all that was put into it. */
   #isRestorable(): boolean {
-    const { history } = this.#follower;
+    const { history } = this.#copier;
     if (history?.hasHadSnapshot !== true || history.endCause !== undefined) return false;
     return reachesEnd(this.#context.catalog.contents, history);
   }
 
   #isFollowing(): boolean {
-    const { history } = this.#follower;
+    const { history } = this.#copier;
     const isBlocked = this.#problems.has('cluster') || this.#problems.has('store');
     return history !== undefined && history.endCause === undefined && !isBlocked;
   }
@@ -243,9 +243,9 @@ export class Archiver {
         this.#verifiedAtMs = host.nowMs();
     }
     if (this.#mayRetry('prune')) yield* this.#attempt('prune', this.#prune());
-    const { history } = this.#follower;
+    const { history } = this.#copier;
     const isFollowing = (): boolean =>
-      !host.isStopping() && this.#follower.history === history && this.#isFollowing();
+      !host.isStopping() && this.#copier.history === history && this.#isFollowing();
     if (isFollowing() && this.#mayRetry('snapshot'))
       yield* this.#attempt('snapshot', this.#upkeep.snapshot(history!, isFollowing));
     if (isFollowing() && this.#mayRetry('merge'))
@@ -268,7 +268,7 @@ export class Archiver {
     const stalledMs = this.#isFull('store')
       ? host.nowMs() - this.#problems.get('store')!.sinceMs
       : 0;
-    const { history } = this.#follower;
+    const { history } = this.#copier;
     if (isFull || this.#problems.has('snapshot')) yield* this.#upkeep.dropUnfounded();
     const hasDropped = yield* this.#upkeep.dropReplaced(isFull);
     const pruning = yield* this.#upkeep.prune(this.#earlierTime(), isFull && !hasDropped);
@@ -285,13 +285,13 @@ export class Archiver {
     const { host, catalog } = this.#context;
     return Math.min(
       host.wallMs(),
-      this.#follower.clusterMs ?? catalog.contents.ranges.at(-1)?.toMs ?? 0,
+      this.#copier.clusterMs ?? catalog.contents.ranges.at(-1)?.toMs ?? 0,
     );
   }
 
   *#report(): Task {
     const { host, pace, cluster, onEvent } = this.#context;
-    const { history } = this.#follower;
+    const { history } = this.#copier;
     const isVerified = this.#verifiedAtMs > -Infinity;
     const isCurrent =
       isVerified &&
@@ -311,7 +311,7 @@ export class Archiver {
 
   #health(): ArchiveReport {
     const { host, catalog, pace } = this.#context;
-    const { history } = this.#follower;
+    const { history } = this.#copier;
     const { ranges } = catalog.contents;
     const last = this.#isRestorable() ? ranges.at(-1) : ranges.findLast(({ isDated }) => isDated);
     const window = this.#verifiedAtMs > -Infinity ? last : undefined;
@@ -354,7 +354,7 @@ export class Archiver {
         'short',
       );
     else this.#problems.delete('size');
-    const leadMs = (this.#follower.clusterMs ?? 0) - host.wallMs();
+    const leadMs = (this.#copier.clusterMs ?? 0) - host.wallMs();
     if (leadMs > MAX_CLOCK_DIFFERENCE_MS) {
       const lead = `the leader's clock is ${formatDuration(leadMs)} ahead of this host's clock`;
       this.#note('clock', `${lead}; --at refers to the times in the log`, 'ahead');
@@ -383,7 +383,7 @@ export class Archiver {
       const id = errorIdOf(error);
       const isMisconfigured = failureOf(error) === 'rejected' || id === 'OMNIKV_UNSUPPORTED_FORMAT';
       // Nodes that have lost their disks know no certificate, and the archive is needed most then.
-      const isUnknown = id === 'OMNIKV_CERTIFICATE' && this.#follower.history === undefined;
+      const isUnknown = id === 'OMNIKV_CERTIFICATE' && this.#copier.history === undefined;
       if (FATAL.has(id) || isUnknown || (isMisconfigured && !this.#isOpen)) throw error;
       this.#note(topic, reasonOf(error), failureOf(error) ?? id);
       return false;

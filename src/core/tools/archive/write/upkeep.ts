@@ -15,7 +15,7 @@ import type { Sink, Task } from '../model/ports.js';
 import { isSameLog, pass, type Position } from '../model/position.js';
 import { encodeBlock, encodeFirst, LOG_HEAD } from '../model/records.js';
 import type { Context } from './context.js';
-import type { History } from './follower.js';
+import type { History } from './log-copier.js';
 
 const MAX_MERGED_BYTES = 256 * 2 ** 20;
 const MIN_MERGED_COUNT = 8;

@@ -39,7 +39,7 @@ export interface History {
   endCause?: GapCause | undefined;
 }
 
-export class Follower {
+export class LogCopier {
   history: History | undefined;
   /** The leader's time in its last answer. */
   clusterMs: number | undefined;
