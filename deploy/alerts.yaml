@@ -273,4 +273,4 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The Redis certificate of {{ or $labels.gateway $labels.instance }} expires within 14 days. Replace it, and send SIGHUP.
+          summary: The Redis certificate of {{ or $labels.gateway $labels.instance }} expires within 14 days. Replace its files.

@@ -2,7 +2,14 @@
 
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
@@ -198,6 +205,41 @@ describe('listen in config/redis.toml', () => {
     await logged('certificate-not-reloaded');
     expect((await cluster.json('restart', 'redis')).error?.message).toContain('is not the key of');
     expect(await ask(secure({ ca: second }), 'PING')).toMatch(/^-NOAUTH/);
+  });
+
+  it('follows a swapped link to a new certificate and password, and keeps open connections', async () => {
+    await cluster.ok('init', '--nodes', '1');
+    const publish = async (version: string): Promise<string> => {
+      const authority = await createAuthority(version.repeat(32));
+      const pair = await issueServerCertificate(authority, [host]);
+      mkdirSync(cluster.path(version));
+      for (const [name, text] of Object.entries({ ...pair, password: `secret-${version}` }))
+        writeFileSync(cluster.path(version, name), text);
+      symlinkSync(version, cluster.path('next'));
+      renameSync(cluster.path('next'), cluster.path('secret'));
+      return authority.certificate;
+    };
+    const first = await publish('a');
+    configure(
+      `listen = "${host}:${port}"`,
+      'certificate_file = "secret/cert"',
+      'key_file = "secret/key"',
+      'password_file = "secret/password"',
+    );
+    await cluster.ok('start');
+    const open = secure({ ca: first });
+    open.write('AUTH secret-a\n');
+    expect(String(await once(open, 'data'))).toBe('+OK\r\n');
+
+    const second = await publish('b');
+    await until(() => {
+      const log = readFileSync(cluster.path('logs', 'redis.log'), 'utf8');
+      return log.includes('certificate-reloaded') && log.includes('password-reloaded');
+    }, 'both reloads');
+    expect(await ask(secure({ ca: second }), 'AUTH secret-a\nAUTH secret-b')).toMatch(
+      /^-WRONGPASS.*\r\n\+OK\r\n$/,
+    );
+    expect(await ask(open, 'INCR n')).toBe(':1\r\n');
   });
 });
 

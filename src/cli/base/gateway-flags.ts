@@ -29,7 +29,10 @@ export function gatewayFlags(prefix: Prefix): Interfaces.FlagInput {
       allowNo: true,
       dependsOn,
     }),
-    [`${prefix}certificate`]: text('FILE', 'present this certificate chain, which SIGHUP reloads'),
+    [`${prefix}certificate`]: text(
+      'FILE',
+      'present this certificate chain, and follow its renewals',
+    ),
     [`${prefix}key`]: text('FILE', 'its private key (in the same file)'),
     [`${prefix}password-file`]: text(
       'FILE',

@@ -23,6 +23,8 @@ export const RUN_FILE_CHECK_MS = 500;
 
 /** How often a server process checks whether its certificate files have changed. */
 export const CREDENTIALS_CHECK_MS = 60_000;
+/** How often a Redis gateway checks whether its supplied certificate or password file has changed. */
+export const SECRET_FILE_CHECK_MS = 5_000;
 
 /**
  * The file descriptors that a node reserves for its own use. It keeps about 30 open, and needs two

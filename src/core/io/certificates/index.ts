@@ -31,5 +31,5 @@ export {
   issueCertificates,
   publicKeyOf,
 } from './issue.js';
-export type { ServerCertificate } from './server-certificate.js';
+export type { CertificateFiles, ServerCertificate } from './server-certificate.js';
 export { expiryOf, issueServerCertificate, readServerCertificate } from './server-certificate.js';

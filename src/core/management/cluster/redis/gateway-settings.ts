@@ -1,7 +1,8 @@
 /** Combines flags, the environment and `config/redis.toml` into the settings of a Redis gateway. */
 
-import { closeSync, openSync, readSync, statSync } from 'node:fs';
+import { closeSync, openSync, readSync, statSync, type Stats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
+import { resolve } from 'node:path';
 
 import { expiryOf, readServerCertificate } from '../../../io/certificates/server-certificate.js';
 import { textOfFile } from '../../../io/config/file-text.js';
@@ -17,6 +18,8 @@ export interface GatewaySettings {
   readonly port?: number | undefined;
   /** The password of the user `default`. */
   readonly password?: string | undefined;
+  /** The absolute path of the file that the password came from, if it can be read again. */
+  readonly passwordFile?: string | undefined;
   readonly noPassword?: boolean | undefined;
   readonly network?: GatewayNetwork | undefined;
   /** The name under which Sentinel clients look for the cluster. */
@@ -29,6 +32,8 @@ const GOOD_PASSWORD = 'This command prints a good password: openssl rand -hex 16
 /** Reading this much is enough to notice a file that is too long. */
 const READ_BYTES = 2 * MAX_PASSWORD_BYTES;
 const VARIABLE = 'OMNIKV_REDIS_PASSWORD';
+/** Such a path names another file in the gateway's process than in the command that starts it. */
+const DESCRIPTOR_PATH = /^\/(?:dev\/(?:fd\/|stdin$)|proc\/)/;
 
 /**
  * `flags` has only the settings that were given. Throws `OMNIKV_INVALID_CONFIG` and `OMNIKV_IO`.
@@ -39,7 +44,31 @@ export function gatewaySettings(
   { readsFile = true } = {},
 ): GatewaySettings {
   const config = { ...(cluster && readsFile ? readRedisConfig(cluster) : {}), ...flags };
-  return settingsOf(cluster, config, { flags, readFile: readPassword });
+  const settings = settingsOf(cluster, config, { flags, readFile: readPassword });
+  const file = passwordFileOf(config, flags);
+  return file === undefined
+    ? settings
+    : withSource(
+        settings,
+        file,
+        reading(file, () => statSync(file)),
+      );
+}
+
+/** Returns the password that the file holds now. Throws `OMNIKV_INVALID_CONFIG` and `OMNIKV_IO`. */
+export function rereadPassword(file: string, network: GatewayNetwork | undefined): string {
+  const isFile = reading(file, () => statSync(file)).isFile();
+  return checked(isFile ? readPassword(file) : undefined, file, reachesOtherHosts(network));
+}
+
+function withSource(settings: GatewaySettings, file: string, status: Stats): GatewaySettings {
+  const passwordFile = resolve(file);
+  const isRereadable = status.isFile() && !DESCRIPTOR_PATH.test(passwordFile);
+  return isRereadable ? { ...settings, passwordFile } : settings;
+}
+
+function reachesOtherHosts(network: GatewayNetwork | undefined): boolean {
+  return network !== undefined && !isLoopback(network.listen);
 }
 
 /**
@@ -54,12 +83,12 @@ export async function rereadGatewaySettings(
   const config = { ...readRedisConfig(cluster), ...flags };
   const file = passwordFileOf(config, flags);
   let { password } = previous;
-  if (file !== undefined) {
-    const status = await stat(file);
-    if (status.isFile())
-      password = status.size > READ_BYTES ? undefined : lineOf(await readFile(file));
-  }
-  return settingsOf(cluster, config, { flags, readFile: () => password });
+  const sources = { flags, readFile: () => password };
+  if (file === undefined) return settingsOf(cluster, config, sources);
+  const status = await stat(file);
+  if (status.isFile())
+    password = status.size > READ_BYTES ? undefined : lineOf(await readFile(file));
+  return withSource(settingsOf(cluster, config, sources), file, status);
 }
 
 /**
@@ -75,8 +104,7 @@ export function checkGatewayFile(
   const { passwordFile, certificateFile, keyFile } = config;
   const network = hasFlags ? undefined : gatewayNetwork(config, cluster);
   if (passwordFile !== undefined && !reading(passwordFile, () => statSync(passwordFile)).isFIFO()) {
-    const isExposed = network !== undefined && !isLoopback(network.listen);
-    checked(readPassword(passwordFile), passwordFile, isExposed);
+    checked(readPassword(passwordFile), passwordFile, reachesOtherHosts(network));
   }
   if (certificateFile === undefined || (hasFlags && keyFile === undefined)) return config;
   const expiresAtMs = expiryOf(
@@ -85,7 +113,7 @@ export function checkGatewayFile(
   if (expiresAtMs > Date.now()) return config;
   const message = `the certificate in ${certificateFile} expired at ${new Date(expiresAtMs).toISOString()}, so clients reject it`;
   throw new OmnikvError('OMNIKV_INVALID_CONFIG', message, {
-    suggestions: ['Replace the file, and send SIGHUP to the gateway.'],
+    suggestions: ['Replace the file. A running gateway then reads it by itself.'],
   });
 }
 
@@ -101,8 +129,7 @@ function settingsOf(
 ): GatewaySettings {
   const { port, noPassword, masterName, http } = config;
   const network = gatewayNetwork(config, cluster);
-  const isExposed = network !== undefined && !isLoopback(network.listen);
-  const password = passwordOf(config, sources, isExposed);
+  const password = passwordOf(config, sources, reachesOtherHosts(network));
   return { port, password, noPassword, network, masterName, http };
 }
 

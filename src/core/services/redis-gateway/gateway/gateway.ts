@@ -50,7 +50,6 @@ export class Gateway implements GatewayState {
   readonly version: string;
   readonly maxConnections: number;
   readonly limits: MemoryLimits;
-  readonly isPassword: GatewayState['isPassword'];
   readonly clients = new Set<GatewayConnection>();
   readonly totals = new Totals();
   readonly settings = new Settings();
@@ -67,6 +66,7 @@ export class Gateway implements GatewayState {
   readonly tracking: Tracking;
   readonly guesses: GuessThrottle;
   readonly masterName: string;
+  isPassword: GatewayState['isPassword'];
   discovery: Discovery | undefined;
   port = 0;
   peakUsedBytes = 0;
@@ -119,6 +119,11 @@ export class Gateway implements GatewayState {
         if (this.clients.size === 0) this.#onEmpty?.();
       },
     };
+  }
+
+  /** Replaces the password of the user `default`. Clients that have logged in stay connected. */
+  setPassword(password: string): void {
+    this.isPassword = passwordCheck(password);
   }
 
   get uptimeMs(): number {

@@ -5,7 +5,10 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 
 import type { Client } from '../../../runtime/client/index.js';
 import type { Cluster } from '../../../management/cluster/directory/find-cluster.js';
-import type { GatewaySettings } from '../../../management/cluster/redis/gateway-settings.js';
+import {
+  rereadPassword,
+  type GatewaySettings,
+} from '../../../management/cluster/redis/gateway-settings.js';
 import { formatEndpoint, tcpEndpoint } from '../../../base/endpoint.js';
 import { MAX_REDIS_CONNECTIONS, RESERVED_FILES, SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
 import { readVersion } from '../../../base/package-path.js';
@@ -25,6 +28,7 @@ import { acceptTcp, listenOnPort, listenOnSocket } from './listeners.js';
 import { NetworkPort } from './network-port.js';
 import { OpenAccess } from './open-access.js';
 import { clusterSink, fileSink } from './report-sinks.js';
+import { SecretFiles } from './secret-files.js';
 
 const MAX_HANDSHAKES = 4_096;
 
@@ -43,6 +47,7 @@ export class GatewayServer {
   readonly #network: NetworkPort | undefined;
   readonly #openAccess: OpenAccess | undefined;
   readonly #reporter: GatewayReporter;
+  #secrets: readonly SecretFiles[] | undefined;
   #health: HealthServer | undefined;
   #networkOpened: Promise<void> | undefined;
   #tcp: Server | undefined;
@@ -129,6 +134,7 @@ export class GatewayServer {
       this.#gateway.announce(tcpEndpoint('127.0.0.1', this.port));
     }
     await (this.#networkOpened ??= this.#network?.listen());
+    this.#secrets ??= this.#watchSecrets();
     if (http !== undefined) this.#health ??= await serveHealth(http, this.#reporter, logger);
     logger.info('listening', { socket: path, port: this.port, url: this.url, osPid: process.pid });
   }
@@ -184,8 +190,32 @@ export class GatewayServer {
     } as const;
   }
 
-  reloadCertificate(): void {
-    this.#network?.reloadCertificate();
+  /** Reads a supplied certificate and the password file again, without waiting for the next poll. */
+  reloadSecrets(): void {
+    for (const files of this.#secrets ?? []) files.reload();
+  }
+
+  #watchSecrets(): SecretFiles[] {
+    const { network, passwordFile, logger } = this.#options;
+    const common = { scheduler: realScheduler, logger };
+    const secrets: SecretFiles[] = [];
+    const tls = network?.tls;
+    if (tls?.kind === 'files') {
+      const paths = [tls.certificateFile, tls.keyFile];
+      const load = (): boolean => this.#network!.reloadCertificate(tls);
+      secrets.push(new SecretFiles({ ...common, what: 'certificate', paths, load }));
+    }
+    if (passwordFile !== undefined) {
+      let { password } = this.#options;
+      const load = (): boolean => {
+        const previous = password;
+        password = rereadPassword(passwordFile, network);
+        this.#gateway.setPassword(password);
+        return password !== previous;
+      };
+      secrets.push(new SecretFiles({ ...common, what: 'password', paths: [passwordFile], load }));
+    }
+    return secrets;
   }
 
   /**
@@ -199,6 +229,7 @@ export class GatewayServer {
     this.#tcp6?.close();
     this.#openAccess?.close();
     this.#network?.close();
+    for (const files of this.#secrets ?? []) files.close();
     void this.#health?.close();
     const cutCount = await this.#gateway.close(SHUTDOWN_GRACE_MS);
     client.close();

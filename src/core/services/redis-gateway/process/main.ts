@@ -34,7 +34,7 @@ async function run(): Promise<void> {
   });
   const client = await connectToCluster(location);
   const server = new GatewayServer({ ...settings, client, cluster, logger });
-  process.on('SIGHUP', () => server.reloadCertificate());
+  process.on('SIGHUP', () => server.reloadSecrets());
   await serveDirectory({
     cluster,
     server,

@@ -9,6 +9,7 @@ import {
   issueServerCertificate,
   readAuthority,
   readServerCertificate,
+  type CertificateFiles,
   type ServerCertificate,
 } from '../../../io/certificates/index.js';
 import type { Cluster } from '../../../management/cluster/directory/find-cluster.js';
@@ -55,6 +56,8 @@ export class NetworkPort {
   readonly #queue: HandshakeQueue;
   /** This server never listens. It gets its connections from the queue. */
   #tls: TlsServer | undefined;
+  /** The certificates that new connections get, in PEM. */
+  #chain: string | undefined;
   #isClosed = false;
 
   constructor(options: NetworkPortOptions) {
@@ -99,16 +102,15 @@ export class NetworkPort {
     });
   }
 
-  /** Reads a supplied certificate again, for new connections. After a failure the old one stays. */
-  reloadCertificate(): void {
-    const { network, logger } = this.#options;
-    if (network.tls?.kind !== 'files' || this.#tls === undefined) return;
-    try {
-      this.#secureWith(readServerCertificate(network.tls));
-      logger.info('certificate-reloaded');
-    } catch (error) {
-      logger.warn('certificate-not-reloaded', { reason: reasonOf(error) });
-    }
+  /**
+   * Reads a supplied certificate again, for new connections, and returns whether it has changed.
+   * Throws if the files cannot be used, and keeps the old certificate.
+   */
+  reloadCertificate(files: CertificateFiles): boolean {
+    const certificate = readServerCertificate(files);
+    if (certificate.cert === this.#chain) return false;
+    this.#secureWith(certificate);
+    return true;
   }
 
   /** Frees the port, and closes the connections that were not handed on. */
@@ -145,6 +147,7 @@ export class NetworkPort {
         socket.destroy();
       });
     this.#tls.setSecureContext(context);
+    this.#chain = certificate.cert;
     if (this.#options.network.tls?.kind !== 'files') return;
     this.certificateExpiresAt = expiryOf(certificate);
   }

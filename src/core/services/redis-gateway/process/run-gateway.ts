@@ -31,7 +31,7 @@ export interface RunGatewayOptions {
   readonly socket: string | undefined;
   readonly signal: AbortSignal;
   readonly onReady: (address: GatewayAddress) => void;
-  /** Called if the gateway uses TLS. `reload` reads a supplied certificate again. */
+  /** Called if the gateway uses TLS. `reload` reads a supplied certificate and the password again. */
   readonly onReloadable: (reload: () => void) => void;
   readonly onWarning: (text: string) => void;
 }
@@ -52,7 +52,7 @@ export async function runGateway(
   try {
     const client = await connectToCluster(location);
     const server = new GatewayServer({ ...settings, client, cluster: directory, logger });
-    if (settings.network?.tls !== undefined) options.onReloadable(() => server.reloadCertificate());
+    if (settings.network?.tls !== undefined) options.onReloadable(() => server.reloadSecrets());
     if (cluster === undefined) await serveSocket(server, options);
     else
       await serveDirectory({
