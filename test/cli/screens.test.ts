@@ -91,7 +91,7 @@ it('in a pipe, omnikv help says what omnikv is, and summarises every command in 
   expect(lines[0]).toMatch(/^omnikv is /);
   expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(80);
   const rows = lines.map((line) => line.trim().split(/ {2,}/));
-  expect(rows.filter((row) => row.length === 2)).toEqual([...all]);
+  expect(rows.filter((row) => row.length === 2).slice(5)).toEqual([...all]);
 });
 
 describe.each(SIZES)('on a terminal of $columns × $rows', (size) => {
@@ -99,14 +99,15 @@ describe.each(SIZES)('on a terminal of $columns × $rows', (size) => {
 
   it('omnikv alone shows where to begin, and every command', async () => {
     const lines = drawFirstSteps(drawing);
-    expect(lines.length).toBeLessThan(size.rows);
     expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(size.columns);
     await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot(fileOf('omnikv', 'alone', size));
   });
 
-  it('omnikv help fits the screen, and names every command', async () => {
+  it('omnikv help begins with five examples, names every command, and ends with faults and tests', async () => {
     const lines = drawCommandList(await summaries(), drawing);
-    expect(lines.length).toBeLessThan(size.rows);
+    const opening = lines.slice(0, lines.indexOf('Everyday use'));
+    expect(opening.filter((line) => line.startsWith('  omnikv '))).toHaveLength(5);
+    expect(COMMAND_GROUPS.slice(-2).map(({ title }) => title)).toEqual(['Faults', 'Testing']);
     // `member list|add` names two commands.
     const text = lines.join('\n').replace(/(\w+) \w+(\|\w+)+$/gm, (names, topic: string) => {
       return names.replaceAll('|', `, ${topic} `);

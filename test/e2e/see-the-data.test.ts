@@ -67,6 +67,12 @@ it('get --db reports a missing key as get does, and rejects what it cannot do', 
   expect(await statusOf('--db', '3', '--consistency', 'local')).toBe(64);
 });
 
+it('get on a collection advises only the command that reads it', async () => {
+  const { status, stderr } = await cluster.run(['get', 'million']);
+  expect(status).toBe(64);
+  expect(stderr).toMatch(/holds a Redis list\n +try: omnikv .*get million --db 0\n$/);
+});
+
 it('scan lists collections and other databases only with --db', async () => {
   expect(await linesOf('scan', '--keys')).toEqual(['café']);
   expect(await linesOf('scan', '--keys', '--db', '0')).toEqual(['million', 'café']);

@@ -1,6 +1,7 @@
 import type { Client, VersionedValue } from '../../core/runtime/client/index.js';
 import { errorIdOf, OmnikvError } from '../../core/base/errors.js';
 import { formatDuration } from '../../core/base/text.js';
+import { checkKey } from '../../core/logic/kv/model/validate.js';
 import type { ValueWithTtl } from '../../core/logic/wire/client-messages.js';
 import { renderTable } from '../terminal/output.js';
 import { valueToLine, versionedToJson } from '../terminal/render-value.js';
@@ -40,7 +41,11 @@ export const GET = defineVerb({
   }),
   run: async (client, request, { deadlineMs }) => {
     const { key, fallback, showsMeta } = request;
-    const found = await (showsMeta ? readWithTtl : read)(client, request, deadlineMs);
+    const found = await (showsMeta ? readWithTtl : read)(client, request, deadlineMs).catch(
+      (error: unknown) => {
+        throw withTypeAdvice(error, request);
+      },
+    );
     if (found !== undefined) return showsMeta ? metaAnswer(found) : valueAnswer(found);
     if (fallback !== undefined)
       return { json: { value: null, default: fallback }, print: (output) => output.line(fallback) };
@@ -53,6 +58,16 @@ export const GET = defineVerb({
     });
   },
 });
+
+/** A node rejects a valid name only if the key has another type, which --db can read. */
+function withTypeAdvice(error: unknown, { key, showsMeta }: GetRequest): unknown {
+  if (!(error instanceof OmnikvError) || error.code !== 'OMNIKV_INVALID_KEY') return error;
+  const suggestion =
+    checkKey(key) === undefined
+      ? keyCommand('get', [key], ['--db', '0', ...(showsMeta ? ['--meta'] : [])])
+      : 'Use a key of 1 to 1024 bytes.';
+  return new OmnikvError(error.code, error.message, { suggestions: [suggestion], cause: error });
+}
 
 type Found = VersionedValue & Partial<Pick<ValueWithTtl, 'ttlMs'>>;
 

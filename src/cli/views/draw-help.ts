@@ -1,5 +1,5 @@
 /**
- * Draws the output of `omnikv` without arguments and of `omnikv help`: the first steps, and all
+ * Draws the output of `omnikv` without arguments and of `omnikv help`: five examples, and all
  * commands by group.
  */
 
@@ -12,13 +12,12 @@ const ABOUT =
   'It also serves Redis clients, and a failover loses no data.';
 
 /** Listed in the order in which a new user would type them. */
-const FIRST_COMMANDS: readonly (readonly [line: string, meaning: string])[] = [
-  ['omnikv start', 'in an empty directory: a cluster of three nodes'],
+const EXAMPLES: readonly (readonly [line: string, meaning: string])[] = [
+  ['omnikv start --redis 6379', 'run three nodes here, and serve Redis clients'],
   ['omnikv put name alice', 'store a value'],
-  ['omnikv crash leader', 'kill the node that leads'],
-  ['omnikv get name', 'the value is still there'],
-  ['omnikv status', 'who leads now, and what is wrong'],
-  ['omnikv recover', 'bring the node back'],
+  ['omnikv get name', 'read it'],
+  ['omnikv status', 'see who leads, and what is wrong'],
+  ['omnikv dashboard', 'see the queues, keys and nodes in a browser'],
 ];
 
 const MORE_HELP = 'omnikv COMMAND --help has the details; omnikv help | less summarises them all.';
@@ -27,12 +26,9 @@ type HelpDrawing = Pick<Drawing, 'paint' | 'columns' | 'rows'>;
 
 export function drawFirstSteps({ paint, columns }: Omit<HelpDrawing, 'rows'>): string[] {
   return [
-    ...wrapText(ABOUT, columns),
-    paint('Try', 'bold'),
-    ...indented(renderTable(FIRST_COMMANDS)),
-    '',
+    ...drawOpening({ paint, columns }),
     paint('All commands', 'bold'),
-    ...drawNames(COMMAND_GROUPS),
+    ...drawNames(COMMAND_GROUPS, columns),
     MORE_HELP,
   ];
 }
@@ -53,24 +49,40 @@ export function drawCommandList(
       '',
     ]);
   };
-  const about = wrapText(ABOUT, columns);
+  const opening = drawOpening({ paint, columns });
   const whole = [
-    ...about,
-    '',
+    ...opening,
     ...drawSummaries(COMMAND_GROUPS),
     'omnikv COMMAND --help has the details; omnikv explain WORD defines a term.',
   ];
   if (whole.length < rows) return whole;
   return [
-    ...about,
+    ...opening,
     ...drawSummaries(COMMAND_GROUPS.slice(0, 1)),
-    ...drawNames(COMMAND_GROUPS.slice(1)),
+    ...drawNames(COMMAND_GROUPS.slice(1), columns),
     MORE_HELP,
   ];
 }
 
-function drawNames(groups: readonly CommandGroup[]): string[] {
-  return indented(renderTable(groups.map(({ title, commands }) => [title, namesOf(commands)])));
+function drawOpening({ paint, columns }: Omit<HelpDrawing, 'rows'>): string[] {
+  return [
+    ...wrapText(ABOUT, columns),
+    paint('Examples', 'bold'),
+    ...indented(renderTable(EXAMPLES)),
+    '',
+  ];
+}
+
+function drawNames(groups: readonly CommandGroup[], columns: number): string[] {
+  const width = Math.max(...groups.map(({ title }) => title.length));
+  return groups.flatMap(({ title, commands }) => {
+    const label = `  ${title.padEnd(width)}  `;
+    // A line breaks only between commands, and a name such as `access list` has a space of its own.
+    const names = namesOf(commands).replaceAll(/(?<!,) /g, '_');
+    return wrapText(names, columns - label.length).map(
+      (line, at) => (at === 0 ? label : ' '.repeat(label.length)) + line.replaceAll('_', ' '),
+    );
+  });
 }
 
 /** The commands of a single topic are listed as `member list|add`, so that they fit one line. */

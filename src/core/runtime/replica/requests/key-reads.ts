@@ -24,9 +24,10 @@ const TYPE_NAMES: Partial<Record<string, string>> = {
 };
 
 /** The response to a read or write of a Redis collection or large string. All releases know its error id. */
-export function rejectWrongType({ key, type }: WrongType): ServerReplyBody {
+export function rejectWrongType({ key, type }: WrongType, isRead = false): ServerReplyBody {
   const name = TYPE_NAMES[type] ?? type;
-  const message = `key ${JSON.stringify(key)} holds a Redis ${name}; read it with "get --db 0" or a Redis client, or delete it`;
+  const remedy = isRead ? '' : '; use a Redis client, or delete the key first';
+  const message = `key ${JSON.stringify(key)} holds a Redis ${name}${remedy}`;
   return { kind: 'refused', code: 'OMNIKV_INVALID_KEY', message, leader: 0 };
 }
 
@@ -35,7 +36,7 @@ export function readOne({ store, appliedIdx }: StateMachine, key: string): Serve
   const wrongType = found === undefined ? store.wrongTypeOf(key) : undefined;
   return wrongType === undefined
     ? { kind: 'value', found, appliedIdx }
-    : rejectWrongType(wrongType);
+    : rejectWrongType(wrongType, true);
 }
 
 export function readMany(
@@ -48,7 +49,7 @@ export function readMany(
   for (const key of keys) {
     const stored = stateMachine.store.get(key);
     const wrongType = stored === undefined ? stateMachine.store.wrongTypeOf(key) : undefined;
-    if (wrongType !== undefined) return rejectWrongType(wrongType);
+    if (wrongType !== undefined) return rejectWrongType(wrongType, true);
     const value = omitsValues || stored === undefined ? NO_VALUE : stored.value;
     sizeBytes += valueSizeBytes(value);
     if (sizeBytes > MAX_READ_BYTES) {
