@@ -63,7 +63,7 @@ const MODULES = {
   survey:    { imports: ['redis-commands/batch', 'redis-transfer'] },
   formats:   { imports: ['files', 'kv/model', 'kv/redis/(libraries|native-keys)', 'rdb', 'redis-transfer/(key-piece|piece-edits)'], node: ['buffer', 'stream', 'util', 'v8'], packages: ['@streamparser/json', 'csv-parse', 'zod'] },
   backup:    { imports: ['certificates', 'client', 'cluster', 'config/(backups-file|cluster-layout|network-config)', 'files', 'formats', 'kv', 'object-store', 'platform', 'storage', 'redis-transfer/piece-edits', 'wire', BALLOT], types: ['config', 'redis-transfer'], node: ['crypto', 'path', 'timers'] },
-  import:    { imports: ['backup', 'client', 'files', 'kv', 'redis-commands', 'redis-transfer', 'wire'], types: ['formats', 'object-store'], node: ['crypto', 'timers', 'v8'], packages: ['zod'] },
+  import:    { imports: ['backup', 'client', 'files', 'kv', 'redis-commands', 'redis-transfer', 'wire', REAL_TIME], types: ['formats', 'object-store', PORTS], node: ['crypto', 'timers', 'v8'], packages: ['zod'] },
   archive:   { imports: ['backup', 'client/archive-calls', 'cluster/directory', 'files', 'kv', 'object-store', 'storage/format', 'wire'], types: ['client'], node: ['crypto', 'events', 'fs', 'os', 'path', 'stream', 'timers', 'zlib'], packages: ['proper-lockfile'] },
   'redis-gateway': { imports: ['server/monitor/(exposition|gateway-health)', 'kv/digest', 'certificates', 'redis-commands', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
   'gateway-simulator': { imports: ['client', 'kv', 'redis-commands/batch', 'redis-gateway/(gateway|model)', 'simulator'], types: ['redis-commands/model', 'redis-gateway', 'wire'], node: ['stream', 'timers'] },

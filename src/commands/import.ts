@@ -6,61 +6,46 @@
  */
 
 import { string as stringArgument } from '@oclif/core/args';
-import { boolean, option, string } from '@oclif/core/flags';
+import { boolean } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
+import {
+  contentFlags,
+  dryRunFlag,
+  givenFlags,
+  redisUrlFlags,
+  replacementFlags,
+  skipFlag,
+} from '../cli/base/import-flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
-import { momentFlags } from '../cli/base/moment-flags.js';
+import { usageError } from '../cli/base/to-omnikv-error.js';
 import { BatchCommand, batchFlags, type BatchFlags } from '../cli/operations/batch-command.js';
 import { parseImportLine, ReplacedByLines } from '../cli/operations/import-lines.js';
 import { openSource, type SourceContext } from '../cli/operations/import-sources.js';
 import {
-  checkReplaceFlags,
-  rehearseReplace,
-  replaceFlags,
-  ReplaceRun,
-} from '../cli/operations/replace-run.js';
+  checkSelection,
+  rehearseReplacement,
+  runReplacement,
+  selectFrom,
+} from '../cli/operations/replace-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import type { JsonObject } from '../cli/terminal/output.js';
-import { progressBar } from '../cli/terminal/progress-bar.js';
+import { runMeasuredStep } from '../cli/terminal/progress.js';
 import { listKeys, repeatAdvice } from '../cli/views/render-import.js';
 import type { Client } from '../core/runtime/client/index.js';
-import { EXIT, OmnikvError, reasonOf } from '../core/base/errors.js';
+import { EXIT, OmnikvError } from '../core/base/errors.js';
 import { Input } from '../core/tools/files/index.js';
-import { IMPORT_FORMATS, QUOTINGS } from '../core/tools/formats/index.js';
 import {
-  compareLibraries,
   describeLibraries,
-  storeLibraries,
-  findCollections,
-  findExisting,
-  findExtra,
-  PlainImport,
+  importKeys,
   type ImportData,
+  type ImportEvent,
+  type ImportOutcome,
   type KeyTally,
 } from '../core/tools/import/index.js';
-import {
-  clusterExchange,
-  lacksRedisReads,
-  RejectionError,
-} from '../core/tools/redis-transfer/index.js';
-
-/** The errors with which a working cluster rejects function libraries. */
-const REJECTIONS = ['OMNIKV_UPGRADE_PENDING', 'OMNIKV_NOT_ALLOWED', 'OMNIKV_OPERATIONS_FAILED'];
-const PROGRESS_MS = 100;
-const FORMATS = [...IMPORT_FORMATS, 'rdb'] as const;
 
 type ImportFlags = InferredFlags<typeof Import.flags> & BatchFlags;
 
-/** A tally is undefined if the cluster was not asked, or did not tell. */
-interface Comparison {
-  /** The keys of the source that the cluster had. */
-  readonly existing?: KeyTally | undefined;
-  /** The keys that only the cluster has. */
-  readonly extra?: KeyTally | undefined;
-}
-
-interface Outcome extends Comparison {
-  readonly imported: number;
+interface Outcome extends ImportOutcome {
   readonly error?: OmnikvError | undefined;
 }
 
@@ -87,35 +72,14 @@ export default class Import extends BatchCommand {
     }),
   };
   static override flags = {
-    format: option({ options: FORMATS })({
-      description: `one of ${FORMATS.join(', ')} (detected)`,
-      helpValue: 'NAME',
-    }),
-    prefix: string({ description: 'put this before every key', helpValue: 'TEXT' }),
-    'dry-run': boolean({ description: 'validate, count and compare, but write nothing' }),
+    ...dryRunFlag(),
     'keep-existing': boolean({ description: 'add only the keys that the cluster lacks' }),
-    ...replaceFlags(),
-    encoding: string({ description: 'such as windows-1252 (UTF-8 or UTF-16)', helpValue: 'NAME' }),
-    delimiter: string({ description: 'the separator of a table (detected)', helpValue: 'CHAR' }),
-    quoting: option({ options: QUOTINGS })({
-      description: 'how a table is quoted: double, backslash or none (detected)',
-      helpValue: 'NAME',
-    }),
-    header: boolean({ description: 'whether a table has a header row (detected)', allowNo: true }),
-    'key-column': string({ description: 'the column or field with the keys', helpValue: 'NAME' }),
-    'value-column': string({
-      description: 'the column or field with the values',
-      helpValue: 'NAME',
-    }),
-    'password-file': string({
-      description: 'a file with the password of the Redis (REDISCLI_AUTH)',
-      helpValue: 'FILE',
-    }),
-    'redis-ca': string({ description: 'the authority to trust for rediss://', helpValue: 'FILE' }),
-    'skip-unsupported': boolean({ description: 'copy a Redis without what cannot be copied' }),
-    ...momentFlags(),
+    replace: boolean({ description: "make the selected keys equal to the source's, in one step" }),
+    ...replacementFlags(),
+    ...contentFlags(),
+    ...redisUrlFlags(),
+    ...skipFlag(),
     ...keyFileFlag(),
-    'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the backup' }),
     ...batchFlags('import'),
   };
 
@@ -133,7 +97,6 @@ export default class Import extends BatchCommand {
         if (!flags['dry-run']) this.reachCluster(flags);
       },
       askTerminalFor: (what) => this.askTerminalFor(what),
-      withProgress: (label, share, work) => this.#withProgress(label, share, work),
     };
     if (flags.replace) {
       this.output.success(await this.#replace(path, flags, context));
@@ -151,34 +114,27 @@ export default class Import extends BatchCommand {
 
   async #replace(source: string, flags: ImportFlags, context: SourceContext): Promise<JsonObject> {
     const { argv, output, interruption } = this;
-    const withSource = async (use: (data: ImportData) => Promise<JsonObject>) => {
+    const open = async (): Promise<ImportData> => {
       const data = (await openSource(source, context)) as ImportData;
-      try {
-        if (data.obstacleCount > 0 && !flags['skip-unsupported']) throw cannotCopy(data);
-        return await use(data);
-      } finally {
-        data.close();
-      }
+      if (data.obstacleCount === 0 || flags['skip-unsupported'])
+        return selectFrom(data, flags, output);
+      data.close();
+      throw cannotCopy(data);
     };
     const connect = (): Promise<Client> => this.openClient(flags);
     if (flags['dry-run'])
-      return await withSource((data) => rehearseReplace(data, flags, output, connect));
+      return await rehearseReplacement(await open(), { flags, output }, connect);
     const cluster = this.reachCluster(flags);
     const client = await connect();
-    try {
-      return await new ReplaceRun({
-        ...context,
-        source,
-        argv,
-        flags,
-        cluster,
-        client,
-        interruption,
-      }).run(withSource);
-    } finally {
-      interruption.end();
-      client.close();
-    }
+    const command = { name: 'import', argv, source, flags, key: context.key } as const;
+    return await runReplacement({
+      ...command,
+      cluster,
+      client,
+      output,
+      interruption,
+      open,
+    }).finally(() => client.close());
   }
 
   async #import(data: ImportData, flags: ImportFlags): Promise<void> {
@@ -189,112 +145,75 @@ export default class Import extends BatchCommand {
   }
 
   async #rehearse(data: ImportData, flags: ImportFlags): Promise<Outcome> {
-    let client: Client | undefined;
     try {
-      client = await this.openClient(flags);
-      await this.#copyLibraries(client, data, flags);
-      return { imported: 0, ...(await this.#compare(client, data, flags)) };
+      const outcome = await this.#copy(await this.openClient(flags), data, flags);
+      if (outcome.failure !== undefined) throw outcome.failure.cause;
+      return outcome;
     } catch (error) {
       if (!(error instanceof OmnikvError) || error.code === 'OMNIKV_ABORTED') throw error;
       this.output.note(`compared nothing with a cluster: ${error.message}`);
       return { imported: 0 };
-    } finally {
-      client?.close();
-    }
-  }
-
-  /** Names the keys that will be replaced before the first of them is. */
-  async #compare(client: Client, data: ImportData, flags: ImportFlags): Promise<Comparison> {
-    const { signal } = this.interruption;
-    const cluster = clusterExchange(client, { deadlineMs: flags.timeout, signal });
-    const attempt = (what: string, search: Promise<KeyTally>) =>
-      this.step('comparing', () => search).catch((error: unknown) => {
-        if (!(error instanceof RejectionError || lacksRedisReads(error))) throw error;
-        this.output.note(`cannot tell which keys ${what}: ${reasonOf(error)}`);
-        return undefined;
-      });
-    const existing = await attempt('exist already', findExisting(cluster, data.keys()));
-    if (existing !== undefined && existing.count > 0 && !flags['keep-existing']) {
-      const blocking = data.scope.isNativeOnly
-        ? await findCollections(cluster, data.keys())
-        : undefined;
-      if (blocking !== undefined && blocking.count > 0) {
-        const message = `a file without Redis types cannot replace ${listKeys(blocking, 'Redis collection')}`;
-        const suggestions = [
-          'Delete those keys with omnikv del, or add --prefix or --keep-existing.',
-        ];
-        if (!flags['dry-run'])
-          throw new OmnikvError('OMNIKV_INVALID_KEY', message, { suggestions });
-        this.output.warn(`the import would fail: ${message}`);
-      }
-      this.output.note(
-        `${flags['dry-run'] ? 'would replace' : 'replaces'} ${listKeys(existing, 'existing key')}`,
-      );
-    }
-    if (!data.isStore) return { existing };
-    return { existing, extra: await attempt('only the cluster has', findExtra(cluster, data)) };
-  }
-
-  /** --prefix puts a copy beside the live keys, so it must not replace the live code either. */
-  async #copyLibraries(
-    client: Client,
-    { libraries }: ImportData,
-    flags: ImportFlags,
-  ): Promise<void> {
-    const options = { deadlineMs: flags.timeout, signal: this.interruption.signal };
-    const keeps = flags['keep-existing'] || (flags.prefix ?? '') !== '';
-    try {
-      const { add, replace } = await compareLibraries(clusterExchange(client, options), {
-        libraries,
-      });
-      for (const [verb, list] of Object.entries({ add, [keeps ? 'keep' : 'replace']: replace })) {
-        const action = flags['dry-run'] ? `would ${verb}` : `${verb}s`;
-        if (list.length > 0) this.output.note(`${action} ${describeLibraries(list)}`);
-      }
-      if (flags['dry-run']) return;
-      await storeLibraries(client, { libraries: keeps ? add : [...add, ...replace] }, options);
-    } catch (error) {
-      const isRejected = error instanceof OmnikvError && REJECTIONS.includes(error.code);
-      if (!isRejected || !flags['skip-unsupported']) throw error;
-      this.output.warn(`cannot copy ${describeLibraries(libraries)}: ${error.message}`);
     }
   }
 
   async #store(data: ImportData, flags: ImportFlags): Promise<Outcome> {
     const client = await this.openClient(flags);
     const { interruption } = this;
-    const { timeout: deadlineMs, concurrency, 'keep-existing': keepsExisting } = flags;
-    const copy = new PlainImport(client, {
-      deadlineMs,
-      concurrency,
-      keepsExisting,
-      signal: interruption.signal,
-    });
-    let hasBegun = false;
     interruption.begin();
-    try {
-      const { existing, extra } = await this.#compare(client, data, flags);
-      await this.#copyLibraries(client, data, flags);
-      hasBegun = true;
-      await this.#withProgress('importing', () => copy.doneWork / data.work, copy.store(data));
-      const warning = await data.changeWarning();
-      if (warning !== undefined) this.output.warn(warning);
-      return { imported: copy.keyCount, existing: keepsExisting ? copy.kept : existing, extra };
-    } catch (cause) {
-      const imported = copy.keyCount;
-      const done = `${imported} of ${counted(data.keyCount, 'key')} imported`;
-      const advice = hasBegun ? [repeatAdvice(keepsExisting)] : [];
-      const isOwn = cause instanceof OmnikvError;
-      if (interruption.isInterrupted && !(isOwn && cause.exit === EXIT.unknownOutcome)) {
-        return { imported, error: interruption.error(done, advice) };
-      }
-      if (!isOwn) throw cause;
-      const details = { suggestions: [...cause.suggestions, ...advice], cause };
-      return { imported, error: new OmnikvError(cause.code, `${done}: ${cause.message}`, details) };
-    } finally {
-      interruption.end();
-      client.close();
+    const outcome = await this.#copy(client, data, flags).finally(() => interruption.end());
+    if (outcome.failure === undefined) return outcome;
+    const { imported } = outcome;
+    const { cause, hasBegun } = outcome.failure;
+    const done = `${imported} of ${counted(data.keyCount, 'key')} imported`;
+    const advice = hasBegun ? [repeatAdvice(flags['keep-existing'])] : [];
+    const isOwn = cause instanceof OmnikvError;
+    if (interruption.isInterrupted && !(isOwn && cause.exit === EXIT.unknownOutcome)) {
+      return { imported, error: interruption.error(done, advice) };
     }
+    if (!isOwn) throw cause;
+    const details = { suggestions: [...cause.suggestions, ...advice], cause };
+    return { imported, error: new OmnikvError(cause.code, `${done}: ${cause.message}`, details) };
+  }
+
+  /** Closes the client. */
+  async #copy(client: Client, data: ImportData, flags: ImportFlags): Promise<ImportOutcome> {
+    const { warning, ...outcome } = await importKeys(client, data, {
+      deadlineMs: flags.timeout,
+      concurrency: flags.concurrency,
+      keepsExisting: flags['keep-existing'],
+      isDryRun: flags['dry-run'],
+      skipsUnsupported: flags['skip-unsupported'],
+      signal: this.interruption.signal,
+      onExisting: (existing, collections) => this.#noteExisting(existing, collections, flags),
+      step: (label, work, share) => runMeasuredStep(this.output, label, work, share),
+      report: (event) => this.#noteEvent(event, data, flags),
+    }).finally(() => client.close());
+    if (warning !== undefined) this.output.warn(warning);
+    return outcome;
+  }
+
+  #noteExisting(existing: KeyTally, collections: KeyTally | undefined, flags: ImportFlags): void {
+    if (collections !== undefined && collections.count > 0) {
+      const message = `a file without Redis types cannot replace ${listKeys(collections, 'Redis collection')}`;
+      const suggestions = [
+        'Delete those keys with omnikv del, or add --prefix or --keep-existing.',
+      ];
+      if (!flags['dry-run']) throw new OmnikvError('OMNIKV_INVALID_KEY', message, { suggestions });
+      this.output.warn(`the import would fail: ${message}`);
+    }
+    this.output.note(
+      `${flags['dry-run'] ? 'would replace' : 'replaces'} ${listKeys(existing, 'existing key')}`,
+    );
+  }
+
+  #noteEvent(event: ImportEvent, data: ImportData, flags: ImportFlags): void {
+    if (event.kind === 'notCompared') {
+      const what = event.keys === 'existing' ? 'exist already' : 'only the cluster has';
+      this.output.note(`cannot tell which keys ${what}: ${event.reason}`);
+    } else if (event.kind === 'libraries') {
+      const action = flags['dry-run'] ? `would ${event.action}` : `${event.action}s`;
+      this.output.note(`${action} ${describeLibraries(event.libraries)}`);
+    } else this.output.warn(`cannot copy ${describeLibraries(data.libraries)}: ${event.reason}`);
   }
 
   #report(
@@ -329,21 +248,15 @@ export default class Import extends BatchCommand {
     };
     this.conclude({ format, keys, imported, ...counts, dryRun }, error);
   }
+}
 
-  /** `share` is how much is done, from 0 to 1, or undefined if the total is not known. */
-  async #withProgress<Result>(
-    label: string,
-    share: () => number | undefined,
-    work: Promise<Result>,
-  ): Promise<Result> {
-    return await this.step(label, async (tell) => {
-      const timer = setInterval(() => {
-        const done = share();
-        if (done !== undefined) tell(progressBar(done, this.output.isStderrTerminal));
-      }, PROGRESS_MS);
-      return await work.finally(() => clearInterval(timer));
-    });
-  }
+function checkReplaceFlags(flags: ImportFlags): void {
+  if (!flags.replace) {
+    const [given] = givenFlags(flags, replacementFlags());
+    if (given !== undefined) throw usageError('import', `--${given[0]} is only for --replace`);
+  } else if (flags['keep-existing'])
+    throw usageError('import', '--replace and --keep-existing exclude each other');
+  else checkSelection('import', flags);
 }
 
 function cannotCopy({ format, obstacleCount, isDamaged }: ImportData): OmnikvError {

@@ -1,27 +1,28 @@
-/** omnikv replaced: lets any admin finish what an interrupted `import --replace` has left. */
+/** omnikv replaced: lets any admin finish what an interrupted `undo` or `import --replace` has left. */
 
 import { boolean } from '@oclif/core/flags';
 import { timeoutFlag } from '../cli/base/flags.js';
+import { saveFlags } from '../cli/base/import-flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
-import { describeScope } from '../cli/operations/replace-run.js';
-import { saveFlag, saveReplaced } from '../cli/operations/save-replaced.js';
+import { saveOptionsOf } from '../cli/operations/save-replaced.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
+import { describeScope } from '../cli/views/render-replacement.js';
 import { OmnikvError } from '../core/base/errors.js';
-import { ReplacementClient, type Replacement } from '../core/tools/import/index.js';
+import { ReplacementClient, saveAndDrop, type Replacement } from '../core/tools/import/index.js';
 
 export default class Replaced extends StoreCommand {
-  static override summary = 'Save or discard the keys that an import replaced.';
+  static override summary = 'Save or discard the keys that an undo or an import replaced.';
   static override description =
-    'omnikv import --replace saves the keys that it replaces. If it is interrupted before that, the ' +
-    'cluster holds them in memory until an admin saves or discards them. Without a flag, this ' +
-    'command says whether there are any. --discard also cancels an import that is still staging.';
+    'omnikv undo and import --replace save the keys that they replace. If one is interrupted before that, the ' +
+    'cluster holds the keys in memory until an admin saves or discards them. Without a flag, this ' +
+    'command says whether there are any. --discard also cancels a replacement that is still staging.';
   static override examples = [
     '<%= config.bin %> replaced',
     '<%= config.bin %> replaced --discard --yes',
   ];
   static override flags = {
-    save: saveFlag(),
+    ...saveFlags(),
     ...keyFileFlag(),
     discard: boolean({ description: 'drop the keys without saving them' }),
     yes: boolean({ description: 'yes, discard them' }),
@@ -43,11 +44,8 @@ export default class Replaced extends StoreCommand {
       if (flags.save !== undefined) {
         if (current?.phase !== 'exchanged') throw nothingToSave(current);
         const cluster = this.reachCluster(flags);
-        interruption.begin();
-        const { signal } = interruption;
-        output.success(
-          await saveReplaced(current.id, { flags, key, cluster, replacements, output, signal }),
-        );
+        const options = saveOptionsOf({ flags, key, cluster, output, interruption });
+        output.success({ ...(await saveAndDrop(replacements, current.id, options)) });
       } else if (flags.discard && current !== undefined) {
         const remaining = await replacements.end(current.id, current.phase);
         if (remaining?.id === current.id)
@@ -74,14 +72,14 @@ function describe(current: Replacement | undefined): string {
   if (current === undefined) return 'the cluster holds no replaced keys';
   const scope = describeScope(current.selection);
   return current.phase === 'staging'
-    ? `an import is preparing to replace ${scope}, and has changed nothing yet`
-    : `an import has replaced ${scope}, and the cluster still holds the previous ones`;
+    ? `an undo or import is preparing to replace ${scope}, and has changed nothing yet`
+    : `an undo or import has replaced ${scope}, and the cluster still holds the previous ones`;
 }
 
 function nothingToSave(current: Replacement | undefined): OmnikvError {
   return new OmnikvError('OMNIKV_KEY_NOT_FOUND', `nothing was saved: ${describe(current)}`, {
     suggestions: [
-      'An import that has finished has saved them itself, by default as replaced-*.omnikv.',
+      'An undo or import that has finished has saved them itself, by default as replaced-*.omnikv.',
     ],
   });
 }

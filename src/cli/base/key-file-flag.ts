@@ -17,6 +17,10 @@ export function keyFileFlag() {
 export async function keyOf(flags: KeyFileFlags): Promise<EncryptionKey | undefined> {
   const path = flags['key-file'];
   // An unset variable in a script must not turn encryption off.
-  if (path === '') throw new OmnikvError('OMNIKV_USAGE', '--key-file is empty');
+  if (path === '')
+    throw new OmnikvError(
+      'OMNIKV_USAGE',
+      '--key-file needs the name of a file, but its value is empty',
+    );
   return path === undefined ? undefined : await readKeyFile(path);
 }

@@ -10,45 +10,34 @@ import {
   openSeekable,
   rejectOtherKind,
 } from '../../core/tools/files/index.js';
+import { detectFormat, importError, stageImport } from '../../core/tools/formats/index.js';
 import {
-  detectFormat,
-  importError,
-  stageImport,
-  type IMPORT_FORMATS,
-  type QUOTINGS,
-} from '../../core/tools/formats/index.js';
-import {
+  checkStore,
   dataOfText,
   StateKeys,
-  survey,
   withSavedSelection,
   type ImportData,
 } from '../../core/tools/import/index.js';
 import { isBucketUrl, openInput, type EncryptionKey } from '../../core/tools/object-store/index.js';
 import { isUrl, RdbSource, type ImportSource } from '../../core/tools/redis-transfer/index.js';
 import { printable } from '../../core/base/text.js';
-import { momentOf, type MomentFlags } from '../base/moment-flags.js';
+import {
+  contentFlags,
+  givenFlags,
+  redisUrlFlags,
+  skipFlag,
+  stateFlags,
+  textFlags,
+  type SourceFlags,
+} from '../base/import-flags.js';
+import { momentFlags, momentOf } from '../base/moment-flags.js';
 import { usageError } from '../base/to-omnikv-error.js';
 import type { Output } from '../terminal/output.js';
+import { runMeasuredStep } from '../terminal/progress.js';
 import { noteAgeing } from '../views/render-ageing.js';
 import { noteMoment } from '../views/render-archive.js';
 import { isOperation, recordsOfLine } from './import-lines.js';
 import { openServerSource } from './redis-server-source.js';
-
-export interface SourceFlags extends MomentFlags {
-  readonly format: (typeof IMPORT_FORMATS)[number] | 'rdb' | undefined;
-  readonly prefix: string | undefined;
-  readonly 'dry-run': boolean | undefined;
-  readonly encoding: string | undefined;
-  readonly delimiter: string | undefined;
-  readonly quoting: (typeof QUOTINGS)[number] | undefined;
-  readonly header: boolean | undefined;
-  readonly 'key-column': string | undefined;
-  readonly 'value-column': string | undefined;
-  readonly 'password-file': string | undefined;
-  readonly 'redis-ca': string | undefined;
-  readonly 'keep-deadlines': boolean | undefined;
-}
 
 export interface SourceContext {
   readonly flags: SourceFlags;
@@ -60,17 +49,12 @@ export interface SourceContext {
   /** Is called when the flags have been checked, before anything is read. */
   readonly onStart: () => void;
   readonly askTerminalFor: (what: string) => void;
-  /** `share` is how much is done, from 0 to 1, or undefined if the total is not known. */
-  readonly withProgress: <Result>(
-    label: string,
-    share: () => number | undefined,
-    work: Promise<Result>,
-  ) => Promise<Result>;
 }
 
-const TEXT_FLAGS = ['encoding', 'delimiter', 'quoting', 'header', 'key-column', 'value-column'];
-const URL_FLAGS = ['password-file', 'redis-ca'];
-const STATE_FLAGS = ['keep-deadlines'];
+/** What reading a whole store needs. */
+type StoreContext = Pick<SourceContext, 'flags' | 'output' | 'signal'>;
+
+const FILE_FLAGS = { format: contentFlags().format, ...textFlags() };
 const A_STATE = 'a backup or an archive';
 
 /** Returns an `Input` for a list of operations that is to run line by line. The caller closes the result. */
@@ -80,7 +64,7 @@ export async function openSource(
 ): Promise<ImportData | Input> {
   const { flags } = context;
   if (isUrl(path) && !isBucketUrl(path)) return await openUrl(path, context);
-  rejectFlags(flags, URL_FLAGS, 'a Redis URL');
+  rejectFlags(flags, redisUrlFlags(), 'a Redis URL');
   if (!/^[^"\r\n]+$/.test(flags.delimiter ?? ',')) {
     throw usageError('import', "--delimiter takes a separator, such as ';' or tab");
   }
@@ -109,16 +93,16 @@ export async function openSource(
 
 async function openUrl(url: string, context: SourceContext): Promise<ImportData> {
   const { flags, signal } = context;
-  rejectFlags(flags, ['format', ...TEXT_FLAGS], 'a file');
-  rejectFlags(flags, ['at', 'before', 'history'], 'an archive');
-  rejectFlags(flags, STATE_FLAGS, A_STATE);
+  rejectFlags(flags, FILE_FLAGS, 'a file');
+  rejectFlags(flags, momentFlags(), 'an archive');
+  rejectFlags(flags, stateFlags(), A_STATE);
   context.onStart();
   const options = {
     passwordFile: flags['password-file'],
     authorityFile: flags['redis-ca'],
     signal,
   };
-  return await surveyStore(await openServerSource(url, options), 'redis', context);
+  return await openStore(await openServerSource(url, options), 'redis', context);
 }
 
 async function openFile(input: Input, context: SourceContext): Promise<ImportData | Input> {
@@ -130,10 +114,10 @@ async function openFile(input: Input, context: SourceContext): Promise<ImportDat
     return await openState('backup', context, async () =>
       sourceOfBackup({ file: await openSeekable(input), name: nameOfInput(input.path) }),
     );
-  rejectFlags(flags, STATE_FLAGS, A_STATE);
+  rejectFlags(flags, stateFlags(), A_STATE);
   if (flags.format === 'rdb' || kind === 'redisDump') return await openRdb(input, context);
   await rejectOtherKind(input, 'export', 'OMNIKV_USAGE');
-  rejectFlags(flags, ['skip-unsupported'], 'a Redis URL or an RDB file');
+  rejectFlags(flags, skipFlag(), 'a Redis URL or an RDB file');
   const { prefix, encoding, quoting } = flags;
   const delimiter = ['tab', '\\t'].includes(flags.delimiter ?? '') ? '\t' : flags.delimiter;
   const format =
@@ -142,21 +126,23 @@ async function openFile(input: Input, context: SourceContext): Promise<ImportDat
     (isTyped ? 'operations' : await detectFormat(input, { encoding, isOperation }));
   if (format === 'operations' && context.mayStream && (prefix ?? encoding) === undefined)
     return input;
-  const staged = await context.withProgress(
+  const staged = await runMeasuredStep(
+    context.output,
     'validating',
+    () =>
+      stageImport(input, {
+        format,
+        isFormatNamed: flags.format !== undefined,
+        quoting,
+        prefix,
+        encoding,
+        delimiter,
+        hasHeader: flags.header,
+        keyColumn: flags['key-column'],
+        valueColumn: flags['value-column'],
+        readOperation: recordsOfLine,
+      }),
     () => (input.sizeBytes === undefined ? undefined : input.readBytes / input.sizeBytes),
-    stageImport(input, {
-      format,
-      isFormatNamed: flags.format !== undefined,
-      quoting,
-      prefix,
-      encoding,
-      delimiter,
-      hasHeader: flags.header,
-      keyColumn: flags['key-column'],
-      valueColumn: flags['value-column'],
-      readOperation: recordsOfLine,
-    }),
   );
   for (const note of staged.notes) context.output.note(printable(note));
   return dataOfText(staged, prefix ?? '');
@@ -165,34 +151,34 @@ async function openFile(input: Input, context: SourceContext): Promise<ImportDat
 async function openRdb(input: Input, context: SourceContext): Promise<ImportData> {
   const { flags } = context;
   const name = nameOfInput(input.path);
-  rejectFlags(flags, TEXT_FLAGS, 'a text file');
+  rejectFlags(flags, textFlags(), 'a text file');
   if (flags.format !== undefined && flags.format !== 'rdb') {
     throw usageError('import', `${name} is an RDB file: omit --format`);
   }
   await rejectOtherKind(input, 'redisDump', 'OMNIKV_USAGE');
-  return await surveyStore(new RdbSource(await openSeekable(input), name), 'rdb', context);
+  return await openStore(new RdbSource(await openSeekable(input), name), 'rdb', context);
 }
 
-async function openState(
+export async function openState(
   format: string,
-  context: SourceContext,
+  context: StoreContext,
   open: () => Promise<StateSource>,
 ): Promise<ImportData> {
   const { flags, output } = context;
-  rejectFlags(flags, ['format', ...TEXT_FLAGS], 'a text file');
+  rejectFlags(flags, FILE_FLAGS, 'a text file');
   const keys = new StateKeys(
     await open(),
     flags['keep-deadlines'] === true ? undefined : Date.now(),
   );
-  const data = await surveyStore(keys, format, context);
+  const data = await openStore(keys, format, context);
   noteAgeing(output, keys, 'will not be imported');
   return withSavedSelection(data, keys.notes);
 }
 
-function surveyStore(
+function openStore(
   source: ImportSource,
   format: string,
-  context: SourceContext,
+  context: StoreContext,
 ): Promise<ImportData> {
   const { flags, output, signal } = context;
   const note = (text: string): void => {
@@ -200,13 +186,16 @@ function surveyStore(
     output.note(text);
   };
   const options = { format, prefix: flags.prefix ?? '', isDryRun: flags['dry-run'], signal, note };
-  return context.withProgress('checking', () => source.checkedShare, survey(source, options));
+  return runMeasuredStep(
+    output,
+    'checking',
+    () => checkStore(source, options),
+    () => source.checkedShare,
+  );
 }
 
-/** `owner` is the kind of input that the flags apply to. */
-function rejectFlags(flags: object, names: readonly string[], owner: string): void {
-  const given = Object.entries(flags).find(
-    ([name, value]) => names.includes(name) && value !== undefined,
-  );
+/** `owner` is the kind of input that the group of flags applies to. */
+function rejectFlags(flags: object, group: object, owner: string): void {
+  const [given] = givenFlags(flags, group);
   if (given !== undefined) throw usageError('import', `--${given[0]} is only for ${owner}`);
 }

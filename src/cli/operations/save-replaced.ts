@@ -3,47 +3,48 @@
 import { statSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
 
-import { string } from '@oclif/core/flags';
-import { OmnikvError, reasonOf } from '../../core/base/errors.js';
+import { OmnikvError } from '../../core/base/errors.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../core/base/limits.js';
 import { commandLine, printable } from '../../core/base/text.js';
 import type { ClusterLocation } from '../../core/management/cluster/directory/find-cluster.js';
 import { openNewSnapshot, saveBackup } from '../../core/tools/backup/index.js';
 import { syncDirectoryIfPossible } from '../../core/tools/files/synced-file.js';
-import {
-  countSavedKeys,
-  replacedKeysIn,
-  type ReplacementClient,
-} from '../../core/tools/import/index.js';
+import { countSavedKeys, replacedKeysIn, type SaveOptions } from '../../core/tools/import/index.js';
 import {
   checkNewFile,
   isBucketUrl,
   resolveLocation,
   type EncryptionKey,
 } from '../../core/tools/object-store/index.js';
+import { warnIfGitWouldAdd } from '../base/git-warning.js';
+import type { SaveFlags } from '../base/import-flags.js';
 import type { KeyFileFlags } from '../base/key-file-flag.js';
 import { counted } from '../terminal/counted.js';
+import type { Interruption } from '../terminal/interruption.js';
 import type { Output } from '../terminal/output.js';
 import { runStep } from '../terminal/progress.js';
 
 export interface SaveContext {
-  readonly flags: KeyFileFlags & { readonly save: string | undefined; readonly timeout: number };
+  readonly flags: KeyFileFlags & SaveFlags & { readonly timeout: number };
   readonly key: EncryptionKey | undefined;
   readonly cluster: ClusterLocation;
-  readonly replacements: ReplacementClient;
   readonly output: Output;
-  readonly signal: AbortSignal;
+  readonly interruption: Interruption;
 }
 
-export function saveFlag(preset = '') {
-  const description = `a new file for the replaced keys, or a directory or bucket for one${preset}`;
-  return string({ description, helpValue: 'PLACE' });
+/** The JSON result. */
+interface Saved {
+  /** The number of keys. */
+  readonly saved: number;
+  readonly file: string;
 }
 
 /** A file in a directory or bucket is named after its replacement, so a repeat finds it again. */
 export function fileFor(id: string, place = '.'): string {
   if (place === '' || place === '-') {
-    throw new OmnikvError('OMNIKV_USAGE', '--save names a new file, a directory or a bucket');
+    const problem = place === '' ? 'is empty' : 'cannot be standard output';
+    const message = `--save ${problem}: name a new file, a directory or a bucket`;
+    throw new OmnikvError('OMNIKV_USAGE', message);
   }
   const location = resolveLocation(place);
   const isFolder =
@@ -53,18 +54,25 @@ export function fileFor(id: string, place = '.'): string {
   return isFolder ? `${location.replace(/\/$/, '')}/replaced-${id}.omnikv` : location;
 }
 
-/** The command that saves the replaced keys with the encryption that the user has asked for. */
-export function saveCommand(file: string, flags: KeyFileFlags): string {
-  return commandLine(['omnikv', 'replaced', '--save', file, ...keyFlagOf(flags)]);
+export function saveOptionsOf(context: SaveContext): SaveOptions<Saved> {
+  return {
+    save: (id) => saveReplaced(id, context),
+    // The advice keeps the encryption that the user has asked for.
+    saveAdvice: (saved) => {
+      const file = saved?.file ?? 'FILE';
+      return commandLine(['omnikv', 'replaced', '--save', file, ...keyFlagOf(context.flags)]);
+    },
+  };
 }
 
 function keyFlagOf(flags: KeyFileFlags): string[] {
   return flags['key-file'] === undefined ? [] : ['--key-file', flags['key-file']];
 }
 
-/** Drops the keys from the cluster only when the file is durable and verified. Returns the JSON result. */
-export async function saveReplaced(id: string, context: SaveContext) {
+/** Resolves when the file is durable and verified. */
+async function saveReplaced(id: string, context: SaveContext): Promise<Saved> {
   const { flags, output } = context;
+  context.interruption.begin();
   const file = fileFor(id, flags.save);
   const saved = await runStep(output, 'saving the replaced keys', () => write(file, id, context));
   if (context.key === undefined && file.endsWith('.age'))
@@ -74,18 +82,14 @@ export async function saveReplaced(id: string, context: SaveContext) {
     `to bring them back: ${commandLine(['omnikv', 'import', file, '--replace', ...keyFlagOf(flags)])}`,
     { isCommand: true },
   );
-  await context.replacements.end(id, 'exchanged').catch((cause: unknown) => {
-    const message = `the replaced keys are saved in ${file}, but the cluster may still hold them: ${reasonOf(cause)}`;
-    const suggestions = [saveCommand(file, flags)];
-    throw new OmnikvError('OMNIKV_PARTLY_DONE', message, { suggestions, cause });
-  });
+  if (!isBucketUrl(file)) await warnIfGitWouldAdd(output, file, "the cluster's data");
   return { saved, file };
 }
 
 async function write(
   file: string,
   id: string,
-  { flags, key, cluster, signal }: SaveContext,
+  { flags, key, cluster, interruption: { signal } }: SaveContext,
 ): Promise<number> {
   try {
     await checkNewFile(file, signal);

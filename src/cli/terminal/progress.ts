@@ -8,9 +8,11 @@
 
 import { formatDuration } from '../../core/base/text.js';
 import type { Output } from './output.js';
+import { progressBar } from './progress-bar.js';
 
 const SHOW_AFTER_MS = 500;
 const FRAME_MS = 80;
+const BAR_MS = 100;
 const FRAMES = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'] as const;
 const CLEAR_LINE = '\r\u001b[K';
 
@@ -33,6 +35,26 @@ export async function runStep<Result>(
     line.finish('✗');
     throw error;
   }
+}
+
+/** Adds a progress bar. `share` says how much is done, from 0 to 1, or undefined if that is not known. */
+export async function runMeasuredStep<Result>(
+  output: Output,
+  label: string,
+  work: () => Promise<Result>,
+  share?: () => number | undefined,
+): Promise<Result> {
+  return await runStep(output, label, async (tell) => {
+    const timer = setInterval(() => {
+      const done = share?.();
+      if (done !== undefined) tell(progressBar(done, output.isStderrTerminal));
+    }, BAR_MS);
+    try {
+      return await work();
+    } finally {
+      clearInterval(timer);
+    }
+  });
 }
 
 class StepLine {

@@ -2,7 +2,8 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 
-import { PlainImport, survey } from '../../../src/core/tools/import/index.js';
+import { checkStore } from '../../../src/core/tools/import/index.js';
+import { PlainImport } from '../../../src/core/tools/import/plain-import.js';
 import { writeRdb } from '../../../src/core/tools/formats/index.js';
 import { sealFile, type ListpackForm } from '../../../src/core/logic/rdb/index.js';
 import { parseAnswer } from '../../../src/core/tools/redis-transfer/exchange.js';
@@ -40,7 +41,7 @@ export function sourceOf(file: Buffer): RdbSource {
 export async function importFile(redis: LocalRedis, file: Buffer): Promise<string[]> {
   const notes: string[] = [];
   const { signal } = new AbortController();
-  const data = await survey(sourceOf(file), {
+  const data = await checkStore(sourceOf(file), {
     format: 'rdb',
     prefix: '',
     signal,

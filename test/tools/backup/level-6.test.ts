@@ -26,7 +26,7 @@ import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.j
 import { Input } from '../../../src/core/tools/files/index.js';
 import { lineOfLibrary, stageImport, writePieces } from '../../../src/core/tools/formats/index.js';
 import { countSavedKeys } from '../../../src/core/tools/import/replaced-file.js';
-import { parsePlan } from '../../../src/core/tools/import/replacement.js';
+import { parsePlan } from '../../../src/core/tools/import/replacement-client.js';
 import { encodeEffects } from '../../logic/kv/redis/redis-state.js';
 import { valueOf } from '../../logic/wire/frames.js';
 import { ROOT } from '../../style/sources.js';

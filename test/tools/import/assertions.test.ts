@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { AssertionCounter } from '../../../src/core/base/assert.js';
 import type { ImportData } from '../../../src/core/tools/import/import-data.js';
 import { KeyDraft } from '../../../src/core/tools/import/key-draft.js';
-import { ReplacementClient } from '../../../src/core/tools/import/replacement.js';
+import { ReplacementClient } from '../../../src/core/tools/import/replacement-client.js';
 import type { KeyPiece } from '../../../src/core/tools/redis-transfer/index.js';
 import { localClient } from '../redis-transfer/local-client.js';
 import { largeList, LocalImport } from './local-import.js';

@@ -129,7 +129,10 @@ export class ExchangeApplier {
     return !(typeof kept === 'object' && kept.type === 'set' && kept.has(key));
   }
 
-  /** The databases are fetched for each change, because the node reads their sums between steps. */
+  /**
+   * `writable` tells the store that its cached totals, such as the used bytes, are out of date. The node
+   * may read and cache them again between two steps, so each change must call it anew.
+   */
   #live(): Database {
     return this.#redis.writable(this.#effect.db);
   }

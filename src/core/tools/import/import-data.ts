@@ -66,7 +66,7 @@ export function placeOf(item: ImportItem): KeyPlace {
   return 'content' in item ? { db: item.db, key: item.key } : { db: 0, key: bytesOfText(item.key) };
 }
 
-/** About what the item takes in memory. */
+/** Estimates the memory that the item uses. */
 export function sizeOf(item: ImportItem): number {
   const valueBytes = 'content' in item ? bytesIn(item.content.value) : valueSizeBytes(item.value);
   return ITEM_BYTES + item.key.length + valueBytes;

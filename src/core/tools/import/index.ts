@@ -2,12 +2,20 @@
 
 export { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
 export { nameOfLibrary } from '../../logic/redis-commands/functions/library.js';
-export { findCollections, findExisting, findExtra, KeyTally } from './compare.js';
+export { checkStore } from './check-store.js';
+export { KeyTally } from './compare.js';
 export { dataOfText, type ImportData } from './import-data.js';
-export { compareLibraries, describeLibraries, storeLibraries } from './libraries.js';
-export { PlainImport } from './plain-import.js';
+export { importKeys, type ImportEvent, type ImportOutcome } from './import-keys.js';
+export { describeLibraries } from './libraries.js';
+export {
+  previewReplacement,
+  replaceKeys,
+  saveAndDrop,
+  type Preview,
+  type ReplaceStep,
+  type SaveOptions,
+} from './replace-keys.js';
 export { countSavedKeys, replacedKeysIn, withSavedSelection } from './replaced-file.js';
-export { newReplacementId, ReplacementClient, type Replacement } from './replacement.js';
+export { newReplacementId, ReplacementClient, type Replacement } from './replacement-client.js';
 export { narrow } from './selection.js';
 export { StateKeys } from './state-keys.js';
-export { survey } from './survey.js';

@@ -26,7 +26,7 @@ import { keyCountOf } from '../backup/take-backup.js';
 import type { EncryptionKey } from '../object-store/index.js';
 import { OWNERS_NOTE } from '../../logic/kv/redis/libraries.js';
 import type { ImportData } from './import-data.js';
-import { parsePlan } from './replacement.js';
+import { parsePlan } from './replacement-client.js';
 import { narrow } from './selection.js';
 
 interface ReplacedKeys {
@@ -65,7 +65,10 @@ export async function replacedKeysIn(
   writeEffect(effects, { kind: 'swap', db: REPLACEMENT_DATABASE, otherDb: SAVED_NOTES_DATABASE });
   apply(ownEffects(machine.appliedIdx, effects.finish()));
   if (recordOf(store.redis)?.id !== id) {
-    throw new OmnikvError('OMNIKV_CLUSTER_BUSY', 'another command has saved or discarded them');
+    throw new OmnikvError(
+      'OMNIKV_CLUSTER_BUSY',
+      'another command has already saved or discarded the replaced keys',
+    );
   }
   return { keyCount: store.keyCount + store.redis.keyCount, chunks: chunksOf(machine, clusterId) };
 }

@@ -79,7 +79,7 @@ export function transactionsOf(
   return transactions.filter((commands) => commands.length > 0);
 }
 
-/** About what the piece of a collection takes in the log. */
+/** Estimates the bytes that writing this piece of a collection adds to the log. Each effect repeats the key. */
 export function effectBytesOf({ key, content }: KeyPiece): number {
   return content.value.length * (EFFECT_BYTES + key.length) + bytesIn(content.value);
 }

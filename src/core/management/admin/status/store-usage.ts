@@ -57,7 +57,7 @@ export function describeReplacement({ replacement }: StoreStatus): string[] {
   const amount = `${keys} ${keys === 1 ? 'key' : 'keys'} (${formatBytes(sizeBytes)})`;
   return [
     phase === 'staging'
-      ? `import --replace has staged ${amount}, and has changed nothing yet`
-      : `the cluster holds ${amount} that an import has replaced; omnikv replaced --save FILE saves and drops them`,
+      ? `an undo or import --replace has staged ${amount}, and has changed nothing yet`
+      : `the cluster holds ${amount} that an undo or import has replaced; omnikv replaced --save FILE saves and drops them`,
   ];
 }

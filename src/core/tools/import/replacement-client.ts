@@ -1,21 +1,24 @@
-/** The client's side of a replacement: it stages a source, exchanges it, and drops the old keys. */
+/** The requests of a replacement. `replace-keys.ts` decides in which order they are sent. */
 
 import { randomBytes } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 
 import * as z from 'zod/mini';
 import { assertRule } from '../../base/assert.js';
 import {
   DEFAULT_SNAPSHOT_TIMEOUT_MS,
+  STAGING_LEASE_MS,
   STAGING_RENEWAL_MS,
   STAGING_TAKEOVER_MS,
 } from '../../base/limits.js';
+import { realScheduler } from '../../io/platform/node/real-time.js';
+import type { Scheduler, Timer } from '../../io/platform/ports/index.js';
 import { bytesOfValue, valueOfBytes } from '../../logic/kv/redis/native-keys.js';
 import { keptNoteOf, KINDS_NOTE, type Phase } from '../../logic/kv/redis/replacement.js';
 import type { HiddenCommand, Words } from '../../logic/redis-commands/batch/hidden-command.js';
 import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
 import type { Arguments } from '../../logic/redis-commands/model/command.js';
-import type { Client } from '../../runtime/client/index.js';
+import { Client } from '../../runtime/client/client.js';
+import type { SendOptions } from '../../runtime/client/index.js';
 import {
   accepted,
   clusterExchange,
@@ -64,13 +67,31 @@ export class ReplacementClient {
   stagedCount = 0;
   readonly #client: Client;
   readonly #deadlineMs: number;
-  #renewals: NodeJS.Timeout | undefined;
+  readonly #scheduler: Scheduler;
+  /** Undefined unless the lease is being renewed. */
+  #renewal: Timer | undefined;
   /** The replacement whose keys are all stored in the staging area. */
   #stagedId: string | undefined;
 
-  constructor(client: Client, deadlineMs: number) {
+  constructor(client: Client, deadlineMs: number, scheduler: Scheduler = realScheduler) {
     this.#client = client;
     this.#deadlineMs = deadlineMs;
+    this.#scheduler = scheduler;
+  }
+
+  /**
+   * Returns a client whose requests are retried for at least as long as the lease of the staged keys
+   * lasts. A slow reply or an election then costs only time, and not the keys that are staged (G79).
+   */
+  persistentClient(signal: AbortSignal): Client {
+    const { sender } = this.#client;
+    return new Client({
+      send: (request, options, settle) => {
+        const deadlineMs = Math.max(options.deadlineMs ?? this.#deadlineMs, STAGING_LEASE_MS);
+        sender.send(request, { ...options, deadlineMs, isPersistent: true, signal }, settle);
+      },
+      close: () => undefined,
+    });
   }
 
   /** Returns the replacement that is in progress, if any. */
@@ -91,18 +112,18 @@ export class ReplacementClient {
       )!;
       if (current.id === id) break;
       if (current.phase === 'exchanged' || count === POLL_COUNT) return current;
-      await sleep(POLL_MS, undefined, { signal });
+      await new Promise<void>((resolve) => this.#scheduler.after(POLL_MS, resolve));
+      signal.throwIfAborted();
     }
-    // The next step reports a lease that is lost.
-    const renew = (): void => void this.#write(HIDDEN.stage, [id]).catch(() => undefined);
-    this.#renewals = setInterval(renew, STAGING_RENEWAL_MS).unref();
+    this.#keepRenewing(id);
     return undefined;
   }
 
   async stage(id: string, data: ImportData, signal: AbortSignal): Promise<void> {
     const stage = HIDDEN.stage.encode([id]);
     const stageNotes = HIDDEN.stage.encode([id, 'notes']);
-    const writer = new KeyWriter(this.#client, {
+    const client = this.persistentClient(signal);
+    const writer = new KeyWriter(client, {
       deadlineMs: this.#deadlineMs,
       stage: (db, commands) => unitOf(db, [stage, ...commands], true),
     });
@@ -116,7 +137,7 @@ export class ReplacementClient {
       if (value.kind !== valueOfBytes(content.value).kind)
         await note(place, ['HSET', KINDS_NOTE, place.key, value.kind]);
     };
-    await storeLibraries(this.#client, data, { deadlineMs: this.#deadlineMs }, [stageNotes]);
+    await storeLibraries(client, data, {}, [stageNotes]);
     for (const place of data.skippedKeys())
       await note(place, ['SADD', keptNoteOf(place.db), place.key]);
     for await (const run of data.read()) {
@@ -139,24 +160,37 @@ export class ReplacementClient {
     assertRule(this.#stagedId === id, 'G48', 'keys are exchanged before all of them are staged');
     const keys = isNativeOnly ? 'native' : 'all';
     const deadlineMs = Math.max(this.#deadlineMs, DEFAULT_SNAPSHOT_TIMEOUT_MS);
-    clearInterval(this.#renewals);
-    await this.#write(HIDDEN.exchange, [id, prefix, keys, ...databases], deadlineMs);
+    this.#stopRenewing();
+    const options = { deadlineMs, isPersistent: true };
+    await this.#write(HIDDEN.exchange, [id, prefix, keys, ...databases], options);
   }
 
   /** Drops the staging area if the replacement is in this phase. Returns the one that remains. */
   async end(id: string, phase: Phase): Promise<Replacement | undefined> {
-    clearInterval(this.#renewals);
+    this.#stopRenewing();
     return replacementOf(await this.#write(HIDDEN.endReplacement, [id, phase]));
+  }
+
+  #keepRenewing(id: string): void {
+    this.#renewal = this.#scheduler.after(STAGING_RENEWAL_MS, () => {
+      // The next step reports a lease that is lost.
+      this.#write(HIDDEN.stage, [id]).catch(() => undefined);
+      this.#keepRenewing(id);
+    });
+    this.#renewal.unref?.();
+  }
+
+  #stopRenewing(): void {
+    this.#renewal?.cancel();
+    this.#renewal = undefined;
   }
 
   async #write<Args extends Words, Value>(
     command: HiddenCommand<Args, Value>,
     args: Args,
-    deadlineMs = this.#deadlineMs,
+    options: SendOptions = { deadlineMs: this.#deadlineMs },
   ): Promise<Value> {
-    const [answer] = await runWrites(this.#client, [unitOf(0, [command.encode(args)])], {
-      deadlineMs,
-    });
+    const [answer] = await runWrites(this.#client, [unitOf(0, [command.encode(args)])], options);
     return accepted(command, answer, FEATURE);
   }
 }

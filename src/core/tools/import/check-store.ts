@@ -26,7 +26,7 @@ import {
 } from './import-data.js';
 import { Spool } from './spool.js';
 
-export interface SurveyOptions {
+export interface CheckOptions {
   readonly format: string;
   /** The text to put before every key. */
   readonly prefix: string;
@@ -41,8 +41,8 @@ const MAX_NAMED_OBSTACLES = 1_000;
 const PLACE_BYTES = 96;
 
 /** Closing the result closes the source, and so does a failure. */
-export async function survey(source: ImportSource, options: SurveyOptions): Promise<ImportData> {
-  const data = new SurveyedStore(source, options);
+export async function checkStore(source: ImportSource, options: CheckOptions): Promise<ImportData> {
+  const data = new CheckedStore(source, options);
   try {
     for await (const findings of source.read()) {
       options.signal.throwIfAborted();
@@ -57,7 +57,7 @@ export async function survey(source: ImportSource, options: SurveyOptions): Prom
   return data;
 }
 
-class SurveyedStore implements ImportData {
+class CheckedStore implements ImportData {
   readonly format: string;
   readonly scope: ImportScope;
   readonly isStore = true;
@@ -69,14 +69,14 @@ class SurveyedStore implements ImportData {
   isDamaged = false;
   isPartial = false;
   readonly #source: ImportSource;
-  readonly #options: SurveyOptions;
+  readonly #options: CheckOptions;
   readonly #items: Spool<ImportItem> | undefined;
   readonly #keys = new Spool<KeyPlace>();
   readonly #skipped = new Spool<KeyPlace>();
   /** The keys that have some pieces, but no last one. */
   readonly #unfinished = new Set<ByteString>();
 
-  constructor(source: ImportSource, options: SurveyOptions) {
+  constructor(source: ImportSource, options: CheckOptions) {
     this.format = options.format;
     this.scope = {
       databases: source.databases,

@@ -1,0 +1,32 @@
+/** Warns about a secret file that git would commit. */
+
+import { basename, dirname, resolve } from 'node:path';
+
+import type { Output } from '../terminal/output.js';
+
+/** `git check-ignore` exits with 0 for an ignored file, and with 128 outside a working tree. */
+const NOT_IGNORED = 1;
+const TIMEOUT_MS = 5_000;
+
+/** Says nothing if git is not installed. `content` names what the file holds. */
+export async function warnIfGitWouldAdd(
+  output: Output,
+  file: string,
+  content: string,
+): Promise<void> {
+  const { execa } = await import('execa');
+  const path = resolve(file);
+  // A repository can name a program as its file monitor, which git would run.
+  const args = ['-c', 'core.fsmonitor=', 'check-ignore', '--quiet', '--', `./${basename(path)}`];
+  const { exitCode } = await execa('git', args, {
+    cwd: dirname(path),
+    reject: false,
+    stdio: 'ignore',
+    timeout: TIMEOUT_MS,
+  });
+  if (exitCode !== NOT_IGNORED) return;
+  output.warn(
+    `git does not ignore ${file}, so a commit could publish ${content}: ` +
+      'move the file out of the repository, or list it in .gitignore',
+  );
+}

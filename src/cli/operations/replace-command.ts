@@ -1,0 +1,220 @@
+/** Runs a replacement for `omnikv undo` and `import --replace`: it asks, shows progress and prints the result. */
+
+import { createHash } from 'node:crypto';
+
+import { bytesOfText } from '../../core/base/codec/byte-string.js';
+import { OmnikvError } from '../../core/base/errors.js';
+import { printable } from '../../core/base/text.js';
+import type { Client } from '../../core/runtime/client/index.js';
+import {
+  describeLibraries,
+  narrow,
+  newReplacementId,
+  previewReplacement,
+  replaceKeys,
+  type ImportData,
+  type Preview,
+  type ReplaceStep,
+} from '../../core/tools/import/index.js';
+import { checkNewFile, isBucketUrl, resolveLocation } from '../../core/tools/object-store/index.js';
+import { isUrl, RejectionError } from '../../core/tools/redis-transfer/index.js';
+import {
+  contentFlags,
+  givenFlags,
+  selectionFlags,
+  type ReplacementFlags,
+  type SourceFlags,
+} from '../base/import-flags.js';
+import { usageError } from '../base/to-omnikv-error.js';
+import { ask, canAsk } from '../terminal/ask.js';
+import { counted } from '../terminal/counted.js';
+import type { JsonObject, Output } from '../terminal/output.js';
+import { runMeasuredStep, runStep } from '../terminal/progress.js';
+import { countsOf, notePreview, renderReplacement } from '../views/render-replacement.js';
+import { fileFor, saveOptionsOf, type SaveContext } from './save-replaced.js';
+
+type Flags = SourceFlags & ReplacementFlags & SaveContext['flags'];
+
+interface ReplaceContext extends SaveContext {
+  /** The name of the command, and its words as they were typed. */
+  readonly name: 'import' | 'undo';
+  readonly argv: readonly string[];
+  /** The argument that names the source. */
+  readonly source: string;
+  readonly flags: Flags;
+  readonly client: Client;
+  /** Opens the source, and narrows it with `selectFrom`. */
+  readonly open: () => Promise<ImportData>;
+}
+
+const LABELS: Readonly<Record<ReplaceStep, string>> = {
+  waiting: 'waiting for the staging area',
+  staging: 'staging',
+  comparing: 'comparing',
+  exchanging: 'replacing',
+};
+
+/** An unset variable in a script must not widen the selection. */
+export function checkSelection(command: string, flags: Flags): void {
+  const empty = (['only', 'prefix'] as const).find((name) => flags[name] === '');
+  if (empty !== undefined)
+    throw usageError(command, `--${empty} is empty: omit it to replace all keys`);
+}
+
+/**
+ * Applies --db and --only, and closes the source if nothing can be replaced by it. A file of replaced keys
+ * may be empty, because it names its selection.
+ */
+export function selectFrom(
+  source: ImportData,
+  { db, only = '', prefix }: Flags,
+  output: Output,
+): ImportData {
+  const reject = (problem: string, suggestion: string): OmnikvError => {
+    source.close();
+    const suggestions = [suggestion];
+    return new OmnikvError('OMNIKV_USAGE', `${problem}; nothing was replaced`, { suggestions });
+  };
+  if (source.isPartial === true) {
+    throw reject(
+      'the source has only a part of its keys, so --replace would remove the others',
+      'Import it without --replace, which removes no key.',
+    );
+  }
+  const databases = db === undefined ? source.scope.databases : [db];
+  let data = narrow(source, { databases, prefix: bytesOfText(only), isNativeOnly: false });
+  const isUrlOfDatabase = source.isStore && source.isSaved !== true && databases.length === 1;
+  if (isUrlOfDatabase || db !== undefined || only !== '' || prefix !== undefined) {
+    if (data.libraries.length > 0)
+      output.note(
+        `left out ${describeLibraries(data.libraries)}, because only a database or a prefix is replaced`,
+      );
+    data = { ...data, libraries: [], libraryOwners: [] };
+  }
+  if (data.keyCount > 0 || (data.isSaved === true && data.scope.databases.length > 0)) return data;
+  if (source.keyCount === 0)
+    throw reject('the source has no keys', 'Check the source, and the moment of an archive.');
+  throw reject(
+    `the source has ${counted(source.keyCount, 'key')}, but none within --db and --only`,
+    '--db and --only match the names in the cluster, which include any --prefix.',
+  );
+}
+
+/** A dry run stages nothing, and succeeds without a cluster. Closes the data, and returns the JSON result. */
+export async function rehearseReplacement(
+  data: ImportData,
+  { flags, output }: Pick<ReplaceContext, 'flags' | 'output'>,
+  connect: () => Promise<Client>,
+): Promise<JsonObject> {
+  let client: Client | undefined;
+  let preview: Preview | undefined;
+  try {
+    client = await connect();
+    preview = await showPreview(data, { client, flags, output });
+  } catch (error) {
+    if (!(error instanceof OmnikvError || error instanceof RejectionError)) throw error;
+    output.note(`compared nothing with a cluster: ${error.message}`);
+  } finally {
+    client?.close();
+    data.close();
+  }
+  return { ...renderReplacement(output, data, true), ...(preview && countsOf(preview)) };
+}
+
+/** Returns the JSON result. */
+export async function runReplacement(context: ReplaceContext): Promise<JsonObject> {
+  const { source, flags, client, output, interruption } = context;
+  const id = newReplacementId();
+  const file = fileFor(id, flags.save);
+  let result: JsonObject = { resumed: true };
+  try {
+    const saved = await replaceKeys({
+      ...saveOptionsOf(context),
+      client,
+      deadlineMs: flags.timeout,
+      id,
+      command: digestOf(context),
+      isRepeatable: source !== '-',
+      interruption,
+      open: () => openForReplacement(file, context),
+      confirm: (data, preview) => {
+        notePreview(output, data, preview);
+        return confirm(file, preview, context);
+      },
+      step: (step, work, share) => runMeasuredStep(output, LABELS[step], work, share),
+      report: (event) => {
+        if (event.kind === 'sourceChanged') output.warn(event.warning);
+        else if (event.kind === 'exchanged') {
+          const rendered = renderReplacement(output, event.data, false);
+          result = { ...rendered, ...countsOf(event.preview), resumed: false };
+        } else {
+          output.note(
+            'an earlier run of this command has replaced the keys; this one only saves the previous ones',
+          );
+        }
+      },
+    });
+    return { ...result, ...saved };
+  } finally {
+    interruption.end();
+  }
+}
+
+/** Fails before anything is staged if the keys could not be saved, or if no person can be asked. */
+async function openForReplacement(file: string, context: ReplaceContext): Promise<ImportData> {
+  const { source, flags, output, interruption } = context;
+  await checkNewFile(file);
+  const data = await context.open();
+  if (flags.yes === true || (source !== '-' && canAsk(output))) {
+    interruption.begin();
+    return data;
+  }
+  await showPreview(data, context).finally(() => data.close());
+  const message = 'nothing was replaced, because there is no terminal to ask on';
+  throw new OmnikvError('OMNIKV_USAGE', message, {
+    suggestions: ['Add --yes to replace these keys.'],
+  });
+}
+
+async function confirm(
+  file: string,
+  { keys }: Preview,
+  { flags, output, interruption: { signal } }: ReplaceContext,
+): Promise<boolean> {
+  if (flags.yes === true) return true;
+  const current = counted(keys.replace.count + keys.remove.count, 'current key');
+  output.note(
+    `the cluster loses what was written to the selection, which is now ${current}; ` +
+      `a copy goes to ${printable(file)}`,
+  );
+  if (!(await ask('Replace them? [y/N] ', signal))) return false;
+  // The question may have been open for long.
+  await checkNewFile(file, signal);
+  return true;
+}
+
+async function showPreview(
+  data: ImportData,
+  { client, flags, output }: Pick<ReplaceContext, 'client' | 'flags' | 'output'>,
+): Promise<Preview> {
+  const preview = await runStep(output, LABELS.comparing, () =>
+    previewReplacement(client, data, { deadlineMs: flags.timeout }),
+  );
+  notePreview(output, data, preview);
+  return preview;
+}
+
+/**
+ * A command with the same source, content and selection is a repeat. The digest is stored in the cluster,
+ * so it leaves out the user and the password of a URL.
+ */
+function digestOf({ name, source, argv, flags }: ReplaceContext): string {
+  const isRedis = isUrl(source) && !isBucketUrl(source);
+  const place =
+    isRedis || source === '-' ? source.replace(/\/\/.*@/s, '//') : resolveLocation(source);
+  // The time counts as it was typed, because "10m ago" is another moment in each run.
+  const at = argv.find((word, index) => word.startsWith('--at=') || argv[index - 1] === '--at');
+  const given = givenFlags({ ...flags, at }, { ...contentFlags(), ...selectionFlags() });
+  const identity = [name, place, given.sort(([a], [b]) => (a < b ? -1 : 1))];
+  return createHash('sha256').update(JSON.stringify(identity)).digest('hex');
+}

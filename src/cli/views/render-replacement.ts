@@ -1,0 +1,38 @@
+/** What `undo`, `import --replace` and `replaced` say about a replacement. */
+
+import { textOfBytes } from '../../core/base/codec/byte-string.js';
+import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
+import { describeLibraries, type ImportData, type Preview } from '../../core/tools/import/index.js';
+import { counted } from '../terminal/counted.js';
+import { quoteForMessage, type JsonObject, type Output } from '../terminal/output.js';
+import { listKeys } from './render-import.js';
+
+const EXAMPLE_COUNT = 5;
+
+export function describeScope({ databases, prefix, isNativeOnly }: ImportData['scope']): string {
+  const under = prefix === '' ? '' : ` under ${quoteForMessage(textOfBytes(prefix) ?? prefix)}`;
+  if (isNativeOnly) return `all native keys${under}`;
+  return `all keys${under} in ${databases.length === REDIS_DATABASES ? 'all databases' : `database ${databases.join(', ')}`}`;
+}
+
+export function notePreview(output: Output, { scope }: ImportData, preview: Preview): void {
+  output.note(`the selection is ${describeScope(scope)}`);
+  for (const [verb, { count, named }] of Object.entries(preview.keys)) {
+    const keys = count === 0 ? '0 keys' : listKeys({ count, named: named.slice(0, EXAMPLE_COUNT) });
+    output.note(`to ${verb}: ${keys}`);
+  }
+  for (const [verb, libraries] of Object.entries(preview.libraries))
+    if (libraries.length > 0) output.note(`to ${verb}: ${describeLibraries(libraries)}`);
+}
+
+export function countsOf({ keys: { add, replace, remove } }: Preview): JsonObject {
+  return { added: add.count, replaced: replace.count, removed: remove.count };
+}
+
+/** Prints the result of a replacement, and returns it as JSON. */
+export function renderReplacement(output: Output, data: ImportData, dryRun: boolean): JsonObject {
+  const { format, keyCount: keys, obstacleCount: skipped } = data;
+  const source = `${counted(keys, 'key')} (${format}${skipped > 0 ? `, ${skipped} skipped` : ''})`;
+  output.line(`${dryRun ? 'would replace' : 'replaced'} ${describeScope(data.scope)} by ${source}`);
+  return { format, keys, imported: dryRun ? 0 : keys, skipped, dryRun };
+}

@@ -1,0 +1,253 @@
+/**
+ * The protocol of a replacement, which `omnikv undo` and `import --replace` share: stage the source, ask,
+ * exchange it with the selected keys in one log entry, save the previous keys, and drop them.
+ *
+ * The caller may die at any step, and run again (G78). Every error says on which side of the exchange it
+ * happened.
+ */
+
+import { EXIT, OmnikvError, reasonOf } from '../../base/errors.js';
+import type { Scheduler } from '../../io/platform/ports/index.js';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
+import type { Client, SendOptions } from '../../runtime/client/index.js';
+import { clusterExchange, RejectionError } from '../redis-transfer/index.js';
+import { findExisting, findExtra, KeyTally } from './compare.js';
+import type { ImportData } from './import-data.js';
+import { compareLibraries } from './libraries.js';
+import { ReplacementClient, type Replacement } from './replacement-client.js';
+
+type Change = 'add' | 'replace' | 'remove';
+
+/** What a replacement would change now. Clients may change that until the exchange. */
+export interface Preview {
+  readonly keys: Readonly<Record<Change, KeyTally>>;
+  readonly libraries: Readonly<Record<Change, readonly OwnedLibrary[]>>;
+}
+
+export type ReplaceStep = 'waiting' | 'staging' | 'comparing' | 'exchanging';
+
+export type ReplaceEvent =
+  /** An earlier run of the same command has made the exchange, so this run only saves the keys. */
+  | { readonly kind: 'resumed' }
+  | { readonly kind: 'sourceChanged'; readonly warning: string }
+  | { readonly kind: 'exchanged'; readonly data: ImportData; readonly preview: Preview };
+
+export interface SaveOptions<Saved> {
+  /** Stores the replaced keys durably. They are dropped from the cluster only if this resolves (G50). */
+  readonly save: (id: string) => Promise<Saved>;
+  /** Returns the command with which a user saves the replaced keys, in the same place if there is one. */
+  readonly saveAdvice: (saved?: Saved) => string;
+}
+
+export interface ReplaceOptions<Saved> extends SaveOptions<Saved> {
+  readonly client: Client;
+  /** How long the cluster may take to answer, until the staging has begun. */
+  readonly deadlineMs: number;
+  /** Default: real time. */
+  readonly scheduler?: Scheduler;
+  /** Must differ in each run. */
+  readonly id: string;
+  /** A digest of the source and the selection, by which a repeat recognises an earlier run. */
+  readonly command: string;
+  /** False if the source may hold other data in each run, as standard input does. */
+  readonly isRepeatable: boolean;
+  readonly interruption: {
+    readonly signal: AbortSignal;
+    /** Returns undefined unless the signal has aborted. */
+    error(message: string, suggestions: string[]): OmnikvError | undefined;
+  };
+  /** Opens the source, narrowed to the selection. A repeat after the exchange does not call this. */
+  readonly open: () => Promise<ImportData>;
+  /** Asks for consent when all keys are staged. The replacement is cancelled unless this returns true. */
+  readonly confirm: (data: ImportData, preview: Preview) => Promise<boolean>;
+  /** Runs a step that may take long. `share` says how much is done, from 0 to 1. */
+  readonly step: <Result>(
+    step: ReplaceStep,
+    work: () => Promise<Result>,
+    share?: () => number,
+  ) => Promise<Result>;
+  readonly report: (event: ReplaceEvent) => void;
+}
+
+const REPEAT = 'Run the same command again.';
+const NO_SPACE_ADVICE = [
+  'Replace a smaller selection at a time, with --db N or --only PREFIX.',
+  'If a cache fills the memory, let it shrink first with a lower omnikv quota SIZE.',
+];
+
+/** Returns the result of `save`. */
+export async function replaceKeys<Saved>(options: ReplaceOptions<Saved>): Promise<Saved> {
+  const { client, deadlineMs, scheduler, report } = options;
+  const replacements = new ReplacementClient(client, deadlineMs, scheduler);
+  const current = await replacements.current();
+  if (current?.phase === 'exchanged') {
+    if (current.command !== options.command || !options.isRepeatable) throw busy(current, options);
+    report({ kind: 'resumed' });
+    return await finish(replacements, current.id, options);
+  }
+  const data = await options.open();
+  try {
+    const preview = await prepare(replacements, data, options).catch(async (cause: unknown) => {
+      throw await cancel(replacements, cause, options);
+    });
+    await options.step('exchanging', () => exchange(replacements, data, options));
+    report({ kind: 'exchanged', data, preview });
+  } finally {
+    data.close();
+  }
+  return await finish(replacements, options.id, options);
+}
+
+export async function previewReplacement(
+  client: Pick<Client, 'send'>,
+  data: ImportData,
+  options: SendOptions,
+): Promise<Preview> {
+  const cluster = clusterExchange(client, options);
+  const add = new KeyTally();
+  const [replace, remove] = await Promise.all([
+    findExisting(cluster, data.keys(), add),
+    findExtra(cluster, data),
+  ]);
+  return { keys: { add, replace, remove }, libraries: await compareLibraries(cluster, data) };
+}
+
+/** Moves the keys that a replacement has replaced out of the cluster. Any admin may do that. */
+export async function saveAndDrop<Saved>(
+  replacements: ReplacementClient,
+  id: string,
+  { save, saveAdvice }: SaveOptions<Saved>,
+): Promise<Saved> {
+  const saved = await save(id);
+  await replacements.end(id, 'exchanged').catch((cause: unknown) => {
+    throw new StillHeldError(
+      'OMNIKV_PARTLY_DONE',
+      `the replaced keys are saved, but the cluster may still hold them: ${reasonOf(cause)}`,
+      { suggestions: [saveAdvice(saved)], cause },
+    );
+  });
+  return saved;
+}
+
+class StillHeldError extends OmnikvError {}
+
+/** Stages all keys and gets the consent. No client sees any of this. */
+async function prepare<Saved>(
+  replacements: ReplacementClient,
+  data: ImportData,
+  options: ReplaceOptions<Saved>,
+): Promise<Preview> {
+  const { id, command, step } = options;
+  const { signal } = options.interruption;
+  const plan = { command, selection: data.scope };
+  const other = await step('waiting', () => replacements.begin(id, plan, signal));
+  if (other !== undefined) throw busy(other, options);
+  await step(
+    'staging',
+    () => replacements.stage(id, data, signal),
+    () => replacements.stagedCount / Math.max(1, data.keyCount),
+  );
+  const warning = await data.changeWarning();
+  if (warning !== undefined) options.report({ kind: 'sourceChanged', warning });
+  const preview = await step('comparing', () =>
+    previewReplacement(replacements.persistentClient(signal), data, {}),
+  );
+  if (!(await options.confirm(data, preview))) {
+    throw new OmnikvError('OMNIKV_INTERRUPTED', 'the answer was not yes', {
+      suggestions: ['--db N and --only PREFIX narrow the selection.'],
+    });
+  }
+  signal.throwIfAborted();
+  return preview;
+}
+
+async function exchange<Saved>(
+  replacements: ReplacementClient,
+  { scope }: ImportData,
+  options: ReplaceOptions<Saved>,
+): Promise<void> {
+  try {
+    await replacements.exchange(options.id, scope);
+  } catch (cause) {
+    const isRejected = cause instanceof OmnikvError && cause.exit !== EXIT.unknownOutcome;
+    if (isRejected) throw await cancel(replacements, cause, options);
+    if (!(await settleExchange(replacements, options.id, cause))) throw unchanged(cause, options);
+  }
+}
+
+/** Returns whether an exchange without a reply has happened, and makes sure that it cannot happen later. */
+async function settleExchange(
+  replacements: ReplacementClient,
+  id: string,
+  cause: unknown,
+): Promise<boolean> {
+  let advice = `${REPEAT} It does not replace them twice.`;
+  try {
+    if ((await replacements.current())?.id === id)
+      return (await replacements.end(id, 'staging'))?.id === id;
+    // The staged keys have expired, or another admin has saved the result of the exchange.
+    advice = 'Check the keys before you run the same command again.';
+  } catch {
+    // The error below reports the first failure.
+  }
+  const message = `the keys were replaced completely or not at all: ${reasonOf(cause)}`;
+  throw new OmnikvError('OMNIKV_UNKNOWN_OUTCOME', message, { suggestions: [advice], cause });
+}
+
+async function finish<Saved>(
+  replacements: ReplacementClient,
+  id: string,
+  options: ReplaceOptions<Saved>,
+): Promise<Saved> {
+  try {
+    return await saveAndDrop(replacements, id, options);
+  } catch (cause) {
+    if (cause instanceof StillHeldError) throw cause;
+    const message = 'the keys are replaced, but this command has not saved the previous ones';
+    const suggestions = ['omnikv replaced', options.saveAdvice()];
+    throw (
+      options.interruption.error(message, suggestions) ??
+      new OmnikvError('OMNIKV_PARTLY_DONE', `${message}: ${reasonOf(cause)}`, {
+        suggestions,
+        cause,
+      })
+    );
+  }
+}
+
+/** Drops the staged keys, and returns the error to throw. If the cluster cannot be told, they expire. */
+async function cancel<Saved>(
+  replacements: ReplacementClient,
+  cause: unknown,
+  options: ReplaceOptions<Saved>,
+): Promise<unknown> {
+  await replacements.end(options.id, 'staging').catch(() => undefined);
+  return unchanged(cause, options);
+}
+
+function unchanged<Saved>(cause: unknown, { interruption }: ReplaceOptions<Saved>): unknown {
+  const message = 'nothing was replaced';
+  const interrupted = interruption.error(message, [REPEAT]);
+  if (interrupted !== undefined || !(cause instanceof OmnikvError)) return interrupted ?? cause;
+  // No client sees a staged key, so a write of one with an unknown outcome has changed nothing.
+  const isUnknown = cause.exit === EXIT.unknownOutcome;
+  let suggestions =
+    isUnknown || cause.code === 'OMNIKV_OPERATIONS_FAILED' ? [REPEAT] : cause.suggestions;
+  if (cause.cause instanceof RejectionError && cause.cause.code === 'MISCONF')
+    suggestions = NO_SPACE_ADVICE;
+  return new OmnikvError(
+    isUnknown ? 'OMNIKV_UNREACHABLE' : cause.code,
+    `${message}: ${cause.message}`,
+    { suggestions, cause },
+  );
+}
+
+function busy<Saved>({ phase }: Replacement, { saveAdvice }: SaveOptions<Saved>): OmnikvError {
+  if (phase === 'staging')
+    return new OmnikvError('OMNIKV_CLUSTER_BUSY', 'another undo or import --replace is running');
+  return new OmnikvError(
+    'OMNIKV_CLUSTER_BUSY',
+    'the cluster still holds the keys that another undo or import has replaced',
+    { suggestions: [saveAdvice(), 'omnikv replaced --discard --yes'] },
+  );
+}
