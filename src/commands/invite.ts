@@ -1,6 +1,7 @@
 import { string as argument } from '@oclif/core/args';
-import { string } from '@oclif/core/flags';
 import { byDefault, durationFlag, indexFlag, timeoutFlag } from '../cli/base/flags.js';
+import { prefixFlag, prefixLimitOf } from '../cli/base/prefix-flag.js';
+import type { Output } from '../cli/terminal/output.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { StoreCommand } from '../cli/operations/store-command.js';
 import type { DirectoryFlags } from '../cli/base/cluster-command.js';
@@ -33,10 +34,7 @@ export default class Invite extends StoreCommand {
     }),
   };
   static override flags = {
-    prefix: string({
-      description: 'a reader or writer may use only keys and locks that start with this',
-      helpValue: 'PREFIX',
-    }),
+    prefix: prefixFlag('allow a reader or writer only keys and locks that start with this'),
     replace: indexFlag({ description: 'the member that leaves when the new node enters' }),
     for: durationFlag({
       description: 'how long the invitation can be redeemed',
@@ -47,7 +45,7 @@ export default class Invite extends StoreCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Invite);
-    const offer = offerOf(args, flags);
+    const offer = offerOf(args, flags, this.output);
     const created = await this.withClient(flags, (client) => {
       return createInvitation(client, { offer, validForMs: flags.for });
     });
@@ -67,7 +65,8 @@ function offerOf(
   {
     prefix,
     replace,
-  }: { readonly prefix: string | undefined; readonly replace: number | undefined },
+  }: { readonly prefix: readonly string[] | undefined; readonly replace: number | undefined },
+  output: Output,
 ): Offer {
   const { name } = args;
   const role = CLIENT_ROLES.find((each) => each === args.role);
@@ -83,7 +82,5 @@ function offerOf(
   if (name === undefined)
     throw usageError('invite', `a client needs a name: omnikv invite ${role} NAME`);
   if (replace !== undefined) throw usageError('invite', '--replace is for a node');
-  // An unset shell variable must not grant all keys.
-  if (prefix === '') throw usageError('invite', '--prefix is empty; omit it to allow all keys');
-  return { role, name, prefix: prefix ?? '' };
+  return { role, name, ...prefixLimitOf('invite', prefix, output) };
 }

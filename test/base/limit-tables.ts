@@ -346,8 +346,8 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
     ['Validity of an invitation', `${time(limits.MAX_INVITATION_MS)}`, '`OMNIKV_USAGE`'],
     ['Name of a client', `${count(access.MAX_NAME_BYTES)} characters`, '`OMNIKV_USAGE`'],
     [
-      'Prefix of a credential',
-      `${count(format.MAX_GRANT_PREFIX_BYTES)} bytes of UTF-8`,
+      'Prefixes of a credential or Redis user',
+      `${count(format.MAX_GRANT_PREFIXES)}, with ${count(format.MAX_GRANT_PREFIX_BYTES)} bytes of UTF-8 in all`,
       '`OMNIKV_USAGE`',
     ],
     [

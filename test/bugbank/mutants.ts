@@ -22,6 +22,7 @@ import { FIELD_EXPIRY_MUTANTS } from './mutants/field-expiry.js';
 import { GATEWAY_MUTANTS } from './mutants/gateway.js';
 import { IMPORT_MUTANTS } from './mutants/import.js';
 import { KEPT_LOG_MUTANTS } from './mutants/kept-log.js';
+import { PREFIX_MUTANTS } from './mutants/prefixes.js';
 import { KEY_EVENT_MUTANTS } from './mutants/key-events.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
 import { FUNCTION_MUTANTS } from './mutants/functions.js';
@@ -71,6 +72,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...GATEWAY_MUTANTS,
   ...KEPT_LOG_MUTANTS,
   ...KEY_EVENT_MUTANTS,
+  ...PREFIX_MUTANTS,
   ...ARRIVAL_ORDER_MUTANTS,
   ...REDIS_QUEUE_MUTANTS,
   ...SLOW_DISK_MUTANTS,

@@ -140,8 +140,8 @@ it('confines a writer to its prefix, and rejects it on both ends once it is revo
   expect(await shop.ok('status', '--json', ...PATIENT)).not.toMatch(DIGEST);
   await until(async () => DIGEST.test(await db3.ok('status', '--json', ...PATIENT)), 'a digest');
   expect((await db3.json('access', 'list', ...PATIENT)).credentials).toMatchObject([
-    { name: 'ada', role: 'admin', prefix: null },
-    { name: 'shop', role: 'writer', prefix: 'shop/' },
+    { name: 'ada', role: 'admin', prefix: null, prefixes: [] },
+    { name: 'shop', role: 'writer', prefix: 'shop/', prefixes: ['shop/'] },
   ]);
   await db3.ok('access', 'revoke', 'shop', ...PATIENT);
   const { error } = await until(async () => {

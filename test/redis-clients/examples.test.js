@@ -1,6 +1,6 @@
 /** The job queues in examples/ survive a crash of the leader, and the guide shows those files. */
 
-import { cpSync, symlinkSync } from 'node:fs';
+import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
@@ -64,6 +64,34 @@ it.for(APPLICATIONS)(
     await cluster.ok('recover');
   },
 );
+
+it('examples/celery works as a user with the prefixes and the setting of the guide', async ({
+  skip,
+}) => {
+  if (LACKS_VENV) skip(`${LACKS_VENV} is not installed`);
+  const guide = readRoot('docs/redis/job-queues.md');
+  const words = /^omnikv (access password broker .*)$/m.exec(guide)[1].split(' ');
+  const { password } = await cluster.json(...words);
+  cpSync(join(ROOT, 'examples/celery'), cluster.directory, { recursive: true });
+  writeFileSync(cluster.path('limited.py'), /^app\.conf\.(worker_enable.*)$/m.exec(guide)[1]);
+  const REDIS_URL = `redis+socket://broker:${password}@${cluster.path('run', 'redis.sock')}`;
+  const asUser = run({ env: { REDIS_URL, CELERY_CONFIG_MODULE: 'limited' } });
+  await asUser`${VENV_PYTHON} invoices.py 7 8`;
+
+  const worker = /^celery (.*--without-gossip.*)$/m.exec(guide)[1].split(' ');
+  const child = asUser({ reject: false, killSignal: 'SIGINT' })`${VENV_PYTHON} -m celery ${worker}`;
+  onTestFinished(() => void child.kill());
+  let output = '';
+  child.all.on('data', (chunk) => (output += chunk));
+  await until(
+    () => /sent invoice 8|NoPermission|NOPERM/.test(output),
+    () => output,
+  );
+  child.kill();
+  await child;
+  expect(output).toMatch(/sent invoice 7.*sent invoice 8/s);
+  expect(output).not.toMatch(/NoPermission|NOPERM|may use only/);
+});
 
 it('docs/redis/job-queues.md shows the files as they are', () => {
   const files = ['bullmq/producer.mjs', 'bullmq/worker.mjs', 'celery/invoices.py'];

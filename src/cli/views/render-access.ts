@@ -3,12 +3,14 @@
 import { stateOfInvitation, type CreatedInvitation } from '../../core/management/admin/index.js';
 import type { JoinReport } from '../../core/management/cluster/index.js';
 import { DEFAULT_PORT } from '../../core/base/endpoint.js';
-import type {
-  CertificateAccess,
-  Invitation,
-  Offer,
-  User,
-  UserOffer,
+import {
+  prefixesOf,
+  type CertificateAccess,
+  type ClientOffer,
+  type Invitation,
+  type Offer,
+  type User,
+  type UserOffer,
 } from '../../core/logic/kv/model/access.js';
 import { shellQuote } from '../../core/base/text.js';
 import { renderTable, type JsonObject, type Output } from '../terminal/output.js';
@@ -46,7 +48,7 @@ export function renderJoin(output: Output, report: JoinReport): JsonObject {
     const instead = offer.replaces === undefined ? '' : `, which replaces node ${offer.replaces}`;
     output.line(`node ${pid}${instead}, in ${directory}`);
   } else {
-    const under = offer.prefix === '' ? '' : ` under ${keyToWord(offer.prefix)}`;
+    const under = offer.prefix === '' ? '' : ` under ${prefixWordsOf(offer)}`;
     output.line(`${offer.role} ${offer.name}${under}, in ${directory}`);
   }
   if (movedTo !== undefined) output.note(`the old files are in ${movedTo}`);
@@ -133,12 +135,20 @@ export function renderAccess(
 
 function cellsOf(offer: Offer): readonly string[] {
   if (offer.role === 'node') return ['-', offer.role, '-'];
-  return [offer.name, offer.role, offer.prefix === '' ? '-' : keyToWord(offer.prefix)];
+  return [offer.name, offer.role, offer.prefix === '' ? '-' : prefixWordsOf(offer)];
+}
+
+function prefixWordsOf(offer: ClientOffer): string {
+  return prefixesOf(offer)
+    .map((prefix) => keyToWord(prefix))
+    .join(' ');
 }
 
 function offerToJson(offer: Offer): JsonObject {
   if (offer.role === 'node') return { role: offer.role, replaces: offer.replaces ?? null };
-  return { role: offer.role, name: offer.name, prefix: offer.prefix === '' ? null : offer.prefix };
+  const { role, name, prefix } = offer;
+  if (prefix === '') return { role, name, prefix: null, prefixes: [] };
+  return { role, name, prefix, prefixes: [...prefixesOf(offer)] };
 }
 
 function userToJson(user: UserOffer): JsonObject {

@@ -1,6 +1,7 @@
 import { string as argument } from '@oclif/core/args';
 import { boolean, option, string } from '@oclif/core/flags';
 import { indexFlag, timeoutFlag } from '../../cli/base/flags.js';
+import { prefixFlag, prefixLimitOf } from '../../cli/base/prefix-flag.js';
 import { usageError } from '../../cli/base/to-omnikv-error.js';
 import { requirePasswords } from '../../cli/gateway-port.js';
 import { readInput } from '../../cli/operations/read-input.js';
@@ -30,10 +31,7 @@ export default class AccessPassword extends StoreCommand {
       description: 'a reader reads and subscribes; a writer also writes and publishes',
       options: ['reader', 'writer'] as const,
     })(),
-    prefix: string({
-      description: 'the user may use only keys and channels that start with this',
-      helpValue: 'PREFIX',
-    }),
+    prefix: prefixFlag('allow only keys and channels that start with this'),
     db: indexFlag({ description: 'the only database that the user may use' }),
     'no-flush': boolean({ description: 'deny the user FLUSHALL, FLUSHDB and SWAPDB' }),
     second: boolean({
@@ -49,11 +47,8 @@ export default class AccessPassword extends StoreCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AccessPassword);
-    const { role, prefix, db } = flags;
-    // An unset shell variable must not grant all keys.
-    if (prefix === '') {
-      throw usageError('access password', '--prefix is empty; omit it to allow all keys');
-    }
+    const { role, db } = flags;
+    const limit = prefixLimitOf('access password', flags.prefix, this.output);
     if (role === undefined && !flags.second) {
       throw usageError('access password', 'a new user needs --role reader or --role writer');
     }
@@ -71,7 +66,7 @@ export default class AccessPassword extends StoreCommand {
     }
     await requirePasswords(this.reachCluster(flags));
     const isFlushDenied = role === 'writer' && flags['no-flush'];
-    const user = { role, name: args.name, prefix: prefix ?? '', db, isFlushDenied };
+    const user = { role, name: args.name, ...limit, db, isFlushDenied };
     const password = await this.withClient(flags, (client) => createUser(client, user, chosen));
     renderPassword(this.output, user, password);
   }

@@ -15,7 +15,7 @@ const firstSeed = 1_001n;
 async function responsesAfter(load: Load, entry: Effect | 'in a snapshot') {
   const { EventFeed } = await load<typeof FeedModule>(FEED);
   const stateMachine = { appliedIdx: 0, isReadable: true };
-  const feed = new EventFeed({ stateMachine, maxLargeBytes: () => 0, prefixOf: () => '' });
+  const feed = new EventFeed({ stateMachine, maxLargeBytes: () => 0, prefixesOf: () => [''] });
   stateMachine.appliedIdx = 1;
   if (entry === 'in a snapshot') feed.restartAt(1);
   else feed.record(0, entry);

@@ -161,7 +161,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'simulated clients have no credentials',
     async kill(load) {
       const { redis } = await localOf(load);
-      redis.rights = { mayWrite: true, prefix: 'app/', db: undefined };
+      redis.rights = { mayWrite: true, prefixes: ['app/'], db: undefined };
       const script = "return redis.call('SET', 'not-' .. KEYS[1], 1)";
       assert.match(redis.run('EVAL', script, '1', 'app/key'), /^-NOPERM/);
     },

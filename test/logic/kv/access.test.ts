@@ -12,6 +12,7 @@ import {
 } from '../../../src/core/logic/kv/model/access.js';
 import {
   MAX_GRANT_PREFIX_BYTES,
+  MAX_GRANT_PREFIXES,
   MAX_GRANTS,
   MAX_INVITATIONS,
   MAX_ROSTER_NODES,
@@ -175,8 +176,11 @@ describe('the access state', () => {
 
   it('fits one snapshot chunk at its limits', () => {
     const log = new AccessLog();
-    const prefix = 'p'.repeat(MAX_GRANT_PREFIX_BYTES);
-    const offerOf = (count: number) => ({ ...SHOP, prefix, name: String(count).padEnd(63, 'n') });
+    const prefixes = Array.from({ length: MAX_GRANT_PREFIXES }, (_, at) => {
+      return String(at).padEnd(MAX_GRANT_PREFIX_BYTES / MAX_GRANT_PREFIXES, 'p');
+    });
+    const limit = { prefix: prefixes[0]!, prefixes };
+    const offerOf = (count: number) => ({ ...SHOP, ...limit, name: String(count).padEnd(63, 'n') });
     for (let count = 0; count < MAX_GRANTS; count++) log.redeem(log.invite(offerOf(count)));
     expect(log.redeem(log.invite(SHOP))).toEqual(denied('tooManyGrants'));
     for (let count = 0; count < MAX_USERS; count++) {

@@ -155,15 +155,19 @@ describe('a gateway', () => {
   it.each<[Omit<ClientOffer, 'name'>, object | undefined]>([
     [
       { role: 'admin', prefix: '' },
-      { mayWrite: true, prefix: 'shop:', db: 3 },
+      { mayWrite: true, prefixes: ['shop:'], db: 3 },
     ],
     [
       { role: 'reader', prefix: 's' },
-      { mayWrite: false, prefix: 'shop:', db: 3 },
+      { mayWrite: false, prefixes: ['shop:'], db: 3 },
     ],
     [
       { role: 'writer', prefix: 'shop:eu:' },
-      { mayWrite: true, prefix: 'shop:eu:', db: 3 },
+      { mayWrite: true, prefixes: ['shop:eu:'], db: 3 },
+    ],
+    [
+      { role: 'writer', prefix: 'bank:', prefixes: ['bank:', 'shop:eu:', 'shop:us:'] },
+      { mayWrite: true, prefixes: ['shop:eu:', 'shop:us:'], db: 3 },
     ],
     [{ role: 'writer', prefix: 'bank:' }, undefined],
   ])('with the credential %j gains nothing by naming a user', (offer, rights) => {
@@ -188,7 +192,7 @@ describe('a gateway', () => {
     expect(commonRights({ ...ALL_RIGHTS, db: 0 }, { ...ALL_RIGHTS, db: 1 })).toBeUndefined();
   });
 
-  it.each([{ mayWrite: false }, { prefix: 'shop:' }])(
+  it.each([{ mayWrite: false }, { prefixes: ['shop:'] }])(
     'with %j cannot become the master',
     (less) => {
       const redis = new LocalRedis();

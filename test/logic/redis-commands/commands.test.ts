@@ -275,7 +275,7 @@ test.each([
 
 test('a gateway records subscribers only for the topics within its prefix', () => {
   const redis = new LocalRedis();
-  redis.rights = { mayWrite: true, prefix: 'shop:', db: undefined };
+  redis.rights = { mayWrite: true, prefixes: ['shop:'], db: undefined };
   const record = (kind: string, name: string): string =>
     redis.run('omnikv.subscribers', 'gateway', '1000', 'update', kind, name, '1');
   expect(record('channel', 'bank:news')).toMatch(/^-NOPERM /);

@@ -13,10 +13,11 @@ export function libraryOf(name: string, body: string, top = ''): string {
 }
 
 export function runsPrivateCodeOnlyForItsOwner(): void {
-  const writer: Rights = { mayWrite: true, prefix: '', db: undefined, userName: 'app' };
+  const writer: Rights = { mayWrite: true, prefixes: [''], db: undefined, userName: 'app' };
   const limits = [
-    { prefix: 'a' },
-    { prefix: 'ab' },
+    { prefixes: ['a'] },
+    { prefixes: ['ab'] },
+    { prefixes: ['a', 'b'] },
     { db: 0 },
     { isFlushDenied: true },
     { db: 0, isFlushDenied: true },

@@ -29,7 +29,7 @@ test.each([
 test('a reader can count, and the count changes nothing', () => {
   const redis = new LocalRedis();
   redis.run('pfadd', 'visitors', 'ada', 'bob');
-  redis.rights = { mayWrite: false, prefix: '', db: undefined };
+  redis.rights = { mayWrite: false, prefixes: [''], db: undefined };
   expect([redis.run('pfcount', 'visitors'), redis.effectBytes]).toEqual([':2\r\n', 0]);
 });
 

@@ -93,7 +93,7 @@ describe('a script', () => {
 describe("a user's rights", () => {
   test('apply to keys that a script computes, and pcall cannot hide a violation', () => {
     const redis = new LocalRedis();
-    redis.rights = { mayWrite: true, prefix: 'app:', db: undefined };
+    redis.rights = { mayWrite: true, prefixes: ['app:'], db: undefined };
     const body = "redis.call('set', 'app:a', 1) pcall(redis.pcall, 'get', 'ot' .. 'her')";
     expect(redis.run('EVAL', body, '0')).toMatch(/^-NOPERM /);
     expect(redis.run('EXISTS', 'app:a')).toBe(':0\r\n');
@@ -101,7 +101,7 @@ describe("a user's rights", () => {
 
   test('are what acl_check_cmd reports', () => {
     const redis = new LocalRedis();
-    redis.rights = { mayWrite: false, prefix: 'app:', db: undefined };
+    redis.rights = { mayWrite: false, prefixes: ['app:'], db: undefined };
     const body = `local may = redis.acl_check_cmd
       return {may('get', 'app:a'), may('mget', 'app:a', 'b'), may('set', 'app:a', 1)}`;
     expect(redis.run('EVAL_RO', body, '0')).toBe('*3\r\n:1\r\n$-1\r\n$-1\r\n');

@@ -27,8 +27,10 @@ const client = {
   name,
   prefix: fc.constantFrom('', 'shop/', 'ä😀'),
 };
+const several = { ...client, prefix: kind('shop/'), prefixes: fc.constant(['shop/', 'ä😀', 'ÿ']) };
 const offer: fc.Arbitrary<Offer> = fc.oneof(
   fc.record(client),
+  fc.record(several),
   fc.record({ role: kind('admin'), name, prefix: kind('') }),
   fc.record({ role: kind('node'), replaces: maybe(pid) }),
 );
@@ -45,7 +47,12 @@ const change: fc.Arbitrary<AccessChange> = fc.oneof(
     address: maybe(address),
     abovePid: pid,
   }),
-  fc.record({ kind: kind('password'), user: fc.record(user), passwordHash: keyHash, nowMs: uint }),
+  fc.record({
+    kind: kind('password'),
+    user: fc.oneof(fc.record(user), fc.record({ ...user, ...several })),
+    passwordHash: keyHash,
+    nowMs: uint,
+  }),
   fc.record({
     kind: kind('chosenPassword'),
     user: fc.record(user),

@@ -71,15 +71,15 @@ describe('an effect', () => {
   it.each<[string, Effect, Partial<Rights>]>([
     ['of a reader', set, { mayWrite: false }],
     ['in another database', set, { db: 2 }],
-    ['outside the prefix', drop, { prefix: 'app:' }],
-    ['that flushes under a prefix', { kind: 'clear', db: 1 }, { prefix: 'app:' }],
+    ['outside the prefix', drop, { prefixes: ['app:'] }],
+    ['that flushes under a prefix', { kind: 'clear', db: 1 }, { prefixes: ['app:'] }],
     ['that swaps despite --no-flush', { kind: 'swap', db: 1, otherDb: 2 }, { isFlushDenied: true }],
   ])('%s breaks G12', (_, effect, rights) => {
     expect(() => assertEffect(effect, { ...ALL_RIGHTS, ...rights }, 6)).toThrow('(G12)');
   });
 
   it("may expire or evict a key beyond its user's rights, but evicts only from level 5 on", () => {
-    const reader = { mayWrite: false, prefix: 'app:', db: 0 };
+    const reader = { mayWrite: false, prefixes: ['app:'], db: 0 };
     assertEffect({ ...drop, isExpired: true }, reader, 4);
     assertEffect({ ...drop, isEvicted: true }, reader, 5);
     expect(() => assertEffect({ ...drop, isEvicted: true }, reader, 4)).toThrow('(O4)');

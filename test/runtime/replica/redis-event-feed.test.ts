@@ -22,7 +22,7 @@ class Node {
   readonly #sink = { reply: (_id: number, body: ServerReplyBody) => void (this.#reply = body) };
 
   constructor(maxLargeBytes = Infinity, prefix = '') {
-    const options = { maxLargeBytes: () => maxLargeBytes, prefixOf: () => prefix };
+    const options = { maxLargeBytes: () => maxLargeBytes, prefixesOf: () => [prefix] };
     this.feed = new EventFeed({ stateMachine: this.state, ...options });
   }
 

@@ -6,7 +6,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 
 import type { Caller } from '../../../src/core/base/identity.js';
-import type { ClientOffer } from '../../../src/core/logic/kv/model/access.js';
+import { limitedTo, type ClientOffer } from '../../../src/core/logic/kv/model/access.js';
 import { decodeChanges } from '../../../src/core/logic/kv/model/change.js';
 import { ROLES, type Role } from '../../../src/core/logic/kv/model/rights.js';
 import type { AccessChange } from '../../../src/core/logic/kv/operations/access.js';
@@ -23,6 +23,7 @@ import type {
   ClientRequestBody,
   ServerReply,
 } from '../../../src/core/logic/wire/client-messages.js';
+import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.js';
 import { REQUESTS, type RequestKind } from '../../../src/core/logic/wire/requests.js';
 import { put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
 
@@ -33,6 +34,8 @@ const consistency = 'linearizable';
 class Cluster {
   readonly world = new ReplicaWorld(3);
   readonly leader = this.world.elect();
+  /** The protocol version of the clients. */
+  version: number = PROTOCOL_VERSIONS.highest;
   #count = 0;
 
   /** Executes an operation with full rights. */
@@ -48,14 +51,25 @@ class Cluster {
     return this.run({ kind: 'access', change });
   }
 
-  grant(role: Role, prefix = ''): Caller {
+  grant(role: Role, prefix = '', ...more: string[]): Caller {
+    if (more.length > 0) this.#finishUpgrade();
     const id = String(++this.#count).padStart(16, '0');
-    const offer: ClientOffer = { role, name: `client${this.#count}`, prefix };
+    const offer: ClientOffer = {
+      role,
+      name: `client${this.#count}`,
+      ...limitedTo([prefix, ...more]),
+    };
     this.change({ kind: 'invite', id, offer, nowMs: 0, expiresAtMs: 1 });
     const serial = this.leader.stateMachine.appliedIdx;
     const keyHash = '0'.repeat(64);
     this.change({ kind: 'redeem', id, keyHash, nowMs: 0, address: undefined, abovePid: 0 });
     return { clusterId: '', role, name: offer.name, serial, isLocal: false };
+  }
+
+  #finishUpgrade(): void {
+    const host: Caller = { clusterId: '', role: 'admin', name: 'local', serial: 0, isLocal: true };
+    this.ask(host, { kind: 'finishUpgrade', level: 7 });
+    this.world.until(() => this.leader.stateMachine.level === 7);
   }
 
   /** Returns the ticket. */
@@ -75,6 +89,7 @@ class Cluster {
     let handlers: AcceptedClientHandlers | undefined;
     const connection = {
       caller,
+      version: this.version,
       setHandlers: (given: AcceptedClientHandlers) => (handlers = given),
       reply: (reply: ServerReply) => replies.push(reply),
       queue: (reply: ServerReply) => replies.push(reply),
@@ -355,6 +370,53 @@ describe('the table of rights', () => {
       }
     },
   );
+
+  it.each(rows.filter(([, role]) => role !== 'admin'))(
+    'confines %s to several prefixes',
+    (_kind, _role, scope, make) => {
+      const caller = cluster.grant('writer', 'cart/', 'shop/', 'café/');
+      const inside = ['cart/', 'shop/b', 'café/b'];
+      for (const name of [...inside, 'ca', 'cash/', 'cart', 'bank/cart/']) {
+        const isInside = scope === 'no data' || inside.includes(name);
+        for (const body of make(targetOf(name)))
+          expect(cluster.isAllowed(caller, body), name).toBe(isInside);
+      }
+    },
+  );
+});
+
+describe('a client of 0.5.0', () => {
+  const cluster = new Cluster();
+  cluster.version = 12;
+
+  it('can use a credential with several prefixes, but not as a Redis gateway', () => {
+    const [one, several] = [cluster.grant('writer', 'a'), cluster.grant('writer', 'a', 'b')];
+    const redisRead = { kind: 'redisRead', batch: new Uint8Array(0) } as const;
+    const redisWrite = cluster.oneShot({ kind: 'redis', batch: new Uint8Array(0) });
+    for (const body of [redisRead, redisWrite]) {
+      expect([one, several].map((caller) => cluster.isAllowed(caller, body))).toEqual([
+        true,
+        false,
+      ]);
+    }
+    expect(cluster.isAllowed(several, cluster.oneShot(put('b', 1n)))).toBe(true);
+  });
+
+  it('gets only the first prefix in the lists of credentials, invitations and users', () => {
+    const admin = cluster.grant('admin');
+    cluster.grant('reader', 'x', 'y');
+    const user = { role: 'reader', name: 'user', db: 0, ...limitedTo(['x', 'y']) } as const;
+    cluster.change({ kind: 'password', user, passwordHash: '0'.repeat(64), nowMs: 0 });
+    for (const kind of ['accessState', 'users'] as const) {
+      const answer = cluster.ask(admin, { kind });
+      const isState = answer?.kind === 'accessState';
+      const text = JSON.stringify(
+        isState ? [answer.state.grants, answer.state.invitations] : answer,
+      );
+      expect(text).toContain('"prefix":"x"');
+      expect(text).not.toContain('prefixes');
+    }
+  });
 });
 
 describe('a credential with a prefix', () => {

@@ -22,10 +22,16 @@ const WAYS = {
   'in a function': (args: Args) => [['fcall', 'run', '0', ...args]],
 };
 
+/** The examples use the last prefix, and the foreign `bank:` sorts between the other two. */
+const SEVERAL = { prefix: 'banks:', prefixes: ['banks:', 'ban:', 'shop:'] };
+
 let gateway: SimulatedGateway;
 let authOfDatabase1: string;
 let owner: TestConnection;
-let users: Record<'writer' | 'reader' | 'shop' | 'inDatabase1' | 'noFlush', TestConnection>;
+let users: Record<
+  'writer' | 'reader' | 'shop' | 'several' | 'inDatabase1' | 'noFlush',
+  TestConnection
+>;
 
 beforeAll(async () => {
   gateway = new SimulatedCluster('rights').startGateway();
@@ -37,6 +43,7 @@ beforeAll(async () => {
     writer: await gateway.logIn(await gateway.addUser('writer')),
     reader: await gateway.logIn(await gateway.addUser('reader', { role: 'reader' })),
     shop: await gateway.logIn(await gateway.addUser('shop', { prefix: 'shop:' })),
+    several: await gateway.logIn(await gateway.addUser('several', SEVERAL)),
     inDatabase1: await gateway.logIn(authOfDatabase1),
   };
 });
@@ -102,11 +109,16 @@ describe.each(Object.entries(WAYS))('%s', { timeout: 120_000 }, (way, wrap) => {
       }
       for (const foreign of needsAll ? [args] : withEachNameForeign(line)) {
         await check('shop', foreign, NOPERM);
+        await check('several', foreign, NOPERM);
       }
       await check('reader', args, isWrite ? NOPERM : 'allowed');
       if (needsAll) await check('noFlush', args, isWrite ? NOPERM : 'allowed');
       await check('inDatabase1', args, group.endsWith('Channels') ? 'allowed' : NOPERM);
       await check(needsAll ? 'writer' : 'shop', args, 'allowed');
+      if (isWrite) await seed();
+      // Each write needs new seeds, so only two of the ways repeat it.
+      if (needsAll || (isWrite && way !== 'directly' && way !== 'in a script')) continue;
+      await check('several', args, 'allowed');
       if (isWrite) await seed();
     }
   });
@@ -144,12 +156,15 @@ it('a subscription or WATCH needs the rights for each of its names', async () =>
   ]);
   const named = [...COMMAND_RIGHTS.subscribes, ...COMMAND_RIGHTS.watches];
   for (const args of [...named.flatMap(withEachNameForeign), ...patterns]) {
-    expect(await outcomeOf(users.shop, [args]), args.join(' ')).toEqual(NOPERM);
+    for (const user of [users.shop, users.several])
+      expect(await outcomeOf(user, [args]), args.join(' ')).toEqual(NOPERM);
   }
   expect(await users.inDatabase1.run('watch k')).toEqual([NOPERM]);
   for (const line of named) {
     const auth = await gateway.addUser(line.split(' ')[0]!, { role: 'reader', prefix: 'shop:' });
-    expect(await outcomeOf(await gateway.logIn(auth), [argumentsOf(line)])).toBe('allowed');
+    const ofSeveral = await gateway.addUser(`several-${line.split(' ')[0]!}`, SEVERAL);
+    for (const each of [auth, ofSeveral])
+      expect(await outcomeOf(await gateway.logIn(each), [argumentsOf(line)])).toBe('allowed');
   }
 });
 

@@ -144,6 +144,8 @@ export class SimulatedGateway {
   /** Returns the AUTH command of the new user, which is a writer of everything by default. */
   async addUser(name: string, rights: Partial<UserOffer> = {}): Promise<string> {
     const user = { name, role: 'writer', prefix: '', db: undefined, ...rights } as const;
+    if (user.prefixes !== undefined)
+      await this.cluster.until(this.client.send({ kind: 'finishUpgrade', level: 7 }));
     return `AUTH ${name} ${await this.cluster.until(createUser(this.client, user))}`;
   }
 

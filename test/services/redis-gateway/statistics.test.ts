@@ -175,7 +175,7 @@ describe('SLOWLOG', () => {
     const log = new SlowLog();
     const callerOf = (prefix: string, mayWrite = true) => ({
       user: 0,
-      rights: { ...ALL_RIGHTS, prefix, mayWrite },
+      rights: { ...ALL_RIGHTS, prefixes: [prefix], mayWrite },
     });
     for (const prefix of ['', 'a:', 'a:b:', 'c:']) {
       log.add({ ...callerOf(prefix), args: [prefix], unixMs: 0, durationMs: 0, userName: '' }, 9);

@@ -71,7 +71,7 @@ describe('a large key', () => {
 
   it("needs no right outside the user's prefix, and gets no TTL from its draft", async () => {
     const local = new LocalImport();
-    local.redis.rights = { mayWrite: true, prefix: 'app:', db: 0 };
+    local.redis.rights = { mayWrite: true, prefixes: ['app:'], db: 0 };
     const key = 'app:'.padEnd(2 ** 16, 'k');
     await local.write(largeList(key));
     expect([local.number('LLEN', key), local.number('TTL', key)]).toEqual([LARGE_LENGTH, -1]);
@@ -158,7 +158,7 @@ describe('packed values', () => {
 
   it('need the role writer', () => {
     const { redis } = new LocalImport();
-    redis.rights = { mayWrite: false, prefix: '', db: undefined };
+    redis.rights = { mayWrite: false, prefixes: [''], db: undefined };
     expect(redis.run('omnikv.load', 'k', 'list', 'new', '\x01v')).toMatch(/^-NOPERM/);
   });
 });

@@ -64,7 +64,7 @@ import {
 import type { ArchiveLocation } from './node-status.js';
 import type { KeySelector } from '../kv/model/change.js';
 import { isClientCommand } from '../kv/operations/command.js';
-import { invitationIdField, offerField } from '../kv/model/access.js';
+import { hasSeveralPrefixes, invitationIdField, offerField } from '../kv/model/access.js';
 import { ALL_DATA, NO_DATA, type Reach, type Role } from '../kv/model/rights.js';
 import type { RowRange } from '../kv/model/scan.js';
 import { MAX_REDIS_ENTRY_BYTES } from '../kv/model/format-constants.js';
@@ -777,6 +777,7 @@ export function isHandledBy<H extends Handler>(
  */
 export function versionOfRequest(body: ClientRequestBody): number {
   if (body.kind === 'redisEvents' && body.isExtended) return LARGE_DATA_VERSION;
+  if (body.kind === 'invite' && hasSeveralPrefixes(body.offer)) return OPERATOR_VERSION;
   if (body.kind !== 'execute' || body.command.kind === 'register')
     return REQUESTS[body.kind].sinceVersion;
   return versionOfLevel(levelOf(body.command.operation));

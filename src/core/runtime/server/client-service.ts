@@ -10,6 +10,7 @@
 import { unreachable } from '../../base/assert.js';
 import { holderOf } from '../../base/identity.js';
 import { valueSizeBytes } from '../../logic/kv/model/value.js';
+import { hasSeveralPrefixes } from '../../logic/kv/model/access.js';
 import { HAND_OVER_TIMEOUT_MS } from '../../base/limits.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import type { Replica } from '../replica/replica.js';
@@ -24,19 +25,30 @@ import type {
 import { isReplicaRequest, type ReceivedRequest } from '../../logic/wire/client-request-codec.js';
 import {
   isHandledBy,
+  isRedisRequest,
   type AnswerTo,
   type RequestFor,
   type RequestOf,
 } from '../../logic/wire/requests.js';
 import type { Operation } from '../../logic/kv/operations/index.js';
-import { COORDINATION_VERSION, RECOVERY_VERSION } from '../../logic/wire/handshake-codec.js';
+import {
+  COORDINATION_VERSION,
+  OPERATOR_VERSION,
+  RECOVERY_VERSION,
+} from '../../logic/wire/handshake-codec.js';
 import type { Invited } from './access/invitations.js';
 import { refusalOf } from './access/own-requests.js';
 import { BusyNotices } from './busy-notices.js';
 import type { BackupWatch } from './monitor/backup-watch.js';
 import type { ReportedGateways } from './monitor/reported-gateways.js';
 import type { RequestMeter } from './monitor/request-meter.js';
-import { forOlderClient, forOlderGateway, OVER_QUOTA } from './older-clients.js';
+import {
+  forOlderClient,
+  forOlderGateway,
+  OVER_QUOTA,
+  SEVERAL_PREFIXES,
+  withFirstPrefixes,
+} from './older-clients.js';
 import type { SnapshotDownload } from './snapshot-download.js';
 import { ticketBytes } from '../../logic/kv/locks.js';
 
@@ -114,8 +126,14 @@ export class ClientService {
     const { caller } = connection;
     // Commands on a node's host use its Unix socket or its certificate, and have all rights.
     const serial = caller.isLocal || caller.role === 'node' ? undefined : caller.serial;
+    // The handshake has just found the credential, and its prefixes never change.
+    const deniesRedis = connection.version < OPERATOR_VERSION && this.#hasSeveralPrefixes(serial);
     connection.setHandlers({
       onRequest: (request) => {
+        if (deniesRedis && isRedisRequest(request.body)) {
+          connection.reply({ id: request.id, body: SEVERAL_PREFIXES });
+          return;
+        }
         this.#handleRequest(
           connection,
           sink,
@@ -183,6 +201,11 @@ export class ClientService {
     if (serial === undefined) return true;
     const grant = this.#options.replica.grantOf(serial);
     return typeof grant === 'object' && grant.prefix === '';
+  }
+
+  #hasSeveralPrefixes(serial: number | undefined): boolean {
+    const grant = serial === undefined ? undefined : this.#options.replica.grantOf(serial);
+    return typeof grant === 'object' && hasSeveralPrefixes(grant);
   }
 
   #exceedsQuota({ body }: ReceivedRequest): boolean {
@@ -298,6 +321,7 @@ export class ClientService {
     // An older client cannot decode the role of a user with --no-flush, and lists it as a writer.
     if (body.kind === 'users' && connection.version < RECOVERY_VERSION)
       body = { ...body, users: body.users.map((user) => ({ ...user, isFlushDenied: false })) };
+    if (connection.version < OPERATOR_VERSION) body = withFirstPrefixes(body);
     connection.queue({ id, body });
     // Consecutive responses usually go to the same connection, so this avoids most duplicates.
     if (this.#answered.at(-1) !== connection) this.#answered.push(connection);

@@ -5,6 +5,7 @@
  */
 
 import type { ReplySink } from '../replica/requests/request.js';
+import type { PrefixLimit } from '../../logic/kv/model/access.js';
 import type { ClientRequestBody, ServerReplyBody } from '../../logic/wire/client-messages.js';
 import { NETWORK_VERSION } from '../../logic/wire/handshake-codec.js';
 
@@ -27,6 +28,30 @@ export function forOlderClient(body: ServerReplyBody): ServerReplyBody {
   if (body.kind !== 'executed' || body.reply.kind !== 'executed') return body;
   if (body.reply.reply.kind !== 'quotaExceeded') return body;
   return { kind: 'executed', reply: { kind: 'executed', reply: { kind: 'overflow' } } };
+}
+
+/** A gateway before protocol 13 filters events by one prefix, so it would lose those of the others (N59). */
+export const SEVERAL_PREFIXES: ServerReplyBody = {
+  kind: 'refused',
+  code: 'OMNIKV_NOT_ALLOWED',
+  message: 'this credential has several prefixes, so Redis commands need omnikv 0.6.0 or later',
+  leader: 0,
+};
+
+/** A client before protocol 13 cannot decode several prefixes, and lists only the first. */
+export function withFirstPrefixes(body: ServerReplyBody): ServerReplyBody {
+  if (body.kind === 'users') return { ...body, users: body.users.map(withFirstPrefix) };
+  if (body.kind !== 'accessState') return body;
+  const grants = body.state.grants.map(withFirstPrefix);
+  const invitations = body.state.invitations.map((invitation) => {
+    const { offer } = invitation;
+    return offer.role === 'node' ? invitation : { ...invitation, offer: withFirstPrefix(offer) };
+  });
+  return { ...body, state: { ...body.state, grants, invitations } };
+}
+
+function withFirstPrefix<Holder extends PrefixLimit>(holder: Holder): Holder {
+  return { ...holder, prefixes: undefined };
 }
 
 /**

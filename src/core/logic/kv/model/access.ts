@@ -7,6 +7,7 @@
  */
 
 import { bytesOfHex, hexOf } from '../../../base/bytes.js';
+import { bytesOfText, textOfBytes } from '../../../base/codec/byte-string.js';
 import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import {
   list,
@@ -24,22 +25,31 @@ import { utf8SizeBytes } from '../../../base/codec/utf8.js';
 import {
   MAX_ADDRESS_BYTES,
   MAX_GRANT_PREFIX_BYTES,
+  MAX_GRANT_PREFIXES,
   MAX_GRANTS,
   MAX_INVITATIONS,
   MAX_USERS,
+  OPERATOR_LEVEL,
   RECOVERY_LEVEL,
   REDIS_DATABASES,
   REDIS_LEVEL,
   LARGE_DATA_LEVEL,
 } from './format-constants.js';
+import { joinPrefixes, splitPrefixes, withoutOverlaps, type Prefixes } from './prefixes.js';
 import type { Role } from './rights.js';
 import { usage, type Violation } from './validate.js';
 
-export interface ClientOffer {
+/** The names that a client may use. `limitedTo` creates this, and `prefixesOf` reads it. */
+export interface PrefixLimit {
+  /** The first prefix, which is all that an older release knows. Empty for no restriction. */
+  readonly prefix: string;
+  /** All prefixes, if there are several. They need feature level 7 (N58). */
+  readonly prefixes?: Prefixes | undefined;
+}
+
+export interface ClientOffer extends PrefixLimit {
   readonly role: Role;
   readonly name: string;
-  /** The client may touch only keys and locks that start with this. Empty for no restriction. */
-  readonly prefix: string;
 }
 
 export interface NodeOffer {
@@ -179,8 +189,22 @@ export function invitationOf(state: AccessState, node: number): Invitation | und
   return state.invitations.find(({ redemption }) => redemption?.pid === node);
 }
 
+export function limitedTo(prefixes: Prefixes): PrefixLimit {
+  const prefix = prefixes[0]!;
+  return prefixes.length > 1 ? { prefix, prefixes } : { prefix };
+}
+
+export function prefixesOf({ prefix, prefixes }: PrefixLimit): Prefixes {
+  return prefixes ?? [prefix];
+}
+
+export function hasSeveralPrefixes(holder: Offer): boolean {
+  return holder.role !== 'node' && holder.prefixes !== undefined;
+}
+
 /** The feature level that a state with these users needs. */
 export function levelOfUsers(users: readonly StoredUser[]): number {
+  if (users.some(hasSeveralPrefixes)) return OPERATOR_LEVEL;
   const hasSecondPassword = new Set(users.map(({ name }) => name)).size < users.length;
   if (hasSecondPassword || users.some((user) => user.isFlushDenied)) return RECOVERY_LEVEL;
   return users.every(({ salt }) => salt === undefined) ? REDIS_LEVEL : LARGE_DATA_LEVEL;
@@ -195,13 +219,27 @@ export function checkName(name: string): Violation | undefined {
 
 export function checkOffer(offer: Offer): Violation | undefined {
   if (offer.role === 'node') return undefined;
-  if ((utf8SizeBytes(offer.prefix) ?? Infinity) > MAX_GRANT_PREFIX_BYTES) {
-    return usage(`the prefix of a credential is at most ${MAX_GRANT_PREFIX_BYTES} bytes of UTF-8`);
-  }
   if (offer.role === 'admin' && offer.prefix !== '') {
     return usage('an admin cannot have a prefix, because it could invite a client without one');
   }
-  return checkName(offer.name);
+  return checkPrefixes(offer) ?? checkName(offer.name);
+}
+
+function checkPrefixes(limit: PrefixLimit): Violation | undefined {
+  const prefixes = prefixesOf(limit);
+  if (prefixes.length > MAX_GRANT_PREFIXES) {
+    return usage(`a credential or user has at most ${MAX_GRANT_PREFIXES} prefixes`);
+  }
+  const sizeBytes = prefixes.reduce((sum, each) => sum + (utf8SizeBytes(each) ?? Infinity), 0);
+  if (sizeBytes > MAX_GRANT_PREFIX_BYTES) {
+    const subject =
+      prefixes.length > 1 ? 'all prefixes of a credential are' : 'the prefix of a credential is';
+    return usage(`${subject} at most ${MAX_GRANT_PREFIX_BYTES} bytes of UTF-8`);
+  }
+  if (limit.prefixes === undefined) return undefined;
+  const isList = prefixes.length > 1 && prefixes[0] === limit.prefix;
+  if (isList && withoutOverlaps(prefixes).length === prefixes.length) return undefined;
+  return usage('a list of prefixes has at least two, and none of them begins with another');
 }
 
 export function checkUser(user: UserOffer): Violation | undefined {
@@ -244,7 +282,18 @@ export const addressField = checked(text(MAX_ADDRESS_BYTES, 'address'), checkAdd
 
 const CLIENT_ROLE_CODES = { reader: 1, writer: 2, admin: 3 };
 const offerRole = oneOf<Offer['role']>({ ...CLIENT_ROLE_CODES, node: 4 }, 'role');
-const prefixField = text(MAX_GRANT_PREFIX_BYTES, 'prefix');
+const prefixesField = checked<PrefixLimit>(
+  {
+    write: (writer, limit) => writer.byteString(joinPrefixes(prefixesOf(limit).map(bytesOfText))),
+    read: (reader) => {
+      const maxBytes = MAX_GRANT_PREFIX_BYTES + MAX_GRANT_PREFIXES - 1;
+      const texts = splitPrefixes(reader.byteString(maxBytes, 'prefix length')).map(textOfBytes);
+      if (texts.every((each) => each !== undefined)) return limitedTo(texts);
+      throw new DecodeFailure('prefix is not UTF-8');
+    },
+  },
+  checkPrefixes,
+);
 const optionalPid = optional(pid);
 
 export const offerField = checked<Offer>(
@@ -254,13 +303,13 @@ export const offerField = checked<Offer>(
       if (offer.role === 'node') optionalPid.write(writer, offer.replaces);
       else {
         nameField.write(writer, offer.name);
-        prefixField.write(writer, offer.prefix);
+        prefixesField.write(writer, offer);
       }
     },
     read: (reader) => {
       const role = offerRole.read(reader);
       if (role === 'node') return { role, replaces: optionalPid.read(reader) };
-      return { role, name: nameField.read(reader), prefix: prefixField.read(reader) };
+      return { role, name: nameField.read(reader), ...prefixesField.read(reader) };
     },
   },
   checkOffer,
@@ -281,18 +330,26 @@ export const ROSTER_FIELDS: Fields<Roster> = {
   ),
 };
 
+const grantHead = record<Pick<Grant, 'serial' | 'role' | 'name'>>({
+  serial: uint,
+  role: oneOf<Role>(CLIENT_ROLE_CODES, 'role'),
+  name: nameField,
+});
+
+const grantField: Field<Grant> = {
+  write: (writer, grant) => {
+    grantHead.write(writer, grant);
+    prefixesField.write(writer, grant);
+    writer.uint(grant.sinceMs);
+  },
+  read: (reader) => {
+    return { ...grantHead.read(reader), ...prefixesField.read(reader), sinceMs: reader.uint() };
+  },
+};
+
 export const certificateAccessField = record<CertificateAccess>({
   ...ROSTER_FIELDS,
-  grants: list(
-    record<Grant>({
-      serial: uint,
-      role: oneOf<Role>(CLIENT_ROLE_CODES, 'role'),
-      name: nameField,
-      prefix: prefixField,
-      sinceMs: uint,
-    }),
-    MAX_GRANTS,
-  ),
+  grants: list(grantField, MAX_GRANTS),
   invitations: list(
     record<Invitation>({
       id: invitationIdField,
@@ -305,11 +362,7 @@ export const certificateAccessField = record<CertificateAccess>({
 });
 
 const userRole = oneOf({ reader: 1, writer: 2, writerWithoutFlush: 3 }, 'role');
-const userScope = record<Pick<UserOffer, 'name' | 'prefix' | 'db'>>({
-  name: nameField,
-  prefix: prefixField,
-  db: optional(uintUpTo(REDIS_DATABASES - 1, 'database')),
-});
+const optionalDatabase = optional(uintUpTo(REDIS_DATABASES - 1, 'database'));
 
 /** Encodes an offer and further fields. `isFlushDenied` is a role, so other users keep their bytes. */
 export function userField<More extends object>(fields: Fields<More>): Field<UserOffer & More> {
@@ -318,12 +371,19 @@ export function userField<More extends object>(fields: Fields<More>): Field<User
     write: (writer, user) => {
       const isLimited = user.role === 'writer' && user.isFlushDenied === true;
       userRole.write(writer, isLimited ? 'writerWithoutFlush' : user.role);
-      userScope.write(writer, user);
+      nameField.write(writer, user.name);
+      prefixesField.write(writer, user);
+      optionalDatabase.write(writer, user.db);
       more.write(writer, user);
     },
     read: (reader) => {
       const role = userRole.read(reader);
-      const rest = { ...userScope.read(reader), ...more.read(reader) };
+      const rest = {
+        name: nameField.read(reader),
+        ...prefixesField.read(reader),
+        db: optionalDatabase.read(reader),
+        ...more.read(reader),
+      };
       if (role === 'writerWithoutFlush') return { role: 'writer', isFlushDenied: true, ...rest };
       return { role, ...rest };
     },

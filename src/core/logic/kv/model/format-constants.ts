@@ -85,7 +85,9 @@ export const TICKET_OVERHEAD_BYTES = 256;
 /** The limit on client credentials that are not revoked. */
 export const MAX_GRANTS = 1_024;
 export const MAX_USERS = 1_024;
+/** The limit on all prefixes of one holder together, so that the access state fits one snapshot chunk. */
 export const MAX_GRANT_PREFIX_BYTES = 256;
+export const MAX_GRANT_PREFIXES = 16;
 /**
  * The limit on stored invitations. Used and expired ones are dropped to make space, except those of
  * nodes that are still joining.

@@ -5,7 +5,7 @@ export const ROLES = ['reader', 'writer', 'admin'] as const;
 
 export type Role = (typeof ROLES)[number];
 
-/** The data that a request reads or changes. A credential's prefix must cover all of it. */
+/** The data that a request reads or changes. A credential's prefixes must cover all of it. */
 export interface Reach {
   /** Keys and lock names, or prefixes of them. The empty string stands for the whole store. */
   readonly names: readonly string[];

@@ -17,6 +17,7 @@ import {
   checkAddress,
   checkName,
   checkOffer,
+  hasSeveralPrefixes,
   invitationIdField,
   checkUser,
   saltField,
@@ -31,6 +32,7 @@ import {
 import {
   LARGE_DATA_LEVEL,
   NETWORK_LEVEL,
+  OPERATOR_LEVEL,
   RECOVERY_LEVEL,
   REDIS_LEVEL,
 } from '../model/format-constants.js';
@@ -172,11 +174,14 @@ const ofChosenPasswords: Encoding<Access> = {
   level: LARGE_DATA_LEVEL,
 };
 const ofRecoveryLevel: Encoding<Access> = { ...ofCertificates, code: 52, level: RECOVERY_LEVEL };
+const ofPrefixes: Encoding<Access> = { ...ofCertificates, code: 58, level: OPERATOR_LEVEL };
 
 export const access: Declaration<Access> = {
-  encodings: [ofCertificates, ofUsers, ofChosenPasswords, ofRecoveryLevel],
+  encodings: [ofCertificates, ofUsers, ofChosenPasswords, ofRecoveryLevel, ofPrefixes],
   encodingOf: ({ change }) => {
     const { kind } = change;
+    if (kind === 'invite' && hasSeveralPrefixes(change.offer)) return ofPrefixes;
+    if ('user' in change && hasSeveralPrefixes(change.user)) return ofPrefixes;
     if ('user' in change && change.user.isFlushDenied === true) return ofRecoveryLevel;
     if (kind === 'secondPassword' || kind === 'revokePassword') return ofRecoveryLevel;
     if (kind === 'chosenPassword') return ofChosenPasswords;

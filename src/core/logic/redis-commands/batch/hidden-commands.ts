@@ -76,6 +76,8 @@ export const HIDDEN = {
 
   /** Returns null if the name or the password is wrong. */
   logIn: read('omnikv.login', '0.3.0', takes<[name: Bytes, passwordHash: Bytes]>(3), orNull(login)),
+  /** Acts like `logIn`, which rejects a user with several prefixes. */
+  logInWithPrefixes: read('omnikv.loginprefixes', '0.6.0', takes<[name: Bytes, passwordHash: Bytes]>(3), orNull(login)),
   /** Returns the addresses of the group's gateways, oldest first. */
   listGateways: read('omnikv.gateways', '0.3.0', takes<[group: Bytes]>(2), addresses),
   /** Adds or renews a gateway, and then lists the group. A TTL of 0 removes the gateway. */
@@ -92,7 +94,7 @@ export const HIDDEN = {
 
   /** Sets counts, each as `KIND NAME COUNT`, and renews the TTL. Returns the gateway's numbers of topics. */
   recordSubscribers: write('omnikv.subscribers', '0.3.0', takes<RecordArgs>(-4), fieldsOf({ before: integer, after: integer })),
-  /** Fails unless the user may subscribe to all names. Returns the user's prefix, or null if the leader is of 0.3.0. */
+  /** Fails unless the user may subscribe to all names. Returns the user's joined prefixes, or null if the leader is of 0.3.0. */
   checkTopics: read('omnikv.topics', '0.3.0', takes<[kind: Bytes, ...names: Bytes[]]>(-2), orNull(text)),
 
   // Keys and replies

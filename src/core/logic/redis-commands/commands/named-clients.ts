@@ -1,10 +1,11 @@
 /**
  * The named clients of all gateways, for CLIENT LIST. Each gateway has a hash with a TTL in the hidden
- * database, under the key `clients GATEWAY PREFIX`, where the prefix is that of its credential. The
+ * database, under the key `clients GATEWAY PREFIXES`, with the prefixes of its credential. The
  * hash maps `USER ID` to the time of the connection and the client's line.
  */
 
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import { includesPrefixes, keyOfPrefixes, splitPrefixes } from '../../kv/model/prefixes.js';
 import { HIDDEN } from '../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
 import { hiddenCommand, type Command, type Context } from '../model/command.js';
@@ -24,7 +25,7 @@ function record(args: ArgumentCursor, context: Context): Reply {
   const isReplacement = args.oneOf(['update', 'replace']) === 'replace';
   if (!GATEWAY_ID.test(gateway) || ttlMs < 1) throw new DiscardError('ERR syntax error');
   const db = context.database(SUBSCRIPTIONS_DATABASE);
-  const key = `clients ${gateway} ${context.rights.prefix}`;
+  const key = `clients ${gateway} ${keyOfPrefixes(context.rights.prefixes)}`;
   const count = db.collection(key, 'hash')?.size ?? 0;
   if (isReplacement) db.delete(key);
   while (args.hasNext()) {
@@ -42,15 +43,16 @@ function record(args: ArgumentCursor, context: Context): Reply {
   return count;
 }
 
-/** A user sees its own clients, and a gateway's own client sees those within its prefix (G39). */
+/** A user sees its own clients, and a gateway's own client sees those within its prefixes (G39). */
 function list(args: ArgumentCursor, context: Context): Reply {
   const ownGateway = args.next();
   const { user, rights, wallMs } = context;
   const db = context.database(SUBSCRIPTIONS_DATABASE);
   let lines = '';
   for (const key of hiddenKeys(context, 'clients ')) {
-    const [, gateway, prefix = ''] = KEY.exec(key) ?? [];
-    if (gateway === ownGateway || (user === 0 && !prefix.startsWith(rights.prefix))) continue;
+    const [, gateway, joined = ''] = KEY.exec(key) ?? [];
+    if (gateway === ownGateway) continue;
+    if (user === 0 && !includesPrefixes(rights.prefixes, splitPrefixes(joined))) continue;
     for (const [field, value] of db.collection(key, 'hash')?.entries() ?? []) {
       context.charge(CLIENT_WORK + (value.length >> 4));
       const [owner, id] = field.split(' ');

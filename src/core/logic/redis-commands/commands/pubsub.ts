@@ -6,6 +6,7 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import { covers, coversAll, joinPrefixes } from '../../kv/model/prefixes.js';
 import type { Hash } from '../../kv/redis/collections/collection.js';
 import { HIDDEN } from '../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
@@ -123,12 +124,12 @@ function describe(args: ArgumentCursor, context: Context): Reply {
   const subcommand = word.toLowerCase();
   if (subcommand === 'help') return HELP.map((text) => ({ kind: 'status', text }));
   if (subcommand === 'numpat') {
-    const { prefix } = context.rights;
+    const { prefixes } = context.rights;
     const patterns = [...namesOf(context, 'pattern')];
     return patterns.filter((name) => {
-      if (prefix === '') return true;
+      if (coversAll(prefixes)) return true;
       context.charge(name.length);
-      return new Glob(name).prefix.startsWith(prefix);
+      return covers(prefixes, new Glob(name).prefix);
     }).length;
   }
   const kind = subcommand.startsWith('shard') ? 'shard' : 'channel';
@@ -160,16 +161,17 @@ function describe(args: ArgumentCursor, context: Context): Reply {
  * a gateway of 0.3.0 would not filter their messages.
  */
 function isExempt(context: Context, kind: ByteString, name: ByteString): boolean {
-  const { prefix } = context.rights;
-  if (prefix === '') return false;
+  const { prefixes } = context.rights;
+  if (coversAll(prefixes)) return false;
   return (
-    isFilteredTopic(kind, name, prefix) || (kind === 'pattern' && isSentinelPattern(name, context))
+    isFilteredTopic(kind, name, prefixes) ||
+    (kind === 'pattern' && isSentinelPattern(name, context))
   );
 }
 
 function checkTopic(context: Context, kind: ByteString, name: ByteString): void {
   checkLength(name);
-  if (context.rights.prefix === '' || (kind === 'channel' && isSentinelChannel(name))) return;
+  if (coversAll(context.rights.prefixes) || (kind === 'channel' && isSentinelChannel(name))) return;
   context.charge(name.length);
   context.checkRights(kind === 'pattern' ? new Glob(name).prefix : name);
 }
@@ -177,7 +179,7 @@ function checkTopic(context: Context, kind: ByteString, name: ByteString): void 
 function checkTopics(args: ArgumentCursor, context: Context): Reply {
   const kind = args.next();
   while (args.hasNext()) checkTopic(context, kind, args.next());
-  return context.rights.prefix;
+  return joinPrefixes(context.rights.prefixes);
 }
 
 function recordSubscribers(args: ArgumentCursor, context: Context): Reply {

@@ -13,6 +13,7 @@ import {
   type StoredSetting,
 } from '../model/stored-settings.js';
 import { checkAllKeys } from './statistics.js';
+import { coversAll } from '../../kv/model/prefixes.js';
 
 const NOTIFY_SETTING = STORED_SETTINGS.eventFlags.key;
 
@@ -42,9 +43,9 @@ function flagsOf(context: Context): string {
 }
 
 function setFlags(args: ArgumentCursor, context: Context): Reply {
-  const { mayWrite, prefix, db } = context.rights;
+  const { mayWrite, prefixes, db } = context.rights;
   // Other applications may depend on a class, so limited rights never suffice to turn one off.
-  const mayTurnOff = mayWrite && prefix === '' && db === undefined;
+  const mayTurnOff = mayWrite && coversAll(prefixes) && db === undefined;
   const replaces = args.oneOf(['add', 'replace']) === 'replace' && mayTurnOff;
   const flags = parseEventFlags(args.next() + (replaces ? '' : flagsOf(context)));
   if (flags === undefined) throw syntaxError();

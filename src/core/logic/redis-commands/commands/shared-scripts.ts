@@ -10,6 +10,7 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
+import { keyOfPrefixes } from '../../kv/model/prefixes.js';
 import type { Hash } from '../../kv/redis/collections/collection.js';
 import { HIDDEN } from '../batch/hidden-commands.js';
 import type { ArgumentCursor } from '../model/argument-cursor.js';
@@ -37,9 +38,9 @@ const FIELD_WORK = 20;
 
 export type ScriptPool = (typeof POOL_NAMES)[number];
 
-/** The own clients of all gateways with one prefix are one owner. */
+/** The own clients of all gateways with the same prefixes are one owner. */
 function ownerOf({ user, rights }: Context): ByteString {
-  return `${user} ${rights.prefix}`;
+  return `${user} ${keyOfPrefixes(rights.prefixes)}`;
 }
 
 function fieldOf(sha1: ByteString, piece: number, context: Context): ByteString {

@@ -10,6 +10,7 @@ import {
   RECOVERY_LEVEL,
   REDIS_DATABASES,
 } from '../../kv/model/format-constants.js';
+import { covers, coversAll } from '../../kv/model/prefixes.js';
 import type { Edit, Effect } from '../../kv/redis/model/effect.js';
 import type { Rights } from '../model/rights.js';
 
@@ -39,14 +40,14 @@ export function assertEffect(effect: Effect, rights: Rights, level: number): voi
 }
 
 function isPermitted(effect: Effect, rights: Rights): boolean {
-  const { mayWrite, prefix, db } = rights;
-  if (effect.kind === 'publish') return mayWrite && effect.channel.startsWith(prefix);
+  const { mayWrite, prefixes, db } = rights;
+  if (effect.kind === 'publish') return mayWrite && covers(prefixes, effect.channel);
   // The commands that use a hidden database have rules of their own.
   if (effect.db >= REDIS_DATABASES || isOfLeader(effect)) return true;
   if (!mayWrite || (db !== undefined && db !== effect.db)) return false;
   if (effect.kind === 'exchange') return rights.isAdmin === true;
-  if (effect.kind !== 'clear' && effect.kind !== 'swap') return effect.key.startsWith(prefix);
-  return prefix === '' && rights.isFlushDenied !== true;
+  if (effect.kind !== 'clear' && effect.kind !== 'swap') return covers(prefixes, effect.key);
+  return coversAll(prefixes) && rights.isFlushDenied !== true;
 }
 
 /** The leader expires and evicts keys during any user's command. */

@@ -3,6 +3,7 @@
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { MAX_LIBRARY_BYTES } from '../../../base/limits.js';
 import { RECOVERY_LEVEL, SETTINGS_DATABASE } from '../../kv/model/format-constants.js';
+import { includesPrefixes, keyOfPrefixes, splitPrefixes } from '../../kv/model/prefixes.js';
 import { CODE_PREFIX, INDEX_PREFIX, SHARED } from '../../kv/redis/libraries.js';
 import type { Context, Database } from '../model/command.js';
 import { CommandError, DiscardError } from '../model/errors.js';
@@ -16,12 +17,18 @@ const cacheOf = cachePerNode<Library>();
 
 /** An owner includes the restrictions, so a user that returns with more rights is another one (G62). */
 export function ownerOf(rights: Rights): ByteString {
-  return isRestricted(rights) ? privateOwnerOf(rights) : SHARED;
+  return isRestricted(rights) ? headOfOwner(rights) + keyOfPrefixes(rights.prefixes) : SHARED;
 }
 
-/** The prefix comes last, because a gateway's own prefix may lengthen it. */
-export function privateOwnerOf({ userName = '', db, isFlushDenied, prefix }: Rights): ByteString {
-  return `${userName} ${db ?? '*'} ${isFlushDenied === true ? 'no-flush' : '*'} ${prefix}`;
+/** Whether a user with these rights is the owner at some gateway, whose own prefixes may narrow the user's. */
+export function mayBeOwner(rights: Rights, owner: ByteString): boolean {
+  const head = headOfOwner(rights);
+  if (!owner.startsWith(head)) return false;
+  return includesPrefixes(rights.prefixes, splitPrefixes(owner.slice(head.length)));
+}
+
+function headOfOwner({ userName = '', db, isFlushDenied }: Rights): ByteString {
+  return `${userName} ${db ?? '*'} ${isFlushDenied === true ? 'no-flush' : '*'} `;
 }
 
 export class Catalog {

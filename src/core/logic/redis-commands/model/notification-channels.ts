@@ -2,6 +2,7 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { MAX_REDIS_KEY_BYTES } from '../../kv/model/format-constants.js';
+import { covers, type Prefixes } from '../../kv/model/prefixes.js';
 import { Glob } from './glob.js';
 
 /** Both kinds of channel begin with this. */
@@ -30,15 +31,16 @@ export function mayGetNotifications(kind: string, name: ByteString): boolean {
 }
 
 /**
- * Whether a user with this prefix may subscribe to a topic outside of it, because its gateway passes
+ * Whether a user with these prefixes may subscribe to a topic outside them, because its gateway passes
  * on only the events of the user's keys (G34). A topic that names only other keys does not qualify.
  */
-export function isFilteredTopic(kind: string, name: ByteString, prefix: ByteString): boolean {
+export function isFilteredTopic(kind: string, name: ByteString, prefixes: Prefixes): boolean {
   if (kind === 'shard' || name.length > MAX_FILTERED_TOPIC_BYTES) return false;
   const start = kind === 'pattern' ? new Glob(name).prefix : name;
   if (!KEYSPACE_CHANNEL.test(start)) return start.startsWith(CHANNEL_START);
   const key = start.replace(KEYSPACE_CHANNEL, '');
-  return kind === 'pattern' ? areCompatible(key, prefix) : key.startsWith(prefix);
+  if (kind !== 'pattern') return covers(prefixes, key);
+  return prefixes.some((prefix) => areCompatible(key, prefix));
 }
 
 /** Whether a name can begin with both. */

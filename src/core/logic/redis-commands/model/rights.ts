@@ -1,12 +1,19 @@
 /** What the user of a command may do. Scripts compute their keys, so each access is checked (G12). */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
+import {
+  ALL_NAMES,
+  commonPrefixes,
+  covers,
+  coversAll,
+  type Prefixes,
+} from '../../kv/model/prefixes.js';
 import { DiscardError } from './errors.js';
 
 export interface Rights {
   readonly mayWrite: boolean;
-  /** Keys and channels must begin with this. */
-  readonly prefix: ByteString;
+  /** Keys and channels must begin with one of these byte strings. */
+  readonly prefixes: Prefixes;
   /** The only database that the user may use, or undefined for all. */
   readonly db: number | undefined;
   /** Only a credential can have the role admin. A Redis user never has it. */
@@ -16,25 +23,30 @@ export interface Rights {
   readonly userName?: string | undefined;
 }
 
-export const ALL_RIGHTS: Rights = { mayWrite: true, prefix: '', db: undefined, isAdmin: true };
+export const ALL_RIGHTS: Rights = {
+  mayWrite: true,
+  prefixes: ALL_NAMES,
+  db: undefined,
+  isAdmin: true,
+};
 
 /** Returns what both allow, or undefined if they have no key in common. */
 export function commonRights(a: Rights, b: Rights): Rights | undefined {
-  const [shorter, prefix] = a.prefix < b.prefix ? [a.prefix, b.prefix] : [b.prefix, a.prefix];
+  const prefixes = commonPrefixes(a.prefixes, b.prefixes);
   const db = a.db ?? b.db;
-  if (!prefix.startsWith(shorter) || (b.db ?? db) !== db) return undefined;
+  if (prefixes === undefined || (b.db ?? db) !== db) return undefined;
   return {
     mayWrite: a.mayWrite && b.mayWrite,
-    prefix,
+    prefixes,
     db,
     isFlushDenied: a.isFlushDenied === true || b.isFlushDenied,
     userName: a.userName ?? b.userName,
   };
 }
 
-export function checkName({ prefix }: Rights, name: ByteString): void {
-  if (name.startsWith(prefix)) return;
-  throw noPermission(`may use only keys and channels that start with "${prefix}"`);
+export function checkName({ prefixes }: Rights, name: ByteString): void {
+  if (covers(prefixes, name)) return;
+  throw noPermission(`may use only keys and channels that start with "${prefixes.join('" or "')}"`);
 }
 
 export function checkDatabase({ db }: Rights, index: number): void {
@@ -50,8 +62,8 @@ export function checkFlush({ isFlushDenied }: Rights): void {
     throw noPermission('has --no-flush, and may not empty or swap a database');
 }
 
-export function isRestricted({ prefix, db, isFlushDenied }: Rights): boolean {
-  return prefix !== '' || db !== undefined || isFlushDenied === true;
+export function isRestricted({ prefixes, db, isFlushDenied }: Rights): boolean {
+  return !coversAll(prefixes) || db !== undefined || isFlushDenied === true;
 }
 
 function noPermission(reason: ByteString): DiscardError {

@@ -3,6 +3,7 @@
 import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.js';
 import type { Arguments } from '../model/command.js';
 import type { Rights } from '../model/rights.js';
+import { includesPrefixes } from '../../kv/model/prefixes.js';
 
 /** An entry takes up to 6 KiB, so the log has this limit whatever the setting says. */
 const MAX_ENTRIES = 4_096;
@@ -30,7 +31,7 @@ export interface SlowCommand extends Caller {
  */
 function maySee(viewer: Caller, { user, rights }: Caller): boolean {
   if (viewer.user !== 0 && viewer.user !== user) return false;
-  return rights.prefix.startsWith(viewer.rights.prefix);
+  return includesPrefixes(viewer.rights.prefixes, rights.prefixes);
 }
 
 export class SlowLog {

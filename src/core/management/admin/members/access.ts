@@ -12,6 +12,7 @@ import { errorIdOf, OmnikvError } from '../../../base/errors.js';
 import {
   checkOffer,
   checkUser,
+  hasSeveralPrefixes,
   INVITATION_ID_BYTES,
   invitationOf,
   SALT_BYTES,
@@ -91,7 +92,7 @@ export async function addSecondPassword(
   if (second !== undefined) throw denialError('hasTwoPasswords');
   const { random, ...hashed } = await newPassword(chosen);
   // Each chosen password has its own salt, so the log cannot tell that two are equal.
-  if (chosen !== undefined && (await logsIn(client, [name, sha256Of(chosen)], timeoutMs))) {
+  if (chosen !== undefined && (await logsIn(client, user!, sha256Of(chosen), timeoutMs))) {
     const message = `this is the current password of ${name}, which would then survive its revocation`;
     throw new OmnikvError('OMNIKV_ACCESS_UNCHANGED', message, {
       suggestions: [
@@ -106,14 +107,16 @@ export async function addSecondPassword(
 /** Asks the leader as a gateway does. The leader has no result until it has hashed the password. */
 async function logsIn(
   client: Client,
-  login: [name: string, digest: string],
+  user: User,
+  digest: string,
   timeoutMs: number,
 ): Promise<boolean> {
-  const batch = encodeBatch([ownUnit([HIDDEN.logIn.encode(login)])]);
+  const command = hasSeveralPrefixes(user) ? HIDDEN.logInWithPrefixes : HIDDEN.logIn;
+  const batch = encodeBatch([ownUnit([command.encode([user.name, digest])])]);
   const deadlineMs = nowMs() + timeoutMs;
   do {
     const [result] = decodeResults(await readWhole(client, batch, {})).results;
-    if (result?.kind === 'reply') return HIDDEN.logIn.decode(lastAnswerOf(result)) !== null;
+    if (result?.kind === 'reply') return command.decode(lastAnswerOf(result)) !== null;
     await sleep(LOGIN_POLL_MS);
   } while (nowMs() < deadlineMs);
   throw new OmnikvError('OMNIKV_TIMEOUT', 'the leader has not compared the two passwords in time');

@@ -2,7 +2,7 @@
  * Decides whether a client's credential allows a request (N19, N23).
  *
  * A request names its credential by the serial number of the certificate. The replicated access
- * state says which role and prefix that serial has, so a revoked credential has none. A request
+ * state says which role and prefixes that serial has, so a revoked credential has none. A request
  * without a serial comes from a node's host, and may do everything.
  *
  * Serials, session ids and the ids of tickets (places in a lock's queue) are log indices, and what
@@ -12,9 +12,10 @@
 
 import { bytesOfHex } from '../../../base/bytes.js';
 import { Digest } from '../../../logic/kv/digest.js';
-import type { AccessState, Grant } from '../../../logic/kv/model/access.js';
+import { prefixesOf, type AccessState, type Grant } from '../../../logic/kv/model/access.js';
 import { NONCE_BYTES, nonceKey } from '../../../logic/kv/model/nonce.js';
 import { includesRole } from '../../../logic/kv/model/rights.js';
+import { covers } from '../../../logic/kv/model/prefixes.js';
 import type { ClientCommand } from '../../../logic/kv/operations/command.js';
 import type { ClientRequestBody } from '../../../logic/wire/client-messages.js';
 import { reachOfRequest, roleOfRequest } from '../../../logic/wire/requests.js';
@@ -86,11 +87,12 @@ export class Authorizer {
 
   #checkPrefix(grant: Grant, body: ClientRequestBody): Permission {
     const { names, tickets = [] } = reachOfRequest(body);
-    if (!names.every((name) => name.startsWith(grant.prefix))) return outsidePrefix(grant);
+    const prefixes = prefixesOf(grant);
+    if (!names.every((name) => covers(prefixes, name))) return outsidePrefix(grant);
     for (const ticket of tickets) {
       if (ticket >= this.#stateMachine.appliedIdx) return LATER;
       const lock = this.#stateMachine.store.lockOfTicket(ticket);
-      if (lock?.startsWith(grant.prefix) === false) return outsidePrefix(grant);
+      if (lock !== undefined && !covers(prefixes, lock)) return outsidePrefix(grant);
     }
     return ALLOWED;
   }
@@ -126,8 +128,9 @@ function tagOf(serial: number): Uint8Array {
   return tag;
 }
 
-function outsidePrefix({ name, prefix }: Grant): Permission {
-  return denied(`${name} may use only keys and locks that start with ${JSON.stringify(prefix)}`);
+function outsidePrefix(grant: Grant): Permission {
+  const starts = prefixesOf(grant).map((prefix) => JSON.stringify(prefix));
+  return denied(`${grant.name} may use only keys and locks that start with ${starts.join(' or ')}`);
 }
 
 function denied(message: string): Permission {

@@ -31,6 +31,7 @@ import {
 import type { Capacity } from '../../../logic/redis-commands/execution/size-limits.js';
 import type { Scope } from '../../../logic/redis-commands/execution/unit-context.js';
 import { includesRole } from '../../../logic/kv/model/rights.js';
+import { prefixesOf, type Grant } from '../../../logic/kv/model/access.js';
 import { hashKey } from '../../../logic/kv/table/key-hash.js';
 import {
   DEFAULT_REDIS_WORK_LIMIT,
@@ -106,6 +107,7 @@ const CLAIM_MS = 100;
 export class BatchRunner {
   readonly #options: BatchRunnerOptions;
   readonly #users: UserIndex;
+  readonly #rightsOfGrants = new WeakMap<Grant, Rights>();
   readonly #queue: UserQueue;
   readonly #recorder: Recorder;
   /** Flushes have an allowance of their own, so that a flood of discarded commands hides none. */
@@ -275,9 +277,14 @@ export class BatchRunner {
     if (serial === undefined) return ALL_RIGHTS;
     const grant = this.#options.authorizer.grantOf(serial);
     if (typeof grant === 'string') return undefined;
-    const mayWrite = includesRole(grant.role, 'writer');
-    const isAdmin = includesRole(grant.role, 'admin') && grant.prefix === '';
-    return { mayWrite, prefix: bytesOfText(grant.prefix), db: undefined, isAdmin };
+    let rights = this.#rightsOfGrants.get(grant);
+    if (rights === undefined) {
+      const mayWrite = includesRole(grant.role, 'writer');
+      const isAdmin = includesRole(grant.role, 'admin') && grant.prefix === '';
+      rights = { mayWrite, prefixes: prefixesOf(grant).map(bytesOfText), db: undefined, isAdmin };
+      this.#rightsOfGrants.set(grant, rights);
+    }
+    return rights;
   }
 
   #accountOf(waiting: WaitingBatch): Account {

@@ -18,6 +18,7 @@ import {
   type RedisEvent,
 } from '../../../logic/redis-commands/batch/events.js';
 import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import { covers, type Prefixes } from '../../../logic/kv/model/prefixes.js';
 import type { Effect, KeyEffect } from '../../../logic/kv/redis/model/effect.js';
 import { mayWakeReaders } from '../../../logic/kv/redis/stream/edit.js';
 import {
@@ -46,8 +47,8 @@ export interface EventFeedOptions {
   readonly stateMachine: { readonly appliedIdx: number; readonly isReadable: boolean };
   /** The memory that the history may use beyond its usual size, for large messages. */
   readonly maxLargeBytes: () => number;
-  /** The prefix of the credential, or undefined if it was revoked. */
-  readonly prefixOf: (serial: number | undefined) => ByteString | undefined;
+  /** The prefixes of the credential, or undefined if it was revoked. */
+  readonly prefixesOf: (serial: number | undefined) => Prefixes | undefined;
 }
 
 interface Poll extends LongPoll {
@@ -231,23 +232,23 @@ export class EventFeed {
   #answer(poll: Poll, hasEnded: boolean): boolean {
     const { appliedIdx } = this.#options.stateMachine;
     if (poll.since >= appliedIdx && !hasEnded) return false;
-    const prefix = this.#options.prefixOf(poll.serial);
+    const prefixes = this.#options.prefixesOf(poll.serial);
     const { body } = poll;
     const wantsMessages = body.kind === 'redisMessages' || body.wantsMessages;
     const skipsNotifications = body.kind === 'redisEvents' && !body.isExtended;
     const firstIdx = skipsNotifications ? this.#messages.firstMessageIdx : this.#messages.firstIdx;
-    if (prefix === undefined) refuse(poll, REVOKED);
+    if (prefixes === undefined) refuse(poll, REVOKED);
     else if (wantsMessages && poll.since < firstIdx) {
       const message = `this node no longer has the messages since index ${poll.since}`;
       refuse(poll, { code: 'OMNIKV_HISTORY_GONE', message, leader: 0 });
     } else if (body.kind === 'redisMessages') {
       if (body.index >= appliedIdx) refuse(poll, NOT_APPLIED);
       else {
-        const changes = this.#collectMore(body, prefix);
+        const changes = this.#collectMore(body, prefixes);
         poll.sink.reply(poll.requestId, { kind: 'changes', changes, next: body.index + 1 });
       }
     } else {
-      const { changes, next } = this.#collect({ ...body, since: poll.since }, prefix, appliedIdx);
+      const { changes, next } = this.#collect({ ...body, since: poll.since }, prefixes, appliedIdx);
       poll.since = next;
       if (changes.length === 0 && !hasEnded) return false;
       poll.sink.reply(poll.requestId, { kind: 'changes', changes, next });
@@ -258,7 +259,7 @@ export class EventFeed {
   /** Encodes the events of whole entries, up to about the size of one response to a watch. */
   #collect(
     body: RequestOf<'redisEvents'>,
-    prefix: ByteString,
+    prefixes: Prefixes,
     appliedIdx: number,
   ): { readonly changes: Uint8Array; readonly next: number } {
     const writer = new ByteWriter(new Uint8Array(64));
@@ -281,7 +282,7 @@ export class EventFeed {
       }
       number = index > lastIdx ? 1 : number + 1;
       lastIdx = index;
-      if (!isVisible(event, prefix) || (event.kind === 'notification' && !body.isExtended))
+      if (!isVisible(event, prefixes) || (event.kind === 'notification' && !body.isExtended))
         continue;
       if (lengthOf(event) > MAX_VALUE_BYTES || writer.sizeBytes > MAX_RESPONSE_BYTES) {
         more = { kind: 'more', index, number: number - 1, offset: 0 };
@@ -291,7 +292,7 @@ export class EventFeed {
       writeEvent(writer, event);
     }
     const keys = body.isExtended ? this.#writes : this.#keys;
-    const keyEvents = body.wantsKeys ? keyEventsOf(keys, body, next, prefix) : [];
+    const keyEvents = body.wantsKeys ? keyEventsOf(keys, body, next, prefixes) : [];
     for (const event of keyEvents) writeEvent(writer, event);
     if (more !== undefined) writeEvent(writer, more);
     return { changes: writer.finish(), next };
@@ -300,18 +301,18 @@ export class EventFeed {
   /** Encodes the next piece of one entry's messages. */
   #collectMore(
     { index, number, offset }: RequestOf<'redisMessages'>,
-    prefix: ByteString,
+    prefixes: Prefixes,
   ): Uint8Array {
     const writer = new ByteWriter(new Uint8Array(64));
     const cursor = { kind: 'more' as const, index, number, offset };
     for (const event of this.#messages.from(index, number)) {
       if (event.index > index) break;
-      if (writer.sizeBytes < MAX_VALUE_BYTES && isVisible(event, prefix)) {
+      if (writer.sizeBytes < MAX_VALUE_BYTES && isVisible(event, prefixes)) {
         const [from, to] = [cursor.offset, (cursor.offset += MAX_VALUE_BYTES)];
         if (event.kind === 'notification') writeEvent(writer, event);
         else writeEvent(writer, { ...event, message: event.message.slice(from, to) });
       }
-      if (isVisible(event, prefix) && cursor.offset < Math.max(1, lengthOf(event))) {
+      if (isVisible(event, prefixes) && cursor.offset < Math.max(1, lengthOf(event))) {
         writeEvent(writer, cursor);
         break;
       }
@@ -327,14 +328,14 @@ function keyEventsOf(
   log: EventLog<RedisEvent> | undefined,
   { since, isExtended }: RequestOf<'redisEvents'>,
   next: number,
-  prefix: ByteString,
+  prefixes: Prefixes,
 ): readonly RedisEvent[] {
   if (next <= since) return [];
   const events: RedisEvent[] = [];
   let sizeBytes = 0;
   for (const event of log?.from(since) ?? []) {
     if (event.index >= next) break;
-    if (!isVisible(event, prefix)) continue;
+    if (!isVisible(event, prefixes)) continue;
     events.push(event);
     sizeBytes += event.kind === 'key' ? event.key.length + 16 : 16;
   }
@@ -378,7 +379,7 @@ function mayWake(effect: KeyEffect): boolean {
   return edit.kind === 'listInsert' || edit.kind === 'zsetPut' || mayWakeReaders(edit);
 }
 
-function isVisible(event: RedisEvent, prefix: ByteString): boolean {
+function isVisible(event: RedisEvent, prefixes: Prefixes): boolean {
   if (event.kind === 'database') return true;
-  return (event.kind === 'message' ? event.channel : event.key).startsWith(prefix);
+  return covers(prefixes, event.kind === 'message' ? event.channel : event.key);
 }

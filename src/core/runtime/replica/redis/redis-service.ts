@@ -85,7 +85,7 @@ export class RedisService {
     this.events = new EventFeed({
       stateMachine,
       maxLargeBytes: () => capacity().memoryBytes,
-      prefixOf: (serial) => runner.rightsOf(serial, 0)?.prefix,
+      prefixesOf: (serial) => runner.rightsOf(serial, 0)?.prefixes,
     });
   }
 

@@ -4,7 +4,7 @@ import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js
 import type { Login } from '../../../logic/redis-commands/model/command.js';
 import { DiscardError } from '../../../logic/redis-commands/model/errors.js';
 import type { Rights } from '../../../logic/redis-commands/model/rights.js';
-import type { AccessState, StoredUser } from '../../../logic/kv/model/access.js';
+import { prefixesOf, type AccessState, type StoredUser } from '../../../logic/kv/model/access.js';
 import type { StateMachine } from '../ports/state-machine.js';
 import { isSameHash, type ChosenPasswords } from './chosen-passwords.js';
 
@@ -69,12 +69,13 @@ export class UserIndex {
     }
     this.#names = new Map(users?.map(({ serial, name }) => [serial, name]));
     this.#rights = new Map(
-      users?.map(({ serial, name, role, prefix, db, isFlushDenied }) => {
+      users?.map((user) => {
+        const { serial, name, role, db, isFlushDenied } = user;
         return [
           serial,
           {
             mayWrite: role === 'writer',
-            prefix: bytesOfText(prefix),
+            prefixes: prefixesOf(user).map(bytesOfText),
             db,
             isFlushDenied,
             userName: name,

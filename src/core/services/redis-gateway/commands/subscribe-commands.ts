@@ -1,6 +1,5 @@
 /** SUBSCRIBE, UNSUBSCRIBE and their variants, which answer with one push message for each name. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
 import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import type { TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
 import { isSentinelPattern } from '../../../logic/redis-commands/commands/sentinel-channels.js';
@@ -14,6 +13,7 @@ import { NO_REPLY, type Answer } from '../model/connection.js';
 import { commandUnit } from '../model/units.js';
 import { INVALIDATION_CHANNEL } from '../tracking/tracker.js';
 import type { ClientState, GatewayCommand } from './client-state.js';
+import { coversAll, type Prefixes } from '../../../logic/kv/model/prefixes.js';
 
 /** Each is matched with all of Sentinel's channels, and no Sentinel client sends more in one command. */
 const MAX_SENTINEL_PATTERNS = 16;
@@ -23,20 +23,20 @@ async function subscribe(kind: TopicKind, args: Arguments, client: ClientState):
   const join = subscriptions.beginJoin(client, kind, args);
   if (join instanceof CommandError) throw join;
   try {
-    const prefix = await checkRights(kind, args.slice(1), client);
-    if (!client.isClosing) await subscriptions.subscribe(join, prefix);
+    const prefixes = await checkRights(kind, args.slice(1), client);
+    if (!client.isClosing) await subscriptions.subscribe(join, prefixes);
     return NO_REPLY;
   } finally {
     subscriptions.end(client, args);
   }
 }
 
-/** Throws unless the client may subscribe. Returns its prefix, if a name may exceed it. */
+/** Throws unless the client may subscribe. Returns its prefixes, if a name may exceed them. */
 async function checkRights(
   kind: TopicKind,
   names: Arguments,
   client: ClientState,
-): Promise<ByteString | undefined> {
+): Promise<Prefixes | undefined> {
   const { batcher, users } = client.gateway;
   // Every user may subscribe to the topics on which the gateway itself speaks.
   const ownTopics = new Set(
@@ -45,16 +45,16 @@ async function checkRights(
       : names.filter((name) => kind === 'channel' && name === INVALIDATION_CHANNEL),
   );
   const needsPrefix = ownTopics.size > 0 || names.some((name) => mayGetNotifications(kind, name));
-  const prefix = needsPrefix ? await users.readPrefix(client) : undefined;
-  // The leader need not check the topics whose messages this gateway filters by the prefix.
+  const prefixes = needsPrefix ? await users.readPrefixes(client) : undefined;
+  // The leader need not check the topics whose messages this gateway filters by the prefixes.
   const checked =
-    prefix === undefined || prefix === ''
+    prefixes === undefined || coversAll(prefixes)
       ? names
-      : names.filter((name) => !ownTopics.has(name) && !isFilteredTopic(kind, name, prefix));
+      : names.filter((name) => !ownTopics.has(name) && !isFilteredTopic(kind, name, prefixes));
   const unit = commandUnit(HIDDEN.checkTopics.encode([kind, ...checked]), client);
   const { result } = await batcher.readFor(unit, () => client.isEnding);
   if (result.kind === 'discarded') throw new CommandError(result.error);
-  return prefix;
+  return prefixes;
 }
 
 async function unsubscribe(kind: TopicKind, args: Arguments, client: ClientState): Promise<Answer> {

@@ -115,7 +115,7 @@ export async function setTracking(args: Arguments, client: ClientState): Promise
   const mode = modeOf(request, client.tracker?.mode);
   const old = [...(client.tracker?.prefixes ?? [])];
   const prefixes = mode === 'bcast' ? newPrefixesOf(request, old) : [];
-  if (client.login !== undefined && (await users.readPrefix(client)) === undefined) {
+  if (client.login !== undefined && (await users.readPrefixes(client)) === undefined) {
     return errorReply(
       'ERR OMNIKV_UPGRADE_PENDING client tracking needs this version on every node',
     );

@@ -34,7 +34,8 @@ import { PatternBudgets } from './pattern-budgets.js';
 import { subjectsOfTopics, type Precedence } from './precedence.js';
 import { SubscriberCounts } from './subscriber-counts.js';
 import { Topic, type Delivery, type Subscriber } from './topic.js';
-import { mayWatch, type Users } from './users.js';
+import { mayUse, mayWatch, type Users } from './users.js';
+import { ALL_NAMES, covers } from '../../../logic/kv/model/prefixes.js';
 
 /** A SUBSCRIBE or a variant of it that has arrived, and has no answer yet. */
 export interface Join {
@@ -201,16 +202,16 @@ export class Subscriptions {
   }
 
   /**
-   * Subscribes a client whose rights have been checked, and confirms each name. `prefix` is the user's,
-   * if a name may exceed it.
+   * Subscribes a client whose rights have been checked, and confirms each name. `prefixes` are the
+   * user's, if a name may exceed them.
    */
-  async subscribe(join: Join, prefix: ByteString = ''): Promise<void> {
+  async subscribe(join: Join, prefixes = ALL_NAMES): Promise<void> {
     const { subscriber, kind, topics } = join;
     let count = countOf(subscriber, kind);
     for (const topic of topics) {
       const { name, glob, filtered } = topic;
       this.#addSubscriber(subscriber, topic);
-      if (prefix !== '' && !(glob?.prefix ?? name).startsWith(prefix)) filtered.add(subscriber);
+      if (!covers(prefixes, glob?.prefix ?? name)) filtered.add(subscriber);
     }
     this.#unreserve(join);
     await new Promise((resolve) => this.#write(resolve));
@@ -498,9 +499,7 @@ export class Subscriptions {
         const { index, channel, message } = event;
         // A user may subscribe to topics beyond its prefix, such as those of notifications (G34).
         const isAllowed: Delivery['isAllowed'] = (login, isFiltered) =>
-          !isFiltered ||
-          login === undefined ||
-          (login.prefix !== undefined && channel.startsWith(login.prefix));
+          !isFiltered || mayUse(login, channel);
         this.#deliver({ index, channel, message, isAllowed }, receivers);
       }
     }

@@ -11,6 +11,12 @@ import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
 import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
 import { CommandError } from '../../../logic/redis-commands/model/errors.js';
 import { checkName } from '../../../logic/kv/model/access.js';
+import {
+  ALL_NAMES,
+  covers,
+  splitPrefixes,
+  type Prefixes,
+} from '../../../logic/kv/model/prefixes.js';
 import { REDIS_USER_CHECK_MS } from '../../../base/limits.js';
 import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
 import type { Caller } from '../model/connection.js';
@@ -25,14 +31,18 @@ export interface ConnectedUser {
   readonly db: number | undefined;
   /** Whether the user is limited to a prefix or a database. */
   readonly isConfined: boolean;
-  /** The user's prefix. Unless it is empty, it is unknown until `Users.readPrefix` has fetched it. */
-  prefix: ByteString | undefined;
+  /** Unless the user may use all names, these are unknown until `Users.readPrefixes` has fetched them. */
+  prefixes: Prefixes | undefined;
 }
 
-/** Whether a client may learn that the key has changed (G34). Without a login it has all rights. */
+/** Whether a client may use the key or channel. Without a login it has all rights. */
+export function mayUse(login: ConnectedUser | undefined, name: ByteString): boolean {
+  return login === undefined || (login.prefixes !== undefined && covers(login.prefixes, name));
+}
+
+/** Whether a client may learn that the key has changed (G34). */
 export function mayWatch(login: ConnectedUser | undefined, db: number, key: ByteString): boolean {
-  if (login === undefined) return true;
-  return login.prefix !== undefined && key.startsWith(login.prefix) && (login.db ?? db) === db;
+  return mayUse(login, key) && (login?.db ?? db) === db;
 }
 
 interface PrefixReader extends Caller {
@@ -68,14 +78,12 @@ export class Users {
     if (checkName(name) !== undefined) return undefined;
     const hash = createHash('sha256').update(password, 'latin1').digest('hex');
     try {
-      const unit = commandUnit(HIDDEN.logIn.encode([name, hash]), GATEWAY);
-      const { result } = await this.#batcher.execute(unit, true);
-      const login = HIDDEN.logIn.decode(lastAnswerOf(result));
+      const login = await this.#logIn(name, hash);
       if (login === null) return undefined;
       const db = login.db < 0 ? undefined : login.db;
       const isConfined = db !== undefined || login.prefixLength > 0;
-      const prefix = login.prefixLength === 0 ? '' : undefined;
-      return { serial: login.serial, name: copyOf(name), db, isConfined, prefix };
+      const prefixes = login.prefixLength === 0 ? ALL_NAMES : undefined;
+      return { serial: login.serial, name: copyOf(name), db, isConfined, prefixes };
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
       if (error.code === 'OMNIKV_UPGRADE_PENDING') return undefined;
@@ -84,18 +92,18 @@ export class Users {
   }
 
   /**
-   * Returns the prefix that limits the client, and stores it in its login. Returns undefined if the
-   * leader runs an earlier release.
+   * Returns the prefixes that limit the client, and stores them in its login. Returns undefined if
+   * the leader runs an earlier release.
    */
-  async readPrefix(client: PrefixReader): Promise<ByteString | undefined> {
+  async readPrefixes(client: PrefixReader): Promise<Prefixes | undefined> {
     const { login } = client;
-    if (login?.prefix !== undefined) return login.prefix;
+    if (login?.prefixes !== undefined) return login.prefixes;
     const unit = commandUnit(HIDDEN.checkTopics.encode(['channel']), client);
     const { result } = await this.#batcher.readFor(unit, () => client.isEnding);
     const answered = HIDDEN.checkTopics.decode(lastAnswerOf(result));
-    const prefix = answered === null ? undefined : copyOf(answered);
-    if (login !== undefined) login.prefix = prefix;
-    return prefix;
+    const prefixes = answered === null ? undefined : splitPrefixes(copyOf(answered));
+    if (login !== undefined) login.prefixes = prefixes;
+    return prefixes;
   }
 
   add(serial: number, connection: UserConnection): void {
@@ -129,6 +137,16 @@ export class Users {
   /** The connections must have closed. */
   close(): void {
     this.#timer?.cancel();
+  }
+
+  /** A leader before 0.6.0 knows only the older command, and has no user with several prefixes. */
+  async #logIn(name: ByteString, hash: ByteString) {
+    const ask = async (command: typeof HIDDEN.logIn) => {
+      const unit = commandUnit(command.encode([name, hash]), GATEWAY);
+      return lastAnswerOf((await this.#batcher.execute(unit, true)).result);
+    };
+    const login = HIDDEN.logInWithPrefixes.decodeIfKnown(await ask(HIDDEN.logInWithPrefixes));
+    return login === undefined ? HIDDEN.logIn.decode(await ask(HIDDEN.logIn)) : login;
   }
 
   #checkLater(): void {

@@ -9,7 +9,7 @@ import { keysOf } from '../description/key-specs.js';
 import type { KeyChange } from '../events/key-changes.js';
 import type { Subscriptions } from '../events/subscriptions.js';
 import type { Subscriber } from '../events/topic.js';
-import { mayWatch } from '../events/users.js';
+import { mayUse, mayWatch } from '../events/users.js';
 import type { Caller, Executed, ReadTracker } from '../model/connection.js';
 import { Push } from '../model/push.js';
 import type { Cache, Tracking } from './tracking.js';
@@ -194,8 +194,8 @@ export class Tracker implements ReadTracker, Cache {
 
   /** A command that fails early may name keys for which the user has no right. */
   #permitted(keys: Arguments = []): Arguments {
-    const prefix = this.#options.client.login?.prefix ?? '';
-    return keys.filter((key) => key.startsWith(prefix));
+    const { login } = this.#options.client;
+    return keys.filter((key) => mayUse(login, key));
   }
 }
 

@@ -11,7 +11,7 @@ import {
   sealPayload,
   UnknownEncodingError,
 } from '../../../rdb/index.js';
-import { Catalog, privateOwnerOf } from '../../functions/catalog.js';
+import { Catalog, mayBeOwner } from '../../functions/catalog.js';
 import { nameOfLibrary, type Library } from '../../functions/library.js';
 import type { ArgumentCursor } from '../../model/argument-cursor.js';
 import { countedKeys, NO_KEYS, type Command, type Context } from '../../model/command.js';
@@ -150,8 +150,7 @@ function dropOrphans(context: Context): void {
     for (const owner of page.items.map((key) => key.slice(CODE_PREFIX.length))) {
       const [name = ''] = owner.split(' ');
       const rights = context.rightsOfUser(name);
-      const exists =
-        name === '' || (rights !== undefined && owner.startsWith(privateOwnerOf(rights)));
+      const exists = name === '' || (rights !== undefined && mayBeOwner(rights, owner));
       if (!exists) new Catalog(context, owner).clear();
     }
     ({ cursor } = page);

@@ -1,0 +1,70 @@
+/** Mutants of several prefixes for one credential or user (N57 to N59). */
+
+import type * as Scenarios from '../../services/redis-gateway/prefix-scenarios.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const NOT_SIMULATED = 'simulated clients have no credentials';
+const PREFIXES = 'src/core/logic/kv/model/prefixes.ts';
+
+function scenariosOf(load: Load) {
+  return load<typeof Scenarios>('test/services/redis-gateway/prefix-scenarios.ts');
+}
+
+export const PREFIX_MUTANTS: readonly Mutant[] = [
+  {
+    id: 312,
+    title: 'a gateway passes on only the events of the first prefix of a user',
+    takenFrom: 'rule N57',
+    edits: [
+      {
+        file: 'src/core/logic/redis-commands/commands/pubsub.ts',
+        find: 'joinPrefixes(context.rights.prefixes)',
+        replace: 'context.rights.prefixes[0]!',
+      },
+    ],
+    unseenBySimulator: NOT_SIMULATED,
+    kill: async (load) => await (await scenariosOf(load)).getsEachEventOfItsPrefixesOnce(),
+  },
+  {
+    id: 313,
+    title: "a user keeps a prefix that is wider than its gateway's",
+    takenFrom: 'rule G19',
+    edits: [
+      {
+        file: PREFIXES,
+        find: 'b.filter((longer) => longer.startsWith(prefix))',
+        replace: 'b.some((longer) => longer.startsWith(prefix)) ? [prefix] : []',
+      },
+    ],
+    unseenBySimulator: NOT_SIMULATED,
+    kill: async (load) => (await scenariosOf(load)).hasOnlyWhatItsGatewayHasToo(),
+  },
+  {
+    id: 314,
+    title: 'several prefixes enter the log while a node of 0.5.0 may still have to read them',
+    takenFrom: 'rule N58',
+    edits: [
+      {
+        file: 'src/core/logic/kv/operations/access.ts',
+        find: 'hasSeveralPrefixes(change.user)',
+        replace: 'false',
+      },
+    ],
+    unseenBySimulator: NOT_SIMULATED,
+    kill: async (load) => (await scenariosOf(load)).needsLevel7(),
+  },
+  {
+    id: 315,
+    title: 'a gateway that knows one prefix lets in a user who has several',
+    takenFrom: 'rule N59',
+    edits: [
+      {
+        file: 'src/core/logic/redis-commands/commands/gateways.ts',
+        find: '&& !knowsSeveralPrefixes',
+        replace: '&& false',
+      },
+    ],
+    unseenBySimulator: NOT_SIMULATED,
+    kill: async (load) => await (await scenariosOf(load)).deniesTheLoginOfAnOlderGateway(),
+  },
+];
