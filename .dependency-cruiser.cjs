@@ -67,12 +67,12 @@ const MODULES = {
   archive:   { imports: ['backup', 'client/archive-calls', 'cluster/directory', 'files', 'kv', 'object-store', 'storage/format', 'wire'], types: ['client'], node: ['crypto', 'events', 'fs', 'os', 'path', 'stream', 'timers', 'zlib'], packages: ['proper-lockfile'] },
   'redis-gateway': { imports: ['server/monitor/(exposition|gateway-health)', 'kv/digest', 'certificates', 'redis-commands', 'kv/redis', 'client', 'cluster', 'config', 'transport', 'platform', 'kv/execute', 'kv/model', 'kv/operations'], types: ['wire'], node: ANY },
   'gateway-simulator': { imports: ['client', 'kv', 'redis-commands/batch', 'redis-gateway/(gateway|model)', 'simulator'], types: ['redis-commands/model', 'redis-gateway', 'wire'], node: ['stream', 'timers'] },
-  dashboard: { imports: ['admin', 'client', 'cluster', 'kv/model', 'platform', 'redis-transfer', 'survey'], node: ANY, packages: ['execa', 'zod'] },
+  dashboard: { imports: ['admin', 'client', 'cluster', 'kv/model', 'platform', 'redis-commands/model/glob', 'redis-transfer', 'survey'], node: ANY, packages: ['execa', 'zod'] },
   testing:   { imports: ['admin', 'api', 'checker', 'client', 'cluster', 'embedded/calls', 'kv/operations', 'machine', 'simulator', REAL_TIME, WITHOUT_EXECA], node: ANY },
 
   cli:       { imports: ['admin', 'archive', 'backup', 'checker', 'client', 'cluster', 'config', 'dashboard', 'files', 'formats', 'gateway-simulator', 'import', 'kv', 'load', 'object-store', 'platform', 'simulator', 'storage', 'survey', 'testing', 'redis-transfer', 'wire'], node: ANY, packages: ['@oclif/core', 'execa'] },
   commands:  { imports: ['checker/recording', 'cli', 'config', 'platform', 'kv/operations', '(admin|archive|backup|checker|client|cluster|dashboard|files|formats|founding|gateway-simulator|import|load|object-store|rdb|redis-gateway|redis-transfer|simulator|storage|survey|testing)/index'], types: ['kv', 'wire'], node: ANY, packages: ['@oclif/core'] },
-  page:      { types: ['admin', 'dashboard'], packages: ['preact', 'uplot'] },
+  page:      { imports: ['text'], types: ['admin', 'dashboard'], packages: ['preact', 'uplot'] },
 };
 
 const SHARED_FILES = '^src/core/base/(limits/)?[^/]+$';

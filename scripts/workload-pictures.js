@@ -18,27 +18,40 @@ const SIZES = { narrow: { width: 390, height: 844 }, wide: { width: 1366, height
 const KEPT = process.env.OMNIKV_SCREENSHOTS;
 const HISTORY_MS = 30_000;
 
-/** The worker of the reports cannot keep up, so their queue grows. Returns a function that stops the load. */
+/** Each queue gets a job in every so many ticks, and its worker needs this long for one. */
+const QUEUES = {
+  mail: { everyTicks: 1, workMs: 0 },
+  reports: { everyTicks: 3, workMs: 600 },
+  webhooks: { everyTicks: 5, workMs: 20, failsEvery: 4 },
+  invoices: { everyTicks: 2 },
+};
+
+/** The reports have a slow worker, and the invoices none. Returns a function that stops the load. */
 function startJobs(path) {
   const { Queue, Worker } = loadBullMq();
   const options = { connection: { path } };
-  const queues = ['mail', 'reports'].map((name) => new Queue(name, options));
-  const workers = queues.map(
-    ({ name }, at) => new Worker(name, () => sleep(at * 600, { sent: true }), options),
-  );
-  let count = 0;
-  const timer = setInterval(() => {
-    const data = { to: `user${++count}@example.com`, template: 'welcome', tags: ['trial'] };
-    void queues[count % 3 === 0 ? 1 : 0].add('send', data, { attempts: 3 });
-  }, 100);
+  const clients = [];
+  const timers = Object.entries(QUEUES).map(([name, { everyTicks, workMs, failsEvery }]) => {
+    const queue = new Queue(name, options);
+    const work = async ({ id }) => {
+      if (id % failsEvery === 0) throw new Error('the receiver is down');
+      return await sleep(workMs, { sent: true });
+    };
+    clients.push(queue, ...(workMs === undefined ? [] : [new Worker(name, work, options)]));
+    let count = 0;
+    return setInterval(() => {
+      const data = { to: `user${++count}@example.com`, template: 'welcome', tags: ['trial'] };
+      void queue.add('send', data);
+    }, 100 * everyTicks);
+  });
   return async () => {
-    clearInterval(timer);
-    for (const each of [...workers, ...queues]) await each.close();
+    for (const timer of timers) clearInterval(timer);
+    for (const each of clients.toReversed()) await each.close();
   };
 }
 
 async function takePictures(page, url) {
-  const press = (name) => page.getByRole('button', { name }).first().click();
+  const press = (name, role = 'link') => page.getByRole(role, { name }).first().click();
   const keep = async (view) => {
     for (const [name, size] of KEPT === undefined ? [] : Object.entries(SIZES)) {
       for (const colorScheme of ['dark', 'light']) {
@@ -56,7 +69,9 @@ async function takePictures(page, url) {
   await sleep(HISTORY_MS);
   await page.screenshot({ path: inRoot('docs/overview.png') });
   await keep('overview');
-  for (const name of [/^Keys$/, /bull: /, /mail: /, /^bull:mail:10$/]) await press(name);
+  await press(/^Keys$/);
+  for (const name of [/bull: /, /mail: /]) await press(name, 'button');
+  await press(/^bull:mail:10$/);
   await page.locator('.pane li').first().waitFor();
   await page.screenshot({ path: inRoot('docs/keys.png') });
   await keep('keys');

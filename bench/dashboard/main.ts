@@ -32,7 +32,7 @@ async function withOverview({ origin, hash }: URL, measuring: Promise<number>): 
     'content-type': 'application/json',
   };
   for (;;) {
-    const response = await fetch(`${origin}/api/workload`, { method: 'POST', headers, body: '{}' });
+    const response = await fetch(`${origin}/api/overview`, { method: 'POST', headers, body: '{}' });
     const text = await response.text();
     if (!response.ok) throw new Error(text);
     const rate = await Promise.race([measuring, sleep(POLL_MS, undefined)]);

@@ -4,7 +4,7 @@ import { portFlag } from '../cli/base/flags.js';
 import { showDashboard } from '../cli/show-dashboard.js';
 
 export default class Dashboard extends ClusterCommand {
-  static override summary = 'Inspect the cluster and inject faults in a browser.';
+  static override summary = 'Show the queues, keys and nodes in a browser.';
   static override description =
     'Prints a local address and opens it. The address contains a secret token: anyone who has it can ' +
     'read and write keys, crash nodes and cut links. Ctrl-C stops the dashboard, but not the cluster. ' +

@@ -7,7 +7,6 @@
 import type { JSX } from 'preact';
 import { useCallback, useEffect, useState } from 'preact/hooks';
 
-import type { KeyPageQuery } from '../core/services/dashboard/key-listing.js';
 import { ActionsCard } from './draw/actions-card.js';
 import { Header } from './draw/header.js';
 import { healthOf, type PageHealth } from './draw/health.js';
@@ -20,11 +19,12 @@ import { useSize } from './draw/use-size.js';
 import { WritersCard } from './draw/writers-card.js';
 import { Help } from './help.js';
 import { sceneAt } from './history.js';
-import { useActions, useTheme, useWatched } from './hooks.js';
+import { useActions, useAddress, useTheme, useWatched } from './hooks.js';
 import { KeyForm } from './key-form.js';
 import { KeyBrowser } from './keys/key-browser.js';
 import { Overview } from './overview/overview.js';
 import { Stage } from './stage.js';
+import { linkTo, VIEWS } from './state/address.js';
 import type { ClusterOverview, ActionRecord, Scene } from './state/scene.js';
 import { questionBefore } from './state/commands.js';
 import { isSame, type Selection } from './state/selection.js';
@@ -35,11 +35,8 @@ import type { Watched } from './watch.js';
 
 export const AWAY =
   'The dashboard has stopped. This page reconnects when you run “omnikv dashboard” again';
-export const REFUSED =
+const REFUSED =
   'This page has no valid access token. Open the address that “omnikv dashboard” prints';
-
-const VIEWS = ['Overview', 'Keys', 'Cluster'] as const;
-type View = (typeof VIEWS)[number];
 
 export function App({ server }: { readonly server: Server }): JSX.Element {
   const watched = useWatched(server);
@@ -52,10 +49,10 @@ export function App({ server }: { readonly server: Server }): JSX.Element {
 
 function Views({ server, watched }: Pick<ClusterProps, 'server' | 'watched'>): JSX.Element {
   const latest = watched.scenes.at(-1)!;
-  const [view, setView] = useState<View>(
+  const { address, go } = useAddress(
     latest.picture.gateways && !watched.isDemo ? 'Overview' : 'Cluster',
   );
-  const [opened, setOpened] = useState<KeyPageQuery | undefined>(undefined);
+  const { view } = address;
   const [pastMs, setPastMs] = useState<number | undefined>(undefined);
   const tour = useTourProgress(latest);
   const isLive = pastMs === undefined || view !== 'Cluster';
@@ -63,28 +60,23 @@ function Views({ server, watched }: Pick<ClusterProps, 'server' | 'watched'>): J
   const seek = (atMs: number | undefined) => {
     setPastMs(atMs === undefined || atMs >= latest.atMs ? undefined : atMs);
   };
-  const open = (key: KeyPageQuery | undefined) => {
-    setOpened(key);
-    setView('Keys');
-  };
   return (
     <>
       <Top watched={watched} scene={scene} isLive={isLive}>
         <nav aria-label="View">
           {VIEWS.map((name) => (
-            <button
+            <a
               key={name}
-              type="button"
-              aria-pressed={name === view}
-              onClick={() => setView(name)}
+              href={linkTo(name === view ? address : { view: name })}
+              aria-current={name === view && 'page'}
             >
               {name}
-            </button>
+            </a>
           ))}
         </nav>
       </Top>
-      {view === 'Overview' && <Overview server={server} scenes={watched.scenes} onOpen={open} />}
-      {view === 'Keys' && <KeyBrowser server={server} opened={opened} onOpen={open} />}
+      {view === 'Overview' && <Overview server={server} scenes={watched.scenes} />}
+      {view === 'Keys' && <KeyBrowser server={server} address={address} go={go} />}
       {view === 'Cluster' && (
         <Cluster
           server={server}
@@ -161,7 +153,7 @@ function Cluster(props: ClusterProps): JSX.Element {
         <aside>
           <NodesCard overview={overview} />
           <SelectionCard overview={overview} selected={selected} canAct={canAct} onAct={onAct}>
-            {selected.kind === 'node' && <KeyForm pid={selected.pid} canAct={canAct} act={act} />}
+            {selected?.kind === 'node' && <KeyForm pid={selected.pid} canAct={canAct} act={act} />}
           </SelectionCard>
           <Activity {...props} canAct={canAct} fail={fail} />
         </aside>
@@ -260,24 +252,16 @@ function Announcer({ sentence }: { readonly sentence: string }): JSX.Element {
   );
 }
 
-/**
- * Selects the leader initially. The selection does not follow a change of leader, because keyboard
- * shortcuts act on it.
- */
+/** Nothing is selected until the user chooses, because a single key then injects a fault there. */
 function useSelection(overview: ClusterOverview) {
   const pids = [...overview.nodes, ...overview.outsiders].map(({ pid }) => pid);
-  const [selected, select] = useState<Selection>(() => {
-    return { kind: 'node', pid: leaderShown(overview) ?? pids[0] ?? 1 };
-  });
-  const ends = selected.kind === 'node' ? [selected.pid] : [selected.a, selected.b];
-  const isThere = ends.every((pid) => pids.includes(pid));
+  const [selected, select] = useState<Selection | undefined>(undefined);
+  const ends = selected?.kind === 'link' ? [selected.a, selected.b] : [selected?.pid];
+  const isThere = ends.every((end) => pids.some((pid) => pid === end));
   const choose = useCallback((next: Selection) => {
     select((before) => (isSame(before, next) ? before : next));
   }, []);
-  return {
-    selected: isThere ? selected : ({ kind: 'node', pid: pids[0] ?? 1 } as const),
-    select: choose,
-  };
+  return { selected: isThere ? selected : undefined, select: choose };
 }
 
 interface WritersProps {

@@ -1,6 +1,7 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 
 import type { Notice } from './draw/notice-line.js';
+import { linkTo, parseAddress, type Address, type View } from './state/address.js';
 import type { ActionRecord } from './state/scene.js';
 import type { Server } from './state/server.js';
 import { NOTHING_YET, watch, type Watched } from './watch.js';
@@ -9,6 +10,27 @@ export function useWatched(server: Server): Watched {
   const [watched, setWatched] = useState(NOTHING_YET);
   useEffect(() => watch(server, setWatched), [server]);
   return watched;
+}
+
+/** With `isReplacing`, Back skips the address that was shown before. */
+export type Go = (address: Address, isReplacing?: boolean) => void;
+
+/** `firstView` is shown if the address names no view. */
+export function useAddress(firstView: View): { readonly address: Address; readonly go: Go } {
+  const [fallback] = useState<Address>({ view: firstView });
+  const [fragment, setFragment] = useState(location.hash);
+  useEffect(() => {
+    const update = () => setFragment(location.hash);
+    update();
+    addEventListener('hashchange', update);
+    return () => removeEventListener('hashchange', update);
+  }, []);
+  const go: Go = (address, isReplacing = false) => {
+    const link = linkTo(address);
+    if (link !== location.hash) history[isReplacing ? 'replaceState' : 'pushState'](null, '', link);
+    setFragment(link);
+  };
+  return { address: parseAddress(fragment) ?? fallback, go };
 }
 
 export type Act = (words: readonly string[]) => Promise<ActionRecord | undefined>;

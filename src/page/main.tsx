@@ -1,13 +1,17 @@
 import { render } from 'preact';
 
-import { App, REFUSED } from './app.js';
-import { Header } from './draw/header.js';
+import { App } from './app.js';
+import { isAddress } from './state/address.js';
 import { Server } from './state/server.js';
 import { takeToken } from './token.js';
 
-const root = document.getElementById('page')!;
 const token = await takeToken().catch(() => undefined);
-if (token === undefined) render(<Header directory="" health="away" sentence={REFUSED} />, root);
-else render(<App server={new Server(token)} />, root);
-// Pasting the printed URL into an open tab changes only the fragment, so reload to use its token.
-addEventListener('hashchange', () => location.reload());
+render(<App server={new Server(token)} />, document.getElementById('page')!);
+
+// Pasting the printed URL into an open tab changes only the fragment. The page reloads with that
+// token, and returns to its address, which may be a link that it could not open before.
+addEventListener('hashchange', ({ oldURL }) => {
+  if (location.hash === '' || isAddress(location.hash)) return;
+  const { hash } = new URL(oldURL);
+  void takeToken(isAddress(hash) ? hash : '').finally(() => location.reload());
+});

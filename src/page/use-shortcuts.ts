@@ -8,7 +8,7 @@ import type { Selection } from './state/selection.js';
 
 export interface ShortcutsProps {
   readonly overview: ClusterOverview;
-  readonly selected: Selection;
+  readonly selected: Selection | undefined;
   readonly canAct: boolean;
   readonly onAct: (words: readonly string[]) => void;
   /** The time of the cluster state that is shown, which may be in the past. */
@@ -50,7 +50,7 @@ function press(key: string, props: ShortcutsProps): void {
       return;
     }
     default: {
-      const actions = [...actionsOn(overview, selected), healing(overview)];
+      const actions = [...(selected ? actionsOn(overview, selected) : []), healing(overview)];
       const action = actions.find((candidate) => candidate.key === key && candidate.words);
       if (canAct && action?.words !== undefined) onAct(action.words);
     }

@@ -209,7 +209,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     const press = async (...keys: readonly string[]) => {
       for (const key of keys) await page.keyboard.press(key);
     };
-    // Skip the theme button and the three buttons of the view switch.
+    // Skip the theme button and the three links of the view switch.
     await press(
       'Tab',
       'Tab',
@@ -243,6 +243,14 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     expect(server.done).toEqual(done);
   });
 
+  it('no key injects a fault until the user has selected a node', async () => {
+    server.scenes = [sceneOf({ ...WELL, cut: ['1-2'] })];
+    await open();
+    await page.getByText('Nothing is selected').waitFor();
+    for (const key of ['x', 'p', 'i', 'h']) await page.keyboard.press(key);
+    await soon(() => server.done).toEqual(['heal']);
+  });
+
   it('writers start at two nodes, and move to the selected one', async () => {
     server.scenes = [sceneOf(WELL)];
     await open();
@@ -274,6 +282,8 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     server.isReadOnly = true;
     await open();
     await page.getByText('This dashboard is read-only.').waitFor();
+    await page.locator('[data-item="1"]').focus();
+    await page.getByRole('heading', { name: 'Node 1' }).waitFor();
     expect(await page.locator('aside button:enabled, .bar .buttons button:enabled').count()).toBe(
       0,
     );
@@ -283,7 +293,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   it('the key browser shows keys as text, filters, pages, and reports an outage', async () => {
     server.scenes = [sceneOf(WELL)];
     await open();
-    await page.getByRole('button', { name: 'Keys', exact: true }).click();
+    await page.getByRole('link', { name: 'Keys', exact: true }).click();
     const keys = page.locator('.keys tbody th');
     await soon(() => keys.allTextContents()).toContain(MARKUP);
     expect(await keys.allTextContents()).toContain('report\\u202efdp.exe');
@@ -311,7 +321,8 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     await page.getByText('The cluster cannot answer: no quorum.').waitFor();
     server.isUnavailable = false;
     await page.locator('.problem').waitFor({ state: 'detached' });
-    await page.getByRole('button', { name: 'Cluster' }).click();
+    await page.getByRole('link', { name: 'Cluster' }).click();
+    await page.locator('[data-item="1"]').focus();
     await page.getByLabel('TTL in seconds').fill('30');
     await page.getByRole('button', { name: 'Put' }).click();
     await soon(() => server.done).toEqual(['put greeting hello --node 1 --ttl 30s']);
@@ -332,6 +343,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
       await soon(() => page.evaluate(misplaced)).toEqual([]);
       await keep(page, `hosts-${size}`);
     }
+    await page.locator('[data-item="1"]').focus();
     page.once('dialog', (dialog) => void dialog.dismiss());
     await page.getByRole('button', { name: 'Crash' }).click();
     page.once('dialog', (dialog) => void dialog.accept());

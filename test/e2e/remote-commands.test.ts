@@ -73,6 +73,7 @@ const RUNS: readonly (readonly [name: string, args: readonly string[], output: R
   ['get', ['k', '--node', '1'], /^7$/],
   ['mget', ['k'], /7/],
   ['usage', [], /database 0/],
+  ['queues', [], /no queues found/],
   ['scan', ['k'], /k\s+7/],
   ['transaction', ['put t 1'], /^/],
   ['watch', ['k', '--for', '1ms'], /^/],

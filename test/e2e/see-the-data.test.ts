@@ -1,4 +1,4 @@
-/** `get --db`, `scan --db`, `usage` and the dashboard show Redis keys of every type from a real node. */
+/** `get --db`, `scan --db`, `usage`, `queues` and the dashboard show Redis keys of every type from a real node. */
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,6 +15,7 @@ import { TempCluster } from '../support/temp-cluster.js';
 
 const cluster = new TempCluster();
 const BINARY = Buffer.from([0xff, 0, 1]);
+const ODD_QUEUE = 'x/y %s#é&[1]';
 let redis: Redis;
 
 beforeAll(async () => {
@@ -96,13 +97,23 @@ it('usage sums by database and prefix, and names the largest key', async () => {
   expect(await linesOf('usage', 'app:', '--db', '0')).toEqual(['0 keys, 0 B']);
 });
 
+it('queues lists the lists, but no other sorted set or stream', async () => {
+  expect(await linesOf('queues')).toEqual([
+    'QUEUE    DB  WAITING  TREND   PARTS',
+    'million  0   1000000  steady  list 1000000',
+  ]);
+  expect(await cluster.json('queues', '--db', '3')).toMatchObject({ queues: [], queueCount: 0 });
+});
+
 describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBrowser()}`, () => {
   let dashboard: ChildProcess;
   let browser: Browser;
   let page: Page;
+  let address: string;
   const complaints: string[] = [];
   const press = (name: string | RegExp, within = 'body') =>
     page.locator(within).getByRole('button', { name, exact: true }).click();
+  const follow = (name: string | RegExp) => page.getByRole('link', { name, exact: true }).click();
   const textOf = (selector: string) =>
     expect.poll(() => page.locator(selector).first().textContent(), { timeout: 30_000 });
 
@@ -111,9 +122,9 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
       cwd: cluster.directory,
       env: cliEnvironment(),
     });
-    const [address] = (await once(createInterface(dashboard.stdout!), 'line')) as [string];
+    [address] = (await once(createInterface(dashboard.stdout!), 'line')) as [string];
     browser = await openBrowser();
-    page = await browser.newPage();
+    page = await (await browser.newContext()).newPage();
     page.on('pageerror', ({ message }) => complaints.push(message));
     await page.goto(address);
   });
@@ -123,22 +134,73 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
   });
 
   it('begins with the overview, which has the trends and the slow log, and no fault controls', async () => {
-    await textOf('.longest li').toContain('1,000,000');
-    await textOf('[aria-label="Memory"]').toMatch(/MB \d+ % of the budget of \d/);
+    await textOf('.queues li').toContain('1,000,000');
+    await textOf('[aria-label="Memory"]').toMatch(/MiB of [\d.]+ [MG]iB \(\d+%\)/);
     await textOf('[aria-label="Commands per second"] b').toMatch(/^\d/);
     await redis.config('SET', 'slowlog-log-slower-than', '0');
     await redis.zadd('app:zset', 3, MARKUP);
-    await textOf('.longest').toContain('▲ 1 in');
     await textOf('.slow-log').toContain(MARKUP);
+    await redis.eval('return 1', 2, 'first', 'second', 'argument');
+    await expect
+      .poll(() => page.locator('.slow-log summary').allTextContents(), { timeout: 30_000 })
+      .toContain('script on first second ');
     expect(await page.locator('img, button.danger').count()).toBe(0);
   });
 
+  it('shows a new queue with its trend, and links to its keys', async () => {
+    const [wait, failed] = ['wait', 'failed'].map((state) => `${ODD_QUEUE}:${state}`);
+    await redis.multi().rpush(wait!, 'a', 'b').zadd(failed!, 1, 'c').exec();
+    await textOf('.queues li:nth-child(2)').toContain(`${ODD_QUEUE} database 32 waiting`);
+    await redis.rpush(wait!, 'd');
+    await textOf('.queues li:nth-child(2) .parts').toBe('wait 3 ▲ 1failed 1');
+    await follow('failed 1');
+    await textOf('.pane h2').toContain(failed);
+    await textOf('.keys tbody th').toBe(failed);
+    await page.goBack();
+    await textOf('.queues').toContain(ODD_QUEUE);
+    await page.goForward();
+    await textOf('.pane h2').toContain(failed);
+  });
+
+  it('a link has no token, and opens in a new tab, or elsewhere after the printed address', async () => {
+    const link = page.url();
+    expect(link).not.toContain(new URL(address).hash.slice(1));
+    const tab = await page.context().newPage();
+    await tab.goto(link);
+    await tab.locator('.pane h2', { hasText: ODD_QUEUE }).waitFor();
+    expect(await tab.evaluate(() => JSON.stringify(localStorage))).not.toContain(
+      new URL(address).hash.slice(1),
+    );
+    await tab.close();
+    const stranger = await browser.newPage();
+    await stranger.goto(link);
+    await stranger.locator('.sentence', { hasText: 'no valid access token' }).waitFor();
+    await stranger.goto(address);
+    await stranger.locator('.pane h2', { hasText: ODD_QUEUE }).waitFor();
+    expect(stranger.url()).toBe(link);
+    await stranger.close();
+  });
+
+  it('a pattern selects native and Redis keys, and Back skips the typing', async () => {
+    await follow('Overview');
+    await follow('Keys');
+    const filter = page.getByLabel('Filter by prefix or pattern');
+    await filter.pressSequentially('*a[fi]*');
+    await expect
+      .poll(() => page.locator('.keys .opener').allTextContents(), { timeout: 30_000 })
+      .toEqual(['café', `${ODD_QUEUE}:failed`, `${ODD_QUEUE}:wait`]);
+    await page.goBack();
+    await textOf('.queues').toContain('million');
+  });
+
   it('opens a list of a million elements page by page', async () => {
-    await press('million');
+    await follow('list 1,000,000');
     await textOf('.pane .facts').toContain('1,000,000 elements');
     await press('Next', '.pane');
     await textOf('.pane li pre').toBe('100');
     expect(await page.locator('.pane li').count()).toBe(100);
+    await follow('Overview');
+    await follow('Keys');
   });
 
   it.each([
@@ -149,7 +211,7 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
     ['app:stream', '1-1eventadded'],
     ['app:hash', `data{\n  "id": 12345678901234567890\n}${MARKUP}\\u001b[2J`],
   ])('opens %s, and shows its content as text', async (key, content) => {
-    await press(key);
+    await follow(key);
     await textOf('.pane h2').toContain(key);
     await textOf('.pane ol').toContain(content);
     await textOf('.pane .facts').toContain(key === 'app:hash' ? 'expires in' : 'no TTL');
@@ -161,6 +223,6 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
     await textOf('.keys tbody th').toBe('app:hash');
     await redis.del('app:hash');
     await press('Refresh');
-    await textOf('.pane').toContain('no longer exists');
+    await textOf('.pane').toContain('does not exist');
   });
 });

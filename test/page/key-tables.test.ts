@@ -14,7 +14,7 @@ const PROPS = {
   listing: LISTING,
   query: { prefix: '' },
   elapsedMs: 2_000,
-  onOpen: () => undefined,
+  linkOf: () => '',
 };
 
 it('indents JSON without changing a number, a string or the order of the keys', () => {

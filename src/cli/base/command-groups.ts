@@ -35,7 +35,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: 'Diagnosis',
     about: 'See what the cluster does, and why.',
-    commands: ['why', 'explain', 'top', 'usage', 'metrics', 'logs', 'entries', 'config'],
+    commands: ['why', 'explain', 'top', 'queues', 'usage', 'metrics', 'logs', 'entries', 'config'],
   },
   {
     title: 'Maintenance',

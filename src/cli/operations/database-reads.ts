@@ -143,7 +143,7 @@ export function describeType({ type, length }: MeasuredKey): string {
   return `${type} of ${counted(length, type === 'string' ? 'byte' : 'element')}`;
 }
 
-export function keyToLine({ key }: MeasuredKey): string {
+export function keyToLine({ key }: Pick<MeasuredKey, 'key'>): string {
   const name = valueOf(key);
   return name.kind === 'text' ? scanKey(name.value) : valueToLine(name);
 }
@@ -152,7 +152,7 @@ export function keyToJson(found: MeasuredKey): JsonObject {
   return { ...found, key: bytesToJson(found.key) };
 }
 
-function bytesToJson(bytes: ByteString): string | JsonObject {
+export function bytesToJson(bytes: ByteString): string | JsonObject {
   return textOfBytes(bytes) ?? valueToJson(valueOf(bytes));
 }
 

@@ -21,7 +21,7 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
     'backup', 'batch', 'bench', 'cas', 'dashboard', 'decr', 'del',
     'expire', 'export', 'get', 'import', 'incr', 'invite', 'leader', 'leader move', 'lock',
     'lock list', 'member abandon',
-    'member list', 'member remove', 'member replace', 'metrics', 'mget', 'put', 'quota',
+    'member list', 'member remove', 'member replace', 'metrics', 'mget', 'put', 'queues', 'quota',
     'redis', 'replaced', 'scan', 'shell', 'status', 'top', 'transaction', 'verify', 'wait', 'watch',
     'upgrade', 'upgrade finish', 'usage', 'why',
   ],

@@ -1,5 +1,7 @@
 /** Formats numbers, times and sentences for the page. */
 
+export { formatBytes as bytesText } from '../../core/base/text.js';
+
 const COUNT = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
 
 /** Formats 12400 as `12,400`. */
@@ -37,9 +39,11 @@ export function entriesText(count: number): string {
   return `${countText(count)} ${count === 1 ? 'entry' : 'entries'}`;
 }
 
-/** Formats a size in decimal units, such as `1.2 GB`. */
-export function bytesText(bytes: number): string {
-  if (bytes < 1e3) return `${bytes} B`;
-  if (bytes < 1e6) return `${(bytes / 1e3).toFixed(1)} kB`;
-  return bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
+/** Formats a rate or a duration, with a decimal only below 10. */
+export function numberText(value: number): string {
+  return value < 10 ? String(Number(value.toFixed(1))) : countText(value);
+}
+
+export function millisecondsText(durationMs: number): string {
+  return `${numberText(durationMs)} ms`;
 }

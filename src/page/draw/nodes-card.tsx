@@ -16,12 +16,16 @@ export function NodesCard({ overview }: { readonly overview: ClusterOverview }):
         )}
       </h2>
       <ul>
-        {nodes.map(({ pid, address, isRemote, zone, memoryBytes }) => (
+        {nodes.map(({ pid, address, isRemote, zone, memory }) => (
           <li key={pid}>
             <b>{pid}</b>
             <code>{address ?? (isRemote === true ? 'another host' : 'this host')}</code>
             {zone !== undefined && <code class="zone">{`zone ${zone}`}</code>}
-            <span>{memoryBytes === undefined ? '–' : bytesText(memoryBytes)}</span>
+            <span>
+              {memory === undefined
+                ? '–'
+                : `${bytesText(memory.usedBytes)} of ${bytesText(memory.budgetBytes)}`}
+            </span>
           </li>
         ))}
       </ul>

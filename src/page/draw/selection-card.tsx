@@ -17,7 +17,7 @@ import { bytesText, countdownText, countText, entriesText } from './format.js';
 
 export interface SelectionCardProps extends Omit<ActionsProps, 'actions'> {
   readonly overview: ClusterOverview;
-  readonly selected: Selection;
+  readonly selected: Selection | undefined;
   /** Shown below the buttons if a node is selected. */
   readonly children?: ComponentChildren;
 }
@@ -26,6 +26,14 @@ type Fact = readonly [name: string, value: string];
 
 export function SelectionCard(props: SelectionCardProps): JSX.Element {
   const { overview, selected, canAct, onAct, children } = props;
+  if (selected === undefined) {
+    return (
+      <section class="card selection" aria-labelledby="chosen">
+        <h2 id="chosen">Nothing is selected</h2>
+        <p class="empty">Click a node or a link to see its details and its actions.</p>
+      </section>
+    );
+  }
   const isNode = selected.kind === 'node';
   return (
     <section class="card selection" aria-labelledby="chosen">

@@ -40,7 +40,7 @@ export function KeyPane({ server, opened, onClose }: KeyPaneProps): JSX.Element 
         </button>
       </h2>
       <Problem {...polled} />
-      {page === null && <p class="empty">This key no longer exists.</p>}
+      {page === null && <p class="empty">This key does not exist. It may have been deleted.</p>}
       {page && <Facts page={page} polled={polled} />}
       <ol key={last?.query.cursor} tabIndex={0}>
         {page && rowsOf(page, Number(last.query.cursor ?? 0))}

@@ -11,6 +11,7 @@ import type {
 } from '../../core/services/dashboard/key-listing.js';
 import { countdownText, countText } from '../draw/format.js';
 import { UserText } from '../draw/user-text.js';
+import { bytesOf } from '../state/address.js';
 import { Elements, Preview } from './previews.js';
 
 export interface TableProps {
@@ -18,7 +19,7 @@ export interface TableProps {
   readonly query: KeyQuery;
   /** The age of the listing, which is subtracted from every remaining time. */
   readonly elapsedMs: number;
-  readonly onOpen: (key: KeyPageQuery) => void;
+  readonly linkOf: (key: KeyPageQuery) => string;
 }
 
 interface Row {
@@ -37,7 +38,7 @@ interface Row {
 function rowsOf({ keys, redis }: KeyListing): readonly Row[] {
   const native = keys.map(({ key, value, version, ttlMs }): Row => {
     const cells = { key: <UserText text={key} />, value: <Preview value={value} /> };
-    const name = String.fromCharCode(...new TextEncoder().encode(key));
+    const name = bytesOf(key);
     return { db: 0, name, ...cells, type: 'string', version, ttlMs };
   });
   const others = (redis?.keys ?? []).map((row): Row => {
@@ -50,12 +51,13 @@ function rowsOf({ keys, redis }: KeyListing): readonly Row[] {
 
 function whyEmpty({ next, redis }: KeyListing, query: KeyQuery): string {
   if ((next ?? redis?.next) !== undefined) return 'Searching…';
-  if ((query.after ?? query.redisFrom) !== undefined) return 'This page has no keys left.';
+  if ((query.after ?? query.redisFrom) !== undefined) return 'No further keys were found.';
+  if (query.pattern !== undefined) return 'No key matches this pattern.';
   if (query.prefix !== '') return 'No key has this prefix.';
   return query.redisDb === undefined ? 'The store is empty.' : 'This database is empty.';
 }
 
-export function KeyTable({ listing, query, elapsedMs, onOpen }: TableProps): JSX.Element {
+export function KeyTable({ listing, query, elapsedMs, linkOf }: TableProps): JSX.Element {
   const rows = rowsOf(listing);
   if (rows.length === 0) return <p class="empty">{whyEmpty(listing, query)}</p>;
   return (
@@ -65,9 +67,9 @@ export function KeyTable({ listing, query, elapsedMs, onOpen }: TableProps): JSX
         {rows.map(({ db, name, key, value, type, version, ttlMs }) => (
           <tr key={`${db} ${name}`}>
             <th scope="row">
-              <button type="button" class="opener" onClick={() => onOpen({ db, key: name })}>
+              <a class="opener" href={linkOf({ db, key: name })}>
                 {key}
-              </button>
+              </a>
               {db > 0 && query.redisDb === undefined && <small>{`database ${db}`}</small>}
             </th>
             <td>{value}</td>
@@ -89,7 +91,8 @@ export function LockTable({ listing, query, elapsedMs }: TableProps): JSX.Elemen
     return <p class="empty">The nodes run an older omnikv, which has no locks or TTLs.</p>;
   }
   if (locks.length === 0) {
-    const text = query.prefix === '' ? 'No locks are held.' : 'No lock has this prefix.';
+    const withoutPattern = query.prefix === '' ? 'No locks are held.' : 'No lock has this prefix.';
+    const text = query.pattern === undefined ? withoutPattern : 'No lock matches this pattern.';
     return <p class="empty">{text}</p>;
   }
   return (

@@ -5,22 +5,19 @@ import { useState } from 'preact/hooks';
 
 import { bytesText, countText } from '../draw/format.js';
 import { UserText } from '../draw/user-text.js';
-import type { KeyQuery } from '../../core/services/dashboard/key-listing.js';
+import type { Go } from '../hooks.js';
+import type { Address } from '../state/address.js';
 import type { Server } from '../state/server.js';
 import { usePolled } from '../state/use-polled.js';
+import { filterOfPrefix } from './filter.js';
 import { Problem, SurveyNote } from './parts.js';
 
 export interface FilterProps {
-  readonly query: KeyQuery;
-  /** Receives the query of the first page. */
-  readonly onChange: (query: KeyQuery) => void;
+  readonly address: Address;
+  readonly go: Go;
 }
 
-export function PrefixTree({
-  server,
-  query,
-  onChange,
-}: FilterProps & { server: Server }): JSX.Element {
+export function PrefixTree({ server, address, go }: FilterProps & { server: Server }): JSX.Element {
   const [wanted, setWanted] = useState({ toggled: [] as string[] });
   const polled = usePolled(server, 'tree', wanted);
   const tree = polled.last?.answer;
@@ -29,11 +26,12 @@ export function PrefixTree({
     const id = `${db} ${prefix}`;
     const isToggled = wanted.toggled.includes(id);
     const isOpen = isToggled !== (depth === 0);
-    const isListed = query.redisDb === db && query.prefix === prefix;
+    const filter = filterOfPrefix(prefix);
+    const isListed = address.listedDb === db && (address.filter ?? '') === filter;
     const choose = () => {
       const others = wanted.toggled.filter((other) => other !== id);
       if (isListed || !isOpen) setWanted({ toggled: isToggled ? others : [...others, id] });
-      onChange({ prefix, redisDb: db });
+      go({ ...address, filter, listedDb: db });
     };
     const mark = row.isLowerBound ? '≥ ' : '';
     return (

@@ -11,13 +11,16 @@ import { useSize } from '../draw/use-size.js';
 export interface ChartProps {
   readonly points: readonly Point[];
   readonly format?: (value: number) => string;
+  /** Puts the ticks at powers of two, where sizes have round labels. */
+  readonly isBinary?: boolean | undefined;
 }
 
 /** The line breaks if nothing was measured for this long. */
 const GAP_MS = 10_000;
 const MIN_SPAN_MS = 30_000;
+const POWERS_OF_TWO = Array.from({ length: 48 }, (_, power) => 2 ** power);
 
-export function Chart({ points, format }: ChartProps): JSX.Element {
+export function Chart({ points, format, isBinary }: ChartProps): JSX.Element {
   const { ref, size } = useSize<HTMLDivElement>();
   const plot = useRef<Plot>(null);
   useEffect(() => {
@@ -48,7 +51,13 @@ export function Chart({ points, format }: ChartProps): JSX.Element {
           grid: { show: false },
           values: (_plot, all) => all.map(timeText),
         },
-        { ...axis, size: 60, grid, values: (_plot, all) => all.map(format!) },
+        {
+          ...axis,
+          size: 60,
+          grid,
+          ...(isBinary && { incrs: POWERS_OF_TWO }),
+          values: (_plot, all) => all.map(format!),
+        },
       ],
       series: [
         {},
@@ -57,7 +66,7 @@ export function Chart({ points, format }: ChartProps): JSX.Element {
     };
     plot.current = new Plot(options, [[], []], ref.current!);
     return () => plot.current?.destroy();
-  }, [ref, size, format]);
+  }, [ref, size, format, isBinary]);
   useEffect(() => {
     const values = points.map(([atMs, value], at) =>
       atMs - (points[at - 1]?.[0] ?? atMs) > GAP_MS ? null : value,

@@ -5,8 +5,8 @@ import type {
   KeyPage,
   KeyPageQuery,
   KeyQuery,
+  OverviewFigures,
   PrefixTree,
-  WorkloadFigures,
 } from '../../core/services/dashboard/key-listing.js';
 import type {
   ActionRecord,
@@ -16,13 +16,14 @@ import type {
   ScenesAnswer,
   WritersRequest,
 } from '../../core/services/dashboard/scene.js';
+import { sharedKey, shareKey } from '../token.js';
 
 /** The routes that read the cluster's data. */
 export interface Reads {
   keys: { query: KeyQuery; answer: KeyListing };
   key: { query: KeyPageQuery; answer: KeyPage | null };
   tree: { query: { toggled: readonly string[] }; answer: PrefixTree };
-  workload: { query: object; answer: WorkloadFigures };
+  overview: { query: object; answer: OverviewFigures };
 }
 
 /** An error response from the server. A network failure is the browser's `TypeError` instead. */
@@ -37,13 +38,14 @@ export class ResponseError extends Error {
 }
 
 export class Server {
-  readonly #token: string;
+  /** Undefined in a tab that a link has opened, which uses the key of another tab. */
+  readonly #token: string | undefined;
   /**
    * The credential for the current run (one start of the server), derived from the access token.
    */
   #key: Promise<string> | undefined;
 
-  constructor(token: string) {
+  constructor(token: string | undefined) {
     this.#token = token;
   }
 
@@ -83,7 +85,10 @@ export class Server {
   async #ask(path: string, body?: object): Promise<Response> {
     const hadKey = this.#key !== undefined;
     const response = await this.#send(path, body);
-    if (response.ok) return response;
+    if (response.ok) {
+      if (!hadKey) void this.#key?.then(shareKey);
+      return response;
+    }
     if (response.status === 403) {
       this.#key = undefined;
       // The server may have restarted, so retry once with a new key.
@@ -95,7 +100,8 @@ export class Server {
   }
 
   async #send(path: string, body: object | undefined): Promise<Response> {
-    this.#key ??= keyOf(this.#token);
+    this.#key ??=
+      this.#token === undefined ? Promise.resolve(sharedKey() ?? '') : keyOf(this.#token);
     try {
       const headers = new Headers({ authorization: `Bearer ${await this.#key}` });
       if (body !== undefined) headers.set('content-type', 'application/json');

@@ -74,7 +74,7 @@ it('keeps exact sums above a prefix for each key, and marks the sums that may be
   });
 });
 
-it('the overview finds queues first, shares a few steps between pages, and follows a queue down to 0', async () => {
+it('the deprecated /api/workload finds lists first, shares a few steps between pages, and follows a queue down to 0', async () => {
   const { redis, state, workload } = setUp(4_500);
   redis.run('RPUSH', 'queue', 'a', 'b');
   expect((await workload.figures()).survey).toMatchObject({ keyCount: 2_001, isComplete: false });

@@ -266,6 +266,7 @@ function keyRoutes(client: Client): Routes {
     'POST /api/keys': ({ body }) => clusterAnswer(browser.list(readKeyQuery(body))),
     'POST /api/key': ({ body }) => clusterAnswer(openKey(exchange, readKeyPageQuery(body))),
     'POST /api/tree': ({ body }) => clusterAnswer(workload.tree(readWords(body, 'toggled'))),
+    'POST /api/overview': () => clusterAnswer(workload.overview()),
     'POST /api/workload': () => clusterAnswer(workload.figures()),
   };
 }

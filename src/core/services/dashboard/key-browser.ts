@@ -9,7 +9,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Client, ResponseTo, ScanItem, Value } from '../../runtime/client/index.js';
+import { bytesOfText, textOfBytes } from '../../base/codec/byte-string.js';
 import { OmnikvError } from '../../base/errors.js';
+import { Glob } from '../../logic/redis-commands/model/glob.js';
 import { clusterExchange, RejectionError } from '../../tools/redis-transfer/index.js';
 import type {
   KeyListing,
@@ -56,8 +58,8 @@ export class KeyBrowser {
 
   /** Rejects with the client's error if the cluster cannot answer, or with OMNIKV_OVERLOADED. */
   async list(query: KeyQuery): Promise<KeyListing> {
-    const { prefix, after, redisDb, redisFrom, only } = query;
-    const id = JSON.stringify([prefix, after, redisDb, redisFrom, only]);
+    const { prefix, pattern, after, redisDb, redisFrom, only } = query;
+    const id = JSON.stringify([prefix, pattern, after, redisDb, redisFrom, only]);
     let listing = this.#pending.get(id);
     if (listing === undefined) {
       if (this.#pending.size >= MAX_PENDING_READS) {
@@ -71,7 +73,9 @@ export class KeyBrowser {
   }
 
   async #read(query: KeyQuery): Promise<KeyListing> {
-    const { prefix, after } = query;
+    const { pattern, after } = query;
+    const glob = pattern === undefined ? undefined : new Glob(bytesOfText(pattern));
+    const prefix = glob === undefined ? query.prefix : (textOfBytes(glob.prefix) ?? '');
     const { client } = this.#options;
     await this.#throttle();
     const range = {
@@ -83,7 +87,7 @@ export class KeyBrowser {
       isReverse: false,
       isKeysOnly: false,
     };
-    const hasNative = query.only !== 'redis' && (query.redisDb ?? 0) === 0;
+    const hasNative = glob === undefined && query.only !== 'redis' && (query.redisDb ?? 0) === 0;
     const { items, hasMore } = hasNative
       ? await client.send({ kind: 'scan', range, consistency }, SEND_OPTIONS)
       : { items: [], hasMore: false };
@@ -92,7 +96,8 @@ export class KeyBrowser {
       ifSupported(client.send({ kind: 'locks', prefix, consistency }, SEND_OPTIONS)),
       this.#redisKeys(query),
     ]);
-    const locks = tickets && locksOf(tickets);
+    const locks =
+      tickets && locksOf(tickets).filter(({ name }) => glob?.matches(bytesOfText(name)) ?? true);
     return {
       keys,
       next: hasMore ? items.at(-1)?.key : undefined,

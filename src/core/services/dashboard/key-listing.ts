@@ -3,12 +3,14 @@
  * A ticket is one client's place in a lock, as a holder or a waiter.
  */
 
-import type { MeasuredKey, PrefixUsage } from '../../tools/survey/index.js';
+import type { MeasuredKey, PrefixUsage, QueuePart } from '../../tools/survey/index.js';
 
 /** The request of `POST /api/keys`. */
 export interface KeyQuery {
   /** Selects both keys and lock names. */
   readonly prefix: string;
+  /** Replaces `prefix` by a pattern as in SCAN. The native keys are then listed with the Redis keys. */
+  readonly pattern?: string | undefined;
   /** Lists only the keys that sort after this one. */
   readonly after?: string | undefined;
   /** Lists only this database. The native keys belong to database 0. */
@@ -133,16 +135,49 @@ export interface CollectionTrend extends Omit<MeasuredKey, 'sizeBytes'> {
   readonly trend: readonly Point[];
 }
 
-/** The response of `POST /api/workload`. */
-export interface WorkloadFigures {
-  readonly survey: SurveyState;
+export interface Change {
+  readonly by: number;
+  readonly durationMs: number;
+}
+
+export interface QueueRow {
+  readonly db: number;
+  readonly name: ValuePreview;
+  readonly waitingCount: number;
+  readonly trend: readonly Point[];
+  readonly change: Change;
+  /** The first of `partCount` parts. */
+  readonly parts: readonly (Omit<QueuePart, 'name'> & { name: ValuePreview; change: Change })[];
+  readonly partCount: number;
+}
+
+export interface QueueListing {
+  /** The first of `queueCount` queues. */
+  readonly rows: readonly QueueRow[];
+  readonly queueCount: number;
+  readonly skippedKeyCount: number;
+  /** The first search has not ended yet. */
+  readonly isSearching: boolean;
+}
+
+export interface SlowEntry {
+  readonly id: number;
+  readonly atMs: number;
+  readonly durationMs: number;
+  readonly args: readonly ValuePreview[];
+}
+
+/** The response of `POST /api/overview`. */
+export interface OverviewFigures {
   /** The milliseconds that the dashboard's own linearizable reads took. */
   readonly latencies: readonly Point[];
+  readonly slowLog: readonly SlowEntry[];
+  /** Undefined if the leader is too old to find queues. */
+  readonly queues: QueueListing | undefined;
+}
+
+/** The response of `POST /api/workload`, which is deprecated. The page of 0.5.0 used it. */
+export interface WorkloadFigures extends Omit<OverviewFigures, 'queues'> {
+  readonly survey: SurveyState;
   readonly longest: readonly CollectionTrend[];
-  readonly slowLog: readonly {
-    readonly id: number;
-    readonly atMs: number;
-    readonly durationMs: number;
-    readonly args: readonly ValuePreview[];
-  }[];
 }

@@ -133,20 +133,22 @@ export async function openKey(
 
 async function findKeys(
   exchange: Exchange,
-  { prefix, redisDb, redisFrom }: KeyQuery,
+  { prefix, pattern, redisDb, redisFrom }: KeyQuery,
 ): Promise<{ readonly places: readonly Place[]; readonly next: RedisPosition | undefined }> {
-  const count = prefix === '' ? SCAN_COUNT.all : SCAN_COUNT.filtered;
+  const count = (pattern ?? prefix) === '' ? SCAN_COUNT.all : SCAN_COUNT.filtered;
   const startOf = (db: number): RedisPosition | undefined =>
     db > (redisDb ?? REDIS_DATABASES - 1)
       ? undefined
-      : { db, cursor: firstRedisCursor(db), skip: 0 };
+      : { db, cursor: pattern === undefined ? firstRedisCursor(db) : 0, skip: 0 };
   const places: Place[] = [];
   let next = redisFrom ?? startOf(redisDb ?? 0);
   for (let left = KEYS_PER_PAGE, steps = 0; next !== undefined && steps < MAX_SCAN_STEPS;) {
     const { db, cursor, skip } = next;
     const reader = new DatabaseReader(exchange, db);
     const [after, all] = await reader.call<[string, ByteString[]]>(
-      ...scanCommand(String(cursor), bytesOfText(prefix), count),
+      ...(pattern === undefined
+        ? scanCommand(String(cursor), bytesOfText(prefix), count)
+        : ['SCAN', String(cursor), 'MATCH', bytesOfText(pattern), 'COUNT', String(count)]),
     );
     const keys = all.sort().slice(skip, skip + left);
     places.push({ reader, keys });

@@ -42,6 +42,7 @@ export function readKeyQuery(body: unknown): KeyQuery {
   const { redisFrom, ...query } = read(body, {
     only: z.optional(z.enum(['native', 'redis'], 'native or redis')),
     prefix: KEY_TEXT,
+    pattern: z.optional(KEY_TEXT),
     after: z.optional(KEY_TEXT),
     redisDb: z.optional(DATABASE),
     redisFrom: z.optional(z.unknown()),

@@ -1,6 +1,7 @@
 /**
  * Reads the figures of the overview and the tree of prefixes. Only the requests of a visible page
- * advance the survey of the keys, so a closed page costs the cluster nothing.
+ * advance the survey of the keys and the search for queues,
+ * so a closed page costs the cluster nothing.
  */
 
 import type { ByteString } from '../../base/codec/byte-string.js';
@@ -8,11 +9,13 @@ import { ALL_DATABASES, DatabaseReader, type Exchange } from '../../tools/redis-
 import { KeySurvey, measureKeys, walkKeys, type MeasuredKey } from '../../tools/survey/index.js';
 import type {
   CollectionTrend,
+  OverviewFigures,
   Point,
   PrefixTree,
   SurveyState,
   WorkloadFigures,
 } from './key-listing.js';
+import { QueueTrends } from './queue-trends.js';
 import { previewOf } from './redis-keys.js';
 
 /** All open pages share one reading of each kind in this time. */
@@ -27,17 +30,23 @@ const SHOWN_COUNT = 8;
 export class Workload {
   readonly #exchange: Exchange;
   readonly #nowMs: () => number;
+  readonly #queues: QueueTrends;
   #running: ReturnType<typeof beginSurvey> | undefined;
   #complete: ReturnType<typeof beginSurvey> | undefined;
   #latencies: readonly Point[] = [];
   #trends: readonly CollectionTrend[] = [];
   readonly #advance = this.#shared((stepCount: number) => this.#survey(stepCount));
+  readonly overview = this.#shared(async (): Promise<OverviewFigures> => {
+    return { ...(await this.#readSlowLog()), queues: await this.#queues.read() };
+  });
+  /** Serves only the deprecated route `/api/workload`. */
   readonly figures = this.#shared(() => this.#readFigures());
 
   /** `nowMs` returns the Unix time. */
   constructor(exchange: Exchange, nowMs: () => number) {
     this.#exchange = exchange;
     this.#nowMs = nowMs;
+    this.#queues = new QueueTrends(exchange, nowMs);
   }
 
   /** `toggled` names rows as `DB PREFIX`. A database is open at first, and a prefix is closed. */
@@ -71,6 +80,13 @@ export class Workload {
 
   async #readFigures(): Promise<WorkloadFigures> {
     const { sums, survey } = await this.#advance(STEPS.paced);
+    const commands = await this.#readSlowLog();
+    await this.#follow([...sums.longest, ...(this.#running?.sums.longest ?? [])]);
+    return { survey, ...commands, longest: this.#trends.slice(0, SHOWN_COUNT) };
+  }
+
+  /** This read also measures the latency. */
+  async #readSlowLog(): Promise<Omit<OverviewFigures, 'queues'>> {
     const reader = new DatabaseReader(this.#exchange, 0);
     const startMs = this.#nowMs();
     const slow = await reader.call<[number, number, number, ByteString[]][]>(
@@ -79,19 +95,13 @@ export class Workload {
       String(SHOWN_COUNT),
     );
     this.#latencies = this.#extended(this.#latencies, this.#nowMs() - startMs);
-    await this.#follow([...sums.longest, ...(this.#running?.sums.longest ?? [])]);
     const slowLog = slow.map(([id, seconds, microseconds, args]) => ({
       id,
       atMs: seconds * 1_000,
       durationMs: microseconds / 1_000,
       args: args.map((bytes) => previewOf(bytes)),
     }));
-    return {
-      survey,
-      slowLog,
-      latencies: this.#latencies,
-      longest: this.#trends.slice(0, SHOWN_COUNT),
-    };
+    return { slowLog, latencies: this.#latencies };
   }
 
   /** A queue that has drained has no key, and stays listed with a length of 0 while its trend shows more. */

@@ -136,6 +136,6 @@ function prune(siblings: readonly Branch[], budget: number): number {
 }
 
 /** A name is a slice, which would keep its whole reply alive. */
-function copyOf(name: ByteString): ByteString {
+export function copyOf(name: ByteString): ByteString {
   return readByteString(arrayOfBytes(name));
 }

@@ -7,7 +7,7 @@ import type { Page } from './collections/collection.js';
 import { hashOfBytes, hashOfName, nameOf, pageOf } from './collections/name-index.js';
 import { ExpiryIndex, type Expiring } from './directory/expiry-index.js';
 import { FrozenKeys } from './directory/frozen-keys.js';
-import { KeyDirectory, type StoredKey } from './directory/key-directory.js';
+import { KeyDirectory, type QueuePage, type StoredKey } from './directory/key-directory.js';
 import {
   expiryBytesOf,
   SizeSum,
@@ -17,6 +17,7 @@ import {
 } from './directory/key-sizes.js';
 import {
   entryOfRecord,
+  isQueueType,
   KEY_AT,
   keyOfRecord,
   smallContentOf,
@@ -46,6 +47,8 @@ export interface RedisDatabase {
   poolOf(isExpiringOnly: boolean): KeyPool | undefined;
   /** Returns about `count` keys, in the order of a fixed hash. A cursor is below 2^30. */
   page(cursor: number, count: number): Page<ByteString>;
+  /** Like `page`, for the lists, sorted sets and streams. */
+  queuePage(cursor: number, maxCost: number): QueuePage;
   /** The expiries of the keys that have one. */
   expiries(): Iterable<Expiring>;
 }
@@ -153,6 +156,11 @@ export class Database implements RedisDatabase {
 
   page(cursor: number, count: number): Page<ByteString> {
     return pageOf(this.#flush().names(cursor), count, nameOf);
+  }
+
+  queuePage(cursor: number, maxCost: number): QueuePage {
+    if (!this.hasQueues) return { items: [], cursor: 0, cost: 0 };
+    return this.#flush().queuePage(cursor, maxCost);
   }
 
   expiries(): Iterable<Expiring> {
@@ -312,7 +320,7 @@ export class Database implements RedisDatabase {
   #count(type: CollectionType | 'string', sizes: KeySizes, expiry: Expiry, sign: 1 | -1): void {
     this.#size += sign;
     this.#addToSums(sizes, expiry, sign);
-    if (type === 'list' || type === 'zset' || type === 'stream') this.#queueCount += sign;
+    if (isQueueType(type)) this.#queueCount += sign;
   }
 
   #addToSums(sizes: KeySizes, expiry: Expiry, sign: 1 | -1): void {

@@ -21,6 +21,7 @@ import {
   text,
   write,
 } from './hidden-command.js';
+import { queueKeys } from './queue-keys.js';
 
 type Bytes = ByteString;
 type Rest = (ByteString | number)[];
@@ -106,6 +107,10 @@ export const HIDDEN = {
    * Finding a value can copy it, so the reply covers only the first keys if they are large.
    */
   measureKeys: read('omnikv.measure', '0.5.0', takes<Bytes[]>(-2), listOf(orNull(measuredKey))),
+  /** One step of a search for the keys of queues, among those that the caller may read. It ends with the cursor 0. */
+  findQueues: read('omnikv.findqueues', '0.6.0', takes<[cursor: number, prefix: Bytes]>(3), fieldsOf({ cursor: integer, skippedKeyCount: integer, keys: queueKeys })),
+  /** Omits the keys that are missing or of another type. */
+  measureQueues: read('omnikv.measurequeues', '0.6.0', takes<Bytes[]>(-2), queueKeys),
   /** Takes pairs `DB KEY`, and deletes the keys that are overdue. A node sends it to itself (G14). */
   sweep: write('omnikv.sweep', '0.4.0', takes<Rest>(-3), done),
   /** Returns a piece of a held reply, or null if the reply is gone (G23). */

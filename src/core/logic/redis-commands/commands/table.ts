@@ -13,6 +13,7 @@ import { LIBRARY_SERVICES } from './functions/transfer.js';
 import { GATEWAY_SERVICES } from './gateways.js';
 import { HELD_REPLY_COMMANDS } from './held-replies.js';
 import { LOAD_COMMANDS } from './keys/load.js';
+import { QUEUE_COMMANDS } from './keys/queues.js';
 import { NAMED_CLIENT_SERVICES } from './named-clients.js';
 import { PUBSUB_COMMANDS } from './pubsub.js';
 import { REPLACEMENT_COMMANDS } from './replacement.js';
@@ -41,6 +42,7 @@ const COMMANDS: readonly Command[] = [
   ...REPLACEMENT_COMMANDS,
   ...LIBRARY_SERVICES,
   ...LOAD_COMMANDS,
+  ...QUEUE_COMMANDS,
   LEVEL_COMMAND,
 ];
 

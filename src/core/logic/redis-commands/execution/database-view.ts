@@ -30,7 +30,14 @@ import { WORK_PER_CHANGE } from './budget.js';
 import { expireEffect } from './expire-effect.js';
 import { isNative, type RedisOverlay } from './redis-overlay.js';
 import { checkValueSize } from './size-limits.js';
-import { checkDatabase, checkName, checkWriter, type Rights } from '../model/rights.js';
+import {
+  checkDatabase,
+  checkName,
+  checkWriter,
+  mayUse,
+  mayUseDatabase,
+  type Rights,
+} from '../model/rights.js';
 import {
   fieldExpiriesOf,
   isCollection,
@@ -77,6 +84,8 @@ const SWAPPED_KEY_WORK = 200;
 /** The memory of a string that SWAPDB moves, besides its key and value. */
 const MOVED_KEY_BYTES = 64;
 const MAX_PAGE_KEYS = 10_000;
+/** A page of queues passes this many other keys, which takes a few milliseconds. */
+const QUEUE_PAGE_COST = 25_000;
 const RANDOM_KEY_ATTEMPTS = 16;
 /** A sample favours a native key that follows many free rows, so a small database is listed instead. */
 const MAX_LISTED_RANDOM_KEYS = 64;
@@ -247,6 +256,18 @@ export class DatabaseView implements Database {
     const keyWork = page.examined * EXAMINED_KEY_WORK + page.items.length * LISTED_KEY_WORK;
     this.#owner.charge(LOOKUP_WORK + keyWork);
     return page;
+  }
+
+  queuePage(cursor: number, prefix: ByteString): ReturnType<Database['queuePage']> {
+    const { index } = this;
+    const isOpen = mayUseDatabase(this.#rights, index);
+    const page = isOpen ? this.#owner.overlay.queuePage(index, cursor, QUEUE_PAGE_COST) : undefined;
+    if (page === undefined) return { items: [], cursor: 0 };
+    this.#owner.charge(LOOKUP_WORK + page.cost * LISTED_KEY_WORK);
+    const items = page.items.filter(
+      ({ key }) => key.startsWith(prefix) && mayUse(this.#rights, index, key),
+    );
+    return { items, cursor: page.cursor };
   }
 
   withoutOverdue(keys: readonly ByteString[]): readonly ByteString[] {

@@ -19,6 +19,7 @@ import {
 import { parseU64 } from '../../kv/model/value.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
 import { DeferredSortedSet } from '../../kv/redis/collections/deferred-sorted-set.js';
+import type { QueuePage } from '../../kv/redis/directory/key-directory.js';
 import { copiedBytesOf } from '../../kv/redis/directory/record.js';
 import type { Collection, Effect, KeyEffect, RedisValue } from '../../kv/redis/model/effect.js';
 import { fitsNativeValue, nativeKeyOf } from '../../kv/redis/native-keys.js';
@@ -212,6 +213,11 @@ export class RedisOverlay {
       if (isNew && key.startsWith(prefix)) items.push(key);
     }
     return { items, cursor: page.cursor, examined: page.examined + 4 * changes.size };
+  }
+
+  /** Returns keys of the base, which the overlay may have changed or deleted. */
+  queuePage(db: number, cursor: number, maxCost: number): QueuePage | undefined {
+    return this.#layerOf(db).base?.queuePage(cursor, maxCost);
   }
 
   /** Returns a key of the base, which the overlay may have deleted. `random` is from 0 up to 1. */

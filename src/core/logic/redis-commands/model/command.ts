@@ -2,6 +2,7 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Page } from '../../kv/redis/collections/collection.js';
+import type { QueueCandidate } from '../../kv/redis/directory/key-directory.js';
 import type {
   CollectionOf,
   CollectionType,
@@ -266,6 +267,8 @@ export interface Database {
 
   /** Examines about `count` keys, and returns those that begin with `prefix`, even if overdue. */
   page(cursor: number, count: number, prefix: ByteString): Page<ByteString>;
+  /** Like `page`, for lists, sorted sets and streams. It omits what the user may not read (G94). */
+  queuePage(cursor: number, prefix: ByteString): Page<QueueCandidate>;
   withoutOverdue(keys: readonly ByteString[]): readonly ByteString[];
   randomKey(): ByteString | undefined;
 }

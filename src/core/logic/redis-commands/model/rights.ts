@@ -44,6 +44,14 @@ export function commonRights(a: Rights, b: Rights): Rights | undefined {
   };
 }
 
+export function mayUseDatabase({ db }: Rights, index: number): boolean {
+  return db === undefined || db === index;
+}
+
+export function mayUse(rights: Rights, db: number, key: ByteString): boolean {
+  return mayUseDatabase(rights, db) && covers(rights.prefixes, key);
+}
+
 export function checkName({ prefixes }: Rights, name: ByteString): void {
   if (covers(prefixes, name)) return;
   throw noPermission(`may use only keys and channels that start with "${prefixes.join('" or "')}"`);

@@ -6,16 +6,22 @@
 import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
 import { RowBlock } from '../../table/row-block.js';
 import { RowValues } from '../../table/row-values.js';
-import type { Named } from '../collections/name-index.js';
+import type { Named, Page } from '../collections/name-index.js';
+import { isCollection } from '../model/values.js';
+import type { Stream } from '../stream/stream.js';
 import { END, HashOrder } from './hash-order.js';
 import {
   bodyOffsetOf,
   compareKey,
   entryOfRecord,
   headOfEntry,
+  isQueueType,
   keyOfRecord,
+  readHead,
   smallContentOf,
+  typeOfRecord,
   writeRecord,
+  type QueueType,
   type StoredEntry,
 } from './record.js';
 
@@ -27,6 +33,20 @@ export interface DirectoryWatcher {
   beforeChange(key: Named, position: number): void;
 }
 
+/** A key in which jobs can wait. */
+export interface QueueCandidate {
+  readonly key: ByteString;
+  readonly type: QueueType;
+  readonly length: number;
+  readonly stream: Stream | undefined;
+}
+
+export interface QueuePage extends Page<QueueCandidate> {
+  /** What the page has cost. Passing a key of another type counts 1. */
+  readonly cost: number;
+}
+
+const CANDIDATE_COST = 5;
 const LARGE_ROW_COUNT = 1_024;
 const PAGE_BITS = 8;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;
@@ -104,6 +124,27 @@ export class KeyDirectory {
     }
   }
 
+  /** Like a page of a scan, but reads only the type of a key in which no job can wait. */
+  queuePage(fromHash: number, maxCost: number): QueuePage {
+    const { order } = this;
+    const items: QueueCandidate[] = [];
+    const found = order.find(fromHash, '');
+    let cost = 0;
+    let lastHash = -1;
+    for (let at = found < 0 ? order.atOrAfter(~found) : found; at !== END; at = order.after(at)) {
+      const hash = order.hashAt(at);
+      if (cost >= maxCost && hash !== lastHash) return { items, cursor: hash, cost };
+      lastHash = hash;
+      const candidate = this.#candidateOf(order.rowAt(at));
+      if (candidate === undefined) cost += 1;
+      else {
+        items.push(candidate);
+        cost += CANDIDATE_COST * (1 + (candidate.stream?.groups.all().size ?? 0));
+      }
+    }
+    return { items, cursor: 0, cost };
+  }
+
   /** The directory must not change meanwhile. */
   *storedKeys(): Generator<StoredKey, void> {
     for (let at = this.order.first; at !== END; at = this.order.after(at)) yield this.storedAt(at);
@@ -149,6 +190,21 @@ export class KeyDirectory {
     else this.#records.remove(row);
     if (this.#freeRows.at(-1)?.isFull !== false) this.#freeRows.push(new RowBlock());
     this.#freeRows.at(-1)!.push(row);
+  }
+
+  #candidateOf(row: number): QueueCandidate | undefined {
+    const records = this.#records;
+    if (records.sizeOf(row) === 0) {
+      const { name, value } = this.#objectOf(row);
+      if (!isCollection(value) || !isQueueType(value.type)) return undefined;
+      const stream = value.type === 'stream' ? value : undefined;
+      return { key: name, type: value.type, length: value.size, stream };
+    }
+    const slab = records.slabOf(row);
+    const at = records.offsetOf(row);
+    const type = typeOfRecord(slab, at);
+    if (!isQueueType(type)) return undefined;
+    return { key: keyOfRecord(slab, at), type, length: readHead(slab, at).size, stream: undefined };
   }
 
   /** Returns the row of a key that is about to be stored. */

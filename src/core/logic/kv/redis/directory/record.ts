@@ -32,6 +32,13 @@ export interface StoredEntry extends RedisEntry, Named {
 export const RECORD_TYPES = ['string', 'hash', 'list', 'set', 'zset'] as const;
 export type RecordType = (typeof RECORD_TYPES)[number];
 
+/** The types in which jobs can wait. */
+export type QueueType = 'list' | 'zset' | 'stream';
+
+export function isQueueType(type: string): type is QueueType {
+  return type === 'list' || type === 'zset' || type === 'stream';
+}
+
 /** What a record says before its body. */
 export interface RecordHead extends Lifetime {
   readonly type: RecordType;
@@ -105,7 +112,7 @@ export function readHead(bytes: Uint8Array, at: number): RecordHead {
   const hasExpiry = (flags & HAS_EXPIRY) !== 0;
   const unixAt = hasExpiry ? timeAt + TIME_BYTES : timeAt;
   return {
-    type: RECORD_TYPES[flags & TYPE_MASK]!,
+    type: typeOfRecord(bytes, at),
     size: bytes[at + 1]!,
     contentBytes: readU16(bytes, at + 2),
     keyLength,
@@ -125,6 +132,10 @@ export function writeRecord(
   writeHead(bytes, at, head);
   writeByteString(key, bytes, at + KEY_AT);
   writeByteString(body, bytes, at + bodyOffsetOf(head));
+}
+
+export function typeOfRecord(bytes: Uint8Array, at: number): RecordType {
+  return RECORD_TYPES[bytes[at]! & TYPE_MASK]!;
 }
 
 export function keyOfRecord(bytes: Uint8Array, at: number): ByteString {

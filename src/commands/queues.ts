@@ -1,0 +1,73 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { string } from '@oclif/core/args';
+import { countFlag, databaseFlag, timeoutFlag } from '../cli/base/flags.js';
+import { withExchange } from '../cli/operations/database-reads.js';
+import { StoreCommand } from '../cli/operations/store-command.js';
+import { runStep } from '../cli/terminal/progress.js';
+import { queuesToJson, renderQueues, type QueueReport } from '../cli/views/render-queues.js';
+import { bytesOfText } from '../core/base/codec/byte-string.js';
+import { ALL_DATABASES } from '../core/tools/redis-transfer/index.js';
+import { QueueFinder } from '../core/tools/survey/index.js';
+
+/** The leader serves only other clients for at least this long after each step. */
+const PAUSE_MS = 2;
+/** The time between the two readings that give the trends. */
+const TREND_MS = 1_000;
+
+export default class Queues extends StoreCommand {
+  static override readonly effect = 'reads';
+  static override summary = 'List the job queues, those with the most waiting work first.';
+  static override description =
+    'A queue is found by the names and types of its keys. Its waiting work is the length of its lists ' +
+    'and the lag of its consumer groups, without jobs that are running, delayed or finished. The ' +
+    'trends are measured over one second. A restricted credential sees only its own queues.';
+  static override examples = [
+    '<%= config.bin %> queues',
+    '<%= config.bin %> queues jobs: --db 0 --top 50',
+  ];
+  static override args = {
+    prefix: string({ description: 'only keys with this prefix', ignoreStdin: true }),
+  };
+  static override flags = {
+    db: databaseFlag('only this database'),
+    top: countFlag({
+      command: 'queues',
+      name: 'top',
+      description: 'how many queues to list',
+      typical: 20,
+      max: 500,
+    }),
+    timeout: timeoutFlag(),
+  };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(Queues);
+    const options = {
+      databases: flags.db === undefined ? ALL_DATABASES : [flags.db],
+      prefix: bytesOfText(args.prefix ?? ''),
+      nowMs: () => performance.now(),
+    };
+    const report = await withExchange(await this.openClient(flags), flags, (exchange) =>
+      runStep(this.output, 'looking for queues', () =>
+        observe(new QueueFinder(exchange, options), flags.top),
+      ),
+    );
+    for (const line of renderQueues(report)) this.output.line(line);
+    const { queues, queueCount, skippedKeyCount } = report;
+    if (queueCount > queues.length)
+      this.output.note(`${queues.length} of ${queueCount} queues are listed; --top N lists more`);
+    if (skippedKeyCount > 0)
+      this.output.note(
+        `${skippedKeyCount} keys were skipped, because longer ones have similar names; give a prefix to narrow the search`,
+      );
+    this.output.success(queuesToJson(report));
+  }
+}
+
+async function observe(finder: QueueFinder, count: number): Promise<QueueReport> {
+  while (!(await finder.step())) await sleep(PAUSE_MS);
+  const { queues: earlier } = await finder.read(count);
+  const startMs = performance.now();
+  if (earlier.length > 0) await sleep(TREND_MS);
+  return { ...(await finder.read(count)), earlier, durationMs: performance.now() - startMs };
+}

@@ -1,0 +1,79 @@
+/**
+ * The hidden commands that find and measure the keys of queues. A search reads only the type of any
+ * other key, so it is fast enough without an index, which every write would have to maintain.
+ */
+
+import type { ByteString } from '../../../../base/codec/byte-string.js';
+import { MAX_KEY_BYTES } from '../../../../base/limits.js';
+import { isQueueType } from '../../../kv/redis/directory/record.js';
+import { isCollection } from '../../../kv/redis/model/values.js';
+import type { Stream } from '../../../kv/redis/stream/stream.js';
+import { HIDDEN } from '../../batch/hidden-commands.js';
+import { thinOut, type GroupFigures } from '../../batch/queue-keys.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import {
+  ALL_KEYS,
+  hiddenCommand,
+  type Command,
+  type Context,
+  type Meter,
+} from '../../model/command.js';
+import type { Reply } from '../../model/reply.js';
+import { mayUse } from '../../model/rights.js';
+import { shorten } from '../../statistics/slow-log.js';
+import { cursorOf } from '../common/scanning.js';
+
+const MAX_REPORTED_KEYS = 1_000;
+const MAX_EXAMINED_GROUPS = 10_000;
+const MAX_REPORTED_GROUPS = 16;
+const GROUP_WORK = 150;
+
+export const QUEUE_COMMANDS: readonly Command[] = [
+  hiddenCommand(HIDDEN.findQueues, find),
+  hiddenCommand(HIDDEN.measureQueues, (args, context) => describeAll(args.rest(), context), {
+    keys: ALL_KEYS,
+  }),
+];
+
+function find(args: ArgumentCursor, context: Context): Reply {
+  const { items, cursor } = context.db.queuePage(cursorOf(args.next()), args.next());
+  const candidates = items
+    .filter(({ key }) => key.length <= MAX_KEY_BYTES)
+    .map(({ key, type, length, stream }) => {
+      return { key, type, length, groups: stream === undefined ? [] : groupsOf(stream, context) };
+    });
+  const keys = thinOut(candidates, MAX_REPORTED_KEYS).map(({ key }) => key);
+  return [cursor, items.length - keys.length, describeAll(keys, context)];
+}
+
+function describeAll(keys: readonly ByteString[], context: Context): Reply {
+  return keys.flatMap((key): Reply[] => {
+    const value = context.db.peek(key);
+    if (!isCollection(value) || !isQueueType(value.type)) return [];
+    const groups = value.type === 'stream' ? groupsOf(value, context) : [];
+    const rows = groups.map(({ name, lag, pendingCount }) => [shorten(name), lag, pendingCount]);
+    const isOwned = value.type === 'list' && isBelowHash(key, context);
+    return [[key, value.type, value.size, Number(isOwned), rows]];
+  });
+}
+
+function isBelowHash(key: ByteString, { db, rights }: Context): boolean {
+  const parent = key.slice(0, Math.max(0, key.lastIndexOf(':')));
+  if (parent === '' || !mayUse(rights, db.index, parent)) return false;
+  const value = db.peek(parent);
+  return isCollection(value) && value.type === 'hash';
+}
+
+/** The entries are counted, because the lag of XINFO is unknown after XDEL and XGROUP SETID. */
+function groupsOf(stream: Stream, meter: Meter): GroupFigures[] {
+  const groups = [...stream.groups.all().first(MAX_EXAMINED_GROUPS)];
+  meter.charge(GROUP_WORK * groups.length);
+  return groups
+    .map(({ group, lastId }) => ({
+      name: group,
+      lag: stream.size - stream.countUpTo(lastId),
+      pendingCount: stream.groups.pending(group).size,
+    }))
+    .sort((a, b) => b.lag - a.lag || b.pendingCount - a.pendingCount)
+    .slice(0, MAX_REPORTED_GROUPS);
+}

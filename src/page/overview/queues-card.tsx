@@ -1,0 +1,94 @@
+/** One row for each queue, with its waiting work and a link to each of its keys. */
+
+import type { JSX } from 'preact';
+
+import type {
+  Change,
+  OverviewFigures,
+  QueueListing,
+  QueueRow,
+} from '../../core/services/dashboard/key-listing.js';
+import { countdownText, countText } from '../draw/format.js';
+import { filterOfPrefix } from '../keys/filter.js';
+import { Preview } from '../keys/previews.js';
+import { linkTo } from '../state/address.js';
+import { Chart } from './chart.js';
+
+export function QueuesCard({ figures }: { figures: OverviewFigures | undefined }): JSX.Element {
+  const queues = figures?.queues;
+  return (
+    <section class="card queues" aria-label="Queues">
+      <h2>Queues {queues && <small>{noteOf(queues)}</small>}</h2>
+      {figures && !queues && (
+        <p class="empty">The leader runs an older omnikv, which cannot find queues.</p>
+      )}
+      {queues?.rows.length === 0 && !queues.isSearching && (
+        <p class="empty">No queue has been found. An empty queue may have no keys.</p>
+      )}
+      <ol>{queues?.rows.map(rowOf)}</ol>
+    </section>
+  );
+}
+
+function noteOf({ rows, queueCount, skippedKeyCount, isSearching }: QueueListing): string {
+  const notes = [
+    isSearching && 'searching…',
+    queueCount > rows.length && `${rows.length} of ${countText(queueCount)}`,
+    'most waiting work first',
+    skippedKeyCount > 0 && `${countText(skippedKeyCount)} shorter keys with similar names skipped`,
+  ];
+  return notes.filter((note) => note !== false).join(' · ');
+}
+
+function rowOf(row: QueueRow): JSX.Element {
+  const { db, name, waitingCount, trend, change, parts, partCount } = row;
+  const listing = { view: 'Keys', filter: filterOf(row), listedDb: db } as const;
+  return (
+    <li key={`${db} ${name.text} ${name.isTruncated ? parts[0]?.key : ''}`}>
+      <span>
+        <a class="opener" href={linkTo(listing)}>
+          <Preview value={name} isQuoted={false} />
+        </a>
+        {db > 0 && <small>{` database ${db}`}</small>}
+      </span>
+      <span class="waiting">
+        <b>{countText(waitingCount)}</b> <small>waiting</small>
+      </span>
+      <Chart points={trend} />
+      <small class={change.by > 0 ? 'change growing' : 'change'}>{changeText(change)}</small>
+      <p class="parts">
+        {parts.map((part, at) => (
+          <a
+            key={at}
+            class={part.isWaiting && part.count > 0 ? 'tag backlog' : 'tag'}
+            href={linkTo({ ...listing, opened: { db, key: part.key } })}
+            title={`${part.type}, ${changeText(part.change)}`}
+          >
+            <Preview value={part.name} isQuoted={false} /> <b>{countText(part.count)}</b>
+            {part.change.by !== 0 && <small> {arrowText(part.change)}</small>}
+          </a>
+        ))}
+        {partCount > parts.length && (
+          <small>{`and ${countText(partCount - parts.length)} more`}</small>
+        )}
+      </p>
+    </li>
+  );
+}
+
+/** The name of a queue is a prefix of its keys, or else a pattern that matches them. */
+function filterOf({ name, parts }: QueueRow): string {
+  if (name.kind !== 'text') return '';
+  const isPattern = name.text.includes('*') && !parts.some(({ key }) => key.includes('*'));
+  if (isPattern) return name.text;
+  const isParent = parts.every(({ key }) => key[name.sizeBytes] === ':') && !name.isTruncated;
+  return filterOfPrefix(isParent ? `${name.text}:` : name.text);
+}
+
+function changeText(change: Change): string {
+  return change.by === 0 ? 'steady' : `${arrowText(change)} in ${countdownText(change.durationMs)}`;
+}
+
+function arrowText({ by }: Change): string {
+  return `${by > 0 ? '▲' : '▼'} ${countText(Math.abs(by))}`;
+}
