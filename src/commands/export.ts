@@ -5,6 +5,7 @@ import { string as stringArgument } from '@oclif/core/args';
 import { boolean, option, string } from '@oclif/core/flags';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { snapshotTimeoutFlag } from '../cli/base/flags.js';
+import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
 import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
@@ -92,6 +93,7 @@ export default class Export extends ClusterCommand {
     }),
     ...momentFlags(),
     ...keyFileFlag(),
+    ...bucketFlags(),
     timeout: snapshotTimeoutFlag(),
   };
 
@@ -113,6 +115,7 @@ export default class Export extends ClusterCommand {
         `${format.toUpperCase()} and --json cannot both use standard output: add --output FILE`,
       );
     }
+    applyBucketFlags(flags, path);
     this.#key = await keyOf(flags);
     if (this.#key !== undefined && path?.endsWith('.age') !== true) {
       const rule = 'an export is encrypted only if --output ends in .age';

@@ -1,6 +1,7 @@
 /** omnikv replaced: lets any admin finish what an interrupted `undo` or `import --replace` has left. */
 
 import { boolean } from '@oclif/core/flags';
+import { applyBucketFlags } from '../cli/base/bucket-flags.js';
 import { timeoutFlag } from '../cli/base/flags.js';
 import { saveFlags } from '../cli/base/import-flags.js';
 import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
@@ -35,6 +36,7 @@ export default class Replaced extends StoreCommand {
       throw usageError('replaced', '--save and --discard exclude each other');
     if (flags.discard && !flags.yes)
       throw usageError('replaced', '--discard loses the replaced keys for good; say --yes');
+    applyBucketFlags(flags, flags.save);
     const key = await keyOf(flags);
     const client = await this.openClient(flags);
     const { output, interruption } = this;

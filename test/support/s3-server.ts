@@ -20,10 +20,10 @@ const PORT_FLAGS = ['s3', 'master', 'volume', 'filer'].flatMap((part) => [
   `-${part}.port.grpc`,
 ]);
 
-/** Until `vi.unstubAllEnvs`, this process and its children reach only `endpoint`, with the test's keys. */
+/** Until `vi.unstubAllEnvs`, this process and its children reach only `endpoint`, with the test's keys and no proxy. */
 export function useS3Endpoint(endpoint: string): void {
   for (const name of Object.keys(process.env))
-    if (/^(?:AWS|OMNIKV_S3)_/.test(name)) vi.stubEnv(name, undefined);
+    if (/^(?:AWS|OMNIKV_S3)_|_proxy$/i.test(name)) vi.stubEnv(name, undefined);
   const variables = {
     AWS_ENDPOINT_URL: endpoint,
     AWS_REGION: 'us-east-1',

@@ -6,6 +6,7 @@
 import { boolean, option, string } from '@oclif/core/flags';
 import type { FlagInput, InferredFlags } from '@oclif/core/interfaces';
 import { IMPORT_FORMATS, QUOTINGS } from '../../core/tools/formats/index.js';
+import { bucketFlags } from './bucket-flags.js';
 import { databaseFlag } from './flags.js';
 import { momentFlags } from './moment-flags.js';
 
@@ -80,7 +81,7 @@ export function selectionFlags() {
 /** The flags for the file of the replaced keys. `preset` names the default place in the help. */
 export function saveFlags(preset = '') {
   const description = `a new file for the replaced keys, or a directory or bucket for one${preset}`;
-  return { save: string({ description, helpValue: 'PLACE' }) };
+  return { save: string({ description, helpValue: 'PLACE' }), ...bucketFlags() };
 }
 
 /** The flags that only a replacement has. */

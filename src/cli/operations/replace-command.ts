@@ -18,6 +18,7 @@ import {
 } from '../../core/tools/import/index.js';
 import { checkNewFile, isBucketUrl, resolveLocation } from '../../core/tools/object-store/index.js';
 import { isUrl, RejectionError } from '../../core/tools/redis-transfer/index.js';
+import { applyBucketFlags } from '../base/bucket-flags.js';
 import {
   contentFlags,
   givenFlags,
@@ -124,6 +125,7 @@ export async function rehearseReplacement(
 /** Returns the JSON result. */
 export async function runReplacement(context: ReplaceContext): Promise<JsonObject> {
   const { source, flags, client, output, interruption } = context;
+  applyBucketFlags(flags, flags.save);
   const id = newReplacementId();
   const file = fileFor(id, flags.save);
   let result: JsonObject = { resumed: true };

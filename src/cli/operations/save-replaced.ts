@@ -17,6 +17,7 @@ import {
   type EncryptionKey,
 } from '../../core/tools/object-store/index.js';
 import { warnIfGitWouldAdd } from '../base/git-warning.js';
+import { bucketFlagWords } from '../base/bucket-flags.js';
 import type { SaveFlags } from '../base/import-flags.js';
 import type { KeyFileFlags } from '../base/key-file-flag.js';
 import { counted } from '../terminal/counted.js';
@@ -60,7 +61,8 @@ export function saveOptionsOf(context: SaveContext): SaveOptions<Saved> {
     // The advice keeps the encryption that the user has asked for.
     saveAdvice: (saved) => {
       const file = saved?.file ?? 'FILE';
-      return commandLine(['omnikv', 'replaced', '--save', file, ...keyFlagOf(context.flags)]);
+      const encryption = [...keyFlagOf(context.flags), ...bucketFlagWords(context.flags)];
+      return commandLine(['omnikv', 'replaced', '--save', file, ...encryption]);
     },
   };
 }

@@ -102,3 +102,15 @@ it('a saved backup needs its key, replaces nothing, and is verified', async () =
   await expect(saveBackup(path, [bytes])).rejects.toThrow('already exists');
   await expect(saveBackup(`${path}2`, [bytes.subarray(0, -1)])).rejects.toMatchObject(DAMAGE);
 });
+
+it('a header without an end is rejected after a bounded part of it', async () => {
+  const stanzas = Buffer.from(`-> X25519 ${'A'.repeat(43)}\n${'A'.repeat(43)}\n`.repeat(1_000));
+  let readBytes = 0;
+  function* endless() {
+    yield Buffer.from('age-encryption.org/v1\n');
+    for (; readBytes < 8e6; readBytes += stanzas.length) yield stanzas;
+  }
+  const read = readAll(decrypted(chunksOf(endless()), key, 'file'));
+  await expect(read).rejects.toThrow('its header does not end');
+  expect(readBytes).toBeLessThan(2 ** 20);
+});

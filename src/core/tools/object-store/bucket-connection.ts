@@ -3,15 +3,27 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { S3Client } from '@aws-sdk/client-s3';
+import { defaultProvider } from '@aws-sdk/credential-provider-node';
 
 import { backoff } from '../../base/backoff.js';
 import { nodeRandom } from '../../io/platform/node/node-random.js';
 import { StoreError } from './store.js';
-import { explain, isTransient, statusOf, type Settings } from './bucket-failures.js';
+import {
+  explain,
+  isTransient,
+  mayConcernCredentials,
+  statusOf,
+  type Attempt,
+  type Settings,
+} from './bucket-failures.js';
+import { networkOptions } from './bucket-network.js';
+import { proxyFor } from './proxy-choice.js';
 
 export interface BucketOptions {
   /** How long a failing request is repeated. */
   readonly retryMs?: number | undefined;
+  /** Called when a deletion has only hidden the object, because the bucket keeps versions. */
+  readonly onVersionKept?: (() => void) | undefined;
 }
 
 /** A server that has never answered is more often a wrong address than an outage. */
@@ -19,22 +31,27 @@ const FIRST_CONTACT_RETRY_MS = 15_000;
 const RETRY_MS = 120_000;
 const MIN_DELAY_MS = 100;
 const MAX_DELAY_MS = 5_000;
-const TIMEOUTS = { connectionTimeout: 10_000, socketTimeout: 30_000 };
+/** New credentials of a role cost a request, and seldom end a rejection. */
+const ROLE_RENEWAL_MS = 60_000;
 
-/** `what` begins the message of an error, as in `reading s3://bucket/name`. */
-export interface Call {
-  readonly what: string;
+export interface Call extends Pick<Attempt, 'what' | 'deniedHint'> {
   readonly signal: AbortSignal | undefined;
 }
 
 export class Connection {
-  readonly #client: S3Client;
+  /** Each new client looks for credentials again. */
+  readonly #newClient: () => S3Client;
   readonly #settings: Settings;
   readonly #retryMs: number | undefined;
+  #client: S3Client;
+  #renewal: Promise<void> | undefined;
+  #renewedAtMs = -Infinity;
   #hasAnswered = false;
+  #hasSucceeded = false;
 
-  private constructor(client: S3Client, settings: Settings, { retryMs }: BucketOptions) {
-    this.#client = client;
+  private constructor(newClient: () => S3Client, settings: Settings, { retryMs }: BucketOptions) {
+    this.#newClient = newClient;
+    this.#client = newClient();
     this.#settings = settings;
     this.#retryMs = retryMs;
   }
@@ -48,53 +65,96 @@ export class Connection {
       [process.env.AWS_REGION, process.env.AWS_DEFAULT_REGION].find(Boolean) ??
       (await config.region().catch(() => undefined));
     const region = configuredRegion ?? 'us-east-1';
-    const client = new S3Client({
-      region,
-      followRegionRedirects: configuredRegion === undefined,
-      forcePathStyle: endpoint !== undefined && process.env.OMNIKV_S3_ADDRESSING !== 'virtual',
-      // Many providers reject AWS's newer checksums. Uploads carry Content-MD5 instead.
-      requestChecksumCalculation: 'WHEN_REQUIRED',
-      responseChecksumValidation: 'WHEN_REQUIRED',
-      // The client's own retries cannot resume a download, and are bounded by count instead of time.
-      maxAttempts: 1,
-      requestHandler: TIMEOUTS,
-    });
-    return new Connection(client, { bucket, region, endpoint }, options);
+    const server = endpoint ?? `https://${bucket}.s3.${region}.amazonaws.com`;
+    const proxy = URL.canParse(server) ? proxyFor(new URL(server), process.env)?.origin : undefined;
+    const requestHandler = networkOptions();
+    const newClient = (): S3Client =>
+      new S3Client({
+        region,
+        followRegionRedirects: configuredRegion === undefined,
+        forcePathStyle: endpoint !== undefined && process.env.OMNIKV_S3_ADDRESSING !== 'virtual',
+        // Many providers reject AWS's newer checksums. Uploads carry Content-MD5 instead.
+        requestChecksumCalculation: 'WHEN_REQUIRED',
+        responseChecksumValidation: 'WHEN_REQUIRED',
+        // The client's own retries cannot resume a download, and are bounded by count instead of time.
+        maxAttempts: 1,
+        requestHandler,
+        // The agent for plain requests through a proxy would send such a request's head twice.
+        ...(requestHandler.httpAgent && { expectContinueHeader: false }),
+        // By default a process reads the credentials file only once.
+        credentials: defaultProvider({ ignoreCache: true, clientConfig: { requestHandler } }),
+      });
+    return new Connection(newClient, { bucket, region, endpoint, proxy }, options);
   }
 
   /** Repeats `request` while its failure may pass. Throws a `StoreError`, or the signal's reason. */
   async run<Result>(
-    { what, signal }: Call,
+    call: Call,
     request: (client: S3Client, options: { abortSignal?: AbortSignal }) => Promise<Result>,
   ): Promise<Result> {
+    const { signal } = call;
     let failingSinceMs: number | undefined;
+    let isRenewed = false;
     for (let failureCount = 0; ; failureCount += 1) {
+      const client = this.#client;
       try {
-        const result = await request(this.#client, signal ? { abortSignal: signal } : {});
-        this.#hasAnswered = true;
+        const result = await request(client, signal ? { abortSignal: signal } : {});
+        this.#hasAnswered = this.#hasSucceeded = true;
         return result;
       } catch (error) {
         signal?.throwIfAborted();
         if (error instanceof StoreError) throw error;
         this.#hasAnswered ||= statusOf(error) !== undefined;
+        if (!isRenewed && mayConcernCredentials(error)) {
+          if (client === this.#client)
+            await (this.#renewal ??= this.#renew().finally(() => (this.#renewal = undefined)));
+          isRenewed = client !== this.#client;
+          if (isRenewed) continue;
+        }
         failingSinceMs ??= performance.now();
         const retryMs = this.#retryMs ?? (this.#hasAnswered ? RETRY_MS : FIRST_CONTACT_RETRY_MS);
         // The service that renews a role's credentials can have an outage too.
         const isRenewal = this.#hasAnswered && (error as Error).name === 'CredentialsProviderError';
         if (!(isTransient(error) || isRenewal) || performance.now() - failingSinceMs >= retryMs)
-          throw explain(what, error, this.#settings, await this.#secrets(error));
+          throw await this.#explain(error, call, client);
       }
       const delayMs = backoff(failureCount, MIN_DELAY_MS, MAX_DELAY_MS, nodeRandom);
       await sleep(delayMs, undefined, { signal });
     }
   }
 
-  /** A server may quote the request. The key's id counts too, because users swap it with the secret. */
-  async #secrets(error: unknown): Promise<(string | undefined)[]> {
-    if (statusOf(error) === undefined) return [];
-    const keys = await this.#client.config.credentials().catch(() => undefined);
-    return [keys?.sessionToken, keys?.secretAccessKey, keys?.accessKeyId];
+  /** Replaces the client if other credentials can be found now, as after an agent renewed a file (Y25). */
+  async #renew(): Promise<void> {
+    const old = await keysOf(this.#client);
+    const isRole = old?.expiration !== undefined;
+    if (isRole && performance.now() - this.#renewedAtMs < ROLE_RENEWAL_MS) return;
+    this.#renewedAtMs = performance.now();
+    const client = this.#newClient();
+    const keys = await keysOf(client);
+    if (keys !== undefined && secretsOf(keys).join() !== secretsOf(old).join())
+      this.#client = client;
   }
+
+  async #explain(error: unknown, call: Call, client: S3Client): Promise<StoreError> {
+    const keys = statusOf(error) === undefined ? undefined : await keysOf(client);
+    const isFromVariables =
+      keys !== undefined && keys.accessKeyId === process.env.AWS_ACCESS_KEY_ID;
+    const hasProvenVariables = isFromVariables && this.#hasSucceeded;
+    return explain(
+      error,
+      { ...call, secrets: secretsOf(keys), hasProvenVariables },
+      this.#settings,
+    );
+  }
+}
+
+async function keysOf(client: S3Client) {
+  return await client.config.credentials().catch(() => undefined);
+}
+
+/** A server may quote the request. The key's id counts too, because users swap it with the secret. */
+function secretsOf(keys: Awaited<ReturnType<typeof keysOf>>): (string | undefined)[] {
+  return [keys?.sessionToken, keys?.secretAccessKey, keys?.accessKeyId];
 }
 
 /** The origin of a URL has no password, so messages can show it. */

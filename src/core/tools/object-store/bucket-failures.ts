@@ -9,6 +9,19 @@ export interface Settings {
   readonly region: string;
   /** Undefined for AWS itself. */
   readonly endpoint: string | undefined;
+  /** The origin of the proxy through which the server is reached. */
+  readonly proxy: string | undefined;
+}
+
+/** What is known about the request that failed. */
+export interface Attempt {
+  /** The beginning of the message, as in `reading s3://bucket/name`. */
+  readonly what: string;
+  /** A likely cause of AccessDenied. It is part of the message, because an archiver logs no advice. */
+  readonly deniedHint?: string;
+  readonly secrets: readonly (string | undefined)[];
+  /** Whether the credentials come from variables, and have worked before. */
+  readonly hasProvenVariables: boolean;
 }
 
 interface ClientError extends Error {
@@ -24,12 +37,24 @@ const FULL = /Quota|StorageFull|InsufficientStorage|InsufficientCapacity/;
 const TRANSIENT =
   /Timeout|SlowDown|Throttl|InternalError|BadDigest|IncompleteBody|OperationAborted|RequestConflict/;
 const NETWORK = /^E(?:CONN|HOST|NET|PIPE|TIMEDOUT|NOTFOUND|AI_AGAIN|ADDR|RR_STREAM_PREMATURE)/;
+/** Providers differ in how they reject a key whose time is over. */
+const ENDED_KEY = /^(?:ExpiredToken|TokenRefreshRequired|InvalidToken|InvalidAccessKeyId)/;
 const KEYS = 'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE';
 const MAX_DETAIL_LENGTH = 300;
 
 /** Undefined if no server answered. */
 export function statusOf(error: unknown): number | undefined {
   return (error as ClientError).$metadata?.httpStatusCode;
+}
+
+/** Google Cloud Storage sends this code with status 400. */
+export function isNotImplemented(error: unknown): boolean {
+  return statusOf(error) === 501 || (error as Error).name === 'NotImplemented';
+}
+
+/** The response to a HEAD has no code, and an expired token has status 400. */
+export function mayConcernCredentials(error: unknown): boolean {
+  return [400, 401, 403].includes(statusOf(error) ?? 0);
 }
 
 export function isTransient(error: unknown): boolean {
@@ -41,24 +66,28 @@ export function isTransient(error: unknown): boolean {
 }
 
 /** The result has no `cause`, because the client's error holds the signed request. */
-export function explain(
-  what: string,
-  thrown: unknown,
-  settings: Settings,
-  secrets: readonly (string | undefined)[],
-): StoreError {
+export function explain(thrown: unknown, attempt: Attempt, settings: Settings): StoreError {
+  const { what, secrets } = attempt;
   const error = thrown as ClientError;
   let detail = [error.code ?? error.name, error.message.split('\n')[0]].filter(Boolean).join(': ');
   for (const secret of secrets) if (secret) detail = detail.replaceAll(secret, '***');
   detail = detail.slice(0, MAX_DETAIL_LENGTH);
   const [failure, reason, advice] =
-    diagnoseAccess(error, detail) ?? diagnose(error, detail, settings);
+    diagnoseAccess(error, detail, attempt) ?? diagnose(error, detail, settings);
   return new StoreError(failure, printable(`${what}: ${reason}`), {
     suggestions: [printable(advice)],
   });
 }
 
-function diagnoseAccess({ name }: ClientError, detail: string): Diagnosis | undefined {
+function diagnoseAccess(
+  { name }: ClientError,
+  detail: string,
+  { deniedHint, hasProvenVariables }: Attempt,
+): Diagnosis | undefined {
+  if (hasProvenVariables && ENDED_KEY.test(name)) {
+    const reason = `the credentials in the AWS_ variables have expired or were revoked (${name}), so this process needs a restart with new ones`;
+    return ['expired', reason, 'omnikv follows the renewals of a credentials file or of a role.'];
+  }
   switch (name) {
     case 'CredentialsProviderError':
       // The client's message can quote the output of a profile's credential_process.
@@ -69,11 +98,23 @@ function diagnoseAccess({ name }: ClientError, detail: string): Diagnosis | unde
       return ['rejected', 'the secret key does not match the access key', `Check ${KEYS}.`];
     case 'ExpiredToken':
     case 'InvalidToken':
-      return ['rejected', 'the session token is invalid or expired', 'Renew AWS_SESSION_TOKEN.'];
+      return [
+        'rejected',
+        'the session token is invalid or expired',
+        'Renew AWS_SESSION_TOKEN, or the credentials file.',
+      ];
     case 'AccessDenied':
-      return ['rejected', detail, `Check the rights on this path, and ${KEYS}.`];
+      return [
+        'rejected',
+        deniedHint === undefined ? detail : `${detail}; ${deniedHint}`,
+        `Check the rights on this path, and ${KEYS}.`,
+      ];
     case 'InvalidObjectState':
-      return ['rejected', detail, 'Restore the object from its cold storage class first.'];
+      return [
+        'cold',
+        'the object is in cold storage',
+        'Thaw it, as with aws s3api restore-object.',
+      ];
     default:
       return undefined;
   }
@@ -81,9 +122,16 @@ function diagnoseAccess({ name }: ClientError, detail: string): Diagnosis | unde
 
 function diagnose(error: ClientError, detail: string, settings: Settings): Diagnosis {
   const { name, message, code = '' } = error;
-  const { bucket, region, endpoint: server = `AWS in the region ${region}` } = settings;
+  const { bucket, region, endpoint = `AWS in the region ${region}`, proxy } = settings;
+  const server = proxy === undefined ? endpoint : `${endpoint} (through the proxy ${proxy})`;
   const status = statusOf(error);
   const address = settings.endpoint === undefined ? 'AWS_REGION' : 'AWS_ENDPOINT_URL';
+  if (status === 407)
+    return [
+      'rejected',
+      `the proxy ${proxy} answers 407`,
+      'Check the user and password in HTTP_PROXY.',
+    ];
   if (name === 'NoSuchKey') return ['missing', 'there is no such object', 'Check the name.'];
   if (name === 'NoSuchBucket') {
     const advice = 'Check its name and AWS_ENDPOINT_URL, or create the bucket.';
@@ -101,7 +149,7 @@ function diagnose(error: ClientError, detail: string, settings: Settings): Diagn
     return ['rejected', `the bucket ${bucket} is not in the region ${region}`, advice];
   }
   if (/CERT|UNABLE_TO_VERIFY/.test(code)) {
-    const advice = "Check the address, or name your authority's file in NODE_EXTRA_CA_CERTS.";
+    const advice = "Check the address, or name your authority's file in AWS_CA_BUNDLE.";
     return ['rejected', `the certificate of ${server} is not trusted (${detail})`, advice];
   }
   const reason = status === undefined ? detail : `${server} answers ${status} (${detail})`;

@@ -2,21 +2,31 @@
 
 import type { Readable } from 'node:stream';
 
-import { DeleteObjectCommand, GetObjectCommand, ListObjectsV2Command } from '@aws-sdk/client-s3';
+import {
+  DeleteObjectCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  type S3Client,
+} from '@aws-sdk/client-s3';
 
 import { formatBucketUrl, type BucketPath } from './bucket-url.js';
-import { byName, chunksOf, failureOf, StoreError } from './store.js';
+import { chunksOf, failureOf, listAll, StoreError } from './store.js';
 import type {
   Chunks,
   Content,
   ObjectStore,
   PutOptions,
+  ScanOptions,
   StoreCallOptions,
   StoredObject,
 } from './store.js';
 import { Connection, type BucketOptions } from './bucket-connection.js';
-import { statusOf } from './bucket-failures.js';
+import { isTransient, statusOf } from './bucket-failures.js';
+import { detached, Lister } from './bucket-listing.js';
 import { Upload, type Target } from './bucket-upload.js';
+
+/** Objects of GLACIER_IR and of the classes for infrequent access can be read at once. */
+const COLD_CLASSES: ReadonlySet<string | undefined> = new Set(['GLACIER', 'DEEP_ARCHIVE']);
 
 export class BucketStore implements ObjectStore {
   readonly kind = 'bucket';
@@ -24,16 +34,20 @@ export class BucketStore implements ObjectStore {
   readonly #connection: Connection;
   readonly #bucket: string;
   readonly #prefix: string;
+  readonly #lister: Lister;
+  readonly #onVersionKept: BucketOptions['onVersionKept'];
 
-  private constructor(connection: Connection, place: BucketPath) {
+  private constructor(connection: Connection, place: BucketPath, options: BucketOptions) {
     this.location = formatBucketUrl(place);
     this.#connection = connection;
     this.#bucket = place.bucket;
     this.#prefix = place.path === '' ? '' : `${place.path}/`;
+    this.#lister = new Lister(connection, place.bucket, this.#prefix);
+    this.#onVersionKept = options.onVersionKept;
   }
 
   static async open(place: BucketPath, options: BucketOptions): Promise<BucketStore> {
-    return new BucketStore(await Connection.open(place.bucket, options), place);
+    return new BucketStore(await Connection.open(place.bucket, options), place, options);
   }
 
   async put(name: string, content: Content, options: PutOptions = {}): Promise<number> {
@@ -53,7 +67,12 @@ export class BucketStore implements ObjectStore {
         if (chunks === undefined) {
           const range = position === 0 ? {} : { Range: `bytes=${position}-` };
           const command = new GetObjectCommand({ ...this.#target(name), ...range });
-          const object = await client.send(command, options);
+          const object = await client.send(command, options).catch(async (error: unknown) => {
+            if (!(await this.#hidesAbsence(error, name, client, options))) throw error;
+            throw new StoreError('missing', `${call.what}: there is no such object`, {
+              suggestions: ['Check the name.'],
+            });
+          });
           body = object.Body as Readable;
           if (position > 0 && (object.ETag !== version || object.ContentRange === undefined)) {
             const message = `${call.what}: the download broke, and cannot be continued`;
@@ -81,36 +100,36 @@ export class BucketStore implements ObjectStore {
     }
   }
 
-  async list({ signal }: StoreCallOptions = {}): Promise<StoredObject[]> {
+  async list(options?: StoreCallOptions): Promise<StoredObject[]> {
+    return await listAll(this, options);
+  }
+
+  async scan(visit: (object: StoredObject) => void, { from = '', signal }: ScanOptions = {}) {
     const call = { what: `listing ${this.location}`, signal };
-    const input = { Bucket: this.#bucket, Prefix: this.#prefix, Delimiter: '/' };
-    const objects: StoredObject[] = [];
-    for (let token: string | undefined; ;) {
-      const command = new ListObjectsV2Command({ ...input, ContinuationToken: token });
-      const page = await this.#connection.run(call, async (client, options) => {
-        return await client.send(command, options);
-      });
-      for (const object of page.Contents ?? []) {
-        const name = object.Key!.slice(this.#prefix.length);
-        if (name !== '' && !name.includes('/')) objects.push({ name, sizeBytes: object.Size! });
-      }
-      if (page.IsTruncated === false) return objects.sort(byName);
-      token = page.NextContinuationToken;
-      if (!token) {
-        throw new StoreError('rejected', `${call.what}: the answer is not a complete S3 listing`, {
-          suggestions: ['Check that AWS_ENDPOINT_URL names an S3 server with ListObjectsV2.'],
+    const after = from.length > 1 ? this.#prefix + from.slice(0, -1) : undefined;
+    for await (const page of this.#lister.pages(call, after)) {
+      for (const { Key: key, Size: sizeBytes, StorageClass: storageClass } of page) {
+        const name = detached(key!.slice(this.#prefix.length));
+        if (name === '' || name < from || name.includes('/')) continue;
+        visit({
+          name,
+          sizeBytes: sizeBytes!,
+          ...(COLD_CLASSES.has(storageClass) && { isCold: true }),
         });
       }
     }
   }
 
   async delete(name: string, { signal }: StoreCallOptions = {}): Promise<void> {
-    const call = { what: `deleting ${this.location}/${name}`, signal };
+    const deniedHint = 'an archiver that may not delete needs --append-only';
+    const call = { what: `deleting ${this.location}/${name}`, signal, deniedHint };
     const command = new DeleteObjectCommand(this.#target(name));
     try {
-      await this.#connection.run(call, async (client, options) => {
+      const result = await this.#connection.run(call, async (client, options) => {
         return await client.send(command, options);
       });
+      // While versioning is suspended, a marker without an id replaces the object.
+      if (result.DeleteMarker === true && result.VersionId !== 'null') this.#onVersionKept?.();
     } catch (error) {
       if (failureOf(error) !== 'missing') throw error;
     }
@@ -138,6 +157,25 @@ export class BucketStore implements ObjectStore {
         throw error;
       }
     });
+  }
+
+  /** S3 and Ceph deny the read of a missing object if the user may list only a part of the bucket. */
+  async #hidesAbsence(
+    error: unknown,
+    name: string,
+    client: S3Client,
+    options: { abortSignal?: AbortSignal },
+  ): Promise<boolean> {
+    if ((error as Error).name !== 'AccessDenied') return false;
+    const { Bucket, Key } = this.#target(name);
+    const command = new ListObjectsV2Command({ Bucket, Prefix: Key, Delimiter: '/' });
+    try {
+      const { Contents: objects = [], IsTruncated } = await client.send(command, options);
+      return IsTruncated === false && objects.every((object) => object.Key !== Key);
+    } catch (listError) {
+      if (isTransient(listError)) throw listError;
+      return false;
+    }
   }
 
   #target(name: string): Target {

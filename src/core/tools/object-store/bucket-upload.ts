@@ -15,7 +15,8 @@ import {
 
 import { alreadyExists, type Chunks, type PutOptions } from './store.js';
 import type { Call, Connection } from './bucket-connection.js';
-import { statusOf } from './bucket-failures.js';
+import { isNotImplemented, statusOf } from './bucket-failures.js';
+import { serverEncryption } from './server-encryption.js';
 
 /** Some providers need parts of equal size. S3 allows 10,000 of them, which is 78 GiB. */
 const PART_BYTES = 8 * 2 ** 20;
@@ -42,12 +43,18 @@ export class Upload {
   readonly #ifAbsent: boolean;
   /** If a response is lost, the repeated request recognises its own object by this id. */
   readonly #metadata = { [PUT_ID]: randomUUID() };
+  /** Only the request that creates the object may carry this. S3 rejects it on a part. */
+  readonly #encryption = serverEncryption();
 
   constructor(connection: Connection, target: Target, { ifAbsent = false, signal }: PutOptions) {
     this.#connection = connection;
     this.#target = target;
     this.#url = `s3://${target.Bucket}/${target.Key}`;
-    this.#call = { what: `writing ${this.#url}`, signal };
+    const deniedHint =
+      this.#encryption.ServerSideEncryption === undefined
+        ? 'a policy that demands server-side encryption needs --sse'
+        : 'the policy may demand another --sse, and a KMS key needs rights of its own';
+    this.#call = { what: `writing ${this.#url}`, signal, deniedHint };
     this.#ifAbsent = ifAbsent;
   }
 
@@ -85,14 +92,19 @@ export class Upload {
   }
 
   async #putWhole(bytes: Buffer): Promise<void> {
-    const input = { ...this.#target, ...bodyOf(bytes), Metadata: this.#metadata };
+    const input = {
+      ...this.#target,
+      ...bodyOf(bytes),
+      ...this.#encryption,
+      Metadata: this.#metadata,
+    };
     await this.#publish(async (client, options, condition) => {
       return await client.send(new PutObjectCommand({ ...input, ...condition }), options);
     });
   }
 
   async #begin(): Promise<string> {
-    const input = { ...this.#target, Metadata: this.#metadata };
+    const input = { ...this.#target, ...this.#encryption, Metadata: this.#metadata };
     return await this.#connection.run(this.#call, async (client, options) => {
       return (await client.send(new CreateMultipartUploadCommand(input), options)).UploadId!;
     });
@@ -130,7 +142,7 @@ export class Upload {
         await send(client, options, this.#ifAbsent ? { IfNoneMatch: '*' } : {});
       } catch (error) {
         const isTaken = statusOf(error) === 412;
-        const lacksConditions = this.#ifAbsent && statusOf(error) === 501;
+        const lacksConditions = this.#ifAbsent && isNotImplemented(error);
         if (!isTaken && !lacksConditions && (error as Error).name !== 'NoSuchUpload') throw error;
         const found = await client.send(new HeadObjectCommand(this.#target), options).catch(unseen);
         if (found?.Metadata?.[PUT_ID] === this.#metadata[PUT_ID]) return;

@@ -12,12 +12,13 @@ import { setImmediate } from 'node:timers/promises';
 import { isError } from '../../base/errors.js';
 import { systemError } from '../../base/system-error.js';
 import { codeOf, syncDirectoryIfPossible, writeSyncedFile } from '../files/synced-file.js';
-import { alreadyExists, byName, chunksOf, StoreError } from './store.js';
+import { alreadyExists, chunksOf, listAll, StoreError } from './store.js';
 import type {
   Chunks,
   Content,
   ObjectStore,
   PutOptions,
+  ScanOptions,
   StoreCallOptions,
   StoredObject,
   StoreFailure,
@@ -82,18 +83,21 @@ export class DirectoryStore implements ObjectStore {
   }
 
   async list(): Promise<StoredObject[]> {
+    return await listAll(this);
+  }
+
+  /** A directory has no order, so its names are in memory during the call. */
+  async scan(visit: (object: StoredObject) => void, { from = '' }: ScanOptions = {}) {
     try {
-      const objects = [];
-      for (const [at, name] of (await readdir(this.location)).entries()) {
+      const names = (await readdir(this.location)).filter((name) => name >= from).sort();
+      for (const [at, name] of names.entries()) {
         if (at % FILES_PER_TURN === 0) await setImmediate();
         if (PARTIAL_FILE.test(name)) continue;
         const status = statSync(join(this.location, name), { throwIfNoEntry: false });
-        if (status?.isFile() === true) objects.push({ name, sizeBytes: status.size });
+        if (status?.isFile() === true) visit({ name, sizeBytes: status.size });
       }
-      return objects.sort(byName);
     } catch (cause) {
-      if (codeOf(cause) === 'ENOENT') return [];
-      throw storeError(`listing ${this.location}`, cause);
+      if (codeOf(cause) !== 'ENOENT') throw storeError(`listing ${this.location}`, cause);
     }
   }
 

@@ -7,6 +7,9 @@ import type { EncryptionKey } from './key-file.js';
 import { chunksOf, type Chunks, type ObjectStore } from './store.js';
 
 const AGE_MAGIC = Buffer.from('age-encryption.org/v1\n');
+const HEADER_END = '\n--- ';
+/** This allows for hundreds of recipients of the largest kind. */
+const MAX_HEADER_BYTES = 2 ** 20;
 
 export function encrypted(chunks: Chunks, key: EncryptionKey | undefined): Chunks {
   if (key === undefined) return chunks;
@@ -35,7 +38,7 @@ export async function* decrypted(
       throw keyError(`${name} is encrypted`, 'Add --key-file with the key that encrypted it.');
     }
     const decrypt = async (stream: ByteStream) => await key.decrypter.decrypt(stream);
-    yield* transformed(all, decrypt, (cause) => {
+    yield* transformed(withBoundedHeader(all, name), decrypt, (cause) => {
       if (!saysWrongKey(reasonOf(cause))) return damaged(name);
       const message = `${name} was encrypted with another key than the one in ${key.path}`;
       return keyError(message, 'Use --key-file with the key that encrypted it.');
@@ -57,6 +60,7 @@ export function withKey(store: ObjectStore, key: EncryptionKey | undefined): Obj
     location: store.location,
     kind: store.kind,
     list: async (options) => await store.list(options),
+    scan: async (visit, options) => await store.scan(visit, options),
     delete: async (name, options) => await store.delete(name, options),
     put: async (name, content, options) =>
       await store.put(name, encrypted(chunksOf(content), key), options),
@@ -79,6 +83,23 @@ export function withKey(store: ObjectStore, key: EncryptionKey | undefined): Obj
       }
     },
   };
+}
+
+/** The library holds the whole header in memory, and would read an endless one for ever. */
+async function* withBoundedHeader(chunks: AsyncIterable<Buffer>, name: string): Chunks {
+  let [seenBytes, tail, isComplete] = [0, '', false];
+  for await (const chunk of chunks) {
+    if (!isComplete) {
+      const text = tail + chunk.toString('latin1', 0, MAX_HEADER_BYTES - seenBytes);
+      const endAt = text.indexOf(HEADER_END);
+      isComplete = endAt >= 0 && text.includes('\n', endAt + 1);
+      tail = text.slice(endAt >= 0 ? endAt : -HEADER_END.length);
+      seenBytes += chunk.length;
+      if (!isComplete && seenBytes >= MAX_HEADER_BYTES)
+        throw damaged(name, 'begins like an encrypted file, but its header does not end');
+    }
+    yield chunk;
+  }
 }
 
 type ByteStream = ReadableStream<Uint8Array>;

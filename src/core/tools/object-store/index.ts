@@ -11,3 +11,4 @@ export {
   resolveLocation,
   writeFileAt,
 } from './locations.js';
+export { serverEncryption, SSE_KINDS, SSE_VARIABLES } from './server-encryption.js';

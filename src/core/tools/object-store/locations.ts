@@ -128,7 +128,9 @@ async function openNewObject(url: string, signal: AbortSignal | undefined) {
 /** A user who may not list the bucket can still read and write single files. */
 async function hasObjectsBelow(url: string, signal?: AbortSignal): Promise<boolean> {
   try {
-    return (await (await openStore(url)).list({ signal })).length > 0;
+    let isEmpty = true;
+    await (await openStore(url)).scan(() => (isEmpty = false), { signal });
+    return !isEmpty;
   } catch (error) {
     if (failureOf(error) !== 'rejected') throw error;
     return false;

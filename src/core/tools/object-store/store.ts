@@ -11,10 +11,17 @@ export interface StoredObject {
   readonly name: string;
   /** The size in the store, after any encryption. */
   readonly sizeBytes: number;
+  /** The listing shows a storage class whose objects usually must be thawed before a read. */
+  readonly isCold?: true;
 }
 
 export interface StoreCallOptions {
   readonly signal?: AbortSignal | undefined;
+}
+
+export interface ScanOptions extends StoreCallOptions {
+  /** Omits the names that sort before this one. */
+  readonly from?: string | undefined;
 }
 
 export interface PutOptions extends StoreCallOptions {
@@ -39,12 +46,24 @@ export interface ObjectStore {
   get(name: string, options?: StoreCallOptions): Chunks;
   /** The objects are sorted by name. A directory or prefix that does not exist has none. */
   list(options?: StoreCallOptions): Promise<StoredObject[]>;
+  /** Like `list`, but holds no more than a page in memory. A few providers do not sort. */
+  scan(visit: (object: StoredObject) => void, options?: ScanOptions): Promise<void>;
   /** Deleting a missing object succeeds. */
   delete(name: string, options?: StoreCallOptions): Promise<void>;
 }
 
-/** `unavailable` may end by itself. `rejected` lasts until the user corrects a setting or a right. */
-export type StoreFailure = 'missing' | 'exists' | 'full' | 'unavailable' | 'rejected';
+export type StoreFailure =
+  | 'missing'
+  | 'exists'
+  | 'full'
+  /** The failure may end by itself. */
+  | 'unavailable'
+  /** The failure lasts until the user corrects a setting or a right. */
+  | 'rejected'
+  /** The credentials in this process's variables no longer work, so only a restart can help. */
+  | 'expired'
+  /** The object exists, but must be thawed first. */
+  | 'cold';
 
 export class StoreError extends OmnikvError {
   readonly failure: StoreFailure;
@@ -67,6 +86,15 @@ export function alreadyExists(location: string): StoreError {
 
 export function byName(one: StoredObject, other: StoredObject): number {
   return one.name < other.name ? -1 : Number(one.name > other.name);
+}
+
+export async function listAll(
+  store: Pick<ObjectStore, 'scan'>,
+  options?: StoreCallOptions,
+): Promise<StoredObject[]> {
+  const objects: StoredObject[] = [];
+  await store.scan((object) => objects.push(object), options);
+  return objects.sort(byName);
 }
 
 export async function* chunksOf(content: Content): AsyncGenerator<Uint8Array, void> {
