@@ -3,10 +3,12 @@ import { boolean, custom } from '@oclif/core/flags';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
 import { counted } from '../cli/terminal/counted.js';
 import { durationFlag, snapshotTimeoutFlag } from '../cli/base/flags.js';
+import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.js';
 import { keyFileFlag, keyOf, type KeyFileFlags } from '../cli/base/key-file-flag.js';
 import { usageError } from '../cli/base/to-omnikv-error.js';
 import { parseRetention, parseSize } from '../cli/base/units.js';
 import { renderArchiveEvent } from '../cli/views/render-archive.js';
+import { detectSupervision } from '../core/io/platform/supervisor.js';
 import { followCluster } from '../core/tools/archive/index.js';
 import { reportBackup, takeBackup } from '../core/tools/backup/index.js';
 import { isStandardOutput } from '../core/tools/files/index.js';
@@ -24,11 +26,12 @@ const sizeFlag = custom<number | 'none'>({
   parse: async (text) => await Promise.resolve(parseSize(text)),
 });
 
-const FOLLOW_FLAGS = ['keep', 'interval', 'max-size'] as const;
+const FOLLOW_FLAGS = ['keep', 'interval', 'max-size', 'append-only'] as const;
 
 interface FollowFlags extends DirectoryFlags, KeyFileFlags {
   readonly interval?: number | undefined;
   readonly 'max-size'?: number | 'none' | undefined;
+  readonly 'append-only'?: boolean | undefined;
   readonly keep?: number | undefined;
   readonly timeout: number;
 }
@@ -63,11 +66,16 @@ export default class Backup extends ClusterCommand {
     'max-size': sizeFlag({
       description: 'with --follow, give up the oldest moments above this size',
     }),
+    'append-only': boolean({
+      description: 'with --follow, delete nothing; a lifecycle rule ends old objects',
+      exclusive: ['max-size'],
+    }),
     'no-archive': boolean({
       description: 'tell the nodes that the cluster has no archive any more',
       exclusive: ['follow', ...FOLLOW_FLAGS],
     }),
     ...keyFileFlag(),
+    ...bucketFlags(),
     timeout: snapshotTimeoutFlag(),
   };
 
@@ -80,6 +88,7 @@ export default class Backup extends ClusterCommand {
     }
     if (args.file === undefined) throw usageError('backup', 'FILE is missing');
     if (args.file === '') throw usageError('backup', 'FILE is empty: it names the file to write');
+    applyBucketFlags(flags, args.file);
     const isPiped = isStandardOutput(args.file);
     if (flags.follow && isPiped) throw usageError('backup', '--follow needs a directory');
     if (flags.follow) {
@@ -141,6 +150,8 @@ export default class Backup extends ClusterCommand {
       intervalMs: flags.interval,
       maxBytes: typeof flags['max-size'] === 'number' ? flags['max-size'] : Infinity,
       keepMs: flags.keep ?? parseRetention(DEFAULT_KEEP),
+      isAppendOnly: flags['append-only'],
+      isSupervised: detectSupervision(false).supervisor !== 'other',
       timeoutMs: flags.timeout,
       signal: this.interruption.signal,
       onEvent: (event) => renderArchiveEvent(this.output, event),

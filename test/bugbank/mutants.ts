@@ -7,6 +7,7 @@
 import type { Mutant, NotApplicable } from './mutant.js';
 import { ACCESS_MUTANTS } from './mutants/access.js';
 import { ARCHIVE_MUTANTS } from './mutants/archive.js';
+import { BUCKET_MUTANTS } from './mutants/buckets.js';
 import { ARRIVAL_ORDER_MUTANTS } from './mutants/arrival-order.js';
 import { ASSERTION_MUTANTS } from './mutants/assertions.js';
 import { CHOSEN_PASSWORD_MUTANTS } from './mutants/chosen-passwords.js';
@@ -62,6 +63,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ACCESS_MUTANTS,
   ...CHOSEN_PASSWORD_MUTANTS,
   ...ARCHIVE_MUTANTS,
+  ...BUCKET_MUTANTS,
   ...ASSERTION_MUTANTS,
   ...OBJECT_STORE_MUTANTS,
   ...IMPORT_MUTANTS,

@@ -2,6 +2,7 @@
 
 import {
   checkArchive,
+  countParts,
   describeRange,
   formatTime,
   numberOf,
@@ -69,7 +70,7 @@ export async function renderRanges(output: Output, catalog: Catalog, readsAll: b
   const { contents, clusterId = null, warnings } = catalog;
   const { location: directory, snapshots, logs, ranges } = contents;
   const sizeBytes = sizeOf(objectsOf(contents));
-  const files = `${counted(snapshots.length, 'snapshot')}, ${counted(logs.length, 'log file')}`;
+  const files = `${counted(snapshots.length, 'snapshot')}, ${counted(countParts(logs), 'log file')}`;
   output.line(`the archive of cluster ${clusterId}: ${files}, ${formatBytes(sizeBytes)}`);
   for (const [at, range] of ranges.entries()) {
     if (at > 0) output.line('  a gap');

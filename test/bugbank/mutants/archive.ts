@@ -53,6 +53,11 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
         find: 'for (const name of gone) this.#forget(name);',
         replace: '',
       },
+      {
+        file: 'src/core/tools/archive/read/catalog.ts',
+        find: 'if (!changed.has(name)) this.#objects.delete(name);',
+        replace: 'void name;',
+      },
     ],
     firstSeed: FIRST_ARCHIVER_SEED,
     kill: story('notices a deleted snapshot within 20 s, and begins again (Y9)'),

@@ -27,6 +27,7 @@ export interface FollowOptions extends Omit<ArchiverSettings, 'intervalMs'> {
 
 /** Each request to a bucket costs money. */
 const DEFAULT_INTERVAL_MS = { directory: 1_000, bucket: 5_000 };
+const DEFAULT_PACE = { directory: { ...PACE, listAllMs: PACE.listMs }, bucket: PACE };
 /** The archiver repeats failed calls itself, and must report an outage meanwhile. */
 const STORE_RETRY_MS = 5_000;
 /** How long a stop waits for the leader's last entries, and for the store to accept them. */
@@ -54,10 +55,7 @@ export async function runArchiver(
   connect: (signal: AbortSignal, storeLocation: string) => ArchivedCluster,
   options: FollowOptions,
 ): Promise<void> {
-  const store = withKey(
-    await openStore(options.location, { retryMs: STORE_RETRY_MS }),
-    options.key,
-  );
+  const store = await openArchiveStore(options);
   const failed = new AbortController();
   const stopping = AbortSignal.any([options.signal, failed.signal]);
   const [clusterCalls, storeCalls] = [
@@ -67,7 +65,7 @@ export async function runArchiver(
   const context = {
     ...options,
     intervalMs: options.intervalMs ?? DEFAULT_INTERVAL_MS[store.kind],
-    pace: options.pace ?? PACE,
+    pace: options.pace ?? DEFAULT_PACE[store.kind],
     cluster: connect(clusterCalls.signal, store.location),
     catalog: new Catalog(archiveStoreOf(store, storeCalls.signal)),
     host: realHost(stopping),
@@ -103,6 +101,16 @@ export async function runArchiver(
     );
   }
   failed.signal.throwIfAborted();
+}
+
+async function openArchiveStore({ location, key, onEvent }: FollowOptions) {
+  let isSaid = false;
+  const onVersionKept = (): void => {
+    const message = `the bucket of ${location} keeps deleted objects as versions, so --keep and --max-size free no space unless a lifecycle rule expires noncurrent versions`;
+    if (!isSaid) onEvent({ kind: 'problem', message });
+    isSaid = true;
+  };
+  return withKey(await openStore(location, { retryMs: STORE_RETRY_MS, onVersionKept }), key);
 }
 
 function abortAfter(signal: AbortSignal, delayMs: number): AbortController {

@@ -4,6 +4,7 @@ export { followCluster } from './follow-cluster.js';
 export { describeRange, formatTime, objectsOf, sizeOf } from './model/contents.js';
 export { numberOf } from './model/names.js';
 export type { Moment } from './model/plan-restore.js';
+export { countParts } from './model/runs.js';
 export { findNewestSource, type SourceEnd } from './newest-source.js';
 export {
   archiveSource,

@@ -11,9 +11,11 @@ import type { OpenBackup } from '../backup/open-backup.js';
 import { memorySource, type StateSource } from '../backup/state-source.js';
 import { adviceForDirectory, TemporaryFile } from '../files/index.js';
 import { openStore, withKey, type EncryptionKey } from '../object-store/index.js';
+import { failureOf, StoreError } from '../object-store/store.js';
 import { formatTime, isAfter, lossesOf, type Contents } from './model/contents.js';
 import { isArchiveName, numberOf } from './model/names.js';
 import { damaged, inHistory, type Moment } from './model/plan-restore.js';
+import { adviseThaw } from './model/plan-thaw.js';
 import { Catalog } from './read/catalog.js';
 import { replayMoment } from './read/replay.js';
 import { findChanges, type Change, type Search } from './read/search.js';
@@ -41,7 +43,7 @@ export async function openCatalog(location: string, key?: EncryptionKey): Promis
   const store = withKey(await openStore(location), key);
   const catalog = new Catalog(archiveStoreOf(store));
   await runTask(catalog.open());
-  if (catalog.listing.some(({ name }) => isArchiveName(name))) return catalog;
+  if (catalog.names.some(isArchiveName)) return catalog;
   const isBucket = store.kind === 'bucket';
   const what = isBucket ? 'neither a file nor an archive' : 'a directory, but not an archive';
   throw new OmnikvError('OMNIKV_DATA_MISSING', `${store.location} is ${what}`, {
@@ -56,7 +58,12 @@ export async function archiveSource(catalog: Catalog, moment: Moment): Promise<A
   const gapTime = timeOfOpenGap(inHistory(catalog.contents, moment.history));
   const { stateMachine, loggedBytes, timeMs, history } = await runTask(
     replayMoment(catalog, moment),
-  );
+  ).catch((error: unknown) => {
+    if (failureOf(error) !== 'cold') throw error;
+    const advice = 'aws s3api restore-object thaws an object, which can take hours.';
+    const suggestions = [...adviseThaw(catalog.contents, moment), advice];
+    throw new StoreError('cold', reasonOf(error), { suggestions });
+  });
   const { warnings } = catalog;
   if (moment.kind === 'latest' && gapTime !== undefined) warnings.push(describeOpenGap(gapTime));
   const source = memorySource(stateMachine, { clusterId: catalog.clusterId!, loggedBytes });

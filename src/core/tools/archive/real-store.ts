@@ -41,7 +41,7 @@ export function archiveStoreOf(store: ObjectStore, signal?: AbortSignal): Archiv
       const chunks = store.get(name, { signal });
       return sourceOf(isFormat1(name) ? chunks : gunzipped(chunks, `${location}/${name}`));
     },
-    list: () => awaited(store.list({ signal })),
+    scan: (visit, from) => awaited(store.scan(visit, { from, signal })),
     delete: (name) => awaited(store.delete(name, { signal })),
     *freeBytes() {
       if (store.kind === 'bucket') return Infinity;

@@ -20,7 +20,7 @@ export interface Range {
   readonly isDated: boolean;
 }
 
-/** An object that is known to be missing or damaged, with a sentence that says so. */
+/** An object that is known to be missing, damaged or cold, with a sentence that says so. */
 export type Unusable = ArchiveObject & { readonly problem: string };
 
 /** The lists are ordered by history and index, and a merged object precedes its parts. */
@@ -36,17 +36,27 @@ export function contentsOf(
   location: string,
   objects: Iterable<ArchiveObject>,
   problems: ReadonlyMap<string, string>,
+  excludesCold = false,
 ): Contents {
   const [snapshots, logs, unusable]: [SnapshotObject[], LogObject[], Unusable[]] = [[], [], []];
   for (const object of objects) {
-    const problem = problems.get(object.name);
+    const isCold = excludesCold && object.isCold === true;
+    const problem = isCold ? coldProblem(location, object) : problems.get(object.name);
     if (problem !== undefined) unusable.push({ ...object, problem });
     else if (object.kind === 'log') logs.push(object);
     else snapshots.push(object);
   }
-  snapshots.sort((a, b) => byHistory(a, b) || a.idx - b.idx || a.timeMs - b.timeMs);
+  snapshots.sort(byPlace);
   logs.sort((a, b) => byStart(a, b) || byEnd(b, a));
   return { location, snapshots, logs, unusable, ranges: rangesOf(snapshots, logs) };
+}
+
+export function coldProblem(location: string, { name }: ArchiveObject): string {
+  return `${location}/${name} is in cold storage`;
+}
+
+export function byPlace(a: SnapshotObject, b: SnapshotObject): number {
+  return byHistory(a, b) || a.idx - b.idx || a.timeMs - b.timeMs;
 }
 
 function byHistory(a: ArchiveObject, b: ArchiveObject): number {
@@ -93,6 +103,10 @@ export function sizeOf(objects: readonly ArchiveObject[]): number {
 
 export function endOf(object: ArchiveObject): number {
   return object.kind === 'log' ? object.endIdx : object.idx;
+}
+
+export function lastTimeOf(object: ArchiveObject): number {
+  return object.kind === 'log' ? object.toMs : object.timeMs;
 }
 
 export function historiesOf(contents: Contents): string[] {

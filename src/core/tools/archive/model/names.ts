@@ -27,6 +27,14 @@ export interface LogObject extends StoredObject {
   readonly toMs: number;
   /** An `early` object was written before its history had a snapshot, so it proves no loss of one. */
   readonly form: 'plain' | 'early' | 'merged';
+  /** Set if this stands for several consecutive objects, the first of which has its name. */
+  readonly run?: Run;
+}
+
+export interface Run {
+  readonly lastName: string;
+  /** Three numbers for each object: its entries, its duration and its size. */
+  readonly steps: Uint32Array;
 }
 
 export type ArchiveObject = SnapshotObject | LogObject;
@@ -62,17 +70,19 @@ export function nameOf(object: Unnamed<SnapshotObject> | Unnamed<LogObject>): st
 }
 
 /** Returns undefined unless the name is that of a snapshot or a log object of format 2. */
-export function parseObject({ name, sizeBytes }: StoredObject): ArchiveObject | undefined {
+export function parseObject(stored: StoredObject): ArchiveObject | undefined {
+  const { name, sizeBytes, isCold } = stored;
   const match = LOG_NAME.exec(name) ?? SNAPSHOT_NAME.exec(name);
   if (match === null) return undefined;
   const history = match[1]!;
   const field = (at: number): number => Number(match[at]);
   if (name.endsWith('.snapshot'))
-    return { kind: 'snapshot', name, sizeBytes, history, idx: field(2), timeMs: field(3) };
+    return { kind: 'snapshot', ...stored, history, idx: field(2), timeMs: field(3) };
   return {
     kind: 'log',
     name,
     sizeBytes,
+    ...(isCold && { isCold }),
     history,
     firstIdx: field(2),
     endIdx: field(3),
@@ -89,6 +99,10 @@ export function isFormat1(name: string): boolean {
 
 export function leaseName(number: number): string {
   return `${digitsOf(number)}.lease`;
+}
+
+export function isLeaseName(name: string): boolean {
+  return LEASE_NAME.test(name);
 }
 
 export function leaseNumbers(listing: readonly StoredObject[]): number[] {

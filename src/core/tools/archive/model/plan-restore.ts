@@ -11,6 +11,7 @@ import {
   type Range,
 } from './contents.js';
 import { numberOf, type LogObject, type SnapshotObject } from './names.js';
+import { partsOf } from './runs.js';
 
 export type Moment = { readonly history?: number | undefined } & (
   | { readonly kind: 'latest' }
@@ -79,7 +80,10 @@ export function snapshotFor(contents: Contents, place: Place): SnapshotObject | 
 
 /** An object with the entry at the place. It is a merged one if possible, which outlives its parts. */
 export function logFor({ logs }: Contents, { history, idx }: Place): LogObject | undefined {
-  return logs.find((log) => log.history === history && log.firstIdx <= idx && idx < log.endIdx);
+  const hasEntry = (log: LogObject): boolean =>
+    log.history === history && log.firstIdx <= idx && idx < log.endIdx;
+  const found = logs.find(hasEntry);
+  return found && partsOf(found).find(hasEntry);
 }
 
 /** The error for a moment that no range has. */

@@ -1,12 +1,14 @@
 /** Decides from a listing what to merge, what to delete, and when a snapshot is due. */
 
-import { endOf, objectsOf, sizeOf, type Contents } from './contents.js';
+import { byPlace, endOf, lastTimeOf, objectsOf, sizeOf, type Contents } from './contents.js';
 import { isFormat1, type ArchiveObject, type LogObject, type SnapshotObject } from './names.js';
 
 export interface Retention {
   readonly keepMs: number;
   /** Infinity if the size has no limit. */
   readonly maxBytes: number;
+  /** The archiver deletes nothing, and leaves that to a lifecycle rule of the bucket (Y28). */
+  readonly isAppendOnly?: boolean | undefined;
 }
 
 /**
@@ -63,7 +65,7 @@ export function planMerge(
 }
 
 export interface Pruning {
-  /** The snapshot that becomes the oldest, and must be verified first (Y5). */
+  /** The oldest readable snapshot that stays, which must be verified first (Y5). */
   readonly base: SnapshotObject;
   /** Snapshots come first, so an interrupted deletion leaves no hole after one. */
   readonly objects: readonly ArchiveObject[];
@@ -75,7 +77,11 @@ export function planPrune(
   contents: Contents,
   { keepMs, maxBytes, nowMs }: Retention & { readonly nowMs: number },
 ): Pruning | undefined {
-  const { snapshots } = contents;
+  // A cold snapshot cannot be verified, but it shows which of the objects are too old.
+  const cold = contents.unusable.flatMap((each) =>
+    each.kind === 'snapshot' && each.isCold ? each : [],
+  );
+  const snapshots = [...contents.snapshots, ...cold].sort(byPlace);
   const all = objectsOf(contents);
   const below = (at: number) => all.filter((object) => isBelow(object, snapshots[at]!));
   let agedAt = -1;
@@ -95,30 +101,40 @@ export function planPrune(
   let at = agedAt;
   while (at < snapshots.length - 1 && (at < 0 ? 0 : sizeOf(below(at))) < excessBytes) at += 1;
   const objects = at < 0 ? [] : below(at);
-  if (objects.length === 0) return undefined;
-  return { base: snapshots[at]!, objects, isForSize: at > Math.max(agedAt, 0) };
+  const base = snapshots.slice(at).find((snapshot) => contents.snapshots.includes(snapshot));
+  if (objects.length === 0 || base === undefined) return undefined;
+  return { base, objects, isForSize: at > Math.max(agedAt, 0) };
 }
 
 /** Whether no state from the snapshot on needs the object. */
-function isBelow(object: ArchiveObject, { history, idx, timeMs }: SnapshotObject): boolean {
+export function isBelow(object: ArchiveObject, { history, idx, timeMs }: SnapshotObject): boolean {
   if (object.history !== history) return object.history < history;
   return endOf(object) < idx || (endOf(object) === idx && lastTimeOf(object) < timeMs);
 }
 
-function lastTimeOf(object: ArchiveObject): number {
-  return object.kind === 'log' ? object.toMs : object.timeMs;
+/** The first name that a listing must show to confirm the latest state. Undefined means all. */
+export function firstNeededName(contents: Contents): string | undefined {
+  const snapshot = contents.snapshots.at(-1);
+  if (snapshot === undefined) return undefined;
+  const first = objectsOf(contents)
+    .filter((object) => !isBelow(object, snapshot))
+    .reduce((min, { name }) => (name < min ? name : min), snapshot.name);
+  // The files of format 1 can be understood only together.
+  return isFormat1(first) ? undefined : first;
 }
 
 /** Old entries can be deleted only up to a snapshot, so one is taken well before space runs out. */
 export function isSnapshotDue(
   contents: Contents,
   history: string,
-  { keepMs, maxBytes, freeBytes }: Retention & { readonly freeBytes: number },
+  { keepMs, maxBytes, isAppendOnly, freeBytes }: Retention & { readonly freeBytes: number },
 ): boolean {
   const snapshot = contents.snapshots.findLast((each) => each.history === history);
   if (snapshot === undefined) return true;
   const later = findReplaced(contents).rest.filter((log) => {
-    return log.history === history && log.endIdx > snapshot.idx;
+    // A lifecycle rule also deletes the only snapshot of an idle cluster.
+    const isLater = isAppendOnly === true ? !isBelow(log, snapshot) : log.endIdx > snapshot.idx;
+    return log.history === history && isLater;
   });
   if (later.length === 0) return false;
   const ageMs = Math.abs(later.at(-1)!.toMs - snapshot.timeMs);

@@ -23,7 +23,8 @@ export interface ArchiveStore {
   /** Returns the stored size. */
   put(name: string, produce: (write: Sink) => Task, ifAbsent?: boolean): Task<number>;
   get(name: string): Source;
-  list(): Task<readonly StoredObject[]>;
+  /** Visits the objects, from the name `from` on. */
+  scan(visit: (object: StoredObject) => void, from?: string): Task;
   delete(name: string): Task;
   /** Infinity if the store has no known limit. */
   freeBytes(): Task<number>;

@@ -3,31 +3,48 @@
 import { AssertionCounter } from '../../../base/assert.js';
 import { errorIdOf, reasonOf } from '../../../base/errors.js';
 import { SnapshotDecoder } from '../../../logic/wire/snapshot-codec.js';
-import type { StoredObject } from '../../object-store/store.js';
-import { contentsOf, lossesOf, type Contents } from '../model/contents.js';
+import { failureOf, type StoredObject } from '../../object-store/store.js';
+import { coldProblem, contentsOf, lossesOf, objectsOf, type Contents } from '../model/contents.js';
 import { isFormat1, parseObject, type ArchiveObject } from '../model/names.js';
+import { describeCold } from '../model/plan-thaw.js';
 import type { ArchiveStore, Sink, Task } from '../model/ports.js';
 import { VERSION_MARK } from '../model/records.js';
+import { partsOf, runOf, spansName } from '../model/runs.js';
 import { Format1Files } from './format-1.js';
+import { Listing } from './listing.js';
 import { isDamage, withReader, type ObjectReader, type Origin } from './object-reader.js';
 
 /** A damaged header looks like a wrong key, so this many objects must reject the key. */
 const KEY_ATTEMPTS = 3;
 
+export interface Loss {
+  readonly problem: string;
+  readonly objects: readonly ArchiveObject[];
+  readonly before: Contents;
+}
+
 export class Catalog implements Origin {
   readonly store: ArchiveStore;
   /** Undefined if no readable object names the cluster. */
   clusterId: string | undefined;
-  /** The last listing, with the names that are no part of the archive. */
-  listing: readonly StoredObject[] = [];
-  /** Called when objects turn out to be missing or damaged. */
-  onLoss: ((problem: string) => void) | undefined;
+  /** The names of the last whole listing that are no snapshots or log objects of format 2 or later. */
+  otherNames: readonly StoredObject[] = [];
+  /** How many names all listings have shown so far. */
+  listedCount = 0;
+  /** A catalog that merges or deletes objects must not fold them into runs. */
+  mayFold = true;
+  /** If set, a cold object counts as lost. Otherwise a read of one throws, so the user can thaw it. */
+  givesUpCold = false;
+  /** Called when objects turn out to be missing, damaged or cold. */
+  onLoss: ((loss: Loss) => void) | undefined;
   readonly #objects = new Map<string, ArchiveObject>();
   readonly #problems = new Map<string, string>();
   /** For each listing in progress, the names that it may show either way. */
   readonly #changes = new Set<Set<string>>();
   readonly #assertions = new AssertionCounter();
   #deleting: string | undefined;
+  /** Some providers serve the objects of a cold class at once, so a read must have failed first. */
+  #excludesCold = false;
   #format1 = new Format1Files(this, []);
   #contents: Contents | undefined;
 
@@ -40,12 +57,21 @@ export class Catalog implements Origin {
       this.store.location,
       this.#objects.values(),
       this.#problems,
+      this.#excludesCold,
     ));
   }
 
   /** Sentences about files that are unusable or cut short, which need not prevent a restore. */
   get warnings(): string[] {
-    return [...this.#format1.warnings, ...this.contents.unusable.map(({ problem }) => problem)];
+    const { contents } = this;
+    const problems = contents.unusable.map(({ problem }) => problem);
+    const cold = describeCold(objectsOf(contents));
+    return [...this.#format1.warnings, ...problems, ...(cold === undefined ? [] : [cold])];
+  }
+
+  /** Every name that shows whether the place is an archive. */
+  get names(): string[] {
+    return [...this.otherNames.map(({ name }) => name), ...this.#objects.keys()];
   }
 
   has(name: string): boolean {
@@ -57,75 +83,120 @@ export class Catalog implements Origin {
     yield* this.refresh();
     // A listing is not atomic, so it may have missed an object that a writer added meanwhile.
     if (lossesOf(this.contents).length > 0) yield* this.refresh();
+    yield* this.confirmCold();
     const keyErrors: unknown[] = [];
+    let hasMetCold = false;
     for (const object of [...this.contents.snapshots, ...this.contents.logs].reverse()) {
       if (this.clusterId !== undefined || keyErrors.length === KEY_ATTEMPTS) break;
+      if (hasMetCold && object.isCold === true) continue;
       try {
         yield* this.read(object, function* (reader) {
           if (object.kind === 'log') yield* reader.logHead(object);
           else yield* reader.part(new SnapshotDecoder(object.idx));
         });
       } catch (error) {
-        if (errorIdOf(error) !== 'OMNIKV_KEY_FILE') throw error;
-        keyErrors.push(error);
+        if (failureOf(error) === 'cold') hasMetCold = true;
+        else if (errorIdOf(error) === 'OMNIKV_KEY_FILE') keyErrors.push(error);
+        else throw error;
       }
     }
     if (this.clusterId === undefined && keyErrors.length > 0) throw keyErrors[0];
   }
 
-  *refresh(): Task {
+  /** With `from`, lists only the names from that one on, and assumes that the others are unchanged. */
+  *refresh(from = ''): Task {
     const changed = new Set(this.#deleting === undefined ? [] : [this.#deleting]);
+    const known = () => [...this.#objects.values()].filter(({ name }) => name >= from);
+    const listing = new Listing(known(), this.mayFold);
     this.#changes.add(changed);
-    const listed = new Map<string, ArchiveObject>();
     try {
-      for (const object of yield* this.#list()) listed.set(object.name, object);
+      yield* this.#list(listing, from);
     } finally {
       this.#changes.delete(changed);
     }
-    const gone = [...this.#objects.keys()].filter(
-      (name) => !listed.has(name) && !changed.has(name),
-    );
+    const before = this.contents;
+    // A run must not hide a damaged object, or one that has changed during the listing.
+    const special = [...this.#problems.keys(), ...changed];
+    const listed = listing.objects
+      .flatMap((each) =>
+        runOf(each) && special.some((name) => spansName(each, name)) ? partsOf(each) : [each],
+      )
+      .filter(({ name }) => !changed.has(name));
+    const problems = listed.map((object) => this.#problemOf(object));
+    const cooled = listed.filter(({ name, isCold }) => isCold && !this.#objects.get(name)?.isCold);
+    const lost = listing.missing.filter(({ name }) => !changed.has(name));
+    const gone = lost.map(({ name }) => name);
     for (const name of gone) this.#forget(name);
-    const others = gone.length > 1 ? `, and so are ${gone.length - 1} more` : '';
-    if (gone.length > 0) this.onLoss?.(`${this.store.location}/${gone[0]} is missing${others}`);
-    for (const [name, object] of listed) {
-      if (changed.has(name)) continue;
-      const problem = this.#problemOf(object);
-      this.#objects.set(name, object);
-      if (problem !== undefined) this.#reject(name, problem);
-    }
+    for (const { name } of known()) if (!changed.has(name)) this.#objects.delete(name);
+    for (const object of listed) this.#objects.set(object.name, object);
     this.#contents = undefined;
+    if (lost.length > 0)
+      this.onLoss?.({ problem: this.#describeMissing(lost), objects: lost, before });
+    else if (this.#excludesCold && cooled.length > 0) this.#reportCold(cooled, before);
+    for (const [at, problem] of problems.entries()) {
+      if (problem !== undefined) this.#reject(listed[at]!, problem);
+    }
   }
 
-  /** Returns false if the object is missing or damaged, which leaves it out of all later plans. */
+  /** Finds out whether the objects of a cold class are unreadable, if the catalog gives those up. */
+  *confirmCold(): Task {
+    if (!this.givesUpCold || this.#excludesCold) return;
+    const { snapshots, logs } = this.contents;
+    const cold = [...snapshots, ...logs].findLast(({ isCold }) => isCold);
+    if (cold === undefined) return;
+    yield* this.read(cold, function* (reader) {
+      yield* reader.take(1);
+    });
+  }
+
+  /**
+   * Returns false if the object is missing or damaged, which leaves it out of all later plans. Of a
+   * run, this reads only the first part.
+   */
   *read(object: ArchiveObject, use: (reader: ObjectReader) => Task): Task<boolean> {
     try {
       yield* withReader(this, object.name, use);
       return true;
     } catch (error) {
-      if (!isDamage(error)) throw error;
-      this.#reject(object.name, reasonOf(error));
+      if (isDamage(error)) this.#reject(object, reasonOf(error));
+      else if (!this.givesUpCold || failureOf(error) !== 'cold') throw error;
+      else if (object.isCold === true) this.#excludeCold();
+      else this.#reject(object, coldProblem(this.store.location, object));
       return false;
     }
   }
 
-  verify(object: ArchiveObject): Task<boolean> {
-    return this.read(object, (reader) => reader.verify(object));
+  *verify(object: ArchiveObject): Task<boolean> {
+    let isIntact = true;
+    for (const part of partsOf(object)) {
+      if (!(yield* this.read(part, (reader) => reader.verify(part)))) isIntact = false;
+      if (part.isCold === true && this.#excludesCold) break;
+    }
+    return isIntact;
   }
 
   /** Reads every object, and returns a sentence about each one that is missing or damaged. */
   *check(): Task<string[]> {
     const checked = new Set<string>();
+    this.givesUpCold = true;
     for (let isIntact = false; !isIntact;) {
       isIntact = true;
       for (const object of [...this.contents.snapshots, ...this.contents.logs]) {
-        if (!checked.has(object.name) && !(yield* this.verify(object))) isIntact = false;
-        checked.add(object.name);
+        // Runs end elsewhere after a loss.
+        const key = object.name + (runOf(object)?.lastName ?? '');
+        if (checked.has(key) || (object.isCold === true && this.#excludesCold)) continue;
+        if (!(yield* this.verify(object))) isIntact = false;
+        checked.add(key);
       }
       // The writer may have merged or pruned the object.
       if (!isIntact) yield* this.refresh();
     }
-    return [...new Set([...this.#format1.problems.values(), ...lossesOf(this.contents)])];
+    const { contents } = this;
+    const cold = contents.unusable.filter(({ isCold }) => isCold);
+    const coldProblems = new Set(cold.map(({ problem }) => problem));
+    const losses = lossesOf(contents).filter((loss) => !coldProblems.has(loss));
+    const all = [...this.#format1.problems.values(), ...losses, describeCold(cold)];
+    return [...new Set(all)].filter((problem) => problem !== undefined);
   }
 
   /** Throws once an assertion has failed, also in another loop than the caller's (Y15). */
@@ -145,6 +216,7 @@ export class Catalog implements Origin {
 
   /** Only one deletion may be in progress. */
   *delete({ name }: ArchiveObject): Task {
+    const [known, problem] = [this.#objects.get(name), this.#problems.get(name)];
     this.checkWritable();
     this.#forget(name);
     this.#deleting = name;
@@ -153,37 +225,80 @@ export class Catalog implements Origin {
       if (isFormat1(name) && name.endsWith('.log'))
         yield* this.store.delete(name.replace('.log', '.end'));
       yield* this.store.delete(name);
+    } catch (error) {
+      // The next whole listing may be an hour away, and the failure must be met again before that.
+      if (failureOf(error) === 'rejected' && known !== undefined) {
+        this.#objects.set(name, known);
+        if (problem !== undefined) this.#problems.set(name, problem);
+        this.#contents = undefined;
+      }
+      throw error;
     } finally {
       this.#deleting = undefined;
     }
   }
 
-  *#list(): Task<ArchiveObject[]> {
-    const listing = yield* this.store.list();
-    const files = listing.filter(({ name }) => isFormat1(name) && name !== VERSION_MARK.name);
+  *#list(listing: Listing, from: string): Task {
+    yield* this.store.scan((object) => {
+      this.listedCount += 1;
+      listing.add(object);
+    }, from);
+    if (from !== '') return;
+    const { others } = listing;
+    const files = others.filter(({ name }) => isFormat1(name) && name !== VERSION_MARK.name);
     if (!this.#format1.describes(files)) {
       const format1 = new Format1Files(this, files);
       yield* format1.read();
       this.#format1 = format1;
     }
-    this.listing = listing;
-    const objects = listing.flatMap((object) => parseObject(object) ?? []);
-    return [...this.#format1.snapshots, ...this.#format1.logs, ...objects];
+    this.otherNames = others;
+    for (const object of [...this.#format1.snapshots, ...this.#format1.logs])
+      listing.addObject(object);
   }
 
-  #problemOf({ name, sizeBytes }: ArchiveObject): string | undefined {
+  #problemOf(object: ArchiveObject): string | undefined {
+    const { name, sizeBytes } = object;
     const path = `${this.store.location}/${name}`;
-    const knownBytes = this.#objects.get(name)?.sizeBytes ?? sizeBytes;
+    const known = this.#objects.get(name) ?? object;
+    if (runOf(object) !== undefined) return undefined;
+    const knownBytes = partsOf(known)[0]!.sizeBytes;
     if (isFormat1(name) && sizeBytes >= knownBytes) return this.#format1.problems.get(name);
     if (sizeBytes !== knownBytes) return `${path} has ${sizeBytes} bytes instead of ${knownBytes}`;
     return sizeBytes === 0 ? `${path} is empty` : undefined;
   }
 
-  #reject(name: string, problem: string): void {
-    if (this.#problems.has(name) || !this.#objects.has(name)) return;
+  #describeMissing([first, ...others]: readonly ArchiveObject[]): string {
+    const path = `${this.store.location}/${first!.name}`;
+    const lastName = runOf(first!)?.lastName;
+    const subject = lastName === undefined ? path : `an object between ${path} and ${lastName}`;
+    return `${subject} is missing${others.length > 0 ? `, and so are ${others.length} more` : ''}`;
+  }
+
+  #excludeCold(): void {
+    if (this.#excludesCold) return;
+    const before = this.contents;
+    this.#excludesCold = true;
+    this.#contents = undefined;
+    this.#reportCold(
+      objectsOf(before).filter(({ isCold }) => isCold),
+      before,
+    );
+  }
+
+  #reportCold(objects: readonly ArchiveObject[], before: Contents): void {
+    if (objects.length > 0) this.onLoss?.({ problem: describeCold(objects)!, objects, before });
+  }
+
+  #reject(object: ArchiveObject, problem: string): void {
+    const { name } = object;
+    if (this.#problems.has(name)) return;
+    const run = [...this.#objects.values()].find((each) => runOf(each) && spansName(each, name));
+    for (const part of run === undefined ? [] : partsOf(run)) this.#objects.set(part.name, part);
+    if (!this.#objects.has(name)) return;
+    const before = this.onLoss && this.contents;
     this.#problems.set(name, problem);
     this.#contents = undefined;
-    this.onLoss?.(problem);
+    this.onLoss?.({ problem, objects: [object], before: before! });
   }
 
   #forget(name: string): void {

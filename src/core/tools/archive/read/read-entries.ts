@@ -5,6 +5,7 @@ import { isFormat1, type LogObject } from '../model/names.js';
 import { damaged, logFor, outside, type Place } from '../model/plan-restore.js';
 import type { Task } from '../model/ports.js';
 import { isSameLog, pass, type Position } from '../model/position.js';
+import { partsOf } from '../model/runs.js';
 import type { Catalog } from './catalog.js';
 
 /** Sees the position before each entry, and without an entry after each block. True ends the scan. */
@@ -20,6 +21,7 @@ export function* scanLog(
   visit: Visitor,
   previous?: Position,
 ): Task<Position | undefined> {
+  if (log.run !== undefined) return yield* scanRun(catalog, log, visit);
   let position!: Position;
   const isIntact = yield* catalog.read(log, function* (reader) {
     position = yield* reader.logHead(log);
@@ -36,6 +38,16 @@ export function* scanLog(
     visit(position, undefined);
   });
   return isIntact ? position : undefined;
+}
+
+function* scanRun(catalog: Catalog, run: LogObject, visit: Visitor): Task<Position | undefined> {
+  let position: Position | undefined;
+  const scan = { isOver: false };
+  for (const part of partsOf(run)) {
+    position = yield* scanLog(catalog, part, (...visited) => (scan.isOver = visit(...visited)));
+    if (position === undefined || scan.isOver) break;
+  }
+  return position;
 }
 
 /** Passes every entry from the place up to `toIdx` to `onEntry`, or throws (Y4). */

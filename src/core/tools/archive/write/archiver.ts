@@ -11,12 +11,14 @@ import { LOG_PAGE_BYTES } from '../../../base/limits.js';
 import { formatBytes, formatDuration } from '../../../base/text.js';
 import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
 import { failureOf } from '../../object-store/store.js';
-import { formatTime, historiesOf, lossesOf, objectsOf, sizeOf } from '../model/contents.js';
+import { formatTime, historiesOf, objectsOf, sizeOf } from '../model/contents.js';
 import { isArchiveName, isFormat1 } from '../model/names.js';
+import { describeCold } from '../model/plan-thaw.js';
 import type { Lease, Task } from '../model/ports.js';
 import { encodeFirst, VERSION_MARK } from '../model/records.js';
 import type { Context } from './context.js';
 import { LogCopier } from './log-copier.js';
+import { StoreWatch } from './store-watch.js';
 import { reachesEnd, Upkeep } from './upkeep.js';
 
 /** How the message about each kind of problem begins. A report names the first that is unresolved. */
@@ -31,6 +33,7 @@ const TOPICS = {
   merge: 'a merge will be retried: ',
   lease: 'a second writer cannot be kept out: ',
   size: '',
+  cold: '',
   clock: '',
 };
 
@@ -63,6 +66,7 @@ export class Archiver {
   readonly #lease: Lease;
   readonly #copier: LogCopier;
   readonly #upkeep: Upkeep;
+  readonly #watch: StoreWatch;
   readonly #problems = new Map<Topic, Problem>();
   #reported: ArchiveReport | undefined;
   #isOpen = false;
@@ -72,7 +76,6 @@ export class Archiver {
   /** Whether --max-size has cut off moments that --keep still asks for. */
   #isShortened = false;
   /** The remaining fields are readings of the monotonic clock. */
-  #listedAtMs = -Infinity;
   #freedAtMs = -Infinity;
   #blockedAtMs = -Infinity;
   #maintainedAtMs = -Infinity;
@@ -84,6 +87,10 @@ export class Archiver {
     this.#lease = lease;
     this.#copier = new LogCopier(context);
     this.#upkeep = new Upkeep(context);
+    this.#watch = new StoreWatch(context, {
+      keptSinceMs: () => this.#earlierTime() - context.keepMs,
+      onLoss: (problem) => this.#note('loss', problem),
+    });
   }
 
   /** Waits until the store answers. Throws if it is not this writer's to use. */
@@ -117,7 +124,7 @@ export class Archiver {
     return [
       this.#every(pace.pollMs, () => this.#maintain()),
       this.#every(pace.pollMs, () => this.#report()),
-      this.#every(pace.listMs, () => this.#attempt('list', this.#list())),
+      this.#every(pace.listMs, () => this.#attempt('list', this.#watch.list())),
       this.#every(5 * pace.pollMs, () => this.#attempt('lease', this.#lease.hold())),
     ];
   }
@@ -152,26 +159,16 @@ export class Archiver {
     if (host.isStopping()) return;
     // The previous writer may have added objects meanwhile.
     yield* this.#checkPlace();
-    this.#listedAtMs = host.nowMs();
     catalog.clusterId = cluster.clusterId;
-    catalog.onLoss = (problem) => this.#note('loss', problem);
-    for (const problem of lossesOf(catalog.contents)) this.#note('loss', problem);
+    this.#watch.begin();
     yield* this.#copier.resume();
-  }
-
-  *#list(): Task {
-    yield* this.#context.catalog.refresh();
-    this.#listedAtMs = this.#context.host.nowMs();
   }
 
   *#checkPlace(): Task {
     const { catalog, cluster } = this.#context;
     const { location } = catalog.store;
     yield* catalog.open();
-    rejectForeign(
-      location,
-      catalog.listing.map(({ name }) => name),
-    );
+    rejectForeign(location, catalog.names);
     const { clusterId: owner = cluster.clusterId } = catalog;
     if (owner === cluster.clusterId) return;
     const message = `${location} is the archive of another cluster: ${owner}, not ${cluster.clusterId}`;
@@ -197,7 +194,9 @@ export class Archiver {
 
   *#store(): Task {
     const { catalog, cluster } = this.#context;
-    const first = this.#isMarked ? undefined : catalog.listing.find(({ name }) => isFormat1(name));
+    const first = this.#isMarked
+      ? undefined
+      : catalog.otherNames.find(({ name }) => isFormat1(name));
     if (first !== undefined && first.name !== VERSION_MARK.name) {
       const mark = encodeFirst(VERSION_MARK, cluster.clusterId);
       catalog.checkWritable();
@@ -234,21 +233,27 @@ export class Archiver {
   }
 
   *#maintain(): Task {
-    const { host, pace } = this.#context;
+    const { host, pace, isAppendOnly = false } = this.#context;
     // Each plan walks all objects, and only a missing snapshot is urgent.
     if (this.#isRestorable() && host.nowMs() - this.#maintainedAtMs < 5 * pace.pollMs) return;
     this.#maintainedAtMs = host.nowMs();
-    if (host.nowMs() - this.#verifiedAtMs >= pace.verifyMs && this.#mayRetry('verify')) {
+    const isVerifyDue = host.nowMs() - this.#verifiedAtMs >= pace.verifyMs;
+    // Reading a day of unmerged objects takes much longer than storing a snapshot that needs none.
+    const isSnapshotWanted = isVerifyDue && isAppendOnly && this.#upkeep.isSlowToVerify();
+    if (isVerifyDue && !isSnapshotWanted && this.#mayRetry('verify')) {
       if (yield* this.#attempt('verify', this.#upkeep.verifyLatest()))
         this.#verifiedAtMs = host.nowMs();
     }
-    if (this.#mayRetry('prune')) yield* this.#attempt('prune', this.#prune());
+    if (!isAppendOnly && this.#mayRetry('prune')) yield* this.#attempt('prune', this.#prune());
     const { history } = this.#copier;
     const isFollowing = (): boolean =>
       !host.isStopping() && this.#copier.history === history && this.#isFollowing();
     if (isFollowing() && this.#mayRetry('snapshot'))
-      yield* this.#attempt('snapshot', this.#upkeep.snapshot(history!, isFollowing));
-    if (isFollowing() && this.#mayRetry('merge'))
+      yield* this.#attempt(
+        'snapshot',
+        this.#upkeep.snapshot(history!, isFollowing, isSnapshotWanted),
+      );
+    if (!isAppendOnly && isFollowing() && this.#mayRetry('merge'))
       yield* this.#attempt('merge', this.#upkeep.merge());
   }
 
@@ -310,14 +315,13 @@ export class Archiver {
   }
 
   #health(): ArchiveReport {
-    const { host, catalog, pace } = this.#context;
+    const { host, catalog } = this.#context;
     const { history } = this.#copier;
     const { ranges } = catalog.contents;
     const last = this.#isRestorable() ? ranges.at(-1) : ranges.findLast(({ isDated }) => isDated);
     const window = this.#verifiedAtMs > -Infinity ? last : undefined;
     const completeAtMs = this.#isRestorable() ? history!.completeAtMs : undefined;
-    // A store that cannot be listed may have lost anything.
-    const knownAtMs = Math.min(completeAtMs ?? 0, this.#listedAtMs + pace.listMs);
+    const knownAtMs = Math.min(completeAtMs ?? 0, this.#watch.trustedUntilMs);
     const topic = (Object.keys(TOPICS) as Topic[]).find((each) => this.#problems.has(each));
     const anchorIdx = history?.stored?.beforeHeld?.anchorIdx ?? history?.stored?.anchorIdx;
     const isStored = (anchorIdx ?? 0) <= (history?.stored?.idx ?? 0);
@@ -330,7 +334,7 @@ export class Archiver {
           ? Math.abs(host.wallMs() - window.toMs)
           : host.nowMs() - knownAtMs),
       windowStartMs: window?.fromMs,
-      gapCount: Math.max(0, ranges.length - Number(this.#isRestorable())),
+      gapCount: this.#watch.countGaps(this.#isRestorable()),
       error: topic && this.#problems.get(topic)!.message,
     };
   }
@@ -354,6 +358,9 @@ export class Archiver {
         'short',
       );
     else this.#problems.delete('size');
+    const cold = describeCold(catalog.contents.unusable, this.#earlierTime() - keepMs);
+    if (cold === undefined) this.#problems.delete('cold');
+    else this.#note('cold', cold, 'cold');
     const leadMs = (this.#copier.clusterMs ?? 0) - host.wallMs();
     if (leadMs > MAX_CLOCK_DIFFERENCE_MS) {
       const lead = `the leader's clock is ${formatDuration(leadMs)} ahead of this host's clock`;
@@ -384,7 +391,9 @@ export class Archiver {
       const isMisconfigured = failureOf(error) === 'rejected' || id === 'OMNIKV_UNSUPPORTED_FORMAT';
       // Nodes that have lost their disks know no certificate, and the archive is needed most then.
       const isUnknown = id === 'OMNIKV_CERTIFICATE' && this.#copier.history === undefined;
-      if (FATAL.has(id) || isUnknown || (isMisconfigured && !this.#isOpen)) throw error;
+      const needsRestart = failureOf(error) === 'expired' && this.#context.isSupervised === true;
+      if (FATAL.has(id) || needsRestart || isUnknown || (isMisconfigured && !this.#isOpen))
+        throw error;
       this.#note(topic, reasonOf(error), failureOf(error) ?? id);
       return false;
     }

@@ -22,6 +22,8 @@ export class BucketLease implements Lease {
   /** The last number that this writer has put, or has waited out. */
   #number: number | undefined;
   #renewedAtMs = -Infinity;
+  /** The next number to delete. */
+  #oldest: number | undefined;
 
   constructor(context: Context) {
     this.#context = context;
@@ -29,20 +31,20 @@ export class BucketLease implements Lease {
   }
 
   *hold(): Task {
-    const { host, pace, catalog } = this.#context;
+    const { host, pace, catalog, isAppendOnly } = this.#context;
     if (host.nowMs() - this.#renewedAtMs < pace.leaseMs) return;
     this.#number ??= yield* this.#awaitEnd();
     if (this.#number === undefined) return;
-    const listed = leaseNumbers(catalog.listing);
-    // A store may ignore the condition, and a writer that was paused may find its next number deleted.
+    // A store may ignore the condition, so the writer also checks that its last number is still its own.
     const own = this.#renewedAtMs > -Infinity ? this.#number : 0;
-    const suspects = [own, this.#number + 1, ...listed.filter((n) => n > this.#number!).slice(-1)];
-    for (const number of new Set(suspects)) yield* this.#rejectOther(number);
+    // A writer that was paused may find both that number and the next one deleted.
+    const isDeleted = !(yield* this.#rejectOther(own)) && own > 0;
+    const last = isDeleted ? yield* this.#listLast() : leaseNumbers(catalog.otherNames).at(-1);
+    for (const number of new Set([this.#number + 1, Math.max(this.#number + 1, last ?? 0)]))
+      yield* this.#rejectOther(number);
     yield* this.#putNext(this.#id);
     this.#renewedAtMs = host.nowMs();
-    if (this.#number % KEPT_COUNT !== 0) return;
-    for (const number of listed.slice(0, -KEPT_COUNT))
-      yield* catalog.store.delete(leaseName(number));
+    if (this.#number % KEPT_COUNT === 0 && isAppendOnly !== true) yield* this.#deleteOld();
   }
 
   *release(): Task {
@@ -52,7 +54,7 @@ export class BucketLease implements Lease {
   /** Returns the last number, or undefined if the archiver is stopped first. */
   *#awaitEnd(): Task<number | undefined> {
     const { host, pace, catalog, onEvent } = this.#context;
-    const last = leaseNumbers(catalog.listing).at(-1) ?? 0;
+    const last = leaseNumbers(catalog.otherNames).at(-1) ?? 0;
     if (((yield* this.#holderOf(last)) ?? RELEASED) === RELEASED) return last;
     const waitMs = STALE_RENEWALS * pace.leaseMs;
     onEvent({
@@ -69,6 +71,23 @@ export class BucketLease implements Lease {
     return last;
   }
 
+  *#listLast(): Task<number> {
+    let last = 0;
+    yield* this.#context.catalog.store.scan((object) => {
+      last = Math.max(last, ...leaseNumbers([object]));
+    });
+    return last;
+  }
+
+  *#deleteOld(): Task {
+    const { catalog } = this.#context;
+    this.#oldest ??= leaseNumbers(catalog.otherNames)[0] ?? 1;
+    // A long backlog must not delay the next renewal.
+    const end = Math.min(this.#number! - KEPT_COUNT + 1, this.#oldest + 2 * KEPT_COUNT);
+    for (; this.#oldest < end; this.#oldest += 1)
+      yield* catalog.store.delete(leaseName(this.#oldest));
+  }
+
   *#putNext(holder: string): Task {
     const next = this.#number! + 1;
     const bytes = new TextEncoder().encode(holder);
@@ -82,8 +101,10 @@ export class BucketLease implements Lease {
     this.#number = next;
   }
 
-  *#rejectOther(number: number): Task {
-    if (((yield* this.#holderOf(number)) ?? this.#id) === this.#id) return;
+  /** Returns whether the number exists. */
+  *#rejectOther(number: number): Task<boolean> {
+    const holder = yield* this.#holderOf(number);
+    if (holder === undefined || holder === this.#id) return holder !== undefined;
     this.#renewedAtMs = -Infinity;
     throw inUse(this.#context.catalog.store.location);
   }
@@ -97,7 +118,7 @@ export class BucketLease implements Lease {
       );
       return String.fromCharCode(...id);
     } catch (error) {
-      if (isDamage(error)) return undefined;
+      if (isDamage(error) || failureOf(error) === 'cold') return undefined;
       throw error;
     }
   }

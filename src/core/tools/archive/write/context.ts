@@ -24,6 +24,8 @@ export type GapCause = 'compacted' | 'differs' | 'incomparable' | 'damaged' | 'f
 export interface ArchiverSettings extends Retention {
   /** How long a write may wait before its object is closed. */
   readonly intervalMs: number;
+  /** Whether a supervisor starts the archiver again, with new variables, after it exits. */
+  readonly isSupervised?: boolean | undefined;
   readonly onEvent: (event: ArchiveEvent) => void;
 }
 
@@ -33,7 +35,9 @@ export const PACE = {
   /** How long entries that change no user's data may wait. */
   quietMs: 60_000,
   reportMs: 4_000,
+  /** How often the objects of the latest state are listed, and how often all objects. */
   listMs: 15_000,
+  listAllMs: 3_600_000,
   /** The objects of about this time are merged, and are deleted this much later. */
   mergeMs: 300_000,
   verifyMs: 86_400_000,

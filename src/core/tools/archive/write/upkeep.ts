@@ -14,11 +14,13 @@ import {
 import type { Sink, Task } from '../model/ports.js';
 import { isSameLog, pass, type Position } from '../model/position.js';
 import { encodeBlock, encodeFirst, LOG_HEAD } from '../model/records.js';
+import { countParts } from '../model/runs.js';
 import type { Context } from './context.js';
 import type { History } from './log-copier.js';
 
 const MAX_MERGED_BYTES = 256 * 2 ** 20;
 const MIN_MERGED_COUNT = 8;
+const MAX_VERIFIED_COUNT = 500;
 
 export class Upkeep {
   readonly #context: Context;
@@ -34,26 +36,26 @@ export class Upkeep {
     const { catalog } = this.#context;
     const verified = new Set<string>();
     for (let isIntact = false; !isIntact;) {
-      const snapshot = catalog.contents.snapshots.at(-1);
-      if (snapshot === undefined) return;
-      const logs = findReplaced(catalog.contents).rest.filter(({ history, endIdx }) => {
-        return history === snapshot.history && endIdx > snapshot.idx;
-      });
       isIntact = true;
-      for (const object of [snapshot, ...logs]) {
+      for (const object of neededForLatest(catalog.contents)) {
         if (!verified.has(object.name) && !(yield* catalog.verify(object))) isIntact = false;
         verified.add(object.name);
       }
     }
   }
 
-  /** Adds a snapshot if one is due. `isFollowing` says whether the history's log is being stored. */
-  *snapshot(history: History, isFollowing: () => boolean): Task {
-    const { catalog, cluster, host, pace, keepMs, maxBytes } = this.#context;
+  isSlowToVerify(): boolean {
+    return countParts(neededForLatest(this.#context.catalog.contents)) > MAX_VERIFIED_COUNT;
+  }
+
+  /** Adds a snapshot if one is due or wanted. `isFollowing` says whether the history's log is being stored. */
+  *snapshot(history: History, isFollowing: () => boolean, isWanted: boolean): Task {
+    const { catalog, cluster, host, pace } = this.#context;
     const freeBytes = yield* catalog.store.freeBytes();
     const { contents } = catalog;
     if (history.hasHadSnapshot) {
-      if (!isSnapshotDue(contents, history.id, { keepMs, maxBytes, freeBytes })) return;
+      if (!isWanted && !isSnapshotDue(contents, history.id, { ...this.#context, freeBytes }))
+        return;
     } else if (reachesEnd(contents, history)) {
       // An earlier attempt failed after the store had accepted its snapshot. That snapshot counts
       // only if `dropUnfounded` has not deleted the log after it meanwhile.
@@ -164,7 +166,7 @@ export class Upkeep {
   *#readBack(object: ArchiveObject): Task {
     const { catalog } = this.#context;
     if (yield* catalog.verify(object)) return;
-    yield* catalog.delete(object);
+    if (this.#context.isAppendOnly !== true) yield* catalog.delete(object);
     throw damaged(`${catalog.store.location}/${object.name} was damaged when it was read back`);
   }
 
@@ -192,6 +194,15 @@ export class Upkeep {
 export function reachesEnd({ ranges }: Contents, { id, stored }: History): boolean {
   const range = ranges.at(-1);
   return range?.history === id && range.toIdx >= stored!.idx;
+}
+
+function neededForLatest(contents: Contents): ArchiveObject[] {
+  const snapshot = contents.snapshots.at(-1);
+  if (snapshot === undefined) return [];
+  const logs = findReplaced(contents).rest.filter(({ history, endIdx }) => {
+    return history === snapshot.history && endIdx > snapshot.idx;
+  });
+  return [snapshot, ...logs];
 }
 
 function continuesPrevious(log: LogObject, at: number, logs: readonly LogObject[]): boolean {

@@ -35,6 +35,7 @@ const PACE = {
   quietMs: 1_000,
   reportMs: 1_000,
   listMs: 700,
+  listAllMs: 2_000,
   mergeMs: 800,
   verifyMs: 3_000,
   retryMs: 500,

@@ -6,21 +6,32 @@ import { alreadyExists, byName, StoreError, type StoredObject } from '../../obje
 import type { Prng } from '../base/prng.js';
 
 const CHUNK_BYTES = 4_096;
+const PAGE_LENGTH = 1_000;
 
 export class SimulatedStore {
   readonly objects = new Map<string, Uint8Array>();
   capacityBytes = Infinity;
   failureChance = 0;
   ignoresConditions = false;
-  deletionCount = 0;
+  deniesDeletion = false;
+  /** The objects that are listed, but cannot be read. */
+  readonly cold = new Set<string>();
+  /** The name of each deletion, in order. */
+  readonly deletions: string[] = [];
+  /** A listing counts once for each of its pages. */
+  readonly requestCounts = { put: 0, get: 0, list: 0, delete: 0 };
 
   get sizeBytes(): number {
     return [...this.objects.values()].reduce((sum, { length }) => sum + length, 0);
   }
 
+  get freeBytes(): number {
+    return this.capacityBytes === Infinity ? Infinity : this.capacityBytes - this.sizeBytes;
+  }
+
   delete(name: string): void {
     this.objects.delete(name);
-    this.deletionCount += 1;
+    this.deletions.push(name);
   }
 }
 
@@ -29,9 +40,9 @@ export class StoreClient implements ArchiveStore {
   readonly location = 'store';
   readonly #store: SimulatedStore;
   readonly #prng: Prng | undefined;
-  #ownDeletionCount = 0;
-  /** How many objects others had deleted when the last complete listing began. */
-  #listedDeletionCount = 0;
+  /** The deletions of which the process cannot know yet, among the first `#sortedCount`. */
+  #unknown: string[] = [];
+  #sortedCount = 0;
 
   constructor(store: SimulatedStore, prng?: Prng) {
     this.#store = store;
@@ -40,11 +51,12 @@ export class StoreClient implements ArchiveStore {
 
   /** Whether the process can know of every deletion. */
   get isInformed(): boolean {
-    return this.#listedDeletionCount + this.#ownDeletionCount === this.#store.deletionCount;
+    return this.#unknown.length === 0 && this.#sortedCount === this.#store.deletions.length;
   }
 
   *put(name: string, produce: (write: Sink) => Task, ifAbsent = false): Task<number> {
     const store = this.#store;
+    store.requestCounts.put += 1;
     const content = new ByteWriter(new Uint8Array(256));
     yield* produce(function* (bytes) {
       content.fixedBytes(bytes);
@@ -52,8 +64,7 @@ export class StoreClient implements ArchiveStore {
     });
     yield* this.#travel();
     if (ifAbsent && !store.ignoresConditions && store.objects.has(name)) throw alreadyExists(name);
-    if (store.sizeBytes + content.sizeBytes > store.capacityBytes)
-      throw new StoreError('full', 'the store is full');
+    if (content.sizeBytes > store.freeBytes) throw new StoreError('full', 'the store is full');
     const bytes = content.finish();
     store.objects.set(name, bytes);
     yield* this.#travel();
@@ -72,31 +83,47 @@ export class StoreClient implements ArchiveStore {
     };
   }
 
-  *list(): Task<StoredObject[]> {
-    const { objects, deletionCount } = this.#store;
-    const othersCount = deletionCount - this.#ownDeletionCount;
-    const listing = [...objects].map(([name, { length }]) => ({ name, sizeBytes: length }));
+  *scan(visit: (object: StoredObject) => void, from = ''): Task {
+    const { objects, cold, requestCounts } = this.#store;
+    this.#collectUnknown();
+    const knowableCount = this.#unknown.length;
+    const listing: StoredObject[] = [];
+    for (const [name, { length: sizeBytes }] of objects) {
+      if (name >= from) listing.push({ name, sizeBytes, ...(cold.has(name) && { isCold: true }) });
+    }
+    requestCounts.list += Math.max(1, Math.ceil(listing.length / PAGE_LENGTH));
     yield* this.#travel();
-    this.#listedDeletionCount = othersCount;
-    return listing.sort(byName);
+    this.#unknown = this.#unknown.filter((name, at) => at >= knowableCount || name < from);
+    for (const object of listing.sort(byName)) visit(object);
   }
 
   *delete(name: string): Task {
+    this.#store.requestCounts.delete += 1;
     yield* this.#travel();
+    if (this.#store.deniesDeletion) throw new StoreError('rejected', 'deleting is denied');
+    this.#collectUnknown();
     this.#store.delete(name);
-    this.#ownDeletionCount += 1;
+    this.#sortedCount += 1;
     yield* this.#travel();
   }
 
   *freeBytes(): Task<number> {
     yield 0;
-    return this.#store.capacityBytes - this.#store.sizeBytes;
+    return this.#store.freeBytes;
+  }
+
+  #collectUnknown(): void {
+    const { deletions } = this.#store;
+    this.#unknown = this.#unknown.concat(deletions.slice(this.#sortedCount));
+    this.#sortedCount = deletions.length;
   }
 
   *#open(name: string, chunks: Uint8Array[]): Task {
+    this.#store.requestCounts.get += 1;
     yield* this.#travel();
     const bytes = this.#store.objects.get(name);
     if (bytes === undefined) throw new StoreError('missing', `${name} does not exist`);
+    if (this.#store.cold.has(name)) throw new StoreError('cold', `${name} is in cold storage`);
     for (let at = 0; at < bytes.length; at += CHUNK_BYTES)
       chunks.push(bytes.subarray(at, at + CHUNK_BYTES));
   }

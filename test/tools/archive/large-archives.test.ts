@@ -1,0 +1,156 @@
+/** Archives in buckets over weeks and months: what they cost, and what a restore holds in memory. */
+
+import { beforeAll, describe, expect, it } from 'vitest';
+
+import { packEntries } from '../../../src/core/logic/wire/packed-entries.js';
+import { objectsOf } from '../../../src/core/tools/archive/model/contents.js';
+import { leaseName, nameOf } from '../../../src/core/tools/archive/model/names.js';
+import { pass, positionAt } from '../../../src/core/tools/archive/model/position.js';
+import {
+  encodeBlock,
+  encodeFirst,
+  LOG_HEAD,
+} from '../../../src/core/tools/archive/model/records.js';
+import { countParts, partsOf } from '../../../src/core/tools/archive/model/runs.js';
+import { replayMoment } from '../../../src/core/tools/archive/read/replay.js';
+import { PACE } from '../../../src/core/tools/archive/write/context.js';
+import { atOnce } from '../../../src/core/tools/simulator/archive/archive-world.js';
+import { sweep } from '../../support/sweep.js';
+import { BUCKET_STORIES } from './bucket-stories.js';
+import { LATEST, Scenario } from './scenarios.js';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+const INTERVAL_MS = 5_000;
+
+describe('the archiver', () => {
+  it.each(Object.entries(BUCKET_STORIES))('%s', (_, story) => story(new Scenario()));
+});
+
+/** Adds the names of a merged archive that ends now. The archiver lists them, but never reads them. */
+function addPast({ store, cluster }: Scenario, dayCount: number): void {
+  const [history, bytes] = ['000000-00000000', new Uint8Array(1)];
+  const perDay = DAY_MS / PACE.mergeMs;
+  for (let idx = 0; idx < dayCount * perDay; idx++) {
+    const fromMs = cluster.trueMs - dayCount * DAY_MS + idx * PACE.mergeMs;
+    const span = { firstIdx: idx, endIdx: idx + 1, fromMs, toMs: fromMs + PACE.mergeMs };
+    store.objects.set(nameOf({ kind: 'log', history, era: 0, form: 'merged', ...span }), bytes);
+    if (idx % perDay === 0)
+      store.objects.set(nameOf({ kind: 'snapshot', history, idx, timeMs: fromMs }), bytes);
+  }
+}
+
+it('needs at most a fifth more requests for --keep 90d than for 7d (Y26)', () => {
+  // Only the hourly listing depends on --keep, so every hour of a month has the same ratio.
+  const [week, quarter] = [7, 90].map((dayCount) => {
+    const s = new Scenario();
+    // The slower polls of the leader save time, and change no request to the store.
+    const pace = { ...PACE, pollMs: 2_000 };
+    s.start({ keepMs: dayCount * DAY_MS, intervalMs: INTERVAL_MS, pace });
+    s.world.run(30_000);
+    addPast(s, dayCount);
+    // The past is unknown until the first whole listing, which ends this hour.
+    for (let ms = 0; ms < HOUR_MS; ms += INTERVAL_MS) {
+      s.cluster.write();
+      s.world.run(INTERVAL_MS);
+    }
+    return s.store.requestCounts;
+  });
+  const totalOf = (counts: typeof week) => Object.values(counts!).reduce((a, b) => a + b);
+  expect(quarter!.list - week!.list).toBeGreaterThan(20);
+  expect(quarter!.list / week!.list).toBeLessThan(1.2);
+  expect(totalOf(quarter) / totalOf(week)).toBeLessThan(1.2);
+});
+
+/** Stores what an archiver with --append-only would, with a write every quarter of an hour. */
+function generate({ world, cluster, store }: Scenario, durationMs: number): void {
+  const history = '000001-0000abcd';
+  const end = positionAt(0);
+  for (const entry of cluster.log) pass(end, entry);
+  for (let at = 0; at * INTERVAL_MS < durationMs; at++) {
+    if ((at * INTERVAL_MS) % DAY_MS === 0) {
+      const snapshot = atOnce(cluster.openSnapshot());
+      const chunks = [];
+      for (let chunk; (chunk = atOnce(snapshot.next())) !== undefined;) chunks.push(chunk);
+      const name = nameOf({ kind: 'snapshot', history, idx: end.idx, timeMs: end.timeMs });
+      store.objects.set(name, Buffer.concat(chunks));
+    }
+    world.run(INTERVAL_MS - 1_000);
+    if (at % 180 === 90) cluster.write();
+    world.run(1_000);
+    const [start, entries] = [{ ...end }, cluster.log.slice(end.idx)];
+    for (const entry of entries) pass(end, entry);
+    end.timeMs = cluster.trueMs;
+    const span = { firstIdx: start.idx, endIdx: end.idx, fromMs: start.timeMs, toMs: end.timeMs };
+    const head = encodeFirst(LOG_HEAD, { clusterId: cluster.clusterId, start });
+    const block = encodeBlock({
+      firstIdx: start.idx,
+      untilMs: end.timeMs,
+      entries: packEntries(entries),
+    });
+    const name = nameOf({ kind: 'log', history, era: 0, form: 'plain', ...span });
+    store.objects.set(name, Buffer.concat([head, block]));
+    if (at % 2 === 0) store.objects.set(leaseName(at / 2 + 1), Buffer.from('released'));
+  }
+}
+
+describe('an append-only archive', () => {
+  const dayCount = sweep({ part: 2, whole: 7 });
+  const s = new Scenario();
+  beforeAll(() => generate(s, dayCount * DAY_MS));
+
+  it('is restored without an entry in memory for each object, from the snapshot before the moment', () => {
+    const catalog = s.world.catalog();
+    const objects = objectsOf(catalog.contents);
+    expect(objects.length + catalog.otherNames.length).toBeLessThan(6_500);
+    expect(countParts(catalog.contents.logs)).toBe((dayCount * DAY_MS) / INTERVAL_MS);
+    expect(catalog.contents.logs.flatMap(partsOf).map(({ name }) => name)).toEqual(s.names('.log'));
+    expect(atOnce(replayMoment(catalog, LATEST)).stateMachine.digest()).toBe(
+      s.cluster.stateMachine.digest(),
+    );
+    const { trueMs: timeMs, digest } = s.cluster.instants.at(-90)!;
+    s.store.requestCounts.get = 0;
+    expect(atOnce(replayMoment(catalog, { kind: 'at', timeMs })).stateMachine.digest()).toBe(
+      digest,
+    );
+    expect(s.store.requestCounts.get).toBeLessThan(300);
+  });
+
+  it('names a damaged object within a run, and restores the states before it', () => {
+    const { idx, digest } = s.cluster.instants.at(-5)!;
+    const catalog = s.world.catalog();
+    const run = catalog.contents.logs.find(({ endIdx }) => endIdx > idx)!;
+    const { name } = partsOf(run).find(({ endIdx }) => endIdx > idx)!;
+    expect(run.run).toBeDefined();
+    s.flip(name);
+    try {
+      expect(() => atOnce(replayMoment(catalog, LATEST))).toThrow(`${name} is damaged`);
+      expect(atOnce(replayMoment(catalog, { kind: 'before', idx })).stateMachine.digest()).toBe(
+        digest,
+      );
+    } finally {
+      s.flip(name);
+    }
+  });
+
+  it('is continued by an archiver, which notices the loss of an object within a run', () => {
+    const pace = { ...PACE, verifyMs: 60_000 };
+    s.start({ isAppendOnly: true, keepMs: 30 * DAY_MS, intervalMs: INTERVAL_MS, pace });
+    s.write(2);
+    expect([s.gaps, s.report]).toMatchObject([[], { gapCount: 0, error: undefined }]);
+    const { idx } = s.cluster.instants.at(-20)!;
+    s.store.delete(
+      s.world
+        .catalog()
+        .contents.logs.flatMap(partsOf)
+        .find(({ endIdx }) => endIdx > idx)!.name,
+    );
+    s.world.run(50_000);
+    expect(s.events).toContainEqual({
+      kind: 'problem',
+      message: expect.stringMatching(/an object between .* is missing/) as unknown,
+    });
+    expect(s.report!.gapCount).toBe(1);
+    s.assertLatest();
+  });
+});
