@@ -54,7 +54,7 @@ function readTrust(path: string | undefined): Trust {
   try {
     const ca = readFileSync(path, 'utf8');
     // TLS ignores a file without a certificate, and would then blame the server.
-    void new X509Certificate(ca);
+    new X509Certificate(ca);
     return { ca };
   } catch (cause) {
     throw new StoreError('rejected', `cannot use AWS_CA_BUNDLE=${path}: ${reasonOf(cause)}`, {
@@ -64,6 +64,7 @@ function readTrust(path: string | undefined): Trust {
 }
 
 /** Decides for each host, because NO_PROXY may exempt the bucket but not the service for roles. */
+// eslint-disable-next-line eslint-js/no-restricted-syntax -- An agent must inherit from Node's.
 class RoutingAgent extends Agent {
   readonly #scheme: Scheme;
   readonly #trust: Trust;
@@ -106,8 +107,8 @@ class RoutingAgent extends Agent {
     };
     const socket = await agent
       .connect(request, { ...options, ...tls })
-      .catch((error: NodeJS.ErrnoException) => {
-        throw error.code === undefined || stalled.signal.aborted
+      .catch((error: unknown) => {
+        throw (error as NodeJS.ErrnoException).code === undefined || stalled.signal.aborted
           ? outage('has not answered')
           : error;
       })

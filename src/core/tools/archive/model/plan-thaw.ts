@@ -46,7 +46,7 @@ function neededFor(contents: Contents, moment: Moment): ArchiveObject[] {
   const idx = moment.kind === 'before' ? moment.idx : log.endIdx;
   const last = snapshotFor(contents, { history, idx });
   const first =
-    (moment.kind === 'at' && snapshotFor(contents, { history, idx: log.firstIdx })) || last;
+    snapshotFor(contents, { history, idx: moment.kind === 'at' ? log.firstIdx : idx }) ?? last;
   if (first === undefined || last === undefined) return [];
   const { snapshots } = contents;
   return [

@@ -32,8 +32,8 @@ export function partsOf<Whole extends ArchiveObject>(object: Whole): (Whole | Lo
   const { run, ...first }: LogObject = object;
   const parts: LogObject[] = [];
   let { firstIdx, fromMs } = first;
-  for (let at = 0; at < run!.steps.length; at += 3) {
-    const [entryCount, durationMs, sizeBytes] = run!.steps.subarray(at, at + 3);
+  for (let at = 0; at < run.steps.length; at += 3) {
+    const [entryCount, durationMs, sizeBytes] = run.steps.subarray(at, at + 3);
     const [endIdx, toMs] = [firstIdx + entryCount!, fromMs + durationMs!];
     const part = { ...first, firstIdx, endIdx, fromMs, toMs, sizeBytes: sizeBytes! };
     parts.push({ ...part, name: nameOf(part) });
