@@ -208,7 +208,7 @@ describe('an open connection', () => {
     expect(client.ends).toEqual([]);
   });
 
-  it('writes a large group of requests before the turn ends, and keeps their order', async () => {
+  it('keeps small requests together, and writes large ones before the turn ends', async () => {
     const node = world.node(1, [2]);
     await node.server.listen();
     const held: (() => void)[] = [];
@@ -222,11 +222,14 @@ describe('an open connection', () => {
       onRequest: ({ id }) => received.push(id),
       onClose: () => undefined,
     });
-    const ids = Array.from({ length: 300 }, (_, at) => at + 1);
+    const ids = Array.from({ length: 1_000 }, (_, at) => at + 1);
+    const large = { kind: 'redisRead', batch: new Uint8Array(48 * 1_024) } as const;
 
     isHolding = true;
-    for (const id of ids) client.connection.send({ id, deadlineMs: 100, body: { kind: 'ping' } });
-    await until(() => received.length === 256, 'two groups arrive');
+    for (const id of ids)
+      client.connection.send({ id, deadlineMs: 100, body: id === 700 ? large : { kind: 'ping' } });
+    await until(() => received.length >= 700, 'the large request arrives');
+    expect(received).toHaveLength(700);
     for (const task of held) task();
 
     await until(() => received.length === ids.length, 'the rest arrives');

@@ -46,12 +46,11 @@ export interface ClientConnectionOptions {
 }
 
 /**
- * The connection writes this many requests or bytes without waiting for the end of the event loop
- * turn. Many concurrent callers would otherwise move as one group, so that the nodes are idle
- * while the client works, and the client is idle while the nodes work. Smaller groups cost the nodes
- * more syncs and system calls than the overlap gains.
+ * The connection writes this many bytes without waiting for the end of the event loop turn, so that the
+ * nodes work on large values while the client encodes more. Small requests stay together, because
+ * every further group costs each node a sync and a round of messages.
  */
-const EARLY_FLUSH = { count: 128, sizeBytes: 48 * 1024 };
+const EARLY_FLUSH_BYTES = 48 * 1024;
 
 export class ClientConnection {
   readonly #options: ClientConnectionOptions;
@@ -111,8 +110,7 @@ export class ClientConnection {
     if (this.#socket === undefined) return false;
     const full = this.#requests.add(request);
     if (full !== undefined) this.#socket.queue(full);
-    const { count, sizeBytes } = this.#requests;
-    if (count >= EARLY_FLUSH.count || sizeBytes >= EARLY_FLUSH.sizeBytes) this.#socket.flush();
+    if (this.#requests.sizeBytes >= EARLY_FLUSH_BYTES) this.#socket.flush();
     else this.#socket.flushLater();
     const waitingBytes = this.#socket.waitingBytes + this.#requests.sizeBytes;
     this.#isWaitingForDrain ||= waitingBytes >= CLIENT_HIGH_WATER_BYTES;

@@ -42,10 +42,6 @@ export class FrameBatch<Item> {
     this.#options = options;
   }
 
-  get count(): number {
-    return this.#count;
-  }
-
   get sizeBytes(): number {
     return this.#writer === undefined ? 0 : frameBodyBytes(this.#writer);
   }
