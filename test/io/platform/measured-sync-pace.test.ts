@@ -2,7 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { LOOP_SYNC_LIMIT_MS, QUICK_SYNC_LEAD } from '../../../src/core/base/limits.js';
+import {
+  LOOP_SYNC_LIMIT_MS,
+  QUICK_SYNC_LEAD,
+  SYNCS_BETWEEN_TRIALS,
+} from '../../../src/core/base/limits.js';
 import { MeasuredSyncPace } from '../../../src/core/io/platform/node/measured-sync-pace.js';
 
 class Disk {
@@ -56,6 +60,27 @@ describe('the pace of syncs (R8)', () => {
     expect(disk.pace.isQuick).toBe(false);
     disk.sync(0.2);
     expect(disk.pace.isQuick).toBe(true);
+  });
+
+  it('a disk that always takes 1 ms blocks the loop in under 1 % of its syncs', () => {
+    const disk = new Disk();
+    let onLoopCount = 0;
+    for (let i = 0; i < 10_000; i++) {
+      onLoopCount += Number(disk.pace.isQuick);
+      disk.sync(1);
+    }
+    expect(onLoopCount).toBeLessThan(100);
+  });
+
+  it('a disk that has become fast returns to the loop, although a busy loop delays the thread', () => {
+    const disk = new Disk();
+    disk.sync(1, 2 * QUICK_SYNC_LEAD);
+    expect(disk.pace.isQuick).toBe(false);
+    disk.sync(1.5, SYNCS_BETWEEN_TRIALS);
+    for (let i = 0; i < 1_000; i++) {
+      expect(disk.pace.isQuick).toBe(true);
+      disk.sync(i % 4 === 0 ? 1 : 0.2);
+    }
   });
 
   it('occasional slow measurements on the thread do not prevent the move to the loop', () => {

@@ -17,6 +17,10 @@ export const LOOP_SYNC_LIMIT_MS = 2;
  * this much (R8).
  */
 export const QUICK_SYNC_LEAD = 8;
+/** Syncs also leave the event loop if most of them take longer than this there (R8). */
+export const USUAL_LOOP_SYNC_MS = 0.6;
+/** After that, the event loop is tried again when this many syncs have run on the worker thread. */
+export const SYNCS_BETWEEN_TRIALS = 1_000;
 /**
  * A Mark is a log record that confirms that the earlier records were synced. An idle node writes
  * one at most this long after a sync (D10).
