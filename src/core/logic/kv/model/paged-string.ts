@@ -53,6 +53,8 @@ const EMPTY: Branch = Array.from({ length: BRANCH_SIZE });
 const scratch = new Uint8Array(PAGE_BYTES);
 
 export class PagedString {
+  /** Every `Value` has a kind. Testing it is faster than `instanceof`, which matters for each put. */
+  declare readonly kind?: undefined;
   readonly type = 'string';
   readonly length: number;
   /** The memory of the pages. */

@@ -28,7 +28,7 @@ import type { SlabCopies } from '../../../base/codec/slab-copies.js';
 import { shortAscii } from '../../../base/codec/short-ascii.js';
 import { compareKeys, utf8SizeBytes } from '../../../base/codec/utf8.js';
 import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
-import { PagedString, type StoredValue } from '../model/paged-string.js';
+import type { StoredValue } from '../model/paged-string.js';
 
 const RECORD_WORDS = RECORD_BYTES / 8;
 const KEY_AT = 17;
@@ -110,7 +110,7 @@ export class Rows implements RowSource {
     const page = this.#pageOf(row);
     const word = (row & PAGE_MASK) * RECORD_WORDS;
     page.versions[word] = version;
-    if (value instanceof PagedString || value.kind !== 'u64') {
+    if (value.kind !== 'u64') {
       page.numbers[word + 1] = 0n;
       this.values.set(row, value);
       return;

@@ -26,7 +26,7 @@ import { valueSizeBytes } from '../../../logic/kv/model/value.js';
 import { HISTORY_BYTES, HISTORY_VALUE_BYTES, WATCH_RESPONSE_BYTES } from '../../../base/limits.js';
 import { PageRing, type Page } from './page-ring.js';
 import type { SelectorIndex } from './selector-index.js';
-import { PagedString, type StoredValue } from '../../../logic/kv/model/paged-string.js';
+import type { StoredValue } from '../../../logic/kv/model/paged-string.js';
 
 const PUT_OF_LARGE_VALUE = 0;
 const PUT_OF_PAGED_STRING = 255;
@@ -111,7 +111,8 @@ export class ChangeHistory {
   }
 
   put(index: number, key: string, value: StoredValue): void {
-    if (value instanceof PagedString) {
+    const isPaged = value.kind === undefined;
+    if (isPaged) {
       const { number, held } = this.#values.hold(value);
       const record = this.#begin(index, PUT_OF_PAGED_STRING, key);
       for (const field of [number, held.length - 1, value.length]) record.uint(field);
