@@ -43,6 +43,7 @@ import { REPLACEMENT_MUTANTS } from './mutants/replacement.js';
 import { REPLICATION_MUTANTS } from './mutants/replication.js';
 import { REQUEST_MUTANTS } from './mutants/requests.js';
 import { RESTORE_MUTANTS } from './mutants/restore.js';
+import { RIDER_MUTANTS } from './mutants/riders.js';
 import { SLOW_DISK_MUTANTS } from './mutants/slow-disks.js';
 import { SLOW_LINK_MUTANTS } from './mutants/slow-links.js';
 import { SNAPSHOT_MUTANTS } from './mutants/snapshots.js';
@@ -77,6 +78,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PREFIX_MUTANTS,
   ...ARRIVAL_ORDER_MUTANTS,
   ...REDIS_QUEUE_MUTANTS,
+  ...RIDER_MUTANTS,
   ...SLOW_DISK_MUTANTS,
   ...SLOW_LINK_MUTANTS,
   ...PREFERRED_LEADER_MUTANTS,

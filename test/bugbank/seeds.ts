@@ -135,4 +135,5 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [278, 10001n],
   [279, 10001n],
   [280, 10005n],
+  [326, 20001n],
 ]);

@@ -1,10 +1,13 @@
-/** What a job costs every node is mostly the number of its effects in the log. */
+/** What a job costs every node is mostly its effects, and its delay is mostly its log entries. */
+
+import { once } from 'node:events';
 
 import { Queue, Worker } from 'bullmq';
 import Redis from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { TempCluster } from '../support/temp-cluster.js';
+import { until } from '../support/until.js';
 
 const CONCURRENCY = 50;
 const WAVE_COUNT = 8;
@@ -44,4 +47,36 @@ it(`logs at most 9 effects for each BullMQ job, with ${CONCURRENCY} jobs at a ti
   const jobCount = WAVE_COUNT * CONCURRENCY;
   expect(effects.length).toBeGreaterThan(jobCount);
   expect(effects.length / jobCount).toBeLessThanOrEqual(9);
+});
+
+it('completes a lone BullMQ job in three log entries: add and wake, fetch, and finish', async () => {
+  const cluster = new TempCluster();
+  onTestFinished(() => cluster.dispose());
+  await cluster.ok('init', '--redis', '--nodes', '1');
+  await cluster.ok('start', '--timeout', '60s');
+  const path = cluster.path('run', 'redis.sock');
+  const connection = new Redis({ path, maxRetriesPerRequest: null });
+  const queue = new Queue('jobs', { connection });
+  // No timer of the worker may add an entry.
+  const options = { connection, drainDelay: 600, skipStalledCheck: true };
+  const worker = new Worker('jobs', () => undefined, options);
+  onTestFinished(async () => {
+    await Promise.all([worker.close(), queue.close()]);
+    connection.disconnect();
+  });
+  const isBlocked = async () => (await connection.info('clients')).includes('blocked_clients:1');
+
+  // The first job loads the scripts.
+  for (const jobId of ['first', 'lone']) {
+    await until(isBlocked, 'the worker waits');
+    await Promise.all([once(worker, 'completed'), queue.add('job', {}, { jobId })]);
+  }
+
+  const [{ entries }] = (await cluster.json('entries', '1')).nodes;
+  // The gateway's own entries change only hidden databases.
+  const changesJob = entries
+    .map(({ command }) => command.effects)
+    .filter((effects) => effects?.every(({ db }) => db === 0))
+    .map((effects) => effects.some(({ key }) => key === 'bull:jobs:lone'));
+  expect(changesJob.lastIndexOf(true) - changesJob.indexOf(true) + 1).toBe(3);
 });

@@ -103,8 +103,8 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/services/redis-gateway/events/waiters.ts',
-        find: 'of line.inOrder())',
-        replace: 'of line.waiters)',
+        find: 'if (!this.#isSorted)',
+        replace: 'if (false)',
       },
     ],
     firstSeed: 20_001n,

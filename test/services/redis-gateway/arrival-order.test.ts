@@ -338,9 +338,10 @@ test("G68: a worker's write to the destination of a slow move does not wait for 
 });
 
 test('G68: a read behind a waiter keeps its deadline', async () => {
-  await block('BLPOP a 0');
+  // The first two waiters travel with the push.
+  await block('BRPOP a 0', 'BRPOP a 0', 'BLPOP a 0');
   delay(gateway, 'request', 'BLPOP', 8_000);
-  await other.run('RPUSH a x');
+  await other.run('RPUSH a x y z');
   gateway.intercept = noQuorum;
   expect(await timed(other, 'LLEN a')).toEqual({
     reply: expect.stringMatching(/^-MASTERDOWN/),

@@ -56,7 +56,8 @@ async function work(application: Application, number: number, check: JobCheck): 
 
 /**
  * Blocks two connections of one gateway on a key of their own, and pushes a job for each once both
- * rest. The connections last, so that the gateway sends the pops of some as reads (G56).
+ * rest. The connections last, so that the gateway sends the pops of some as reads (G56). Sometimes a write
+ * that adds nothing comes first, so that the push meets the open attempts of its riders (G84).
  */
 export function startWaiterPairs(application: Application, check: JobCheck): void {
   let pool: Connection[] = [];
@@ -68,7 +69,8 @@ export function startWaiterPairs(application: Application, check: JobCheck): voi
     }
     const key = `pair${application.nextId()}`;
     const pops: Call[] = [];
-    for (const connection of client.prng.shuffle(pool).slice(0, client.prng.pick([1, 2, 2]))) {
+    const [idle, ...others] = client.prng.shuffle(pool);
+    for (const connection of others.slice(0, client.prng.pick([1, 2, 2]))) {
       if (client.prng.chance(0.2)) await client.sleep(client.prng.exponential(1));
       // A pop that is behind another command has not arrived as far as the order is concerned.
       await connection.calls.at(-1)?.ended;
@@ -78,6 +80,10 @@ export function startWaiterPairs(application: Application, check: JobCheck): voi
     const isWaiting = (pop: Call): boolean => pop.connection.isOpen && pop.reply === undefined;
     while (pops.every(isWaiting) && !pops.every(({ connection }) => connection.isResting))
       await client.sleep(POLL_MS);
+    if (client.prng.chance(0.3)) {
+      idle!.send(`LREM ${key} 0 absent`);
+      await client.sleep(client.prng.exponential(1));
+    }
     const jobs = pops.map(() => `job-${application.nextId()}`);
     const [push] = await client.send(['RPUSH', key, ...jobs]);
     for (const job of jobs) check.pushes.set(job, push!);

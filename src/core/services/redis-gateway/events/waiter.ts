@@ -19,6 +19,8 @@ export interface BlockedCommand {
   readonly sinceIdx: number;
   /** The command's number in order of arrival. First attempts may be answered in another order. */
   readonly ticket: number;
+  /** Called when an attempt begins, and when the command goes on waiting after it. */
+  onAttempt(isOpen: boolean): void;
   /** Called once. Without a reply, the connection must close. `reason` is for the log. */
   onEnd(reply: ByteString | undefined, reason?: string): void;
 }
@@ -39,15 +41,19 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 export class Waiter implements Run {
   readonly units: readonly [Unit];
   readonly isRead: boolean;
+  readonly isAttempt = true;
   readonly sizeBytes: number;
   readonly ticket: number;
   /** The key to which the command moves an element, if it is BLMOVE or BRPOPLPUSH. */
   readonly destination: ByteString | undefined;
   /** While an attempt is open, it may pop an element, so the command cannot end otherwise (G17). */
   isAttemptOpen = false;
+  /** Whether the latest attempt was sent with a write, and not because of a known change. */
+  isRider = false;
 
   readonly #host: WaiterHost;
   readonly #timeoutReply: ByteString;
+  readonly #onAttempt: BlockedCommand['onAttempt'];
   readonly #onEnd: BlockedCommand['onEnd'];
   #timer: Timer | undefined;
   /** How the command ends unless the open attempt succeeds. */
@@ -66,12 +72,13 @@ export class Waiter implements Run {
     this.#host = host;
     // `result.reply` is the reply inside MULTI, which differs for the commands that move an element.
     this.#timeoutReply = encodeReply(NULL_ARRAY, unit.protocol);
+    this.#onAttempt = command.onAttempt.bind(command);
     this.#onEnd = command.onEnd.bind(command);
     if (timeoutMs > 0) this.#timeOutAfter(timeoutMs);
   }
 
-  /** Returns whether an attempt has begun. */
-  attempt(): boolean {
+  /** Returns whether an attempt has begun. The caller must then send this run. */
+  beginAttempt(isRider: boolean): boolean {
     try {
       // Two attempts at once, or one after the end, would pop an element that no client gets.
       const isIdle = !this.isAttemptOpen && this.#ending === undefined;
@@ -82,7 +89,8 @@ export class Waiter implements Run {
       return false;
     }
     this.isAttemptOpen = true;
-    this.#host.batcher.submit(this);
+    this.isRider = isRider;
+    this.#onAttempt(true);
     return true;
   }
 
@@ -113,6 +121,8 @@ export class Waiter implements Run {
 
   failed(error: OmnikvError): void {
     if (!this.isRead && isUnknownOutcome(error)) this.#leave(undefined, undefined, error.message);
+    // No change has woken a rider, so the rejection of the writer's batch is not its concern (G84).
+    else if (this.isRider) this.#continue();
     else if (isUnavailable(error)) this.#host.scheduler.after(RESUBMIT_MS, () => this.#continue());
     else this.#leave(encodeError(replyOfFailure(error, this).text));
   }
@@ -131,8 +141,10 @@ export class Waiter implements Run {
   }
 
   #continue(sinceIdx?: number): void {
-    if (this.#ending === undefined) this.#host.onStillBlocked(this, sinceIdx);
-    else {
+    if (this.#ending === undefined) {
+      this.#onAttempt(false);
+      this.#host.onStillBlocked(this, sinceIdx);
+    } else {
       this.#onUnblocked?.(true);
       this.#leave(this.#ending.reply, undefined, this.#ending.reason);
     }
@@ -143,6 +155,7 @@ export class Waiter implements Run {
     this.#timer?.cancel();
     this.#onUnblocked?.(false);
     this.#host.onLeft(this, servedIdx);
-    this.#onEnd(reply, reason);
+    // The client's next command must find the waiters that the writes of this batch wake (G68).
+    this.#host.batcher.afterDelivery(() => this.#onEnd(reply, reason));
   }
 }

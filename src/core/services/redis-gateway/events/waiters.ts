@@ -6,6 +6,9 @@
  * key, so an attempt that finds nothing speaks for the whole line. A change wakes the first two; while
  * all attempts succeed, the next wave is twice as large.
  *
+ * A write of this gateway need not be answered first. The first two waiters of each key that it names
+ * are tried at the end of its batch, as riders, so a push and its pop share one log entry (G84).
+ *
  * Invariant: a line rests only if an attempt has seen its key's latest known change (G17).
  *
  * Redis serves its blocked clients before it executes the next command, and repeats that for the
@@ -19,7 +22,7 @@ import type { Arguments } from '../../../logic/redis-commands/model/command.js';
 import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
 import type { Scheduler } from '../../../io/platform/ports/index.js';
 import { copyOf } from '../model/units.js';
-import type { Batcher } from '../requests/batcher.js';
+import type { Batcher, Run } from '../requests/batcher.js';
 import type { Cluster } from '../requests/cluster.js';
 import { KeyChanges, type KeyChange, type KeyListener } from './key-changes.js';
 import { Waiter, type BlockedCommand, type WaiterHost } from './waiter.js';
@@ -87,6 +90,11 @@ class Line {
       this.held.delete(ahead);
       if (--ahead.count === 0) ahead.onServed?.();
     }
+  }
+
+  firstExcept(others: ReadonlySet<Waiter>): Waiter | undefined {
+    for (const waiter of this.inOrder()) if (!others.has(waiter)) return waiter;
+    return undefined;
   }
 
   inOrder(): Iterable<Waiter> {
@@ -163,6 +171,25 @@ export class Waiters implements WaiterHost, KeyListener {
     }
   }
 
+  /** See `StartRiders`. */
+  startRiders(writes: readonly Run[], freeBytes: number): readonly Waiter[] {
+    if (!this.hasWaiters) return [];
+    const { user } = writes[0]!.units[0]!;
+    const riders = new Set<Waiter>();
+    let leftBytes = freeBytes;
+    for (const line of this.#linesWrittenBy(writes)) {
+      if (line.openCount > 0) continue;
+      for (let count = 0; count < FIRST_WAVE; count++) {
+        const waiter = line.firstExcept(riders);
+        if (waiter === undefined || waiter.sizeBytes > leftBytes) break;
+        if (!this.#mayRide(waiter, user, riders) || !this.#beginAttempt(waiter, true)) break;
+        riders.add(waiter);
+        leftBytes -= waiter.sizeBytes;
+      }
+    }
+    return [...riders];
+  }
+
   /** Whether the unit names a key that has waiters. */
   isAwaited({ db, commands }: Unit): boolean {
     return commands.some((args) => this.#linesNamedBy(db, args).length > 0);
@@ -237,6 +264,10 @@ export class Waiters implements WaiterHost, KeyListener {
     for (const line of lines) line.waiters.delete(waiter);
     this.#countMove(waiter, lines[0]!, -1);
     if (servedIdx !== undefined) {
+      // A script may have added more elements, and the feed would report that only after the
+      // rider's next pop has overtaken the other waiters.
+      if (waiter.isRider)
+        for (const line of lines) line.changedIdx = Math.max(line.changedIdx, servedIdx);
       this.noteWrite(waiter.units[0], servedIdx);
       this.#followMove(waiter, lines[0]!);
     }
@@ -314,6 +345,31 @@ export class Waiters implements WaiterHost, KeyListener {
     return named;
   }
 
+  /** The lines of the keys that are named by scripts, or by writes that do not block. */
+  #linesWrittenBy(writes: readonly Run[]): ReadonlySet<Line> {
+    const written = new Set<Line>();
+    for (const { units } of writes) {
+      for (const { db, commands } of units) {
+        for (const args of commands) {
+          const lines = this.#linesNamedBy(db, args);
+          const command = lines.length === 0 ? undefined : findCommand(args[0]!);
+          if (command === undefined || command.access === 'read' || command.mayBlock) continue;
+          for (const line of lines) written.add(line);
+        }
+      }
+    }
+    return written;
+  }
+
+  /**
+   * A batch holds the writes of one user (G30). A rider takes from whichever of its keys has an
+   * element, so it must be the next waiter of them all.
+   */
+  #mayRide(waiter: Waiter, user: number, riders: ReadonlySet<Waiter>): boolean {
+    if (waiter.isRead || waiter.units[0].user !== user) return false;
+    return this.#linesOf.get(waiter)!.every((line) => line.firstExcept(riders) === waiter);
+  }
+
   /** Starts the next wave. It waits for open attempts, whose waiters came first. */
   #advance(line: Line): void {
     if (!line.isDue || line.openCount > 0) return;
@@ -328,8 +384,14 @@ export class Waiters implements WaiterHost, KeyListener {
       if (waiter.isAttemptOpen) continue;
       // A read takes nothing away, so what serves one reader serves them all.
       if (!waiter.isRead && left-- <= 0) return;
-      if (waiter.attempt()) for (const each of this.#linesOf.get(waiter)!) each.openCount++;
+      if (this.#beginAttempt(waiter, false)) this.batcher.submit(waiter);
     }
+  }
+
+  #beginAttempt(waiter: Waiter, isRider: boolean): boolean {
+    if (!waiter.beginAttempt(isRider)) return false;
+    for (const line of this.#linesOf.get(waiter)!) line.openCount++;
+    return true;
   }
 
   #closeAttempt(waiter: Waiter): readonly Line[] {

@@ -46,7 +46,9 @@ export class Engine<C extends Connection> implements PipelineContext<C> {
     this.table = new CommandTable(connectionCommands);
     this.cluster = new Cluster(client, ports);
     this.quorum = new Quorum(client);
-    this.batcher = new Batcher(this.cluster, this.quorum, limits.replyBytes);
+    this.batcher = new Batcher(this.cluster, this.quorum, limits.replyBytes, (writes, freeBytes) =>
+      this.waiters.startRiders(writes, freeBytes),
+    );
     this.sharedScripts = new SharedScripts(ports.scheduler, this.batcher, this.scripts);
     this.tasks = new TaskTurns(ports);
     this.keyListing = new KeyListing(this.batcher, limits.replyBytes);

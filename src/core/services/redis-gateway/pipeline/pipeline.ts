@@ -505,13 +505,24 @@ export class Pipeline<C extends Connection> implements Run {
       this.#connection.reply(timeoutReply);
       return;
     }
-    const onEnd = (reply: ByteString | undefined, reason?: string): void => {
-      this.#forecast.note(reply === timeoutReply ? 'timedOut' : 'servedLater');
-      this.#advance(() => this.#unblock(reply, reason));
-    };
+    const { cluster, latePops, waiters } = this.#context;
     const { unit, isRead } = plan;
-    const ticket = this.#ticket;
-    const waiter = this.#context.waiters.add({ unit, isRead, result, sinceIdx, ticket, onEnd });
+    const waiter = waiters.add({
+      unit,
+      isRead,
+      result,
+      sinceIdx,
+      ticket: this.#ticket,
+      onAttempt: (isOpen) => {
+        if (isOpen && !isRead) latePops.add(this, cluster.ports.clock.nowMs());
+        else latePops.remove(this);
+      },
+      onEnd: (reply, reason) => {
+        latePops.remove(this);
+        this.#forecast.note(reply === timeoutReply ? 'timedOut' : 'servedLater');
+        this.#advance(() => this.#unblock(reply, reason));
+      },
+    });
     this.#state = { kind: 'blocked', waiter };
   }
 

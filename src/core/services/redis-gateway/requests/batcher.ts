@@ -3,7 +3,8 @@
  * at a time, so more write batches in flight would only make each of them smaller.
  *
  * Commands of different connections are concurrent, so any order between them is valid. The writes of
- * a user still keep the order of `submit`, because blocked clients are served in that order.
+ * a user still keep the order of `submit`, because blocked clients are served in that order. A batch of
+ * writes ends with the attempts of the blocked clients that it may feed (G84).
  */
 
 import type { SendOptions } from '../../../runtime/client/index.js';
@@ -11,6 +12,7 @@ import { longReadOptions } from '../../../runtime/client/long-read.js';
 import { ByteReader } from '../../../base/codec/byte-reader.js';
 import { DecodeFailure } from '../../../base/codec/decode-failure.js';
 import { OmnikvError } from '../../../base/errors.js';
+import { REDIS_BATCH_BYTES } from '../../../base/limits.js';
 import { encodeBatch, unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.js';
 import {
   decodeResults,
@@ -37,6 +39,8 @@ export interface Run {
   readonly sizeBytes: number;
   /** Whether the gateway sends the run for itself, ahead of all users. */
   readonly isOwn?: boolean;
+  /** Whether the run tries a blocked command again. Such runs get their results first (G85). */
+  readonly isAttempt?: boolean;
   /** What is left of the run's deadline, if it has used a part of it before it was submitted. */
   readonly deadlineMs?: number;
   /** The same run with a whole deadline. */
@@ -55,6 +59,9 @@ export interface Run {
   answered(answer: BatchResult, isAlone?: boolean): void;
   failed(error: OmnikvError): void;
 }
+
+/** Starts the attempts that follow these writes of one user in their batch, within `freeBytes`. */
+export type StartRiders = (writes: readonly Run[], freeBytes: number) => readonly Run[];
 
 interface Executed {
   readonly result: UnitResult;
@@ -82,12 +89,16 @@ export class Batcher {
   readonly #largeReads: LargeReads;
   readonly #reads: Lanes<Run>;
   readonly #writes: Lanes<Run>;
+  readonly #startRiders: StartRiders;
   #isFlushDue = false;
+  /** Set while the results of a batch are being delivered. */
+  #afterDelivery: (() => void)[] | undefined;
   /** Resolves when the last read whose answer was lost has ended. */
   #lastRepeat = Promise.resolve();
 
-  constructor(cluster: Cluster, quorum: Quorum, maxReplyBytes: number) {
+  constructor(cluster: Cluster, quorum: Quorum, maxReplyBytes: number, startRiders: StartRiders) {
     this.#cluster = cluster;
+    this.#startRiders = startRiders;
     this.#largeReads = new LargeReads(cluster, maxReplyBytes);
     const lanes = (maxBatches: number, maxFullBatches: number): Lanes<Run> =>
       new Lanes<Run>({
@@ -118,6 +129,12 @@ export class Batcher {
       answered: (answer, isAlone) => run.answered(answer, isAlone),
       failed: (error) => run.failed(error),
     });
+  }
+
+  /** Calls `action` now, or once every run of the batch that is being answered has its results. */
+  afterDelivery(action: () => void): void {
+    if (this.#afterDelivery === undefined) action();
+    else this.#afterDelivery.push(action);
   }
 
   /** Executes one unit of the gateway itself, which has no script, and resolves to its result. */
@@ -187,7 +204,12 @@ export class Batcher {
     const runs = withoutDropped(candidates, 0);
     if (runs.length === 0) release();
     else if (runs[0]!.isRead) this.#read(runs, release);
-    else this.#write(runs, release);
+    else this.#write(lane === OWN_LANE ? runs : this.#withRiders(runs), release);
+  }
+
+  #withRiders(writes: readonly Run[]): readonly Run[] {
+    const freeBytes = writes.reduce((left, { sizeBytes }) => left - sizeBytes, REDIS_BATCH_BYTES);
+    return writes.concat(this.#startRiders(writes, freeBytes));
   }
 
   #write(runs: readonly Run[], release: () => void): void {
@@ -294,14 +316,26 @@ export class Batcher {
       for (const run of runs) run.failed(error);
       return;
     }
+    const actions: (() => void)[] = (this.#afterDelivery = []);
+    try {
+      answerAttempts(runs, answer);
+      this.#answerOthers(runs, answer);
+    } finally {
+      this.#afterDelivery = undefined;
+      for (const action of actions) action();
+    }
+  }
+
+  #answerOthers(runs: readonly Run[], answer: BatchResult): void {
     const { sinceIdx } = answer;
     let from = 0;
     for (let at = 0; at < runs.length; at++) {
       const run = runs[at]!;
       const results = answer.results.slice(from, (from += run.units.length));
-      if (results.length === run.units.length)
+      if (results.length === run.units.length) {
+        if (run.isAttempt === true) continue;
         run.answered({ results, stop: 'none', sinceIdx }, runs.length === 1);
-      else {
+      } else {
         const isReached = results.length > 0 || answer.stop !== 'none';
         this.#queueFirst(runs.slice(isReached ? at + 1 : at));
         if (isReached) run.answered({ results, stop: answer.stop, sinceIdx });
@@ -343,6 +377,30 @@ export class Batcher {
     if (first === undefined) return;
     this.#lanesOf(first).addFirst(laneOf(first), runs);
     this.#flushSoon();
+  }
+}
+
+/**
+ * Answers the attempts that the leader has reached. A write wakes the first waiters without an open
+ * attempt, so it would pass over a waiter whose attempt had found nothing but was not answered yet (G85).
+ */
+function answerAttempts(runs: readonly Run[], { results, sinceIdx }: BatchResult): void {
+  const attempts: { readonly run: Run; readonly at: number }[] = [];
+  /** The results from this position on belong to attempts that changed nothing. */
+  let unchangedFrom = 0;
+  let at = 0;
+  for (const run of runs) {
+    if (at >= results.length) break;
+    if (run.isAttempt === true) attempts.push({ run, at });
+    const hasFoundNothing = run.isAttempt === true && results[at]!.kind === 'blocked';
+    at += run.units.length;
+    if (!hasFoundNothing) unchangedFrom = at;
+  }
+  for (const { run, at } of attempts) {
+    // A batch of writes has the entry at `sinceIdx`. A batch of reads has no entry.
+    const hasSeenEntry = !run.isRead && at >= unchangedFrom;
+    const seenIdx = hasSeenEntry ? sinceIdx + 1 : sinceIdx;
+    run.answered({ results: [results[at]!], stop: 'none', sinceIdx: seenIdx });
   }
 }
 

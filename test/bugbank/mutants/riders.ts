@@ -1,0 +1,126 @@
+/** Mutants of the blocked pops that travel with the write that feeds them. */
+
+import type * as Scenarios from '../../services/redis-gateway/rider-scenarios.js';
+import type { Load, Mutant } from '../mutant.js';
+
+const GATEWAY = 'src/core/services/redis-gateway';
+
+const scenariosOf = (load: Load) =>
+  load<typeof Scenarios>('test/services/redis-gateway/rider-scenarios.ts');
+
+const ONLY_PAIRS = 'the simulator checks the order of only two waiters of one key';
+
+export const RIDER_MUTANTS: readonly Mutant[] = [
+  {
+    id: 319,
+    title: 'a rider takes an element for which an earlier client waits under another key',
+    takenFrom: 'rule G84',
+    edits: [
+      {
+        file: `${GATEWAY}/events/waiters.ts`,
+        find: '.every((line) => line.firstExcept(riders)',
+        replace: '.some((line) => line.firstExcept(riders)',
+      },
+    ],
+    unseenBySimulator: ONLY_PAIRS,
+    kill: async (load) => (await scenariosOf(load)).overtakesNoWaiterOfAnotherKey(),
+  },
+  {
+    id: 320,
+    title: 'a write passes over the waiters whose attempts in its batch have found nothing',
+    takenFrom: 'rule G85',
+    edits: [
+      {
+        file: `${GATEWAY}/requests/batcher.ts`,
+        find: 'answerAttempts(runs, answer);\n      this.#answerOthers(runs, answer);',
+        replace: 'this.#answerOthers(runs, answer);\n      answerAttempts(runs, answer);',
+      },
+    ],
+    unseenBySimulator: ONLY_PAIRS,
+    kill: async (load) => (await scenariosOf(load)).keepsItsPlaceAfterAWrongGuess(),
+  },
+  {
+    id: 321,
+    title: 'a waiter misses an element that a later command of the same entry has added',
+    takenFrom: 'rule G85',
+    edits: [
+      {
+        file: `${GATEWAY}/requests/batcher.ts`,
+        find: 'at >= unchangedFrom',
+        replace: "results[at]!.kind === 'blocked'",
+      },
+    ],
+    unseenBySimulator: 'a later push to the same queue wakes the simulated worker',
+    kill: async (load) => (await scenariosOf(load)).seesALaterChangeInItsEntry(),
+  },
+  {
+    id: 322,
+    title: "an idle worker gets the error of a producer's rejected write",
+    takenFrom: 'rule G84',
+    edits: [
+      {
+        file: `${GATEWAY}/events/waiter.ts`,
+        find: 'else if (this.isRider) this.#continue();',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: 'the simulator accepts the error of a full disk from any command',
+    kill: async (load) => (await scenariosOf(load)).outlastsARejectedWrite(),
+  },
+  {
+    id: 323,
+    title: "a waiter rides in another user's batch, where that user's costly commands delay it",
+    takenFrom: 'rule G84',
+    edits: [
+      {
+        file: `${GATEWAY}/events/waiters.ts`,
+        find: ' || waiter.units[0].user !== user',
+        replace: '',
+      },
+    ],
+    unseenBySimulator: 'the simulated gateways have no users',
+    kill: async (load) => (await scenariosOf(load)).staysOutOfAnotherUsersBatch(),
+  },
+  {
+    id: 324,
+    title: "after an outage, Celery's heartbeat is answered while a rider pops its task",
+    takenFrom: 'rule G31',
+    edits: [
+      {
+        file: `${GATEWAY}/pipeline/pipeline.ts`,
+        find: 'if (isOpen && !isRead) latePops',
+        replace: 'if (false) latePops',
+      },
+    ],
+    unseenBySimulator: 'no simulated worker closes its connection after a heartbeat',
+    kill: async (load) => (await scenariosOf(load)).precedesALateHeartbeat(),
+  },
+  {
+    id: 325,
+    title: "a served client's next command overtakes the waiters that the same transaction feeds",
+    takenFrom: 'rule G85',
+    edits: [
+      {
+        file: `${GATEWAY}/requests/batcher.ts`,
+        find: 'if (this.#afterDelivery === undefined) action();',
+        replace: 'if (true) action();',
+      },
+    ],
+    unseenBySimulator: ONLY_PAIRS,
+    kill: async (load) => (await scenariosOf(load)).letsOtherWaitersGoBeforeItsNextCommand(),
+  },
+  {
+    id: 326,
+    title: 'a waiter misses a push in the entry after its attempt',
+    takenFrom: 'rule G85',
+    edits: [
+      {
+        file: `${GATEWAY}/requests/batcher.ts`,
+        find: 'hasSeenEntry ? sinceIdx + 1',
+        replace: 'hasSeenEntry ? sinceIdx + 2',
+      },
+    ],
+    firstSeed: 20_001n,
+    kill: async (load) => (await scenariosOf(load)).seesTheNextEntry(),
+  },
+];
